@@ -17,7 +17,9 @@
 namespace kvhost::engine {
 namespace {
 
-constexpr std::size_t kZeroChunk = std::size_t{1} << 20;
+// The kernel may keep what one call writes as one piece of memory (a large folio), and goes through
+// all of a piece for every small write into it and every sync: bench/micro/log_sync.cpp.
+constexpr std::size_t kZeroChunk = std::size_t{16} << 10;
 
 // False where the file system cannot allocate ahead; writing the zeros does it.
 Result<bool> allocate(const std::string& path, const Descriptor& fd, uint64_t size) {
