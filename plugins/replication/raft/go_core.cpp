@@ -1,9 +1,11 @@
 #include "go_core.hpp"
 
 #include <dlfcn.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -43,6 +45,18 @@ Status find(void* library, const char* name, Function& out) {
           std::string(kFileName) + " has no function " + name + "; it is of another version"};
 }
 
+// Go's runtime has a thread that looks every 20 us for goroutines in system calls, and wakes
+// another thread to take over from each: at every sync and every apply, which are over before that
+// pays. Its threads inherit from this one by how much their timers may be late.
+void* load_with_slack(const std::string& path) {
+  constexpr unsigned long kSlackNs = 1'000'000;
+  const auto before_ns = static_cast<unsigned long>(std::max(prctl(PR_GET_TIMERSLACK), 0));
+  prctl(PR_SET_TIMERSLACK, kSlackNs);
+  void* const library = dlopen(path.c_str(), RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
+  prctl(PR_SET_TIMERSLACK, before_ns);
+  return library;
+}
+
 Status open(GoCore& core) {
   Dl_info here{};
   if (dladdr(reinterpret_cast<const void*>(&check_entry), &here) == 0) {
@@ -52,7 +66,7 @@ Status open(GoCore& core) {
   const std::string path = (folder / kFileName).string();
   KVHOST_TRY(check_entry(folder.string()));
   KVHOST_TRY(check_entry(path));
-  void* const library = dlopen(path.c_str(), RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
+  void* const library = load_with_slack(path);
   if (library == nullptr) return {StatusCode::PLUGIN_INCOMPATIBLE, dlerror()};
   KVHOST_TRY(find(library, "kvr_create", core.create));
   KVHOST_TRY(find(library, "kvr_start", core.start));

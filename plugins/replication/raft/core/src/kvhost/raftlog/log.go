@@ -57,6 +57,7 @@ type Log struct {
 	options     Options
 	wal         *wal.WAL // nil: reopen failed
 	unseen      int64    // about how many bytes were written since the next segment was seen
+	prewritten  int64    // about how many bytes after the last record lie in blocks that were written
 	snapshotter *snap.Snapshotter
 
 	mu       sync.RWMutex
@@ -251,10 +252,14 @@ func syncDirectory(path string) error {
 
 // Save appends entries and makes them and the state durable.
 func (l *Log) Save(hard raftpb.HardState, entries []raftpb.Entry) error {
+	bytes := recordBytes(entries)
+	if len(entries) > 0 {
+		l.prewrite(bytes)
+	}
 	if err := l.wal.Save(hard, entries); err != nil {
 		return fmt.Errorf("write the raft log %s: %w", walDir(l.dir), err)
 	}
-	l.written(entries)
+	l.unseen += bytes
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !raft.IsEmptyHardState(hard) {

@@ -60,12 +60,13 @@ func (l *Log) Provide() error {
 	return l.reopen()
 }
 
-// written counts towards the next look.
-func (l *Log) written(entries []raftpb.Entry) {
-	l.unseen += recordOverhead
+// recordBytes is what a save of the entries takes in a segment, at most.
+func recordBytes(entries []raftpb.Entry) int64 {
+	bytes := int64(recordOverhead)
 	for i := range entries {
-		l.unseen += int64(entries[i].Size()) + recordOverhead
+		bytes += int64(entries[i].Size()) + recordOverhead
 	}
+	return bytes
 }
 
 func nextSegments(dir string) []string {

@@ -32,6 +32,8 @@ func (n *Node) loop(r *runningRaft) {
 			call()
 		case <-n.wakec:
 			n.moves.take(r)
+		case <-r.notices.timer.C:
+			r.links.send(r.notices.release())
 		case <-r.errorc:
 			n.refuse("this node was removed from the cluster. To take part again it must be emptied and added " +
 				"(kvctl cluster add)")
@@ -94,6 +96,7 @@ func (n *Node) handleReady(r *runningRaft, rd raft.Ready) bool {
 	saved, _, _ := r.log.InitialState()
 	last, _ := r.log.LastIndex()
 	sendsFirst := maySendFirst(n.role, saved, last, rd.HardState)
+	rd.Messages = r.notices.sift(rd.Messages, func(to uint64) bool { return mayHearLate(r.node, to, rd.CommittedEntries) })
 	if sendsFirst {
 		n.sendMessages(r, rd.Messages)
 		if len(rd.Entries) > 0 {
@@ -115,6 +118,9 @@ func (n *Node) handleReady(r *runningRaft, rd raft.Ready) bool {
 	}
 	if !sendsFirst {
 		n.sendMessages(r, rd.Messages)
+		if len(rd.Entries) > 0 && len(rd.CommittedEntries) > 0 {
+			runtime.Gosched() // the leader waits for the answer; the applier, woken later, would run before its writer
+		}
 	}
 	for i := range rd.CommittedEntries {
 		if e := &rd.CommittedEntries[i]; e.Type != raftpb.EntryNormal {

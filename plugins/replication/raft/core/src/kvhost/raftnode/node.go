@@ -85,6 +85,7 @@ type runningRaft struct {
 	callc     chan func() // runs on the loop
 	applier   *applier    // its own locks
 	snapshots *snapshots  // its own locks
+	notices   *commitNotices
 	history   confHistory
 	commit    uint64 // the configuration is known up to here
 	maxStamp  uint64
@@ -315,7 +316,7 @@ func failedLog(err error) error {
 
 func (n *Node) newRaft(log *raftlog.Log, founded membership) (*runningRaft, error) {
 	r := &runningRaft{log: log, recvc: make(chan raftpb.Message, receiveQueue), callc: make(chan func(), 64),
-		errorc: make(chan error, 1), waiters: map[uint64]func(error){}}
+		errorc: make(chan error, 1), waiters: map[uint64]func(error){}, notices: newCommitNotices()}
 	hard, conf, _ := log.InitialState()
 	snapshot, _ := log.Snapshot()
 	at := configuration{index: snapshot.Metadata.Index, conf: conf, members: founded}
