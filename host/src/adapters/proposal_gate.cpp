@@ -13,6 +13,8 @@ namespace {
 constexpr uint32_t kMissWeight = 2;
 constexpr uint32_t kMostMisses = 8;
 constexpr int kMostRounds = 8;
+// A client that writes once is seen in two rounds.
+constexpr uint32_t kSteadyRounds = 4;
 
 // Calls with deadlines so near to each other share the first one's.
 bool share_deadline(uint64_t one_ns, uint64_t other_ns) {
@@ -64,6 +66,15 @@ void ProposalGate::hold(const kvh_call& call, std::string_view batch, Ordering::
   held_.back().writes.push_back({std::string(batch), std::move(done)});
   held_.back().held_bytes += batch.size();
   ++count_;
+  seen_ = std::max(seen_, under_way_.load(std::memory_order_relaxed) + count_);
+}
+
+// Who comes too late for a round takes another's place in the next, and so for ever: the crowd
+// would never learn of them. They show as the same number of writers, round after round.
+void ProposalGate::count_latecomers() {
+  steady_rounds_ = seen_ == seen_before_ ? std::min(steady_rounds_ + 1, kSteadyRounds) : 1;
+  seen_before_ = std::exchange(seen_, 0);
+  if (steady_rounds_ == kSteadyRounds) crowd_ = std::max(crowd_, seen_before_);
 }
 
 void ProposalGate::release(std::unique_lock<std::mutex> lock) {
@@ -73,6 +84,7 @@ void ProposalGate::release(std::unique_lock<std::mutex> lock) {
   do {
     std::vector<ProposalGroup> all = std::exchange(held_, {});
     crowd_ = under_way_.fetch_add(count_, std::memory_order_relaxed) + count_;
+    count_latecomers();
     passes_ -= std::min(passes_, count_);
     count_ = 0;
     ++releases_;
