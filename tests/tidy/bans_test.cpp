@@ -20,6 +20,9 @@ const std::vector<BannedCall>& banned() {
   static const std::vector<BannedCall> list = {
       {R"(\bsleep_for\b|\busleep\()", {"tests/", "bench/"}, "wait on a condition or a timer"},
       {R"(system_clock::now)", {"core/src/base/clock.cpp", "tests/", "bench/"}, "ask the Clock"},
+      {R"(__builtin_prefetch)",
+       {"core/src/base/prefetch.hpp", "tests/", "bench/"},
+       "prefetch_line(), which the compiler keeps"},
       // A policy that hangs cannot be joined; its thread shares all that it can touch.
       {R"(\bstd::(thread|jthread)\b.*detach|\.detach\(\))",
        {"tests/", "core/src/compaction/policy_runner.cpp"},

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/arena_blocks.hpp"
+#include "base/prefetch.hpp"
 
 namespace kvhost::engine {
 
@@ -47,7 +48,7 @@ class Arena {
     constexpr std::size_t kLine = 64;
     constexpr std::size_t kMost = 512;
     const std::size_t end = std::min({bytes, kMost, static_cast<std::size_t>(end_ - next_)});
-    for (std::size_t at = 0; at < end; at += kLine) __builtin_prefetch(next_ + at, 1);
+    for (std::size_t at = 0; at < end; at += kLine) prefetch_line_to_write(next_ + at);
   }
 
   // Bytes handed out, padding included.

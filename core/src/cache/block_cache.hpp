@@ -14,6 +14,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/prefetch.hpp"
 #include "cache/memory_budget.hpp"
 
 namespace kvhost::engine {
@@ -105,8 +106,12 @@ class FileCache {
   std::size_t block_count() const { return block_count_; }
   // Bring near what get() and a search of the block will touch: the slot first, then, when that has
   // had time to arrive, what it leads to. Require block_index < block_count().
-  void prefetch_slot(std::size_t block_index) const { __builtin_prefetch(&slots_[block_index]); }
+  void prefetch_slot(std::size_t block_index) const { prefetch_line(&slots_[block_index]); }
   void prefetch_block(std::size_t block_index) const;
+  // Whether get() would have found it a moment ago; counts neither hit nor miss.
+  bool seems_cached(std::size_t block_index) const {
+    return slots_[block_index].frame.load(std::memory_order_relaxed) != nullptr;
+  }
   // The block, pinned; empty when it is not here. Requires block_index < block_count().
   PinnedBlock get(std::size_t block_index);
   std::size_t cached_blocks() const;

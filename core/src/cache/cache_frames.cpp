@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/prefetch.hpp"
+
 namespace kvhost::engine {
 
 namespace {
@@ -12,7 +14,7 @@ namespace {
 void prefetch_front(const char* block) {
   constexpr std::size_t kLine = 64;
   constexpr std::size_t kLines = 8;
-  for (std::size_t line = 0; line < kLines; ++line) __builtin_prefetch(block + line * kLine);
+  for (std::size_t line = 0; line < kLines; ++line) prefetch_line(block + line * kLine);
 }
 
 }  // namespace
@@ -21,7 +23,7 @@ void CacheFrames::prefetch(const CacheSlot& slot) {
   const CacheFrame* frame = slot.frame.load(std::memory_order_relaxed);
   if (frame == nullptr) return;
   // A frame is never freed.
-  __builtin_prefetch(frame, /*rw=*/1);
+  prefetch_line_to_write(frame);
   prefetch_front(slot.bytes.load(std::memory_order_relaxed));
 }
 

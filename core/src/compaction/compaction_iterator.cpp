@@ -38,6 +38,7 @@ void CompactionIterator::seek(std::string_view start, std::optional<std::string_
   } else {
     inputs_.records->seek(start, kMaxSequence);
   }
+  ahead_ = inputs_.records->current();
   skip_to_kept();
 }
 
@@ -46,8 +47,12 @@ bool CompactionIterator::is_past_end(const Record& record) const {
   return end_ && record.key >= *end_;
 }
 
+void CompactionIterator::step() {
+  ahead_ = ahead_.size() > 1 ? ahead_.subspan(1) : inputs_.records->next_batch();
+}
+
 void CompactionIterator::next() {
-  inputs_.records->next();
+  step();
   skip_to_kept();
 }
 
@@ -57,8 +62,8 @@ SequenceNumber CompactionIterator::stripe_of(SequenceNumber sequence) const {
 }
 
 void CompactionIterator::skip_to_kept() {
-  for (valid_ = false; !valid_ && inputs_.records->valid() && may_go_on();) {
-    const Record& record = inputs_.records->record();
+  for (valid_ = false; !valid_ && !ahead_.empty() && may_go_on();) {
+    const Record& record = ahead_.front();
     if (is_past_end(record)) return;
     ++counts_.entries_in;
     bytes_in_ += record.key.size() + record.value.size();
@@ -68,7 +73,7 @@ void CompactionIterator::skip_to_kept() {
       valid_ = true;
     } else {
       count_drop(verdict, record);
-      inputs_.records->next();
+      step();
     }
   }
 }
@@ -82,7 +87,7 @@ bool CompactionIterator::may_go_on() {
 
 CompactionIterator::Verdict CompactionIterator::judge(const Record& record) {
   const SequenceNumber stripe = stripe_of(record.sequence);
-  if (has_key_ && key_ == record.key) {
+  if (has_key_ && is_same_key(key_, record.key)) {
     if (stripe == key_stripe_) return Verdict::kShadowed;
   } else {
     key_.assign(record.key);

@@ -87,6 +87,7 @@ class CompactionIterator {
   bool is_in_oldest_stripe(SequenceNumber sequence) const {
     return inputs_.snapshots.empty() || inputs_.snapshots.front() >= sequence;
   }
+  void step();
   void skip_to_kept();
   bool is_past_end(const Record& record) const;
   // False when the walk has to end.
@@ -95,6 +96,7 @@ class CompactionIterator {
   void count_drop(Verdict verdict, const Record& record);
 
   Inputs inputs_;
+  std::span<const Record> ahead_;  // the input at hand, and the rest of its batch
   std::optional<std::string> end_;
   uint64_t end_head_ = UINT64_MAX;
   std::function<Status()> at_block_border_;

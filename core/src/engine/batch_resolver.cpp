@@ -18,7 +18,7 @@ namespace {
 constexpr std::size_t kGrowthPerOp = 64;
 constexpr std::size_t kPayloadHeader = 32;
 // Operations whose old records are read together.
-constexpr std::size_t kWindow = 16;
+constexpr std::size_t kWindow = 64;
 // No encoded operation is shorter than this.
 constexpr std::size_t kShortestOp = 4;
 // A buffer that one huge batch has blown up is not kept.

@@ -13,6 +13,8 @@ namespace {
 
 // Versions of one key that are passed by stepping before a seek is tried.
 constexpr int kStepsBeforeSeek = 8;
+// A walk that has come so far is taken for a long one, which pays for what batches read in vain.
+constexpr uint32_t kStepsBeforeBatches = 12;
 
 // Keys of one length follow each other mostly, and short ones take two loads.
 void copy_key(std::string_view key, std::string& to) {
@@ -43,9 +45,13 @@ std::string DbIterator::engine_key_of(std::string_view user_key) const {
   return space_key(bounds_.space, user_key);
 }
 
+bool DbIterator::is_expired(const Record& record) const {
+  return record.expires_at_ms != 0 && record.expires_at_ms <= now_ms_;
+}
+
 bool DbIterator::is_live(const Record& record) const {
   if (record.type != RecordType::kPut) return false;
-  if (record.expires_at_ms != 0 && record.expires_at_ms <= now_ms_) {
+  if (is_expired(record)) {
     source_.state->told_expiry->note(record.expires_at_ms);
     return false;
   }
@@ -56,6 +62,7 @@ bool DbIterator::is_live(const Record& record) const {
 template <typename Move>
 void DbIterator::move(Move&& make) {
   // No frame of memory_guard.hpp: a step must cost nothing where all is well.
+  plain_steps_ = 0;
   try {
     if (!failure_.is_ok()) failure_ = Status::ok();
     make();
@@ -67,18 +74,16 @@ void DbIterator::move(Move&& make) {
 
 void DbIterator::seek_to_first() {
   move([&] {
-    is_forward_ = true;
-    source_.records->seek(bounds_.start, kMaxSequence);
+    seek_forward(bounds_.start, kMaxSequence);
     find_forward();
   });
 }
 
 void DbIterator::seek(std::string_view key) {
   move([&] {
-    is_forward_ = true;
     std::string target = engine_key_of(key);
     if (target < bounds_.start) target = bounds_.start;
-    source_.records->seek(target, snapshot_);
+    seek_forward(target, snapshot_);
     find_forward();
   });
 }
@@ -105,39 +110,65 @@ void DbIterator::seek_for_prev(std::string_view key) {
   });
 }
 
-// From where the merged iterator stands (at the first version of a key) to the first live key.
-void DbIterator::find_forward() {
-  RecordIterator& records = *source_.records;
-  is_valid_ = false;
-  while (records.valid()) {
-    const Record& record = records.record();
-    if (is_past_end(record)) return;
-    if (record.sequence > snapshot_) {
-      records.next();
-      continue;
-    }
-    if (is_live(record)) {
-      is_valid_ = true;
-      return;
-    }
-    pass_key_forward();
+void DbIterator::seek_forward(std::string_view engine_key, SequenceNumber sequence) {
+  is_forward_ = true;
+  steps_ = 0;
+  source_.records->seek(engine_key, sequence);
+  ahead_ = source_.records->current();
+}
+
+void DbIterator::step_forward() {
+  if (ahead_.size() > 1) {
+    ahead_ = ahead_.subspan(1);
+  } else if (steps_ < kStepsBeforeBatches) {
+    ++steps_;
+    source_.records->next();
+    ahead_ = source_.records->current();
+  } else {
+    ahead_ = source_.records->next_batch();
   }
 }
 
-// Moves behind the last version of the key that the merged iterator stands on.
-void DbIterator::pass_key_forward() {
-  RecordIterator& records = *source_.records;
-  const uint64_t head = records.record().head;
-  copy_key(records.record().key, saved_key_);
-  for (int step = 0; step < kStepsBeforeSeek; ++step) {
-    records.next();
-    if (!records.valid() || records.record().head != head ||
-        !is_same_key(records.record().key, saved_key_)) {
+// From the first version of a key to the first live key.
+void DbIterator::find_forward() {
+  is_valid_ = false;
+  while (!ahead_.empty() && !is_past_end(ahead_.front())) {
+    if (ahead_.front().sequence > snapshot_) {
+      step_forward();
+    } else if (is_live(ahead_.front())) {
+      is_valid_ = true;
+      plain_steps_ = count_plain_steps();
       return;
+    } else {
+      pass_key_forward();
     }
   }
+}
+
+// How many records after the one that is shown are each the next live key.
+std::size_t DbIterator::count_plain_steps() const {
+  if (ahead_.size() == 1 || !source_.tombstones.empty() || is_past_end(ahead_.back())) return 0;
+  const auto is_hidden = [this](const Record& before, const Record& record) {
+    return record.type != RecordType::kPut || record.sequence > snapshot_ || is_expired(record) ||
+           (record.head == before.head && is_same_key(record.key, before.key));
+  };
+  std::size_t steps = 0;
+  while (steps + 1 < ahead_.size() && !is_hidden(ahead_[steps], ahead_[steps + 1])) ++steps;
+  return steps;
+}
+
+// Moves behind the last version of the key that the walk stands on.
+void DbIterator::pass_key_forward() {
+  const uint64_t head = ahead_.front().head;
+  copy_key(ahead_.front().key, saved_key_);
+  for (int step = 0; step < kStepsBeforeSeek; ++step) {
+    step_forward();
+    if (ahead_.empty() || ahead_.front().head != head ||
+        !is_same_key(ahead_.front().key, saved_key_))
+      return;
+  }
   // No record has the number 0: this is behind every version of the key.
-  records.seek(saved_key_, 0);
+  seek_forward(saved_key_, 0);
 }
 
 // From where the merged iterator stands (at the oldest version of a key) back to the next live key,
@@ -176,18 +207,17 @@ void DbIterator::find_backward() {
 }
 
 void DbIterator::next() {
-  KVHOST_ASSERT(is_valid_, "next() of an iterator that stands nowhere");
-  move([&] { move_next(); });
+  if (plain_steps_ == 0) return move_next();
+  --plain_steps_;
+  ahead_ = ahead_.subspan(1);
 }
 
 void DbIterator::move_next() {
-  if (is_forward_) {
-    pass_key_forward();
-  } else {
-    is_forward_ = true;
-    source_.records->seek(saved_key_, 0);
-  }
-  find_forward();
+  KVHOST_ASSERT(is_valid_, "next() of an iterator that stands nowhere");
+  move([&] {
+    is_forward_ ? pass_key_forward() : seek_forward(saved_key_, 0);
+    find_forward();
+  });
 }
 
 void DbIterator::prev() {
@@ -198,7 +228,7 @@ void DbIterator::prev() {
 void DbIterator::move_prev() {
   if (is_forward_) {
     is_forward_ = false;
-    saved_key_.assign(source_.records->record().key);
+    saved_key_.assign(ahead_.front().key);
     source_.records->seek_for_prev(saved_key_, kMaxSequence);
   }
   find_backward();
@@ -206,20 +236,20 @@ void DbIterator::move_prev() {
 
 std::string_view DbIterator::key() const {
   KVHOST_ASSERT(is_valid_, "key() of an iterator that stands nowhere");
-  return user_key_of(is_forward_ ? source_.records->record().key : std::string_view(saved_key_));
+  return user_key_of(is_forward_ ? ahead_.front().key : std::string_view(saved_key_));
 }
 
 std::string_view DbIterator::value() const {
   KVHOST_ASSERT(is_valid_, "value() of an iterator that stands nowhere");
-  return is_forward_ ? source_.records->record().value : std::string_view(saved_value_);
+  return is_forward_ ? ahead_.front().value : std::string_view(saved_value_);
 }
 
 uint64_t DbIterator::version() const {
-  return is_forward_ ? source_.records->record().sequence : saved_sequence_;
+  return is_forward_ ? ahead_.front().sequence : saved_sequence_;
 }
 
 uint64_t DbIterator::expires_at_ms() const {
-  return is_forward_ ? source_.records->record().expires_at_ms : saved_expires_at_ms_;
+  return is_forward_ ? ahead_.front().expires_at_ms : saved_expires_at_ms_;
 }
 
 }  // namespace kvhost::engine

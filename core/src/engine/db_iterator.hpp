@@ -1,7 +1,7 @@
 // The engine's Iterator: the merged records of a state with everything hidden that a reader must
 // not see: older versions, versions above the snapshot, deleted and expired keys.
 //
-// Going forward, the merged iterator stands on the record that is shown. Going back, it stands
+// Going forward, records come one by one at first, then in batches. Going back, the merge stands
 // before all records of the key that is shown, whose bytes are copies: the newest visible version
 // of a key is only known when all of them were passed.
 //
@@ -10,6 +10,7 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <string>
 
 #include "engine/covering_tombstones.hpp"
@@ -54,11 +55,16 @@ class DbIterator final : public Iterator {
   // Carries out a move; without the memory for it the iterator stands nowhere and says so.
   template <typename Move>
   void move(Move&& make);
-  void move_next();
+  // Apart from next(), whose plain steps need no frame.
+  [[gnu::noinline]] void move_next();
   void move_prev();
+  void seek_forward(std::string_view engine_key, SequenceNumber sequence);
+  void step_forward();
   void find_forward();
+  std::size_t count_plain_steps() const;
   void find_backward();
   void pass_key_forward();
+  bool is_expired(const Record& record) const;
   bool is_live(const Record& record) const;
   bool is_past_end(const Record& record) const;
   std::string engine_key_of(std::string_view user_key) const;
@@ -72,6 +78,10 @@ class DbIterator final : public Iterator {
   Status failure_;
   bool is_valid_ = false;
   bool is_forward_ = true;
+  // Forward: the record that the walk stands on, and those that came with it.
+  std::span<const Record> ahead_;
+  std::size_t plain_steps_ = 0;  // through ahead_, with nothing to hide
+  uint32_t steps_ = 0;           // since the last seek, until batches begin
   // Forward: the key to pass by. Backward: the key that is shown.
   std::string saved_key_;
   std::string saved_value_;

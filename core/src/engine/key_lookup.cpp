@@ -15,9 +15,10 @@ void KeyLookup::decide(const FoundRecord& found, SequenceNumber covered_by) {
   if (found.sequence > covered_by) record_ = found;
 }
 
-void KeyLookup::look_into(const std::shared_ptr<MemtableUnit>& unit) {
+void KeyLookup::look_into(const std::shared_ptr<MemtableUnit>& unit,
+                          const std::optional<FoundRecord>& found) {
   const SequenceNumber covered_by = unit->table.max_covering_tombstone(key_, snapshot_);
-  if (const auto found = unit->table.get(key_, snapshot_)) {
+  if (found) {
     memtable_ = &unit;
     decide(*found, covered_by);
   } else if (covered_by > 0) {
@@ -51,11 +52,11 @@ bool KeyLookup::passes_filter(const TableFile& file, const TableReader& table,
 }
 
 Status KeyLookup::look_into_block(const TableFile& file, const TableReader& table,
-                                  std::size_t block, const TableReadOptions& options,
+                                  LocatedBlock&& block, const TableReadOptions& options,
                                   ReadCounters& counters) {
   const SequenceNumber covering = covered_by(table);
   KVHOST_TRY_ASSIGN(std::optional<TableHit> hit,
-                    table.get_at(block, key_, snapshot_, hash(), options));
+                    table.get_at(std::move(block), key_, snapshot_, hash(), options));
   if (!hit) {
     count(counters.filter_false_positives);
     file.count_touches(1);

@@ -39,7 +39,12 @@ class KeyLookup {
     return *hash_;
   }
 
-  void look_into(const std::shared_ptr<MemtableUnit>& unit);
+  void look_into(const std::shared_ptr<MemtableUnit>& unit) {
+    look_into(unit, unit->table.get(key_, snapshot_));
+  }
+  // The same for a caller that has asked the memtable for the key's record.
+  void look_into(const std::shared_ptr<MemtableUnit>& unit,
+                 const std::optional<FoundRecord>& found);
   // Decided without asking more: a table would have to be opened from the disk.
   void stop_for_disk();
   Status look_into(const TableFile& file, const TableReader& table, const TableReadOptions& options,
@@ -50,7 +55,7 @@ class KeyLookup {
   // The same in two steps, so that many keys can wait for memory together. False: nothing of the
   // key is in the table.
   bool passes_filter(const TableFile& file, const TableReader& table, ReadCounters& counters);
-  Status look_into_block(const TableFile& file, const TableReader& table, std::size_t block,
+  Status look_into_block(const TableFile& file, const TableReader& table, LocatedBlock&& block,
                          const TableReadOptions& options, ReadCounters& counters);
 
  private:

@@ -8,7 +8,7 @@ namespace kvhost::engine {
 namespace {
 
 // Effects whose places in the memtable are brought near together.
-constexpr std::size_t kWindow = 16;
+constexpr std::size_t kWindow = 32;
 
 void insert(const Effect& effect, SequenceNumber sequence, Memtable& table) {
   Record record;

@@ -103,6 +103,46 @@ class ByteLimit {
   const uint64_t most_;
 };
 
+void look_into_memtable(const std::shared_ptr<MemtableUnit>& unit, SequenceNumber snapshot,
+                        std::span<KeyLookup> lookups) {
+  std::vector<std::string_view> keys;
+  keys.reserve(lookups.size());
+  for (const KeyLookup& lookup : lookups) {
+    if (!lookup.is_decided()) keys.push_back(lookup.key());
+  }
+  const auto records = unit->table.get_together(keys, snapshot);
+  auto record = records.begin();
+  for (KeyLookup& lookup : lookups) {
+    if (!lookup.is_decided()) lookup.look_into(unit, *record++);
+  }
+}
+
+// A key, and the table of one run that may have it.
+struct Probe {
+  KeyLookup* lookup;
+  const TableFile* file;
+  const TableReader* table;
+};
+
+// Each step brings near, for all keys, what the next one touches.
+Status look_into_blocks(std::span<const Probe> probes, const TableReadOptions& how,
+                        ReadCounters& counters, ByteLimit& limit) {
+  std::vector<LocatedBlock> blocks;
+  blocks.reserve(probes.size());
+  for (const Probe& probe : probes) blocks.push_back(probe.table->locate(probe.lookup->key()));
+  for (std::size_t i = 0; i < probes.size(); ++i) probes[i].table->prefetch_block(blocks[i]);
+  for (std::size_t i = 0; i < probes.size(); ++i) probes[i].table->prefetch_tags(blocks[i]);
+  for (std::size_t i = 0; i < probes.size(); ++i) {
+    TableReader::prefetch_entry(blocks[i], probes[i].lookup->hash());
+  }
+  for (std::size_t i = 0; i < probes.size(); ++i) {
+    const auto& [lookup, file, table] = probes[i];
+    KVHOST_TRY(lookup->look_into_block(*file, *table, std::move(blocks[i]), how, counters));
+    KVHOST_TRY(limit.take(*lookup));
+  }
+  return Status::ok();
+}
+
 // The lookup's answer; expiry is judged only where there is one.
 template <typename NowMs>
 GetResult answer(KeyLookup& lookup, const SuperVersion& state, const NowMs& now_ms) {
@@ -170,20 +210,13 @@ Result<std::vector<GetResult>> ReadPath::get_together(
   std::vector<KeyLookup> lookups;
   ByteLimit limit(options.max_bytes);
   lookups.reserve(engine_keys.size());
-  state->active->table.prefetch(engine_keys);
-  for (const std::string_view key : engine_keys) {
-    look_into_memtables(*state, lookups.emplace_back(key, snapshot));
-    KVHOST_TRY(limit.take(lookups.back()));
-  }
+  for (const std::string_view key : engine_keys) lookups.emplace_back(key, snapshot);
+  look_into_memtable(state->active, snapshot, lookups);
+  for (const auto& unit : state->immutables) look_into_memtable(unit, snapshot, lookups);
+  for (const KeyLookup& lookup : lookups) KVHOST_TRY(limit.take(lookup));
 
-  struct Probe {
-    KeyLookup* lookup;
-    const TableFile* file;
-    const TableReader* table;
-    std::size_t block;
-  };
-  // Each step brings near, for all keys, what the next one touches.
   std::vector<Probe> probes;
+  probes.reserve(lookups.size());
   for (const SortedRunPtr& run : state->version->runs()) {
     probes.clear();
     for (KeyLookup& lookup : lookups) {
@@ -199,21 +232,12 @@ Result<std::vector<GetResult>> ReadPath::get_together(
         KVHOST_TRY_ASSIGN(table, with_.tables.reader(*file));
       }
       table->prefetch_filter(lookup.hash());
-      probes.push_back({&lookup, file, table, 0});
+      probes.push_back({&lookup, file, table});
     }
-    auto kept = probes.begin();
-    for (const Probe& probe : probes) {
-      if (!probe.lookup->passes_filter(*probe.file, *probe.table, counters)) continue;
-      *kept = probe;
-      kept++->block = probe.table->locate(probe.lookup->key());
-    }
-    probes.erase(kept, probes.end());
-    for (const Probe& probe : probes) probe.table->prefetch_block(probe.block);
-    for (const Probe& probe : probes) {
-      KVHOST_TRY(
-          probe.lookup->look_into_block(*probe.file, *probe.table, probe.block, how, counters));
-      KVHOST_TRY(limit.take(*probe.lookup));
-    }
+    std::erase_if(probes, [&](const Probe& probe) {
+      return !probe.lookup->passes_filter(*probe.file, *probe.table, counters);
+    });
+    KVHOST_TRY(look_into_blocks(probes, how, counters, limit));
   }
 
   std::optional<uint64_t> now_ms;

@@ -10,6 +10,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/prefetch.hpp"
 #include "file/posix_error.hpp"
 #include "file/posix_file.hpp"
 
@@ -117,7 +118,7 @@ class PosixMappedFile final : public PositionedFile {
   static void fetch_ahead(const char* next, std::size_t bytes) {
     constexpr std::size_t kMost = 512;
     for (std::size_t at = 0; at <= std::min(bytes, kMost); at += kLine) {
-      __builtin_prefetch(next + at, 1);
+      prefetch_line_to_write(next + at);
     }
   }
 
@@ -155,8 +156,8 @@ class PosixMappedFile final : public PositionedFile {
 };
 
 // Where a file's blocks move when they are written again, a store to a page that was written back
-// needs new space, and without any it is a SIGBUS: btrfs, ZFS, bcachefs, F2FS, NILFS. overlayfs does
-// not tell what lies below it.
+// needs new space, and without any it is a SIGBUS: btrfs, ZFS, bcachefs, F2FS, NILFS. overlayfs
+// does not tell what lies below it.
 bool copies_on_write(int fd) {
   struct statfs where {};
   if (::fstatfs(fd, &where) != 0) return false;

@@ -18,8 +18,9 @@ inline uint64_t key_head(std::string_view key) {
   uint64_t raw = 0;
   if (key.size() >= kHeadBytes) {
     std::memcpy(&raw, key.data(), kHeadBytes);
-  } else if (!key.empty()) {
-    std::memcpy(&raw, key.data(), key.size());
+  } else {
+    // A copy of so many bytes would be a call, and the load after it wait for its stores.
+    for (std::size_t i = key.size(); i-- > 0;) raw = raw << 8 | static_cast<uint8_t>(key[i]);
   }
   return __builtin_bswap64(raw);
 }
@@ -33,6 +34,19 @@ inline bool is_same_key(std::string_view a, std::string_view b) {
   std::memcpy(&a_end, a.data() + a.size() - kHeadBytes, kHeadBytes);
   std::memcpy(&b_end, b.data() + b.size() - kHeadBytes, kHeadBytes);
   return a_end == b_end && std::memcmp(a.data(), b.data(), a.size() - kHeadBytes) == 0;
+}
+
+// As a.compare(b), and without a call where both are short.
+inline int compare_keys(std::string_view a, std::string_view b) {
+  const std::size_t shared = std::min(a.size(), b.size());
+  if (shared < kHeadBytes || shared > 4 * kHeadBytes) return a.compare(b);
+  for (std::size_t at = 0; at < shared; at += kHeadBytes) {
+    const std::size_t from = std::min(at, shared - kHeadBytes);
+    const uint64_t left = key_head({a.data() + from, kHeadBytes});
+    const uint64_t right = key_head({b.data() + from, kHeadBytes});
+    if (left != right) return left < right ? -1 : 1;
+  }
+  return a.size() == b.size() ? 0 : (a.size() < b.size() ? -1 : 1);
 }
 
 // Writes the eight bytes that a head stands for.

@@ -26,11 +26,15 @@ class EmptyIterator final : public RecordIterator {
 // predict; keys are touched only when those are equal.
 //
 // A source that wins again and again is asked how many of its records come before the best of the
-// others: for so many steps no match is played at all.
+// others: for so many steps no match is played at all. Likewise a batch of a source that lies
+// before all others is passed on as it is.
 class MergingIterator final : public RecordIterator {
  public:
   explicit MergingIterator(std::vector<std::unique_ptr<RecordIterator>> sources)
-      : sources_(std::move(sources)), losers_(sources_.size()), bracket_(2 * sources_.size()) {}
+      : sources_(std::move(sources)),
+        waiting_(sources_.size()),
+        losers_(sources_.size()),
+        bracket_(2 * sources_.size()) {}
 
   Status status() const override { return status_; }
 
@@ -72,6 +76,24 @@ class MergingIterator final : public RecordIterator {
     replay();
   }
 
+  std::span<const Record> next_batch() override {
+    if (!forward_) turn(/*forward=*/true);
+    if (winner_ == kNobody || !status_.is_ok()) return {};
+    // The winner's first record was the last one shown.
+    std::span<const Record>& shown = waiting_[winner_];
+    shown = shown.size() > 1 ? shown.subspan(1) : sources_[winner_]->next_batch();
+    winner_ = play_path(enter(winner_, shown)).source;
+    if (waiting_[winner_].empty() || !status_.is_ok()) {
+      winner_ = kNobody;
+      return {};
+    }
+    const std::span<const Record> lead = waiting_[winner_];
+    const std::span<const Record> second = waiting_[second_best()];
+    if (!second.empty() && !is_below(lead.back(), second.front())) return merge_waiting();
+    waiting_[winner_] = lead.last(1);
+    return lead;
+  }
+
  private:
   static constexpr uint32_t kNobody = UINT32_MAX;
   // All readers share the counters of a source, so one seek in so many is told, for all of them.
@@ -88,23 +110,23 @@ class MergingIterator final : public RecordIterator {
   // Puts every other source on the far side of the current record, so that the walk can go on the
   // other way. The current source stays.
   void turn(bool forward) {
-    const uint32_t current = winner_;
-    const Record here = sources_[current]->record();
+    const uint32_t stays = winner_;
+    const Record here = sources_[stays]->record();
     for (uint32_t i = 0; i < sources_.size(); ++i) {
-      if (i == current) continue;
+      if (i == stays) continue;
       RecordIterator& source = *sources_[i];
       if (forward) {
         source.seek(here.key, here.sequence);
         // Equal records of sources listed earlier were passed already.
-        if (i < current && is_at(source, here)) source.next();
+        if (i < stays && is_at(source, here)) source.next();
       } else {
         source.seek_for_prev(here.key, here.sequence);
-        if (i > current && is_at(source, here)) source.prev();
+        if (i > stays && is_at(source, here)) source.prev();
       }
     }
     restart(forward);
-    KVHOST_ASSERT(!status_.is_ok() || winner_ == current, "a turn lost its place");
-    winner_ = current;
+    KVHOST_ASSERT(!status_.is_ok() || winner_ == stays, "a turn lost its place");
+    winner_ = stays;
   }
 
   // Every source was looked into, and one had what was wanted.
@@ -132,13 +154,15 @@ class MergingIterator final : public RecordIterator {
     b.source ^= source;
   }
 
-  Player enter(uint32_t i) {
-    const RecordIterator& source = *sources_[i];
-    if (source.valid()) {
-      const uint64_t head = source.record().head;
-      return {forward_ ? head : ~head, i};
-    }
-    if (status_.is_ok()) status_ = source.status();
+  static bool is_below(const Record& a, const Record& b) {
+    return a.head == b.head ? a.key < b.key : a.head < b.head;
+  }
+
+  Player enter(uint32_t i) { return enter(i, sources_[i]->current()); }
+  Player enter(uint32_t i, std::span<const Record> records) {
+    waiting_[i] = records;
+    if (!records.empty()) return {forward_ ? records.front().head : ~records.front().head, i};
+    if (status_.is_ok()) status_ = sources_[i]->status();
     return {UINT64_MAX, i};
   }
 
@@ -149,11 +173,11 @@ class MergingIterator final : public RecordIterator {
   // Of players whose ranks are equal.
   bool wins_tie(uint32_t a, uint32_t b) const {
     if (a == kNobody || b == kNobody) return b == kNobody;
-    const RecordIterator& left = *sources_[a];
-    const RecordIterator& right = *sources_[b];
-    if (!left.valid() || !right.valid()) return left.valid() || (!right.valid() && a < b);
-    const int order = compare_internal(left.record().key, left.record().sequence,
-                                       right.record().key, right.record().sequence);
+    const std::span<const Record> left = waiting_[a];
+    const std::span<const Record> right = waiting_[b];
+    if (left.empty() || right.empty()) return !left.empty() || (right.empty() && a < b);
+    const int order =
+        compare_internal(left[0].key, left[0].sequence, right[0].key, right[0].sequence);
     if (order != 0) return (order < 0) == forward_;
     return (a < b) == forward_;
   }
@@ -176,11 +200,9 @@ class MergingIterator final : public RecordIterator {
     settle(bracket_[1].source);
   }
 
-  // The winner has moved: replays its path to the root.
-  void replay() {
-    const uint32_t mover = winner_;
-    Player champion = enter(mover);
-    for (std::size_t node = (mover + sources_.size()) / 2; node >= 1; node /= 2) {
+  // The matches from a source that has moved to the root; returns who wins them all.
+  Player play_path(Player champion) {
+    for (std::size_t node = (champion.source + sources_.size()) / 2; node >= 1; node /= 2) {
       Player& loser = losers_[node];
       bool changes = loser.rank < champion.rank;
       if (loser.rank == champion.rank) [[unlikely]] {
@@ -188,21 +210,48 @@ class MergingIterator final : public RecordIterator {
       }
       exchange_if(changes, loser, champion);
     }
-    settle(champion.source);
-    wins_ = champion.source == mover ? wins_ + 1 : 0;
+    return champion;
+  }
+
+  // The winner has taken a step.
+  void replay() {
+    const uint32_t mover = winner_;
+    settle(play_path(enter(mover)).source);
+    wins_ = winner_ == mover ? wins_ + 1 : 0;
     if (wins_ >= kWinsBeforeLead && forward_ && valid()) take_lead();
   }
 
-  // The second best lost to the winner itself, so it is on the winner's path.
-  void take_lead() {
+  // Ends with the last record of a source: to ask that one for more ends the life of its keys.
+  std::span<const Record> merge_waiting() {
+    batch_.resize(kBatchRecords);
+    Record* const first = batch_.data();
+    Record* next = first;
+    uint32_t winner = winner_;
+    while (true) {
+      std::span<const Record>& records = waiting_[winner];
+      *next++ = records.front();
+      if (records.size() == 1 || next == first + kBatchRecords) break;
+      records = records.subspan(1);
+      winner = play_path({records.front().head, winner}).source;
+    }
+    winner_ = winner;
+    return {first, next};
+  }
+
+  // It lost to the winner itself, so it is on the winner's path.
+  uint32_t second_best() const {
     Player second;
     for (std::size_t node = (winner_ + sources_.size()) / 2; node >= 1; node /= 2) {
       if (beats(losers_[node], second)) second = losers_[node];
     }
+    return second.source;
+  }
+
+  void take_lead() {
     const RecordIterator& winner = *sources_[winner_];
-    sure_steps_ = sources_[second.source]->valid()
-                      ? winner.steps_before(sources_[second.source]->record().key)
-                      : winner.steps_before(std::nullopt);
+    const std::span<const Record> second = waiting_[second_best()];
+    sure_steps_ = second.empty() ? winner.steps_before(std::nullopt)
+                                 : winner.steps_before(second.front().key);
     wins_ = 0;
   }
 
@@ -213,6 +262,9 @@ class MergingIterator final : public RecordIterator {
   }
 
   const std::vector<std::unique_ptr<RecordIterator>> sources_;
+  // By source: the record that it plays with, and the rest of its batch.
+  std::vector<std::span<const Record>> waiting_;
+  std::vector<Record> batch_;
   std::vector<Player> losers_;
   std::vector<Player> bracket_;  // of restart(): winners by node, leaves last
   uint32_t winner_ = kNobody;

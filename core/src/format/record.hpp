@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "format/key_head.hpp"
+
 namespace kvhost::engine {
 
 using SequenceNumber = uint64_t;
@@ -40,7 +42,7 @@ struct RangeTombstone {
 // Negative, zero or positive as (a_key, a_sequence) sorts before, at or after (b_key, b_sequence).
 inline int compare_internal(std::string_view a_key, SequenceNumber a_sequence,
                             std::string_view b_key, SequenceNumber b_sequence) {
-  if (const int by_key = a_key.compare(b_key); by_key != 0) return by_key;
+  if (const int by_key = compare_keys(a_key, b_key); by_key != 0) return by_key;
   if (a_sequence == b_sequence) return 0;
   return a_sequence > b_sequence ? -1 : 1;
 }

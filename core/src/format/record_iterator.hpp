@@ -10,12 +10,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "format/record.hpp"
 #include "kvhost/status.hpp"
 
 namespace kvhost::engine {
+
+// The most records that next_batch() returns.
+inline constexpr std::size_t kBatchRecords = 64;
 
 class RecordIterator {
  public:
@@ -34,6 +38,17 @@ class RecordIterator {
   virtual void next() = 0;
   virtual void prev() = 0;
   const Record& record() const { return *current_; }
+  // That record as a batch of one; none while the iterator is not valid.
+  std::span<const Record> current() const { return {current_, valid() ? 1U : 0U}; }
+
+  // Some records that follow the current one, or the last batch; none at the end and after an
+  // error. They live until the next call. The first call requires valid(); from then on, until a
+  // seek, nothing but next_batch() and status() may be asked. For long walks: each layer is called
+  // once for many records.
+  virtual std::span<const Record> next_batch() {
+    if (valid()) next();
+    return current();
+  }
 
   // How many records after the current one are at hand and have keys below `bound` (no bound: are
   // at hand). A merge need not look at its other sources for as many steps forward.

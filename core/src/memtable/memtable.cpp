@@ -5,6 +5,18 @@
 #include "base/assert.hpp"
 
 namespace kvhost::engine {
+namespace {
+
+std::optional<FoundRecord> visible_record(const Leaf* leaf, SequenceNumber max_sequence) {
+  if (leaf == nullptr) return std::nullopt;
+  const KeyVersion* version =
+      visible_version(leaf->newest.load(std::memory_order_acquire), max_sequence);
+  if (version == nullptr) return std::nullopt;
+  return FoundRecord{version->value(), version->sequence(), version->expires_at_ms(),
+                     version->type()};
+}
+
+}  // namespace
 
 void Memtable::add(const Record& record) {
   KVHOST_ASSERT(record.type == RecordType::kPut || record.type == RecordType::kTombstone,
@@ -30,13 +42,17 @@ void Memtable::note_sequence(SequenceNumber sequence) {
 }
 
 std::optional<FoundRecord> Memtable::get(std::string_view key, SequenceNumber max_sequence) const {
-  const Leaf* leaf = index_.find(key);
-  if (leaf == nullptr) return std::nullopt;
-  const KeyVersion* version =
-      visible_version(leaf->newest.load(std::memory_order_acquire), max_sequence);
-  if (version == nullptr) return std::nullopt;
-  return FoundRecord{version->value(), version->sequence(), version->expires_at_ms(),
-                     version->type()};
+  return visible_record(index_.find(key), max_sequence);
+}
+
+std::vector<std::optional<FoundRecord>> Memtable::get_together(
+    std::span<const std::string_view> keys, SequenceNumber max_sequence) const {
+  std::vector<std::optional<FoundRecord>> records;
+  records.reserve(keys.size());
+  for (const Leaf* leaf : index_.find_together(keys)) {
+    records.push_back(visible_record(leaf, max_sequence));
+  }
+  return records;
 }
 
 SequenceNumber Memtable::max_covering_tombstone(std::string_view key,

@@ -47,9 +47,12 @@ class Memtable {
   // The newest version of `key` with a number not above `max_sequence`, tombstones included. Range
   // tombstones are asked apart, and win when their number is higher.
   std::optional<FoundRecord> get(std::string_view key, SequenceNumber max_sequence) const;
+  // get() for each of `keys`, which wait for memory together.
+  std::vector<std::optional<FoundRecord>> get_together(std::span<const std::string_view> keys,
+                                                       SequenceNumber max_sequence) const;
   // Ahead of get() or add() of one key, see RadixTree.
   RadixTree::Walk begin_walk(std::string_view key) const { return index_.begin_walk(key); }
-  // Ahead of get() for several keys.
+  // Ahead of add() for several keys.
   void prefetch(std::span<const std::string_view> keys) const { index_.prefetch(keys); }
   // The newest number not above `snapshot` of a range tombstone that covers `key`; 0 = none.
   SequenceNumber max_covering_tombstone(std::string_view key, SequenceNumber snapshot) const;

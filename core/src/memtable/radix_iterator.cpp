@@ -77,6 +77,18 @@ void RadixIterator::next_key() {
   take_newest();
 }
 
+std::span<const Record> RadixIterator::next_batch() {
+  // Each record is a miss of the cache, in vain if the walk ends before it: batches begin small.
+  const std::size_t most = std::min(2 * batch_.size() + 1, kBatchRecords);
+  batch_.clear();
+  batch_.reserve(kBatchRecords);
+  while (valid() && batch_.size() < most) {
+    next();
+    if (valid()) batch_.push_back(record_);
+  }
+  return batch_;
+}
+
 void RadixIterator::prev() {
   KVHOST_ASSERT(valid(), "prev() of an iterator that is not valid");
   if (chain_leaf_ != leaf_) {

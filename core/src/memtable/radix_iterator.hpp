@@ -24,6 +24,7 @@ class RadixIterator final : public RecordIterator {
   void seek_for_prev(std::string_view key, SequenceNumber sequence) override;
   void next() override;
   void prev() override;
+  std::span<const Record> next_batch() override;
   // To the newest version of the next key. Requires valid().
   void next_key();
   Status status() const override { return Status::ok(); }
@@ -56,6 +57,7 @@ class RadixIterator final : public RecordIterator {
   std::size_t chain_at_ = 0;
   const Leaf* chain_leaf_ = nullptr;
   Record record_;
+  std::vector<Record> batch_;
 };
 
 }  // namespace kvhost::engine

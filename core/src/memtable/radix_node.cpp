@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "base/assert.hpp"
+#include "base/prefetch.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -125,8 +126,8 @@ void prefetch_all(const Kind* node) {
   for (unsigned i = 0; i < count; ++i) {
     const TreePointer child = node->children[i].load(std::memory_order_relaxed);
     const char* at = reinterpret_cast<const char*>(child & ~TreePointer{1});
-    __builtin_prefetch(at);
-    __builtin_prefetch(at + kCacheLine);
+    prefetch_line(at);
+    prefetch_line(at + kCacheLine);
   }
 }
 

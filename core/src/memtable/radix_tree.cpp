@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "base/prefetch.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -21,7 +22,23 @@ std::size_t common_prefix(std::string_view a, std::string_view b) {
 uint8_t byte_at(std::string_view key, std::size_t at) { return static_cast<uint8_t>(key[at]); }
 
 // Walks that are under way together.
-constexpr std::size_t kWalks = 16;
+constexpr std::size_t kWalks = 32;
+
+// Calls arrive(index, leaf) for each key whose walk ends at a leaf, which may be another key's.
+template <typename Arrive>
+void walk_together(const RadixTree& tree, std::span<const std::string_view> keys, Arrive arrive) {
+  std::array<RadixTree::Walk, kWalks> walks;
+  for (std::size_t first = 0; first < keys.size(); first += kWalks) {
+    const std::size_t count = std::min(keys.size() - first, kWalks);
+    for (std::size_t i = 0; i < count; ++i) walks[i] = tree.begin_walk(keys[first + i]);
+    for (bool goes_on = true; std::exchange(goes_on, false);) {
+      for (std::size_t i = 0; i < count; ++i) {
+        if (is_leaf(walks[i].at)) arrive(first + i, as_leaf(walks[i].at));
+        goes_on |= RadixTree::step(walks[i]);
+      }
+    }
+  }
+}
 
 }  // namespace
 
@@ -56,7 +73,7 @@ bool RadixTree::step(Walk& walk) {
   const TreePointer at = std::exchange(walk.at, 0);
   if (at == 0) return false;
   if (is_leaf(at)) {
-    __builtin_prefetch(as_leaf(at)->newest.load(std::memory_order_relaxed));
+    prefetch_line(as_leaf(at)->newest.load(std::memory_order_relaxed));
     return false;
   }
   const Node* const node = as_node(at);
@@ -70,29 +87,23 @@ bool RadixTree::step(Walk& walk) {
   if (walk.at == 0) return false;
   const char* const next = is_leaf(walk.at) ? reinterpret_cast<const char*>(as_leaf(walk.at))
                                             : reinterpret_cast<const char*>(as_node(walk.at));
-  __builtin_prefetch(next);
-  __builtin_prefetch(next + 64);
+  prefetch_line(next);
+  prefetch_line(next + 64);
   // All of a small node: which of its lines is wanted is known when the first has come.
-  if (!is_leaf(walk.at)) __builtin_prefetch(next + 128);
+  if (!is_leaf(walk.at)) prefetch_line(next + 128);
   return true;
 }
 
+std::vector<const Leaf*> RadixTree::find_together(std::span<const std::string_view> keys) const {
+  std::vector<const Leaf*> leaves(keys.size());
+  walk_together(*this, keys, [&](std::size_t index, const Leaf* leaf) {
+    if (leaf->key() == keys[index]) leaves[index] = leaf;
+  });
+  return leaves;
+}
+
 void RadixTree::prefetch(std::span<const std::string_view> keys) const {
-  std::array<Walk, kWalks> walks;
-  while (!keys.empty()) {
-    std::size_t count = std::min(keys.size(), kWalks);
-    for (std::size_t i = 0; i < count; ++i) walks[i] = begin_walk(keys[i]);
-    keys = keys.subspan(count);
-    while (count > 0) {
-      for (std::size_t i = 0; i < count;) {
-        if (step(walks[i])) {
-          ++i;
-        } else {
-          walks[i] = walks[--count];
-        }
-      }
-    }
-  }
+  walk_together(*this, keys, [](std::size_t, const Leaf*) {});
 }
 
 void RadixTree::insert(const Record& record) {

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "base/arena.hpp"
 #include "format/record.hpp"
@@ -40,7 +41,9 @@ class RadixTree {
   // something else meanwhile. False at the end: the key's newest version is on its way. Harmless
   // afterwards.
   static bool step(Walk& walk);
-  // Brings near what find() will touch for each of `keys`: their walks wait for memory together.
+  // find() for each of `keys`: their walks wait for memory together.
+  std::vector<const Leaf*> find_together(std::span<const std::string_view> keys) const;
+  // The same walks, to bring near what insert() will touch.
   void prefetch(std::span<const std::string_view> keys) const;
 
  private:

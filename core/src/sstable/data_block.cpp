@@ -3,6 +3,8 @@
 #include <bit>
 #include <cstring>
 
+#include "base/prefetch.hpp"
+
 #if defined(__SSE2__)
 #include <emmintrin.h>
 #endif
@@ -182,6 +184,31 @@ std::optional<std::size_t> DataBlock::find_first(std::string_view suffix, uint64
     if (this->tag(from) == tag && is_key(from, suffix, suffix_head)) return from;
   }
   return std::nullopt;
+}
+
+void DataBlock::prefetch_tags() const {
+  constexpr std::size_t kLine = 64;
+  for (std::size_t at = 0; at < entries_; at += kLine) prefetch_line(tags_ + at);
+  prefetch_line(tags_ + entries_ - 1);
+  prefetch_line(prefix_);
+  prefetch_line(prefix_ + prefix_size_);
+}
+
+void DataBlock::prefetch_tagged(uint8_t tag) const {
+  const std::string_view tags(tags_, entries_);
+  const auto wanted = static_cast<char>(tag);
+  for (auto entry = tags.find(wanted); entry != tags.npos; entry = tags.find(wanted, entry + 1)) {
+    prefetch_line(heads_ + entry * kHeadBytes);
+    prefetch_line(sequences_ + entry * sequence_width_);
+    if (key_width_ == 0 && value_width_ == 0) {
+      prefetch(entry);
+    } else {
+      // Where its bytes lie would have to be waited for.
+      prefetch_line(suffix_sizes_ + entry * key_width_);
+      prefetch_line(tail_ends_ + entry * key_width_);
+      prefetch_line(value_ends_ + entry * value_width_);
+    }
+  }
 }
 
 DataBlock::Match DataBlock::find(std::string_view key, uint8_t tag,

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "base/coding.hpp"
+#include "base/prefetch.hpp"
 #include "format/key_head.hpp"
 #include "format/record.hpp"
 
@@ -87,15 +88,25 @@ class DataBlock {
     return {values_ + begin, column(value_ends_, value_width_, entry) - begin};
   }
   uint64_t head(std::size_t entry) const { return load_fixed64(heads_ + entry * kHeadBytes); }
+  // What follows prefix and head in the key.
+  std::string_view tail(std::size_t entry) const {
+    if (key_width_ == 0) return {tails_ + entry * tail_size_, tail_size_};
+    const uint64_t begin = entry == 0 ? 0 : column(tail_ends_, key_width_, entry - 1);
+    return {tails_ + begin, column(tail_ends_, key_width_, entry) - begin};
+  }
   uint8_t tag(std::size_t entry) const { return static_cast<uint8_t>(tags_[entry]); }
   std::size_t key_size(std::size_t entry) const { return prefix_size_ + suffix_size(entry); }
   // Brings the rest of the key and the value near: they lie in lines of their own.
   void prefetch(std::size_t entry) const {
     const std::string_view bytes = value(entry);
-    __builtin_prefetch(tail(entry).data());
-    __builtin_prefetch(bytes.data());
-    __builtin_prefetch(bytes.data() + bytes.size());
+    prefetch_line(tail(entry).data());
+    prefetch_line(bytes.data());
+    prefetch_line(bytes.data() + bytes.size() / 2);
+    prefetch_line(bytes.data() + bytes.size());
   }
+  // Ahead of find(), one after the other: the tags and the prefix; the entries that have `tag`.
+  void prefetch_tags() const;
+  void prefetch_tagged(uint8_t tag) const;
   // Writes the key to `to`, which has room for key_size() + 8 bytes and holds the prefix already.
   void store_suffix(std::size_t entry, char* to) const {
     store_head(to + prefix_size_, head(entry));
@@ -103,6 +114,12 @@ class DataBlock {
     std::memcpy(to + prefix_size_ + kHeadBytes, rest.data(), rest.size());
   }
   std::string key(std::size_t entry) const;
+  // The entry whose key the caller has put together; `prefix_head` is key_head(prefix()).
+  Record record(std::size_t entry, std::string_view key, uint64_t prefix_head) const {
+    const uint64_t whole_head =
+        prefix_size_ >= kHeadBytes ? prefix_head : prefix_head | head(entry) >> (8 * prefix_size_);
+    return {key, value(entry), sequence(entry), type(entry), expires_at_ms(entry), whole_head};
+  }
 
  private:
   static uint64_t column(const char* from, uint8_t width, std::size_t entry) {
@@ -121,11 +138,6 @@ class DataBlock {
   }
   std::size_t suffix_size(std::size_t entry) const {
     return key_width_ == 0 ? suffix_size_ : column(suffix_sizes_, key_width_, entry);
-  }
-  std::string_view tail(std::size_t entry) const {
-    if (key_width_ == 0) return {tails_ + entry * tail_size_, tail_size_};
-    const uint64_t begin = entry == 0 ? 0 : column(tail_ends_, key_width_, entry - 1);
-    return {tails_ + begin, column(tail_ends_, key_width_, entry) - begin};
   }
   bool is_key(std::size_t entry, std::string_view suffix, uint64_t suffix_head) const {
     return head(entry) == suffix_head && suffix_size(entry) == suffix.size() &&

@@ -14,6 +14,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/prefetch.hpp"
+
 namespace kvhost::engine {
 
 class FilterBuilder {
@@ -62,7 +64,7 @@ class Filter {
     return are_set != 0;
   }
   void prefetch(uint64_t hash) const {
-    if (lines_ != 0) __builtin_prefetch(bytes_ + line_of(hash, lines_) * kLineBytes);
+    if (lines_ != 0) prefetch_line(bytes_ + line_of(hash, lines_) * kLineBytes);
   }
 
  private:

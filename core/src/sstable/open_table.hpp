@@ -61,6 +61,9 @@ class OpenTable {
   void prefetch_block(std::size_t index) const {
     if (cache_ != nullptr && index < fences_.blocks()) cache_->prefetch_block(index);
   }
+  bool seems_cached(std::size_t index) const {
+    return cache_ != nullptr && index < fences_.blocks() && cache_->seems_cached(index);
+  }
   // The block if the cache holds it, else an empty pin.
   PinnedBlock cached_block(std::size_t index) const {
     return cache_ == nullptr ? PinnedBlock() : cache_->get(index);

@@ -107,9 +107,9 @@ Status TableBuilder::Impl::add(const Record& record) {
                 " bytes, a table takes at most " + std::to_string(kMaxRecordBytes)};
   }
   const bool is_first = properties_.entries == 0;
-  const bool is_new_key = is_first || record.key != last_key_;
+  const bool is_new_key = is_first || !is_same_key(record.key, last_key_);
   if (is_new_key) {
-    KVHOST_ASSERT(is_first || last_key_ < record.key, "records came out of order");
+    KVHOST_ASSERT(is_first || compare_keys(last_key_, record.key) < 0, "records came out of order");
     last_hash_ = key_hash(record.key);
     filter_.add(last_hash_);
     ++properties_.distinct_keys;

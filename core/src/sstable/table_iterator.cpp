@@ -55,6 +55,20 @@ void TableIterator::next() {
   if (go_to_block(block_index_ + 1)) show(0);
 }
 
+std::span<const Record> TableIterator::next_batch() {
+  std::size_t first = entry_ + 1;
+  if (!status_.is_ok()) return {};
+  if (first == block_.entries()) {
+    if (!go_to_block(block_index_ + 1)) return {};
+    first = 0;
+  }
+  table_.prefetch_block(block_index_ + 1);
+  table_.prefetch_slot(block_index_ + 2);
+  const std::span<const Record> records = batch_.decode(block_, first);
+  entry_ = first + records.size() - 1;
+  return records;
+}
+
 void TableIterator::prev() {
   KVHOST_ASSERT(valid(), "prev() of an iterator that is not valid");
   if (entry_ > 0) return show(entry_ - 1);
@@ -145,14 +159,7 @@ void TableIterator::show(std::size_t entry) {
   if (key_.size() < size + kHeadBytes) key_.resize(size + kHeadBytes);
   block_.store_suffix(entry, key_.data());
   entry_ = entry;
-  record_.key = std::string_view(key_.data(), size);
-  record_.head = block_.prefix().size() >= kHeadBytes
-                     ? prefix_head_
-                     : prefix_head_ | block_.head(entry) >> (8 * block_.prefix().size());
-  record_.value = block_.value(entry);
-  record_.sequence = block_.sequence(entry);
-  record_.type = block_.type(entry);
-  record_.expires_at_ms = block_.expires_at_ms(entry);
+  record_ = block_.record(entry, {key_.data(), size}, prefix_head_);
   current_ = &record_;
 }
 

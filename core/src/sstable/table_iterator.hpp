@@ -12,6 +12,7 @@
 
 #include "cache/block_cache.hpp"
 #include "format/record_iterator.hpp"
+#include "sstable/block_batch.hpp"
 #include "sstable/data_block.hpp"
 #include "sstable/open_table.hpp"
 #include "sstable/table_reader.hpp"
@@ -29,6 +30,7 @@ class TableIterator final : public RecordIterator {
   void seek_for_prev(std::string_view key, SequenceNumber sequence) override;
   void next() override;
   void prev() override;
+  std::span<const Record> next_batch() override;
   std::size_t steps_before(std::optional<std::string_view> bound) const override;
   void prepare_seek(std::string_view key) override;
   Status status() const override { return status_; }
@@ -61,6 +63,7 @@ class TableIterator final : public RecordIterator {
   std::string key_;
   uint64_t prefix_head_ = 0;
   Record record_;
+  BlockBatch batch_;
   // Several blocks read at once, past the cache: the file's bytes from chunk_begin_.
   BlockBuffer chunk_;
   uint64_t chunk_begin_ = 0;

@@ -26,24 +26,36 @@ Result<std::optional<TableHit>> TableReader::get(std::string_view key, SequenceN
   return get_past_filter(key, max_sequence, hash, options);
 }
 
-std::size_t TableReader::locate(std::string_view key) const {
-  if (file_->fences().blocks() == 0) return 0;
-  const std::size_t block = file_->fences().find(key);
-  file_->prefetch_slot(block);
-  return block;
+LocatedBlock TableReader::locate(std::string_view key) const {
+  if (blocks() == 0) return {};
+  const std::size_t index = file_->fences().find(key);
+  file_->prefetch_slot(index);
+  return {index, {}};
 }
 
-void TableReader::prefetch_block(std::size_t block) const {
-  if (block < file_->fences().blocks()) file_->prefetch_block(block);
+void TableReader::prefetch_block(const LocatedBlock& block) const {
+  file_->prefetch_block(block.index);
 }
 
-Result<std::optional<TableHit>> TableReader::get_at(std::size_t block_index, std::string_view key,
+void TableReader::prefetch_tags(LocatedBlock& block) const {
+  // A miss is counted where the block is loaded.
+  if (!file_->seems_cached(block.index)) return;
+  block.pin = file_->cached_block(block.index);
+  if (block.pin) DataBlock(block.pin.view()).prefetch_tags();
+}
+
+void TableReader::prefetch_entry(const LocatedBlock& block, uint64_t hash) {
+  if (block.pin) DataBlock(block.pin.view()).prefetch_tagged(key_tag(hash));
+}
+
+Result<std::optional<TableHit>> TableReader::get_at(LocatedBlock&& located, std::string_view key,
                                                     SequenceNumber max_sequence, uint64_t hash,
                                                     const TableReadOptions& options) const {
   const Fences& fences = file_->fences();
   if (fences.blocks() == 0) return std::optional<TableHit>();
-  for (std::size_t index = block_index;; ++index) {
-    Result<PinnedBlock> pin = options.cache_only
+  for (std::size_t index = located.index;; ++index) {
+    Result<PinnedBlock> pin = located.pin ? Result<PinnedBlock>(std::move(located.pin))
+                              : options.cache_only
                                   ? file_->load_block_at_once(index, options.fill_cache)
                                   : file_->load_block(index, options.fill_cache);
     if (!pin) return pin.error();

@@ -36,6 +36,12 @@ struct TableHit {
   bool needs_disk = false;
 };
 
+// The block that a key begins in.
+struct LocatedBlock {
+  std::size_t index = 0;
+  PinnedBlock pin;  // where prefetch_tags() found it in the cache
+};
+
 struct TableReadOptions {
   // False leaves the cache as it is: for compactions and checks.
   bool fill_cache = true;
@@ -72,13 +78,16 @@ class TableReader {
                                                   const TableReadOptions& options = {}) const {
     return get_at(locate(key), key, max_sequence, hash, options);
   }
-  Result<std::optional<TableHit>> get_at(std::size_t block, std::string_view key,
+  Result<std::optional<TableHit>> get_at(LocatedBlock&& block, std::string_view key,
                                          SequenceNumber max_sequence, uint64_t hash,
                                          const TableReadOptions& options = {}) const;
   // The block that `key` begins in, whose slot in the cache is brought near.
-  std::size_t locate(std::string_view key) const;
-  // Brings a located block near, when its slot has had time to arrive.
-  void prefetch_block(std::size_t block) const;
+  LocatedBlock locate(std::string_view key) const;
+  // Bring near what get_at() reads of a cached block, in this order: each reads what the one before
+  // has fetched, so others' steps belong in between.
+  void prefetch_block(const LocatedBlock& block) const;
+  void prefetch_tags(LocatedBlock& block) const;
+  static void prefetch_entry(const LocatedBlock& block, uint64_t hash);
   // Brings the filter line of a key near, ahead of may_contain() or get().
   void prefetch_filter(uint64_t hash) const;
   // False: no version of the key is here. get() asks this itself.

@@ -86,22 +86,23 @@ class Verifier {
     const std::size_t block = iterator.block_index();
     const uint64_t offset = table_.fences().handle(block).offset;
     const bool is_first = found_.entries == 0;
-    if (!is_first &&
-        compare_internal(last_key_, last_sequence_, record.key, record.sequence) >= 0) {
+    const int order = is_first ? -1 : compare_keys(last_key_, record.key);
+    if (order > 0 || (order == 0 && last_sequence_ <= record.sequence)) {
       return damaged(offset, "records are out of order: after sequence " +
                                  std::to_string(last_sequence_) + " comes " +
                                  std::to_string(record.sequence));
     }
     if (block != last_block_) {
-      if (record.key < table_.fences().fence(block))
-        return damaged(offset, "block begins before its fence");
-      if (table_.fences().continues(block) != (!is_first && last_key_ == record.key)) {
-        return damaged(offset, "fence is marked wrongly");
+      const Fences& fences = table_.fences();
+      const std::string fence = fences.fence(block);
+      // Keys are in order, so the last one of a block speaks for all.
+      if (!is_first && !fences.continues(block) && last_key_ >= fence) {
+        return damaged(fences.handle(last_block_).offset,
+                       "block holds a key beyond the next fence");
       }
-    }
-    if (block + 1 < table_.fences().blocks() && !table_.fences().continues(block + 1) &&
-        record.key >= table_.fences().fence(block + 1)) {
-      return damaged(offset, "block holds a key beyond the next fence");
+      if (record.key < fence) return damaged(offset, "block begins before its fence");
+      if (fences.continues(block) != (order == 0))
+        return damaged(offset, "fence is marked wrongly");
     }
     const uint64_t hash = key_hash(record.key);
     if (iterator.tag() != key_tag(hash)) {
@@ -110,13 +111,13 @@ class Verifier {
     if (!table_.filter().may_contain(hash)) {
       return damaged(table_.footer().filter.offset, "filter lacks a key of the table");
     }
-    count(record, hash, is_first);
+    count(record, hash, /*is_new_key=*/order != 0);
     last_block_ = block;
     return Status::ok();
   }
 
-  void count(const Record& record, uint64_t hash, bool is_first) {
-    if (is_first || record.key != last_key_) ++found_.distinct_keys;
+  void count(const Record& record, uint64_t hash, bool is_new_key) {
+    if (is_new_key) ++found_.distinct_keys;
     ++found_.entries;
     found_.tombstones += record.type == RecordType::kTombstone ? 1 : 0;
     found_.raw_key_bytes += record.key.size();

@@ -57,6 +57,14 @@ class FilesIterator final : public RecordIterator {
     }
     skip_forward();
   }
+  std::span<const Record> next_batch() override {
+    if (inner_ == nullptr) return {};
+    if (const auto records = inner_->next_batch(); !records.empty()) return records;
+    if (!inner_->status().is_ok()) return {};
+    if (open(index_ + 1)) inner_->seek_to_first();
+    skip_forward();
+    return current();
+  }
   void prev() override {
     inner_->prev();
     skip_back();

@@ -22,6 +22,14 @@ constexpr std::size_t kReservedArguments = 1024;
 constexpr int64_t kMaxStrangersArguments = 10;
 constexpr int64_t kMaxStrangersBulk = 16384;
 
+// Every word of a command has a length before it, mostly of one or two digits.
+inline std::optional<int64_t> parse_length(std::string_view text) {
+  const auto digit = [text](std::size_t at) { return static_cast<unsigned>(text[at] - '0'); };
+  if (text.size() == 1 && digit(0) < 10) return digit(0);
+  if (text.size() == 2 && digit(0) - 1 < 9 && digit(1) < 10) return 10 * digit(0) + digit(1);
+  return parse_integer(text);
+}
+
 }  // namespace
 
 void RequestParser::forget(bool keeps_command) {
@@ -128,7 +136,7 @@ RequestParser::Step RequestParser::read_count() {
     wanted_ = 0;
     return Step::kNeedsMore;
   }
-  const auto count = parse_integer(line.substr(1));
+  const auto count = parse_length(line.substr(1));
   if (!count || *count > std::numeric_limits<int32_t>::max()) {
     return fail("invalid multibulk length");
   }
@@ -163,7 +171,7 @@ RequestParser::Step RequestParser::read_bulk() {
     if (line.empty() || line[0] != '$') {
       return fail(std::string("expected '$', got '") + (line.empty() ? '\r' : line[0]) + "'");
     }
-    const auto size = parse_integer(line.substr(1));
+    const auto size = parse_length(line.substr(1));
     if (!size || *size < 0 || static_cast<uint64_t>(*size) > limits_.max_bulk_bytes) {
       return fail("invalid bulk length");
     }

@@ -1,4 +1,5 @@
 // Range deletes, iterators both ways, snapshots.
+#include "base/random.hpp"
 #include "engine_story.hpp"
 
 using namespace kvhost;                   // NOLINT(*-build-using-namespace)
@@ -153,4 +154,56 @@ TEST_CASE("an iterator keeps its state, files included, through everything") {
   CHECK((*it)->status().is_ok());
   CHECK(rows == 101);
   CHECK(story.scan().empty());
+}
+
+TEST_CASE("a long scan and a read of many keys show what single reads do") {
+  const uint64_t seed = random_seed();
+  INFO("seed " << seed);
+  Random random(seed);
+  // Keys that differ within their heads, behind them, and behind more than a batch has room for.
+  const std::size_t shared = GENERATE(0, 20, 5000);
+  const bool deletes_a_range = GENERATE(false, true);
+  std::vector<std::string> keys;
+  for (int i = 1000; i < 1700; ++i) keys.push_back(std::string(shared, 'k') + std::to_string(i));
+
+  Story story;
+  std::unique_ptr<Snapshot> earlier;
+  for (int round = 0; round < 4; ++round) {
+    story.flush();
+    if (round == 2) earlier = story.engine().snapshot();
+    if (round == 3 && deletes_a_range) story.erase_range(keys[400], keys[420]);
+    WriteBatch batch;
+    for (int i = 0; i < 400; ++i) {
+      const std::string& key = keys[random.one_in(20) ? 300 : random.below(keys.size())];
+      const Expiry expiry = random.one_in(10) ? Expiry{Expiry::Kind::kAt, 1} : Expiry{};
+      batch.put(0, key, std::to_string(random.below(100'000)), expiry);
+      if (random.one_in(10)) batch.erase(0, key);
+    }
+    story.write(batch);
+  }
+
+  keys.resize(600 + random.below(100));
+  std::vector<KeyRef> wanted;
+  for (const std::string& key : keys) wanted.push_back({0, key});
+  for (const Snapshot* snapshot : {earlier.get(), static_cast<Snapshot*>(nullptr)}) {
+    ReadOptions how;
+    how.snapshot = snapshot;
+    const auto together = story.engine().multi_get(how, wanted).value();
+    const auto scan = story.engine().iterator(how, Range{0, "", keys.back() + '\0'}).value();
+    scan->seek_to_first();
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      const std::string value = story.get(keys[i], snapshot);
+      REQUIRE(value == (together[i].found() ? together[i].value.view() : "(absent)"));
+      if (!together[i].found()) continue;
+      if (i > 200 && random.one_in(200)) {
+        scan->prev();
+        scan->next();
+      }
+      REQUIRE((scan->valid() && scan->key() == keys[i] && scan->value() == value));
+      REQUIRE(scan->version() == together[i].version);
+      scan->next();
+    }
+    CHECK(!scan->valid());
+    CHECK(scan->status().is_ok());
+  }
 }

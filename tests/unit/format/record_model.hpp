@@ -166,6 +166,23 @@ inline void walk_like_the_model(RecordIterator& iterator, const RecordModel& mod
         check("seek_for_prev");
         break;
       }
+      case 4:
+        if (!iterator.valid()) break;
+        ++expected;
+        for (uint64_t batches = 1 + random.below(12); batches > 0; --batches) {
+          const std::span<const Record> batch = iterator.next_batch();
+          REQUIRE(batch.size() <= kBatchRecords);
+          REQUIRE(batch.empty() == (expected == records.end()));
+          for (const Record& record : batch) {
+            REQUIRE((expected != records.end() && record.head == key_head(record.key) &&
+                     owned(record) == expected->second));
+            ++expected;
+          }
+        }
+        iterator.seek_to_first();
+        expected = records.begin();
+        check("a seek after batches");
+        break;
       default:
         for (uint64_t run = random.below(12); run > 0 && iterator.valid(); --run) {
           if (random.one_in(2)) {

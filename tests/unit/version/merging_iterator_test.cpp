@@ -105,8 +105,14 @@ TEST_CASE("merging iterator: a source that fails ends the walk with its error") 
   sources.push_back(std::make_unique<FailingIterator>(3));
   const auto merged = make_merging_iterator(std::move(sources));
   merged->seek_to_first();
-  int records = 0;
-  for (; merged->valid(); merged->next()) ++records;
+  std::size_t records = 0;
+  SECTION("by steps") {
+    for (; merged->valid(); merged->next()) ++records;
+  }
+  SECTION("by batches") {
+    for (auto batch = merged->current(); !batch.empty(); batch = merged->next_batch())
+      records += batch.size();
+  }
   CHECK(records < 10);
   CHECK(merged->status().code() == StatusCode::IO_ERROR);
 }
