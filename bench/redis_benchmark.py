@@ -2,6 +2,7 @@
 """redis-benchmark against a node and against redis-server, in turns, so that both meet the same machine.
 
   redis_benchmark.py BUILD_DIRECTORY [--keys N] [--rounds N] [--seconds S] [--json FILE] [--null PROGRAM]
+                     [--tests ping,set,…] [--pipelines 1,16]
   or  scripts/bench --resp
 
 redis-server keeps an append-only file and syncs it every second; the node has wal_sync = "interval". 50 clients,
@@ -27,8 +28,6 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "resp"))
 from resp_pair import Node, RedisServer, WorkFolder, free_port, wait_for  # noqa: E402
 
-TESTS = ("ping", "set", "get", "incr", "mset")
-PIPELINES = (1, 16)
 NAMES = ("redis", "kvhost")
 RESAMPLES = 2000
 MOST_QUIET_S = 10
@@ -79,8 +78,8 @@ def wait_until_quiet(server):
 
 def measure(servers, arguments, speeds, results):
     """One round: every row, on one server after the other."""
-    for pipeline in PIPELINES:
-        for test in TESTS:
+    for pipeline in map(int, arguments.pipelines.split(",")):
+        for test in arguments.tests.split(","):
             for name, server in servers:
                 # As many requests as the last time took long enough.
                 speed = speeds.get((pipeline, test, name), 20_000 * min(pipeline, 8))
@@ -128,6 +127,8 @@ def main():
     parser.add_argument("--keys", type=int, default=1_000_000)
     parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--seconds", type=float, default=1.5)
+    parser.add_argument("--tests", default="ping,set,get,incr,mset")
+    parser.add_argument("--pipelines", default="1,16")
     parser.add_argument("--json")
     parser.add_argument("--null", type=os.path.abspath, metavar="PROGRAM")
     arguments = parser.parse_args()

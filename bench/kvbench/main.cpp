@@ -54,7 +54,11 @@ std::vector<std::string> split(const std::string& list) {
 constexpr std::string_view kPolicyPrefix = "kvhost_";
 bool is_policy(const std::string& engine) { return engine.rfind(kPolicyPrefix, 0) == 0; }
 
+// RocksDB built for release, with large values in blob files.
+constexpr std::string_view kBlobPeer = "rocksdb_blob";
+
 fs::path worker(const fs::path& programs, const std::string& engine) {
+  if (engine == kBlobPeer) return worker(programs, "rocksdb_release");
   return programs / ("kvbench_worker_" + (is_policy(engine) ? "kvhost" : engine));
 }
 
@@ -76,6 +80,7 @@ std::vector<std::string> command(const Session& session, const Row& row, const s
           "cache_mb=" + std::to_string(row.cache_mb),
           "memtable_mb=" + std::to_string(row.memtable_mb),
           "lz4=" + std::to_string(session.lz4 ? 1 : 0),
+          "blobs=" + std::to_string(engine == kBlobPeer ? 1 : 0),
           "warm=" + std::to_string(row.memory_limit_mb == 0 ? 1 : 0),
           "seed=" + std::to_string(round + 1)};
 }
@@ -214,7 +219,7 @@ int main_of_kvbench(int argc, char** argv) {
       "dir", po::value(&directory), "where databases are made (./kvbench-data)")(
       "peers", po::value(&peers),
       "engines to compare with, or all (rocksdb-release; without it rocksdb-debian); "
-      "kvhost-tiered, "
+      "rocksdb-blob has BlobDB on; kvhost-tiered, "
       "kvhost-lazy-leveled and kvhost-time-window are our own under other policies")(
       "lz4", "compress everywhere")("json", po::value(&outputs.json_file),
                                     "write the result there")("svg", po::value(&outputs.svg_file),

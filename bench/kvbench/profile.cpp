@@ -10,6 +10,14 @@ Row row(const char* name, const char* workload) {
   return made;
 }
 
+// A row whose speed does not depend on how long it runs takes so many operations, however many keys
+// there are.
+Row steady(const char* workload, uint64_t operations) {
+  Row made = row(workload, workload);
+  made.operations = operations;
+  return made;
+}
+
 Row with_threads(Row base, uint32_t threads) {
   base.name += "-" + std::to_string(threads) + "t";
   base.threads = threads;
@@ -51,21 +59,21 @@ std::vector<Row> quick_profile() {
           synced(1, 4000),
           synced(2, 8000),
           synced(8, 16000),
-          row("readrandom", "readrandom"),
-          with_threads(row("readrandom", "readrandom"), 2),
-          row("readmissing", "readmissing"),
-          row("multiget", "multiget"),
+          steady("readrandom", 500'000),
+          with_threads(steady("readrandom", 500'000), 2),
+          steady("readmissing", 2'000'000),
+          steady("multiget", 500'000),
           row("readseq", "readseq"),
           row("readreverse", "readreverse"),
-          row("seek", "seek"),
-          row("seek10", "seek10"),
-          row("seek100", "seek100"),
+          steady("seek", 250'000),
+          steady("seek10", 250'000),
+          steady("seek100", 50'000),
           with_threads(row("readwhilewriting", "readwhilewriting"), 2),
           row("ycsba", "ycsba"),
-          row("ycsbb", "ycsbb"),
-          row("ycsbc", "ycsbc"),
-          row("ycsbd", "ycsbd"),
-          row("ycsbe", "ycsbe"),
+          steady("ycsbb", 500'000),
+          steady("ycsbc", 500'000),
+          steady("ycsbd", 500'000),
+          steady("ycsbe", 100'000),
           row("ycsbf", "ycsbf"),
           row("deleterandom", "deleterandom"),
           row("scandeleted", "scandeleted"),
@@ -78,11 +86,11 @@ std::vector<Row> quick_profile() {
 std::vector<Row> full_profile() {
   std::vector<Row> rows;
   for (Row made : quick_profile()) {
-    if (made.value_bytes == 100 && !made.sync) {
+    if (made.value_bytes == 100 && !made.sync && made.memory_limit_mb == 0) {
       made.keys = 10'000'000;
       made.cache_mb = 2048;
     }
-    rows.push_back(made);
+    if (made.value_bytes == 100) rows.push_back(made);
   }
   for (const char* workload : {"fillrandom", "readrandom"}) {
     for (const uint32_t threads : {4U, 8U}) {

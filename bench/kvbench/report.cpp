@@ -74,8 +74,9 @@ json::object compare(const Row& row, const std::string& peer, const Samples& our
                    {"ratio_lo", ratio.low},
                    {"ratio_hi", ratio.high},
                    {"limit_fraction", limit > 0 ? speed / limit : 0.0}};
-  for (const char* name : {"ops_per_s", "p50_us", "p99_us", "p999_us", "longest_stall_ms",
-                           "cpu_us_per_op", "peak_memory_bytes", "write_amp", "space_amp"}) {
+  for (const char* name :
+       {"ops_per_s", "p50_us", "p99_us", "p999_us", "longest_stall_ms", "cpu_us_per_op",
+        "peak_memory_bytes", "write_amp", "space_amp", "open_ms"}) {
     out[name] = median(column(ours, name));
     out[std::string("peer_") + name] = median(column(theirs, name));
   }

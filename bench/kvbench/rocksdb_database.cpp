@@ -72,6 +72,12 @@ rocksdb::Options best_options(const Settings& settings) {
   options.bytes_per_sync = uint64_t{1} << 20;
   // Its two stages help from two writers on; a single one only pays for them.
   options.enable_pipelined_write = settings.threads >= 2;
+  options.enable_blob_files = settings.blobs;
+  options.enable_blob_garbage_collection = settings.blobs;
+  options.min_blob_size = 1024;
+  options.blob_cache = table.block_cache;
+  options.blob_compression_type =
+      settings.compress ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
   options.statistics = nullptr;
   options.compression = settings.compress ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
   return options;
@@ -131,7 +137,9 @@ class RocksdbDatabase final : public Database {
   uint64_t table_bytes() override {
     uint64_t bytes = 0;
     db_->GetIntProperty("rocksdb.total-sst-files-size", &bytes);
-    return bytes;
+    uint64_t blob_bytes = 0;
+    db_->GetIntProperty("rocksdb.total-blob-file-size", &blob_bytes);
+    return bytes + blob_bytes;
   }
 
  private:

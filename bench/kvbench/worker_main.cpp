@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <boost/json/src.hpp>
+#include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
@@ -124,10 +125,14 @@ int main_of_worker(int argc, char** argv) {
   settings.memtable_bytes = number(numbers, "memtable_mb", 64) << 20;
   settings.compress = number(numbers, "lz4", 0) != 0;
   settings.sync = number(numbers, "sync", 0) != 0;
+  settings.blobs = number(numbers, "blobs", 0) != 0;
   settings.threads = plan.threads;
 
   join_memory_group();
+  const auto begun = std::chrono::steady_clock::now();
   const auto database = open_database(settings);
+  const std::chrono::duration<double, std::milli> opening =
+      std::chrono::steady_clock::now() - begun;
   if (std::string(argv[1]) == "load") {
     load(*database, plan);
     return 0;
@@ -138,10 +143,10 @@ int main_of_worker(int argc, char** argv) {
   const uint64_t written = device_bytes_written(settings.directory);
   const RunOutcome outcome = run(*database, plan);
   const double cpu_used = cpu_seconds() - cpu;
-  std::cout << boost::json::serialize(report(plan, outcome, cpu_used,
-                                             device_bytes_written(settings.directory) - written,
-                                             database->table_bytes()))
-            << "\n";
+  auto told = report(plan, outcome, cpu_used, device_bytes_written(settings.directory) - written,
+                     database->table_bytes());
+  told["open_ms"] = opening.count();
+  std::cout << boost::json::serialize(told) << "\n";
   return 0;
 }
 
