@@ -118,7 +118,7 @@ bool ProposalGate::set_timer() {
   if (timer_id_ != 0) return true;
   awaited_ = releases_;
   timer_id_ = timer_->after(
-      timer_->self, kLongestNs,
+      timer_->self, std::clamp(crowd_ * kPerWriterNs, kShortestNs, kLongestNs),
       [](void* gate) noexcept { static_cast<ProposalGate*>(gate)->look(); }, this);
   return timer_id_ != 0;
 }

@@ -44,11 +44,15 @@ class ProposalGate {
   // A throw leaves the writes in the group: nothing of them was carried out.
   using Send = std::function<void(ProposalGroup& group)>;
 
-  static constexpr uint64_t kLongestNs = 2'000'000;
+  // The time that a crowd is given: a large one is answered and read again connection by
+  // connection.
+  static constexpr uint64_t kPerWriterNs = 100'000;
+  static constexpr uint64_t kShortestNs = 2'000'000;
+  static constexpr uint64_t kLongestNs = 5'000'000;
   // What goes in one call, unless a single batch has more: strategies send a group in one message.
   static constexpr std::size_t kGroupBytes = std::size_t{16} << 20;
   // Who has less time than this left is not held, nor anybody behind it.
-  static constexpr uint64_t kUrgentNs = 50 * kLongestNs;
+  static constexpr uint64_t kUrgentNs = 20 * kLongestNs;
 
   // Without a timer nothing is held.
   ProposalGate(const kvh_timer* timer, Send send) : timer_(timer), send_(std::move(send)) {}

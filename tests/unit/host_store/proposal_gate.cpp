@@ -140,6 +140,19 @@ TEST_CASE("a crowd that does not come is not waited for long") {
   CHECK(node.calls() == Gathered::Calls{{"a"}, {"b"}, {"c"}, {"d"}, {"e"}});
 }
 
+TEST_CASE("a large crowd is given more time than a small one") {
+  const int crowd = GENERATE(4, 64);
+  Gathered node;
+  for (int i = 0; i < crowd; ++i) node.put("x");
+  node.answer();
+  node.wait();
+  node.put("first");
+  node.time.advance(std::chrono::nanoseconds(ProposalGate::kShortestNs));
+  CHECK((node.calls().back().front() == "first") == (crowd == 4));
+  node.wait();
+  CHECK(node.calls().back().front() == "first");
+}
+
 TEST_CASE("who has little time left is not held, nor those before it") {
   Gathered node;
   node.put("a");
