@@ -16,12 +16,21 @@ namespace {
 constexpr int kLooks = 200;
 // How often a thread that could write at once lets others run before it goes the long way.
 constexpr int kYields = 20;
+// Some twenty writes.
+constexpr std::chrono::microseconds kStandingBack{25};
 
 // Between two looks at what another thread is about to change.
 void pause_briefly() {
 #if defined(__x86_64__)
   __builtin_ia32_pause();
 #endif
+}
+
+// Writers that take turns write by write pull the lines of log and memtable from core to core, and
+// two are half as fast as one. So who meets a leader leaves it alone for some of its writes.
+void stand_back() {
+  const auto until = std::chrono::steady_clock::now() + kStandingBack;
+  while (std::chrono::steady_clock::now() < until) std::this_thread::yield();
 }
 
 }  // namespace
@@ -179,6 +188,11 @@ void WriteQueue::lead() {
 bool WriteQueue::lead_alone(const WriteRequest& request) {
   if (request.deadline_ns != 0) return false;
   MutexLock lock(mutex_);
+  if (has_leader_ && is_quick_) {
+    lock.unlock();
+    stand_back();
+    lock.lock();
+  }
   if (is_closed_ || has_leader_ || first_ != nullptr || outsiders_ > 0) return false;
   has_leader_ = true;
   return true;

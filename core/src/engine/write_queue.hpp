@@ -81,7 +81,8 @@ class WriteQueue {
   // The same for a request that is in the queue already: its caller led, and others were served.
   Turn wait_again(WriteRequest& request);
   // Becomes the leader for a request that need not enter the queue: nobody leads or waits, and the
-  // request has no deadline. The leader carries it out by itself.
+  // request has no deadline. The leader carries it out by itself. Where groups are quick, a caller
+  // that meets a leader looks once more, 25 µs later.
   bool lead_alone(const WriteRequest& request);
   // OVERLOADED or CANCELLED: the request was not taken in, and `request` is untouched.
   Status submit(std::unique_ptr<WriteRequest>& request);
