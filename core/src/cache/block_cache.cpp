@@ -26,8 +26,8 @@ BlockBuffer::BlockBuffer(std::size_t size) : size_(size), is_cut_(BlockMemory::s
   if (data_ == nullptr) throw std::bad_alloc();
 }
 
-BlockBuffer::~BlockBuffer() {
-  if (is_cut_ && data_ != nullptr) {
+void BlockBuffer::release() {
+  if (is_cut_) {
     BlockMemory::give(data_);
   } else {
     std::free(data_);
@@ -61,10 +61,16 @@ PinnedBlock FileCache::get(std::size_t block_index) {
   return block;
 }
 
-std::size_t FileCache::cached_blocks() const {
-  return static_cast<std::size_t>(std::count_if(
-      slots_.get(), slots_.get() + block_count_,
-      [](const CacheSlot& slot) { return slot.frame.load(std::memory_order_relaxed) != nullptr; }));
+CachedBlocks FileCache::cached_blocks() const {
+  CachedBlocks blocks;
+  for (std::size_t i = 0; i < block_count_; ++i) {
+    // A frame is never freed.
+    const CacheFrame* const frame = slots_[i].frame.load(std::memory_order_acquire);
+    if (frame == nullptr) continue;
+    ++blocks.all;
+    blocks.referenced += frame->referenced.load(std::memory_order_relaxed) ? 1 : 0;
+  }
+  return blocks;
 }
 
 bool FileCache::has_room(uint64_t bytes) const { return frames_.has_room(bytes); }

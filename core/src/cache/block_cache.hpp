@@ -27,7 +27,9 @@ class BlockBuffer {
  public:
   BlockBuffer() = default;
   explicit BlockBuffer(std::size_t size);
-  ~BlockBuffer();
+  ~BlockBuffer() {
+    if (data_ != nullptr) release();
+  }
   BlockBuffer(BlockBuffer&& other) noexcept
       : data_(std::exchange(other.data_, nullptr)),
         size_(std::exchange(other.size_, 0)),
@@ -48,6 +50,8 @@ class BlockBuffer {
   std::string_view view() const { return {data_, size_}; }
 
  private:
+  void release();
+
   char* data_ = nullptr;
   std::size_t size_ = 0;
   // Of BlockMemory.
@@ -59,14 +63,16 @@ class PinnedBlock {
  public:
   PinnedBlock() = default;
   explicit PinnedBlock(BlockBuffer own) : own_(std::move(own)), view_(own_.view()) {}
-  ~PinnedBlock() { reset(); }
+  ~PinnedBlock() {
+    if (frame_ != nullptr) reset();
+  }
   PinnedBlock(PinnedBlock&& other) noexcept
       : frame_(std::exchange(other.frame_, nullptr)),
         own_(std::move(other.own_)),
         view_(std::exchange(other.view_, {})) {}
   PinnedBlock& operator=(PinnedBlock&& other) noexcept {
     if (this == &other) return *this;
-    reset();
+    if (frame_ != nullptr) reset();
     frame_ = std::exchange(other.frame_, nullptr);
     own_ = std::move(other.own_);
     view_ = std::exchange(other.view_, {});
@@ -95,6 +101,12 @@ struct CacheSlot {
   std::atomic<const char*> bytes{nullptr};
 };
 
+// How many blocks of a file the cache holds.
+struct CachedBlocks {
+  std::size_t all = 0;
+  std::size_t referenced = 0;  // found there since they came, and since the CLOCK's hand came by
+};
+
 // The slots of one file. Made by BlockCache::attach(); destroyed, it gives its blocks back.
 class FileCache {
  public:
@@ -114,7 +126,7 @@ class FileCache {
   }
   // The block, pinned; empty when it is not here. Requires block_index < block_count().
   PinnedBlock get(std::size_t block_index);
-  std::size_t cached_blocks() const;
+  CachedBlocks cached_blocks() const;
   // True when so many bytes more fit without evicting.
   bool has_room(uint64_t bytes) const;
   // Hands the block to the cache and pins it. When another thread was faster its block is returned;

@@ -16,7 +16,9 @@ void warm_up(const TableReader& table, JobControl& control) {
 bool is_any_warm(std::span<const TableFilePtr> files) {
   return std::any_of(files.begin(), files.end(), [](const TableFilePtr& file) {
     const TableReader* const table = file->reader_if_open();
-    return table != nullptr && table->cached_blocks() > table->blocks() / 2;
+    if (table == nullptr) return false;
+    const CachedBlocks cached = table->cached_blocks();
+    return cached.all > table->blocks() / 2 && cached.referenced > 0;
   });
 }
 

@@ -13,7 +13,8 @@
 
 namespace kvhost::engine {
 
-// True when one of the tables lies in the cache for the most part.
+// True when one of the tables lies in the cache for the most part, and has been read there. What
+// nobody reads would else be brought back after every merge, for ever.
 bool is_any_warm(std::span<const TableFilePtr> files);
 
 // Brings these tables of `version` into the cache, as far as that has room without evicting. What

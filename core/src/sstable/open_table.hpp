@@ -68,7 +68,9 @@ class OpenTable {
   PinnedBlock cached_block(std::size_t index) const {
     return cache_ == nullptr ? PinnedBlock() : cache_->get(index);
   }
-  std::size_t cached_blocks() const { return cache_ == nullptr ? 0 : cache_->cached_blocks(); }
+  CachedBlocks cached_blocks() const {
+    return cache_ == nullptr ? CachedBlocks() : cache_->cached_blocks();
+  }
   // As TableReader has it.
   bool keep_in_cache(std::size_t index) const;
   // The stored bytes of a place in the file, unchecked.

@@ -85,7 +85,7 @@ bool TableReader::may_contain(uint64_t hash) const {
 }
 
 std::size_t TableReader::blocks() const { return file_->fences().blocks(); }
-std::size_t TableReader::cached_blocks() const { return file_->cached_blocks(); }
+CachedBlocks TableReader::cached_blocks() const { return file_->cached_blocks(); }
 bool TableReader::keep_in_cache(std::size_t block) const { return file_->keep_in_cache(block); }
 
 std::unique_ptr<RecordIterator> TableReader::iterator(const TableReadOptions& options) const {

@@ -94,7 +94,7 @@ class TableReader {
   bool may_contain(uint64_t hash) const;
 
   std::size_t blocks() const;
-  std::size_t cached_blocks() const;
+  CachedBlocks cached_blocks() const;
   // Loads a block into the cache. False when there is no room without evicting, or it cannot be
   // read. Requires block < blocks().
   bool keep_in_cache(std::size_t block) const;

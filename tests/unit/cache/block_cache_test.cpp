@@ -62,7 +62,10 @@ TEST_CASE("a file knows what is here of it, and how much more would fit") {
   const auto other = cache.attach(20);
   for (std::size_t i = 0; i < 4; ++i) file->insert(i * 3, BlockBuffer(100));
   other->insert(0, BlockBuffer(100));
-  CHECK(file->cached_blocks() == 4);
+  CHECK(file->cached_blocks().all == 4);
+  CHECK(file->cached_blocks().referenced == 0);
+  REQUIRE(file->get(3));
+  CHECK(file->cached_blocks().referenced == 1);
   CHECK(file->has_room(500));
   CHECK_FALSE(file->has_room(501));
   CHECK(cache.stats().evictions == 0);

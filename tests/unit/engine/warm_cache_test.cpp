@@ -47,3 +47,15 @@ TEST_CASE("compactions of what nobody reads leave the cache alone") {
   CHECK(in_memory(story) == 0);
   CHECK(story.engine().statistics().cache_hits == 0);
 }
+
+TEST_CASE("what nobody has read since the last compaction is not brought back again") {
+  Story story;
+  put_all(story);
+  for (int i = 0; i < kKeys; ++i) story.get(key_of(i));
+  REQUIRE(in_memory(story) == kKeys);
+  for (int round = 0; round < 2; ++round) {
+    put_all(story);
+    story.compact();
+  }
+  CHECK(in_memory(story) == 0);
+}
