@@ -21,6 +21,7 @@ Result<CoveringTombstones> CoveringTombstones::collect(SuperVersionPtr state, Ta
     result.sources_.push_back(std::make_shared<FragmentedRangeTombstones>(in_memory));
   }
   for (const SortedRunPtr& run : state->version->runs()) {
+    if (!run->has_range_deletes()) continue;
     for (const TableFilePtr& file : run->overlapping(start, end)) {
       if (file->metadata().range_deletes == 0) continue;
       KVHOST_TRY_ASSIGN(const TableReader* const table, tables.reader(*file));

@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "base/assert.hpp"
+#include "engine/engine_key.hpp"
 #include "engine/memory_guard.hpp"
 #include "format/key_head.hpp"
 #include "format/space_key.hpp"
@@ -41,10 +42,6 @@ bool DbIterator::is_past_end(const Record& record) const {
   return record.head == end_head_ ? record.key >= bounds_.end : record.head > end_head_;
 }
 
-std::string DbIterator::engine_key_of(std::string_view user_key) const {
-  return space_key(bounds_.space, user_key);
-}
-
 bool DbIterator::is_expired(const Record& record) const {
   return record.expires_at_ms != 0 && record.expires_at_ms <= now_ms_;
 }
@@ -81,9 +78,8 @@ void DbIterator::seek_to_first() {
 
 void DbIterator::seek(std::string_view key) {
   move([&] {
-    std::string target = engine_key_of(key);
-    if (target < bounds_.start) target = bounds_.start;
-    seek_forward(target, snapshot_);
+    const EngineKey target(bounds_.space, key);
+    seek_forward(std::max<std::string_view>(target.view(), bounds_.start), snapshot_);
     find_forward();
   });
 }
@@ -99,12 +95,12 @@ void DbIterator::seek_to_last() {
 
 void DbIterator::seek_for_prev(std::string_view key) {
   move([&] {
-    const std::string target = engine_key_of(key);
+    const EngineKey target(bounds_.space, key);
     is_forward_ = false;
-    if (target >= bounds_.end) {
+    if (target.view() >= bounds_.end) {
       source_.records->seek_for_prev(bounds_.end, kMaxSequence);
     } else {
-      source_.records->seek_for_prev(target, 0);
+      source_.records->seek_for_prev(target.view(), 0);
     }
     find_backward();
   });

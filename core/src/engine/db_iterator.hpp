@@ -67,7 +67,6 @@ class DbIterator final : public Iterator {
   bool is_expired(const Record& record) const;
   bool is_live(const Record& record) const;
   bool is_past_end(const Record& record) const;
-  std::string engine_key_of(std::string_view user_key) const;
 
   Source source_;
   const IteratorBounds bounds_;

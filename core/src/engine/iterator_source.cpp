@@ -27,7 +27,9 @@ Result<std::unique_ptr<Iterator>> make_db_iterator(SuperVersionPtr state, TableC
   KVHOST_TRY_ASSIGN(CoveringTombstones tombstones,
                     CoveringTombstones::collect(state, tables, bounds.start, bounds.end));
   std::vector<std::unique_ptr<RecordIterator>> sources;
-  sources.push_back(state->active->table.iterator());
+  sources.reserve(1 + state->immutables.size() + state->version->runs().size());
+  // What comes into it from now on is above the snapshot.
+  if (state->active->table.entries() > 0) sources.push_back(state->active->table.iterator());
   for (const auto& unit : state->immutables) sources.push_back(unit->table.iterator());
   TableReadOptions options;
   options.fill_cache = fill_cache;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "format/batch_room.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -48,7 +49,8 @@ class MergingIterator final : public RecordIterator {
   }
   void seek(std::string_view key, SequenceNumber sequence) override {
     for (auto& source : sources_) source->prepare_seek(key);
-    for (auto& source : sources_) source->seek(key, sequence);
+    for (auto& source : sources_) source->prefetch_seek();
+    for (auto& source : sources_) source->finish_seek(key, sequence);
     restart(/*forward=*/true);
     count_seek();
   }
@@ -223,13 +225,12 @@ class MergingIterator final : public RecordIterator {
 
   // Ends with the last record of a source: to ask that one for more ends the life of its keys.
   std::span<const Record> merge_waiting() {
-    batch_.resize(kBatchRecords);
     Record* const first = batch_.data();
     Record* next = first;
     uint32_t winner = winner_;
     while (true) {
       std::span<const Record>& records = waiting_[winner];
-      *next++ = records.front();
+      std::construct_at(next++, records.front());
       if (records.size() == 1 || next == first + kBatchRecords) break;
       records = records.subspan(1);
       winner = play_path({records.front().head, winner}).source;
@@ -264,7 +265,7 @@ class MergingIterator final : public RecordIterator {
   const std::vector<std::unique_ptr<RecordIterator>> sources_;
   // By source: the record that it plays with, and the rest of its batch.
   std::vector<std::span<const Record>> waiting_;
-  std::vector<Record> batch_;
+  BatchRoom batch_;
   std::vector<Player> losers_;
   std::vector<Player> bracket_;  // of restart(): winners by node, leaves last
   uint32_t winner_ = kNobody;

@@ -53,9 +53,12 @@ class RecordIterator {
   // How many records after the current one are at hand and have keys below `bound` (no bound: are
   // at hand). A merge need not look at its other sources for as many steps forward.
   virtual std::size_t steps_before(std::optional<std::string_view> /*bound*/) const { return 0; }
-  // Says that a seek to `key` is next. The iterator stands nowhere until then. What the seek would
-  // wait for is set going, so that the sources of a merge wait together.
+  // seek() in three stages, called in this order with the same key. Each sets going what the next
+  // would wait for, so that the sources of a merge wait for memory together. In between the
+  // iterator stands nowhere, and any other seek may begin instead.
   virtual void prepare_seek(std::string_view /*key*/) {}
+  virtual void prefetch_seek() {}
+  virtual void finish_seek(std::string_view key, SequenceNumber sequence) { seek(key, sequence); }
   // `times` seeks looked here while what they were after stood in another source. For statistics.
   virtual void note_vain_seeks(uint64_t /*times*/) {}
 

@@ -113,9 +113,10 @@ std::optional<RecordHeader> decode_record_header(std::string_view bytes, LogPosi
                                                  uint64_t incarnation) {
   if (bytes.size() < kRecordHeaderSize) return std::nullopt;
   const char* const raw = bytes.data();
-  if (load_fixed32(raw + kCheckAt) != header_check(raw, at, incarnation)) return std::nullopt;
+  // The cheap test first: recovery tries every place behind the end of the log.
   const auto kind = static_cast<RecordKind>(raw[kKindAt]);
   if (kind != RecordKind::kPayload && kind != RecordKind::kMark) return std::nullopt;
+  if (load_fixed32(raw + kCheckAt) != header_check(raw, at, incarnation)) return std::nullopt;
   RecordHeader header;
   header.kind = kind;
   header.checksum = load_fixed64(raw);

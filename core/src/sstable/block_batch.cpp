@@ -4,7 +4,6 @@
 #include <cstring>
 
 #include "base/prefetch.hpp"
-#include "format/record_iterator.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -23,27 +22,30 @@ void copy_wide(std::string_view bytes, const char* readable_end, char* to) {
 
 }  // namespace
 
-std::span<const Record> BlockBatch::decode(const DataBlock& shared, std::size_t first) {
+std::span<const Record> BlockBatch::decode(const DataBlock& shared, std::size_t first,
+                                           std::size_t wanted) {
   // For all that the compiler knows, the stores of keys could change any other.
   const DataBlock block = shared;
-  const std::size_t most = std::min(block.entries() - first, kBatchRecords);
+  const std::size_t most = std::min(block.entries() - first, wanted);
   std::size_t room = std::max(kKeyBytes, block.key_size(first));
-  if (keys_.size() < room + kHeadBytes + kWide) keys_.resize(room + kHeadBytes + kWide);
-  if (records_.size() < most) records_.resize(most);
+  if (key_room_ < room) {
+    keys_ = std::make_unique_for_overwrite<char[]>(room + kHeadBytes + kWide);
+    key_room_ = room;
+  }
 
   const std::string_view prefix = block.prefix();
   const uint64_t prefix_head = key_head(prefix);
   const std::string_view last_value = block.value(block.entries() - 1);
   const char* const end = last_value.data() + last_value.size();
   Record* record = records_.data();
-  char* key = keys_.data();
+  char* key = keys_.get();
   for (std::size_t entry = first; entry < first + most; ++entry, ++record) {
     const std::size_t size = block.key_size(entry);
     if (size > room) break;
     copy_wide(prefix, end, key);
     store_head(key + prefix.size(), block.head(entry));
     copy_wide(block.tail(entry), end, key + prefix.size() + kHeadBytes);
-    *record = block.record(entry, {key, size}, prefix_head);
+    std::construct_at(record, block.record(entry, {key, size}, prefix_head));
     prefetch_line(record->value.data());
     key += size;
     room -= size;

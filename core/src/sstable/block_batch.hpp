@@ -6,23 +6,24 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <span>
-#include <string>
-#include <vector>
 
-#include "format/record.hpp"
+#include "format/batch_room.hpp"
 #include "sstable/data_block.hpp"
 
 namespace kvhost::engine {
 
 class BlockBatch {
  public:
-  // The entry `first` and up to kBatchRecords - 1 after it. Requires first < block.entries().
-  std::span<const Record> decode(const DataBlock& block, std::size_t first);
+  // From the entry `first` on, at least one and at most `wanted`. Requires first < block.entries()
+  // and 1 <= wanted <= kBatchRecords.
+  std::span<const Record> decode(const DataBlock& block, std::size_t first, std::size_t wanted);
 
  private:
-  std::vector<Record> records_;
-  std::string keys_;
+  BatchRoom records_;
+  std::unique_ptr<char[]> keys_;
+  std::size_t key_room_ = 0;
 };
 
 }  // namespace kvhost::engine

@@ -11,6 +11,17 @@ namespace {
 // Runs up to this are not worth a stretch of their own.
 constexpr std::size_t kShortRun = 8;
 
+// The order of `prefix` and as much of `key`. Most are a byte or two, which are not worth a call.
+int compare_prefix(std::string_view prefix, std::string_view key) {
+  if (prefix.size() >= kHeadBytes || key.size() < prefix.size()) {
+    return compare_keys(prefix, key.substr(0, prefix.size()));
+  }
+  for (std::size_t i = 0; i < prefix.size(); ++i) {
+    if (prefix[i] != key[i]) return static_cast<uint8_t>(prefix[i]) - static_cast<uint8_t>(key[i]);
+  }
+  return 0;
+}
+
 }  // namespace
 
 FenceIndex::FenceIndex(const std::vector<std::string>& keys) {
@@ -58,7 +69,7 @@ const FenceIndex::Stretch* FenceIndex::inner_of(const Stretch& outer, std::size_
 }
 
 FenceIndex::Place FenceIndex::find(std::string_view key) const {
-  const int by_prefix = std::string_view(prefix_).compare(key.substr(0, prefix_.size()));
+  const int by_prefix = compare_prefix(prefix_, key);
   if (by_prefix != 0 || stretches_.empty()) return {by_prefix > 0 ? 0 : size(), false};
   const std::string_view key_suffix = key.substr(prefix_.size());
   for (const Stretch* stretch = &stretches_.front();;) {

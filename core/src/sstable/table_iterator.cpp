@@ -13,6 +13,11 @@ namespace {
 // Entries before the end of a block at which the next one's slot and front are fetched.
 constexpr std::size_t kSlotAhead = 8;
 constexpr std::size_t kBlockAhead = 4;
+// Entries ahead of a step whose values are fetched.
+constexpr std::size_t kValuesAhead = 3;
+constexpr std::size_t kFirstBatch = 4;
+// Bytes behind the prefix that a key has room for from the beginning.
+constexpr std::size_t kUsualSuffix = 32;
 
 }  // namespace
 
@@ -28,11 +33,26 @@ void TableIterator::seek_to_last() {
 }
 
 void TableIterator::seek(std::string_view key, SequenceNumber sequence) {
+  prepare_seek(key);
+  finish_seek(key, sequence);
+}
+
+void TableIterator::prepare_seek(std::string_view key) {
+  current_ = nullptr;
+  prepared_index_ = table_.fences().blocks() == 0 ? kNoBlock : table_.fences().find(key);
+  table_.prefetch_slot(prepared_index_);
+}
+
+void TableIterator::finish_seek(std::string_view key, SequenceNumber sequence) {
   status_ = Status::ok();
-  std::size_t index = table_.fences().blocks() == 0 ? kNoBlock : table_.fences().find(key);
-  for (; go_to_block(index); ++index) {
+  walked_ = 0;
+  for (std::size_t index = prepared_index_; go_to_block(index); ++index) {
     const std::size_t entry = block_.lower_bound(key, sequence);
-    if (entry < block_.entries()) return show(entry);
+    if (entry == block_.entries()) continue;
+    block_.prefetch(entry);
+    for (std::size_t ahead = 1; ahead <= kValuesAhead; ++ahead) prefetch_value(entry + ahead);
+    if (block_.entries() - entry < kBlockAhead) table_.prefetch_block(index + 1);
+    return show(entry);
   }
 }
 
@@ -45,14 +65,18 @@ void TableIterator::seek_for_prev(std::string_view key, SequenceNumber sequence)
 
 void TableIterator::next() {
   KVHOST_ASSERT(valid(), "next() of an iterator that is not valid");
+  ++walked_;
   if (entry_ + 1 < block_.entries()) {
     // Near the end of a block the front of the next one is fetched, its slot before.
     const std::size_t left = block_.entries() - entry_;
     if (left == kSlotAhead) table_.prefetch_slot(block_index_ + 1);
     if (left == kBlockAhead) table_.prefetch_block(block_index_ + 1);
+    prefetch_value(entry_ + 1 + kValuesAhead);
     return show(entry_ + 1);
   }
-  if (go_to_block(block_index_ + 1)) show(0);
+  if (!go_to_block(block_index_ + 1)) return;
+  for (std::size_t entry = 0; entry <= kValuesAhead; ++entry) prefetch_value(entry);
+  show(0);
 }
 
 std::span<const Record> TableIterator::next_batch() {
@@ -62,15 +86,22 @@ std::span<const Record> TableIterator::next_batch() {
     if (!go_to_block(block_index_ + 1)) return {};
     first = 0;
   }
-  table_.prefetch_block(block_index_ + 1);
-  table_.prefetch_slot(block_index_ + 2);
-  const std::span<const Record> records = batch_.decode(block_, first);
+  // A walk is likely to go as far again as it has come; what is decoded beyond its end is in vain.
+  const std::size_t wanted = std::min(walked_ + kFirstBatch, kBatchRecords);
+  if (first + wanted >= block_.entries()) {
+    table_.prefetch_block(block_index_ + 1);
+    table_.prefetch_slot(block_index_ + 2);
+  }
+  const std::span<const Record> records = batch_.decode(block_, first, wanted);
   entry_ = first + records.size() - 1;
+  walked_ += records.size();
   return records;
 }
 
 void TableIterator::prev() {
   KVHOST_ASSERT(valid(), "prev() of an iterator that is not valid");
+  if (entry_ > kValuesAhead) block_.prefetch(entry_ - 1 - kValuesAhead);
+  if (entry_ == kBlockAhead) table_.prefetch_block(block_index_ - 1);
   if (entry_ > 0) return show(entry_ - 1);
   if (go_to_block(block_index_ == 0 ? kNoBlock : block_index_ - 1)) show(block_.entries() - 1);
 }
@@ -79,9 +110,7 @@ bool TableIterator::go_to_block(std::size_t index) {
   current_ = nullptr;
   if (index >= table_.fences().blocks()) return false;
   if (index == block_index_) return true;
-  status_ = index == prepared_index_ ? Status::ok() : load(index);
-  if (index == prepared_index_) adopt(pin_.view());
-  prepared_index_ = kNoBlock;
+  status_ = load(index);
   block_index_ = status_.is_ok() ? index : kNoBlock;
   return status_.is_ok();
 }
@@ -89,18 +118,6 @@ bool TableIterator::go_to_block(std::size_t index) {
 std::size_t TableIterator::steps_before(std::optional<std::string_view> bound) const {
   const std::size_t end = bound ? block_.lower_bound(*bound, kMaxSequence) : block_.entries();
   return end > entry_ ? end - entry_ - 1 : 0;
-}
-
-void TableIterator::prepare_seek(std::string_view key) {
-  current_ = nullptr;
-  if (options_.readahead_bytes > 0 || table_.fences().blocks() == 0) return;
-  const std::size_t index = table_.fences().find(key);
-  if (index == block_index_ || index >= table_.fences().blocks()) return;
-  PinnedBlock block = table_.cached_block(index);
-  if (!block) return;
-  pin_ = std::move(block);
-  block_index_ = kNoBlock;
-  prepared_index_ = index;
 }
 
 Status TableIterator::load(std::size_t index) {
@@ -148,9 +165,12 @@ void TableIterator::read_ahead(std::size_t index) {
 }
 
 void TableIterator::adopt(std::string_view payload) {
+  block_index_ = kNoBlock;  // the former block is gone, even if no room for the key can be had
   block_ = DataBlock(payload);
-  key_.assign(block_.prefix());
-  prefix_head_ = key_head(key_);
+  const std::string_view prefix = block_.prefix();
+  if (key_.size() < prefix.size() + kUsualSuffix) key_.resize(prefix.size() + 2 * kUsualSuffix);
+  prefix.copy(key_.data(), prefix.size());
+  prefix_head_ = key_head(prefix);
 }
 
 void TableIterator::show(std::size_t entry) {

@@ -33,6 +33,8 @@ class TableIterator final : public RecordIterator {
   std::span<const Record> next_batch() override;
   std::size_t steps_before(std::optional<std::string_view> bound) const override;
   void prepare_seek(std::string_view key) override;
+  void prefetch_seek() override { table_.prefetch_block(prepared_index_); }
+  void finish_seek(std::string_view key, SequenceNumber sequence) override;
   Status status() const override { return status_; }
 
   // Where the record is; for checks of the whole table. Require valid().
@@ -49,16 +51,20 @@ class TableIterator final : public RecordIterator {
   void read_ahead(std::size_t index);
   void adopt(std::string_view payload);
   void show(std::size_t entry);
+  void prefetch_value(std::size_t entry) const {
+    if (entry < block_.entries()) prefetch_line(block_.value(entry).data());
+  }
 
   const OpenTable& table_;
   const TableReadOptions options_;
   Status status_;
   std::size_t block_index_ = kNoBlock;
-  // The block that pin_ holds, though its columns were not looked at yet.
+  // Where the seek that was prepared begins.
   std::size_t prepared_index_ = kNoBlock;
   PinnedBlock pin_;
   DataBlock block_;
   std::size_t entry_ = 0;
+  std::size_t walked_ = 0;  // entries since the last seek()
   // The key is put together here: the block's prefix, then what the entry adds.
   std::string key_;
   uint64_t prefix_head_ = 0;

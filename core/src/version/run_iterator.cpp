@@ -8,10 +8,12 @@
 namespace kvhost::engine {
 namespace {
 
+using FilesPtr = std::shared_ptr<const std::vector<TableFilePtr>>;
+
 class FilesIterator final : public RecordIterator {
  public:
-  FilesIterator(std::vector<TableFilePtr> files, TableCache& tables, TableReadOptions options)
-      : files_(std::move(files)), tables_(tables), options_(options) {}
+  FilesIterator(FilesPtr files, TableCache& tables, TableReadOptions options)
+      : owner_(std::move(files)), files_(*owner_), tables_(tables), options_(options) {}
 
   Status status() const override {
     if (!status_.is_ok() || inner_ == nullptr) return status_;
@@ -33,6 +35,13 @@ class FilesIterator final : public RecordIterator {
   void prepare_seek(std::string_view key) override {
     current_ = nullptr;
     if (open(file_of(key))) inner_->prepare_seek(key);
+  }
+  void prefetch_seek() override {
+    if (inner_ != nullptr) inner_->prefetch_seek();
+  }
+  void finish_seek(std::string_view key, SequenceNumber sequence) override {
+    if (inner_ != nullptr) inner_->finish_seek(key, sequence);
+    skip_forward();
   }
   void note_vain_seeks(uint64_t times) override {
     if (index_ < files_.size()) files_[index_]->count_touches(times);
@@ -111,7 +120,8 @@ class FilesIterator final : public RecordIterator {
   }
   void show() { current_ = inner_ != nullptr && inner_->valid() ? &inner_->record() : nullptr; }
 
-  const std::vector<TableFilePtr> files_;
+  const FilesPtr owner_;
+  const std::span<const TableFilePtr> files_;
   TableCache& tables_;
   const TableReadOptions options_;
   std::size_t index_ = SIZE_MAX;
@@ -123,13 +133,14 @@ class FilesIterator final : public RecordIterator {
 
 std::unique_ptr<RecordIterator> make_run_iterator(const SortedRunPtr& run, TableCache& tables,
                                                   TableReadOptions options) {
-  return make_files_iterator(run->files(), tables, options);
+  return std::make_unique<FilesIterator>(FilesPtr(run, &run->files()), tables, options);
 }
 
 std::unique_ptr<RecordIterator> make_files_iterator(std::vector<TableFilePtr> files,
                                                     TableCache& tables, TableReadOptions options) {
   KVHOST_ASSERT(!files.empty(), "an iterator over no file");
-  return std::make_unique<FilesIterator>(std::move(files), tables, options);
+  return std::make_unique<FilesIterator>(
+      std::make_shared<const std::vector<TableFilePtr>>(std::move(files)), tables, options);
 }
 
 }  // namespace kvhost::engine

@@ -26,7 +26,10 @@ FenceIndex index_bounds(const std::vector<TableFilePtr>& files) {
 SortedRun::SortedRun(uint64_t id, uint32_t level, std::vector<TableFilePtr> files)
     : id_(id), level_(level), files_(std::move(files)), bounds_(index_bounds(files_)) {
   KVHOST_ASSERT(!files_.empty(), "a sorted run without files");
-  for (const TableFilePtr& file : files_) bytes_ += file->metadata().bytes;
+  for (const TableFilePtr& file : files_) {
+    bytes_ += file->metadata().bytes;
+    has_range_deletes_ |= file->metadata().range_deletes > 0;
+  }
 }
 
 KeyRange SortedRun::range() const {
@@ -62,6 +65,8 @@ std::span<const TableFilePtr> SortedRun::overlapping(const KeyRange& range) cons
 
 std::span<const TableFilePtr> SortedRun::overlapping(std::string_view start,
                                                      std::string_view end) const {
+  if (start <= files_.front()->range().smallest && files_.back()->range().smallest < end)
+    return files_;
   const std::size_t first = first_not_before(start);
   const auto last = std::partition_point(
       files_.begin() + static_cast<std::ptrdiff_t>(first), files_.end(),

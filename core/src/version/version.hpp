@@ -27,6 +27,7 @@ class SortedRun {
   uint32_t level() const { return level_; }
   uint64_t bytes() const { return bytes_; }
   const std::vector<TableFilePtr>& files() const { return files_; }
+  bool has_range_deletes() const { return has_range_deletes_; }
   // Hull of the files' ranges.
   KeyRange range() const;
 
@@ -46,6 +47,7 @@ class SortedRun {
   // The beginnings of the smallest and the largest key of each file, in order.
   const FenceIndex bounds_;
   uint64_t bytes_ = 0;
+  bool has_range_deletes_ = false;
 };
 
 using SortedRunPtr = std::shared_ptr<const SortedRun>;

@@ -153,7 +153,15 @@ inline void walk_like_the_model(RecordIterator& iterator, const RecordModel& mod
         break;
       case 2: {
         const auto place = random_place();
-        iterator.seek(place.first, place.second);
+        // A seek that was given up after its first stage leaves nothing behind.
+        if (random.one_in(3)) iterator.prepare_seek(random_place().first);
+        if (random.one_in(2)) {
+          iterator.seek(place.first, place.second);
+        } else {
+          iterator.prepare_seek(place.first);
+          iterator.prefetch_seek();
+          iterator.finish_seek(place.first, place.second);
+        }
         expected = records.lower_bound(place);
         check("seek");
         break;
