@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"go.etcd.io/etcd/raft"
 	"go.etcd.io/etcd/raft/raftpb"
 )
 
@@ -32,6 +33,50 @@ func TestANoticeWaitsForTheNextMessageOrItsTime(t *testing.T) {
 		<-notices.timer.C
 		if sent := notices.release(); !reflect.DeepEqual(sent, messages{notice(3, commit+1)}) {
 			t.Fatalf("when nothing follows, %v is sent", sent)
+		}
+	}
+}
+
+// leaderOfThree is node 1 with index 3 committed; node 2 keeps up, node 3 has never answered.
+func leaderOfThree(t *testing.T) *raft.RawNode {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	log := raft.NewMemoryStorage()
+	voters := raftpb.ConfState{Voters: []uint64{1, 2, 3}}
+	must(log.ApplySnapshot(raftpb.Snapshot{Metadata: raftpb.SnapshotMetadata{Index: 2, Term: 1, ConfState: voters}}))
+	node, err := raft.NewRawNode(&raft.Config{ID: 1, ElectionTick: 10, HeartbeatTick: 1, Storage: log, MaxInflightMsgs: 8})
+	must(err)
+	must(node.Campaign())
+	must(node.Step(raftpb.Message{Type: raftpb.MsgVoteResp, From: 2, Term: 1}))
+	must(node.Step(raftpb.Message{Type: raftpb.MsgAppResp, From: 2, Term: 1, Index: 3}))
+	return node
+}
+
+func TestOnlyAFollowerThatWaitsForNothingHearsLate(t *testing.T) {
+	type entries = []raftpb.Entry
+	write := func(index, origin uint64) raftpb.Entry {
+		return raftpb.Entry{Index: index, Data: splitBatch(make([]byte, headerBytes+1), origin, index)[0]}
+	}
+	node := leaderOfThree(t)
+	for _, one := range []struct {
+		what      string
+		follower  uint64
+		committed entries
+		isLate    bool
+	}{
+		{"writes of others", 2, entries{write(2, 1), write(3, 3)}, true},
+		{"a write of its own client", 2, entries{write(2, 2), write(3, 1)}, false},
+		{"a lone write", 2, entries{write(3, 1)}, false},
+		{"more is committed than was seen", 2, entries{write(1, 1), write(2, 1)}, false},
+		{"a change of members", 2, entries{write(2, 1), {Index: 3, Type: raftpb.EntryConfChange}}, false},
+		{"a follower that is being probed", 3, entries{write(2, 1), write(3, 1)}, false},
+	} {
+		if mayHearLate(node, one.follower, one.committed) != one.isLate {
+			t.Errorf("%s: late should be %v", one.what, one.isLate)
 		}
 	}
 }
