@@ -3,6 +3,7 @@
 // Threads:   values.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 #include <cstdint>
@@ -114,7 +115,7 @@ class Chooser {
       : count_(count), is_zipfian_(is_zipfian), state_(seed * 0x9e3779b97f4a7c15ULL + 1) {
     if (!is_zipfian_) return;
     // Gray et al., "Quickly generating billion-record synthetic databases", theta 0.99 as in YCSB.
-    for (uint64_t i = 1; i <= count_; ++i) zeta_ += 1.0 / std::pow(static_cast<double>(i), kTheta);
+    zeta_ = zeta(count_);
     const double zeta2 = 1.0 + std::pow(0.5, kTheta);
     alpha_ = 1.0 / (1.0 - kTheta);
     eta_ =
@@ -125,6 +126,17 @@ class Chooser {
 
  private:
   static constexpr double kTheta = 0.99;
+  // The sum of i^-theta up to `count`. Its far terms are taken as an integral, which is right to
+  // eight digits: adding millions of them would count into the measured time.
+  static double zeta(uint64_t count) {
+    const uint64_t near = std::min<uint64_t>(count, 1000);
+    const auto integral = [](uint64_t to) {
+      return std::pow(static_cast<double>(to) + 0.5, 1.0 - kTheta) / (1.0 - kTheta);
+    };
+    double sum = integral(count) - integral(near);
+    for (uint64_t i = 1; i <= near; ++i) sum += std::pow(static_cast<double>(i), -kTheta);
+    return sum;
+  }
   uint64_t zipf() {
     const double u = static_cast<double>(raw() >> 11) * 0x1p-53;
     const double uz = u * zeta_;

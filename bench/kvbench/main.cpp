@@ -94,10 +94,14 @@ bool changes_data(const Row& row) {
   return changing.count(row.workload) != 0;
 }
 
+fs::path place_of_loaded(const Session& session, const Row& row, const std::string& engine) {
+  return session.directory /
+         (engine + "-" + std::to_string(row.keys) + "-" + std::to_string(row.value_bytes));
+}
+
 // The loaded data set of an engine; made once for all rows of the same shape.
 fs::path loaded(Session& session, const Row& row, const std::string& engine) {
-  const fs::path made = session.directory / (engine + "-" + std::to_string(row.keys) + "-" +
-                                             std::to_string(row.value_bytes));
+  const fs::path made = place_of_loaded(session, row, engine);
   if (fs::exists(made)) return made;
   Row filling = row;
   filling.workload = "fillrandom";
@@ -107,6 +111,20 @@ fs::path loaded(Session& session, const Row& row, const std::string& engine) {
     session.has_failed = true;
   }
   return made;
+}
+
+// No engine changes a table that it has written, so a link to one is as good as a copy.
+void clone(const fs::path& from, const fs::path& to) {
+  fs::create_directory(to);
+  for (const fs::path one : fs::directory_iterator(from)) {
+    if (fs::is_directory(one)) {
+      clone(one, to / one.filename());
+    } else if (one.extension() == ".sst" || one.extension() == ".ldb") {
+      fs::create_hard_link(one, to / one.filename());
+    } else {
+      fs::copy_file(one, to / one.filename());
+    }
+  }
 }
 
 // Runs a worker under the row's memory limit, if it has one.
@@ -128,7 +146,7 @@ void run_once(Session& session, const Row& row, const std::string& engine, int r
   if (!is_fill(row)) {
     const fs::path source = loaded(session, row, engine);
     if (changes_data(row)) {
-      fs::copy(source, directory, fs::copy_options::recursive);
+      clone(source, directory);
     } else {
       directory = source;
     }
@@ -141,6 +159,9 @@ void run_once(Session& session, const Row& row, const std::string& engine, int r
     return;
   }
   samples[engine].push_back(json::parse(output).as_object());
+  // This row has done just what loading does.
+  const fs::path kept = place_of_loaded(session, row, engine);
+  if (row.name == "fillsustained" && !fs::exists(kept)) fs::rename(directory, kept);
 }
 
 // Where results go, beside the terminal.
@@ -185,6 +206,10 @@ int measure(Session& session, const std::vector<Row>& rows, const Outputs& outpu
       results.push_back(
           compare(row, peer_name(engine), samples["kvhost"], samples[engine], machine));
       print_row(results.back().as_object());
+      if (!results.back().at("same_scan").as_bool()) {
+        std::cerr << "  " << engine << " and kvhost have read different rows\n";
+        session.has_failed = true;
+      }
     }
   }
   outputs.write({{"machine", to_json(machine)}, {"rows", results}});

@@ -68,13 +68,13 @@ std::vector<Row> quick_profile() {
           steady("seek", 250'000),
           steady("seek10", 250'000),
           steady("seek100", 50'000),
-          with_threads(row("readwhilewriting", "readwhilewriting"), 2),
-          row("ycsba", "ycsba"),
+          with_threads(steady("readwhilewriting", 500'000), 2),
+          steady("ycsba", 1'000'000),
           steady("ycsbb", 500'000),
           steady("ycsbc", 500'000),
           steady("ycsbd", 500'000),
           steady("ycsbe", 100'000),
-          row("ycsbf", "ycsbf"),
+          steady("ycsbf", 1'000'000),
           row("deleterandom", "deleterandom"),
           row("scandeleted", "scandeleted"),
           with_threads(row("fillrandom", "fillrandom"), 2),
@@ -100,6 +100,7 @@ std::vector<Row> full_profile() {
     rows.push_back(with_value(row(workload, workload), "-1k", 1024, 1'000'000));
     rows.push_back(with_value(row(workload, workload), "-16k", 16384, 100'000));
   }
+  rows.push_back(steady("seekreuse", 250'000));
   Row large = row("overwrite-10m", "overwrite");
   large.keys = 10'000'000;
   rows.push_back(large);

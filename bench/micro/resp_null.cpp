@@ -2,16 +2,23 @@
 // with +PONG. What it reaches beside redis-server is the client's own limit.
 //
 //   bench_resp_null PORT        bench/redis_benchmark.py BUILD --null bench_resp_null runs it
+//
+// RESP_NULL_WAIT says how it waits, which the client pays for when it sends: `sleep` in epoll (the
+// default); `spin` on epoll, so that nobody has to wake it; `sweep` over the sockets, so that not
+// even epoll has to be told.
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
+#include <cstdlib>
 #include <iostream>
 #include <kvhost/listen.hpp>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace {
 
@@ -22,19 +29,19 @@ void watch(int poller, int socket) {
   ::epoll_ctl(poller, EPOLL_CTL_ADD, socket, &event);
 }
 
-void accept(int poller, int listener) {
+int accept(int listener) {
   const int client = ::accept(listener, nullptr, nullptr);
   const int on = 1;
   ::setsockopt(client, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  watch(poller, client);
+  return client;
 }
 
 // False when the client has gone.
 bool answer(int socket) {
   static std::array<char, 1 << 16> input;
   static std::string replies;
-  const ssize_t got = ::recv(socket, input.data(), input.size(), 0);
-  if (got <= 0) return false;
+  const ssize_t got = ::recv(socket, input.data(), input.size(), MSG_DONTWAIT);
+  if (got <= 0) return got < 0 && errno == EAGAIN;
   const std::string_view text(input.data(), static_cast<std::size_t>(got));
   // Of what redis-benchmark sends only the beginning of a request has a star; inline requests have
   // none.
@@ -50,6 +57,28 @@ bool answer(int socket) {
   return replies.empty() || ::send(socket, replies.data(), replies.size(), MSG_NOSIGNAL) > 0;
 }
 
+[[noreturn]] void serve(int listener, std::string_view wait) {
+  const kvhost::ScopedFd poller(::epoll_create1(0));
+  watch(poller.get(), listener);
+  std::vector<int> clients;
+  const auto has_gone = [](int socket) { return !answer(socket) && ::close(socket) == 0; };
+  std::array<epoll_event, 256> events;
+  for (;;) {
+    const bool sleeps = wait == "sleep" || clients.empty();
+    const int count = ::epoll_wait(poller.get(), events.data(), events.size(), sleeps ? -1 : 0);
+    for (int i = 0; i < count; ++i) {
+      const int socket = events[static_cast<std::size_t>(i)].data.fd;
+      if (socket == listener) {
+        clients.push_back(accept(listener));
+        if (wait != "sweep") watch(poller.get(), clients.back());
+      } else if (has_gone(socket)) {
+        std::erase(clients, socket);
+      }
+    }
+    if (wait == "sweep") std::erase_if(clients, has_gone);
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -62,18 +91,6 @@ int main(int argc, char** argv) {
     std::cerr << listener.error().to_string() << "\n";
     return 1;
   }
-  const kvhost::ScopedFd poller(::epoll_create1(0));
-  watch(poller.get(), listener->fd.get());
-  std::array<epoll_event, 256> events;
-  for (;;) {
-    const int count = ::epoll_wait(poller.get(), events.data(), events.size(), -1);
-    for (int i = 0; i < count; ++i) {
-      const int socket = events[static_cast<std::size_t>(i)].data.fd;
-      if (socket == listener->fd.get()) {
-        accept(poller.get(), socket);
-      } else if (!answer(socket)) {
-        ::close(socket);
-      }
-    }
-  }
+  const char* const wait = std::getenv("RESP_NULL_WAIT");
+  serve(listener->fd.get(), wait == nullptr ? "sleep" : wait);
 }
