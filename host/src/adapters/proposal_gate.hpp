@@ -90,6 +90,7 @@ class ProposalGate {
   uint64_t seen_ = 0;   // the most that were held or under way at once, since then
   uint64_t seen_before_ = 0;
   uint32_t steady_rounds_ = 0;  // in a row, that have seen the same number
+  uint32_t raises_ = 0;         // of crowd_ by latecomers, since it last held everybody
   uint64_t releases_ = 0;
   uint64_t timer_id_ = 0;  // 0: none is set
   uint64_t awaited_ = 0;   // releases_ when it was set

@@ -112,6 +112,25 @@ TEST_CASE("a client that came too late joins the crowd, unless it writes only on
   CHECK(node.calls().back().size() == (comes_again ? 3 : 2));
 }
 
+TEST_CASE("writes that come by the clock, not after answers, mostly pass at once") {
+  constexpr std::size_t kWrites = 20'000;  // one in each step
+  constexpr std::size_t kStepsToCommit = 10;
+  ::kvhost::testing::FakeTime time;
+  std::vector<uint64_t> ending(kWrites + kStepsToCommit);
+  std::size_t step = 0;
+  std::size_t calls = 0;
+  ProposalGate gate(time.table(), [&](ProposalGroup& group) {
+    ending[step + kStepsToCommit] += group.writes.size();
+    ++calls;
+  });
+  for (; step < kWrites; ++step) {
+    gate.ended(ending[step]);
+    gate.propose({}, "x", [](const WriteOutcome&) {});
+    time.advance(std::chrono::microseconds(50));
+  }
+  CHECK(calls > kWrites * 8 / 10);
+}
+
 TEST_CASE("a call holds no more bytes than one message should") {
   Gathered node;
   for (int i = 0; i < 4; ++i) node.put("x");
@@ -155,14 +174,14 @@ TEST_CASE("a large crowd is given more time than a small one") {
 
 TEST_CASE("who has little time left is not held, nor those before it") {
   Gathered node;
-  node.put("a");
-  node.put("b");
+  for (int i = 0; i < 4; ++i) node.put("x");
   node.answer();
   const uint64_t now_ns = monotonic_ns();
   node.put("c", now_ns + 3600 * uint64_t{1'000'000'000});
+  REQUIRE(node.calls().size() == 3);
   node.put("d", now_ns + ProposalGate::kUrgentNs / 2);
   // In their order, each with a deadline of its own.
-  CHECK(node.calls() == Gathered::Calls{{"a"}, {"b"}, {"c"}, {"d"}});
+  CHECK(node.calls() == Gathered::Calls{{"x"}, {"x"}, {"x", "x"}, {"c"}, {"d"}});
 }
 
 TEST_CASE("without memory writes are refused, and those that come later go on") {
