@@ -263,7 +263,7 @@ std::vector<CommandSpec> cluster_commands() {
        1,
        1,
        {{"address", "HOST:PORT", "where its replication listens"},
-        {"learner", "", "it follows and does not vote"}},
+        {"learner", "", "it follows and does not vote (raft)"}},
        &run_cluster_add},
       {kCluster,
        "cluster remove",

@@ -64,6 +64,12 @@ void ClusterNode::run_command(const std::string& name, const std::string& argume
   if (!failure_.is_ok()) return end(failure_, "");
   const auto parsed = parse_arguments(arguments);
   if (!parsed) return end(parsed.error(), "");
+  if (name == "add" && is_set(*parsed, "learner")) {
+    return end(Status(StatusCode::NOT_SUPPORTED,
+                      "under leader-follower every member counts in the quorums: add it without "
+                      "--learner, or take the strategy raft"),
+               "");
+  }
   if (name == "promote") {
     const std::string node = text_of(*parsed, "node");
     const NodeKey key = node_key(node);

@@ -1,0 +1,58 @@
+// What a leader-follower cluster tells its operator.
+#include <catch2/catch.hpp>
+
+#include "process_cluster.hpp"
+
+using namespace kvhost::testing;
+using Catch::Matchers::Contains;
+
+TEST_CASE("cluster: a learner is refused, not made a member that counts") {
+  ProcessCluster cluster(1);
+  cluster.start_all();
+  cluster.start(cluster.add_node());
+  const std::string node =
+      R"({"id":"node2","learner":true,"address":")" + cluster.peer_address("node2") + "\"}";
+  CHECK_THAT(cluster.command("node1", "add", node), Contains("without --learner"));
+  CHECK(member_of(cluster.status("node1"), "write_quorum") == "1");
+}
+
+TEST_CASE("cluster: a follower that does not forward says that it is not the leader") {
+  ProcessCluster cluster(2, "forward = false\n");
+  for (const auto& name : cluster.names()) cluster.start(name);
+  cluster.put("node1", "k", "by the leader");
+  auto client = cluster.connect("node2");
+  REQUIRE(client);
+  CHECK(client->put("k", "by the follower").status().code() == kvhost::StatusCode::NOT_LEADER);
+  CHECK(cluster.get("node1", "k") == "by the leader");
+}
+
+TEST_CASE("cluster: an unreachable peer is named, and failed quorums are counted") {
+  ProcessCluster cluster(2);
+  cluster.start_all();
+  const std::string before = member_of(cluster.status("node1"), "quorum_failures");
+  cluster.kill("node2");
+  CHECK(cluster.logs("node1", "cannot reach node2 at " + cluster.peer_address("node2")));
+  auto client = cluster.connect("node1");
+  REQUIRE(client);
+  CHECK(eventually([&] {
+    return !client->put("k", "v") &&
+           std::stoull(member_of(cluster.status("node1"), "quorum_failures")) > std::stoull(before);
+  }));
+}
+
+TEST_CASE("cluster: kvctl finds replicas that differ") {
+  // Two clusters of one node stand for them: the same index, other values.
+  ProcessCluster one(1);
+  ProcessCluster other(1);
+  for (ProcessCluster* const cluster : {&one, &other}) {
+    cluster->start("node1");
+    cluster->put("node1", "k", cluster == &one ? "this" : "that");
+  }
+  const std::string endpoints = one.tcp_address("node1") + "," + other.tcp_address("node1");
+  const auto ended =
+      kvhost::host::testing::NodeProcess(one.directory_of("node1"),
+                                         {"--endpoint", endpoints, "cluster", "check"}, {}, "kvctl")
+          .wait();
+  CHECK(ended.exit_code == 5);
+  CHECK_THAT(ended.err, Contains("the replicas differ"));
+}
