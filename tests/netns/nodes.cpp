@@ -55,6 +55,10 @@ void Nodes::configure(int node, const std::string& more) {
 }
 
 void Nodes::start(int node) {
+  if (const auto ended = try_start(node)) FAIL(name(node) << ": " << ended->err);
+}
+
+std::optional<host::testing::Finished> Nodes::try_start(int node) {
   auto before = network_.inside(node);
 #ifdef KVHOST_SHIFTED_CLOCK
   before.insert(before.end(), {"env", "LD_PRELOAD=" KVHOST_SHIFTED_CLOCK,
@@ -63,13 +67,13 @@ void Nodes::start(int node) {
   auto process = std::make_unique<host::testing::NodeProcess>(
       directory_of(node), std::vector<std::string>{"--config", "node.toml"}, before);
   const bool is_ready = process->prints("ready\n") || process->prints("ready\n");
-  INFO(name(node) << ": " << process->err());
-  REQUIRE(is_ready);
+  if (!is_ready) return process->wait();
   processes_[node] = std::move(process);
+  return std::nullopt;
 }
 
-void Nodes::kill(int node) {
-  signal(node, SIGKILL);
+void Nodes::kill(int node, int signal_number) {
+  signal(node, signal_number);
   (void)processes_.at(node)->wait();
   earlier_logs_[node] = tail(processes_.at(node)->err());
   processes_.erase(node);

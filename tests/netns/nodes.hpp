@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <csignal>
 #include <map>
 #include <memory>
 #include <optional>
@@ -32,10 +33,13 @@ class Nodes {
   const std::string& strategy() const { return strategy_; }
   static std::string name(int node) { return "node" + std::to_string(node + 1); }
   std::string http_host(int node) const { return network_.address(node); }
+  std::string data_of(int node) const { return disks_[static_cast<std::size_t>(node)].path(); }
   static constexpr uint16_t kHttpPort = 8080;
 
   void start(int node);
-  void kill(int node);
+  // How it ended, if it did not become ready.
+  std::optional<host::testing::Finished> try_start(int node);
+  void kill(int node, int signal_number = SIGKILL);
   void signal(int node, int number);
   // Every sync of the node's takes this much longer, until quick_disks(). False: not to be had.
   bool slow_disk(int node, std::chrono::milliseconds by);
@@ -62,7 +66,6 @@ class Nodes {
 
  private:
   void configure(int node, const std::string& more);
-  std::string data_of(int node) const { return disks_[static_cast<std::size_t>(node)].path(); }
   std::string filler_of(int node) const { return data_of(node) + "/filler"; }
   std::string clock_file(int node) const { return directory_of(node) + "/clock"; }
   std::string directory_of(int node) const { return directory_.path() + "/" + name(node); }
