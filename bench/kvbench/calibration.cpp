@@ -14,6 +14,8 @@
 #include <random>
 #include <vector>
 
+#include "sample_statistics.hpp"
+
 namespace kvbench {
 namespace {
 
@@ -69,6 +71,22 @@ double measure_memory_bytes_per_s() {
   return best;
 }
 
+double measure_device_read_us(const std::string& path, std::size_t file_bytes) {
+  const int file = open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
+  if (file < 0) return 0;
+  alignas(4096) char page[4096];
+  std::mt19937_64 random(5);
+  std::vector<double> reads;
+  for (int i = 0; i < 1000; ++i) {
+    const auto offset = static_cast<off_t>(random() % (file_bytes / sizeof page) * sizeof page);
+    const auto begun = SteadyClock::now();
+    if (pread(file, page, sizeof page, offset) < 0) break;
+    reads.push_back(seconds_since(begun) * 1e6);
+  }
+  close(file);
+  return median(reads);
+}
+
 void measure_file(const std::string& directory, Machine& machine) {
   const std::string path = directory + "/calibration";
   const int file = open(path.c_str(), O_CREAT | O_RDWR | O_TRUNC | O_CLOEXEC, 0600);
@@ -81,6 +99,7 @@ void measure_file(const std::string& directory, Machine& machine) {
   }
   fdatasync(file);
   machine.device_bytes_per_s = static_cast<double>(block.size()) * kBlocks / seconds_since(begun);
+  machine.device_read_us = measure_device_read_us(path, block.size() * kBlocks);
 
   constexpr int kWrites = 20000;
   begun = SteadyClock::now();
@@ -96,8 +115,7 @@ void measure_file(const std::string& directory, Machine& machine) {
     fdatasync(file);
     syncs.push_back(seconds_since(begun) * 1e6);
   }
-  std::nth_element(syncs.begin(), syncs.begin() + static_cast<long>(syncs.size() / 2), syncs.end());
-  machine.sync_us = syncs[syncs.size() / 2];
+  machine.sync_us = median(syncs);
   close(file);
   unlink(path.c_str());
 }
@@ -119,12 +137,20 @@ double limit_ops_per_s(const Machine& machine, const Row& row) {
   const double misses = machine.dram_miss_ns * 1e-9;
   if (row.sync) return row.threads / (machine.sync_us * 1e-6);
   if (work.rfind("fill", 0) == 0 || work.rfind("overwrite", 0) == 0) {
-    return row.threads / (row_bytes / machine.memory_bytes_per_s + 30e-9 + 2 * misses);
+    return std::min(row.threads / (row_bytes / machine.memory_bytes_per_s + 30e-9 + 2 * misses),
+                    machine.device_bytes_per_s / row_bytes);
+  }
+  if (row.memory_limit_mb != 0) {
+    const double in_memory = static_cast<double>(row.memory_limit_mb << 20) /
+                             (static_cast<double>(row.keys) * row_bytes);
+    return row.threads /
+           (3 * misses + std::max(1 - in_memory, 0.0) * machine.device_read_us * 1e-6);
   }
   if (work == "readmissing") return row.threads / (misses + 60e-9);
-  if (work == "readseq" || work == "readreverse") return machine.memory_bytes_per_s / row_bytes;
-  if (work == "seek10" || work == "seek100") {
-    const double rows = work == "seek10" ? 11 : 101;
+  if (work == "readseq" || work == "readreverse" || work == "scandeleted")
+    return machine.memory_bytes_per_s / row_bytes;
+  if (work == "seek10" || work == "seek100" || work == "ycsbe") {
+    const double rows = work == "seek10" ? 11 : (work == "ycsbe" ? 50 : 101);
     return row.threads / (3 * misses + rows * row_bytes / machine.memory_bytes_per_s);
   }
   return row.threads / (3 * misses);

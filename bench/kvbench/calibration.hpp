@@ -14,6 +14,7 @@ struct Machine {
   double small_write_ns = 0;      // write(2) of 130 bytes to a pre-written file
   double sync_us = 0;             // the same, then fdatasync
   double device_bytes_per_s = 0;  // writing in order, synced at the end
+  double device_read_us = 0;  // 4 KiB anywhere, past the kernel's cache; 0 where that cannot be had
 };
 
 Machine calibrate(const std::string& directory);

@@ -103,7 +103,9 @@ fs::path place_of_loaded(const Session& session, const Row& row, const std::stri
 fs::path loaded(Session& session, const Row& row, const std::string& engine) {
   const fs::path made = place_of_loaded(session, row, engine);
   if (fs::exists(made)) return made;
-  Row filling = row;
+  Row filling;
+  filling.keys = row.keys;
+  filling.value_bytes = row.value_bytes;
   filling.workload = "fillrandom";
   std::string output;
   std::cerr << "  loading " << made.filename().string() << "\n";
@@ -196,7 +198,8 @@ int measure(Session& session, const std::vector<Row>& rows, const Outputs& outpu
   json::array results;
   for (const auto& row : rows) {
     EngineSamples samples;
-    for (int round = 0; round < session.rounds; ++round) {
+    const int rounds = row.is_bound_by_device ? 2 * session.rounds + 1 : session.rounds;
+    for (int round = 0; round < rounds; ++round) {
       auto order = session.engines;
       if (round % 2 == 1) std::reverse(order.begin(), order.end());
       for (const auto& engine : order) run_once(session, row, engine, round, samples);

@@ -18,6 +18,13 @@ Row steady(const char* workload, uint64_t operations) {
   return made;
 }
 
+// With half the keys, for the quick profile to stay quick.
+Row halved(const char* workload) {
+  Row made = row(workload, workload);
+  made.keys /= 2;
+  return made;
+}
+
 Row with_threads(Row base, uint32_t threads) {
   base.name += "-" + std::to_string(threads) + "t";
   base.threads = threads;
@@ -28,6 +35,7 @@ Row with_value(Row base, const char* suffix, uint64_t bytes, uint64_t keys) {
   base.name += suffix;
   base.value_bytes = bytes;
   base.keys = keys;
+  base.is_bound_by_device = bytes > 4096;
   return base;
 }
 
@@ -38,14 +46,14 @@ Row synced(uint32_t threads, uint64_t operations) {
   return made;
 }
 
-// 580 MB of data where 256 MB of memory are. Four memtables of the usual size would be all of that.
+// 232 MB of data where 104 MiB of memory are. Memtables of the usual size would be all of that.
 Row larger_than_memory() {
   Row made = row("readrandom-large", "readrandom");
-  made.keys = 5'000'000;
-  made.cache_mb = 64;
-  made.memtable_mb = 16;
-  made.memory_limit_mb = 256;
+  made.cache_mb = 24;
+  made.memtable_mb = 6;
+  made.memory_limit_mb = 104;
   made.operations = 50'000;
+  made.is_bound_by_device = true;
   return made;
 }
 
@@ -53,31 +61,31 @@ Row larger_than_memory() {
 
 std::vector<Row> quick_profile() {
   return {row("fillseq", "fillseq"),
-          row("fillrandom", "fillrandom"),
+          halved("fillrandom"),
           row("fillsustained", "fillsustained"),
           row("overwritezipf", "overwritezipf"),
           synced(1, 4000),
           synced(2, 8000),
           synced(8, 16000),
-          steady("readrandom", 500'000),
-          with_threads(steady("readrandom", 500'000), 2),
+          steady("readrandom", 300'000),
+          with_threads(steady("readrandom", 300'000), 2),
           steady("readmissing", 2'000'000),
-          steady("multiget", 500'000),
+          steady("multiget", 300'000),
           row("readseq", "readseq"),
           row("readreverse", "readreverse"),
           steady("seek", 250'000),
           steady("seek10", 250'000),
           steady("seek100", 50'000),
           with_threads(steady("readwhilewriting", 500'000), 2),
-          steady("ycsba", 1'000'000),
-          steady("ycsbb", 500'000),
-          steady("ycsbc", 500'000),
-          steady("ycsbd", 500'000),
+          steady("ycsba", 500'000),
+          steady("ycsbb", 300'000),
+          steady("ycsbc", 300'000),
+          steady("ycsbd", 300'000),
           steady("ycsbe", 100'000),
-          steady("ycsbf", 1'000'000),
-          row("deleterandom", "deleterandom"),
-          row("scandeleted", "scandeleted"),
-          with_threads(row("fillrandom", "fillrandom"), 2),
+          steady("ycsbf", 500'000),
+          halved("deleterandom"),
+          halved("scandeleted"),
+          with_threads(halved("fillrandom"), 2),
           larger_than_memory(),
           with_value(row("fillrandom", "fillrandom"), "-1k", 1024, 400'000),
           with_value(row("fillrandom", "fillrandom"), "-16k", 16384, 40'000)};
@@ -86,11 +94,14 @@ std::vector<Row> quick_profile() {
 std::vector<Row> full_profile() {
   std::vector<Row> rows;
   for (Row made : quick_profile()) {
-    if (made.value_bytes == 100 && !made.sync && made.memory_limit_mb == 0) {
+    if (made.value_bytes != 100) continue;
+    if (!made.sync) {
       made.keys = 10'000'000;
-      made.cache_mb = 2048;
+      made.operations *= 2;
+      made.cache_mb *= 4;
+      made.memory_limit_mb *= 4;
     }
-    if (made.value_bytes == 100) rows.push_back(made);
+    rows.push_back(made);
   }
   for (const char* workload : {"fillrandom", "readrandom"}) {
     for (const uint32_t threads : {4U, 8U}) {

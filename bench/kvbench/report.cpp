@@ -99,6 +99,7 @@ json::object to_json(const Machine& machine) {
           {"memory_bytes_per_s", machine.memory_bytes_per_s},
           {"small_write_ns", machine.small_write_ns},
           {"sync_us", machine.sync_us},
+          {"device_read_us", machine.device_read_us},
           {"device_bytes_per_s", machine.device_bytes_per_s}};
 }
 
