@@ -31,7 +31,12 @@ func init() {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(1)
 	}
+	runtime.KeepAlive(ballast)
 }
+
+// The collector runs whenever the heap has doubled, which a small one does every few milliseconds under load.
+// These bytes count as heap, and are neither touched nor searched.
+var ballast = make([]byte, 16<<20)
 
 type hostedNode struct {
 	*raftnode.Node

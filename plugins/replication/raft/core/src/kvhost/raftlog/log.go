@@ -38,6 +38,9 @@ func init() { wal.SegmentSizeBytes = 32 << 20 }
 // every write of the cluster waited for tens of milliseconds.
 const maxCachedEntries = 64 << 10
 
+// So many stay though nobody needs them: a follower that comes to lead may be a little ahead of the others.
+const spareEntries = 2 << 10
+
 // Options are the limits of a Log.
 type Options struct {
 	CacheBytes  uint64 // newest entries kept in memory
@@ -310,6 +313,21 @@ func (l *Log) trim() {
 	// A copy, so that what was dropped can be collected, with room for as many as until the next time.
 	kept := l.cache[drop:]
 	l.cache = append(make([]raftpb.Entry, 0, len(kept)*4/3+1024), kept...)
+}
+
+// Uncache says that nobody is likely to ask for entries up to index any more; who does has them read back.
+// The collector goes through every entry in memory, and all writes of the cluster wait for it.
+func (l *Log) Uncache(index uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	drop := sort.Search(len(l.cache), func(i int) bool { return l.cache[i].Index+spareEntries > index })
+	if drop < spareEntries || drop < len(l.cache)/2 {
+		return // not worth the copy
+	}
+	for i := range l.cache[:drop] {
+		l.cached -= uint64(l.cache[i].Size())
+	}
+	l.cache = append(make([]raftpb.Entry, 0, len(l.cache)+spareEntries), l.cache[drop:]...)
 }
 
 // SaveSnapshot takes over a snapshot that was received; the log is empty after it.

@@ -100,3 +100,17 @@ func TestTheNewestAreToldWithoutTheDisk(t *testing.T) {
 		}
 	})
 }
+
+func TestWhatAllHaveLeavesMemoryAndCanStillBeRead(t *testing.T) {
+	_, l := made(t, options(1<<30, 1<<30))
+	defer l.Close()
+	const last = 5 * spareEntries
+	save(t, l, last, entriesOf(1, last, 1))
+	l.Uncache(4 * spareEntries)
+	_, hasSpare := l.Newest(3 * spareEntries)
+	_, hasOlder := l.Newest(3*spareEntries - 1)
+	if !hasSpare || hasOlder || l.cached != l.bytesAfter(0) {
+		t.Fatalf("%d entries are in memory, counted as %d bytes", len(l.cache), l.cached)
+	}
+	holds(t, l, 1, last, always(1), 1<<20)
+}

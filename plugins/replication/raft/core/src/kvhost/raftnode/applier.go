@@ -36,11 +36,12 @@ type applier struct {
 	mu    sync.Mutex
 	next  uint64 // the next entry to read
 	parts assembler
-	fails int // reads of the log that failed in a row
+	fails int    // reads of the log that failed in a row
+	room  []byte // for the frames of a usual run
 }
 
 func newApplier(n *Node, r *runningRaft, applied, commit uint64) *applier {
-	return &applier{n: n, r: r, commit: commit, applied: applied, next: applied + 1,
+	return &applier{n: n, r: r, commit: commit, applied: applied, next: applied + 1, room: make([]byte, 64<<10),
 		wakec: make(chan struct{}, 1), endc: make(chan struct{}), stopc: make(chan struct{}), donec: make(chan struct{})}
 }
 
@@ -135,9 +136,9 @@ func (a *applier) applySome() bool {
 		return false
 	}
 	a.fails = 0
-	var run []ordered
+	run := make([]ordered, 0, len(entries))
 	for i := range entries {
-		run = append(run, a.parts.add(&entries[i])...)
+		run = a.parts.add(run, &entries[i])
 	}
 	a.next += uint64(len(entries))
 	for len(run) > 0 {
@@ -166,7 +167,10 @@ func (a *applier) apply(run []ordered) bool {
 	for i := range run {
 		size += 24 + run[i].size()
 	}
-	frames := make([]byte, 0, size)
+	frames := a.room[:0]
+	if size > len(a.room) {
+		frames = make([]byte, 0, size)
+	}
 	for i := range run {
 		seq := uint64(0)
 		if run[i].origin == a.n.raftID {

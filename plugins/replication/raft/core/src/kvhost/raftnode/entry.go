@@ -84,12 +84,13 @@ type ordered struct {
 	nowMs  uint64
 	origin uint64
 	seq    uint64
-	batch  [][]byte // pieces; none: only the position moves
+	batch  []byte   // empty: only the position moves
+	rest   [][]byte // of a batch in several entries
 }
 
 func (o *ordered) size() int {
-	sum := 0
-	for _, piece := range o.batch {
+	sum := len(o.batch)
+	for _, piece := range o.rest {
 		sum += len(piece)
 	}
 	return sum
@@ -102,53 +103,53 @@ type assembler struct {
 	open header
 }
 
-// add returns what is complete now, oldest first.
-func (a *assembler) add(e *raftpb.Entry) []ordered {
+// add appends to `run` what is complete now, oldest first.
+func (a *assembler) add(run []ordered, e *raftpb.Entry) []ordered {
 	nothing := ordered{term: e.Term}
 	h, ok := readHeader(e.Data)
 	if e.Type != raftpb.EntryNormal || !ok || h.term != e.Term {
-		return append(a.giveUp(), nothing)
+		return append(a.giveUp(run), nothing)
 	}
 	body := e.Data[headerBytes:]
 	if len(a.held) > 0 {
 		fits := h.origin == a.open.origin && h.seq == a.open.seq && h.term == a.open.term &&
 			h.parts == a.open.parts && int(h.part) == len(a.held)
 		if !fits {
-			return append(a.giveUp(), a.begin(h, body, e.Term)...)
+			return a.begin(a.giveUp(run), h, body, e.Term)
 		}
-		a.held[0].batch = append(a.held[0].batch, body)
+		a.held[0].rest = append(a.held[0].rest, body)
 		a.held = append(a.held, nothing)
 		if h.part+1 < h.parts {
-			return nil
+			return run
 		}
 		all := a.held
 		all[0].origin, all[0].seq, all[0].nowMs = h.origin, h.seq, h.nowMs
 		a.held = nil
-		return all
+		return append(run, all...)
 	}
-	return a.begin(h, body, e.Term)
+	return a.begin(run, h, body, e.Term)
 }
 
-func (a *assembler) begin(h header, body []byte, term uint64) []ordered {
+func (a *assembler) begin(run []ordered, h header, body []byte, term uint64) []ordered {
 	if h.parts == 1 {
-		return []ordered{{term: term, nowMs: h.nowMs, origin: h.origin, seq: h.seq, batch: [][]byte{body}}}
+		return append(run, ordered{term: term, nowMs: h.nowMs, origin: h.origin, seq: h.seq, batch: body})
 	}
 	if h.part != 0 { // its beginning was cut off, and was applied before
-		return []ordered{{term: term}}
+		return append(run, ordered{term: term})
 	}
 	a.open = h
-	a.held = []ordered{{term: term, batch: [][]byte{body}}}
-	return nil
+	a.held = []ordered{{term: term, batch: body}}
+	return run
 }
 
 // giveUp releases the indexes of a batch whose rest will never come.
-func (a *assembler) giveUp() []ordered {
+func (a *assembler) giveUp(run []ordered) []ordered {
 	all := a.held
 	a.held = nil
 	if len(all) > 0 {
-		all[0].batch = nil
+		all[0].batch, all[0].rest = nil, nil
 	}
-	return all
+	return append(run, all...)
 }
 
 // encodeBatch appends a batch as Host.Apply takes it: now_ms, seq (0: not of this node), length, bytes.
@@ -158,7 +159,8 @@ func encodeBatch(frames []byte, o *ordered, seq uint64) []byte {
 	binary.LittleEndian.PutUint64(head[8:], seq)
 	binary.LittleEndian.PutUint64(head[16:], uint64(o.size()))
 	frames = append(frames, head[:]...)
-	for _, piece := range o.batch {
+	frames = append(frames, o.batch...)
+	for _, piece := range o.rest {
 		frames = append(frames, piece...)
 	}
 	return frames

@@ -79,7 +79,7 @@ type Host interface {
 	// ExpireReads refuses barriers whose deadline has passed; returns the batches that are empty.
 	ExpireReads() []uint64
 
-	// Apply carries out batches of one term from `first` on; frames as encodeBatch writes them.
+	// Apply carries out batches of one term from `first` on; frames as encodeBatch writes them, lent for the call.
 	Apply(incarnation, term, first uint64, count int, frames []byte) error
 	// AppliedTo says that the state is at index without Apply: a checkpoint was installed, or the
 	// log begins there.

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/etcdserver/api/rafthttp"
 	"go.etcd.io/etcd/raft"
 	"go.etcd.io/etcd/raft/raftpb"
+	"go.etcd.io/etcd/raft/tracker"
 )
 
 // loop owns the raft state machine: it takes ticks, messages, proposals and reads, and does what raft
@@ -71,6 +72,20 @@ func (n *Node) tick(r *runningRaft) {
 	n.mark(r)
 	n.promoteLearners(r)
 	r.snapshots.tick()
+	r.log.Uncache(servedIndex(r))
+}
+
+// servedIndex is the newest entry that all have who get entries from this node.
+func servedIndex(r *runningRaft) uint64 {
+	served := r.applier.appliedIndex()
+	if r.node.BasicStatus().RaftState == raft.StateLeader {
+		r.node.WithProgress(func(_ uint64, _ raft.ProgressType, progress tracker.Progress) {
+			if progress.Match < served {
+				served = progress.Match
+			}
+		})
+	}
+	return served
 }
 
 // step hands a message of a peer to raft.
