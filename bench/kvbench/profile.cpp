@@ -83,7 +83,7 @@ std::vector<Row> quick_profile() {
           steady("ycsbd", 300'000),
           steady("ycsbe", 100'000),
           steady("ycsbf", 500'000),
-          halved("deleterandom"),
+          row("deleterandom", "deleterandom"),
           halved("scandeleted"),
           with_threads(halved("fillrandom"), 2),
           larger_than_memory(),
@@ -97,7 +97,10 @@ std::vector<Row> full_profile() {
     if (made.value_bytes != 100) continue;
     if (!made.sync) {
       made.keys = 10'000'000;
-      made.operations *= 2;
+      // Those that write much go on for long enough to meet flushes and merges.
+      const bool writes_much = made.workload == "ycsba" || made.workload == "ycsbf" ||
+                               made.workload == "readwhilewriting";
+      made.operations *= writes_much ? 6 : 2;
       made.cache_mb *= 4;
       made.memory_limit_mb *= 4;
     }

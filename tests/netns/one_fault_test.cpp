@@ -18,6 +18,9 @@ bool is_skipped([[maybe_unused]] const std::string& strategy) {
 #ifndef KVHOST_HAS_RAFT
   if (strategy == "raft") why = "this build has no raft";
 #endif
+#ifndef KVHOST_HAS_LEADER_FOLLOWER
+  if (strategy != "raft") why = "this build has no leader-follower";
+#endif
   if (!why.empty()) WARN("SKIPPED: " << why);
   return !why.empty();
 }
