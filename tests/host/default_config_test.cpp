@@ -48,6 +48,8 @@ TEST_CASE("the default as a file means the same as no file") {
         "listen = \"127.0.0.1:2112\"\n");
 }
 
+// A build with the thread sanitizer has no raft, whose options are part of the reference.
+#ifndef __SANITIZE_THREAD__
 TEST_CASE("docs/reference/config.md is what the schemas say") {
   const NodeFolder folder;
   const auto printed = run_kvhost(folder.path(), {"--print-config-reference"});
@@ -55,6 +57,7 @@ TEST_CASE("docs/reference/config.md is what the schemas say") {
   REQUIRE(printed.exit_code == 0);
   CHECK(kvhost::testing::golden_text("docs/reference/config.md", printed.out) == printed.out);
 }
+#endif
 
 }  // namespace
 }  // namespace kvhost::host
