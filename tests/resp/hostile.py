@@ -110,9 +110,9 @@ def slow_reader(node):
 def large_reply(node):
     """A reply that is larger than what may wait for a client reaches one that takes it."""
     peer = Peer(node.port)
-    peer.socket.settimeout(PATIENCE_S)
     for name in ("a", "b", "c"):
-        peer.ask("SET", name, b"x" * (60 * MIB))
+        answer = peer.ask("SET", name, b"x" * (60 * MIB))
+        check("a large value is taken", answer == b"+OK\r\n", answer)
     for pause_s in (0, 3):
         peer.socket.sendall(b"MGET a b c\r\n")
         time.sleep(pause_s)
