@@ -79,7 +79,8 @@ TEST_CASE("inputs of a compaction go only after the MANIFEST has durably forgott
   }
   recorder.take();
   REQUIRE((*opened)->compact(std::nullopt).is_ok());
-  REQUIRE((*opened)->wait_until_idle().is_ok());
+  // An idle engine's worker may still be removing them.
+  REQUIRE((*opened)->close().is_ok());
   const std::vector<std::string> lines = recorder.take();
   const std::size_t forgotten = find(lines, "sync MANIFEST-");
   const std::size_t removed = find(lines, "remove tables/");
