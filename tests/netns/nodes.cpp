@@ -126,8 +126,22 @@ std::string Nodes::replace(int node) {
   if (!problem.empty()) return problem;
   if (strategy_ == "raft") configure(node, "bootstrap = \"existing\"\n");
   start(node);
-  return insist("add", id + ",\"address\":\"" + network_.address(node) + ":7400\"}",
-                {"{", "is a member already"});
+  problem = insist("add", id + ",\"address\":\"" + network_.address(node) + ":7400\"}",
+                   {"{", "is a member already"});
+  // Until it votes, another disk that is lost would take the majority with it, for good.
+  while (problem.empty() && strategy_ == "raft" && !votes(node)) {
+    if (std::chrono::steady_clock::now() > end) problem = name(node) + " stays a learner";
+    std::this_thread::sleep_for(milliseconds(50));
+  }
+  return problem;
+}
+
+bool Nodes::votes(int node) const {
+  // Who can read knows the members, and so its own role.
+  auto client = connect(node, milliseconds(1000));
+  if (!client || !client->get("any")) return false;
+  const auto status = client->info("status");
+  return status && status->find("\"learner\"") == std::string::npos;
 }
 
 bool Nodes::shift_clock(int node, milliseconds by) {

@@ -65,6 +65,7 @@ class Nodes {
   std::string logs() const;
 
  private:
+  bool votes(int node) const;
   void configure(int node, const std::string& more);
   std::string filler_of(int node) const { return data_of(node) + "/filler"; }
   std::string clock_file(int node) const { return directory_of(node) + "/clock"; }
