@@ -13,14 +13,19 @@ namespace {
 using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
-bool is_skipped([[maybe_unused]] const std::string& strategy) {
-  std::string why = Network::obstacle();
-#ifndef KVHOST_HAS_RAFT
-  if (strategy == "raft") why = "this build has no raft";
+// Those that were built: a test that said SKIPPED of one would hide the failure of the other.
+const std::vector<std::string> kStrategies = {
+#ifdef KVHOST_HAS_LEADER_FOLLOWER
+    "leader-follower",
 #endif
-#ifndef KVHOST_HAS_LEADER_FOLLOWER
-  if (strategy != "raft") why = "this build has no leader-follower";
+#ifdef KVHOST_HAS_RAFT
+    "raft",
 #endif
+};
+
+bool is_skipped(const std::string& strategy) {
+  const bool is_built = std::count(kStrategies.begin(), kStrategies.end(), strategy) > 0;
+  const std::string why = is_built ? Network::obstacle() : "this build has no " + strategy;
   if (!why.empty()) WARN("SKIPPED: " << why);
   return !why.empty();
 }
@@ -114,7 +119,7 @@ TEST_CASE("netns: a raft node that is cut off begins no term to unseat the leade
 }
 
 TEST_CASE("netns: a cluster serves while a link carries one way only") {
-  const std::string strategy = GENERATE("leader-follower", "raft");
+  const std::string strategy = GENERATE(from_range(kStrategies));
   if (is_skipped(strategy)) return;
   Trio trio(strategy);
   trio.network.cut(trio.leader, trio.third);
@@ -145,7 +150,7 @@ TEST_CASE("netns: raft goes on without a leader that cannot do its work") {
 }
 
 TEST_CASE("netns: a member whose log is damaged is refused, and the others lose nothing") {
-  const std::string strategy = GENERATE("leader-follower", "raft");
+  const std::string strategy = GENERATE(from_range(kStrategies));
   if (is_skipped(strategy)) return;
   Trio trio(strategy);
   const std::string value = "what must not change";
@@ -166,7 +171,7 @@ TEST_CASE("netns: a member whose log is damaged is refused, and the others lose 
 }
 
 TEST_CASE("netns: no write is refused during a rolling restart") {
-  const std::string strategy = GENERATE("leader-follower", "raft");
+  const std::string strategy = GENERATE(from_range(kStrategies));
   if (is_skipped(strategy)) return;
   Trio trio(strategy);
   for (const int node : {trio.second, trio.third, trio.leader}) {
@@ -197,7 +202,7 @@ TEST_CASE("netns: no write is refused during a rolling restart") {
 }
 
 TEST_CASE("netns: a new node gets its data no faster than the rate allows") {
-  const std::string strategy = GENERATE("leader-follower", "raft");
+  const std::string strategy = GENERATE(from_range(kStrategies));
   if (is_skipped(strategy)) return;
   Trio trio(strategy,
             strategy == "raft" ? "snapshot_rate = \"1MiB\"\n" : "checkpoint_rate = \"1MiB\"\n");

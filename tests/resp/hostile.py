@@ -110,6 +110,7 @@ def slow_reader(node):
 def large_reply(node):
     """A reply that is larger than what may wait for a client reaches one that takes it."""
     peer = Peer(node.port)
+    peer.socket.settimeout(PATIENCE_S)
     for name in ("a", "b", "c"):
         answer = peer.ask("SET", name, b"x" * (60 * MIB))
         check("a large value is taken", answer == b"+OK\r\n", answer)

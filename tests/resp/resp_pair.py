@@ -166,7 +166,7 @@ class Node:
         self.port = free_port()
         config = os.path.join(work, "node.toml")
         with open(config, "w") as text:
-            text.write('[node]\ndata_dir = "data"\nrequest_timeout = "1m"\n[compaction]\nplugin = "leveled"\n'
+            text.write('[node]\ndata_dir = "data"\n[compaction]\nplugin = "leveled"\n'
                        '[replication]\nplugin = "none"\n[engine]\nwal_sync = "interval"\n'
                        '[metrics]\nplugin = "prometheus"\n[metrics.options]\n'
                        'listen = "127.0.0.1:0"\n[[transport]]\nplugin = "resp"\n'

@@ -1,5 +1,6 @@
 // What durability stands on: the order in which files are written, synced and named.
 #include <algorithm>
+#include <thread>
 
 #include "engine_story.hpp"
 #include "support/recording_file_system.hpp"
@@ -79,9 +80,13 @@ TEST_CASE("inputs of a compaction go only after the MANIFEST has durably forgott
   }
   recorder.take();
   REQUIRE((*opened)->compact(std::nullopt).is_ok());
+  REQUIRE((*opened)->wait_until_idle().is_ok());
+  std::vector<std::string> lines = recorder.take();
   // An idle engine's worker may still be removing them.
-  REQUIRE((*opened)->close().is_ok());
-  const std::vector<std::string> lines = recorder.take();
+  for (int look = 0; look < 1000 && find(lines, "remove tables/") == lines.size(); ++look) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    for (std::string& line : recorder.take()) lines.push_back(std::move(line));
+  }
   const std::size_t forgotten = find(lines, "sync MANIFEST-");
   const std::size_t removed = find(lines, "remove tables/");
   INFO("forgotten " << forgotten << ", removed " << removed << " of " << lines.size());
