@@ -64,6 +64,7 @@ Status EngineImpl::wait_until_idle() {
   }
   KVHOST_TRY(compaction_->wait_until_idle());
   versions_->remove_obsolete_files();
+  versions_->wait_for_removals();
   return Status::ok();
 }
 

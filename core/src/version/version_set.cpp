@@ -1,6 +1,7 @@
 #include "version/version_set.hpp"
 
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
 #include "version/database_directory.hpp"
@@ -135,7 +136,10 @@ Status VersionSet::resume() {
   return {};
 }
 
+void VersionSet::wait_for_removals() { const std::lock_guard alone(removing_); }
+
 void VersionSet::remove_obsolete_files() {
+  const std::shared_lock among_others(removing_);
   for (const uint64_t number : obsolete_files_->take()) {
     const std::string path = table_path(directory_, number);
     const Result<bool> is_there = files_.exists(path);

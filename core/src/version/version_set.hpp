@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <shared_mutex>
 #include <string>
 #include <vector>
 
@@ -77,6 +78,8 @@ class VersionSet {
 
   // Deletes the tables that nobody needs any more. Failures are logged and tried again next time.
   void remove_obsolete_files();
+  // Returns when no other thread is deleting any.
+  void wait_for_removals();
 
   // The TableFile of a table that an edit is going to add is made by the edit itself; this is the
   // sink for other owners of TableFiles (tests).
@@ -104,6 +107,8 @@ class VersionSet {
   Logger& logger_;
   std::unique_ptr<FileLock> lock_;
   const std::shared_ptr<ObsoleteFiles> obsolete_files_ = std::make_shared<ObsoleteFiles>();
+  // Shared by those who delete: that takes long, and one of them has the next log segment to make.
+  std::shared_mutex removing_;
 
   std::atomic<uint64_t> next_file_number_{1};
   std::atomic<uint64_t> next_run_id_{1};

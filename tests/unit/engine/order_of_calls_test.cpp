@@ -64,11 +64,19 @@ TEST_CASE("a table and its directory are synced before the MANIFEST names it") {
 }
 
 TEST_CASE("inputs of a compaction go only after the MANIFEST has durably forgotten them") {
+  // An engine is not idle while one of its own threads is still at it.
+  struct SlowRemovals : FileInterceptor {
+    FileVerdict on_call(const FileCall& call) override {
+      if (call.kind == "remove") std::this_thread::sleep_for(std::chrono::milliseconds(50));
+      return {};
+    }
+  } slow_removals;
   CrashFileSystem disk;
   ManualClock clock;
   RecordingFileSystem recorder(disk, "db");
+  InterceptingFileSystem slow(recorder, slow_removals);
   Environment environment;
-  environment.file_system = &recorder;
+  environment.file_system = &slow;
   environment.clock = &clock;
   auto opened = Engine::open("db", small_options(), environment);
   REQUIRE(opened.has_value());
@@ -81,12 +89,7 @@ TEST_CASE("inputs of a compaction go only after the MANIFEST has durably forgott
   recorder.take();
   REQUIRE((*opened)->compact(std::nullopt).is_ok());
   REQUIRE((*opened)->wait_until_idle().is_ok());
-  std::vector<std::string> lines = recorder.take();
-  // An idle engine's worker may still be removing them.
-  for (int look = 0; look < 1000 && find(lines, "remove tables/") == lines.size(); ++look) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
-    for (std::string& line : recorder.take()) lines.push_back(std::move(line));
-  }
+  const std::vector<std::string> lines = recorder.take();
   const std::size_t forgotten = find(lines, "sync MANIFEST-");
   const std::size_t removed = find(lines, "remove tables/");
   INFO("forgotten " << forgotten << ", removed " << removed << " of " << lines.size());
