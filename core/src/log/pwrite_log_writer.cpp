@@ -144,7 +144,7 @@ Result<PwriteLogWriter::SegmentPointer> PwriteLogWriter::make_segment(const LogP
     header.durable = durable_;
   }
   auto segment = SegmentWriter::begin(files_, directory_, pool_, bytes, header,
-                                      options_.syncs != LogSyncs::kEachGroup);
+                                      options_.syncs != LogSyncs::kEachGroup, is_next_awaited_);
   if (!segment) {
     abandon_number(header.number, bytes);
     return segment.error();
@@ -160,6 +160,7 @@ void PwriteLogWriter::enter(SegmentPointer segment) {
   if (current_ != nullptr && durable_ < end()) unsynced_.push_back(std::move(current_));
   if (!next_.empty()) next_.pop_front();
   current_ = std::move(segment);
+  is_next_awaited_ = false;
   writes_ = 0;
   set_end({current_->number(), kSegmentHeaderSize});
 }
@@ -197,6 +198,7 @@ std::optional<LogPosition> PwriteLogWriter::begin_making_next(std::size_t most) 
 
 PwriteLogWriter::SegmentPointer PwriteLogWriter::next_for(uint64_t bytes) {
   MutexLock lock(mutex_);
+  is_next_awaited_ = next_.empty();
   while (next_.empty() && is_making_) making_finished_.wait(mutex_);
   if (next_.empty() || !next_.front()->fits(kSegmentHeaderSize, bytes)) return nullptr;
   return next_.front();
@@ -230,6 +232,7 @@ Status PwriteLogWriter::switch_segment(const Tip& from, uint64_t bytes) {
       return Status::ok();
     }
   }
+  is_next_awaited_ = true;
   begin_making();
   const Making making(*this);
   const uint64_t needed = round_up_to_block(kSegmentHeaderSize + bytes);

@@ -123,6 +123,8 @@ class PwriteLogWriter final : public LogWriter {
   uint64_t writes_ = 0;  // to the current segment
   std::atomic<bool> writes_long_{false};
   std::atomic<bool> wants_next_{false};
+  // An append stands still until another segment is entered.
+  std::atomic<bool> is_next_awaited_{false};
   // durable_ or append_failure_ has changed since the appending thread looked.
   std::atomic<bool> must_look_{true};
   // Moved by the appending thread alone; read under the mutex, beside end_segment_.

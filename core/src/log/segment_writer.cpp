@@ -21,10 +21,11 @@ Status write_header(FileSystem& files, const std::string& spare, SegmentHeader h
 }
 
 // Into the kernel's cache only: records take their place there before the device is written to, and
-// stores to a mapping find pages.
-Status write_zeros(PositionedFile& file, uint64_t from, uint64_t end) {
+// stores to a mapping find pages. A writer that waits gets the rest of them one by one instead.
+Status write_zeros(PositionedFile& file, uint64_t from, uint64_t end,
+                   const std::atomic<bool>& is_awaited) {
   const std::string zeros(std::size_t{256} << 10, '\0');
-  for (uint64_t at = from; at < end; at += zeros.size()) {
+  for (uint64_t at = from; at < end && !is_awaited; at += zeros.size()) {
     KVHOST_TRY(file.write_at(at, std::string_view(zeros).substr(0, end - at)));
   }
   return Status::ok();
@@ -32,11 +33,9 @@ Status write_zeros(PositionedFile& file, uint64_t from, uint64_t end) {
 
 }  // namespace
 
-Result<std::shared_ptr<SegmentWriter>> SegmentWriter::begin(FileSystem& files,
-                                                            const std::string& directory,
-                                                            SegmentPool& pool, uint64_t size,
-                                                            const SegmentHeader& header,
-                                                            bool is_mapped) {
+Result<std::shared_ptr<SegmentWriter>> SegmentWriter::begin(
+    FileSystem& files, const std::string& directory, SegmentPool& pool, uint64_t size,
+    const SegmentHeader& header, bool is_mapped, const std::atomic<bool>& is_awaited) {
   KVHOST_TRY_ASSIGN(const SegmentPool::Taken spare, pool.take(size));
   const std::string path = directory + "/" + segment_file_name(header.number);
   Status named = write_header(files, spare.path, header, is_mapped);
@@ -50,7 +49,7 @@ Result<std::shared_ptr<SegmentWriter>> SegmentWriter::begin(FileSystem& files,
   if (spare.is_blank) {
     KVHOST_TRY_ASSIGN(const auto blank, files.open_positioned(path));
     KVHOST_TRY_ASSIGN(const uint64_t end, blank->size());
-    KVHOST_TRY(write_zeros(*blank, kSegmentHeaderSize, end));
+    KVHOST_TRY(write_zeros(*blank, kSegmentHeaderSize, end, is_awaited));
   }
   // Opened anew, so that errors name the segment and not the spare that it was.
   KVHOST_TRY_ASSIGN(auto file, open(files, path, is_mapped));

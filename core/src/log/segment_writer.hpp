@@ -5,6 +5,7 @@
 // Format:    docs/formats/wal.md
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -20,11 +21,13 @@ class SegmentWriter {
  public:
   // Takes a file of at least `size` bytes, writes and syncs its header, and only then gives it the
   // segment's name, durably: a file with such a name always has a good header. With `is_mapped`
-  // records are stored into a mapping.
+  // records are stored into a mapping. What only makes later writes faster is left undone once
+  // `is_awaited` is set.
   static Result<std::shared_ptr<SegmentWriter>> begin(FileSystem& files,
                                                       const std::string& directory,
                                                       SegmentPool& pool, uint64_t size,
-                                                      const SegmentHeader& header, bool is_mapped);
+                                                      const SegmentHeader& header, bool is_mapped,
+                                                      const std::atomic<bool>& is_awaited);
 
   uint64_t number() const { return header_.number; }
   uint64_t incarnation() const { return header_.incarnation; }

@@ -175,6 +175,23 @@ TEST_CASE("a log that goes on elsewhere leaves the segment begun ahead aside") {
   CHECK(world.log->usage().segments == 1);
 }
 
+TEST_CASE("an append does not wait for the zeros of a log that is seldom synced") {
+  LogWorld world;
+  world.options.syncs = LogSyncs::kSeldom;
+  RecordingFileSystem recorder(world.files, "/wal");
+  world.log = std::move(LogWriter::open(recorder, "/wal", world.options, LogEnd{})).value();
+  const std::string half(6200, 'h');
+  world.append(half);
+  CHECK(world.append(half).segment == 2);
+  REQUIRE(world.log->prepare_next().is_ok());
+  const std::string calls = recorder.take_text();
+  CHECK_THAT(calls, !Catch::Contains("write 000002.log 4096 12288"));
+  CHECK_THAT(calls, Catch::Contains("write 000003.log 4096 12288"));
+  REQUIRE(world.log->sync().is_ok());
+  world.lose_power();
+  CHECK(world.start().payloads == Payloads{half, half});
+}
+
 TEST_CASE("a log that is seldom synced begins two segments ahead for long records") {
   LogWorld world;
   world.options.syncs = LogSyncs::kSeldom;

@@ -82,7 +82,7 @@ class FileSystem {
   // Opens an existing file for overwriting in place.
   virtual Result<std::unique_ptr<PositionedFile>> open_positioned(const std::string& path) = 0;
   // The same for a file whose writes are many and small, and whose syncs are few: write_at() costs
-  // no system call where the system can map files. Every byte of the file must have been written
+  // no system call where the system can map files. Every block of the file must have been allocated
   // before. What write_at() has stored survives the end of the process, as ever.
   virtual Result<std::unique_ptr<PositionedFile>> open_mapped(const std::string& path) {
     return open_positioned(path);
