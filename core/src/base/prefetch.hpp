@@ -11,6 +11,13 @@ inline void prefetch_line(const void* address) {
   asm volatile("");
 }
 
+// The two lines from `value` on. Done for each of the values that follow each other in a block,
+// that leaves no line of short ones out.
+inline void prefetch_value_front(const char* value) {
+  prefetch_line(value);
+  prefetch_line(value + 64);
+}
+
 inline void prefetch_line_to_write(const void* address) {
   __builtin_prefetch(address, /*rw=*/1);
   asm volatile("");

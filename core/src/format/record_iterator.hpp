@@ -54,8 +54,8 @@ class RecordIterator {
   // at hand). A merge need not look at its other sources for as many steps forward.
   virtual std::size_t steps_before(std::optional<std::string_view> /*bound*/) const { return 0; }
   // seek() in three stages, called in this order with the same key. Each sets going what the next
-  // would wait for, so that the sources of a merge wait for memory together. In between the
-  // iterator stands nowhere, and any other seek may begin instead.
+  // would wait for, so that the sources of a merge wait for memory or device together. In between
+  // the iterator stands nowhere, and any other seek may begin instead.
   virtual void prepare_seek(std::string_view /*key*/) {}
   virtual void prefetch_seek() {}
   virtual void finish_seek(std::string_view key, SequenceNumber sequence) { seek(key, sequence); }

@@ -46,7 +46,7 @@ std::span<const Record> BlockBatch::decode(const DataBlock& shared, std::size_t 
     store_head(key + prefix.size(), block.head(entry));
     copy_wide(block.tail(entry), end, key + prefix.size() + kHeadBytes);
     std::construct_at(record, block.record(entry, {key, size}, prefix_head));
-    prefetch_line(record->value.data());
+    prefetch_value_front(record->value.data());
     key += size;
     room -= size;
   }

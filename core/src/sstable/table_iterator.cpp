@@ -43,6 +43,14 @@ void TableIterator::prepare_seek(std::string_view key) {
   table_.prefetch_slot(prepared_index_);
 }
 
+void TableIterator::prefetch_seek() {
+  if (prepared_index_ == kNoBlock || prepared_index_ == block_index_) return;
+  if (table_.seems_cached(prepared_index_)) return table_.prefetch_block(prepared_index_);
+  // The device then reads the blocks of all runs at the same time.
+  const BlockHandle handle = table_.fences().handle(prepared_index_);
+  table_.file().will_need(handle.offset, handle.size);
+}
+
 void TableIterator::finish_seek(std::string_view key, SequenceNumber sequence) {
   status_ = Status::ok();
   walked_ = 0;

@@ -33,7 +33,7 @@ class TableIterator final : public RecordIterator {
   std::span<const Record> next_batch() override;
   std::size_t steps_before(std::optional<std::string_view> bound) const override;
   void prepare_seek(std::string_view key) override;
-  void prefetch_seek() override { table_.prefetch_block(prepared_index_); }
+  void prefetch_seek() override;
   void finish_seek(std::string_view key, SequenceNumber sequence) override;
   Status status() const override { return status_; }
 
@@ -52,7 +52,7 @@ class TableIterator final : public RecordIterator {
   void adopt(std::string_view payload);
   void show(std::size_t entry);
   void prefetch_value(std::size_t entry) const {
-    if (entry < block_.entries()) prefetch_line(block_.value(entry).data());
+    if (entry < block_.entries()) prefetch_value_front(block_.value(entry).data());
   }
 
   const OpenTable& table_;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <catch2/catch.hpp>
 #include <cstring>
 #include <memory>
@@ -29,7 +30,9 @@ class StringFile final : public RandomAccessFile {
     return count;
   }
   Result<uint64_t> size() const override { return uint64_t{bytes_.size()}; }
-  void will_need(uint64_t, uint64_t) const override {}
+  void will_need(uint64_t, uint64_t length) const override { bytes_asked_ahead += length; }
+
+  mutable std::atomic<uint64_t> bytes_asked_ahead{0};
 
  private:
   std::string bytes_;

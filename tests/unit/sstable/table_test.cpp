@@ -20,6 +20,23 @@ RecordModel numbered(int count, std::size_t value_bytes) {
   return model;
 }
 
+TEST_CASE("a seek in stages asks the device ahead for a block that the cache has not") {
+  auto owned =
+      std::make_unique<StringFile>(build_table(options_for_test(), numbered(1000, 100)).bytes);
+  const StringFile& file = *owned;
+  BlockCache cache(1 << 20, nullptr);
+  const auto reader = TableReader::open(std::move(owned), "test.sst", {&cache, nullptr}).value();
+  for (int time = 0; time < 2; ++time) {
+    const auto records = reader->iterator({});
+    records->prepare_seek("key1000500");
+    records->prefetch_seek();
+    CHECK(file.bytes_asked_ahead == 4096);
+    records->finish_seek("key1000500", kMaxSequence);
+    REQUIRE(records->valid());
+    CHECK(records->record().key == "key1000500");
+  }
+}
+
 TEST_CASE("a table gives back what was put in") {
   const RecordModel model = numbered(1000, 100);
   const BuiltTable table = build_table(options_for_test(), model);
