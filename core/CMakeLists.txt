@@ -12,3 +12,11 @@ target_include_directories(kvhost_core
   PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src)
 target_link_libraries(kvhost_core PUBLIC kvhost::sdk Threads::Threads
   PRIVATE kvhost_warnings PkgConfig::LZ4 PkgConfig::ZSTD PkgConfig::XXHASH)
+
+include(CheckCXXSymbolExists)
+set(CMAKE_REQUIRED_LIBRARIES PkgConfig::XXHASH)
+check_cxx_symbol_exists(XXH3_64bits_withSeed_dispatch xxh_x86dispatch.h KVHOST_XXHASH_DISPATCHES)
+# A sanitizer would not see the library read beyond a buffer.
+if(KVHOST_XXHASH_DISPATCHES AND NOT KVHOST_SANITIZED)
+  set_source_files_properties(src/base/wide_hash.cpp PROPERTIES COMPILE_DEFINITIONS KVHOST_XXHASH_DISPATCHES)
+endif()

@@ -14,6 +14,9 @@
 namespace kvhost::engine {
 namespace {
 
+// Bytes of a new file that the device is given at once, ahead of the sync.
+constexpr off_t kWriteBack = 2 << 20;
+
 // Repeats a call for as long as a signal interrupts it.
 template <typename Call>
 auto uninterrupted(Call&& call) {
@@ -98,15 +101,32 @@ class PosixWritableFile final : public WritableFile {
           uninterrupted([&] { return ::write(fd_.get(), data.data(), data.size()); });
       if (count < 0) return posix_error(path_, "write", errno);
       data.remove_prefix(static_cast<std::size_t>(count));
+      size_ += count;
     }
-    return Status::ok();
+    return begin_write_back();
   }
   Status sync() override { return sync_data(path_, fd_.get()); }
   Status close() override { return close_once(path_, fd_); }
 
  private:
+  // The device works while the rest of the file is made, and a sync of the log never finds a whole
+  // table before it. Nothing is waited for, so an error of the device is still the sync's to tell.
+  Status begin_write_back() {
+    const off_t end = size_ / kWriteBack * kWriteBack;
+    const off_t begin = std::exchange(written_back_to_, end);
+    if (begin == end ||
+        ::sync_file_range(fd_.get(), begin, end - begin, SYNC_FILE_RANGE_WRITE) == 0) {
+      return Status::ok();
+    }
+    // Not every system has the call, or allows it.
+    const bool has_failed = errno == EIO || errno == ENOSPC || errno == EDQUOT;
+    return has_failed ? posix_error(path_, "sync_file_range", errno) : Status::ok();
+  }
+
   const std::string path_;
   Descriptor fd_;
+  off_t size_ = 0;
+  off_t written_back_to_ = 0;
 };
 
 class PosixPositionedFile final : public PositionedFile {

@@ -51,6 +51,17 @@ TEST_CASE("the checksum is XXH3 with 64 bits, for ever") {
   CHECK(checksum64("kvhost", 1) == hash64("kvhost", 1));
 }
 
+TEST_CASE("a long checksum is the same by wide vectors as by those of every processor") {
+  Random random(1);
+  std::string bytes(5000, '\0');
+  for (char& byte : bytes) byte = static_cast<char>(random.next());
+  for (std::size_t from = 0; from < bytes.size(); ++from) {
+    const std::string_view rest = std::string_view(bytes).substr(from);
+    const uint64_t seed = from % 3 == 0 ? 0 : random.next();
+    REQUIRE(checksum64(rest, seed) == hash64(rest, seed));
+  }
+}
+
 TEST_CASE("equal seeds draw equal numbers") {
   Random one(42), other(42);
   std::set<uint64_t> seen;
