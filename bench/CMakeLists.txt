@@ -1,6 +1,6 @@
-# Measurements. Nothing of a node needs them; `scripts/bench` turns them on. kvbench itself, which
-# needs no peer, is there for its tests as well.
-option(KVHOST_BUILD_BENCH "Build kvbench's workers and the micro-benchmarks" OFF)
+# Measurements. Nothing of a node needs them; `scripts/bench` turns them on. kvbench and our own
+# worker, which need no peer, are there for their tests as well.
+option(KVHOST_BUILD_BENCH "Build the workers of kvbench's peers and the micro-benchmarks" OFF)
 if(KVHOST_BUILD_BENCH)
   add_subdirectory(micro)
 endif()

@@ -12,20 +12,22 @@ target_link_libraries(kvbench_server PUBLIC kvhost::client Boost::headers Boost:
   PRIVATE Boost::program_options kvhost_warnings)
 
 add_executable(kvbench main.cpp profile.cpp calibration.cpp worker_process.cpp report.cpp plot.cpp
-  memory_group.cpp)
+  memory_group.cpp engines.cpp rounds.cpp)
 target_link_libraries(kvbench PRIVATE kvbench_server Boost::program_options)
+
+# Every engine gets the allocator that the node runs with.
+add_library(kvbench_driver OBJECT worker_main.cpp workload.cpp)
+target_link_libraries(kvbench_driver PUBLIC Boost::json Threads::Threads)
+function(kvbench_worker name adapter)
+  add_executable(kvbench_worker_${name} ${adapter})
+  target_link_libraries(kvbench_worker_${name} PRIVATE kvbench_driver ${ARGN} ${KVHOST_ALLOCATOR})
+endfunction()
+
+kvbench_worker(kvhost kvhost_database.cpp kvhost::core)
 
 if(NOT KVHOST_BUILD_BENCH)
   return()
 endif()
-
-function(kvbench_worker name adapter)
-  add_executable(kvbench_worker_${name} worker_main.cpp workload.cpp ${adapter})
-  target_link_libraries(kvbench_worker_${name} PRIVATE Boost::headers Threads::Threads ${ARGN})
-endfunction()
-
-# The allocator that the node runs with; RocksDB's worker has the same one.
-kvbench_worker(kvhost kvhost_database.cpp kvhost::core ${KVHOST_ALLOCATOR})
 
 find_library(ROCKSDB_DEBIAN rocksdb)
 if(ROCKSDB_DEBIAN)
@@ -37,7 +39,7 @@ if(LEVELDB_DEBIAN)
 endif()
 set(KVBENCH_ROCKSDB "" CACHE PATH "Prefix of a RocksDB built for release")
 if(KVBENCH_ROCKSDB)
-  find_library(ROCKSDB_RELEASE rocksdb PATHS ${KVBENCH_ROCKSDB}/lib NO_DEFAULT_PATH REQUIRED)
+  find_library(ROCKSDB_RELEASE rocksdb PATHS ${KVBENCH_ROCKSDB}/lib NO_DEFAULT_PATH NO_CACHE REQUIRED)
   kvbench_worker(rocksdb_release rocksdb_database.cpp ${ROCKSDB_RELEASE} lz4 zstd snappy z bz2 gflags
     jemalloc)
   target_include_directories(kvbench_worker_rocksdb_release BEFORE PRIVATE ${KVBENCH_ROCKSDB}/include)

@@ -12,6 +12,7 @@
 #include <memory>
 #include <numeric>
 #include <random>
+#include <thread>
 #include <vector>
 
 #include "sample_statistics.hpp"
@@ -125,35 +126,39 @@ void measure_file(const std::string& directory, Machine& machine) {
 Machine calibrate(const std::string& directory) {
   Machine machine;
   machine.processor = processor_name();
+  machine.cores = std::max(std::thread::hardware_concurrency(), 1U);
   machine.dram_miss_ns = measure_dram_miss_ns();
   machine.memory_bytes_per_s = measure_memory_bytes_per_s();
   measure_file(directory, machine);
   return machine;
 }
 
-double limit_ops_per_s(const Machine& machine, const Row& row) {
-  const double row_bytes = static_cast<double>(row.value_bytes + 16);
+double limit_ops_per_s(const Machine& machine, const Row& row, double write_amp) {
   const std::string& work = row.workload;
-  const double misses = machine.dram_miss_ns * 1e-9;
+  const bool deletes = work == "deleterandom";
+  const double row_bytes = static_cast<double>((deletes ? 0 : row.value_bytes) + 16);
+  const double miss = machine.dram_miss_ns * 1e-9;
+  const double copy = row_bytes / machine.memory_bytes_per_s;
+  // Of readwhilewriting only the one reader's operations count.
+  const double cores = work == "readwhilewriting" ? 1 : std::min(row.threads, machine.cores);
   if (row.sync) return row.threads / (machine.sync_us * 1e-6);
-  if (work.rfind("fill", 0) == 0 || work.rfind("overwrite", 0) == 0) {
-    return std::min(row.threads / (row_bytes / machine.memory_bytes_per_s + 30e-9 + 2 * misses),
-                    machine.device_bytes_per_s / row_bytes);
+  if (deletes || work.starts_with("fill") || work.starts_with("overwrite")) {
+    const bool is_burst = row.is_burst || work == "fillseq" || work == "fillrandom";
+    const double written = row_bytes * (is_burst ? 1 : std::max(write_amp, 1.0));
+    return std::min(cores / (copy + 30e-9 + 2 * miss), machine.device_bytes_per_s / written);
   }
   if (row.memory_limit_mb != 0) {
+    if (work == "readseq") return machine.device_bytes_per_s / row_bytes;
     const double in_memory = static_cast<double>(row.memory_limit_mb << 20) /
                              (static_cast<double>(row.keys) * row_bytes);
-    return row.threads /
-           (3 * misses + std::max(1 - in_memory, 0.0) * machine.device_read_us * 1e-6);
+    return row.threads / (3 * miss + std::max(1 - in_memory, 0.0) * machine.device_read_us * 1e-6);
   }
-  if (work == "readmissing") return row.threads / (misses + 60e-9);
-  if (work == "readseq" || work == "readreverse" || work == "scandeleted")
-    return machine.memory_bytes_per_s / row_bytes;
-  if (work == "seek10" || work == "seek100" || work == "ycsbe") {
-    const double rows = work == "seek10" ? 11 : (work == "ycsbe" ? 50 : 101);
-    return row.threads / (3 * misses + rows * row_bytes / machine.memory_bytes_per_s);
-  }
-  return row.threads / (3 * misses);
+  if (work == "readmissing" || work == "multiget") return cores / (miss + 60e-9);
+  if (work == "readseq" || work == "readreverse" || work == "scandeleted") return 1 / copy;
+  double rows = work == "ycsbe" ? 50 : 1;
+  if (work.ends_with("10")) rows = 11;
+  if (work.ends_with("100")) rows = 101;
+  return cores / (3 * miss + rows * copy);
 }
 
 }  // namespace kvbench

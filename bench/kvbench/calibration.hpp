@@ -9,6 +9,7 @@ namespace kvbench {
 
 struct Machine {
   std::string processor;
+  unsigned cores = 1;
   double dram_miss_ns = 0;        // a dependent load far outside the caches
   double memory_bytes_per_s = 0;  // reading in order
   double small_write_ns = 0;      // write(2) of 130 bytes to a pre-written file
@@ -20,7 +21,7 @@ struct Machine {
 Machine calibrate(const std::string& directory);
 
 // The operations per second that the machine allows for a row, by the formula of
-// docs/BENCHMARKS.md; 0 where there is none.
-double limit_ops_per_s(const Machine& machine, const Row& row);
+// docs/BENCHMARKS.md. `write_amp`: bytes written to the device for one of the user's.
+double limit_ops_per_s(const Machine& machine, const Row& row, double write_amp);
 
 }  // namespace kvbench

@@ -20,8 +20,12 @@ struct Settings {
   uint64_t memtable_bytes = uint64_t{64} << 20;
   bool compress = false;  // LZ4
   bool sync = false;      // every write is durable when it returns
-  bool blobs = false;     // RocksDB keeps values of 1 KiB and more in files of their own
-  uint32_t threads = 1;   // that will call at the same time
+  uint32_t writers = 1;   // threads that will write at the same time
+
+  // The cache and four memtables.
+  uint64_t memory_bytes() const { return cache_bytes + 4 * memtable_bytes; }
+  // kvhost's cache takes what its memtables leave, so where nobody writes a peer's has it, too.
+  uint64_t peer_cache_bytes() const { return writers == 0 ? memory_bytes() : cache_bytes; }
 };
 
 class Cursor {
@@ -30,11 +34,28 @@ class Cursor {
   virtual void seek_to_first() = 0;
   virtual void seek_to_last() = 0;
   virtual void seek(std::string_view key) = 0;
-  virtual bool valid() const = 0;
   virtual void next() = 0;
   virtual void prev() = 0;
-  virtual std::string_view key() const = 0;
-  virtual std::string_view value() const = 0;
+  bool valid() const { return is_valid_; }
+  std::string_view key() const { return key_; }
+  std::string_view value() const { return value_; }
+
+ protected:
+  // After each move: a row then costs one call of the driver's own, not four.
+  template <typename Iterator>
+  void show(const Iterator& iterator, bool is_valid) {
+    is_valid_ = is_valid;
+    if (!is_valid) return;
+    const auto key = iterator.key();
+    const auto value = iterator.value();
+    key_ = {key.data(), key.size()};
+    value_ = {value.data(), value.size()};
+  }
+
+ private:
+  bool is_valid_ = false;
+  std::string_view key_;
+  std::string_view value_;
 };
 
 // Receives a value while it is pinned.
@@ -58,6 +79,9 @@ class Database {
   virtual void settle() = 0;
   // Bytes of live tables.
   virtual uint64_t table_bytes() = 0;
+  // Bytes of log and tables written since the open, by the engine's own books; 0 where it keeps
+  // none.
+  virtual uint64_t counted_bytes() { return 0; }
 };
 
 // Made by the one adapter that a worker is linked with.

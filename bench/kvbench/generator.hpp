@@ -75,14 +75,17 @@ class Values {
     out.assign(body(number, version), length_);
     write_head(out.data(), number, version);
   }
+  // Requires a value that is_value_of() takes.
+  uint64_t version_of(std::string_view value) const {
+    uint32_t stated = 0;
+    if (is_checked_) std::memcpy(&stated, value.data() + 4, 4);
+    return stated;
+  }
   // True when `value` is that of `number` at the version it states.
   bool is_value_of(std::string_view value, uint64_t number) const {
     if (!is_checked_) return true;
     if (value.size() != length_) return false;
-    uint64_t version = 0;
-    uint32_t stated = 0;
-    std::memcpy(&stated, value.data() + 4, 4);
-    version = stated;
+    const uint64_t version = version_of(value);
     char head[8];
     write_head(head, number, version);
     return std::memcmp(head, value.data(), 8) == 0 &&
@@ -122,6 +125,8 @@ class Chooser {
         (1.0 - std::pow(2.0 / static_cast<double>(count_), 1.0 - kTheta)) / (1.0 - zeta2 / zeta_);
   }
   uint64_t next() { return is_zipfian_ ? scramble(zipf() + 7) % count_ : raw() % count_; }
+  // Zipfian, and not spread: 0 is the most frequent.
+  uint64_t rank() { return zipf() % count_; }
   uint64_t raw() { return scramble(state_ += 0x9e3779b97f4a7c15ULL); }
 
  private:

@@ -9,6 +9,7 @@
 #include "database.hpp"
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/policy/lazy_leveled.hpp"
+#include "kvhost/policy/leveled.hpp"
 #include "kvhost/policy/tiered.hpp"
 #include "kvhost/policy/time_window.hpp"
 
@@ -29,9 +30,11 @@ void must(const kvhost::Status& status, const char* what) {
 engine::Environment environment() {
   engine::Environment made;
   const char* const chosen = std::getenv("KVBENCH_POLICY");
-  if (chosen == nullptr || std::string(chosen) == "leveled") return made;
-  made.policy_name = chosen;
-  if (made.policy_name == "tiered") {
+  made.policy_name = chosen == nullptr ? "leveled" : chosen;
+  if (made.policy_name == "leveled") {
+    // The plugin's sizes, which are RocksDB's here; the built-in one's follow the memtable's.
+    made.policy = std::make_shared<kvhost::LeveledPolicy>();
+  } else if (made.policy_name == "tiered") {
     made.policy = std::make_shared<kvhost::TieredPolicy>();
   } else if (made.policy_name == "lazy-leveled") {
     made.policy = std::make_shared<kvhost::LazyLeveledPolicy>();
@@ -55,16 +58,30 @@ class KvhostCursor final : public Cursor {
   explicit KvhostCursor(std::unique_ptr<engine::Iterator> iterator)
       : iterator_(std::move(iterator)) {}
   ~KvhostCursor() override { must(iterator_->status(), "iterator"); }
-  void seek_to_first() override { iterator_->seek_to_first(); }
-  void seek_to_last() override { iterator_->seek_to_last(); }
-  void seek(std::string_view key) override { iterator_->seek(key); }
-  bool valid() const override { return iterator_->valid(); }
-  void next() override { iterator_->next(); }
-  void prev() override { iterator_->prev(); }
-  std::string_view key() const override { return iterator_->key(); }
-  std::string_view value() const override { return iterator_->value(); }
+  void seek_to_first() override {
+    iterator_->seek_to_first();
+    moved();
+  }
+  void seek_to_last() override {
+    iterator_->seek_to_last();
+    moved();
+  }
+  void seek(std::string_view key) override {
+    iterator_->seek(key);
+    moved();
+  }
+  void next() override {
+    iterator_->next();
+    moved();
+  }
+  void prev() override {
+    iterator_->prev();
+    moved();
+  }
 
  private:
+  void moved() { show(*iterator_, iterator_->valid()); }
+
   std::unique_ptr<engine::Iterator> iterator_;
 };
 
@@ -73,7 +90,7 @@ class KvhostDatabase final : public Database {
   explicit KvhostDatabase(const Settings& settings) {
     engine::Options options;
     // The peers count their memtables and filters beside the cache; here one budget holds all.
-    options.memory = settings.cache_bytes + 4 * settings.memtable_bytes;
+    options.memory = settings.memory_bytes();
     options.memtable_size = settings.memtable_bytes;
     options.wal_sync = wal_sync(settings);
     options.compression = settings.compress ? kvhost::Codec::kLz4 : kvhost::Codec::kNone;
@@ -115,6 +132,10 @@ class KvhostDatabase final : public Database {
     must(engine_->wait_until_idle(), "wait_until_idle");
   }
   uint64_t table_bytes() override { return engine_->statistics().table_bytes; }
+  uint64_t counted_bytes() override {
+    const auto books = engine_->statistics();
+    return books.wal_bytes_written + books.flush_bytes_written + books.compaction_bytes_written;
+  }
 
  private:
   static engine::WriteBatch& scratch() {

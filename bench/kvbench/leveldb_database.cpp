@@ -3,6 +3,11 @@
 #include <leveldb/db.h>
 #include <leveldb/filter_policy.h>
 
+#include <chrono>
+#include <cmath>
+#include <sstream>
+#include <thread>
+
 #include "database.hpp"
 
 namespace kvbench {
@@ -12,29 +17,42 @@ void must(const leveldb::Status& status, const char* what) {
   if (!status.ok()) give_up(std::string(what) + ": " + status.ToString());
 }
 leveldb::Slice slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
-std::string_view view(const leveldb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
 
 class LeveldbCursor final : public Cursor {
  public:
   explicit LeveldbCursor(leveldb::Iterator* iterator) : iterator_(iterator) {}
   ~LeveldbCursor() override { must(iterator_->status(), "iterator"); }
-  void seek_to_first() override { iterator_->SeekToFirst(); }
-  void seek_to_last() override { iterator_->SeekToLast(); }
-  void seek(std::string_view key) override { iterator_->Seek(slice(key)); }
-  bool valid() const override { return iterator_->Valid(); }
-  void next() override { iterator_->Next(); }
-  void prev() override { iterator_->Prev(); }
-  std::string_view key() const override { return view(iterator_->key()); }
-  std::string_view value() const override { return view(iterator_->value()); }
+  void seek_to_first() override {
+    iterator_->SeekToFirst();
+    moved();
+  }
+  void seek_to_last() override {
+    iterator_->SeekToLast();
+    moved();
+  }
+  void seek(std::string_view key) override {
+    iterator_->Seek(slice(key));
+    moved();
+  }
+  void next() override {
+    iterator_->Next();
+    moved();
+  }
+  void prev() override {
+    iterator_->Prev();
+    moved();
+  }
 
  private:
+  void moved() { show(*iterator_, iterator_->Valid()); }
+
   std::unique_ptr<leveldb::Iterator> iterator_;
 };
 
 class LeveldbDatabase final : public Database {
  public:
   explicit LeveldbDatabase(const Settings& settings)
-      : cache_(leveldb::NewLRUCache(settings.cache_bytes)),
+      : cache_(leveldb::NewLRUCache(settings.peer_cache_bytes())),
         filter_(leveldb::NewBloomFilterPolicy(10)) {
     leveldb::Options options;
     options.create_if_missing = true;
@@ -76,8 +94,12 @@ class LeveldbDatabase final : public Database {
   std::unique_ptr<Cursor> cursor() override {
     return std::make_unique<LeveldbCursor>(db_->NewIterator(read_));
   }
-  // LevelDB cannot say that it is idle; a whole compaction leaves nothing to do.
-  void settle() override { db_->CompactRange(nullptr, nullptr); }
+  void settle() override {
+    // Flushes, and finds no table to compact: no key is so high.
+    const leveldb::Slice beyond("\xff");
+    db_->CompactRange(&beyond, &beyond);
+    while (is_compaction_due()) std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
   // All tables: the approximate size of the whole key range.
   uint64_t table_bytes() override {
     const leveldb::Range all(leveldb::Slice(), leveldb::Slice("\xff\xff\xff\xff", 4));
@@ -87,6 +109,21 @@ class LeveldbDatabase final : public Database {
   }
 
  private:
+  // By its fixed rules: four tables in level 0, or more than 10^n MiB in level n.
+  bool is_compaction_due() {
+    std::string levels;
+    if (!db_->GetProperty("leveldb.stats", &levels)) give_up("no property leveldb.stats");
+    std::istringstream lines(levels);
+    for (std::string line; std::getline(lines, line);) {
+      int level = 0;
+      int tables = 0;
+      double mebibytes = 0;
+      if (!(std::istringstream(line) >> level >> tables >> mebibytes)) continue;
+      if (level == 0 ? tables >= 4 : mebibytes > std::pow(10, level)) return true;
+    }
+    return false;
+  }
+
   std::unique_ptr<leveldb::Cache> cache_;
   std::unique_ptr<const leveldb::FilterPolicy> filter_;
   std::unique_ptr<leveldb::DB> db_;

@@ -1,13 +1,18 @@
 // A control group with a memory limit, so that data do not fit: page cache and the engine's own
 // memory count alike, whichever the engine prefers.
 //
-// Errors:    std::runtime_error where the machine has no writable memory controller.
+// Errors:    NoMemoryLimit where the machine has no writable memory controller.
 #pragma once
 
 #include <cstdint>
+#include <stdexcept>
 #include <string>
 
 namespace kvbench {
+
+struct NoMemoryLimit : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
 
 class MemoryGroup {
  public:

@@ -1,5 +1,9 @@
 #include "profile.hpp"
 
+#include <algorithm>
+#include <iterator>
+#include <stdexcept>
+
 namespace kvbench {
 namespace {
 
@@ -42,26 +46,31 @@ Row with_value(Row base, const char* suffix, uint64_t bytes, uint64_t keys) {
 Row synced(uint32_t threads, uint64_t operations) {
   Row made = with_threads(row("fillsync", "fillsync"), threads);
   made.sync = true;
+  made.is_bound_by_device = true;
   made.operations = operations;
   return made;
 }
 
 // 232 MB of data where 104 MiB of memory are. Memtables of the usual size would be all of that.
-Row larger_than_memory() {
-  Row made = row("readrandom-large", "readrandom");
+Row larger_than_memory(Row made) {
+  made.name += "-large";
   made.cache_mb = 24;
   made.memtable_mb = 6;
   made.memory_limit_mb = 104;
-  made.operations = 50'000;
   made.is_bound_by_device = true;
   return made;
 }
 
-}  // namespace
+// A sustained fill begins with a burst: one run serves both rows.
+Row burst_of_fill() {
+  Row made = row("fillrandom", "fillsustained");
+  made.is_burst = true;
+  return made;
+}
 
 std::vector<Row> quick_profile() {
   return {row("fillseq", "fillseq"),
-          halved("fillrandom"),
+          burst_of_fill(),
           row("fillsustained", "fillsustained"),
           row("overwritezipf", "overwritezipf"),
           synced(1, 4000),
@@ -86,12 +95,12 @@ std::vector<Row> quick_profile() {
           row("deleterandom", "deleterandom"),
           halved("scandeleted"),
           with_threads(halved("fillrandom"), 2),
-          larger_than_memory(),
+          larger_than_memory(steady("readrandom", 50'000)),
           with_value(row("fillrandom", "fillrandom"), "-1k", 1024, 400'000),
           with_value(row("fillrandom", "fillrandom"), "-16k", 16384, 40'000)};
 }
 
-std::vector<Row> full_profile() {
+std::vector<Row> on_ten_million_keys() {
   std::vector<Row> rows;
   for (Row made : quick_profile()) {
     if (made.value_bytes != 100) continue;
@@ -106,19 +115,54 @@ std::vector<Row> full_profile() {
     }
     rows.push_back(made);
   }
-  for (const char* workload : {"fillrandom", "readrandom"}) {
-    for (const uint32_t threads : {4U, 8U}) {
-      rows.push_back(with_threads(row(workload, workload), threads));
-    }
-    rows.push_back(with_value(row(workload, workload), "-16b", 16, 2'000'000));
-    rows.push_back(with_value(row(workload, workload), "-1k", 1024, 1'000'000));
-    rows.push_back(with_value(row(workload, workload), "-16k", 16384, 100'000));
-  }
-  rows.push_back(steady("seekreuse", 250'000));
-  Row large = row("overwrite-10m", "overwrite");
-  large.keys = 10'000'000;
-  rows.push_back(large);
   return rows;
+}
+
+std::vector<Row> further_rows() {
+  std::vector<Row> rows = {row("overwrite-10m", "overwrite")};
+  rows.back().keys = 10'000'000;
+  rows.push_back(row("overwrite", "overwrite"));
+  for (const Row& base : {row("fillrandom", "fillrandom"), steady("readrandom", 600'000)}) {
+    for (const uint32_t threads : {4U, 8U}) rows.push_back(with_threads(base, threads));
+    rows.push_back(with_value(base, "-16b", 16, 2'000'000));
+  }
+  for (const Row& base :
+       {burst_of_fill(), row("fillsustained", "fillsustained"), steady("readrandom", 300'000)}) {
+    rows.push_back(with_value(base, "-1k", 1024, 1'000'000));
+  }
+  for (const Row& base :
+       {burst_of_fill(), row("fillsustained", "fillsustained"), steady("readrandom", 50'000)}) {
+    rows.push_back(with_value(base, "-16k", 16384, 100'000));
+  }
+  rows.push_back(larger_than_memory(row("readseq", "readseq")));
+  rows.push_back(larger_than_memory(steady("seek100", 3000)));
+  rows.push_back(steady("seekreuse", 250'000));
+  rows.push_back(steady("seekreuse10", 250'000));
+  rows.push_back(steady("seekreuse100", 50'000));
+  return rows;
+}
+
+}  // namespace
+
+std::vector<Row> choose_rows(bool is_full, const std::vector<std::string>& only) {
+  std::vector<Row> rows = is_full ? on_ten_million_keys() : quick_profile();
+  if (is_full || !only.empty()) {
+    for (const Row& further : further_rows()) rows.push_back(further);
+  }
+  if (only.empty()) return rows;
+  std::vector<Row> chosen;
+  for (const std::string& word : only) {
+    const auto is_named = [&](const Row& one) { return one.name == word; };
+    const auto runs_it = [&](const Row& one) { return one.workload == word; };
+    if (const auto named = std::find_if(rows.begin(), rows.end(), is_named); named != rows.end()) {
+      chosen.push_back(*named);
+    } else if (std::any_of(rows.begin(), rows.end(), runs_it)) {
+      std::copy_if(rows.begin(), rows.end(), std::back_inserter(chosen), runs_it);
+    } else {
+      throw std::invalid_argument("--only " + word + ": no such row; --full --list names them");
+    }
+  }
+  return chosen;
 }
 
 }  // namespace kvbench

@@ -8,12 +8,15 @@
 namespace kvbench {
 
 struct Row {
-  std::string name;      // "readrandom", "fillrandom-1k", "fillsync-8"
+  std::string name;      // "readrandom", "fillrandom-1k", "fillsync-8t"
   std::string workload;  // a worker's workload
   uint64_t keys = 2'000'000;
   uint64_t value_bytes = 100;
   uint32_t threads = 1;
   bool sync = false;
+  bool lz4 = false;
+  // The speed is that until the last operation, without the merges that the workload waits for.
+  bool is_burst = false;
   uint64_t cache_mb = 512;
   uint64_t memtable_mb = 64;
   uint64_t operations = 0;  // 0 = the workload's own
@@ -24,9 +27,10 @@ struct Row {
   bool is_bound_by_device = false;
 };
 
-// The rows of ≤ 15 minutes on two cores against one peer.
-std::vector<Row> quick_profile();
-// The quick ones on 10 M keys, more values and threads.
-std::vector<Row> full_profile();
+// The quick profile takes ≤ 15 minutes on two cores against one peer; the full one has its rows on
+// 10 M keys, and more values and threads. Each word of `only` picks the row of that name, else all
+// rows of that workload, also from those that only the full profile runs unasked; one that picks
+// none is a std::invalid_argument.
+std::vector<Row> choose_rows(bool is_full, const std::vector<std::string>& only);
 
 }  // namespace kvbench

@@ -41,8 +41,30 @@ std::string text(const char* format, Values... values) {
 }
 
 std::string both(const json::object& row, const char* name, const char* format) {
-  return text(format, number(row, name)) + " / " +
-         text(format, number(row, (std::string("peer_") + name).c_str()));
+  const double ours = number(row, name);
+  const double theirs = number(row, (std::string("peer_") + name).c_str());
+  if (ours == 0 && theirs == 0) return "-";
+  return text(format, ours) + " / " + text(format, theirs);
+}
+
+void add_figures(json::object& row, const std::string& side, const Samples& samples,
+                 const std::vector<double>& speeds) {
+  row[side + "ops_per_s"] = median(speeds);
+  row[side + "ops_per_s_by_round"] = json::value_from(speeds);
+  for (const char* name :
+       {"writes_per_s", "p50_us", "p99_us", "p999_us", "cpu_us_per_op", "peak_memory_bytes",
+        "write_amp", "counted_write_amp", "read_amp", "space_amp", "open_ms"}) {
+    row[side + name] = median(column(samples, name));
+  }
+  double longest = 0;
+  double slow = 0;
+  for (const auto& sample : samples) {
+    longest = std::max(longest, number(sample, "longest_stall_ms"));
+    slow = std::max(slow, slow_windows(sample));
+  }
+  row[side + "longest_stall_ms"] = longest;
+  row[side + "slow_windows"] = slow;
+  row[side + "windows_100ms"] = samples.back().at("windows_100ms");
 }
 
 }  // namespace
@@ -51,21 +73,23 @@ double number(const json::object& object, const char* name) {
   return json::value_to<double>(object.at(name));
 }
 
-std::string peer_name(const std::string& program) {
-  std::string name = program;
-  std::replace(name.begin(), name.end(), '_', '-');
-  return name;
-}
-
 json::object compare(const Row& row, const std::string& peer, const Samples& ours,
                      const Samples& theirs, const Machine& machine) {
-  const auto ratio = ratio_interval(column(ours, "ops_per_s"), column(theirs, "ops_per_s"));
-  const double limit = limit_ops_per_s(machine, row);
-  const double speed = median(column(ours, "ops_per_s"));
+  for (std::size_t round = 0; round < ours.size(); ++round) {
+    if (ours[round].at("scan_hash") == theirs[round].at("scan_hash")) continue;
+    throw std::runtime_error(peer + " and kvhost have read different rows in round " +
+                             std::to_string(round + 1));
+  }
+  const char* const speed = row.is_burst ? "burst_ops_per_s" : "ops_per_s";
+  const auto our_speeds = column(ours, speed);
+  const auto their_speeds = column(theirs, speed);
+  const auto ratio = ratio_interval(our_speeds, their_speeds);
+  const double limit = limit_ops_per_s(machine, row, median(column(ours, "write_amp")));
   json::object out{{"workload", row.name},
                    {"threads", row.threads},
                    {"keys", row.keys},
                    {"value_bytes", row.value_bytes},
+                   {"lz4", row.lz4},
                    {"engine", "kvhost"},
                    {"peer", peer},
                    {"peer_version", theirs.back().at("engine")},
@@ -73,34 +97,30 @@ json::object compare(const Row& row, const std::string& peer, const Samples& our
                    {"ratio", ratio.ratio},
                    {"ratio_lo", ratio.low},
                    {"ratio_hi", ratio.high},
-                   {"limit_fraction", limit > 0 ? speed / limit : 0.0}};
-  for (const char* name :
-       {"ops_per_s", "p50_us", "p99_us", "p999_us", "longest_stall_ms", "cpu_us_per_op",
-        "peak_memory_bytes", "write_amp", "space_amp", "open_ms"}) {
-    out[name] = median(column(ours, name));
-    out[std::string("peer_") + name] = median(column(theirs, name));
-  }
-  const auto slow = [](const Samples& samples) {
-    std::vector<double> counts;
-    for (const auto& sample : samples) counts.push_back(slow_windows(sample));
-    return median(counts);
-  };
-  out["slow_windows"] = slow(ours);
-  out["peer_slow_windows"] = slow(theirs);
-  out["windows_100ms"] = ours.back().at("windows_100ms");
-  out["peer_windows_100ms"] = theirs.back().at("windows_100ms");
-  out["same_scan"] = ours.back().at("scan_hash") == theirs.back().at("scan_hash");
+                   {"limit_fraction", limit > 0 ? median(our_speeds) / limit : 0.0}};
+  add_figures(out, "", ours, our_speeds);
+  add_figures(out, "peer_", theirs, their_speeds);
   return out;
 }
 
 json::object to_json(const Machine& machine) {
   return {{"processor", machine.processor},
+          {"cores", machine.cores},
           {"dram_miss_ns", machine.dram_miss_ns},
           {"memory_bytes_per_s", machine.memory_bytes_per_s},
           {"small_write_ns", machine.small_write_ns},
           {"sync_us", machine.sync_us},
           {"device_read_us", machine.device_read_us},
           {"device_bytes_per_s", machine.device_bytes_per_s}};
+}
+
+void print_machine(const Machine& machine) {
+  std::printf(
+      "machine: %u cores of %s; DRAM miss %.0f ns, memory %.1f GB/s, 130 B write %.0f ns, "
+      "fdatasync %.0f µs, device %.2f GB/s\n\n",
+      machine.cores, machine.processor.c_str(), machine.dram_miss_ns,
+      machine.memory_bytes_per_s / 1e9, machine.small_write_ns, machine.sync_us,
+      machine.device_bytes_per_s / 1e9);
 }
 
 void print_head() {
@@ -153,6 +173,7 @@ std::string markdown_table(const json::array& rows) {
 json::object merge_files(const std::vector<std::string>& files) {
   json::value machine;
   json::array rows;
+  json::object left_out;
   for (const auto& file : files) {
     std::ifstream stream(file);
     std::stringstream content;
@@ -162,9 +183,12 @@ json::object merge_files(const std::vector<std::string>& files) {
     const json::value result = json::parse(content.str(), failed);
     if (failed || !result.is_object()) throw std::runtime_error(file + ": not kvbench's JSON");
     machine = result.at("machine");
+    for (const auto& row : result.at("left_out").as_object()) left_out[row.key()] = row.value();
     for (const auto& row : result.at("rows").as_array()) {
       const auto same = std::find_if(rows.begin(), rows.end(), [&](const json::value& other) {
-        return other.at("workload") == row.at("workload") && other.at("peer") == row.at("peer");
+        const auto names = {"workload", "keys", "lz4", "peer"};
+        return std::all_of(names.begin(), names.end(),
+                           [&](const char* name) { return other.at(name) == row.at(name); });
       });
       if (same == rows.end()) {
         rows.push_back(row);
@@ -173,7 +197,7 @@ json::object merge_files(const std::vector<std::string>& files) {
       }
     }
   }
-  return {{"machine", machine}, {"rows", rows}};
+  return {{"machine", machine}, {"rows", rows}, {"left_out", left_out}};
 }
 
 }  // namespace kvbench

@@ -26,18 +26,35 @@ class RocksdbCursor final : public Cursor {
  public:
   explicit RocksdbCursor(rocksdb::Iterator* iterator) : iterator_(iterator) {}
   ~RocksdbCursor() override { must(iterator_->status(), "iterator"); }
-  void seek_to_first() override { iterator_->SeekToFirst(); }
-  void seek_to_last() override { iterator_->SeekToLast(); }
-  void seek(std::string_view key) override { iterator_->Seek(slice(key)); }
-  bool valid() const override { return iterator_->Valid(); }
-  void next() override { iterator_->Next(); }
-  void prev() override { iterator_->Prev(); }
-  std::string_view key() const override { return view(iterator_->key()); }
-  std::string_view value() const override { return view(iterator_->value()); }
+  void seek_to_first() override {
+    iterator_->SeekToFirst();
+    moved();
+  }
+  void seek_to_last() override {
+    iterator_->SeekToLast();
+    moved();
+  }
+  void seek(std::string_view key) override {
+    iterator_->Seek(slice(key));
+    moved();
+  }
+  void next() override {
+    iterator_->Next();
+    moved();
+  }
+  void prev() override {
+    iterator_->Prev();
+    moved();
+  }
 
  private:
+  void moved() { show(*iterator_, iterator_->Valid()); }
+
   std::unique_ptr<rocksdb::Iterator> iterator_;
 };
+
+// The variants of engines.cpp.
+bool is_set(const char* name) { return std::getenv(name) != nullptr; }
 
 rocksdb::Options best_options(const Settings& settings) {
   rocksdb::BlockBasedTableOptions table;
@@ -46,13 +63,11 @@ rocksdb::Options best_options(const Settings& settings) {
   table.format_version = 5;
   table.block_size = 4096;
   table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
-  // KVBENCH_CACHE=lru|hyper: both are tried, the better one is quoted.
-  const char* const kind = std::getenv("KVBENCH_CACHE");
-  if (kind != nullptr && std::string_view(kind) == "hyper") {
-    table.block_cache =
-        rocksdb::HyperClockCacheOptions(settings.cache_bytes, 4096 + 64).MakeSharedCache();
+  if (is_set("KVBENCH_LRU")) {
+    table.block_cache = rocksdb::NewLRUCache(settings.peer_cache_bytes());
   } else {
-    table.block_cache = rocksdb::NewLRUCache(settings.cache_bytes);
+    table.block_cache =
+        rocksdb::HyperClockCacheOptions(settings.peer_cache_bytes(), 4096 + 64).MakeSharedCache();
   }
   table.cache_index_and_filter_blocks = false;  // resident
   table.prepopulate_block_cache =
@@ -71,9 +86,14 @@ rocksdb::Options best_options(const Settings& settings) {
   options.max_subcompactions = 2;
   options.bytes_per_sync = uint64_t{1} << 20;
   // Its two stages help from two writers on; a single one only pays for them.
-  options.enable_pipelined_write = settings.threads >= 2;
-  options.enable_blob_files = settings.blobs;
-  options.enable_blob_garbage_collection = settings.blobs;
+  options.enable_pipelined_write = settings.writers >= 2;
+  if (is_set("KVBENCH_TUNED")) {
+    options.max_background_jobs = 3;
+    options.memtable_whole_key_filtering = true;
+    options.memtable_prefix_bloom_size_ratio = 0.02;
+  }
+  options.enable_blob_files = is_set("KVBENCH_BLOBS");
+  options.enable_blob_garbage_collection = options.enable_blob_files;
   options.min_blob_size = 1024;
   options.blob_cache = table.block_cache;
   options.blob_compression_type =
@@ -125,14 +145,8 @@ class RocksdbDatabase final : public Database {
   }
   void settle() override {
     must(db_->Flush({}), "flush");
-    // 7.8 has no call that waits: its own properties are asked until nothing is due or running.
-    for (const char* property : {"rocksdb.num-running-flushes", "rocksdb.mem-table-flush-pending",
-                                 "rocksdb.compaction-pending", "rocksdb.num-running-compactions"}) {
-      for (uint64_t due = 1; due != 0;) {
-        if (!db_->GetIntProperty(property, &due)) give_up(std::string("no property ") + property);
-        if (due != 0) std::this_thread::sleep_for(std::chrono::milliseconds(5));
-      }
-    }
+    // 7.8 has no call that waits.
+    while (is_busy()) std::this_thread::sleep_for(std::chrono::milliseconds(5));
   }
   uint64_t table_bytes() override {
     uint64_t bytes = 0;
@@ -143,6 +157,17 @@ class RocksdbDatabase final : public Database {
   }
 
  private:
+  // A job that ends between two questions may make the next one due: that is asked for twice.
+  bool is_busy() {
+    for (const char* property : {"rocksdb.num-running-flushes", "rocksdb.compaction-pending",
+                                 "rocksdb.num-running-compactions", "rocksdb.compaction-pending"}) {
+      uint64_t due = 0;
+      if (!db_->GetIntProperty(property, &due)) give_up(std::string("no property ") + property);
+      if (due != 0) return true;
+    }
+    return false;
+  }
+
   std::unique_ptr<rocksdb::DB> db_;
   rocksdb::WriteOptions write_;
   rocksdb::ReadOptions read_;

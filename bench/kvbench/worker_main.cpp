@@ -5,7 +5,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include <boost/json/src.hpp>
+#include <boost/json.hpp>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -33,16 +33,19 @@ uint64_t number(const Numbers& numbers, const char* name, uint64_t fallback) {
   return found == numbers.end() ? fallback : found->second;
 }
 
-// Of this program alone: what getrusage() tells begins with the memory of the program that started
-// it.
-uint64_t peak_memory_bytes() {
-  std::ifstream file("/proc/self/status");
+// The number after `label` in a file of /proc.
+uint64_t process_figure(const char* path, const char* label) {
+  std::ifstream file(path);
   for (std::string name; file >> name;) {
-    uint64_t kilobytes = 0;
-    if (name == "VmHWM:" && file >> kilobytes) return kilobytes * 1024;
+    uint64_t figure = 0;
+    if (name == label && file >> figure) return figure;
   }
   return 0;
 }
+
+// Of this program alone: what getrusage() tells begins with the memory of the program that started
+// it.
+uint64_t peak_memory_bytes() { return process_figure("/proc/self/status", "VmHWM:") * 1024; }
 
 // Bytes that the block device of `directory` has written, everything dirty included: what a process
 // is charged for counts whole folios of the page cache. The machine does nothing else meanwhile.
@@ -57,7 +60,8 @@ uint64_t device_bytes_written(const std::string& directory) {
   constexpr int kSectorsWritten = 7;
   uint64_t value = 0;
   for (int i = 0; i < kSectorsWritten; ++i) counters >> value;
-  return value * 512;
+  // Not every file system names a device.
+  return counters ? value * 512 : process_figure("/proc/self/io", "write_bytes:");
 }
 
 // KVBENCH_MEMORY_GROUP is a control group whose limit holds from here on.
@@ -68,32 +72,53 @@ void join_memory_group() {
   if (!(members << 0 << std::flush)) give_up(std::string("cannot join ") + group);
 }
 
-boost::json::object report(const RunPlan& plan, const RunOutcome& outcome, double cpu,
-                           uint64_t written, uint64_t table_bytes) {
+// What has been used up to a moment.
+struct Usage {
+  double cpu_seconds = 0;
+  uint64_t counted_bytes = 0;
+  uint64_t read_bytes = 0;
+  uint64_t written_bytes = 0;
+};
+
+Usage usage(Database& database, const std::string& directory) {
+  return {cpu_seconds(), database.counted_bytes(), process_figure("/proc/self/io", "read_bytes:"),
+          device_bytes_written(directory)};
+}
+
+double per(uint64_t bytes, uint64_t of) {
+  return of == 0 ? 0 : static_cast<double>(bytes) / static_cast<double>(of);
+}
+
+boost::json::object report(const RunPlan& plan, const RunOutcome& outcome, const Usage& before,
+                           const Usage& after, uint64_t table_bytes) {
   const double operations = static_cast<double>(outcome.operations);
-  const double row_bytes = static_cast<double>(plan.value_bytes + 16);
-  const double user_bytes = static_cast<double>(outcome.written) * row_bytes;
-  const double live_bytes = static_cast<double>(plan.keys) * row_bytes;
+  const uint64_t row_bytes = plan.value_bytes + 16;
+  // Otherwise a part of the data is in memtables.
+  const bool is_at_rest = writers(plan) == 0 || counts_settling(plan.workload);
   boost::json::array windows;
   for (const auto count : outcome.latencies.windows()) windows.push_back(count);
-  return {{"engine", engine_name()},
-          {"workload", plan.workload},
-          {"threads", plan.threads},
-          {"keys", plan.keys},
-          {"value_bytes", plan.value_bytes},
-          {"operations", outcome.operations},
-          {"seconds", outcome.seconds},
-          {"ops_per_s", operations / outcome.seconds},
-          {"p50_us", outcome.latencies.percentile_us(0.5)},
-          {"p99_us", outcome.latencies.percentile_us(0.99)},
-          {"p999_us", outcome.latencies.percentile_us(0.999)},
-          {"longest_stall_ms", outcome.latencies.max_us() / 1e3},
-          {"cpu_us_per_op", cpu * 1e6 / operations},
-          {"peak_memory_bytes", peak_memory_bytes()},
-          {"write_amp", user_bytes > 0 ? static_cast<double>(written) / user_bytes : 0.0},
-          {"space_amp", static_cast<double>(table_bytes) / live_bytes},
-          {"scan_hash", std::to_string(outcome.scan_hash)},
-          {"windows_100ms", windows}};
+  return {
+      {"engine", engine_name()},
+      {"workload", plan.workload},
+      {"threads", plan.threads},
+      {"keys", plan.keys},
+      {"value_bytes", plan.value_bytes},
+      {"operations", outcome.operations},
+      {"seconds", outcome.seconds},
+      {"ops_per_s", operations / outcome.seconds},
+      {"burst_ops_per_s", operations / outcome.burst_seconds},
+      {"writes_per_s", static_cast<double>(outcome.written) / outcome.seconds},
+      {"p50_us", outcome.latencies.percentile_us(0.5)},
+      {"p99_us", outcome.latencies.percentile_us(0.99)},
+      {"p999_us", outcome.latencies.percentile_us(0.999)},
+      {"longest_stall_ms", outcome.latencies.max_us() / 1e3},
+      {"cpu_us_per_op", (after.cpu_seconds - before.cpu_seconds) * 1e6 / operations},
+      {"peak_memory_bytes", peak_memory_bytes()},
+      {"write_amp", per(after.written_bytes - before.written_bytes, outcome.written_bytes)},
+      {"counted_write_amp", per(after.counted_bytes - before.counted_bytes, outcome.written_bytes)},
+      {"read_amp", per(after.read_bytes - before.read_bytes, outcome.operations * row_bytes)},
+      {"space_amp", is_at_rest ? per(table_bytes, live_keys(plan) * row_bytes) : 0},
+      {"windows_100ms", windows}};
 }
 
 int main_of_worker(int argc, char** argv) {
@@ -125,8 +150,7 @@ int main_of_worker(int argc, char** argv) {
   settings.memtable_bytes = number(numbers, "memtable_mb", 64) << 20;
   settings.compress = number(numbers, "lz4", 0) != 0;
   settings.sync = number(numbers, "sync", 0) != 0;
-  settings.blobs = number(numbers, "blobs", 0) != 0;
-  settings.threads = plan.threads;
+  settings.writers = writers(plan);
 
   join_memory_group();
   const auto begun = std::chrono::steady_clock::now();
@@ -139,12 +163,13 @@ int main_of_worker(int argc, char** argv) {
   }
   if (!starts_empty(plan.workload) && number(numbers, "warm", 1) != 0) warm_up(*database, plan);
   prepare(*database, plan);
-  const double cpu = cpu_seconds();
-  const uint64_t written = device_bytes_written(settings.directory);
+  const Usage before = usage(*database, settings.directory);
   const RunOutcome outcome = run(*database, plan);
-  const double cpu_used = cpu_seconds() - cpu;
-  auto told = report(plan, outcome, cpu_used, device_bytes_written(settings.directory) - written,
-                     database->table_bytes());
+  const Usage after = usage(*database, settings.directory);
+  auto told = report(plan, outcome, before, after, database->table_bytes());
+  const bool verifies = outcome.written != 0 && number(numbers, "verify", 0) != 0;
+  told["scan_hash"] =
+      std::to_string(outcome.scan_hash + (verifies ? content_hash(*database, plan) : 0));
   told["open_ms"] = opening.count();
   std::cout << boost::json::serialize(told) << "\n";
   return 0;

@@ -15,6 +15,17 @@ namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 
+// Depends on the order. One multiplication: what the driver costs dilutes every ratio.
+uint64_t hashed(uint64_t hash, uint64_t number) { return (hash + number) * 0x9e3779b97f4a7c15ULL; }
+
+// Checks the cursor's row; what stands for it in a hash.
+uint64_t checked_row(const Cursor& cursor, const Values& values) {
+  const uint64_t number = Key::number_of(cursor.key());
+  const std::string_view value = cursor.value();
+  if (!values.is_value_of(value, number)) give_up("a scanned value is wrong");
+  return number + values.version_of(value);
+}
+
 // One thread's share of a run.
 struct Worker {
   Database& database;
@@ -25,9 +36,10 @@ struct Worker {
   uint64_t last = 0;
   SteadyClock::time_point begun;
   const std::atomic<bool>* stop = nullptr;
-  LatencyRecorder latencies;
+  LatencyRecorder latencies{};
   uint64_t done = 0;  // keys
   uint64_t written = 0;
+  uint64_t written_bytes = 0;
   uint64_t hash = 0;
 
   uint64_t now_ns() const {
@@ -46,10 +58,24 @@ struct Worker {
   void put(const Key& key, std::string_view value) {
     database.put(key.view(), value);
     ++written;
+    written_bytes += key.view().size() + value.size();
   }
   void erase(const Key& key) {
     database.erase(key.view());
     ++written;
+    written_bytes += key.view().size();
+  }
+  void read_row(const Cursor& cursor) { hash = hashed(hash, checked_row(cursor, values)); }
+  // Reads the row of `key` and up to `nexts` after it.
+  void read_from(Cursor& cursor, const Key& key, uint64_t nexts) {
+    cursor.seek(key.view());
+    if (!cursor.valid() || cursor.key() != key.view()) give_up("seek missed its key");
+    read_row(cursor);
+    for (; nexts > 0; --nexts) {
+      cursor.next();
+      if (!cursor.valid()) return;
+      read_row(cursor);
+    }
   }
 };
 
@@ -62,17 +88,17 @@ class Checker final : public ValueVisitor {
   void visit(std::size_t index, std::string_view value) override {
     if (!values_.is_value_of(value, numbers_[index])) give_up("a value is not what was written");
     ++seen_;
+    versions_ += values_.version_of(value);
   }
   uint64_t seen() const { return seen_; }
+  uint64_t sum_of_versions() const { return versions_; }
 
  private:
   const Values& values_;
   std::vector<uint64_t> numbers_;
   uint64_t seen_ = 0;
+  uint64_t versions_ = 0;
 };
-
-// Half of the keys are deleted, spread over all of them, so that a scan meets the gaps everywhere.
-uint64_t live_after_deletes(const RunPlan& plan) { return plan.keys - plan.keys / 2; }
 
 void fill(Worker& work, bool is_sequential) {
   std::string value;
@@ -140,22 +166,16 @@ void scan_all(Worker& work, bool is_reverse) {
   uint64_t rows = 0;
   is_reverse ? cursor->seek_to_last() : cursor->seek_to_first();
   while (cursor->valid()) {
-    const uint64_t number = Key::number_of(cursor->key());
-    if (!work.values.is_value_of(cursor->value(), number)) give_up("a scanned value is wrong");
-    // Depends on the order of the rows; compared across engines. One multiplication: what the
-    // driver costs dilutes every ratio.
-    work.hash = (work.hash + number) * 0x9e3779b97f4a7c15ULL;
+    work.read_row(*cursor);
     ++rows;
     if (rows % 256 == 0) work.latencies.count_window(work.now_ns(), 256);
     is_reverse ? cursor->prev() : cursor->next();
   }
   work.done = rows;
-  const uint64_t expected =
-      work.plan.workload == "scandeleted" ? live_after_deletes(work.plan) : work.plan.keys;
-  if (rows != expected) give_up("rows are missing or too many");
+  if (rows != live_keys(work.plan)) give_up("rows are missing or too many");
 }
 
-void seek_random(Worker& work, int nexts, bool reuse) {
+void seek_random(Worker& work, uint64_t nexts, bool reuse) {
   Chooser chooser(work.plan.keys, false, work.plan.seed * 1000 + work.thread);
   auto cursor = work.database.cursor();
   for (uint64_t i = work.first; i < work.last; ++i) {
@@ -163,13 +183,7 @@ void seek_random(Worker& work, int nexts, bool reuse) {
     const Key key(number);
     work.timed(1, [&] {
       if (!reuse) cursor = work.database.cursor();
-      cursor->seek(key.view());
-      if (!cursor->valid() || cursor->key() != key.view()) give_up("seek missed its key");
-      if (!work.values.is_value_of(cursor->value(), number)) give_up("a sought value is wrong");
-      for (int n = 0; n < nexts && cursor->valid(); ++n) {
-        cursor->next();
-        if (cursor->valid()) work.hash += static_cast<unsigned char>(cursor->value()[0]);
-      }
+      work.read_from(*cursor, key, nexts);
     });
   }
 }
@@ -199,19 +213,27 @@ void erase_random(Worker& work) {
 // YCSB's core workloads: shares of reads, updates, inserts, scans and read-modify-writes.
 struct Mix {
   int read, update, insert, scan, modify;
+  bool prefers_latest = false;
 };
 
 void ycsb(Worker& work, Mix mix) {
   Chooser chooser(work.plan.keys, true, work.plan.seed * 1000 + work.thread);
   Checker checker(work.values);
   std::string value;
-  uint64_t next_insert = work.plan.keys + work.first * 2;
+  const uint64_t first_insert = work.plan.keys + work.first;
+  uint64_t inserted = 0;
+  const auto by_age = [&](uint64_t age) {
+    return (age < inserted ? first_insert : work.plan.keys) + inserted - 1 - age;
+  };
   for (uint64_t i = work.first; i < work.last; ++i) {
     const int dice = static_cast<int>(chooser.raw() % 100);
-    const uint64_t number = key_number(chooser.next(), false);
+    const uint64_t number =
+        key_number(mix.prefers_latest ? by_age(chooser.rank()) : chooser.next(), false);
     const Key key(number);
     checker.expect(number);
-    const auto read = [&] { work.database.get(key.view(), checker); };
+    const auto read = [&] {
+      if (!work.database.get(key.view(), checker)) give_up("a key is missing");
+    };
     const auto update = [&] {
       work.values.make(number, i + 2, value);
       work.put(key, value);
@@ -221,17 +243,12 @@ void ycsb(Worker& work, Mix mix) {
     } else if (dice < mix.read + mix.update) {
       work.timed(1, update);
     } else if (dice < mix.read + mix.update + mix.insert) {
-      const uint64_t fresh = key_number(next_insert++, false);
+      const uint64_t fresh = key_number(first_insert + inserted++, false);
       work.values.make(fresh, 1, value);
       work.timed(1, [&] { work.put(Key(fresh), value); });
     } else if (dice < mix.read + mix.update + mix.insert + mix.scan) {
-      work.timed(1, [&] {
-        const auto cursor = work.database.cursor();
-        cursor->seek(key.view());
-        for (int n = 0; n < 50 && cursor->valid(); ++n, cursor->next()) {
-          work.hash += static_cast<unsigned char>(cursor->value()[0]);
-        }
-      });
+      const uint64_t nexts = chooser.raw() % 100;
+      work.timed(1, [&] { work.read_from(*work.database.cursor(), key, nexts); });
     } else {
       work.timed(1, [&] {
         read();
@@ -239,67 +256,53 @@ void ycsb(Worker& work, Mix mix) {
       });
     }
   }
+  work.hash += checker.sum_of_versions();
 }
+
+enum class Kind { kReads, kWrites, kWritesAndSettles };
 
 struct Workload {
   std::function<void(Worker&)> body;
-  bool starts_empty = false;
-  bool counts_settling = false;
+  Kind kind = Kind::kReads;
   // Operations for a data set of `keys`.
   double operations_per_key = 1;
 };
 
+template <typename Body, typename... Arguments>
+std::function<void(Worker&)> with(Body body, Arguments... arguments) {
+  return [=](Worker& work) { body(work, arguments...); };
+}
+
 const std::map<std::string, Workload>& workloads() {
+  using enum Kind;
   static const std::map<std::string, Workload> table = {
-      {"fillseq", {[](Worker& w) { fill(w, true); }, true, false, 1}},
-      {"fillrandom", {[](Worker& w) { fill(w, false); }, true, false, 1}},
-      {"fillsustained", {[](Worker& w) { fill(w, false); }, true, true, 1}},
-      {"fillsync", {[](Worker& w) { fill(w, false); }, true, false, 0.01}},
-      {"overwrite", {[](Worker& w) { overwrite(w, false); }, false, true, 1}},
-      {"overwritezipf", {[](Worker& w) { overwrite(w, true); }, false, true, 1}},
-      {"readrandom", {[](Worker& w) { read_random(w, false); }, false, false, 1}},
-      {"readzipf", {[](Worker& w) { read_random(w, true); }, false, false, 1}},
-      {"readmissing", {[](Worker& w) { read_missing(w); }, false, false, 1}},
-      {"multiget", {[](Worker& w) { multi_get(w); }, false, false, 1}},
-      {"readseq", {[](Worker& w) { scan_all(w, false); }, false, false, 1}},
-      {"readreverse", {[](Worker& w) { scan_all(w, true); }, false, false, 1}},
-      {"seek", {[](Worker& w) { seek_random(w, 0, false); }, false, false, 0.25}},
-      {"seekreuse", {[](Worker& w) { seek_random(w, 0, true); }, false, false, 0.25}},
-      {"seek10", {[](Worker& w) { seek_random(w, 10, false); }, false, false, 0.25}},
-      {"seek100", {[](Worker& w) { seek_random(w, 100, false); }, false, false, 0.05}},
-      {"readwhilewriting", {[](Worker& w) { read_while_writing(w); }, false, false, 0.5}},
-      {"scandeleted", {[](Worker& w) { scan_all(w, false); }, false, false, 1}},
-      {"deleterandom", {[](Worker& w) { erase_random(w); }, false, true, 0.5}},
-      {"ycsba",
-       {[](Worker& w) {
-          ycsb(w, {50, 50, 0, 0, 0});
-        },
-        false, false, 0.5}},
-      {"ycsbb",
-       {[](Worker& w) {
-          ycsb(w, {95, 5, 0, 0, 0});
-        },
-        false, false, 0.5}},
-      {"ycsbc",
-       {[](Worker& w) {
-          ycsb(w, {100, 0, 0, 0, 0});
-        },
-        false, false, 0.5}},
-      {"ycsbd",
-       {[](Worker& w) {
-          ycsb(w, {95, 0, 5, 0, 0});
-        },
-        false, false, 0.5}},
-      {"ycsbe",
-       {[](Worker& w) {
-          ycsb(w, {0, 0, 5, 95, 0});
-        },
-        false, false, 0.05}},
-      {"ycsbf",
-       {[](Worker& w) {
-          ycsb(w, {50, 0, 0, 0, 50});
-        },
-        false, false, 0.5}},
+      {"fillseq", {with(fill, true), kWrites}},
+      {"fillrandom", {with(fill, false), kWrites}},
+      {"fillsustained", {with(fill, false), kWritesAndSettles}},
+      {"fillsync", {with(fill, false), kWrites, 0.01}},
+      {"overwrite", {with(overwrite, false), kWritesAndSettles}},
+      {"overwritezipf", {with(overwrite, true), kWritesAndSettles}},
+      {"readrandom", {with(read_random, false)}},
+      {"readzipf", {with(read_random, true)}},
+      {"readmissing", {read_missing}},
+      {"multiget", {multi_get}},
+      {"readseq", {with(scan_all, false)}},
+      {"readreverse", {with(scan_all, true)}},
+      {"seek", {with(seek_random, 0U, false), kReads, 0.25}},
+      {"seek10", {with(seek_random, 10U, false), kReads, 0.25}},
+      {"seek100", {with(seek_random, 100U, false), kReads, 0.05}},
+      {"seekreuse", {with(seek_random, 0U, true), kReads, 0.25}},
+      {"seekreuse10", {with(seek_random, 10U, true), kReads, 0.25}},
+      {"seekreuse100", {with(seek_random, 100U, true), kReads, 0.05}},
+      {"readwhilewriting", {read_while_writing, kWrites, 0.5}},
+      {"scandeleted", {with(scan_all, false), kWrites}},
+      {"deleterandom", {erase_random, kWritesAndSettles, 0.5}},
+      {"ycsba", {with(ycsb, Mix{50, 50, 0, 0, 0}), kWrites, 0.5}},
+      {"ycsbb", {with(ycsb, Mix{95, 5, 0, 0, 0}), kWrites, 0.5}},
+      {"ycsbc", {with(ycsb, Mix{100, 0, 0, 0, 0}), kReads, 0.5}},
+      {"ycsbd", {with(ycsb, Mix{95, 0, 5, 0, 0, true}), kWrites, 0.5}},
+      {"ycsbe", {with(ycsb, Mix{0, 0, 5, 95, 0}), kWrites, 0.05}},
+      {"ycsbf", {with(ycsb, Mix{50, 0, 0, 0, 50}), kWrites, 0.5}},
   };
   return table;
 }
@@ -307,9 +310,20 @@ const std::map<std::string, Workload>& workloads() {
 }  // namespace
 
 bool is_known(const std::string& workload) { return workloads().count(workload) != 0; }
-bool starts_empty(const std::string& workload) { return workloads().at(workload).starts_empty; }
+bool starts_empty(const std::string& workload) { return workload.starts_with("fill"); }
 bool counts_settling(const std::string& workload) {
-  return workloads().at(workload).counts_settling;
+  return workloads().at(workload).kind == Kind::kWritesAndSettles;
+}
+
+uint32_t writers(const RunPlan& plan) {
+  if (workloads().at(plan.workload).kind == Kind::kReads) return 0;
+  return plan.workload == "readwhilewriting" ? plan.threads - 1 : plan.threads;
+}
+
+// Half of the keys are deleted, spread over all of them, so that a scan meets the gaps everywhere.
+uint64_t live_keys(const RunPlan& plan) {
+  const bool deletes = plan.workload == "scandeleted" || plan.workload == "deleterandom";
+  return deletes ? plan.keys - plan.keys / 2 : plan.keys;
 }
 
 void load(Database& database, const RunPlan& plan) {
@@ -328,9 +342,7 @@ void warm_up(Database& database, const RunPlan& plan) {
   const auto cursor = database.cursor();
   uint64_t rows = 0;
   for (cursor->seek_to_first(); cursor->valid(); cursor->next(), ++rows) {
-    if (!values.is_value_of(cursor->value(), Key::number_of(cursor->key()))) {
-      give_up("a loaded value is wrong");
-    }
+    checked_row(*cursor, values);
   }
   if (rows != plan.keys) give_up("a loaded key is missing");
 }
@@ -352,18 +364,8 @@ RunOutcome run(Database& database, const RunPlan& plan) {
   const auto begun = SteadyClock::now();
   std::vector<Worker> workers;
   for (uint32_t t = 0; t < plan.threads; ++t) {
-    workers.push_back({database,
-                       plan,
-                       values,
-                       t,
-                       total * t / plan.threads,
-                       total * (t + 1) / plan.threads,
-                       begun,
-                       &stop,
-                       {},
-                       0,
-                       0,
-                       0});
+    workers.push_back({database, plan, values, t, total * t / plan.threads,
+                       total * (t + 1) / plan.threads, begun, &stop});
   }
   if (plan.workload == "readwhilewriting") workers[0].last = total;
   std::vector<std::thread> threads;
@@ -371,17 +373,35 @@ RunOutcome run(Database& database, const RunPlan& plan) {
   threads[0].join();
   stop = true;
   for (std::size_t t = 1; t < threads.size(); ++t) threads[t].join();
-  if (workload.counts_settling) database.settle();
 
+  const auto seconds = [&] {
+    return std::chrono::duration<double>(SteadyClock::now() - begun).count();
+  };
   RunOutcome outcome;
-  outcome.seconds = std::chrono::duration<double>(SteadyClock::now() - begun).count();
+  outcome.burst_seconds = seconds();
+  if (counts_settling(plan.workload)) database.settle();
+  outcome.seconds = seconds();
   for (const auto& worker : workers) {
     outcome.operations += worker.done;
     outcome.written += worker.written;
+    outcome.written_bytes += worker.written_bytes;
     outcome.latencies.merge(worker.latencies);
     outcome.scan_hash += worker.hash;
   }
   return outcome;
+}
+
+uint64_t content_hash(Database& database, const RunPlan& plan) {
+  // Which version of a key is the last then depends on how fast each thread was.
+  const bool threads_race = plan.threads > 1 && !starts_empty(plan.workload);
+  const Values values(plan.value_bytes);
+  const auto cursor = database.cursor();
+  uint64_t hash = 0;
+  for (cursor->seek_to_first(); cursor->valid(); cursor->next()) {
+    const uint64_t row = checked_row(*cursor, values);
+    hash = hashed(hash, threads_race ? Key::number_of(cursor->key()) : row);
+  }
+  return hash;
 }
 
 }  // namespace kvbench
