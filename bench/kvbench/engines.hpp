@@ -1,5 +1,6 @@
 // Who takes part in a benchmark: a worker program, and what it is told beside the row.
 //
+// Threads:   any.
 // Errors:    std::invalid_argument for a peer without a worker.
 #pragma once
 

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "database.hpp"
+#include "peer_cursor.hpp"
 
 namespace kvbench {
 namespace {
@@ -17,37 +18,6 @@ void must(const leveldb::Status& status, const char* what) {
   if (!status.ok()) give_up(std::string(what) + ": " + status.ToString());
 }
 leveldb::Slice slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
-
-class LeveldbCursor final : public Cursor {
- public:
-  explicit LeveldbCursor(leveldb::Iterator* iterator) : iterator_(iterator) {}
-  ~LeveldbCursor() override { must(iterator_->status(), "iterator"); }
-  void seek_to_first() override {
-    iterator_->SeekToFirst();
-    moved();
-  }
-  void seek_to_last() override {
-    iterator_->SeekToLast();
-    moved();
-  }
-  void seek(std::string_view key) override {
-    iterator_->Seek(slice(key));
-    moved();
-  }
-  void next() override {
-    iterator_->Next();
-    moved();
-  }
-  void prev() override {
-    iterator_->Prev();
-    moved();
-  }
-
- private:
-  void moved() { show(*iterator_, iterator_->Valid()); }
-
-  std::unique_ptr<leveldb::Iterator> iterator_;
-};
 
 class LeveldbDatabase final : public Database {
  public:
@@ -92,7 +62,7 @@ class LeveldbDatabase final : public Database {
     }
   }
   std::unique_ptr<Cursor> cursor() override {
-    return std::make_unique<LeveldbCursor>(db_->NewIterator(read_));
+    return std::make_unique<PeerCursor<leveldb::Iterator>>(db_->NewIterator(read_));
   }
   void settle() override {
     // Flushes, and finds no table to compact: no key is so high.

@@ -1,6 +1,6 @@
 // kvbench: kvhost's engine and its peers, side by side, in interleaved rounds.
 //   kvbench [--only ROW,…] [--rounds N] [--full] [--keys N] [--dir DIRECTORY] [--peers NAME,…]
-//           [--lz4] [--json FILE] [--svg FILE] [--markdown FILE]
+//           [--list] [--lz4] [--json FILE] [--svg FILE] [--markdown FILE]
 //   kvbench --merge FILE,… [--json FILE] [--svg FILE] [--markdown FILE]
 //   kvbench server --endpoint URL,… […]     a load on running servers, see server/
 // The workers (kvbench_worker_*) stand beside this program. Every round runs ours and the peers'
@@ -68,7 +68,7 @@ std::vector<std::string> split(const std::string& list) {
 
 void write_file(const std::string& path, const std::string& text) {
   if (path.empty() || std::ofstream(path) << text << std::flush) return;
-  throw std::runtime_error(path + ": cannot be written");
+  throw std::runtime_error(path + ": cannot be written; check its directory, rights and space");
 }
 
 void write_files(const Arguments& given, const json::object& result) {

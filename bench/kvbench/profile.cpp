@@ -46,7 +46,6 @@ Row with_value(Row base, const char* suffix, uint64_t bytes, uint64_t keys) {
 Row synced(uint32_t threads, uint64_t operations) {
   Row made = with_threads(row("fillsync", "fillsync"), threads);
   made.sync = true;
-  made.is_bound_by_device = true;
   made.operations = operations;
   return made;
 }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "database.hpp"
+#include "peer_cursor.hpp"
 
 namespace kvbench {
 namespace {
@@ -21,37 +22,6 @@ void must(const rocksdb::Status& status, const char* what) {
 }
 rocksdb::Slice slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 std::string_view view(const rocksdb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
-
-class RocksdbCursor final : public Cursor {
- public:
-  explicit RocksdbCursor(rocksdb::Iterator* iterator) : iterator_(iterator) {}
-  ~RocksdbCursor() override { must(iterator_->status(), "iterator"); }
-  void seek_to_first() override {
-    iterator_->SeekToFirst();
-    moved();
-  }
-  void seek_to_last() override {
-    iterator_->SeekToLast();
-    moved();
-  }
-  void seek(std::string_view key) override {
-    iterator_->Seek(slice(key));
-    moved();
-  }
-  void next() override {
-    iterator_->Next();
-    moved();
-  }
-  void prev() override {
-    iterator_->Prev();
-    moved();
-  }
-
- private:
-  void moved() { show(*iterator_, iterator_->Valid()); }
-
-  std::unique_ptr<rocksdb::Iterator> iterator_;
-};
 
 // The variants of engines.cpp.
 bool is_set(const char* name) { return std::getenv(name) != nullptr; }
@@ -141,7 +111,7 @@ class RocksdbDatabase final : public Database {
     }
   }
   std::unique_ptr<Cursor> cursor() override {
-    return std::make_unique<RocksdbCursor>(db_->NewIterator(read_));
+    return std::make_unique<PeerCursor<rocksdb::Iterator>>(db_->NewIterator(read_));
   }
   void settle() override {
     must(db_->Flush({}), "flush");
