@@ -10,6 +10,7 @@
 #include "base/random.hpp"
 #include "cpu_time.hpp"
 #include "format/key_head.hpp"
+#include "kvbench/sample_statistics.hpp"
 #include "sstable/head_tree.hpp"
 
 namespace kvhost::engine::bench {
@@ -43,15 +44,10 @@ class Experiment {
       tree_ns.push_back(measure(touched, [&](uint64_t head) { return tree.count_below(head); }));
     }
     std::printf("%6zu numbers, %3zu other lines: binary search %5.1f ns   tree %5.1f ns\n",
-                heads_.size(), touched, median(plain_ns), median(tree_ns));
+                heads_.size(), touched, kvbench::median(plain_ns), kvbench::median(tree_ns));
   }
 
  private:
-  static double median(std::vector<double>& values) {
-    std::nth_element(values.begin(), values.begin() + kRounds / 2, values.end());
-    return values[kRounds / 2];
-  }
-
   template <typename Search>
   double measure(std::size_t touched, const Search& search) {
     double spent_ns = 0;

@@ -17,8 +17,11 @@
 #include <string>
 #include <vector>
 
+#include "kvbench/sample_statistics.hpp"
+
 namespace {
 
+using kvbench::median;
 constexpr std::size_t kSegment = std::size_t{64} << 20;
 constexpr int kRounds = 5;
 constexpr std::size_t kSyncedAppends = 400;
@@ -106,11 +109,6 @@ class LogFile {
   char* map_ = nullptr;
   std::size_t end_ = 0;
 };
-
-double median(std::vector<double> values) {
-  std::sort(values.begin(), values.end());
-  return values[values.size() / 2];
-}
 
 double nanoseconds_per_append(const std::string& path, const Way& way, std::size_t record_bytes) {
   std::vector<double> rounds;

@@ -14,8 +14,11 @@
 #include <string>
 #include <vector>
 
+#include "kvbench/sample_statistics.hpp"
+
 namespace {
 
+using kvbench::median;
 using Clock = std::chrono::steady_clock;
 
 constexpr off_t kFileBytes = 64 << 20;
@@ -61,11 +64,6 @@ void write_table(Way& way, const char* directory) {
   way.sync_ms.push_back(ms_since(written));
   way.whole_ms.push_back(ms_since(start));
   ::close(fd);
-}
-
-double median(std::vector<double> values) {
-  std::sort(values.begin(), values.end());
-  return values[values.size() / 2];
 }
 
 }  // namespace
