@@ -116,7 +116,8 @@ std::string plot_svg(const json::object& result) {
       "interval of the rounds</text>\n");
   add_ratios(svg, rows, ratios_top);
   add(svg,
-      "<text x='10' y='%.1f' font-size='14'>Operations in each 100 ms of the last round: "
+      "<text x='10' y='%.1f' font-size='14'>Operations in each 100 ms of the round with most slow "
+      "windows: "
       "<tspan fill='%s'>kvhost</tspan>, <tspan fill='%s'>peer</tspan></text>\n",
       series_top - 16, kOurs, kPeers);
   double top = series_top;

@@ -39,7 +39,6 @@ Row with_value(Row base, const char* suffix, uint64_t bytes, uint64_t keys) {
   base.name += suffix;
   base.value_bytes = bytes;
   base.keys = keys;
-  base.is_bound_by_device = bytes > 4096;
   return base;
 }
 
@@ -56,7 +55,6 @@ Row larger_than_memory(Row made) {
   made.cache_mb = 24;
   made.memtable_mb = 6;
   made.memory_limit_mb = 104;
-  made.is_bound_by_device = true;
   return made;
 }
 
@@ -102,8 +100,7 @@ std::vector<Row> quick_profile() {
 std::vector<Row> on_ten_million_keys() {
   std::vector<Row> rows;
   for (Row made : quick_profile()) {
-    if (made.value_bytes != 100) continue;
-    if (!made.sync) {
+    if (!made.sync && made.value_bytes == 100) {
       made.keys = 10'000'000;
       // Those that write much go on for long enough to meet flushes and merges.
       const bool writes_much = made.workload == "ycsba" || made.workload == "ycsbf" ||
@@ -125,14 +122,11 @@ std::vector<Row> further_rows() {
     for (const uint32_t threads : {4U, 8U}) rows.push_back(with_threads(base, threads));
     rows.push_back(with_value(base, "-16b", 16, 2'000'000));
   }
-  for (const Row& base :
-       {burst_of_fill(), row("fillsustained", "fillsustained"), steady("readrandom", 300'000)}) {
-    rows.push_back(with_value(base, "-1k", 1024, 1'000'000));
-  }
-  for (const Row& base :
-       {burst_of_fill(), row("fillsustained", "fillsustained"), steady("readrandom", 50'000)}) {
-    rows.push_back(with_value(base, "-16k", 16384, 100'000));
-  }
+  const Row sustained = row("fillsustained", "fillsustained");
+  rows.push_back(with_value(sustained, "-1k", 1024, 1'000'000));
+  rows.push_back(with_value(steady("readrandom", 300'000), "-1k", 1024, 1'000'000));
+  rows.push_back(with_value(sustained, "-16k", 16384, 100'000));
+  rows.push_back(with_value(steady("readrandom", 50'000), "-16k", 16384, 100'000));
   rows.push_back(larger_than_memory(row("readseq", "readseq")));
   rows.push_back(larger_than_memory(steady("seek100", 3000)));
   rows.push_back(steady("seekreuse", 250'000));

@@ -22,9 +22,6 @@ struct Row {
   uint64_t operations = 0;  // 0 = the workload's own
   // Of the run, page cache included; 0 = none. A limited run begins with cold caches.
   uint64_t memory_limit_mb = 0;
-  // A shared device has bad seconds, and the interval of five rounds ends at the worst of them:
-  // such a row takes 2n + 1 rounds for n.
-  bool is_bound_by_device = false;
 };
 
 // The quick profile takes ≤ 15 minutes on two cores against one peer; the full one has its rows on

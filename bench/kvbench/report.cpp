@@ -57,14 +57,14 @@ void add_figures(json::object& row, const std::string& side, const Samples& samp
     row[side + name] = median(column(samples, name));
   }
   double longest = 0;
-  double slow = 0;
+  const json::object* worst = &samples.back();
   for (const auto& sample : samples) {
     longest = std::max(longest, number(sample, "longest_stall_ms"));
-    slow = std::max(slow, slow_windows(sample));
+    if (slow_windows(sample) > slow_windows(*worst)) worst = &sample;
   }
   row[side + "longest_stall_ms"] = longest;
-  row[side + "slow_windows"] = slow;
-  row[side + "windows_100ms"] = samples.back().at("windows_100ms");
+  row[side + "slow_windows"] = slow_windows(*worst);
+  row[side + "windows_100ms"] = worst->at("windows_100ms");
 }
 
 }  // namespace

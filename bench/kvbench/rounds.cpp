@@ -124,8 +124,7 @@ const std::vector<Samples>& Rounds::measure(const Row& row) {
   auto asked = command(row, engines_.front(), "run", {}, 0);
   if (asked == last_command_) return last_samples_;
   std::vector<Samples> samples(engines_.size());
-  const int rounds = row.is_bound_by_device ? 2 * count_ + 1 : count_;
-  for (int round = 0; round < rounds; ++round) {
+  for (int round = 0; round < count_; ++round) {
     for (std::size_t turn = 0; turn < engines_.size(); ++turn) {
       const std::size_t i = round % 2 == 0 ? turn : engines_.size() - 1 - turn;
       samples[i].push_back(run_once(row, engines_[i], round));

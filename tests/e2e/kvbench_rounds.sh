@@ -23,6 +23,8 @@ result() { python3 -c "import json; print(eval('''$1''', json.load(open('result.
 worker kvhost ""
 # shellcheck disable=SC2016  # the worker's own arguments
 worker stalling "" 'sed "s/\(longest_stall_ms\":\)[^,]*/\1$([[ $* == *seed=2* ]] && echo 900 || echo 1)/"'
+# shellcheck disable=SC2016
+worker dipping "" 'sed "s/\(windows_100ms\":\)[^]]*/\1[50,$([[ $* == *seed=2* ]] && echo 4 || echo 50),50,1/"'
 worker other_writes seed=77
 
 ends 64 "--only fillrandon: no such row" --only fillrandon
@@ -36,6 +38,10 @@ ends 0 ycsbd --peers stalling --dir place --rounds 3 --only fillrandom,fillsusta
 same "what is left in --dir" precious "$(ls place)"
 same "the worst round's stall" 900.0 "$(result 'rows[2]["peer_longest_stall_ms"]')"
 same "a burst ends before its flush" True "$(result 'rows[0]["ops_per_s"] > rows[1]["ops_per_s"]')"
+
+ends 0 fillrandom-16k --peers dipping --rounds 3 --only fillrandom-16k
+same "rounds, and the one that is drawn" "[3, 1.0, [50, 4, 50, 1]]" \
+  "$(result 'list(map(rows[0].get, ["rounds", "peer_slow_windows", "peer_windows_100ms"]))')"
 
 # The same keys with other versions, as after lost overwrites. The row behind it is measured all the same.
 ends 1 "have read different rows" --peers other-writes --rounds 1 --only overwritezipf,readseq
