@@ -1,5 +1,7 @@
 #include "cache/block_cache.hpp"
 
+#include <malloc.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <new>
@@ -12,6 +14,8 @@ namespace kvhost::engine {
 namespace {
 
 constexpr std::size_t kCacheLine = 64;
+// What an allocator adds to less than this is not worth asking for.
+constexpr std::size_t kRoundedFrom = 1024;
 
 }  // namespace
 
@@ -24,6 +28,11 @@ BlockBuffer::BlockBuffer(std::size_t size) : size_(size), is_cut_(BlockMemory::s
   const std::size_t rounded = (size + kCacheLine - 1) & ~(kCacheLine - 1);
   data_ = static_cast<char*>(std::aligned_alloc(kCacheLine, rounded == 0 ? kCacheLine : rounded));
   if (data_ == nullptr) throw std::bad_alloc();
+}
+
+std::size_t BlockBuffer::footprint() const {
+  if (is_cut_) return BlockMemory::footprint(size_);
+  return size_ < kRoundedFrom ? size_ : ::malloc_usable_size(data_);
 }
 
 void BlockBuffer::release() {

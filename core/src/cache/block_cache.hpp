@@ -45,8 +45,8 @@ class BlockBuffer {
   char* data() { return data_; }
   const char* data() const { return data_; }
   std::size_t size() const { return size_; }
-  // Without giving memory back.
-  void shrink_size(std::size_t size) { size_ = size; }
+  // Bytes of memory that it takes: what a cache counts.
+  std::size_t footprint() const;
   std::string_view view() const { return {data_, size_}; }
 
  private:

@@ -45,7 +45,7 @@ PinnedBlock CacheFrames::try_pin(CacheSlot& slot) {
 }
 
 PinnedBlock CacheFrames::insert(CacheSlot& slot, BlockBuffer block) {
-  const uint64_t size = block.size();
+  const uint64_t size = block.footprint();
   MutexLock lock(mutex_);
   // Nothing is evicted while the mutex is held, so a block that is here can be pinned.
   if (PinnedBlock present = try_pin(slot)) return present;
@@ -110,7 +110,8 @@ BlockCacheStats CacheFrames::stats() const {
   stats.capacity = allowance();
   for (const CacheFrame& frame : frames_) {
     const uint32_t pins = frame.pins.load(std::memory_order_relaxed);
-    if ((pins & CacheFrame::kEvicting) == 0 && pins > 0) stats.pinned_bytes += frame.block.size();
+    if ((pins & CacheFrame::kEvicting) == 0 && pins > 0)
+      stats.pinned_bytes += frame.block.footprint();
   }
   return stats;
 }
@@ -133,7 +134,7 @@ bool CacheFrames::try_evict(CacheFrame& frame) {
   }
   if (frame.slot != nullptr) frame.slot->frame.store(nullptr, std::memory_order_release);
   frame.slot = nullptr;
-  const uint64_t size = frame.block.size();
+  const uint64_t size = frame.block.footprint();
   frame.block = BlockBuffer();
   bytes_ -= size;
   ++evictions_;

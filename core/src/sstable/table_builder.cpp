@@ -75,7 +75,7 @@ class TableBuilder::Impl {
   const TableOptions options_;
   std::unique_ptr<WritableFile> file_;
   const std::string path_;
-  // Blocks end at multiples of kPage.
+  // Blocks end at multiples of kPage, where that takes little padding.
   const bool is_aligned_;
   BlockSealer sealer_;
   DataBlockBuilder block_;
@@ -137,14 +137,7 @@ Status TableBuilder::Impl::add(const Record& record) {
 bool TableBuilder::Impl::must_cut_before(const Record& record) {
   const uint64_t limit =
       is_aligned_ ? block_end_ - offset_ - kBlockTrailerBytes : options_.block_bytes;
-  if (block_.upper_bound_with(record) <= limit) return false;
-  const uint64_t size = block_.block_bytes_with(record);
-  if (size <= limit) return false;
-  if (!is_aligned_) return true;
-  const uint64_t empty = limit - block_.block_bytes();
-  if (empty <= (block_end_ - offset_) / 8) return true;
-  block_end_ = round_up(offset_ + size + kBlockTrailerBytes, kPage);
-  return false;
+  return block_.upper_bound_with(record) > limit && block_.block_bytes_with(record) > limit;
 }
 
 void TableBuilder::Impl::count(const Record& record) {
@@ -183,9 +176,12 @@ void TableBuilder::Impl::add_range_tombstone(const RangeTombstone& tombstone) {
 Status TableBuilder::Impl::write_data_block(bool is_last) {
   const std::string first(block_.first_key());
   const std::string last(block_.last_key());
-  const uint64_t stored_bytes = is_aligned_ && !is_last ? block_end_ - offset_ : 0;
+  const std::string payload = block_.finish();
+  const uint64_t end = offset_ + payload.size() + kBlockTrailerBytes;
+  const bool is_padded = is_aligned_ && !is_last && block_end_ <= end + options_.block_bytes / 8;
+  const uint64_t stored_bytes = is_padded ? block_end_ - offset_ : 0;
   const std::string stored =
-      sealer_.seal(block_.finish(), BlockKind::kData, options_.codec, offset_, stored_bytes);
+      sealer_.seal(payload, BlockKind::kData, options_.codec, offset_, stored_bytes);
   KVHOST_ASSERT(stored_bytes == 0 || stored.size() == stored_bytes,
                 "a data block grew beyond the place that was measured for it");
   fences_.add_block(first, last, stored.size());

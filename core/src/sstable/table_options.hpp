@@ -14,8 +14,8 @@ struct TableOptions {
   Codec codec = Codec::kNone;
   // 1–19; faster to slower.
   int zstd_level = 1;
-  // What a block is filled up to. An uncompressed block ends at a multiple of 4 KiB in the file, so
-  // it grows beyond this where a record would leave more than an eighth of it empty.
+  // What a block is filled up to. An uncompressed block is padded to a multiple of 4 KiB in the
+  // file where that takes no more than an eighth of this.
   std::size_t block_bytes = 4096;
   // 0 = no filter.
   uint32_t filter_bits_per_key = 10;

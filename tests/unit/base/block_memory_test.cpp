@@ -47,12 +47,14 @@ struct Block {
 
 TEST_CASE("block memory: whole pages are cut, what is smaller or larger is not") {
 #if !defined(__SANITIZE_ADDRESS__)
-  CHECK(BlockMemory::suits(kPage / 2 + 1));
+  CHECK(BlockMemory::suits(kPage / 4 * 3));
+  CHECK(BlockMemory::suits(4 * kPage + 1));
   CHECK(BlockMemory::suits(kPage));
   CHECK(BlockMemory::suits(kLargest));
 #endif
   CHECK_FALSE(BlockMemory::suits(0));
-  CHECK_FALSE(BlockMemory::suits(kPage / 2));
+  CHECK_FALSE(BlockMemory::suits(kPage / 4 * 3 - 1));
+  CHECK_FALSE(BlockMemory::suits(kPage + 1));
   CHECK_FALSE(BlockMemory::suits(kLargest + 1));
 }
 

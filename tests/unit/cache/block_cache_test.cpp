@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "base/block_memory.hpp"
+
 namespace kvhost::engine {
 namespace {
 
@@ -39,6 +41,18 @@ TEST_CASE("the second to insert a block gets the first one's") {
   const PinnedBlock second = file->insert(0, block_of("same"));
   CHECK(first.view().data() == second.view().data());
   CHECK(cache.stats().insertions == 1);
+}
+
+TEST_CASE("a block counts with all the memory that is set aside for it") {
+  const std::size_t size = GENERATE(2100, 3100, 4096, 4200, 16'500, 70'000);
+  BlockCache cache(1 << 20);
+  const auto file = cache.attach(1);
+  file->insert(0, BlockBuffer(size));
+  const std::size_t whole_pages = (size + 4095) / 4096 * 4096;
+  CHECK(cache.stats().bytes >= (BlockMemory::suits(size) ? whole_pages : size));
+  CHECK(cache.stats().bytes <= size + size / 3);
+  cache.clear();
+  CHECK(cache.stats().bytes == 0);
 }
 
 TEST_CASE("bytes stay within the capacity, and what was touched stays longer") {

@@ -60,7 +60,9 @@ TEST_CASE("a table gives back what was put in") {
   CHECK(properties.file_bytes == table.bytes.size());
 }
 
-TEST_CASE("uncompressed blocks end at pages and waste little") {
+TEST_CASE(
+    "uncompressed blocks waste little: of small records they end at pages, large ones stand "
+    "alone") {
   for (const std::size_t value_bytes : {10, 100, 500, 1000, 1400, 3000, 5000, 16384, 70000}) {
     INFO("values of " << value_bytes);
     const int count = static_cast<int>(std::max<std::size_t>(20, 400'000 / value_bytes));
@@ -68,11 +70,13 @@ TEST_CASE("uncompressed blocks end at pages and waste little") {
     const TableProperties& properties = table.properties;
     const double raw = static_cast<double>(properties.raw_key_bytes + properties.raw_value_bytes);
     CHECK(static_cast<double>(properties.data_bytes) <
-          raw * 1.2 + static_cast<double>(properties.entries) * 16);
+          raw * (value_bytes < 1000 ? 1.15 : 1.05) + static_cast<double>(properties.entries) * 16);
     const auto opened = OpenTable::open(std::make_unique<StringFile>(table.bytes), "test.sst",
                                         nullptr, nullptr, std::nullopt);
     REQUIRE(opened);
     const Fences& fences = (*opened)->fences();
+    if (value_bytes > 4096) CHECK(fences.blocks() == properties.entries);
+    if (value_bytes > 100) continue;
     for (std::size_t i = 1; i < fences.blocks(); ++i) CHECK(fences.handle(i).offset % 4096 == 0);
   }
 }
