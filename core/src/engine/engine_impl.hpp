@@ -6,7 +6,7 @@
 // ReadPath or DbIterator → TableCache.
 //
 // Threads:   any. Of its own: commit (asynchronous writes), flush, maintenance, log sync (interval
-//            mode), and those of the CompactionDriver.
+//            mode), log window (never mode), and those of the CompactionDriver.
 #pragma once
 
 #include <atomic>
@@ -159,6 +159,7 @@ class EngineImpl final : public Engine, private CompactionHost {
 
   std::thread commit_thread_;
   std::thread flush_thread_;
+  std::unique_ptr<WorkerThread> log_window_;
   std::unique_ptr<WorkerThread> maintenance_;
   std::unique_ptr<WorkerThread> log_sync_;
 

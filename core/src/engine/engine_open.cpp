@@ -190,6 +190,15 @@ void EngineImpl::start_threads() {
           return !errors_.is_hard() && wal_->sync().is_ok() && !wal_->is_durable();
         });
   }
+  if (options_.wal_sync == WalSync::kNever) {
+    // Not the maintenance thread's work: that one waits for the device for longer than a window
+    // lasts.
+    constexpr std::chrono::milliseconds kNone{0};
+    log_window_ = std::make_unique<WorkerThread>("kv-log-window", kNone, kNone, [this] {
+      wal_->writer().move_window();
+      return false;
+    });
+  }
   maintenance_ = std::make_unique<WorkerThread>("kv-maintain", kMaintenanceInterval,
                                                 std::chrono::milliseconds(0), [this] {
                                                   maintain();
@@ -231,6 +240,7 @@ Status EngineImpl::close() {
   const std::unique_lock<std::shared_mutex> nobody(use_mutex_);
   maintenance_.reset();
   log_sync_.reset();
+  log_window_.reset();
   flusher_->stop();
   flush_thread_.join();
 

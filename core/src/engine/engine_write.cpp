@@ -116,6 +116,7 @@ void EngineImpl::look_after_writes() {
     switch_memtable();
   }
   if (log_sync_ != nullptr) log_sync_->nudge();
+  if (log_window_ != nullptr && wal_->writer().needs_window_moved()) log_window_->nudge();
   const bool needs_segment = wal_ != nullptr && wal_->writer().needs_next();
   if (needs_segment || reserve_->is_low(visible_.load(std::memory_order_relaxed))) {
     maintenance_->wake();

@@ -32,6 +32,13 @@ uint64_t page_size() {
   return bytes;
 }
 
+// Returns where it stood before.
+uint64_t raise_to(std::atomic<uint64_t>& mark, uint64_t least) {
+  uint64_t before = mark.load(std::memory_order_relaxed);
+  while (before < least && !mark.compare_exchange_weak(before, least)) continue;
+  return before;
+}
+
 class Mapping {
  public:
   Mapping(char* begin, uint64_t size) : begin_(begin), size_(size) {}
@@ -75,21 +82,22 @@ class PosixMappedFile final : public PositionedFile {
         note_written(end);
         return Status::ok();
       }
-      KVHOST_TRY(prefault(offset, end));
+      if (const int error = prefault(offset, end)) return posix_error(path_, "madvise", error);
     }
     std::memcpy(mapping_.begin() + offset, data.data(), data.size());
     note_written(end);
     fetch_ahead(mapping_.begin() + end, data.size());
     return Status::ok();
   }
-  void will_write() override {
-    for (uint64_t at = 0; at < mapping_.size(); at += kPrefault) {
-      const uint64_t last = std::min(mapping_.size(), at + kPrefault);
-      if (last <= writable_to_.load(std::memory_order_relaxed)) continue;
-      if (::madvise(mapping_.begin() + at, last - at, MADV_POPULATE_WRITE) != 0) return;
-      // The writer may be ahead of this already; then it is left alone.
-      uint64_t expected = at;
-      writable_to_.compare_exchange_strong(expected, last, std::memory_order_relaxed);
+  void will_write(uint64_t bytes) override {
+    const uint64_t written = written_to_.load(std::memory_order_acquire);
+    let_go_of_written(written);
+    const uint64_t end = written + std::min(bytes, mapping_.size() - written);
+    for (;;) {
+      // The writer may have overtaken this.
+      const uint64_t at = std::max(writable_to_.load(std::memory_order_relaxed),
+                                   written_to_.load(std::memory_order_relaxed));
+      if (at >= end || prefault(at, at + 1) != 0) return;
     }
   }
   Status sync() override {
@@ -122,29 +130,29 @@ class PosixMappedFile final : public PositionedFile {
     }
   }
 
-  // A page that cannot be had is an error here; at a store it would be a SIGBUS.
-  Status prefault(uint64_t offset, uint64_t end) {
+  // A page that cannot be had is an error here; at a store it would be a SIGBUS. Returns errno, or
+  // 0.
+  int prefault(uint64_t offset, uint64_t end) {
     const uint64_t known = writable_to_.load(std::memory_order_relaxed);
     const uint64_t first = std::max(known, offset) / page_size() * page_size();
     const uint64_t last = std::min(mapping_.size(), (end + kPrefault - 1) / kPrefault * kPrefault);
+    if (last <= known) return 0;
     while (::madvise(mapping_.begin() + first, last - first, MADV_POPULATE_WRITE) != 0) {
       if (errno == EINTR) continue;
       // A kernel before 5.14 does not know the advice: the stores take the faults.
       if (errno == EINVAL) break;
-      return posix_error(path_, "madvise", errno == EFAULT ? EIO : errno);
+      return errno == EFAULT ? EIO : errno;
     }
-    writable_to_.store(last, std::memory_order_relaxed);
-    return Status::ok();
+    raise_to(writable_to_, last);
+    return 0;
   }
 
   // Full pages leave the mapping together, what they hold stays with the kernel. It would
   // write-protect them one by one otherwise, and interrupt the other processors for each.
   void let_go_of_written(uint64_t written) {
-    const uint64_t first = let_go_to_;
     const uint64_t last = written / page_size() * page_size();
-    if (last <= first) return;
-    ::madvise(mapping_.begin() + first, last - first, MADV_DONTNEED);
-    let_go_to_ = last;
+    const uint64_t first = raise_to(let_go_to_, last);
+    if (first < last) ::madvise(mapping_.begin() + first, last - first, MADV_DONTNEED);
   }
 
   const std::string path_;
@@ -152,7 +160,7 @@ class PosixMappedFile final : public PositionedFile {
   Mapping mapping_;
   std::atomic<uint64_t> writable_to_{0};
   std::atomic<uint64_t> written_to_{0};  // the furthest end of all writes
-  uint64_t let_go_to_ = 0;               // of sync() alone
+  std::atomic<uint64_t> let_go_to_{0};
 };
 
 // Where a file's blocks move when they are written again, a store to a page that was written back

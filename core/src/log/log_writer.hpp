@@ -110,6 +110,11 @@ class LogWriter {
   virtual bool needs_next() const = 0;
   virtual Status prepare_next() = 0;
 
+  // For a log that is seldom synced. True after every few MiB; then move_window(), from a
+  // background thread, makes the pages ahead of the appends writable and unmaps those behind them.
+  virtual bool needs_window_moved() const = 0;
+  virtual void move_window() = 0;
+
   // After the last record that was appended.
   virtual LogPosition end_position() const = 0;
   // Everything before it is durable.

@@ -20,6 +20,10 @@ constexpr uint64_t kNextAtPart = 8;
 // cost more than the system calls that they save. And a log that is not synced fills a segment in
 // less time than the syncs of another one's header take on a busy device: two are made ahead.
 constexpr uint64_t kLongWrite = uint64_t{2} << 10;
+// So much is mapped ahead of the appends, and moved on in such steps. Whenever the kernel writes
+// the log back, every mapped page costs an interrupt of all processors that the process runs on.
+constexpr uint64_t kWindow = uint64_t{8} << 20;
+constexpr uint64_t kWindowStep = uint64_t{2} << 20;
 // More than this is not filled to reach a prepared segment: a huge record came early.
 constexpr uint64_t kLongestFilling = uint64_t{2} << 20;
 // Of a log that is written again after a crash, at once.
@@ -176,16 +180,28 @@ Status PwriteLogWriter::prepare_next() {
   const bool is_seldom_synced = options_.syncs == LogSyncs::kSeldom;
   const bool writes_long = writes_long_.load(std::memory_order_relaxed);
   while (const auto previous = begin_making_next(is_seldom_synced && writes_long ? 2 : 1)) {
-    SegmentPointer segment;
-    {
-      const Making making(*this);
-      KVHOST_TRY_ASSIGN(segment, make_segment(*previous, options_.segment_size));
-      MutexLock lock(mutex_);
-      next_.push_back(segment);
-    }
-    if (is_seldom_synced && !writes_long) segment->will_write();
+    const Making making(*this);
+    KVHOST_TRY_ASSIGN(const SegmentPointer segment, make_segment(*previous, options_.segment_size));
+    MutexLock lock(mutex_);
+    next_.push_back(segment);
+    wants_window_.store(true, std::memory_order_relaxed);
   }
   return Status::ok();
+}
+
+void PwriteLogWriter::move_window() {
+  wants_window_.store(false, std::memory_order_relaxed);
+  const uint64_t ahead = writes_long_.load(std::memory_order_relaxed) ? 0 : kWindow;
+  MutexLock lock(mutex_);
+  const SegmentPointer left = unsynced_.empty() ? nullptr : unsynced_.back();
+  const SegmentPointer current = current_;
+  const SegmentPointer next = next_.empty() ? nullptr : next_.front();
+  const uint64_t until = end().offset + ahead;
+  lock.unlock();
+  if (current == nullptr) return;
+  current->will_write(ahead);
+  if (next != nullptr && until > current->size()) next->will_write(until - current->size());
+  if (left != nullptr) left->will_write(0);
 }
 
 std::optional<LogPosition> PwriteLogWriter::begin_making_next(std::size_t most) {
@@ -291,19 +307,31 @@ Result<LogPosition> PwriteLogWriter::write_records(RecordKind kind,
     append_record(buffer_, kind, payload, at, current_->incarnation(), start.durable);
     at.offset = start.end.offset + buffer_.size();
   }
+  // A recycled segment may have left the kernel's cache. A block that is written in part is then
+  // read first, behind all that a busy device has to write.
+  if (options_.syncs != LogSyncs::kEachGroup && buffer_.size() >= kLongWrite &&
+      at.offset > round_up_to_block(start.end.offset)) {
+    buffer_.resize(round_up_to_block(at.offset) - start.end.offset);
+  }
   if (Status written = current_->write(start.end.offset, buffer_); !written.is_ok()) {
     return fail_write(written);
   }
   if (buffer_.capacity() > kKeptBuffer) std::string().swap(buffer_);
   tip_.end = at;
   end_offset_.store(at.offset, std::memory_order_release);
-  ++writes_;
-  if (at.offset >= current_->size() / kNextAtPart && asked_for_ != at.segment) {
-    asked_for_ = at.segment;
-    writes_long_.store(at.offset / writes_ >= kLongWrite, std::memory_order_relaxed);
-    wants_next_.store(true, std::memory_order_relaxed);
-  }
+  look_ahead(start.end.offset, at);
   return at;
+}
+
+void PwriteLogWriter::look_ahead(uint64_t from, const LogPosition& to) {
+  ++writes_;
+  const bool is_next_due = to.offset >= current_->size() / kNextAtPart && asked_for_ != to.segment;
+  if (!is_next_due && from / kWindowStep == to.offset / kWindowStep) return;
+  writes_long_.store(to.offset / writes_ >= kLongWrite, std::memory_order_relaxed);
+  wants_window_.store(true, std::memory_order_relaxed);
+  if (!is_next_due) return;
+  asked_for_ = to.segment;
+  wants_next_.store(true, std::memory_order_relaxed);
 }
 
 // No segment could be begun: what was appended before is as good as ever and can still be synced.

@@ -44,6 +44,8 @@ class PwriteLogWriter final : public LogWriter {
   Status prepare_spare() override { return pool_.prepare(); }
   bool needs_next() const override { return wants_next_.load(std::memory_order_relaxed); }
   Status prepare_next() override;
+  bool needs_window_moved() const override { return wants_window_.load(std::memory_order_relaxed); }
+  void move_window() override;
   LogPosition end_position() const override;
   LogPosition durable_position() const override;
   LogUsage usage() const override;
@@ -68,9 +70,11 @@ class PwriteLogWriter final : public LogWriter {
   Result<Tip> tip();
   Result<LogPosition> write_records(RecordKind kind, std::span<const std::string_view> payloads,
                                     const Tip& start);
+  // Asks for what the background has to do after a write from `from` to `to`.
+  void look_ahead(uint64_t from, const LogPosition& to);
   Status adopt_existing();
-  // Shortens the segment where the log before this life ended, whose successor is durable.
   Status make_durable(uint64_t number, const LogEnd& end);
+  // Shortens the segment where the log before this life ended, whose successor is durable.
   void trim(const LogPosition& end);
   // A new segment of at least `bytes` that goes on from `previous`. One thread at a time.
   Result<SegmentPointer> make_segment(const LogPosition& previous, uint64_t bytes);
@@ -123,6 +127,7 @@ class PwriteLogWriter final : public LogWriter {
   uint64_t writes_ = 0;  // to the current segment
   std::atomic<bool> writes_long_{false};
   std::atomic<bool> wants_next_{false};
+  std::atomic<bool> wants_window_{false};
   // An append stands still until another segment is entered.
   std::atomic<bool> is_next_awaited_{false};
   // durable_ or append_failure_ has changed since the appending thread looked.

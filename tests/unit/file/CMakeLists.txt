@@ -1,3 +1,4 @@
 if(TARGET kvhost_test_support)
   kvhost_add_test(test_file FOLDERS . LIBRARIES kvhost_test_support)
+  target_link_options(test_file PRIVATE LINKER:--wrap=sync_file_range)
 endif()

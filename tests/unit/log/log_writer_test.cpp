@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "log/segment_writer.hpp"
 #include "log_world.hpp"
 #include "support/fault_file_system.hpp"
 #include "support/intercepting_file_system.hpp"
@@ -175,13 +176,35 @@ TEST_CASE("a log that goes on elsewhere leaves the segment begun ahead aside") {
   CHECK(world.log->usage().segments == 1);
 }
 
-TEST_CASE("an append does not wait for the zeros of a log that is seldom synced") {
+namespace {
+
+// A log that is seldom synced, its first segment half full.
+struct SeldomSynced {
+  SeldomSynced() {
+    world.options.syncs = LogSyncs::kSeldom;
+    world.log = std::move(LogWriter::open(recorder, "/wal", world.options, LogEnd{})).value();
+    world.append(half);
+  }
   LogWorld world;
-  world.options.syncs = LogSyncs::kSeldom;
-  RecordingFileSystem recorder(world.files, "/wal");
-  world.log = std::move(LogWriter::open(recorder, "/wal", world.options, LogEnd{})).value();
-  const std::string half(6200, 'h');
-  world.append(half);
+  RecordingFileSystem recorder{world.files, "/wal"};
+  const std::string half = std::string(6200, 'h');
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(SeldomSynced, "a long write covers the blocks that it enters, so none is read") {
+  CHECK_THAT(recorder.take_text(), Catch::EndsWith("write 000001.log 4096 8192\n"));
+  const std::string brief(80, 'b'), longer(2104, 'l');
+  world.append_synced(brief);
+  world.append(longer);
+  CHECK(recorder.take_text() ==
+        "write 000001.log 10320 104\nsync 000001.log\nwrite 000001.log 10424 5960\n");
+  world.kill();
+  CHECK(world.start().payloads == Payloads{half, brief, longer});
+}
+
+TEST_CASE_METHOD(SeldomSynced,
+                 "an append does not wait for the zeros of a log that is seldom synced") {
   CHECK(world.append(half).segment == 2);
   REQUIRE(world.log->prepare_next().is_ok());
   const std::string calls = recorder.take_text();
@@ -192,13 +215,8 @@ TEST_CASE("an append does not wait for the zeros of a log that is seldom synced"
   CHECK(world.start().payloads == Payloads{half, half});
 }
 
-TEST_CASE("a log that is seldom synced begins two segments ahead for long records") {
-  LogWorld world;
-  world.options.syncs = LogSyncs::kSeldom;
-  RecordingFileSystem recorder(world.files, "/wal");
-  world.log = std::move(LogWriter::open(recorder, "/wal", world.options, LogEnd{})).value();
-  const std::string half(6200, 'h');
-  world.append(half);
+TEST_CASE_METHOD(SeldomSynced,
+                 "a log that is seldom synced begins two segments ahead for long records") {
   REQUIRE(world.log->prepare_next().is_ok());
   CHECK(world.log->usage().segments == 3);
   recorder.take();
@@ -207,8 +225,8 @@ TEST_CASE("a log that is seldom synced begins two segments ahead for long record
     world.append(half);
     CHECK(world.append(half).segment == 3);
     CHECK(recorder.take_text() ==
-          "write 000001.log 10320 6064\nwrite 000002.log 4096 6224\n"
-          "write 000002.log 10320 6064\nwrite 000003.log 4096 6224\n");
+          "write 000001.log 10320 6064\nwrite 000002.log 4096 8192\n"
+          "write 000002.log 10320 6064\nwrite 000003.log 4096 8192\n");
   }
   SECTION("a record that the second does not take leaves it aside") {
     world.append(half);
@@ -234,6 +252,27 @@ struct InTheMiddle final : FileInterceptor {
 };
 
 }  // namespace
+
+TEST_CASE("the zeros of a new segment end where a writer begins to wait for it") {
+  constexpr uint64_t kSize = 1 << 20;
+  LogWorld world;
+  std::atomic<bool> is_awaited = false;
+  InTheMiddle middle;
+  middle.path = "/wal/000001.log";
+  middle.act = [&] { is_awaited = true; };
+  InterceptingFileSystem files(world.files, middle);
+  RecordingFileSystem recorder(files, "/wal");
+  SegmentPool pool(recorder, "/wal", kSize, 1, /*writes_zeros=*/false);
+  SegmentHeader header;
+  header.number = 1;
+  const auto segment =
+      SegmentWriter::begin(recorder, "/wal", pool, kSize, header, true, is_awaited);
+  REQUIRE(segment);
+  CHECK((*segment)->size() == kSize);
+  const std::string calls = recorder.take_text();
+  CHECK_THAT(calls, Catch::Contains("write 000001.log 4096 262144"));
+  CHECK_THAT(calls, !Catch::Contains("write 000001.log 266240"));
+}
 
 TEST_CASE("a segment is begun while the log enters the one before it") {
   LogWorld world;
