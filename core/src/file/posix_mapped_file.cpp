@@ -32,6 +32,12 @@ uint64_t page_size() {
   return bytes;
 }
 
+// Where the page begins that writes up to `end` have touched last: the next one may go on in it,
+// over the padding of the one before.
+uint64_t last_page_before(uint64_t end) {
+  return end == 0 ? 0 : (end - 1) / page_size() * page_size();
+}
+
 // Returns where it stood before.
 uint64_t raise_to(std::atomic<uint64_t>& mark, uint64_t least) {
   uint64_t before = mark.load(std::memory_order_relaxed);
@@ -97,7 +103,7 @@ class PosixMappedFile final : public PositionedFile {
       // The writer may have overtaken this.
       const uint64_t at = std::max(writable_to_.load(std::memory_order_relaxed),
                                    written_to_.load(std::memory_order_relaxed));
-      if (at >= end || prefault(at, at + 1) != 0) return;
+      if (at >= end || prefault(last_page_before(at), at + 1) != 0) return;
     }
   }
   Status sync() override {
@@ -150,7 +156,7 @@ class PosixMappedFile final : public PositionedFile {
   // Full pages leave the mapping together, what they hold stays with the kernel. It would
   // write-protect them one by one otherwise, and interrupt the other processors for each.
   void let_go_of_written(uint64_t written) {
-    const uint64_t last = written / page_size() * page_size();
+    const uint64_t last = last_page_before(written);
     const uint64_t first = raise_to(let_go_to_, last);
     if (first < last) ::madvise(mapping_.begin() + first, last - first, MADV_DONTNEED);
   }

@@ -193,7 +193,6 @@ void PwriteLogWriter::move_window() {
   wants_window_.store(false, std::memory_order_relaxed);
   const uint64_t ahead = writes_long_.load(std::memory_order_relaxed) ? 0 : kWindow;
   MutexLock lock(mutex_);
-  const SegmentPointer left = unsynced_.empty() ? nullptr : unsynced_.back();
   const SegmentPointer current = current_;
   const SegmentPointer next = next_.empty() ? nullptr : next_.front();
   const uint64_t until = end().offset + ahead;
@@ -201,7 +200,12 @@ void PwriteLogWriter::move_window() {
   if (current == nullptr) return;
   current->will_write(ahead);
   if (next != nullptr && until > current->size()) next->will_write(until - current->size());
-  if (left != nullptr) left->will_write(0);
+  for (std::size_t i = 0; const SegmentPointer left = unsynced(i); ++i) left->will_write(0);
+}
+
+PwriteLogWriter::SegmentPointer PwriteLogWriter::unsynced(std::size_t index) const {
+  MutexLock lock(mutex_);
+  return index < unsynced_.size() ? unsynced_[index] : nullptr;
 }
 
 std::optional<LogPosition> PwriteLogWriter::begin_making_next(std::size_t most) {

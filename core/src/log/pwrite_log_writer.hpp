@@ -105,6 +105,8 @@ class PwriteLogWriter final : public LogWriter {
   // Writes a mark over the last `bytes` of the current segment.
   Status fill_rest(const Tip& from, uint64_t bytes);
   void enter(SegmentPointer segment);
+  // Null beyond the last.
+  SegmentPointer unsynced(std::size_t index) const;
   void abandon_number(uint64_t number, uint64_t bytes);
   Status fail_append(const Status& cause);
   Status fail_write(const Status& cause);

@@ -33,23 +33,23 @@ TEST_CASE("the cache gives way when the others grow") {
   BlockCache cache(1'000'000, &budget);
   const auto file = cache.attach(100);
   const uint64_t slots = budget.used(MemoryCategory::kFences);
-  for (std::size_t i = 0; i < 20; ++i) file->insert(i, BlockBuffer(4000));
-  CHECK(cache.stats().bytes == 80'000);
-  CHECK(budget.used(MemoryCategory::kBlockCache) == 80'000);
+  for (std::size_t i = 0; i < 20; ++i) file->insert(i, BlockBuffer(4096));
+  CHECK(cache.stats().bytes == 20 * 4096);
+  CHECK(budget.used(MemoryCategory::kBlockCache) == 20 * 4096);
   {
     BudgetCharge memtables(&budget, MemoryCategory::kMemtables, 70'000);
     CHECK(cache.stats().bytes <= 30'000);
     CHECK(budget.used() <= budget.limit());
-    for (std::size_t i = 20; i < 40; ++i) file->insert(i, BlockBuffer(4000));
+    for (std::size_t i = 20; i < 40; ++i) file->insert(i, BlockBuffer(4096));
     CHECK(budget.used() <= budget.limit());
     BudgetCharge more(&budget, MemoryCategory::kMemtables, 60'000);
     CHECK(budget.cache_allowance() == 0);
     CHECK(cache.stats().bytes == 0);
   }
-  for (std::size_t i = 0; i < 20; ++i) file->insert(i, BlockBuffer(4000));
-  CHECK(cache.stats().bytes == 80'000);
-  budget.set_limit(20'000 + slots);
-  CHECK(cache.stats().bytes == 20'000);
+  for (std::size_t i = 0; i < 20; ++i) file->insert(i, BlockBuffer(4096));
+  CHECK(cache.stats().bytes == 20 * 4096);
+  budget.set_limit(5 * 4096 + slots);
+  CHECK(cache.stats().bytes == 5 * 4096);
 }
 
 }  // namespace

@@ -51,8 +51,8 @@ class PositionedFile : public RandomAccessFile {
  public:
   // Hands all of `data` to the kernel at `offset`.
   virtual Status write_at(uint64_t offset, std::string_view data) = 0;
-  // Says that up to `bytes` after the furthest write will be written soon, and nothing before it
-  // again. A hint, from any thread: it cannot fail.
+  // Says that up to `bytes` after the furthest write will be written soon, and nothing before its
+  // last page again. A hint, from any thread: it cannot fail.
   virtual void will_write(uint64_t /*bytes*/) {}
   virtual Status sync() = 0;
   virtual Status close() = 0;
