@@ -76,7 +76,7 @@ TEST_CASE(
     REQUIRE(opened);
     const Fences& fences = (*opened)->fences();
     if (value_bytes > 4096) CHECK(fences.blocks() == properties.entries);
-    if (value_bytes > 100) continue;
+    if (value_bytes >= 1000) continue;
     for (std::size_t i = 1; i < fences.blocks(); ++i) CHECK(fences.handle(i).offset % 4096 == 0);
   }
 }
