@@ -10,6 +10,7 @@ include(GNUInstallDirs)
 include(Toolchain)
 include(Warnings)
 include(Sanitizers)
+include(CompileTime)
 include(Allocator)
 include(Plugin)
 

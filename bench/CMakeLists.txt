@@ -1,6 +1,8 @@
 # Measurements. Nothing of a node needs them; `scripts/bench` turns them on. kvbench and our own
 # worker, which need no peer, are there for their tests as well.
 option(KVHOST_BUILD_BENCH "Build the workers of kvbench's peers and the micro-benchmarks" OFF)
+# They instantiate the engine's templates, so they are optimised as the engine is.
+add_compile_options($<$<CONFIG:Release>:-O3>)
 if(KVHOST_BUILD_BENCH)
   add_subdirectory(micro)
 endif()

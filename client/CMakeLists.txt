@@ -3,6 +3,7 @@
 add_library(kvhost_client STATIC
   src/channel.cpp src/client.cpp src/client_impl.cpp src/cursor.cpp src/endpoints.cpp
   src/replies.cpp src/socket.cpp src/write_batch.cpp $<TARGET_OBJECTS:kvhost_tcp_wire>)
+kvhost_unity(kvhost_client)
 add_library(kvhost::client ALIAS kvhost_client)
 set_target_properties(kvhost_client PROPERTIES EXPORT_NAME client)
 target_include_directories(kvhost_client

@@ -16,9 +16,9 @@ endif()
 # Dev: what the tests run on. Assertions on, debug lines, quick to build.
 set(CMAKE_CXX_FLAGS_DEV "-O1 -g1")
 set(CMAKE_C_FLAGS_DEV "-O1 -g1")
-# Release keeps KVHOST_ASSERT (it does not use NDEBUG).
-set(CMAKE_CXX_FLAGS_RELEASE "-O3 -DNDEBUG")
-set(CMAKE_C_FLAGS_RELEASE "-O3 -DNDEBUG")
+# Release keeps KVHOST_ASSERT (it does not use NDEBUG). The engine raises its own level to -O3.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
+set(CMAKE_C_FLAGS_RELEASE "-O2 -DNDEBUG")
 
 find_program(KVHOST_CCACHE ccache)
 if(KVHOST_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)

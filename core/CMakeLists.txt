@@ -6,6 +6,9 @@ pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 # Every source under src/, so that parts can grow without touching this file.
 file(GLOB_RECURSE KVHOST_CORE_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)
 add_library(kvhost_core STATIC ${KVHOST_CORE_SOURCES})
+kvhost_unity(kvhost_core BY_FOLDER APART src/base/wide_hash.cpp src/engine/memtable_insert.cpp
+  src/log/segment_reader.cpp src/verify/manifest_state.cpp)
+kvhost_optimize(kvhost_core RELEASE -O3)
 add_library(kvhost::core ALIAS kvhost_core)
 target_include_directories(kvhost_core
   PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>

@@ -1,6 +1,6 @@
 # The host: the library that reads node.toml, loads plugins and wires them around the core, and the
 # program over it.
-find_package(Boost 1.81 REQUIRED COMPONENTS filesystem program_options json url)
+find_package(Boost 1.81 REQUIRED COMPONENTS filesystem program_options json)
 find_package(spdlog REQUIRED)
 find_path(TOMLPLUSPLUS_INCLUDE_DIR toml++/toml.h REQUIRED)
 
@@ -20,6 +20,8 @@ kvhost_embed_text(${CMAKE_CURRENT_SOURCE_DIR}/src/config/command_aliases.toml
 file(GLOB_RECURSE KVHOST_HOST_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)
 add_library(kvhost_host STATIC ${KVHOST_HOST_SOURCES}
   ${generated}/default_config.cpp ${generated}/command_aliases.cpp)
+kvhost_unity(kvhost_host BY_FOLDER APART src/adapters/state_machine_table.cpp
+  src/config/address.cpp src/config/config_file.cpp src/metrics/replication_metrics.cpp)
 add_library(kvhost::host ALIAS kvhost_host)
 target_include_directories(kvhost_host
   PUBLIC include
@@ -27,7 +29,7 @@ target_include_directories(kvhost_host
 target_compile_definitions(kvhost_host PRIVATE KVHOST_VERSION="${PROJECT_VERSION}")
 target_link_libraries(kvhost_host
   PUBLIC kvhost::core kvhost::sdk
-  PRIVATE kvhost_warnings Boost::filesystem Boost::program_options Boost::json Boost::url
+  PRIVATE kvhost_warnings Boost::filesystem Boost::program_options Boost::json
     spdlog::spdlog Threads::Threads ${CMAKE_DL_LIBS})
 
 add_executable(kvhost main.cpp)

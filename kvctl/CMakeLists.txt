@@ -27,6 +27,8 @@ endforeach()
 
 file(GLOB KVCTL_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)
 add_library(kvhost_kvctl STATIC ${KVCTL_SOURCES} ${templates})
+kvhost_unity(kvhost_kvctl APART src/cluster_view.cpp src/repair_command.cpp ${templates})
+kvhost_optimize(kvhost_kvctl RELEASE -O1 DEV -Og)
 target_include_directories(kvhost_kvctl PUBLIC src)
 target_compile_definitions(kvhost_kvctl PRIVATE KVHOST_VERSION="${PROJECT_VERSION}")
 target_link_libraries(kvhost_kvctl

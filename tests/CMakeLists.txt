@@ -2,6 +2,7 @@
 find_package(Catch2 2 REQUIRED)
 include(Catch)
 add_library(kvhost_test_main OBJECT support/catch_main.cpp support/places.cpp)
+kvhost_optimize(kvhost_test_main RELEASE -Og DEV -Og)
 target_link_libraries(kvhost_test_main PUBLIC Catch2::Catch2)
 target_include_directories(kvhost_test_main PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 set_source_files_properties(support/places.cpp PROPERTIES COMPILE_DEFINITIONS
@@ -14,10 +15,11 @@ if(EXISTS /dev/shm)
   set(KVHOST_MEMORY_FOLDER TMPDIR=/dev/shm)
 endif()
 
-# kvhost_add_test(NAME folder… [LIBRARIES target…] [LABELS label…] [SERIAL] [IN_MEMORY])
-# One program from every *.cpp of the folders; each TEST_CASE is one test of ctest.
+# kvhost_add_test(NAME folder… [LIBRARIES target…] [LABELS label…] [APART file…] [SERIAL] [IN_MEMORY])
+# One program from every *.cpp of the folders; each TEST_CASE is one test of ctest. APART is as in
+# kvhost_unity().
 function(kvhost_add_test name)
-  cmake_parse_arguments(TEST "SERIAL;IN_MEMORY" "TIMEOUT" "FOLDERS;LIBRARIES;LABELS" ${ARGN})
+  cmake_parse_arguments(TEST "SERIAL;IN_MEMORY" "TIMEOUT" "FOLDERS;LIBRARIES;LABELS;APART" ${ARGN})
   set(sources)
   foreach(folder IN LISTS TEST_FOLDERS)
     file(GLOB found CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/${folder}/*.cpp)
@@ -32,9 +34,12 @@ function(kvhost_add_test name)
   add_executable(${name} ${sources} $<TARGET_OBJECTS:kvhost_test_main>)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(${name} PRIVATE Catch2::Catch2 kvhost_warnings ${TEST_LIBRARIES})
+  kvhost_unity(${name} APART ${TEST_APART})
   if(KVHOST_SANITIZED)
     # Assertions of tests take the sanitizers' optimiser twice as long as all else together.
-    target_compile_options(${name} PRIVATE -O0)
+    kvhost_optimize(${name} RELEASE -O0 DEV -O0)
+  else()
+    kvhost_optimize(${name} RELEASE -Og DEV -Og)
   endif()
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   # A test that the machine does not allow says so, and is shown as skipped.

@@ -7,12 +7,14 @@ add_library(kvbench_server STATIC server/connect.cpp server/endpoint.cpp server/
   server/lane.cpp server/load.cpp server/request_source.cpp server/resp_codec.cpp
   server/server_main.cpp server/server_options.cpp server/server_report.cpp server/stream_link.cpp
   server/tcp_link.cpp)
+kvhost_unity(kvbench_server)
 target_include_directories(kvbench_server PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(kvbench_server PUBLIC kvhost::client Boost::headers Boost::json Threads::Threads
   PRIVATE Boost::program_options kvhost_warnings)
 
 add_executable(kvbench main.cpp profile.cpp calibration.cpp worker_process.cpp report.cpp plot.cpp
   memory_group.cpp engines.cpp rounds.cpp)
+kvhost_unity(kvbench)
 target_link_libraries(kvbench PRIVATE kvbench_server Boost::program_options)
 
 # Every engine gets the allocator that the node runs with.

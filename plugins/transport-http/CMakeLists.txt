@@ -3,14 +3,12 @@ find_package(Boost 1.81 REQUIRED COMPONENTS json)
 # Everything but the entry, so that tests use the classes themselves.
 file(GLOB sources CONFIGURE_DEPENDS text/*.cpp message/*.cpp api/*.cpp session/*.cpp net/*.cpp)
 add_library(transport_http STATIC ${sources})
+kvhost_unity(transport_http APART api/json_body.cpp api/range_query.cpp session/leader_redirect.cpp)
 target_include_directories(transport_http PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(transport_http PUBLIC
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
 target_link_libraries(transport_http
   PUBLIC kvhost::sdk Boost::headers Boost::json Threads::Threads PRIVATE kvhost_warnings)
 target_compile_options(transport_http PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)
-# The libraries' own sources are not held to this project's warnings.
-set_source_files_properties(net/asio_implementation.cpp net/beast_implementation.cpp
-  PROPERTIES COMPILE_OPTIONS "-w")
 
 kvhost_add_plugin(transport-http SOURCES plugin.cpp LIBRARIES transport_http)

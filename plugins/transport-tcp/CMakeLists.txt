@@ -5,6 +5,7 @@ add_subdirectory(wire)
 add_library(kvhost_tcp_server STATIC
   asio.cpp connection.cpp request_runner.cpp session.cpp store_call.cpp tcp_metrics.cpp
   tcp_transport.cpp)
+kvhost_unity(kvhost_tcp_server)
 target_include_directories(kvhost_tcp_server PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(kvhost_tcp_server PUBLIC
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)

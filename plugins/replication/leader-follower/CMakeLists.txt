@@ -1,4 +1,4 @@
-find_package(Boost 1.81 REQUIRED)
+find_package(Boost 1.81 REQUIRED COMPONENTS json)
 find_package(OpenSSL REQUIRED)
 
 # The protocol and its bytes, without sockets, disk, clock or threads: what the simulation drives.
@@ -8,6 +8,7 @@ add_library(kvhost_leader_follower_protocol STATIC
   protocol/replica_members.cpp protocol/replica_promotion.cpp protocol/replica_requests.cpp
   protocol/checkpoint_receiver.cpp
   wire/checksum.cpp wire/frame.cpp wire/hello.cpp wire/message_codec.cpp)
+kvhost_unity(kvhost_leader_follower_protocol)
 target_include_directories(kvhost_leader_follower_protocol PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_options(kvhost_leader_follower_protocol
   PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)
@@ -15,19 +16,20 @@ target_link_libraries(kvhost_leader_follower_protocol PUBLIC kvhost::sdk PRIVATE
 
 # Everything but the entry function, so that tests run nodes in process.
 add_library(kvhost_leader_follower_node STATIC
-  asio.cpp json.cpp leader_follower.cpp
+  asio.cpp leader_follower.cpp
   node/apply_driver.cpp node/cluster_commands.cpp node/cluster_life.cpp
   node/cluster_node.cpp node/cluster_status.cpp node/journal_driver.cpp node/link.cpp node/mesh.cpp
   node/options.cpp node/plain_stream.cpp node/tls_stream.cpp node/transfers.cpp
   node/work_thread.cpp)
+kvhost_unity(kvhost_leader_follower_node)
 target_compile_definitions(kvhost_leader_follower_node PUBLIC
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
 # One library's unique symbols must not tie it to another's (see kvhost_add_plugin).
 target_compile_options(kvhost_leader_follower_node
   PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)
 target_link_libraries(kvhost_leader_follower_node
-  PUBLIC kvhost::sdk kvhost_leader_follower_protocol Boost::headers OpenSSL::SSL OpenSSL::Crypto
-         Threads::Threads
+  PUBLIC kvhost::sdk kvhost_leader_follower_protocol Boost::headers Boost::json OpenSSL::SSL
+         OpenSSL::Crypto Threads::Threads
   PRIVATE kvhost_warnings)
 
 kvhost_add_plugin(leader-follower SOURCES plugin.cpp

@@ -1,2 +1,0 @@
-// Boost.JSON's own functions, compiled once here.
-#include <boost/json/src.hpp>
