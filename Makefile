@@ -1,10 +1,4 @@
-# The four words that a newcomer tries first.
-.PHONY: build run test bench
-build:
-	./scripts/install-deps && cmake --preset release && cmake --build build/release
-run:
-	./scripts/run
-test:
-	./scripts/test
-bench:
-	./scripts/bench
+# Each target runs the script of the same name.
+.PHONY: build run test lint bench
+build run test lint bench:
+	./scripts/$@

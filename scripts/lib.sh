@@ -7,15 +7,19 @@ export CCACHE_BASEDIR="$root"
 export CCACHE_NOHASHDIR=1
 export CCACHE_SLOPPINESS=pch_defines,time_macros
 
+# configure PRESET [cmake argument…]: prints nothing unless it fails.
+configure() {
+  local output
+  output=$(cmake -S "$root" --preset "$@" 2>&1) || {
+    echo "$output" >&2
+    return 1
+  }
+}
+
 # build PRESET [target…]
 build() {
   local preset=$1
   shift
-  cmake --preset "$preset" -S "$root" >"/tmp/kvhost-configure.$$" 2>&1 || {
-    cat "/tmp/kvhost-configure.$$" >&2
-    rm -f "/tmp/kvhost-configure.$$"
-    return 1
-  }
-  rm -f "/tmp/kvhost-configure.$$"
+  configure "$preset"
   cmake --build "$root/build/$preset" -j "$jobs" ${@:+--target "$@"}
 }

@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# Plants an error for each linter in a small checkout, and expects .ci/run to fail before the tests.
+#   lint_test.sh SOURCE_DIR
+for program in git clang clang-format clang-tidy go shellcheck flake8 mypy; do
+  if ! command -v "$program" >/dev/null; then
+    echo "SKIPPED: $program is not installed (scripts/install-deps --lint)"
+    exit 0
+  fi
+done
+source "$(dirname "$0")/lib.sh"
+export XDG_CACHE_HOME=$work/cache
+cp -R "$1"/{.ci,.clang-format,.clang-tidy,.flake8,.gitignore,CMakePresets.json} "$checkout/"
+cd "$checkout"
+write_script scripts/install-deps :
+write_script scripts/test 'echo "the tests ran"'
+git init -q
+mkdir core tests raft
+
+# Exempt files are not checked, not even through a new file that includes them or shares a package.
+cat >CMakeLists.txt <<'END'
+cmake_minimum_required(VERSION 3.25)
+project(planted CXX)
+add_library(planted core/new.cpp)
+END
+printf 'inline int*   old_pointer() { return 0; }\nusing Pointer = long;\n' >core/old.hpp
+printf '#include "old.hpp"\nPointer none() { return 0; }\n' >core/new.cpp
+printf 'package raft\nfunc   old(x int) int { x = x; return x }\n' >raft/old.go
+printf 'package raft\n' >raft/new.go
+printf 'import os\n' >core/old.py
+printf 'def untyped(x):\n    return x\n' >tests/untyped.py
+find scripts .ci/run {core,raft}/old.* -type f >.ci/lint-exempt
+succeeds .ci/run
+prints 'clang-tidy: 0 cached, 1 passed'
+prints 'the tests ran'
+
+# A pass is cached by content, whatever the time stamps say.
+touch core/*
+succeeds .ci/run
+prints 'clang-tidy: 1 cached, 0 passed'
+
+# A change in an included file, even an exempt one, invalidates the cached pass.
+sed -i 's/= long/= long*/' core/old.hpp
+printf 'inline int* planted() { return 0; }\n' >core/planted.hpp
+printf 'int   planted();\n' >tests/planted.cpp
+printf 'package raft\nfunc   planted(x int) int { x = x; return x }\n' >raft/planted.go
+write_script tests/planted 'cd /nowhere'
+printf 'import os\n' >tests/planted.py
+cp tests/untyped.py core/planted.py
+echo core/moved.cpp >>.ci/lint-exempt
+if command -v tsc >/dev/null; then printf 'function untyped(x) {}\n' >core/planted.js; fi
+for _ in first_run failures_are_not_cached; do
+  fails .ci/run
+  for linter in .ci/lint-exempt clang-format clang-tidy gofmt 'go vet' shellcheck flake8 mypy; do
+    prints "^lint: failed: $linter$"
+  done
+  if [[ -e core/planted.js ]]; then prints '^lint: failed: tsc$'; fi
+  prints 'core/new.cpp:.*modernize-use-nullptr'
+  prints 'core/planted.hpp:.*modernize-use-nullptr'
+  does_not_print 'old\.(hpp|go|py):|tests/untyped.py|the tests ran'
+done
