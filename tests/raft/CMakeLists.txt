@@ -8,8 +8,11 @@ if(TARGET replication-raft AND TARGET kvhost AND TARGET kvhost_client)
     target_compile_definitions(test_raft PRIVATE KVHOST_HAS_LEADER_FOLLOWER)
     add_dependencies(test_raft leader-follower)
   endif()
+  # With -trimpath and position-independent code, the packages that the plugin's build left in Go's
+  # cache serve the tests too.
   add_test(NAME "raft core: go test"
-    COMMAND ${KVHOST_GO_ENVIRONMENT} go test -timeout 560s kvhost/raftlog kvhost/raftnode)
+    COMMAND ${KVHOST_GO_ENVIRONMENT} go test -trimpath -buildmode=pie -timeout 560s
+      kvhost/raftlog kvhost/raftnode)
   set_tests_properties("raft core: go test" PROPERTIES TIMEOUT 600
     ENVIRONMENT "${KVHOST_MEMORY_FOLDER}")
 endif()
