@@ -277,7 +277,8 @@ std::optional<Connection::Clock::time_point> Connection::patience_ends() const {
 void Connection::watch_time() {
   const auto until = patience_ends();
   // Looks again after the shortest patience: the state may have changed in between.
-  const auto shortest = std::min(options_.handshake_timeout, options_.send_timeout);
+  auto shortest = std::min(options_.handshake_timeout, options_.send_timeout);
+  if (options_.idle_timeout.count() != 0) shortest = std::min(shortest, options_.idle_timeout);
   const auto soonest = Clock::now() + std::chrono::duration_cast<Clock::duration>(shortest);
   timer_.expires_at(until ? std::min(*until, soonest) : soonest);
   timer_.async_wait([weak = weak_from_this()](error_code failure) {

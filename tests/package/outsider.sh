@@ -51,13 +51,12 @@ trap 'kill -9 "${nodes[@]}" 2>/dev/null || true; rm -rf "$work"' EXIT
 
 # address NODE COMPONENT
 address() { sed -n "s/^$2 listens on //p" "$work/$1.log"; }
-# ask ADDRESS LINE…: what the peer answers until it has been silent for a while
+# ask ADDRESS TEXT [LINES]: what the peer answers until it closes, or the first LINES lines of that
 ask() {
   local to=$1
-  shift
   exec 3<>"/dev/tcp/${to%:*}/${to##*:}"
-  printf '%b' "$*" >&3
-  timeout 2 cat <&3 || true
+  printf '%b' "$2" >&3
+  timeout 60 head -n "${3:--0}" <&3 || true
   exec 3>&-
 }
 expect() {
@@ -89,7 +88,7 @@ options.listen = \"127.0.0.1:0\""
     kvctl flush >/dev/null
   done
   kvctl compact >/dev/null || true
-  expect "the echo" "$(ask "$(address one c-echo)" 'apple\nnone\n')" $'red\n-'
+  expect "the echo" "$(ask "$(address one c-echo)" 'apple\nnone\n' 2)" $'red\n-'
   expect "a scan" "$(kvctl scan --keys-only | wc -l)" 13
   grep -q 'c-names.* families' "$work/one.log" || fail "the exporter has counted nothing"
   kvctl --output json status | grep -q '"compaction_policy":"c-youngest"' || fail "another policy is at work"
@@ -166,8 +165,11 @@ code=0
 kvctl --timeout 2s put c 3 >/dev/null 2>&1 || code=$?
 expect "the exit code of a write without a majority" "$code" 4
 cluster_node 3
-sleep 1
-kvctl put d 4 >/dev/null || fail "a node that came back does not help"
+give_up=$((SECONDS + 60))
+until kvctl put d 4 >/dev/null; do
+  ((SECONDS < give_up)) || fail "a node that came back does not help"
+  sleep 0.1
+done
 code=0
 KVCTL_ENDPOINT=$(address node3 tcp) kvctl put e 5 >/dev/null 2>&1 || code=$?
 expect "the exit code of a write to a backup" "$code" 7

@@ -83,7 +83,9 @@ def idle(node, count):
         check("an idle client is answered", peer.recv(100) == b"+PONG\r\n")
     # Buffers of clients that have been quiet for 2 s are given back.
     time.sleep(4)
-    each = (resident(node) - before) / count
+    until = time.monotonic() + 60
+    while (each := (resident(node) - before) / count) >= 16384 and time.monotonic() < until:
+        time.sleep(0.1)
     check("an idle client takes less than 16 KiB", each < 16384, each)
     for peer in peers:
         peer.close()

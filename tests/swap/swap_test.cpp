@@ -90,8 +90,15 @@ class Node {
   NodeProcess process_;
 };
 
+// A strategy that has just started may have to commit its first entry before it serves reads.
 client::Entry get(client::Client& client, const std::string& key) {
-  const auto got = client.get(key);
+  const auto give_up = std::chrono::steady_clock::now() + 30s;
+  auto got = client.get(key);
+  while (got.status().code() == StatusCode::NO_QUORUM &&
+         std::chrono::steady_clock::now() < give_up) {
+    std::this_thread::sleep_for(50ms);
+    got = client.get(key);
+  }
   INFO(key << ": " << got.status().to_string());
   REQUIRE(got.has_value());
   REQUIRE(got->has_value());

@@ -91,8 +91,8 @@ TEST_CASE("client: a deadline passes without a word") {
   CHECK(client->put("k", "v", put).status().code() == StatusCode::OUTCOME_UNKNOWN);
   CHECK(client->get("k", within(0ms)).status().code() == StatusCode::INVALID_ARGUMENT);
   // Late answers disturb nobody.
-  server.store.complete_all();
   server.store.set_completion(Completion::kAtOnce);
+  server.store.complete_all();
   CHECK((*client->get("k"))->value == "v");
 }
 
@@ -194,11 +194,11 @@ TEST_CASE("client: its end completes what is pending") {
 }
 
 TEST_CASE("client: an idle connection that the node closed is replaced without a word") {
-  TcpServer server(Completion::kAtOnce, {{"idle_timeout", "20ms"}, {"handshake_timeout", "10ms"}});
+  TcpServer server(Completion::kAtOnce, {{"idle_timeout", "20ms"}});
   auto client = client::Client::connect(options_for({server.endpoint()}));
   for (int i = 0; i < 5; ++i) {
     REQUIRE(client->put("k", "v").status().to_string() == "ok");
-    std::this_thread::sleep_for(40ms);
+    while (server.store.open_sessions() != 0) std::this_thread::sleep_for(1ms);
   }
 }
 

@@ -331,10 +331,13 @@ TEST_CASE("driver: a table that could not be read once is merged later") {
   DriverStory story(nullptr, settings, &files);
   story.flush_some(3);
   files.fail("read *.sst nth=1 always EIO");
-  CHECK(story.driver.compact_range("", "").code() == StatusCode::IO_ERROR);
-  CHECK(story.driver.statistics().excluded_tables > 0);
-  files.heal();
   const auto end = std::chrono::steady_clock::now() + 20s;
+  // On a busy machine the pause can be over before the statistics are read.
+  do {
+    REQUIRE(std::chrono::steady_clock::now() < end);
+    CHECK(story.driver.compact_range("", "").code() == StatusCode::IO_ERROR);
+  } while (story.driver.statistics().excluded_tables == 0);
+  files.heal();
   while (story.driver.statistics().excluded_tables > 0 && std::chrono::steady_clock::now() < end) {
     std::this_thread::sleep_for(10ms);
   }

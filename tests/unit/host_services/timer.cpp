@@ -40,28 +40,37 @@ TEST_CASE("a timer fires once, not before its time") {
 }
 
 TEST_CASE("timers fire in the order of their times, whatever order they were set in") {
-  TimerService timer;
   struct Entry {
     std::vector<int>* order;
     int number;
     Counter* fired;
   };
   std::vector<int> order;
-  Counter fired;
-  std::vector<Entry> entries;
-  for (int i = 0; i < 5; ++i) entries.push_back({&order, i, &fired});
-  for (const int i : {3, 0, 4, 1, 2}) {
-    timer.after(
-        static_cast<uint64_t>(10 + i * 10) * kMs,
-        [](void* ctx) noexcept {
-          auto& entry = *static_cast<Entry*>(ctx);
-          entry.order->push_back(entry.number);
-          entry.fired->add();
-        },
-        &entries[static_cast<std::size_t>(i)]);
-  }
-  fired.wait_for(5);
-  timer.stop();
+  // The delays decide the order only if all timers are set within one step. If not, try again.
+  uint64_t step_ns = 5 * kMs;
+  uint64_t setting_ns = 0;
+  do {
+    step_ns *= 2;
+    order.clear();
+    Counter fired;
+    std::vector<Entry> entries;
+    for (int i = 0; i < 5; ++i) entries.push_back({&order, i, &fired});
+    TimerService timer;
+    const uint64_t started = monotonic_ns();
+    for (const int i : {3, 0, 4, 1, 2}) {
+      timer.after(
+          static_cast<uint64_t>(1 + i) * step_ns,
+          [](void* ctx) noexcept {
+            auto& entry = *static_cast<Entry*>(ctx);
+            entry.order->push_back(entry.number);
+            entry.fired->add();
+          },
+          &entries[static_cast<std::size_t>(i)]);
+    }
+    setting_ns = monotonic_ns() - started;
+    fired.wait_for(5);
+    timer.stop();
+  } while (setting_ns >= step_ns);
   CHECK(order == std::vector<int>{0, 1, 2, 3, 4});
 }
 

@@ -29,8 +29,13 @@ TEST_CASE("a deadline that has passed refuses at once") {
 TEST_CASE("a write whose deadline passes under way is OUTCOME_UNKNOWN, once") {
   StoreFixture node;
   node.engine->hold_answers = true;
-  const auto write = node.start_write(with_deadline(node, 20ms), put_request("k", "v"));
-  write->wait();
+  // On a busy machine a short deadline can pass before the write begins.
+  AnswerPtr write;
+  for (auto timeout = 20ms; node.facade->counters().in_flight_write_bytes == 0; timeout *= 2) {
+    REQUIRE(timeout < 10s);
+    write = node.start_write(with_deadline(node, timeout), put_request("k", "v"));
+    write->wait();
+  }
   CHECK(write->status.code() == StatusCode::OUTCOME_UNKNOWN);
   CHECK(node.facade->counters().in_flight_write_bytes > 0);
   CHECK(node.engine->release() == 1);
@@ -58,9 +63,13 @@ TEST_CASE("a read that waits past its deadline had no effect and says so") {
     inside.add();
     go_on.wait_for(1);
   };
-  const auto read = node.start_read(with_deadline(node, 20ms), {"k"});
-  inside.wait_for(1);
-  read->wait();
+  // On a busy machine a short deadline can pass before the read reaches the disk.
+  AnswerPtr read;
+  for (auto timeout = 20ms; inside.value() == 0; timeout *= 2) {
+    REQUIRE(timeout < 10s);
+    read = node.start_read(with_deadline(node, timeout), {"k"});
+    read->wait();
+  }
   CHECK(read->status.code() == StatusCode::DEADLINE_EXCEEDED);
   go_on.add();
   CHECK(node.get("k") == "v");

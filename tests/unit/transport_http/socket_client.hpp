@@ -9,6 +9,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -45,6 +46,11 @@ class SocketClient {
     return true;
   }
   void end_sending() const { ::shutdown(fd_, SHUT_WR); }
+  // True when receive() would not wait.
+  bool is_readable() const {
+    char byte = 0;
+    return ::recv(fd_, &byte, 1, MSG_PEEK | MSG_DONTWAIT) >= 0 || errno != EAGAIN;
+  }
   // What comes next; empty at the end or after ten seconds.
   std::string receive() const {
     std::string bytes(64 << 10, '\0');

@@ -59,6 +59,20 @@ bool eventually(Condition condition) {
   return false;
 }
 
+// A client whose request has reached the store. On a busy machine a short idle timeout can end a
+// connection before its request arrives, so this connects again when that happens.
+std::unique_ptr<SocketClient> client_with_pending(RunningTransport& http,
+                                                  const std::string& request) {
+  const auto before = http.store.pending();
+  for (int attempt = 0;; ++attempt) {
+    REQUIRE(attempt < 100);
+    auto client = std::make_unique<SocketClient>(http.address());
+    client->send(request);
+    REQUIRE(eventually([&] { return http.store.pending() > before || client->is_readable(); }));
+    if (http.store.pending() > before) return client;
+  }
+}
+
 }  // namespace
 
 TEST_CASE("a client puts and gets over a socket") {
@@ -135,12 +149,13 @@ TEST_CASE("beyond the limit on connections a client is told 503, later there is 
 }
 
 TEST_CASE("slow heads and idle connections are ended") {
-  RunningTransport http(Completion::kThread,
-                        {{"header_timeout", "50ms"}, {"idle_timeout", "50ms"}});
+  RunningTransport http(Completion::kThread, {{"header_timeout", "50ms"}});
   const SocketClient slow(http.address());
   CHECK(slow.send("GET /k HT"));
   CHECK(read_answers(slow.receive_all()).at(0).status == 408);
-  const SocketClient idle(http.address());
+  RunningTransport impatient(Completion::kThread, {{"idle_timeout", "50ms"}});
+  const SocketClient idle(impatient.address());
+  CHECK(eventually([&] { return idle.is_readable(); }));
   CHECK(idle.receive_all().empty());
 }
 
@@ -202,19 +217,17 @@ TEST_CASE("a drain lets go of idle clients, finishes what was taken and refuses 
 TEST_CASE("an answer comes, however long it takes, to a client that asks for no more") {
   RunningTransport http(Completion::kManual,
                         {{"idle_timeout", "20ms"}, {"header_timeout", "20ms"}});
-  const SocketClient closes(http.address());
-  CHECK(closes.send(kGetAndClose));
-  const SocketClient ended(http.address());
-  CHECK(ended.send(kGet));
-  ended.end_sending();
+  const auto closes = client_with_pending(http, kGetAndClose);
+  const auto ended = client_with_pending(http, kGet);
+  ended->end_sending();
   CHECK(eventually([&] { return http.store.pending() == 2; }));
   std::this_thread::sleep_for(std::chrono::milliseconds(100));
   std::promise<void> drained;
   http.transport->drain(std::chrono::steady_clock::now() + std::chrono::seconds(30),
                         [&] { drained.set_value(); });
   http.store.complete_all();
-  CHECK(read_answers(closes.receive_all()).size() == 1);
-  CHECK(read_answers(ended.receive_all()).size() == 1);
+  CHECK(read_answers(closes->receive_all()).size() == 1);
+  CHECK(read_answers(ended->receive_all()).size() == 1);
   drained.get_future().wait();
 }
 

@@ -192,9 +192,13 @@ TEST_CASE("server: a client that does not read is not read from, and is cut in t
 }
 
 TEST_CASE("server: silent clients are closed") {
-  TcpServer server(Completion::kAtOnce, {{"handshake_timeout", "30ms"}, {"idle_timeout", "50ms"}});
-  RawClient mute(server.endpoint());
+  TcpServer impatient(Completion::kAtOnce, {{"handshake_timeout", "30ms"}});
+  RawClient mute(impatient.endpoint());
   CHECK(mute.sees_end(5000));
+  CHECK(eventually([&] { return impatient.host.metric("kvhost_tcp_connections") == 0; }));
+  // The idle timeout must hold although it is far shorter than the other two.
+  TcpServer server(Completion::kAtOnce,
+                   {{"handshake_timeout", "5m"}, {"send_timeout", "5m"}, {"idle_timeout", "50ms"}});
   RawClient idle(server.endpoint());
   CHECK(idle.greet().idle_timeout_ms == 50);
   const auto farewell = idle.reply();
