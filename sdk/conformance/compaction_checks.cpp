@@ -49,13 +49,14 @@ void expect_legal(const Plan& plan, const TestTree& tree, const std::string& whe
     const Status admitted = tree.check(job);
     const bool is_lossy = job.type == JobType::kDropOldestLossy;
     if (!admitted.is_ok() && !is_lossy) {
-      report.fail(where + "the engine refuses a job: " + admitted.message());
+      report.fail(where + "the engine rejects a job: " + admitted.message());
     }
     for (const uint64_t input : job.inputs) {
       if (taken.insert(input).second) continue;
-      report.fail(where + "two jobs of one plan name file " + std::to_string(input));
+      report.fail(where + "two jobs in one plan both use file " + std::to_string(input));
     }
-    report.expect(!job.reason.empty(), where + "a job has no reason, which `kvctl lsm` would show");
+    report.expect(!job.reason.empty(),
+                  where + "a job has an empty reason; `kvctl lsm` shows the reason to operators");
   }
 }
 
@@ -79,14 +80,14 @@ Status come_to_rest(CompactionUnderTest& policy, TestTree& tree) {
     std::erase_if(plan.jobs, [](const Job& job) { return job.type == JobType::kDropOldestLossy; });
     if (plan.jobs.empty()) return {};
     // The engine puts off what an earlier job of the plan has made impossible.
-    KVHOST_TRY(tree.apply(plan.jobs.front()).with_context("the engine refuses a job"));
+    KVHOST_TRY(tree.apply(plan.jobs.front()).with_context("the engine rejects a job"));
     for (std::size_t i = 1; i < plan.jobs.size(); ++i) (void)tree.apply(plan.jobs[i]);
     if (const std::string fault = tree.fault(); !fault.empty()) {
       return {StatusCode::INTERNAL, fault};
     }
   }
-  return {StatusCode::INTERNAL,
-          "it still plans jobs after " + std::to_string(kMostRounds) + " rounds without a write"};
+  return {StatusCode::INTERNAL, "the policy still plans jobs after " + std::to_string(kMostRounds) +
+                                    " rounds without a write"};
 }
 
 // The tree as a newer host would hand it over: every struct longer, the news full of ones.
@@ -138,7 +139,7 @@ void check_legal_jobs(const Subject& subject, Report& report) {
       jobs += plan->jobs.size();
       expect_legal(*plan, tree, where, report);
       const auto pressure = policy.pressure(tree);
-      report.expect(pressure.has_value(), where + "pressure failed");
+      report.expect(pressure.has_value(), where + "pressure() failed");
     }
     report.note(std::to_string(jobs) + " jobs");
   });
@@ -153,8 +154,8 @@ void check_same_plan(const Subject& subject, Report& report) {
       const auto second = policy.plan(tree);
       if (!first || !second) return report.fail(round_text(round, subject) + "plan failed");
       report.expect(text_of(*first) == text_of(*second),
-                    round_text(round, subject) + "first " + text_of(*first) + "then " +
-                        text_of(*second) + "for the same tree");
+                    round_text(round, subject) + "the first plan was " + text_of(*first) +
+                        "but the second plan was " + text_of(*second) + "for the same tree");
       if (!report.failures().empty()) return;
     }
   });
@@ -174,13 +175,13 @@ void check_convergence(const Subject& subject, Report& report) {
         random.flush(tree);
         const Status rested = come_to_rest(policy, tree);
         if (!rested.is_ok()) {
-          return report.fail("start " + std::to_string(start) + " of seed " +
+          return report.fail("starting tree " + std::to_string(start) + " of seed " +
                              std::to_string(subject.seed) + ": " + rested.message());
         }
         most_runs = std::max(most_runs, tree.runs.size());
       }
     }
-    report.note("at most " + std::to_string(most_runs) + " runs at rest");
+    report.note("at most " + std::to_string(most_runs) + " runs after compaction settled");
   });
 }
 
@@ -194,9 +195,10 @@ void check_newer_tree(const Subject& subject, Report& report) {
       const NewerTree newer(tree);
       const auto longer = policy.plan(newer.abi(), events, std::chrono::seconds(10));
       if (!plain || !longer) return report.fail(round_text(round, subject) + "plan failed");
-      report.expect(text_of(*plain) == text_of(*longer),
-                    round_text(round, subject) +
-                        "longer structs change the plan: arrays must be walked by their stride");
+      report.expect(
+          text_of(*plain) == text_of(*longer),
+          round_text(round, subject) +
+              "the plan changes when structs are larger: step through arrays by their stride");
       if (!report.failures().empty()) return;
     }
   });

@@ -115,7 +115,7 @@ void compare(const ExpositionPage& page, const testing::FakeMetrics& metrics, Re
       // Bounds may be written in another way: "30" and "30.0".
       if (!is_bucket && ++missing <= 3) report.fail(key + " is missing");
     } else if (at->second != value && !(std::isnan(at->second) && std::isnan(value))) {
-      report.fail(key + " is shown as " + std::to_string(at->second) + ", not " +
+      report.fail(key + " is exported as " + std::to_string(at->second) + ", expected " +
                   std::to_string(value));
     }
   }
@@ -143,7 +143,7 @@ void check_exposition(const Subject& subject, Report& report) {
   const bool is_exposition = text->find("# TYPE ") != std::string::npos;
   if (!is_exposition) {
     exporter.component().stop();
-    return report.skip("it shows no page in the exposition format");
+    return report.skip("the exporter serves no page in the Prometheus exposition format");
   }
   std::vector<std::string> mistakes;
   const ExpositionPage page = ExpositionPage::parse(*text, mistakes);
@@ -171,10 +171,11 @@ void check_exporter_stop(const Subject& subject, Report& report) {
   exporter.component().stop();
   const std::size_t before = host.metrics().collections();
   for (const auto& address : addresses) {
-    report.expect(!scrape(address), "it still answers on " + address + " after stop");
+    report.expect(!scrape(address), "the exporter still answers on " + address + " after stop");
   }
   pause_ms(200);
-  report.expect(host.metrics().collections() == before, "the registry was asked after stop");
+  report.expect(host.metrics().collections() == before,
+                "the exporter read the registry after stop");
 }
 
 }  // namespace kvhost::conformance

@@ -29,7 +29,7 @@ class Reader {
       : page_(page), mistakes_(mistakes) {}
 
   void read(std::string_view text) {
-    if (!text.empty() && text.back() != '\n') wrong("the last line has no end");
+    if (!text.empty() && text.back() != '\n') wrong("the last line does not end with a newline");
     while (!text.empty()) {
       ++line_;
       const auto end = text.find('\n');
@@ -58,9 +58,9 @@ class Reader {
     const bool is_type = line.starts_with("# TYPE ");
     std::string_view rest = line.substr(7);
     const std::string name(take_name(rest));
-    if (name.empty()) return wrong("no metric's name: " + std::string(line));
+    if (name.empty()) return wrong("invalid metric name: " + std::string(line));
     auto& seen = is_type ? typed_ : helped_;
-    if (!seen.insert(name).second) wrong("a second header of " + name);
+    if (!seen.insert(name).second) wrong("duplicate header for " + name);
     if (!is_type) return;
     const std::string type(rest.empty() ? rest : rest.substr(1));
     static const std::set<std::string> kTypes = {"counter", "gauge", "histogram", "summary",
@@ -86,23 +86,23 @@ class Reader {
   void read_sample(std::string_view line) {
     std::string_view rest = line;
     const std::string name(take_name(rest));
-    if (name.empty()) return wrong("no metric's name: " + std::string(line.substr(0, 60)));
+    if (name.empty()) return wrong("invalid metric name: " + std::string(line.substr(0, 60)));
     const std::string family = family_of(name);
     if (family != current_ && !sampled_.insert(family).second) {
-      wrong("the samples of " + family + " do not stand together");
+      wrong("the samples of " + family + " are not contiguous");
     }
     current_ = family;
     std::string key = name;
     if (rest.starts_with("{") && !read_labels(rest, key)) {
-      return wrong("labels that cannot be read: " + std::string(line.substr(0, 80)));
+      return wrong("malformed labels: " + std::string(line.substr(0, 80)));
     }
-    if (!rest.starts_with(" ")) return wrong("no blank before the value of " + key);
+    if (!rest.starts_with(" ")) return wrong("no space before the value of " + key);
     rest.remove_prefix(1);
     const std::string text(rest.substr(0, rest.find(' ')));
     char* end = nullptr;
     const double value = std::strtod(text.c_str(), &end);
-    if (text.empty() || *end != '\0') return wrong(key + " has the value \"" + text + "\"");
-    if (!page_.samples.emplace(key, value).second) wrong(key + " is there twice");
+    if (text.empty() || *end != '\0') return wrong(key + " has the invalid value \"" + text + "\"");
+    if (!page_.samples.emplace(key, value).second) wrong(key + " appears twice");
   }
 
   bool read_labels(std::string_view& rest, std::string& key) {
@@ -168,11 +168,12 @@ class Reader {
       return wrong("the histogram " + name + labels + " has no bucket le=\"+Inf\"");
     }
     if (buckets.rbegin()->second != count) {
-      wrong("the last bucket of " + name + labels + " is not its count");
+      wrong("the last bucket of " + name + labels + " does not equal its count");
     }
     double last = 0;
     for (const auto& [bound, value] : buckets) {
-      if (value < last) wrong("the buckets of " + name + labels + " fall: they are cumulative");
+      if (value < last)
+        wrong("the buckets of " + name + labels + " decrease, but buckets must be cumulative");
       last = value;
     }
   }

@@ -25,35 +25,36 @@ bool is_number_like(uint32_t type) {
 
 void check_choices(const kvh_option& option, const std::string& name, Report& report) {
   if (!report.expect(option.choice_count != 0 && option.choices != nullptr,
-                     name + " is a choice of nothing")) {
+                     name + " is a choice option without any choices")) {
     return;
   }
   bool has_default = option.default_value.size == 0;
   for (uint64_t i = 0; i < option.choice_count; ++i) {
     has_default = has_default || to_view(option.choices[i]) == to_view(option.default_value);
   }
-  report.expect(has_default, name + ": the default is none of the choices");
+  report.expect(has_default, name + ": the default is not one of the choices");
 }
 
 void check_option(const kvh_option& option, Report& report) {
   const std::string name = "option \"" + std::string(to_view(option.path)) + "\"";
-  report.expect(KVH_COVERS(&option, kvh_option, nested_stride), name + " has a size that is none");
+  report.expect(KVH_COVERS(&option, kvh_option, nested_stride),
+                name + " has an invalid struct size");
   report.expect(option.path.size != 0, "an option has no path");
   report.expect(option.type >= KVH_OPTION_BOOLEAN && option.type <= KVH_OPTION_PATH,
                 name + " has an unknown type");
   report.expect(option.doc.size != 0 || option.type == KVH_OPTION_TABLES,
-                name + " has no words about itself");
+                name + " has no description");
   const bool is_required = (option.flags & KVH_OPTION_REQUIRED) != 0;
   report.expect(!is_required || option.default_value.size == 0,
-                name + " is required and has a default");
+                name + " is required, so it must not have a default");
   report.expect(is_number_like(option.type) || (option.min.size == 0 && option.max.size == 0),
-                name + " has bounds, but is no number");
+                name + " has bounds but is not numeric");
   if (is_number_like(option.type)) {
     report.expect(is_required || option.default_value.size != 0, name + " has no default");
   }
   if (option.type == KVH_OPTION_CHOICE) check_choices(option, name, report);
   report.expect((option.type == KVH_OPTION_TABLES) == (option.nested_count != 0),
-                name + ": members belong to tables, and tables have members");
+                name + ": an array of tables must declare members, and other types must not");
 }
 
 // Cycles until kCycles or the time is up; the number made.
@@ -76,9 +77,9 @@ bool is_foreign(const kvh_component& descriptor) {
 void expect_nothing_left(const kvh_component& descriptor, const ProcessFacts& before,
                          Report& report) {
   if (is_foreign(descriptor))
-    return report.note("brings a runtime of its own: leaks not looked at");
+    return report.note("leak check skipped: the plugin has its own language runtime");
   const std::string left = left_behind(before);
-  report.expect(left.empty(), "after destroy " + left);
+  report.expect(left.empty(), "leaked after destroy: " + left);
 }
 
 // Start and the kind's own attach, as the host does.
@@ -104,7 +105,7 @@ void check_options(const Subject& subject, Report& report) {
   const kvh_component* const descriptor = load_subject(subject, report);
   if (descriptor == nullptr) return;
   if (descriptor->option_count == 0) return;
-  report.expect(descriptor->option_stride >= sizeof(uint32_t) * 4, "option_stride is none");
+  report.expect(descriptor->option_stride >= sizeof(uint32_t) * 4, "option_stride is too small");
   int count = 0;
   for_each_option(descriptor->options, descriptor->option_count, descriptor->option_stride,
                   [&](const kvh_option& option) {
@@ -132,12 +133,12 @@ void check_unknown_services(const Subject& subject, Report& report) {
   void* self = nullptr;
   const int32_t code = descriptor->create(&bare, config.table(), &self, &error);
   if (code == KVH_OK) {
-    if (report.expect(self != nullptr, "create said ok but made nothing"))
+    if (report.expect(self != nullptr, "create returned OK but no instance"))
       descriptor->destroy(self);
-    return report.note("does without any service");
+    return report.note("works without any host service");
   }
-  report.expect(error.text_size != 0, "create failed without a word of why");
-  report.note("create refuses: " + detail::read_status(code, &error).message());
+  report.expect(error.text_size != 0, "create failed without an error message");
+  report.note("create reported: " + detail::read_status(code, &error).message());
 }
 
 void check_create_destroy(const Subject& subject, Report& report) {

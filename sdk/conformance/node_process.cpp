@@ -89,8 +89,8 @@ class Node {
                          peers->type == KVH_OPTION_TABLES && has("id") && has("address");
     return std::string(option("address") != nullptr ? "1" : "0") +
            (is_kept ? ""
-                    : " it has no options listen and peers = [ { id, address } ]: one node by "
-                      "itself");
+                    : " the strategy lacks the options listen and peers = [ { id, address } ], so "
+                      "it is tested as a single node");
   }
   std::string start() {
     Report report;
@@ -206,7 +206,8 @@ std::string NodeProcess::hear(milliseconds limit) const {
 }
 
 Status NodeProcess::status_of(const std::string& text) {
-  if (text == "gone") return {StatusCode::PLUGIN_ERROR, "the node's process ended or hangs"};
+  if (text == "gone")
+    return {StatusCode::PLUGIN_ERROR, "the node's process exited or is not responding"};
   char* rest = nullptr;
   const auto code = static_cast<StatusCode>(std::strtol(text.c_str(), &rest, 10));
   if (code == StatusCode::OK) return {};

@@ -44,7 +44,8 @@ class Cluster {
   CutNetwork& network() { return network_; }
 
   bool start() {
-    if (!report_.expect(network_.is_made(), "no ports could be had")) return false;
+    if (!report_.expect(network_.is_made(), "could not allocate ports for the test network"))
+      return false;
     std::vector<pid_t> processes;
     for (std::size_t i = 0; i < kNodes; ++i) {
       introduce(i);
@@ -55,7 +56,7 @@ class Cluster {
     for (auto& node : nodes_) {
       const Status started = node->started();
       if (!report_.expect(started.is_ok(),
-                          node->id() + " does not start: " + started.to_string())) {
+                          node->id() + " failed to start: " + started.to_string())) {
         return false;
       }
     }
@@ -109,7 +110,7 @@ class Cluster {
   }
   void stop() {
     for (auto& node : nodes_) {
-      report_.expect(node->stop().empty(), node->id() + " does not stop in 30 s");
+      report_.expect(node->stop().empty(), node->id() + " did not stop within 30 s");
     }
   }
 
@@ -132,18 +133,20 @@ class Cluster {
     const auto faults = node(i).faults();
     report_.expect(faults.empty(), who + ": " + faults);
     report_.expect(applied == one, who + " has applied " + std::to_string(applied.size()) +
-                                       " batches, and not those " + std::to_string(one.size()) +
-                                       " of node1, 30 s after the network was whole again");
+                                       " batches, which differ from the " +
+                                       std::to_string(one.size()) +
+                                       " on node1, 30 s after the partition healed");
     for (const auto& batch : acknowledged_) {
       const auto count = std::count(applied.begin(), applied.end(), batch);
-      if (!report_.expect(count == 1, who + ": \"" + batch + "\" was acknowledged and is applied " +
+      if (!report_.expect(count == 1, who + ": \"" + batch +
+                                          "\" was acknowledged but was applied " +
                                           std::to_string(count) + " times")) {
         break;
       }
     }
     for (const auto& batch : applied) {
       report_.expect(!refused_.contains(batch),
-                     who + ": \"" + batch + "\" was refused as not executed, and is applied");
+                     who + ": \"" + batch + "\" was reported as not executed, but was applied");
     }
   }
 
@@ -162,8 +165,9 @@ void expect_no_stale_read(Cluster& cluster, std::size_t lone, Report& report) {
   if (!is_promised) return;
   const auto granted = cluster.node(lone).barrier(seconds(2));
   report.expect(!granted.status.is_ok() || granted.index >= cluster.last_index(),
-                "a node that was cut off granted a linearizable read as of index " +
-                    std::to_string(granted.index) + ", and the others had acknowledged index " +
+                "a partitioned node granted a linearizable read at index " +
+                    std::to_string(granted.index) +
+                    ", although the other nodes had acknowledged index " +
                     std::to_string(cluster.last_index()));
 }
 
@@ -173,7 +177,8 @@ void check_partition(const Subject& subject, Report& report) {
   Cluster cluster(subject, report);
   if (!cluster.has_peers() || !cluster.start()) return;
   const std::size_t leader = cluster.accepting({0, 1, 2}, "first", seconds(40));
-  if (leader == kNodes) return report.fail("no node of three takes a proposal within 40 s");
+  if (leader == kNodes)
+    return report.fail("none of the three nodes accepted a proposal within 40 s");
   for (int i = 0; i < 20; ++i) cluster.propose(leader, "whole-" + std::to_string(i), seconds(5));
 
   cluster.network().cut(leader);
@@ -189,18 +194,18 @@ void check_partition(const Subject& subject, Report& report) {
 
   cluster.network().heal();
   if (cluster.accepting({0, 1, 2}, "healed", seconds(40)) == kNodes) {
-    report.fail("no node takes a proposal within 40 s after the network is whole again");
+    report.fail("no node accepted a proposal within 40 s after the partition healed");
   }
   // A follower this time: the leader must do without it.
   cluster.network().cut(others[0]);
   if (cluster.accepting({leader, others[1]}, "two", seconds(40)) == kNodes) {
-    report.fail("two nodes of three take no proposal within 40 s");
+    report.fail("the two connected nodes accepted no proposal within 40 s");
   }
   cluster.network().heal();
   cluster.expect_agreement();
   cluster.stop();
-  report.note(std::to_string(cluster.acknowledged()) + " batches; the others " +
-              (goes_on ? "go on" : "wait") + " without the leader");
+  report.note(std::to_string(cluster.acknowledged()) + " batches; the other nodes " +
+              (goes_on ? "continue" : "wait") + " without the leader");
 }
 
 }  // namespace kvhost::conformance

@@ -43,12 +43,12 @@ std::string left_behind(const ProcessFacts& before) {
     const ProcessFacts now = ProcessFacts::now();
     text.clear();
     if (now.threads > before.threads) {
-      text = std::to_string(now.threads - before.threads) + " threads are left";
+      text = std::to_string(now.threads - before.threads) + " threads are still running";
     }
     for (const auto& [number, target] : now.files) {
       if (before.files.count(number) != 0) continue;
-      text += (text.empty() ? "" : ", ") + ("file " + std::to_string(number)) + " (" + target +
-              ") is left open";
+      text += (text.empty() ? "" : ", ") + ("file descriptor " + std::to_string(number)) + " (" +
+              target + ") is still open";
     }
     if (text.empty()) break;
   }

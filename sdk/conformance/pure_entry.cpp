@@ -70,13 +70,14 @@ EntryTrial try_entry(const kvh_plugin* (*entry)()) {
   ::munmap(shared, sizeof(int));
   if (child < 0 || (WIFEXITED(status) && WEXITSTATUS(status) == kNoFilterExit)) return {false, {}};
   if (WIFSIGNALED(status)) {
-    return {true, "was ended by signal " + std::to_string(WTERMSIG(status))};
+    return {true, "was killed by signal " + std::to_string(WTERMSIG(status))};
   }
   if (WEXITSTATUS(status) == kCaughtExit) {
-    return {true, "made the system call number " + std::to_string(call) +
-                      ": it must not open, read, write, start threads or ask the time of day"};
+    return {true, "made system call number " + std::to_string(call) +
+                      ": the entry function must not open, read or write files, start threads or "
+                      "read the clock"};
   }
-  if (WEXITSTATUS(status) == 1) return {true, "returned nothing"};
+  if (WEXITSTATUS(status) == 1) return {true, "returned NULL"};
   return {};
 }
 

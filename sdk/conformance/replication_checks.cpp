@@ -93,7 +93,8 @@ void expect_truth(const std::vector<Sent>& sent, const Node& node, Report& repor
       report.expect(applied == 1, name + " was acknowledged, but not applied");
       report.expect(proposal->results.front().is_ok(), name + " was acknowledged without a result");
     } else if (promises_no_effect(status)) {
-      report.expect(applied == 0, name + " was applied, but refused with " + status.to_string());
+      report.expect(applied == 0,
+                    name + " was applied, but reported as failed with " + status.to_string());
     }
     if (report.failures().size() > 5) return;
   }
@@ -108,7 +109,7 @@ void check_exactly_once(const Subject& subject, Report& report) {
   if (!node.start(subject, report)) return;
   const auto first = node.propose({"first"});
   if (!report.expect(first->status().is_ok(),
-                     "takes no proposal: " + first->status().to_string())) {
+                     "the strategy rejected the first proposal: " + first->status().to_string())) {
     return;
   }
   std::vector<std::vector<Sent>> sent(kClients);
@@ -132,7 +133,7 @@ void check_exactly_once(const Subject& subject, Report& report) {
   }
   const auto pair = node.propose({"pair a", "pair b"});
   report.expect(pair->status().is_ok() && pair->indexes[1] > pair->indexes[0],
-                "two batches of one proposal are not applied in their order");
+                "two batches of one proposal were applied out of order");
   node.strategy->component().stop();
   expect_in_order(node, report);
   report.note(std::to_string(node.machine->batches().size()) + " batches");
@@ -141,7 +142,8 @@ void check_exactly_once(const Subject& subject, Report& report) {
 void check_stop_completes(const Subject& subject, Report& report) {
   Node node;
   if (!node.start(subject, report)) return;
-  if (!node.propose({"first"})->status().is_ok()) return report.fail("takes no proposal");
+  if (!node.propose({"first"})->status().is_ok())
+    return report.fail("the strategy rejected the first proposal");
   std::mutex mutex;
   std::vector<Sent> sent;
   std::atomic<bool> is_over{false};
@@ -176,13 +178,15 @@ void check_barriers(const Subject& subject, Report& report) {
          {KVH_READ_DEFAULT, KVH_READ_LOCAL, KVH_READ_LEADER, KVH_READ_LINEARIZABLE}) {
       const auto barrier = node.strategy->read_barrier(level);
       if (!barrier) {
-        report.expect(!barrier.error().message().empty(), "a barrier was refused without words");
+        report.expect(!barrier.error().message().empty(),
+                      "a barrier was refused without an error message");
         continue;
       }
       ++granted;
       report.expect(level == KVH_READ_LOCAL || barrier->index >= proposal->indexes[0],
-                    "a barrier of level " + std::to_string(level) + " stands at " +
-                        std::to_string(barrier->index) + ", before the acknowledged batch " +
+                    "a barrier at read level " + std::to_string(level) + " returned index " +
+                        std::to_string(barrier->index) +
+                        ", which is before the acknowledged batch " +
                         std::to_string(proposal->indexes[0]));
     }
     if (!report.failures().empty()) break;
@@ -194,15 +198,16 @@ void check_barriers(const Subject& subject, Report& report) {
 void check_failing_state_machine(const Subject& subject, Report& report) {
   Node node;
   if (!node.start(subject, report)) return;
-  if (!node.propose({"first"})->status().is_ok()) return report.fail("takes no proposal");
+  if (!node.propose({"first"})->status().is_ok())
+    return report.fail("the strategy rejected the first proposal");
   node.machine->fail_apply(KVH_IO_ERROR);
   const auto proposal = node.strategy->propose({"doomed"}, seconds(3));
   node.machine->fail_apply(KVH_IO_ERROR);
   const bool is_done = proposal->wait(seconds(30));
   report.expect(!is_done || !proposal->status().is_ok(),
-                "a batch that the state machine refused was acknowledged");
+                "a batch was acknowledged although the state machine rejected it");
   node.strategy->component().stop(seconds(5));
-  report.expect(proposal->count() == 1, "a proposal that failed was not completed by stop");
+  report.expect(proposal->count() == 1, "stop did not complete a failed proposal");
 }
 
 void check_restart(const Subject& subject, Report& report) {
@@ -214,7 +219,7 @@ void check_restart(const Subject& subject, Report& report) {
       const std::string batch = std::to_string(life) + "/" + std::to_string(i);
       const auto proposal = node.propose({batch});
       if (!proposal->status().is_ok()) {
-        return report.fail("life " + std::to_string(life) +
+        return report.fail("run " + std::to_string(life) +
                            ": a proposal failed: " + proposal->status().to_string());
       }
       acknowledged.push_back(batch);
@@ -225,7 +230,7 @@ void check_restart(const Subject& subject, Report& report) {
     for (const auto& batch : acknowledged) {
       const auto at = counts.find(batch);
       report.expect(at != counts.end() && at->second == 1,
-                    "life " + std::to_string(life) + ": \"" + batch + "\" was applied " +
+                    "run " + std::to_string(life) + ": \"" + batch + "\" was applied " +
                         std::to_string(at == counts.end() ? 0 : at->second) + " times");
     }
     expect_in_order(node, report);

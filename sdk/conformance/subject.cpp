@@ -13,7 +13,7 @@ const kvh_component* load_subject(const Subject& subject, Report& report) {
     return nullptr;
   }
   const kvh_component* const found = testing::find_component(*plugin, subject.name);
-  if (found == nullptr) report.fail("the table has no component " + subject.name);
+  if (found == nullptr) report.fail("the plugin's table has no component named " + subject.name);
   return found;
 }
 
@@ -38,7 +38,7 @@ std::optional<testing::Component> create_subject(const Subject& subject,
   auto made = testing::Component::create(descriptor, host, values_for(subject, descriptor));
   if (made) return std::move(*made);
   report.fail("create failed: " + made.error().to_string() +
-              ". Give what it needs by --options FILE");
+              ". Pass the options it needs with --options FILE");
   return std::nullopt;
 }
 

@@ -35,8 +35,8 @@ bool is_plausible(const kvh_bytes& bytes) { return bytes.data != nullptr || byte
 void check_kind_table(const kvh_component& row, Report& report) {
   const std::string_view kind = to_view(row.kind);
   const auto* const size = static_cast<const uint32_t*>(row.table);
-  if (size == nullptr) return report.fail("the component has no table of its kind");
-  report.expect(*size >= 8 && *size <= kLargestTable, "the table's size is none");
+  if (size == nullptr) return report.fail("the component has no function table for its kind");
+  report.expect(*size >= 8 && *size <= kLargestTable, "the function table has an invalid size");
   const auto require = [&](bool there, const char* slot) {
     report.expect(there, std::string("the required slot ") + slot + " is missing");
   };
@@ -56,7 +56,7 @@ void check_kind_table(const kvh_component& row, Report& report) {
     require(KVH_HAS(table, kvh_replication, propose), "propose");
     require(KVH_HAS(table, kvh_replication, read_barrier), "read_barrier");
   } else {
-    report.fail("the kind " + std::string(kind) + " is not known");
+    report.fail("the kind " + std::string(kind) + " is unknown");
   }
 }
 
@@ -74,20 +74,20 @@ void check_load(const Subject& subject, Report& report) {
   const ProcessFacts before = ProcessFacts::now();
   const auto plugin = testing::load_plugin(subject.file);
   if (!plugin) return report.fail(plugin.error().message());
-  if (has_foreign_runtime(**plugin)) return report.skip("it brings a runtime of its own");
+  if (has_foreign_runtime(**plugin)) return report.skip("the plugin has its own language runtime");
   const std::string left = left_behind(before);
-  report.expect(left.empty(), "loading alone must start and open nothing: " + left);
+  report.expect(left.empty(), "loading the library must not start threads or open files: " + left);
 }
 
 void check_entry(const Subject& subject, Report& report) {
   void* const library = ::dlopen(subject.file.c_str(), RTLD_NOW | RTLD_LOCAL);
   if (library == nullptr) return report.fail(::dlerror());
   const auto entry = reinterpret_cast<const kvh_plugin* (*)()>(::dlsym(library, KVH_ENTRY_SYMBOL));
-  if (entry == nullptr) return report.fail(KVH_ENTRY_SYMBOL "() is not there");
+  if (entry == nullptr) return report.fail(KVH_ENTRY_SYMBOL "() is not exported");
   const EntryTrial trial = try_entry(entry);
   if (!trial.fault.empty()) report.fail(KVH_ENTRY_SYMBOL "() " + trial.fault);
   if (!trial.is_possible) return report.skip("this kernel cannot filter system calls");
-  report.expect(entry() == entry(), KVH_ENTRY_SYMBOL "() must give the same answer every time");
+  report.expect(entry() == entry(), KVH_ENTRY_SYMBOL "() must return the same table every time");
 }
 
 void check_table(const Subject& subject, Report& report) {
@@ -96,31 +96,35 @@ void check_table(const Subject& subject, Report& report) {
   const kvh_plugin& plugin = **loaded;
   if (!report.expect(
           KVH_COVERS(&plugin, kvh_plugin, component_stride) && plugin.size <= kLargestTable,
-          "the size of kvh_plugin is none")) {
+          "kvh_plugin has an invalid size")) {
     return;
   }
   report.expect(to_view(plugin.id) == subject.id && to_view(plugin.version) == subject.version,
-                "manifest and table name different plugins");
-  report.expect(plugin.abi_major == KVH_ABI_MAJOR, "the table is of another ABI");
+                "the manifest and the table differ in plugin id or version");
+  report.expect(plugin.abi_major == KVH_ABI_MAJOR,
+                "the table declares a different major ABI version");
   report.expect(plugin.component_stride >= plugin.components->size,
-                "component_stride is less than a component");
+                "component_stride is smaller than the size of a component");
   std::set<std::string> names;
   for (uint64_t i = 0; i < plugin.component_count; ++i) {
     const auto& row = detail::strided(plugin.components, plugin.component_stride, i);
     if (!report.expect(KVH_COVERS(&row, kvh_component, destroy) && row.size <= kLargestTable,
-                       "the size of component " + std::to_string(i) + " is none")) {
+                       "the size of component " + std::to_string(i) + " is invalid")) {
       return;
     }
     const std::string name(to_view(row.name));
-    report.expect(is_name(name), "\"" + name + "\" is no name: a-z, 0-9 and -, at most 64");
+    report.expect(
+        is_name(name),
+        "\"" + name + "\" is not a valid name: use a-z, 0-9 and -, at most 64 characters");
     report.expect(names.insert(std::string(to_view(row.kind)) + " " + name).second,
-                  name + " is offered twice");
-    report.expect(is_plausible(row.doc) && row.doc.size != 0, name + " has no words about itself");
-    report.expect(row.create != nullptr && row.destroy != nullptr, name + " lacks create, destroy");
+                  name + " is declared twice");
+    report.expect(is_plausible(row.doc) && row.doc.size != 0, name + " has no description");
+    report.expect(row.create != nullptr && row.destroy != nullptr,
+                  name + " lacks create or destroy");
     if (name == subject.name) check_kind_table(row, report);
   }
   report.expect(testing::find_component(&plugin, subject.name) != nullptr,
-                "the table has no component " + subject.name);
+                "the plugin's table has no component named " + subject.name);
 }
 
 // A newer host hands over structs that are longer than the plugin knows.
@@ -145,14 +149,15 @@ void check_sizes(const Subject& subject, Report& report) {
   kvh_error error = detail::make_error();
   void* self = nullptr;
   const int32_t code = descriptor->create(&newer.host, &newer_config.config, &self, &error);
-  if (code == KVH_OK && report.expect(self != nullptr, "create said ok but made nothing")) {
+  if (code == KVH_OK && report.expect(self != nullptr, "create returned OK but no instance")) {
     descriptor->destroy(self);
   } else {
-    report.expect(error.text_size != 0, "create failed without a word of why");
-    report.expect(error.text_size <= KVH_ERROR_TEXT_CAPACITY, "text_size is beyond the room");
+    report.expect(error.text_size != 0, "create failed without an error message");
+    report.expect(error.text_size <= KVH_ERROR_TEXT_CAPACITY,
+                  "text_size exceeds the capacity of the error buffer");
   }
   for (const auto word : newer.news) {
-    report.expect(word == ~uint64_t{0}, "what a newer host has behind kvh_host was written to");
+    report.expect(word == ~uint64_t{0}, "the plugin wrote past the end of kvh_host");
   }
 }
 

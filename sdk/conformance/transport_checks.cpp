@@ -83,7 +83,7 @@ class Service {
     }
     const auto addresses = service->transport->addresses();
     if (addresses.empty() || addresses.front().ends_with(":0")) {
-      report.fail("addresses() does not say the real port after start");
+      report.fail("addresses() does not report the actual port after start");
       return nullptr;
     }
     service->address = addresses.front();
@@ -156,7 +156,7 @@ void check_listening(const Subject& subject, Report& report) {
   auto service = Service::start(subject, report);
   if (!service) return;
   report.expect(TestClient::connect(service->address).has_value(),
-                "nobody listens on " + service->address);
+                "nothing is listening on " + service->address);
   Subject same = subject;
   const kvh_component& descriptor = service->transport->component().descriptor();
   for (uint64_t i = 0; i < descriptor.option_count; ++i) {
@@ -169,10 +169,11 @@ void check_listening(const Subject& subject, Report& report) {
   auto rival = create_subject(same, descriptor, service->host, report);
   if (!rival) return;
   const Status taken = rival->start();
-  report.expect(taken.code() == StatusCode::ADDRESS_IN_USE,
-                "a port that is taken must be told as address-in-use, not: " + taken.to_string());
+  report.expect(
+      taken.code() == StatusCode::ADDRESS_IN_USE,
+      "a port in use must be reported as address-in-use, but the error was: " + taken.to_string());
   report.expect(taken.message().find(service->address) != std::string::npos,
-                "the words about a port that is taken do not name it: " + taken.message());
+                "the error for a port in use does not name the address: " + taken.message());
   const std::string address = service->address;
   service->transport->component().stop();
   report.expect(!TestClient::connect(address), "the port is still open after stop");
@@ -185,7 +186,9 @@ void check_malformed_input(const Subject& subject, Report& report) {
   constexpr int kClients = 150;
   for (int i = 0; i < kClients; ++i) {
     auto client = TestClient::connect(service->address);
-    if (!client) return report.fail("takes no more clients after " + std::to_string(i));
+    if (!client)
+      return report.fail("the transport stopped accepting connections after client " +
+                         std::to_string(i));
     const auto& list = random() % 2 == 0 ? greetings() : malformed();
     std::string input = list[random() % list.size()];
     for (std::size_t flips = random() % 4; flips > 0; --flips) {
@@ -209,9 +212,10 @@ void check_malformed_input(const Subject& subject, Report& report) {
         break;
     }
   }
-  report.expect(TestClient::connect(service->address).has_value(), "takes no more clients");
+  report.expect(TestClient::connect(service->address).has_value(),
+                "the transport no longer accepts connections");
   const std::string left = service->leftovers();
-  report.expect(left.empty(), "after all clients have gone there are " + left);
+  report.expect(left.empty(), "still open after all clients disconnected: " + left);
   service->transport->component().stop();
   report.note(std::to_string(kClients) + " clients");
 }
@@ -226,8 +230,8 @@ void check_segmented_input(const Subject& subject, Report& report) {
     const std::string whole = replies(service->address, input, input.size(), 0);
     const std::string cut = replies(service->address, input, 1, whole.size());
     report.expect(without_figures(whole) == without_figures(cut),
-                  beginning(input) + " is answered " + beginning(whole) +
-                      ", but byte by byte: " + beginning(cut));
+                  beginning(input) + " gets the reply " + beginning(whole) +
+                      ", but when sent byte by byte it gets " + beginning(cut));
     std::string many;
     for (std::size_t i = 0; i < kRepeats; ++i) many += input;
     const std::string twice =
@@ -239,12 +243,12 @@ void check_segmented_input(const Subject& subject, Report& report) {
     std::string expected;
     for (std::size_t i = 0; i < kRepeats; ++i) expected += whole;
     report.expect(without_figures(all) == without_figures(expected),
-                  std::to_string(kRepeats) + " of " + beginning(input) +
-                      " in one piece are not answered one by one");
+                  std::to_string(kRepeats) + " pipelined copies of " + beginning(input) +
+                      " got different replies than when sent one at a time");
   }
   service->transport->component().stop();
   report.note(std::to_string(understood) + " of " + std::to_string(greetings().size()) +
-              " greetings are pipelined");
+              " sample requests were tested with pipelining");
 }
 
 void check_drain(const Subject& subject, Report& report) {
@@ -253,7 +257,8 @@ void check_drain(const Subject& subject, Report& report) {
   std::vector<TestClient> clients;
   for (int i = 0; i < 10; ++i) {
     auto client = TestClient::connect(service->address);
-    if (!client) return report.fail("takes no client: " + client.error().message());
+    if (!client)
+      return report.fail("the transport did not accept a connection: " + client.error().message());
     const auto& input = greetings()[static_cast<std::size_t>(i) % greetings().size()];
     // Some have sent half a request, some nothing.
     if (i % 2 == 0) client->send(std::string_view(input).substr(0, input.size() / 2));
@@ -261,12 +266,12 @@ void check_drain(const Subject& subject, Report& report) {
   }
   constexpr auto kDeadline = seconds(3);
   const Status drained = service->transport->component().drain(kDeadline);
-  report.expect(drained.is_ok(), "drain: " + drained.to_string());
+  report.expect(drained.is_ok(), "drain failed: " + drained.to_string());
   const auto begin = std::chrono::steady_clock::now();
   service->transport->component().stop();
   report.expect(std::chrono::steady_clock::now() - begin < seconds(30), "stop hangs after drain");
   const std::string left = service->leftovers();
-  report.expect(left.empty(), "after stop there are " + left);
+  report.expect(left.empty(), "still open after stop: " + left);
 }
 
 void check_stop_under_load(const Subject& subject, Report& report) {
@@ -301,8 +306,8 @@ void check_stop_under_load(const Subject& subject, Report& report) {
     completer.join();
     for (auto& client : clients) client.join();
     const std::string left = service->leftovers();
-    report.expect(left.empty(), "after stop there are " + left);
-    report.expect(service->store.pending() == 0, "after stop calls of the store are under way");
+    report.expect(left.empty(), "still open after stop: " + left);
+    report.expect(service->store.pending() == 0, "store calls are still in flight after stop");
   }
 }
 

@@ -72,7 +72,8 @@ class Config {
     for (const uint32_t type : types) {
       if (value.type == type) return value;
     }
-    throw std::logic_error("option \"" + std::string(path) + "\" is declared with another type");
+    throw std::logic_error("option \"" + std::string(path) +
+                           "\" is declared with a different type");
   }
 
   const kvh_config* config_;

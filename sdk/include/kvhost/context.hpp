@@ -84,7 +84,7 @@ class Executor {
           detail::swallowed(*mine);
         },
         owned.get());
-    if (code != KVH_OK) return {static_cast<StatusCode>(code), "the host's executor is full"};
+    if (code != KVH_OK) return {static_cast<StatusCode>(code), "the host's executor queue is full"};
     (void)owned.release();
     return {};
   }

@@ -50,7 +50,8 @@ class Journal {
   }
   static Result<std::unique_ptr<Journal>> open(const kvh_journal* table, std::string_view name) {
     if (table == nullptr) {
-      return Status(StatusCode::NOT_SUPPORTED, "this host offers no journal to this component");
+      return Status(StatusCode::NOT_SUPPORTED,
+                    "the host does not provide the journal service to this component");
     }
     std::unique_ptr<Journal> journal(new Journal(table));
     kvh_error error = detail::make_error();

@@ -62,7 +62,8 @@ struct Address {
     const auto colon = text.rfind(':');
     const char* const end = text.data() + text.size();
     Address address;
-    if (colon != std::string_view::npos) {
+    const bool is_url = text.find("://") != std::string_view::npos;
+    if (colon != std::string_view::npos && !is_url) {
       const auto parsed = std::from_chars(text.data() + colon + 1, end, address.port);
       if (parsed.ec == std::errc() && parsed.ptr == end) {
         std::string_view host = text.substr(0, colon);
@@ -71,9 +72,10 @@ struct Address {
         return address;
       }
     }
-    return Status(StatusCode::INVALID_ARGUMENT,
-                  "address \"" + std::string(text) +
-                      "\": expected HOST:PORT, as 127.0.0.1:7070, with a port from 0 to 65535");
+    return Status(
+        StatusCode::INVALID_ARGUMENT,
+        "address \"" + std::string(text) +
+            "\": expected HOST:PORT, such as 127.0.0.1:7070, with a port from 0 to 65535");
   }
 };
 
@@ -145,7 +147,7 @@ inline Result<ListeningSocket> listen_on(const std::string& address, int family 
   const std::unique_ptr<addrinfo, detail::AddressListEnd> list(found);
   if (unknown != 0) {
     return failed(StatusCode::INVALID_ARGUMENT,
-                  std::string("its host cannot be resolved: ") + ::gai_strerror(unknown));
+                  std::string("cannot resolve the host name: ") + ::gai_strerror(unknown));
   }
   ListeningSocket made;
   int error = 0;
@@ -164,7 +166,8 @@ inline Result<ListeningSocket> listen_on(const std::string& address, int family 
     case EAFNOSUPPORT:
       return failed(StatusCode::INVALID_ARGUMENT, why + "; choose an address of this machine");
     case EACCES:
-      return failed(StatusCode::INVALID_ARGUMENT, why + "; choose a port that this user may take");
+      return failed(StatusCode::INVALID_ARGUMENT,
+                    why + "; choose a port that this user is allowed to bind");
     default:
       return failed(StatusCode::IO_ERROR, why);
   }

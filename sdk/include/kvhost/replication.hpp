@@ -105,7 +105,7 @@ class StateMachine {
   }
   // JSON: [{"name":…,"offset":…,"bytes":…},…]
   Result<std::string> install_wanted(uint64_t install) const {
-    if (!KVH_HAS(table_, kvh_state_machine, install_wanted)) return missing("resumed installs");
+    if (!KVH_HAS(table_, kvh_state_machine, install_wanted)) return missing("resumable installs");
     std::string list;
     kvh_error error = detail::make_error();
     const int32_t code =
@@ -146,7 +146,7 @@ class StateMachine {
 
  private:
   static Status missing(const char* what) {
-    return {StatusCode::NOT_SUPPORTED, std::string("this host has no ") + what};
+    return {StatusCode::NOT_SUPPORTED, std::string("this host does not support ") + what};
   }
   Position position(void (*read)(void*, kvh_position*) KVH_NOEXCEPT) const {
     Position out{};
@@ -236,7 +236,7 @@ class Replication {
   // thread of its own.
   virtual Result<std::string> command(std::string_view name, std::string_view /*arguments*/) {
     return Status(StatusCode::UNKNOWN_ROUTE,
-                  "the strategy has no command \"" + std::string(name) + "\"");
+                  "the replication strategy has no command \"" + std::string(name) + "\"");
   }
   // For a strategy whose commands take time: overridden instead of command(), answers through
   // `done`.

@@ -170,7 +170,7 @@ inline Result<Outcome> decode_outcome(std::string_view bytes) {
   const auto flags = reader.take<uint8_t>();
   const auto word_bytes = reader.take<uint16_t>();
   const auto code = reader.take<int32_t>();
-  if (!reader.ok()) return detail::bad_outcome(reader.at(), "it ends inside its head");
+  if (!reader.ok()) return detail::bad_outcome(reader.at(), "the header is truncated");
   if (format != detail::kOutcomeFormat || flags > detail::kOutcomeHasResult) {
     return detail::bad_outcome(0, "expected format 1 and flags 0 or 1, found format " +
                                       std::to_string(format) + " and flags " +
@@ -180,7 +180,7 @@ inline Result<Outcome> decode_outcome(std::string_view bytes) {
     return detail::bad_outcome(4, "unknown status code " + std::to_string(code));
   }
   const std::string_view words = reader.take_bytes(word_bytes);
-  if (!reader.ok()) return detail::bad_outcome(reader.at(), "it ends inside its words");
+  if (!reader.ok()) return detail::bad_outcome(reader.at(), "the message text is truncated");
   Outcome outcome;
   if (code != KVH_OK) outcome.status = Status(static_cast<StatusCode>(code), std::string(words));
   outcome.has_result = flags == detail::kOutcomeHasResult;
@@ -210,7 +210,8 @@ inline Result<Outcome> decode_outcome(std::string_view bytes) {
     }
   }
   if (reader.left() != 0) {
-    return detail::bad_outcome(reader.at(), std::to_string(reader.left()) + " bytes too many");
+    return detail::bad_outcome(reader.at(),
+                               std::to_string(reader.left()) + " unexpected trailing bytes");
   }
   return outcome;
 }

@@ -27,7 +27,7 @@ class [[nodiscard]] Result {
 
   Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}      // NOLINT(*-explicit-*)
   Result(Status error) : state_(std::in_place_index<1>, std::move(error)) {  // NOLINT(*-explicit-*)
-    require(!std::get<1>(state_).is_ok(), "a Result was made from an OK status");
+    require(!std::get<1>(state_).is_ok(), "a Result cannot be constructed from an OK status");
   }
   Result(Unexpected error) : Result(std::move(error.status)) {}  // NOLINT(*-explicit-*)
   template <typename U>
@@ -56,7 +56,7 @@ class [[nodiscard]] Result {
   }
 
   const Status& error() const {
-    require(!has_value(), "error() of a Result that holds a value");
+    require(!has_value(), "error() was called on a Result that holds a value");
     return std::get<1>(state_);
   }
   // OK, or the error.
@@ -70,7 +70,7 @@ class [[nodiscard]] Result {
   }
   T& checked() {
     if (!has_value()) {
-      std::fprintf(stderr, "kvhost: value() of a failed Result: %s\n",
+      std::fprintf(stderr, "kvhost: value() was called on a failed Result: %s\n",
                    std::get<1>(state_).to_string().c_str());
       std::abort();
     }

@@ -1,8 +1,9 @@
 // What an operation came to: a code of the one status table and, on failure, words for a person.
 //
 // Threads:   a Status is a value.
-// Errors:    a failure always carries a non-empty message that names the place; the table adds the
-//            remedy. An absent key is a value, never a Status, inside a process.
+// Errors:    a failure always carries a non-empty message that names the place. Advice that
+//            depends on the cause belongs in the message; remedy() has the advice that does not.
+//            An absent key is a value, never a Status, inside a process.
 #pragma once
 
 #include <array>
@@ -31,7 +32,7 @@ struct StatusInfo {
   int kvctl_exit;
   int kvhost_exit;
   std::string_view meaning;
-  std::string_view remedy;
+  std::string_view remedy;  // general advice for the reference page; see Status::remedy()
 };
 
 inline constexpr auto kStatusTable = std::to_array<StatusInfo>({
@@ -74,6 +75,34 @@ class [[nodiscard]] Status {
   StatusCode code() const { return code_; }
   const StatusInfo& info() const { return status_info(code_); }
   const std::string& message() const { return message_; }
+  // Returns the advice to show with this failure, or an empty string. Most codes have many causes
+  // (io-error is a mistyped path as often as a failing disk), so the table's advice is returned
+  // only for the codes where it fits every cause.
+  std::string_view remedy() const {
+    switch (code_) {
+      case StatusCode::UNAUTHENTICATED:
+      case StatusCode::METHOD_NOT_ALLOWED:
+      case StatusCode::REQUEST_TIMEOUT:
+      case StatusCode::URI_TOO_LONG:
+      case StatusCode::OVERLOADED:
+      case StatusCode::HEADERS_TOO_LARGE:
+      case StatusCode::NOT_LEADER:
+      case StatusCode::STALLED:
+      case StatusCode::STARTING:
+      case StatusCode::DRAINING:
+      case StatusCode::OUTCOME_UNKNOWN:
+      case StatusCode::DEADLINE_EXCEEDED:
+      case StatusCode::NO_SPACE:
+      case StatusCode::OUT_OF_MEMORY:
+      case StatusCode::ADDRESS_IN_USE:
+      case StatusCode::FORMAT_UNSUPPORTED:
+      case StatusCode::CONNECTION_FAILED:
+      case StatusCode::INTERNAL:
+        return info().remedy;
+      default:
+        return {};
+    }
+  }
   // `name: message`, for logs.
   std::string to_string() const {
     if (is_ok()) return "ok";

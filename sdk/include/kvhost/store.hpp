@@ -176,7 +176,8 @@ class Store {
   static Result<Store> from(const Context& context) {
     const auto* table = context.service<kvh_store>(KVH_SERVICE_STORE);
     if (table == nullptr) {
-      return Status(StatusCode::NOT_SUPPORTED, "the host offers no store to this component");
+      return Status(StatusCode::NOT_SUPPORTED,
+                    "the host does not provide the store service to this component");
     }
     return Store(table);
   }

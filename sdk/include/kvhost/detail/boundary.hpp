@@ -60,15 +60,17 @@ int32_t guarded(kvh_error* error, const char* where, Body&& body) noexcept {
   try {
     return body();
   } catch (const std::bad_alloc&) {
-    return write_error(error, KVH_OUT_OF_MEMORY, "memory could not be had");
+    return write_error(error, KVH_OUT_OF_MEMORY, "out of memory");
   } catch (const std::exception& thrown) {
     try {
-      return write_error(error, KVH_PLUGIN_ERROR, std::string(where) + " threw: " + thrown.what());
+      return write_error(error, KVH_PLUGIN_ERROR,
+                         std::string(where) + " threw an exception: " + thrown.what());
     } catch (...) {
-      return write_error(error, KVH_PLUGIN_ERROR, "threw an exception");
+      return write_error(error, KVH_PLUGIN_ERROR, "the plugin threw an exception");
     }
   } catch (...) {
-    return write_error(error, KVH_PLUGIN_ERROR, "threw something that is no std::exception");
+    return write_error(error, KVH_PLUGIN_ERROR,
+                       "the plugin threw an exception that is not a std::exception");
   }
 }
 

@@ -39,7 +39,8 @@ int32_t create(const kvh_host* host, const kvh_config* config, void** self,
     auto made = T::create(instance->context, Config(config));
     if (!made) return write_status(error, made.error());
     if (*made == nullptr) {
-      return write_error(error, KVH_PLUGIN_ERROR, "create made nothing, and no error either");
+      return write_error(error, KVH_PLUGIN_ERROR,
+                         "create returned neither an instance nor an error");
     }
     instance->object = std::move(*made);
     *self = instance.release();

@@ -78,7 +78,7 @@ class LazyLeveledRound {
       found_last_level();
     } else {
       drain();
-      if (is_space_exceeded()) send_down(0, "the newer runs take more space than allowed");
+      if (is_space_exceeded()) send_down(0, "the newer runs exceed max_space");
     }
     merge_full_tiers();
     policy::rewrite_overdue(plan_, options_.expiry_lag_ms);
@@ -131,7 +131,7 @@ class LazyLeveledRound {
   void found_last_level() {
     if (tree_.runs.empty() || tree_.runs.back().level == 0) return;
     const std::size_t last = tree_.runs.size() - 1;
-    merge_runs({last, last + 1}, kLast, 250, "the oldest run is the last level");
+    merge_runs({last, last + 1}, kLast, 250, "moving the oldest run to the last level");
   }
 
   // The oldest run on its way down: each file goes into the last level together with what it
@@ -159,7 +159,7 @@ class LazyLeveledRound {
       job.target_run = tree_.runs[last].id;
       job.split_file_bytes = options_.target_file_bytes;
       job.priority = 150;
-      job.reason = "on its way into the last level";
+      job.reason = "moving data towards the last level";
       plan_.add(std::move(job), selection);
     }
   }
@@ -190,7 +190,7 @@ class LazyLeveledRound {
     const std::size_t width = options_.fanout;
     const auto newest = policy::like_sized(plan_, tier, width, 100);
     if (newest.runs() >= width && tier.runs() >= 2 * width) {
-      merge_runs(newest, level, 130, reason + ", the older ones are busy");
+      merge_runs(newest, level, 130, reason + ", and the older ones are being compacted");
     }
   }
 

@@ -298,7 +298,7 @@ class LeveledRound {
     const auto alike = policy::like_sized(plan_, {0, level0_end()}, burst_width(), 100);
     if (alike.runs() == 0) return;
     emit(JobType::kMerge, plan_.whole_runs(alike.first, alike.end), 0, 0, value,
-         "writes pour in: " + std::to_string(alike.runs()) + " runs of like size");
+         "write burst: " + std::to_string(alike.runs()) + " runs of similar size");
   }
 
   // The level below is busy: fewer, larger runs keep reads fast meanwhile. A run much larger than
@@ -315,7 +315,8 @@ class LeveledRound {
       for (const FileView& file : run.files) newest.add(file, runs);
     }
     if (runs < std::max(options_.level0_trigger, 2u)) return;
-    emit(JobType::kMerge, newest, 0, 0, value, "level 0 piles up while the level below is busy");
+    emit(JobType::kMerge, newest, 0, 0, value,
+         "level 0 is growing while the level below is being compacted");
   }
 
   // Several runs under one label, as tiered policies make them: each group of files that overlap
@@ -357,7 +358,7 @@ class LeveledRound {
       Selection one;
       one.add(*file, level.first_run);
       if (push_down(std::move(one), level.end_run, label, value,
-                    "level " + std::to_string(level.label) + " is over its target")) {
+                    "level " + std::to_string(level.label) + " exceeds its target size")) {
         leaving += file->bytes;
       }
     }
@@ -388,9 +389,11 @@ class LeveledRound {
         Selection one;
         one.add(file, level.first_run);
         if (plan_.is_bottommost(level.first_run, file)) {
-          emit(JobType::kMerge, one, level.label, run.id, 0.5, "mostly garbage");
+          emit(JobType::kMerge, one, level.label, run.id, 0.5,
+               "the file holds mostly obsolete records");
         } else {
-          push_down(std::move(one), level.end_run, label_below(level), 0.5, "mostly garbage",
+          push_down(std::move(one), level.end_run, label_below(level), 0.5,
+                    "the file holds mostly obsolete records",
                     /*may_move=*/false);
         }
       }
@@ -437,7 +440,8 @@ class LeveledRound {
     const uint64_t hidden = policy::hidden_bytes(tree_, upper, merged);
     if (paid + hidden * 100 / std::max(options_.garbage_percent, 1u) < merged.bytes) return;
     push_down(std::move(upper), level.end_run, label, 0.4,
-              paid > hidden ? "reads look here in vain" : "tombstones hide much");
+              paid > hidden ? "many reads search this file without finding their key"
+                            : "tombstones cover a lot of older data");
   }
 
   // One step of merging [start, end) down: the newest level that holds some of it goes into the
@@ -468,7 +472,7 @@ class LeveledRound {
     }
     if (!plan_.gather(newest.first_run, newest.end_run, selection)) return;
     const std::size_t below = label == newest.label ? newest.first_run : newest.end_run;
-    push_down(std::move(selection), below, label, 5, "asked for", /*may_move=*/false);
+    push_down(std::move(selection), below, label, 5, "manual compaction", /*may_move=*/false);
   }
 
   const LeveledOptions& options_;

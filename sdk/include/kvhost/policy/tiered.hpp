@@ -90,13 +90,12 @@ class TieredPolicy : public CompactionPolicy {
   void reshape(policy::PlanBuilder& plan) const {
     const TreeView& tree = plan.tree();
     const policy::Stretch all{0, tree.runs.size()};
-    if (is_space_exceeded(tree) &&
-        merge(plan, all, 200, "older versions may take too much space")) {
+    if (is_space_exceeded(tree) && merge(plan, all, 200, "the newer runs exceed max_space")) {
       return;
     }
     const auto alike = policy::like_sized(plan, all, options_.fanout, options_.size_ratio_percent);
     if (alike.runs() > 1 &&
-        merge(plan, alike, 150, std::to_string(alike.runs()) + " runs of like size")) {
+        merge(plan, alike, 150, std::to_string(alike.runs()) + " runs of similar size")) {
       return;
     }
     if (all.runs() <= options_.max_runs) return;

@@ -106,13 +106,13 @@ class TimeWindowRound {
     if (window >= open_window()) return;
     std::size_t first = open_end_ - 1;
     while (first > 0 && window_of(tree_.runs[first - 1]) == window) --first;
-    merge_runs({first, open_end_}, 1, 150, "the window has passed");
+    merge_runs({first, open_end_}, 1, 150, "the time window has ended");
   }
 
   void merge_within_open_window() {
     const auto alike = policy::like_sized(plan_, {0, open_end_}, options_.fanout, 100);
     if (alike.runs() > 1) {
-      merge_runs(alike, 0, 200, std::to_string(alike.runs()) + " runs of the open window");
+      merge_runs(alike, 0, 200, std::to_string(alike.runs()) + " runs in the current time window");
     }
   }
 
@@ -121,7 +121,7 @@ class TimeWindowRound {
     if (passed.runs() <= options_.max_windows) return;
     const auto two = policy::cheapest(plan_, passed, 2);
     if (two.runs() != 2) return;
-    merge_runs(two, tree_.runs[two.first].level, 100, "more windows than allowed");
+    merge_runs(two, tree_.runs[two.first].level, 100, "there are more windows than max_windows");
   }
 
   void drop_oldest() {

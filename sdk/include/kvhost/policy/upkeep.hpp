@@ -103,7 +103,7 @@ inline void rewrite_overdue(PlanBuilder& plan, uint64_t lag_ms) {
       if (!plan.has_room()) return;
       if (!is_overdue(file, tree.now_ms, lag_ms) || plan.is_taken(file)) continue;
       if (waits_for_its_turn(tree, run, file)) continue;
-      rewrite_in_place(plan, run, file, 40, "records expired");
+      rewrite_in_place(plan, run, file, 40, "the file holds expired records");
     }
   }
 }
@@ -115,7 +115,8 @@ inline void rewrite_garbage(PlanBuilder& plan, uint32_t percent) {
     for (const FileView& file : tree.runs[run].files) {
       if (!plan.has_room()) return;
       if (plan.is_taken(file) || !is_mostly_garbage(tree, file, percent)) continue;
-      if (plan.is_bottommost(run, file)) rewrite_in_place(plan, run, file, 50, "mostly garbage");
+      if (plan.is_bottommost(run, file))
+        rewrite_in_place(plan, run, file, 50, "the file holds mostly obsolete records");
     }
   }
 }

@@ -31,7 +31,7 @@ inline bool add_test(const char* name, void (*body)()) {
 inline void check(bool holds, const char* what, const char* file, int line) {
   if (holds) return;
   ++failed_checks();
-  std::fprintf(stderr, "%s:%d: does not hold: %s\n", file, line, what);
+  std::fprintf(stderr, "%s:%d: check failed: %s\n", file, line, what);
 }
 // Runs all; the number of tests that failed, at most 1 for an exit code.
 inline int run_tests() {

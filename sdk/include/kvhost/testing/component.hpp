@@ -34,7 +34,7 @@ inline Result<const kvh_plugin*> load_plugin(const std::string& file) {
   if (entry == nullptr) return Status(StatusCode::PLUGIN_INCOMPATIBLE, ::dlerror());
   const kvh_plugin* const plugin = reinterpret_cast<const kvh_plugin* (*)()>(entry)();
   if (plugin != nullptr) return plugin;
-  return Status(StatusCode::PLUGIN_ERROR, file + ": the entry function returned nothing");
+  return Status(StatusCode::PLUGIN_ERROR, file + ": the entry function returned NULL");
 }
 
 // Null when the plugin offers no component of that name.
@@ -62,7 +62,8 @@ class Component {
       return Status(StatusCode::CONFIG_ERROR, config.failures.front());
     }
     if (code != KVH_OK) return detail::read_status(code, &error);
-    if (self == nullptr) return Status(StatusCode::PLUGIN_ERROR, "create said ok but made nothing");
+    if (self == nullptr)
+      return Status(StatusCode::PLUGIN_ERROR, "create returned OK but no instance");
     return Component(descriptor, self);
   }
   Component(Component&& other) noexcept
@@ -92,7 +93,7 @@ class Component {
   }
   Status reconfigure(Values values) {
     if (!KVH_HAS(descriptor_, kvh_component, reconfigure)) {
-      return {StatusCode::NOT_SUPPORTED, "the component has no reconfigure"};
+      return {StatusCode::NOT_SUPPORTED, "the component does not implement reconfigure"};
     }
     FakeConfig config(*descriptor_, std::move(values));
     kvh_error error = detail::make_error();
@@ -180,7 +181,7 @@ inline Status Component::drain(std::chrono::milliseconds limit) {
     return detail::read_status(code, nullptr);
   }
   if (!end->wait(limit + std::chrono::seconds(1))) {
-    return {StatusCode::DEADLINE_EXCEEDED, "the drain had not ended at its deadline"};
+    return {StatusCode::DEADLINE_EXCEEDED, "drain did not finish before its deadline"};
   }
   return end->status();
 }

@@ -24,7 +24,7 @@ class FakeCheckpoints {
   // The handle; `manifest` is what an install begins with.
   Result<uint64_t> open(std::string state, const kvh_position& position, std::string& manifest) {
     if (open_.size() >= kMostOpen) {
-      return Status(StatusCode::OVERLOADED, "4 checkpoints are open already");
+      return Status(StatusCode::OVERLOADED, "4 checkpoints are already open");
     }
     manifest = "{\"format\":1,\"strategy\":\"fake\",\"incarnation\":" +
                std::to_string(position.incarnation) + ",\"term\":" + std::to_string(position.term) +
@@ -46,13 +46,13 @@ class FakeCheckpoints {
   void close(uint64_t handle) { open_.erase(handle); }
 
   Result<uint64_t> begin_install(std::string_view manifest) {
-    if (install_ != 0) return Status(StatusCode::CONFLICT, "an install is under way");
+    if (install_ != 0) return Status(StatusCode::CONFLICT, "another install is in progress");
     position_ = {number(manifest, "incarnation"), number(manifest, "term"),
                  number(manifest, "index")};
     wanted_bytes_ = number(manifest, "bytes");
     const auto at = manifest.find("\"checksum\":\"");
     if (at == std::string_view::npos) {
-      return Status(StatusCode::INVALID_ARGUMENT, "this is no manifest: it has no checksum");
+      return Status(StatusCode::INVALID_ARGUMENT, "invalid manifest: it has no checksum");
     }
     wanted_checksum_ = manifest.substr(at + 12, 16);
     received_.clear();
@@ -75,7 +75,7 @@ class FakeCheckpoints {
     received_ += bytes;
     if (received_.size() < wanted_bytes_ || checksum(received_) == wanted_checksum_) return {};
     received_.clear();
-    return {StatusCode::CORRUPTION, "the checksum of the whole file is wrong"};
+    return {StatusCode::CORRUPTION, "the file's checksum does not match"};
   }
   // The state that was sent; the install is over.
   Result<std::string> commit(uint64_t install) {

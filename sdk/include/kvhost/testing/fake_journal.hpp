@@ -89,10 +89,11 @@ inline int32_t FakeJournal::append(uint64_t handle, const kvh_journal_entry* ent
                                    kvh_error* error) {
   const std::lock_guard lock(mutex_);
   Book* const target = book(handle);
-  if (target == nullptr) return detail::write_error(error, KVH_INVALID_ARGUMENT, "not open");
+  if (target == nullptr)
+    return detail::write_error(error, KVH_INVALID_ARGUMENT, "the journal is not open");
   if (failure_ != KVH_OK) {
     const int32_t code = std::exchange(failure_, KVH_OK);
-    return detail::write_error(error, code, "the journal was told to fail");
+    return detail::write_error(error, code, "injected journal failure");
   }
   for (uint64_t i = 0; i < count; ++i) {
     const kvh_journal_entry& entry = detail::strided(entries, stride, i);
@@ -102,7 +103,7 @@ inline int32_t FakeJournal::append(uint64_t handle, const kvh_journal_entry* ent
     if (entry.index != next && !target->entries.empty()) {
       return detail::write_error(error, KVH_INVALID_ARGUMENT,
                                  "entry " + std::to_string(entry.index) + " follows " +
-                                     std::to_string(next - 1) + ", a gap");
+                                     std::to_string(next - 1) + ", which leaves a gap");
     }
     target->entries.push_back(
         {entry.index, entry.term, std::string(detail::to_view(entry.payload))});
@@ -116,8 +117,9 @@ inline int32_t FakeJournal::open(kvh_bytes name, uint64_t* handle, uint64_t* fir
   const std::lock_guard lock(mutex_);
   Book& book = books_[std::string(detail::to_view(name))];
   if (book.thread != nullptr) {
-    return detail::write_error(error, KVH_CONFLICT,
-                               "the journal " + std::string(detail::to_view(name)) + " is open");
+    return detail::write_error(
+        error, KVH_CONFLICT,
+        "the journal " + std::string(detail::to_view(name)) + " is already open");
   }
   book.thread = std::make_unique<DoneThread>();
   handles_.push_back(&book);
@@ -142,10 +144,12 @@ inline int32_t FakeJournal::read(uint64_t handle, uint64_t from, uint64_t max_by
   {
     const std::lock_guard lock(mutex_);
     Book* const source = book(handle);
-    if (source == nullptr) return detail::write_error(error, KVH_INVALID_ARGUMENT, "not open");
+    if (source == nullptr)
+      return detail::write_error(error, KVH_INVALID_ARGUMENT, "the journal is not open");
     if (from < source->first) {
-      return detail::write_error(error, KVH_COMPACTED,
-                                 "the first entry is " + std::to_string(source->first));
+      return detail::write_error(
+          error, KVH_COMPACTED,
+          "the entry was truncated; the first available index is " + std::to_string(source->first));
     }
     uint64_t bytes = 0;
     for (const Entry& entry : source->entries) {

@@ -127,7 +127,9 @@ inline uint64_t FakeMetrics::add_family(const kvh_family_info& info, kvh_error* 
   for (std::size_t i = 0; i < families_.size(); ++i) {
     if (families_[i].name != row.name) continue;
     if (families_[i].type == row.type && families_[i].labels == row.labels) return i + 1;
-    detail::write_error(error, KVH_CONFLICT, row.name + " is taken by another shape");
+    detail::write_error(
+        error, KVH_CONFLICT,
+        row.name + " is already registered with a different type, labels or buckets");
     return 0;
   }
   families_.push_back(std::move(row));

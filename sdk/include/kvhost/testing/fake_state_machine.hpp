@@ -105,7 +105,8 @@ inline Status FakeStateMachine::take(uint64_t index, const kvh_ordered_batch& ba
     fault = "batch " + std::to_string(index) + " was applied after " +
             std::to_string(applied_.index) + "; expected " + std::to_string(applied_.index + 1);
   } else if (batch.now_ms < last_now_ms_ && (batch.now_ms != 0 || batch.bytes.size != 0)) {
-    fault = "the stamp of batch " + std::to_string(index) + " goes back";
+    fault = "the timestamp of batch " + std::to_string(index) +
+            " is earlier than that of the previous batch";
   }
   if (!fault.empty()) {
     faults_.push_back(fault);
@@ -124,7 +125,7 @@ inline int32_t FakeStateMachine::apply(const kvh_position& first, const kvh_orde
   {
     const std::lock_guard lock(mutex_);
     if (apply_failure_ != KVH_OK) {
-      return detail::write_error(error, apply_failure_, "the state machine was told to fail");
+      return detail::write_error(error, apply_failure_, "injected state machine failure");
     }
     for (uint64_t i = 0; i < count; ++i) {
       const auto& batch = detail::strided(batches, stride, i);

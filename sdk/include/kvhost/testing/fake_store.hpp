@@ -151,7 +151,7 @@ class FakeStore {
   std::function<Result<std::string>(std::string_view name, std::string_view arguments)> on_command =
       [](std::string_view name, std::string_view) -> Result<std::string> {
     if (name == "flush") return std::string(R"({"done":true})");
-    return Status(StatusCode::UNKNOWN_ROUTE, "no command \"" + std::string(name) + "\"");
+    return Status(StatusCode::UNKNOWN_ROUTE, "unknown command \"" + std::string(name) + "\"");
   };
 
  private:
@@ -357,7 +357,8 @@ inline void FakeStore::fill_table() {
   };
   table_.authenticate = [](void*, uint64_t, kvh_bytes, kvh_bytes,
                            kvh_error* error) noexcept -> int32_t {
-    return detail::write_error(error, KVH_NOT_SUPPORTED, "this store knows no users");
+    return detail::write_error(error, KVH_NOT_SUPPORTED,
+                               "this store does not support authentication");
   };
   table_.read = [](void* self, const kvh_call* call, const kvh_bytes* keys, uint64_t count,
                    kvh_entry_sink sink, kvh_done done, kvh_error* error) noexcept -> int32_t {

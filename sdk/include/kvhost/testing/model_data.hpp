@@ -76,7 +76,7 @@ class FakeData {
     for (std::size_t i = 0; i < conditions.size(); ++i) check(space, conditions[i], i, reply);
     if (!reply.failed.empty()) {
       return {StatusCode::CONDITION_FAILED,
-              "condition " + std::to_string(reply.failed.front().index) + " does not hold"};
+              "condition " + std::to_string(reply.failed.front().index) + " was not met"};
     }
     const auto before = ops.size() > 1 ? records_ : Records();
     const uint64_t version_before = version;
@@ -129,7 +129,7 @@ class FakeData {
       const auto parsed = std::from_chars(old.data(), old.data() + old.size(), number);
       if (parsed.ec != std::errc() || parsed.ptr != old.data() + old.size() ||
           __builtin_add_overflow(number, op.by, &number)) {
-        return {StatusCode::NOT_A_NUMBER, "the value of the key is no 64-bit decimal integer"};
+        return {StatusCode::NOT_A_NUMBER, "the key's value is not a 64-bit decimal integer"};
       }
       result.number = number;
       record.value = std::to_string(number);

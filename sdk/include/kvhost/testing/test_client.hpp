@@ -41,7 +41,7 @@ class TestClient {
     peer.sin_port =
         htons(static_cast<uint16_t>(std::atoi(std::string(address.substr(colon + 1)).c_str())));
     if (inet_pton(AF_INET, std::string(address.substr(0, colon)).c_str(), &peer.sin_addr) != 1) {
-      return failed(address, "is no IPv4 address");
+      return failed(address, "is not an IPv4 address");
     }
     TestClient client(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
     if (::connect(client.socket_, reinterpret_cast<const sockaddr*>(&peer), sizeof(peer)) != 0) {

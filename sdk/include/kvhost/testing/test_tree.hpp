@@ -159,9 +159,11 @@ inline std::string TestTree::fault() const {
     const auto& run = runs[r];
     const std::string name = "run " + std::to_string(run.id);
     if (run.files.empty()) return name + " is empty";
-    if (r > 0 && run.level < runs[r - 1].level) return name + " stands behind a lower level";
+    if (r > 0 && run.level < runs[r - 1].level)
+      return name + " is listed after a run of a deeper level";
     for (std::size_t f = 0; f < run.files.size(); ++f) {
-      if (run.files[f].largest < run.files[f].smallest) return name + " has a file turned round";
+      if (run.files[f].largest < run.files[f].smallest)
+        return name + " has a file whose largest key is before its smallest key";
       if (f > 0 && run.files[f].smallest <= run.files[f - 1].largest) {
         return name + " has files that overlap";
       }
@@ -220,10 +222,10 @@ inline const kvh_tree& TestTree::abi() {
 }
 
 inline Status TestTree::find_inputs(const Job& job, Place& place) const {
-  if (job.inputs.empty()) return refused("the job names no input");
+  if (job.inputs.empty()) return refused("the job has no input files");
   for (const uint64_t id : job.inputs) {
     const std::string name = "file " + std::to_string(id);
-    if (!place.ids.insert(id).second) return refused(name + " is named twice");
+    if (!place.ids.insert(id).second) return refused(name + " is listed twice");
     const std::size_t before = place.inputs.size();
     for (std::size_t r = 0; r < runs.size(); ++r) {
       for (const auto& file : runs[r].files) {
@@ -251,7 +253,8 @@ inline Status TestTree::find_target(const Job& job, Place& place) const {
   }
   for (std::size_t r = 0; r < runs.size(); ++r) {
     if (runs[r].id != job.target_run) continue;
-    if (runs[r].level != job.target_level) return refused("the target run has another level");
+    if (runs[r].level != job.target_level)
+      return refused("the target run is not in the target level");
     place.joins = true;
     place.position = r;
     return {};
@@ -266,12 +269,13 @@ inline Status TestTree::check_drop(const Job& job, const Place& place) const {
                         file->tombstones == 0 && file->range_deletes == 0 &&
                         file->max_expires_at_ms <= now_ms;
     if (job.type == JobType::kDropExpired && !proven) {
-      return refused(name + " is to be dropped as expired, but holds data that lives");
+      return refused(name + " cannot be dropped as expired, because it holds live data");
     }
     for (std::size_t r = run + 1; r < runs.size(); ++r) {
       for (const auto& other : runs[r].files) {
         if (place.ids.count(other.id) != 0 || !other.overlaps(*file)) continue;
-        return refused(name + " is to be dropped, but may hide older records that stay");
+        return refused(name +
+                       " cannot be dropped, because it may hide older records that would reappear");
       }
     }
   }
@@ -290,7 +294,7 @@ inline Status TestTree::check_levels(const Job& job, const Place& place) const {
     if (newer ? runs[r].level <= job.target_level : runs[r].level >= job.target_level) continue;
     if (vanishes(runs[r], place)) continue;
     return refused("a new run of level " + std::to_string(job.target_level) +
-                   " cannot stand beside run " + std::to_string(runs[r].id) + " of level " +
+                   " cannot be placed next to run " + std::to_string(runs[r].id) + " of level " +
                    std::to_string(runs[r].level));
   }
   return {};
@@ -305,8 +309,9 @@ inline Status TestTree::check_recency(const Place& place) const {
       if (r == run || (r < run ? r < place.position : r >= first_older)) continue;
       for (const auto& other : runs[r].files) {
         if (place.ids.count(other.id) != 0 || !other.overlaps(*file)) continue;
-        return refused("file " + std::to_string(file->id) + " would pass file " +
-                       std::to_string(other.id) + ", which has keys in common and stays");
+        return refused("file " + std::to_string(file->id) + " would be reordered past file " +
+                       std::to_string(other.id) +
+                       ", which has overlapping keys and is not part of the job");
       }
     }
   }
@@ -318,7 +323,7 @@ inline Status TestTree::check_target(const Job& job, const Place& place) const {
     for (const auto& [run, file] : place.inputs) {
       for (const auto& [other_run, other] : place.inputs) {
         if (file != other && file->overlaps(*other)) {
-          return refused("files that overlap are to be moved into one run");
+          return refused("overlapping files cannot be moved into one run");
         }
       }
     }
@@ -326,7 +331,7 @@ inline Status TestTree::check_target(const Job& job, const Place& place) const {
   if (!place.joins) return {};
   if (job.type == JobType::kMove && place.newest == place.position &&
       place.oldest == place.position) {
-    return refused("the job moves files to where they are");
+    return refused("the job moves files to the run they are already in");
   }
   TestFile hull;
   hull.smallest = place.smallest;
@@ -345,15 +350,15 @@ inline Result<TestTree::Place> TestTree::place(const Job& job) const {
   Place place;
   const bool is_drop = job.type == JobType::kDropExpired || job.type == JobType::kDropOldestLossy;
   if (!is_drop && job.type != JobType::kMerge && job.type != JobType::kMove) {
-    return Status(StatusCode::NOT_SUPPORTED, "the engine does not know this type of job");
+    return Status(StatusCode::NOT_SUPPORTED, "the engine does not support this job type");
   }
-  if (job.target_level > kDeepestLevel) return refused("the deepest level is 63");
+  if (job.target_level > kDeepestLevel) return refused("the target level must be at most 63");
   if (job.policy_state.size() > KVH_MAX_POLICY_STATE) return refused("policy_state is too long");
   KVHOST_TRY(find_inputs(job, place));
   const bool is_clipped = !job.clip_start.empty() || !job.clip_end.empty();
   if (is_clipped && (job.clip_start > place.smallest ||
                      (!job.clip_end.empty() && job.clip_end <= place.largest))) {
-    return refused("the clip range cuts its inputs");
+    return refused("the clip range must cover the input files completely");
   }
   if (is_drop) {
     KVHOST_TRY(check_drop(job, place));

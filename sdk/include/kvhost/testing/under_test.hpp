@@ -179,7 +179,8 @@ inline std::shared_ptr<Proposal> ReplicationUnderTest::propose(
     const std::vector<std::string>& batches, std::chrono::milliseconds limit) {
   const auto proposal = std::make_shared<Proposal>();
   keep(proposal);
-  proposal->results.assign(batches.size(), Status(StatusCode::INTERNAL, "there was no result"));
+  proposal->results.assign(batches.size(),
+                           Status(StatusCode::INTERNAL, "the strategy returned no result"));
   proposal->indexes.assign(batches.size(), 0);
   std::vector<kvh_bytes> raw;
   for (const auto& batch : batches) raw.push_back(detail::to_bytes(batch));
