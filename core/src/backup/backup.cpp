@@ -23,7 +23,7 @@ Result<BackupInfo> read_info(FileSystem& files, const std::string& backup) {
   KVHOST_TRY_ASSIGN(const bool there, files.exists(path));
   if (!there) {
     return Status(StatusCode::INVALID_ARGUMENT,
-                  path + ": expected a backup, found no such file; name a backup's directory");
+                  path + ": file not found; give the directory of a backup");
   }
   KVHOST_TRY_ASSIGN(const std::string text, read_whole_file(files, path, kMaxInfoBytes));
   return decode_backup_info(text, path);
@@ -83,7 +83,7 @@ Result<BackupInfo> fill(FileSystem& files, const std::string& source, const std:
   }
   KVHOST_TRY(sync_folders(files, partial));
   KVHOST_TRY_ASSIGN(const VerifyReport report, verify_database(files, partial));
-  if (!report.is_whole()) return damaged(report, "what was copied is damaged");
+  if (!report.is_whole()) return damaged(report, "the copied data is corrupt");
   info.last_sequence = report.last_sequence;
   KVHOST_TRY(
       write_file_atomically(files, partial, std::string(kInfoName), encode_backup_info(info)));
@@ -103,7 +103,7 @@ Status check_is_empty(FileSystem& files, const std::string& data_dir) {
     // A new file system has the one, an attempt that was killed leaves the other.
     if (name == "lost+found" || name == earlier) continue;
     return {StatusCode::CONFLICT, data_dir + ": expected an empty directory, found \"" + name +
-                                      "\" in it; restore to another directory, or move that away"};
+                                      "\" in it; restore to another directory, or empty this one"};
   }
   return Status::ok();
 }
@@ -143,7 +143,7 @@ Result<BackupInfo> create_backup(FileSystem& files, const std::string& source,
   const std::string path = root + "/" + name;
   KVHOST_TRY_ASSIGN(const bool taken, files.exists(path));
   if (taken) {
-    return Status(StatusCode::CONFLICT, path + " exists already; choose another name");
+    return Status(StatusCode::CONFLICT, path + " already exists; choose another name");
   }
   KVHOST_TRY_ASSIGN(const bool has_lock, files.exists(lock_path(source)));
   std::unique_ptr<FileLock> lock;
@@ -169,7 +169,7 @@ Result<std::vector<BackupEntry>> list_backups(FileSystem& files, const std::stri
   std::vector<BackupEntry> entries;
   KVHOST_TRY_ASSIGN(const bool there, files.exists(root));
   if (!there) {
-    return Status(StatusCode::INVALID_ARGUMENT, root + ": expected a directory, found none");
+    return Status(StatusCode::INVALID_ARGUMENT, root + ": no such directory");
   }
   KVHOST_TRY_ASSIGN(const auto names, files.list(root));
   for (const std::string& name : names) {

@@ -123,8 +123,8 @@ class InfoReader {
     BackupFile file;
     file.name = view.substr(second + 1);
     if (!bytes || !checksum) return wrong("file BYTES CHECKSUM NAME", text);
-    if (!is_file_name(file.name)) return wrong("the name of a database's file", file.name);
-    if (!names_.insert(file.name).second) return wrong("each file once", file.name);
+    if (!is_file_name(file.name)) return wrong("the name of a database file", file.name);
+    if (!names_.insert(file.name).second) return wrong("each file to be listed once", file.name);
     file.bytes = *bytes;
     file.checksum = *checksum;
     info_.files.push_back(std::move(file));
@@ -145,8 +145,8 @@ Status check_backup_name(std::string_view name) {
     return Status::ok();
   }
   return {StatusCode::INVALID_ARGUMENT,
-          "a backup's name: expected letters, digits, \".\", \"_\" and \"-\", no dot first and no "
-          ".tmp last; found \"" +
+          "invalid backup name: use letters, digits, \".\", \"_\" and \"-\", without a leading dot "
+          "or a trailing .tmp; found \"" +
               std::string(name.substr(0, 100)) + "\""};
 }
 

@@ -47,13 +47,13 @@ Result<CopiedBytes> copy_counting(FileSystem& files, const std::string& from,
 Status check_copied(const std::string& path, const BackupFile& listed, const CopiedBytes& found) {
   if (found.bytes != listed.bytes) {
     return {StatusCode::CORRUPTION, path + ": expected " + std::to_string(listed.bytes) +
-                                        " bytes, as the backup's list says; found " +
+                                        " bytes according to the backup's file list, found " +
                                         std::to_string(found.bytes)};
   }
   if (found.checksum != listed.checksum) {
     return {StatusCode::CORRUPTION,
             path + ": expected the checksum " + std::to_string(listed.checksum) +
-                ", as the backup's list says; found " + std::to_string(found.checksum)};
+                " according to the backup's file list, found " + std::to_string(found.checksum)};
   }
   return Status::ok();
 }
@@ -61,8 +61,9 @@ Status check_copied(const std::string& path, const BackupFile& listed, const Cop
 Status compare_with(FileSystem& files, const std::string& path, const BackupFile& listed) {
   KVHOST_TRY_ASSIGN(const bool there, files.exists(path));
   if (!there) {
-    return {StatusCode::CORRUPTION, path + ": expected " + std::to_string(listed.bytes) +
-                                        " bytes, as the backup's list says; found no file"};
+    return {StatusCode::CORRUPTION,
+            path + ": expected " + std::to_string(listed.bytes) +
+                " bytes according to the backup's file list, but the file is missing"};
   }
   KVHOST_TRY_ASSIGN(const CopiedBytes found,
                     read_all(files, path, [](std::string_view) { return Status::ok(); }));

@@ -47,7 +47,7 @@ Status write_checkpoint(FileSystem& files, const VersionSet& versions,
   KVHOST_TRY_ASSIGN(const bool exists, files.exists(directory));
   if (exists) {
     return {StatusCode::CONFLICT,
-            "the checkpoint's directory exists already: " + directory + "; choose another name"};
+            "the checkpoint directory already exists: " + directory + "; choose another name"};
   }
   const std::string partial = unfinished_path(directory);
   KVHOST_TRY(remove_file_tree(files, partial));

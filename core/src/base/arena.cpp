@@ -50,7 +50,7 @@ char* Arena::add_block(std::size_t bytes) {
 
 char* Arena::allocate_slow(std::size_t bytes, std::size_t alignment) {
   KVHOST_ASSERT(alignment <= kPage && (alignment & (alignment - 1)) == 0,
-                "an alignment is a power of two of at most a page");
+                "an alignment must be a power of two and at most one page");
   // A big piece gets a block of its own, so that the rest of the current one is not wasted.
   if (bytes > block_size_ / 4) {
     used_.fetch_add(bytes, std::memory_order_relaxed);

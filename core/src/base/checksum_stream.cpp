@@ -15,14 +15,15 @@ struct ChecksumStream::State {
 
 ChecksumStream::ChecksumStream() : state_(std::make_unique<State>()) {
   if (state_->of == nullptr) throw std::bad_alloc();
-  KVHOST_ASSERT(XXH3_64bits_reset_withSeed(state_->of, 0) == XXH_OK, "a fresh state takes a seed");
+  KVHOST_ASSERT(XXH3_64bits_reset_withSeed(state_->of, 0) == XXH_OK,
+                "cannot initialize the checksum state");
 }
 
 ChecksumStream::~ChecksumStream() = default;
 
 void ChecksumStream::add(std::string_view bytes) {
   KVHOST_ASSERT(XXH3_64bits_update(state_->of, bytes.data(), bytes.size()) == XXH_OK,
-                "a hash takes any bytes");
+                "cannot update the checksum state");
 }
 
 uint64_t ChecksumStream::value() const { return XXH3_64bits_digest(state_->of); }

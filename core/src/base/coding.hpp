@@ -14,7 +14,8 @@
 
 namespace kvhost::engine {
 
-static_assert(std::endian::native == std::endian::little, "files are written as memory lies");
+static_assert(std::endian::native == std::endian::little,
+              "the file formats require a little-endian machine");
 
 inline constexpr std::size_t kMaxVarint32 = 5;
 inline constexpr std::size_t kMaxVarint64 = 10;

@@ -64,7 +64,7 @@ void FileCache::prefetch_block(std::size_t block_index) const {
 }
 
 PinnedBlock FileCache::get(std::size_t block_index) {
-  KVHOST_ASSERT(block_index < block_count_, "a block of the cache is out of bounds");
+  KVHOST_ASSERT(block_index < block_count_, "a block cache index is out of bounds");
   PinnedBlock block = frames_.try_pin(slots_[block_index]);
   frames_.count_lookup(static_cast<bool>(block));
   return block;
@@ -85,7 +85,7 @@ CachedBlocks FileCache::cached_blocks() const {
 bool FileCache::has_room(uint64_t bytes) const { return frames_.has_room(bytes); }
 
 PinnedBlock FileCache::insert(std::size_t block_index, BlockBuffer block) {
-  KVHOST_ASSERT(block_index < block_count_, "a block of the cache is out of bounds");
+  KVHOST_ASSERT(block_index < block_count_, "a block cache index is out of bounds");
   return frames_.insert(slots_[block_index], std::move(block));
 }
 

@@ -82,12 +82,12 @@ Status CompactionDriver::Impl::compact_range(std::string_view start, std::string
   request->start = start;
   request->end = end;
   const MutexLock lock(mutex_);
-  if (!started_) return {StatusCode::CANCELLED, "compactions were not started"};
+  if (!started_) return {StatusCode::CANCELLED, "compaction has not been started"};
   manuals_.push_back(request);
   is_asked_ = true;
   changed_.notify_all();
   while (!request->is_done && !closing_) wait();
-  if (!request->is_done) return {StatusCode::CANCELLED, "the engine is being closed"};
+  if (!request->is_done) return {StatusCode::CANCELLED, "the engine is closing"};
   return request->status;
 }
 
@@ -117,7 +117,7 @@ void CompactionDriver::Impl::pause() {
 
 void CompactionDriver::Impl::resume() {
   const MutexLock lock(mutex_);
-  KVHOST_ASSERT(pauses_ > 0, "compactions are resumed that were not paused");
+  KVHOST_ASSERT(pauses_ > 0, "compaction was resumed without being paused");
   --pauses_;
   is_asked_ = true;
   changed_.notify_all();

@@ -203,7 +203,7 @@ void CompactionDriver::Impl::admit_all(Round& round, std::vector<Job> jobs) {
   }
   for (JobReport& refusal : refusals) {
     log(LogLevel::kDebug,
-        "refused a job of the policy \"" + round.policy_name + "\": " + refusal.status.to_string());
+        "rejected a job from policy \"" + round.policy_name + "\": " + refusal.status.to_string());
     if (round.runner != nullptr) round.runner->report(std::move(refusal));
   }
 }
@@ -215,7 +215,7 @@ Status CompactionDriver::Impl::admit(const Version& version, const AdmissionRule
   for (const auto& active : active_) {
     Result<JobPlacement> other = place_job(version, retarget(version, active->job), rules);
     // Its result is being installed at this moment; what it leaves behind will be seen next time.
-    if (!other) return {StatusCode::CONFLICT, "another job is just being installed"};
+    if (!other) return {StatusCode::CONFLICT, "another job is being installed"};
     running.push_back(std::move(*other));
   }
   KVHOST_TRY(check_conflicts(placement, running));
@@ -238,9 +238,9 @@ void CompactionDriver::Impl::step_in_where_nothing_happens(
   if (round.runner == nullptr || round.admitted > 0 || !round.began_quiet) return;
   const std::size_t level0_runs = dependencies_.versions.current()->level0_runs();
   if (level0_runs < settings_.level0_emergency_runs) return;
-  log(LogLevel::kWarning, "level 0 has " + std::to_string(level0_runs) + " runs and the policy \"" +
+  log(LogLevel::kWarning, "level 0 has " + std::to_string(level0_runs) + " runs, but policy \"" +
                               round.policy_name +
-                              "\" does nothing; the built-in decision steps in for this round");
+                              "\" planned no job; the built-in policy plans this round");
   bool is_hopeless = false;
   {
     const MutexLock lock(mutex_);
@@ -248,11 +248,10 @@ void CompactionDriver::Impl::step_in_where_nothing_happens(
     is_hopeless = ++rescues_ >= settings_.max_rescues;
   }
   if (is_hopeless) {
-    quarantine(round.runner, {StatusCode::PLUGIN_ERROR, "the built-in decision had to step in " +
-                                                            std::to_string(settings_.max_rescues) +
-                                                            " times in a row, level 0 "
-                                                            "has " +
-                                                            std::to_string(level0_runs) + " runs"});
+    quarantine(round.runner,
+               {StatusCode::PLUGIN_ERROR,
+                "the built-in policy had to take over " + std::to_string(settings_.max_rescues) +
+                    " times in a row, and level 0 has " + std::to_string(level0_runs) + " runs"});
   }
   Round own = round;
   own.runner.reset();
@@ -275,7 +274,7 @@ void CompactionDriver::Impl::judge_policy(const Round& round) {
   if (!is_hopeless) return;
   quarantine(round.runner,
              {StatusCode::PLUGIN_ERROR, "the last " + std::to_string(settings_.max_refused_plans) +
-                                            " plans held only jobs that are not allowed"});
+                                            " plans contained only invalid jobs"});
 }
 
 void CompactionDriver::Impl::quarantine(const std::shared_ptr<PolicyRunner>& runner,
@@ -296,7 +295,7 @@ void CompactionDriver::Impl::quarantine(const std::shared_ptr<PolicyRunner>& run
   }
   log(LogLevel::kError, "the policy \"" + dropped->name() +
                             "\" is quarantined: " + fault.message() +
-                            "; the built-in leveled decision takes over until a policy is set");
+                            "; the built-in leveled policy takes over until another policy is set");
 }
 
 void CompactionDriver::Impl::end_round(const Round& round) {
@@ -319,12 +318,12 @@ void CompactionDriver::Impl::advance_manual(const Round& round) {
     ++manual.rounds;
     if (manual.rounds == kManualPolicyRounds && !manual.is_built_in) {
       manual.is_built_in = true;
-      log(LogLevel::kWarning, "the policy \"" + round.policy_name +
-                                  "\" finds no end for a compaction that was asked for; the "
-                                  "built-in decision ends it");
+      log(LogLevel::kWarning,
+          "the policy \"" + round.policy_name +
+              "\" did not finish a manual compaction; the built-in policy finishes it");
     }
     if (manual.rounds < kManualRounds) return;
-    log(LogLevel::kWarning, "a compaction that was asked for ends after 128 rounds with work left");
+    log(LogLevel::kWarning, "a manual compaction stopped after 128 rounds with work remaining");
   } else if (!round.began_quiet) {
     return;
   } else if (round.proposed > 0 && !manual.is_built_in) {

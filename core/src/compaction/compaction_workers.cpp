@@ -22,13 +22,13 @@ bool is_harmless(StatusCode code) {
 std::string summary(const Job& job, const JobResult& result) {
   const std::string reason = "; reason: " + (job.reason.empty() ? "none given" : job.reason);
   if (job.type == JobType::kMove) {
-    return "level " + std::to_string(job.target_level) + " takes over " +
-           std::to_string(result.files_in) + " tables as they are" + reason;
+    return "level " + std::to_string(job.target_level) + " receives " +
+           std::to_string(result.files_in) + " tables without rewriting them" + reason;
   }
   return "level " + std::to_string(job.target_level) + ", " + std::to_string(result.files_in) +
-         " tables of " + std::to_string(result.bytes_read) + " bytes into " +
-         std::to_string(result.files_out) + " of " + std::to_string(result.bytes_written) +
-         "; records: " + std::to_string(result.counts.entries_in) + " in, " +
+         " tables of " + std::to_string(result.bytes_read) + " bytes merged into " +
+         std::to_string(result.files_out) + " tables of " + std::to_string(result.bytes_written) +
+         " bytes; records: " + std::to_string(result.counts.entries_in) + " in, " +
          std::to_string(result.counts.entries_out) + " out, " +
          std::to_string(result.counts.dropped_shadowed) + " shadowed, " +
          std::to_string(result.counts.dropped_deleted) + " deleted, " +
@@ -105,7 +105,7 @@ void CompactionDriver::Impl::finish(const ActiveJob& active, const Result<JobRes
     report.entries_out = result->counts.entries_out;
     log(LogLevel::kInfo, "done: " + summary(active.job, *result));
   } else if (is_harmless(result.error().code())) {
-    log(LogLevel::kInfo, "given up: " + result.error().to_string());
+    log(LogLevel::kInfo, "abandoned: " + result.error().to_string());
   } else {
     log(LogLevel::kError, "failed: " + result.error().to_string());
     if (!exclude_unreadable(active.job, result.error())) {
@@ -136,8 +136,8 @@ bool CompactionDriver::Impl::exclude_unreadable(const Job& job, const Status& fa
       excluded_[table] = until;
     }
     log(LogLevel::kWarning,
-        path + (is_damaged ? " is damaged and left out of compactions until the next start"
-                           : " cannot be read and is left out of compactions for a while"));
+        path + (is_damaged ? " is corrupt and is excluded from compaction until the node restarts"
+                           : " cannot be read and is temporarily excluded from compaction"));
   }
   return is_any;
 }
@@ -161,12 +161,12 @@ void CompactionDriver::Impl::judge_progress(const ActiveJob& active,
     progress_.look(shape_of(*version));
     if (!progress_.is_overdrawn()) return;
     figures = std::to_string(progress_.written()) + " bytes for " +
-              std::to_string(progress_.arrived()) + " of new data, and the tree still has " +
-              std::to_string(version->runs().size()) + " runs of " +
+              std::to_string(progress_.arrived()) + " bytes of new data, and the tree still has " +
+              std::to_string(version->runs().size()) + " runs totalling " +
               std::to_string(version->bytes()) + " bytes";
   }
-  quarantine(active.runner,
-             {StatusCode::PLUGIN_ERROR, "its jobs make no progress: they wrote " + figures});
+  quarantine(active.runner, {StatusCode::PLUGIN_ERROR,
+                             "the policy's jobs make no progress: they wrote " + figures});
 }
 
 void CompactionDriver::Impl::note_outcome(const Result<JobResult>& result) {

@@ -55,19 +55,19 @@ class Placer {
         break;
       case JobType::kDropOldestLossy:
         if (!rules_.allow_lossy_drop) {
-          return refused("a job drops live data, but the owner of the data has not allowed that");
+          return refused("a job would drop live data, but allow_lossy_drop is not enabled");
         }
         break;
       case JobType::kRewriteBlobs:
-        return {StatusCode::NOT_SUPPORTED, "this version has no blob segments to rewrite"};
+        return {StatusCode::NOT_SUPPORTED, "this version does not support rewriting blob segments"};
       default:
         return refused("a job has the unknown type " +
                        std::to_string(static_cast<uint32_t>(job_.type)));
     }
-    if (job_.inputs.empty()) return refused("a job names no input");
+    if (job_.inputs.empty()) return refused("a job has no input tables");
     if (job_.target_level > kMaxLevel) {
       return refused("a job's target level is " + std::to_string(job_.target_level) +
-                     "; the highest is " + std::to_string(kMaxLevel));
+                     ", but the maximum is " + std::to_string(kMaxLevel));
     }
     if (job_.policy_state.size() > kMaxPolicyState) {
       return refused("a job carries " + std::to_string(job_.policy_state.size()) +
@@ -80,11 +80,11 @@ class Placer {
     place_.newest = SIZE_MAX;
     for (const uint64_t number : job_.inputs) {
       if (!place_.numbers.insert(number).second) {
-        return refused(table_text(number) + " is named twice as an input");
+        return refused(table_text(number) + " is listed twice as an input");
       }
       const Version::Place place = version_.find_file(number);
       if (place.run == Version::kNowhere) {
-        return refused(table_text(number) + " is named as an input, but is not in the tree");
+        return refused(table_text(number) + " is listed as an input, but is not in the tree");
       }
       place_.inputs.push_back(place);
       place_.files.push_back(version_.file_at(place));
@@ -103,7 +103,8 @@ class Placer {
                         (job_.clip_end.empty() || place_.hull.ends_before(job_.clip_end));
     if (covers) return {};
     return {StatusCode::NOT_SUPPORTED,
-            "a job's clip range cuts its inputs; this version merges whole tables only"};
+            "a job's clip range covers only part of its inputs; this version can only merge whole "
+            "tables"};
   }
 
   Status check_drop() const {
@@ -115,16 +116,17 @@ class Placer {
                             file.max_expires_at_ms <= rules_.now_ms;
         if (!proven) {
           return refused(table_text(file.number) +
-                         " is to be dropped as expired, but its figures do not prove it: " +
+                         " cannot be dropped as expired, because it may hold live data: " +
                          std::to_string(file.ttl_entries) + " of " + std::to_string(file.entries) +
-                         " records expire, the last at " + std::to_string(file.max_expires_at_ms) +
-                         ", it is " + std::to_string(rules_.now_ms));
+                         " records have a TTL, the last expires at " +
+                         std::to_string(file.max_expires_at_ms) + ", and the current time is " +
+                         std::to_string(rules_.now_ms));
         }
       }
       const OlderData older(version_, place_of(i).run + 1, place_.numbers);
       if (older.may_overlap(file.range)) {
         return refused(table_text(file.number) +
-                       " is to be dropped, but may hide older records that stay");
+                       " cannot be dropped, because it may hide older records that would reappear");
       }
     }
     return {};
@@ -169,8 +171,8 @@ class Placer {
       const bool is_newer = i < place_.position;
       if (is_newer ? level <= place_.level : level >= place_.level) continue;
       if (vanishes(i)) continue;
-      return refused("a new run of level " + std::to_string(place_.level) + " cannot stand " +
-                     (is_newer ? "behind " : "before ") + position_text(version_, i));
+      return refused("a new run of level " + std::to_string(place_.level) + " cannot be placed " +
+                     (is_newer ? "after " : "before ") + position_text(version_, i));
     }
     return {};
   }
@@ -183,9 +185,9 @@ class Placer {
         for (const TableFilePtr& other :
              version_.runs()[run]->overlapping(place_.files[i]->range())) {
           if (place_.numbers.contains(other->number())) continue;
-          return refused(table_text(place_.files[i]->number()) + " would pass " +
+          return refused(table_text(place_.files[i]->number()) + " would be reordered past " +
                          table_text(other->number()) + " in " + position_text(version_, run) +
-                         ", which has keys in common and stays");
+                         ", which has overlapping keys and is not part of the job");
         }
       }
     }
@@ -204,7 +206,7 @@ class Placer {
     if (!place_.joins_run) return {};
     if (job_.type == JobType::kMove && place_.newest == place_.position &&
         place_.oldest == place_.position) {
-      return refused("a job moves tables to where they are");
+      return refused("a job moves tables to the run they are already in");
     }
     const SortedRun& run = *version_.runs()[place_.position];
     if (job_.type == JobType::kMerge) return check_free(run, place_.hull);
@@ -230,7 +232,7 @@ class Placer {
       if (files[i - 1]->range().overlaps(files[i]->range())) {
         return refused(table_text(files[i - 1]->number()) + " and " +
                        table_text(files[i]->number()) +
-                       " are to be moved into one run, but overlap");
+                       " overlap, so they cannot be moved into one run");
       }
     }
     return {};
@@ -292,7 +294,7 @@ Status check_conflicts(const JobPlacement& job, std::span<const JobPlacement> ru
     }
     const Interval theirs = interval_of(other);
     if (mine.first <= theirs.last && theirs.first <= mine.last && job.hull.overlaps(other.hull)) {
-      return {StatusCode::CONFLICT, "a running job works on the same keys of the same runs"};
+      return {StatusCode::CONFLICT, "a running job covers the same keys in the same runs"};
     }
   }
   return {};

@@ -34,7 +34,7 @@ class JobControl {
       if (!yields) break;
       changed_.wait_for(mutex_, std::chrono::milliseconds(2));
     }
-    if (cancelled_) return {StatusCode::CANCELLED, "the compaction was stopped from outside"};
+    if (cancelled_) return {StatusCode::CANCELLED, "the compaction was cancelled"};
     return {};
   }
 

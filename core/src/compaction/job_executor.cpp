@@ -45,8 +45,8 @@ uint64_t total_bytes(const JobPlacement& placement) {
 
 Status unbalanced(const std::string& what, uint64_t expected, uint64_t found) {
   return {StatusCode::CORRUPTION,
-          "a compaction's books do not balance, nothing was installed: " + what + ": expected " +
-              std::to_string(expected) + ", found " + std::to_string(found)};
+          "a compaction failed its consistency check and its output was discarded: " + what +
+              ": expected " + std::to_string(expected) + ", found " + std::to_string(found)};
 }
 
 // Every record of the inputs is in an output or was dropped for a reason.
@@ -144,7 +144,8 @@ Result<JobPlacement> place_again(const Version& version, const Job& job,
                                  const AdmissionRules& rules) {
   Result<JobPlacement> placed = place_job(version, job, rules);
   if (placed || placed.error().code() != StatusCode::INVALID_ARGUMENT) return placed;
-  return Status(StatusCode::CONFLICT, "the tree has changed: " + placed.error().message());
+  return Status(StatusCode::CONFLICT,
+                "the tree changed during the compaction: " + placed.error().message());
 }
 
 }  // namespace
@@ -249,10 +250,10 @@ Status JobExecutor::check_space() const {
   KVHOST_TRY_ASSIGN(const uint64_t free,
                     dependencies_.files.free_bytes(dependencies_.versions.directory()));
   if (free >= reserved) return {};
-  return {StatusCode::NO_SPACE, dependencies_.versions.directory() +
-                                    ": a compaction and those that run beside it need " +
-                                    std::to_string(reserved) + " bytes, " + std::to_string(free) +
-                                    " are free; free some space, the compaction is tried again"};
+  return {StatusCode::NO_SPACE,
+          dependencies_.versions.directory() + ": the running compactions need " +
+              std::to_string(reserved) + " bytes, but only " + std::to_string(free) +
+              " are free; the compaction will be retried when there is more space"};
 }
 
 Result<std::unique_ptr<RecordIterator>> JobExecutor::open_inputs(const JobPlacement& placement) {

@@ -92,10 +92,10 @@ Status OutputWriter::verify(const FileMetadata& table) const {
                     TableReader::open(std::move(file), path, {}, table.identity));
   KVHOST_TRY(reader->verify_all());
   if (FileMetadata::of_table(table.number, reader->properties(), table.created_at_ms) != table) {
-    return {StatusCode::CORRUPTION,
-            path +
-                ": the new table reads back with other figures than it was written with; it was "
-                "not put into the tree"};
+    return {
+        StatusCode::CORRUPTION,
+        path +
+            ": the new table's statistics differ from those written, so the table was discarded"};
   }
   return {};
 }

@@ -36,9 +36,9 @@ auto caught(Call&& call) -> decltype(call()) {
     return call();
   } catch (const std::exception& thrown) {
     return Status(StatusCode::PLUGIN_ERROR,
-                  std::string("the compaction policy threw: ") + thrown.what());
+                  std::string("the compaction policy threw an exception: ") + thrown.what());
   } catch (...) {
-    return Status(StatusCode::PLUGIN_ERROR, "the compaction policy threw something unknown");
+    return Status(StatusCode::PLUGIN_ERROR, "the compaction policy threw an unknown exception");
   }
 }
 
@@ -143,7 +143,8 @@ Result<PolicyAnswer> PolicyRunner::ask(std::shared_ptr<const OwnedTree> tree,
     }
     state_->changed.wait_for(state_->mutex, left);
   }
-  if (!state_->answer) return Status(StatusCode::CANCELLED, "the compaction policy is not awaited");
+  if (!state_->answer)
+    return Status(StatusCode::CANCELLED, "the call to the compaction policy was cancelled");
   Result<PolicyAnswer> answer = std::move(*state_->answer);
   state_->answer.reset();
   return answer;

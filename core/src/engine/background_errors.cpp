@@ -24,8 +24,8 @@ void BackgroundErrors::report(std::string_view what, const Status& cause) {
   }
   logger_.log(LogLevel::kError,
               "writes are refused: " + std::string(what) + ": " + cause.to_string() +
-                  (severity == kSoft ? "; they resume by themselves when that has passed"
-                                     : "; mend the cause, then run: kvctl resume"));
+                  (severity == kSoft ? "; writes resume automatically when the cause is gone"
+                                     : "; fix the cause, then run `kvctl resume`"));
 }
 
 void BackgroundErrors::clear(std::string_view what) { clear_up_to(kHard, what); }
@@ -52,7 +52,9 @@ Status BackgroundErrors::refusal() const {
   if (!any()) return {};
   MutexLock lock(mutex_);
   if (cause_.is_ok() || is_passing(cause_)) return cause_;
-  return {StatusCode::READ_ONLY, "writes are refused since a failure: " + cause_.to_string()};
+  return {StatusCode::READ_ONLY,
+          "writes are refused after an earlier failure: " + cause_.to_string() +
+              "; fix the cause, then run `kvctl resume`"};
 }
 
 }  // namespace kvhost::engine

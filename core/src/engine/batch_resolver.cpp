@@ -52,7 +52,7 @@ bool reads_old(const BatchOp& op) {
 Status more_than_counted(uint32_t ops) {
   return {StatusCode::CORRUPTION,
           "batch, offset " + std::to_string(write_batch_format::kOpCountAt) + ": expected " +
-              std::to_string(ops) + " operations, as many as are counted there, found more"};
+              std::to_string(ops) + " operations according to the header, found more"};
 }
 
 }  // namespace
@@ -83,7 +83,8 @@ void BatchResolver::expect(std::string_view batch) {
 Status BatchResolver::check_size(std::string_view what, uint64_t size, uint64_t limit) const {
   if (size <= limit) return Status::ok();
   return {StatusCode::TOO_LARGE, std::string(what) + " of " + std::to_string(size) +
-                                     " bytes: at most " + std::to_string(limit) + " are accepted"};
+                                     " bytes exceeds the limit of " + std::to_string(limit) +
+                                     " bytes"};
 }
 
 Status BatchResolver::check_op(const BatchOp& op) const {
@@ -138,7 +139,8 @@ Result<WriteResult> BatchResolver::resolve(std::string_view batch, uint64_t now_
   }
   encoder_.finish(first, now_ms);
   extents_.push_back({encoder_.start(), buffer_.size() - encoder_.start()});
-  KVHOST_ASSERT(buffer_.size() <= expected_bytes_, "every batch of a group is expected");
+  KVHOST_ASSERT(buffer_.size() <= expected_bytes_,
+                "a write group is larger than the space reserved for it");
   result.version = next_sequence_ - 1;
   return result;
 }
@@ -181,7 +183,7 @@ Result<GetResult> BatchResolver::published(std::string_view engine_key) {
   KVHOST_TRY_ASSIGN(GetResult found, reader_.latest(engine_key, now_ms_, memory_only_));
   if (found.outcome != Lookup::kNeedsDisk) return found;
   needs_disk_ = true;
-  return Status(StatusCode::INTERNAL, "the disk must be read for this batch");
+  return Status(StatusCode::INTERNAL, "this batch requires a disk read");
 }
 
 // Collects the effects of the group so far, the current batch's included.
@@ -193,7 +195,7 @@ void BatchResolver::catch_up() {
     from.skip(LogBatchEncoder::kHeaderSize);
     while (from.remaining() > 0) {
       const std::optional<Effect> effect = read_effect(from);
-      KVHOST_ASSERT(effect.has_value(), "an encoder's effects can be read");
+      KVHOST_ASSERT(effect.has_value(), "an encoded write effect cannot be decoded");
       pending_.add(*effect, sequence++);
     }
   };
@@ -208,7 +210,7 @@ void BatchResolver::note_last_effect(std::size_t start) {
   if (!tracks_pending_) return;
   Decoder from(std::string_view(buffer_).substr(start));
   const std::optional<Effect> effect = read_effect(from);
-  KVHOST_ASSERT(effect.has_value(), "an encoder's effect can be read");
+  KVHOST_ASSERT(effect.has_value(), "an encoded write effect cannot be decoded");
   pending_.add(*effect, sequence);
 }
 
@@ -279,7 +281,7 @@ Status BatchResolver::judge_conditions(std::string_view batch, WriteResult& resu
   if (!result.failed.empty()) {
     result.outcome = {StatusCode::CONDITION_FAILED,
                       std::to_string(result.failed.size()) + " of " + std::to_string(index) +
-                          " conditions did not hold; nothing was written"};
+                          " conditions were not met; nothing was written"};
   }
   return Status::ok();
 }
@@ -331,7 +333,7 @@ Status BatchResolver::put(const BatchOp& op, WriteResult& result) {
       append_fixed64(answers_buffer_, static_cast<uint64_t>(result.ops[i].number));
     }
     value = answers_buffer_;
-    KVHOST_TRY(check_size("a value with its answers", value.size(), limits_.value));
+    KVHOST_TRY(check_size("a value including its stored results", value.size(), limits_.value));
   }
   encoder_.put(op.space, op.key, value, expires_at_ms);
   ++counts_.puts;
@@ -365,14 +367,14 @@ Status BatchResolver::increment(const BatchOp& op, OpResult& result, Status& out
   const std::optional<int64_t> before = old.found() ? parse_number(old.value.view()) : 0;
   if (!before) {
     outcome = {StatusCode::NOT_A_NUMBER,
-               "the value of " + std::to_string(old.value.view().size()) +
-                   " bytes at the key is no 64-bit decimal integer; nothing was written"};
+               "the key's value (" + std::to_string(old.value.view().size()) +
+                   " bytes) is not a 64-bit decimal integer; nothing was written"};
     return Status::ok();
   }
   if (__builtin_add_overflow(*before, op.by, &result.number)) {
     outcome = {StatusCode::NOT_A_NUMBER, std::to_string(*before) + " plus " +
                                              std::to_string(op.by) +
-                                             " leaves the range of 64 bits; nothing was written"};
+                                             " overflows a 64-bit integer; nothing was written"};
     return Status::ok();
   }
   char digits[24];

@@ -209,7 +209,7 @@ void DbIterator::next() {
 }
 
 void DbIterator::move_next() {
-  KVHOST_ASSERT(is_valid_, "next() of an iterator that stands nowhere");
+  KVHOST_ASSERT(is_valid_, "next() was called on an invalid iterator");
   move([&] {
     is_forward_ ? pass_key_forward() : seek_forward(saved_key_, 0);
     find_forward();
@@ -217,7 +217,7 @@ void DbIterator::move_next() {
 }
 
 void DbIterator::prev() {
-  KVHOST_ASSERT(is_valid_, "prev() of an iterator that stands nowhere");
+  KVHOST_ASSERT(is_valid_, "prev() was called on an invalid iterator");
   move([&] { move_prev(); });
 }
 
@@ -231,12 +231,12 @@ void DbIterator::move_prev() {
 }
 
 std::string_view DbIterator::key() const {
-  KVHOST_ASSERT(is_valid_, "key() of an iterator that stands nowhere");
+  KVHOST_ASSERT(is_valid_, "key() was called on an invalid iterator");
   return user_key_of(is_forward_ ? ahead_.front().key : std::string_view(saved_key_));
 }
 
 std::string_view DbIterator::value() const {
-  KVHOST_ASSERT(is_valid_, "value() of an iterator that stands nowhere");
+  KVHOST_ASSERT(is_valid_, "value() was called on an invalid iterator");
   return is_forward_ ? ahead_.front().value : std::string_view(saved_value_);
 }
 

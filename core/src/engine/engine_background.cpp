@@ -43,7 +43,8 @@ void EngineImpl::maintain() {
   if (wal_ != nullptr && wal_->writer().needs_next()) {
     // Without it the switch of segments takes longer; it fails by itself if it must.
     if (const Status next = wal_->writer().prepare_next(); !next) {
-      logger_.log(LogLevel::kWarning, "no log segment ahead: " + next.to_string());
+      logger_.log(LogLevel::kWarning,
+                  "cannot preallocate the next WAL segment: " + next.to_string());
     }
   }
 }
@@ -77,7 +78,7 @@ void EngineImpl::note_for_next_life() {
   if (is_quiet && durable > versions_->state().log_durable) edit.log_durable = durable;
   if (!edit.log_time_ms && !edit.log_durable) return;
   if (const auto noted = versions_->log_and_apply(edit); !noted) {
-    errors_.report("noting how far the log has come", noted.error());
+    errors_.report("recording the WAL position", noted.error());
     return;
   }
   if (edit.log_time_ms) log_time_.note_kept(now_ms);
@@ -95,12 +96,12 @@ void EngineImpl::retry_after_soft_error() {
     queue_.give_up_lead();
     if (!rotated) {
       if (!is_passing(rotated)) {
-        errors_.report("starting a log segment", rotated);
+        errors_.report("starting a WAL segment", rotated);
       }
       return;
     }
   }
-  errors_.clear_soft("what was missing is there again");
+  errors_.clear_soft("the disk space or file descriptors that ran out are available again");
 }
 
 void EngineImpl::note_flushed(const MemtableUnit& unit) {

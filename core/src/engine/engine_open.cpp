@@ -41,7 +41,7 @@ Status check_options(const Options& options) {
   }
   if (options.max_batch_size + (uint64_t{1} << 20) > kMaxLogRecord &&
       options.wal_sync != WalSync::kOff) {
-    return refuse("max_batch_size must be below 1 GiB, the longest record of the log");
+    return refuse("max_batch_size must be below 1 GiB, the maximum size of a WAL record");
   }
   return Status::ok();
 }
@@ -108,9 +108,9 @@ Status EngineImpl::recover() {
   }
   if (replayed.end.records > 0 || replayed.end.discarded_bytes > 0) {
     logger_.log(LogLevel::kInfo, "replayed " + std::to_string(replayed.end.records) +
-                                     " log records up to " + to_string(replayed.end.position) +
+                                     " WAL records up to " + to_string(replayed.end.position) +
                                      "; discarded " + std::to_string(replayed.end.discarded_bytes) +
-                                     " bytes of a torn tail");
+                                     " bytes of an incomplete write at the end");
   }
   return open_log(replayed);
 }
@@ -274,7 +274,7 @@ Status EngineImpl::finish_log() {
 
 EngineImpl::~EngineImpl() {
   const Status closed = close();
-  if (!closed) logger_.log(LogLevel::kError, "the engine's end: " + closed.to_string());
+  if (!closed) logger_.log(LogLevel::kError, "closing the engine failed: " + closed.to_string());
   // After a failed start() there are parts without threads.
   compaction_.reset();
 }

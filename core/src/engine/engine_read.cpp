@@ -27,7 +27,7 @@ Result<std::unique_ptr<Iterator>> EngineImpl::iterator(const ReadOptions& option
                                                        const Range& range) {
   if (!is_open_.load(std::memory_order_acquire)) return refuse_closed();
   if (options.memory_only) {
-    return Status(StatusCode::NOT_SUPPORTED, "an iterator reads the disk where it must");
+    return Status(StatusCode::NOT_SUPPORTED, "iterators do not support non-blocking reads");
   }
   return or_out_of_memory([&]() -> Result<std::unique_ptr<Iterator>> {
     // First the state, then the number: see ReadPath.

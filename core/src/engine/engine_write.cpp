@@ -28,8 +28,8 @@ Status EngineImpl::check_write() const {
   if (has_log()) return Status::ok();
   MutexLock lock(position_mutex_);
   if (applied_.strategy.empty()) return Status::ok();
-  return {StatusCode::INVALID_ARGUMENT,
-          "the strategy " + applied_.strategy + " orders the writes here: use apply()"};
+  return {StatusCode::INVALID_ARGUMENT, "the replication strategy " + applied_.strategy +
+                                            " orders the writes to this engine: use apply()"};
 }
 
 Result<WriteResult> EngineImpl::write(const WriteOptions& options, const WriteBatch& batch) {
@@ -165,7 +165,7 @@ void EngineImpl::run_commit_thread() {
 Status EngineImpl::check_apply(const ReplicationPosition& first) {
   if (has_log()) {
     return {StatusCode::INVALID_ARGUMENT,
-            "apply() needs an engine without a log of its own (wal_sync off)"};
+            "apply() requires an engine without its own WAL (wal_sync off)"};
   }
   MutexLock lock(position_mutex_);
   const bool goes_on = applied_.strategy == first.strategy &&

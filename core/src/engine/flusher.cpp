@@ -169,7 +169,7 @@ Status Flusher::flush_oldest() {
     if (wal_ != nullptr && unit->log_end > LogPosition{}) {
       if (const Status released = wal_->writer().release_before(unit->log_end); !released) {
         with_.logger.log(LogLevel::kWarning,
-                         "old log segments stay for now: " + released.to_string());
+                         "cannot remove old WAL segments yet: " + released.to_string());
       }
     }
   }

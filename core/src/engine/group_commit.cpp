@@ -116,7 +116,7 @@ void GroupCommit::publish(std::span<const std::string_view> payloads,
   last_group_bytes_ = 0;
   for (const std::string_view payload : payloads) {
     const auto inserted = insert_payload(payload, unit);
-    KVHOST_ASSERT(inserted.has_value(), "the resolver's payloads are well formed");
+    KVHOST_ASSERT(inserted.has_value(), "a resolved batch is malformed");
     last_group_bytes_ += payload.size();
   }
   with_.visible.store(resolver.next_sequence() - 1, std::memory_order_release);

@@ -17,13 +17,13 @@ Result<ReplayedLog> replay_log(FileSystem& files, const std::string& directory,
   replayed.last_now_ms = state.log_time_ms;
   const auto take = [&](std::string_view payload, LogPosition position) -> Status {
     const LogBatchDecoder record(payload);
-    KVHOST_TRY(record.status().with_context("log record at " + to_string(position)));
+    KVHOST_TRY(record.status().with_context("WAL record at " + to_string(position)));
     const LogBatchHeader& header = record.header();
     if (header.effects == 0 || header.first_sequence + header.effects - 1 <= state.last_sequence) {
       return Status::ok();  // in the tables already: a flush was faster than the log's release
     }
     if (header.first_sequence <= replayed.last_sequence) {
-      return {StatusCode::CORRUPTION, "log record at " + to_string(position) +
+      return {StatusCode::CORRUPTION, "WAL record at " + to_string(position) +
                                           ": expected a sequence number above " +
                                           std::to_string(replayed.last_sequence) + ", found " +
                                           std::to_string(header.first_sequence)};
@@ -35,7 +35,7 @@ Result<ReplayedLog> replay_log(FileSystem& files, const std::string& directory,
       if (!flushed.is_ok() && !is_passing(flushed)) return flushed;
     }
     const auto inserted = insert_payload(payload, memtables.active());
-    if (!inserted) return inserted.error().with_context("log record at " + to_string(position));
+    if (!inserted) return inserted.error().with_context("WAL record at " + to_string(position));
     replayed.last_sequence = header.first_sequence + header.effects - 1;
     replayed.last_now_ms = std::max(replayed.last_now_ms, header.now_ms);
     return Status::ok();

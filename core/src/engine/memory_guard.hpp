@@ -13,7 +13,7 @@ namespace kvhost::engine {
 
 inline Status out_of_memory() {
   // Short enough to need no memory itself.
-  return {StatusCode::OUT_OF_MEMORY, "no memory"};
+  return {StatusCode::OUT_OF_MEMORY, "out of memory"};
 }
 
 // What `call` returns (a Status or a Result), or OUT_OF_MEMORY.

@@ -50,7 +50,7 @@ std::shared_ptr<MemtableUnit> MemtableSet::oldest_immutable() const {
 
 void MemtableSet::drop_oldest() {
   MutexLock lock(mutex_);
-  KVHOST_ASSERT(!immutables_.empty(), "a flushed memtable was immutable");
+  KVHOST_ASSERT(!immutables_.empty(), "a flush finished, but there is no immutable memtable");
   immutables_.pop_back();
   immutable_count_.store(immutables_.size(), std::memory_order_release);
   install();

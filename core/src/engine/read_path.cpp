@@ -93,9 +93,8 @@ class ByteLimit {
       left_ -= bytes;
       return Status::ok();
     }
-    return {StatusCode::TOO_LARGE, "the values of these keys take more than " +
-                                       std::to_string(most_) +
-                                       " bytes together; ask for fewer keys at once"};
+    return {StatusCode::TOO_LARGE, "the values of these keys exceed " + std::to_string(most_) +
+                                       " bytes in total; read fewer keys per request"};
   }
 
  private:

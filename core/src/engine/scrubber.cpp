@@ -45,7 +45,7 @@ class ThrottledFile final : public RandomAccessFile {
 Result<ScrubReport> Scrubber::run(const ScrubOptions& options) {
   if (is_running_.exchange(true)) {
     return Status(StatusCode::CONFLICT,
-                  "a scrub is under way already; what it finds is in the log and in the metrics");
+                  "a scrub is already running; its findings appear in the log and the metrics");
   }
   auto report = or_out_of_memory([&] { return check_all(options); });
   is_running_ = false;
@@ -71,7 +71,7 @@ Result<ScrubReport> Scrubber::check_all(const ScrubOptions& options) {
     if (checked.is_ok()) continue;
     const std::string path = table_path(versions_.directory(), table->number());
     count(counters_.scrub_damaged_tables);
-    logger_.log(LogLevel::kError, "a table is damaged: " + checked.to_string());
+    logger_.log(LogLevel::kError, "scrub found a corrupt table: " + checked.to_string());
     report.damage.push_back({path, checked.message()});
   }
   count(counters_.scrub_runs);
@@ -101,7 +101,7 @@ Status Scrubber::pace(uint64_t bytes, const ScrubOptions& options) {
     if (elapsed_ns >= due_ns) return Status::ok();
     stopped_changed_.wait_for(mutex_, std::chrono::nanoseconds(due_ns - elapsed_ns));
   }
-  return {StatusCode::CANCELLED, "the scrub was stopped: the engine closes"};
+  return {StatusCode::CANCELLED, "the scrub was stopped because the engine is closing"};
 }
 
 void Scrubber::stop() {

@@ -28,7 +28,7 @@ void SnapshotList::release(SequenceNumber sequence) {
   {
     MutexLock lock(mutex_);
     const auto found = held_.find(sequence);
-    KVHOST_ASSERT(found != held_.end(), "a snapshot is given back once");
+    KVHOST_ASSERT(found != held_.end(), "a snapshot was released twice");
     if (--found->second > 0) return;
     held_.erase(found);
     callback = on_release_;

@@ -35,23 +35,25 @@ void SpaceReserve::keep() {
   if (!free || *free / kNearlyFull >= bytes_) return;
   const Status made = make();
   if (std::exchange(has_told_, true)) return;
-  logger_.log(LogLevel::kWarning,
-              directory_ + ": " + std::to_string(*free) + " bytes are free; " +
-                  (made.is_ok() ? std::to_string(bytes_) + " of them are kept back for flushes and "
-                                                           "compactions"
-                                : "none could be kept back: " + made.to_string()));
+  logger_.log(
+      LogLevel::kWarning,
+      directory_ + ": " + std::to_string(*free) + " bytes are free; " +
+          (made.is_ok()
+               ? std::to_string(bytes_) + " of them are reserved for flushes and compactions"
+               : "could not reserve space for flushes and compactions: " + made.to_string()));
 }
 
 void SpaceReserve::release() {
   if (!is_held_) return;
   if (const Status removed = files_.remove(path_); !removed) {
-    logger_.log(LogLevel::kWarning, "the reserve stays: " + removed.to_string());
+    logger_.log(LogLevel::kWarning,
+                "cannot release the reserved disk space: " + removed.to_string());
     return;
   }
   is_held_ = false;
   was_released_ = true;
-  logger_.log(LogLevel::kWarning, "the disk is full: the reserve of " + std::to_string(bytes_) +
-                                      " bytes is given up for flushes and compactions");
+  logger_.log(LogLevel::kWarning, "the disk is full: releasing the " + std::to_string(bytes_) +
+                                      " bytes reserved for flushes and compactions");
 }
 
 Status SpaceReserve::restore() { return was_released_ ? make() : Status::ok(); }

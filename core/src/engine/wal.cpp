@@ -10,7 +10,7 @@ Result<LogPosition> Wal::append_or_run_out(std::span<const std::string_view> pay
   auto end = or_out_of_memory([&] { return writer_->append_group(payloads); });
   KVHOST_ASSERT(
       end || end.error().code() != StatusCode::OUT_OF_MEMORY || writer_->end_position() == end_,
-      "memory ran out between the log and its books; the next start replays the log");
+      "out of memory after a WAL write; the next start will replay the WAL");
   if (end) end_ = *end;
   return end;
 }
@@ -21,7 +21,7 @@ Status Wal::append_group(std::span<const std::string_view> payloads) {
     // A record that is too long harms nothing but itself.
     if (end.error().code() != StatusCode::TOO_LARGE &&
         end.error().code() != StatusCode::OUT_OF_MEMORY) {
-      errors_.report("appending to the log", end.error());
+      errors_.report("appending to the WAL", end.error());
     }
     return end.error();
   }
@@ -39,7 +39,7 @@ Status Wal::sync() {
   const Status synced = writer_->sync();
   counters_.wal_sync_duration.record(clock_.monotonic_ns() - begin_ns);
   count(counters_.wal_syncs);
-  if (!synced) errors_.report("syncing the log", synced);
+  if (!synced) errors_.report("syncing the WAL", synced);
   return synced;
 }
 

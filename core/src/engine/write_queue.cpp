@@ -47,7 +47,7 @@ void WriteGroup::push_back(WriteRequest* request) {
 
 Status WriteQueue::overdue() {
   return {StatusCode::DEADLINE_EXCEEDED,
-          "the write's deadline passed while it waited for its turn; it was not executed"};
+          "the deadline passed while the write was queued; it was not executed"};
 }
 
 Status WriteQueue::closed() {
@@ -132,7 +132,7 @@ WriteQueue::Turn WriteQueue::sleep_until_turn(WriteRequest& request) {
     }
     const uint64_t now_ns = clock_.monotonic_ns();
     if (is_overdue(request, now_ns)) {
-      KVHOST_ASSERT(remove(&request), "a waiting request is in the queue");
+      KVHOST_ASSERT(remove(&request), "a waiting request is missing from the write queue");
       request.outcome = overdue();
       return Turn::kDone;
     }
@@ -146,7 +146,7 @@ Status WriteQueue::submit(std::unique_ptr<WriteRequest>& request) {
   if (waiting_ >= kMaxWaiting || async_bytes_ + request->batch.size() > kMaxWaitingBytes) {
     return {StatusCode::OVERLOADED, "the write queue is full: " + std::to_string(waiting_) +
                                         " requests and " + std::to_string(async_bytes_) +
-                                        " bytes wait"};
+                                        " bytes are waiting"};
   }
   async_bytes_ += request->batch.size();
   push(request.release());

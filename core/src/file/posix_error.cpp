@@ -14,11 +14,12 @@ Status posix_error(std::string_view path, std::string_view call, int error) {
   // Nothing is wrong with the disk: the process or the machine has no descriptor left for now.
   if (error == EMFILE || error == ENFILE) {
     return {StatusCode::OVERLOADED,
-            message + "; raise the limit on open files (ulimit -n) if this lasts"};
+            message + "; if this persists, raise the limit on open files (ulimit -n)"};
   }
   if (error == EACCES || error == EPERM) {
-    message += "; the user that this process runs as needs the right to it";
+    message += "; give the user that runs this process access to it";
   }
+  if (error == EIO) message += "; check the disk and the kernel log";
   return {StatusCode::IO_ERROR, std::move(message)};
 }
 

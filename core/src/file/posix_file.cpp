@@ -54,7 +54,7 @@ Status sync_data(const std::string& path, int fd) {
 
 // The descriptor is gone whatever close() answers, so it is never repeated.
 Status close_once(const std::string& path, Descriptor& fd) {
-  KVHOST_ASSERT(fd.is_open(), "a file is closed once");
+  KVHOST_ASSERT(fd.is_open(), "a file was closed twice");
   if (::close(fd.release()) != 0 && errno != EINTR) return posix_error(path, "close", errno);
   return Status::ok();
 }

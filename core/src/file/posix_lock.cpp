@@ -56,7 +56,7 @@ class NoLock final : public FileLock {};
 
 Status locked(const std::string& path, const std::string& holder) {
   return {StatusCode::LOCKED,
-          path + ": held by " + holder + "; stop that one first, or use another directory"};
+          path + ": locked by " + holder + "; stop it first, or use another directory"};
 }
 
 }  // namespace
@@ -69,7 +69,7 @@ Result<std::unique_ptr<FileLock>> posix_lock(const std::string& path) {
   struct stat status {};
   if (::fstat(fd.get(), &status) != 0) return posix_error(path, "fstat", errno);
   const FileIdentity file{status.st_dev, status.st_ino};
-  if (!lock_table().insert(file)) return locked(path, "this process already");
+  if (!lock_table().insert(file)) return locked(path, "this same process");
 
   struct flock range {};
   range.l_type = F_WRLCK;

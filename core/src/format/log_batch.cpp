@@ -115,7 +115,7 @@ std::optional<Effect> LogBatchDecoder::next() {
 void LogBatchDecoder::fail(std::string_view expected) {
   failure_ = "resolved batch, offset " + std::to_string(from_.position()) + ": expected " +
              std::string(expected) + ", found " + std::to_string(from_.remaining()) +
-             " bytes of something else";
+             " bytes that do not match";
 }
 
 Status LogBatchDecoder::status() const {

@@ -16,8 +16,8 @@ class EmptyIterator final : public RecordIterator {
   void seek_to_last() override {}
   void seek(std::string_view, SequenceNumber) override {}
   void seek_for_prev(std::string_view, SequenceNumber) override {}
-  void next() override { KVHOST_ASSERT(false, "next() at the end"); }
-  void prev() override { KVHOST_ASSERT(false, "prev() at the end"); }
+  void next() override { KVHOST_ASSERT(false, "next() was called on an empty iterator"); }
+  void prev() override { KVHOST_ASSERT(false, "prev() was called on an empty iterator"); }
   Status status() const override { return {}; }
 };
 
@@ -127,7 +127,8 @@ class MergingIterator final : public RecordIterator {
       }
     }
     restart(forward);
-    KVHOST_ASSERT(!status_.is_ok() || winner_ == stays, "a turn lost its place");
+    KVHOST_ASSERT(!status_.is_ok() || winner_ == stays,
+                  "the merging iterator lost its position when it changed direction");
     winner_ = stays;
   }
 

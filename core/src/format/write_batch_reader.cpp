@@ -133,7 +133,7 @@ Result<bool> WriteBatch::Reader::next() {
                        std::to_string(rest_.size() - from.position()) + " bytes");
     }
     return malformed(offset + from.position(),
-                     "a known expiry, flag or end marker, and no operation after the answers",
+                     "a known expiry, flag or end marker, and no operation after the results",
                      "something else");
   }
   rest_.remove_prefix(from.position());
@@ -153,7 +153,7 @@ Result<WriteBatch> WriteBatch::parse(std::string_view bytes) {
   if (ops != header.ops || conditions != header.conditions) {
     return malformed(wire::kOpCountAt,
                      std::to_string(ops) + " operations and " + std::to_string(conditions) +
-                         " conditions, as many as follow",
+                         " conditions in the header, to match the batch's contents",
                      std::to_string(header.ops) + " and " + std::to_string(header.conditions));
   }
   WriteBatch batch;

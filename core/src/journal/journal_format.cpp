@@ -68,7 +68,7 @@ Result<JournalMeta> decode_journal_meta(std::string_view bytes) {
                                                       ", found " + std::to_string(version));
   }
   if (!head.ok() || head.remaining() < kChecksumBytes) {
-    return damaged("expected a head and a checksum, found " + std::to_string(bytes.size()) +
+    return damaged("expected a header and a checksum, found " + std::to_string(bytes.size()) +
                    " bytes");
   }
   const std::string_view body = bytes.substr(0, bytes.size() - kChecksumBytes);

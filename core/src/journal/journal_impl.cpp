@@ -16,10 +16,11 @@ constexpr uint64_t kMaxGroupBytes = uint64_t{4} << 20;
 constexpr uint64_t kMaxAppendBytes = kMaxLogRecord / 2;
 
 Status expected_index(const std::string& directory, uint64_t expected, uint64_t found) {
-  return {StatusCode::INVALID_ARGUMENT,
-          directory + ": append: expected index " + std::to_string(expected) + ", found " +
-              std::to_string(found) +
-              "; cut what is held with truncate_after(), or skip ahead with truncate_before()"};
+  return {
+      StatusCode::INVALID_ARGUMENT,
+      directory + ": append: expected index " + std::to_string(expected) + ", found " +
+          std::to_string(found) +
+          "; remove existing entries with truncate_after(), or skip ahead with truncate_before()"};
 }
 
 }  // namespace
@@ -104,7 +105,7 @@ uint64_t JournalImpl::durable() const {
 
 Status JournalImpl::check_open() const {
   if (!failure_.is_ok()) {
-    return failure_.with_context("the journal takes no more since an earlier failure");
+    return failure_.with_context("the journal refuses writes after an earlier failure");
   }
   if (is_closing_) return {StatusCode::DRAINING, directory_ + ": the journal is closed"};
   return Status::ok();
@@ -119,14 +120,14 @@ Status JournalImpl::check_entries(std::span<const JournalEntry> entries, uint64_
     if (entry.payload.size() > kMaxJournalPayload || bytes > kMaxAppendBytes) {
       return {StatusCode::TOO_LARGE, directory_ + ": append: expected at most " +
                                          std::to_string(kMaxAppendBytes) +
-                                         " bytes at once, found more; append in pieces"};
+                                         " bytes in one call, found more; split the append"};
     }
   }
   if (pending_bytes_ == 0 || pending_bytes_ + bytes <= options_.max_pending_bytes) {
     return Status::ok();
   }
   return {StatusCode::OVERLOADED, directory_ + ": append: " + std::to_string(pending_bytes_) +
-                                      " bytes wait for the disk; the limit is " +
+                                      " bytes are waiting to be written; the limit is " +
                                       std::to_string(options_.max_pending_bytes)};
 }
 
@@ -138,7 +139,7 @@ void JournalImpl::queue(Change change) {
 
 Status JournalImpl::append(std::span<const JournalEntry> entries, Done done) {
   if (entries.empty()) {
-    return {StatusCode::INVALID_ARGUMENT, directory_ + ": append: expected an entry, found none"};
+    return {StatusCode::INVALID_ARGUMENT, directory_ + ": append: at least one entry is required"};
   }
   MutexLock lock(mutex_);
   KVHOST_TRY(check_open());
@@ -155,7 +156,7 @@ Result<JournalSlice> JournalImpl::read(uint64_t from, uint64_t max_bytes) {
   const auto below_first = [&](uint64_t first) {
     return Status(StatusCode::COMPACTED,
                   directory_ + ": the entry with index " + std::to_string(from) +
-                      " is gone; the first one held is " + std::to_string(first));
+                      " has been truncated; the first available index is " + std::to_string(first));
   };
   JournalSlice slice;
   JournalRun run;
@@ -170,7 +171,7 @@ Result<JournalSlice> JournalImpl::read(uint64_t from, uint64_t max_bytes) {
     const auto point = index_.find(from);
     if (!point) {
       return Status(StatusCode::INTERNAL,
-                    directory_ + ": no place is known of index " + std::to_string(from));
+                    directory_ + ": cannot locate the entry with index " + std::to_string(from));
     }
     run = {*point, from,
            std::min({index_.end_of_run(from), tail_.first(), last_ + 1, written_last_ + 1})};

@@ -43,7 +43,8 @@ Status JournalImpl::store_meta(const JournalMeta& meta) {
   }
   // Whoever could not sync once is not believed again.
   if (!is_passing(stored)) {
-    meta_failure_ = stored.with_context("the journal stores no more values since a failure");
+    meta_failure_ =
+        stored.with_context("the journal refuses metadata updates after an earlier failure");
   }
   return stored;
 }
@@ -129,7 +130,7 @@ void JournalImpl::release_segments() {
   }
   if (!released.is_ok()) {
     logger_.log(LogLevel::kWarning,
-                directory_ + ": segments that are of no more use stay: " + released.to_string());
+                directory_ + ": cannot remove obsolete segments: " + released.to_string());
   }
 }
 

@@ -70,7 +70,8 @@ void JournalTail::collect(uint64_t from, uint64_t max_bytes, JournalSlice& slice
   uint64_t bytes = 0;
   for (; at != blocks_.end(); ++at) {
     const JournalBlock& block = *at->block;
-    KVHOST_ASSERT(from >= block.first_index, "the tail holds consecutive entries");
+    KVHOST_ASSERT(from >= block.first_index,
+                  "the entries in the journal's tail are not consecutive");
     slice.pins.push_back(at->block);
     for (std::size_t i = from - block.first_index; i < at->count; ++i, ++from) {
       const JournalEntry entry = block.entry(i);

@@ -92,7 +92,7 @@ Result<SegmentHeader> decode_segment_header(std::string_view block) {
 
 void append_record(std::string& out, RecordKind kind, std::string_view payload, LogPosition at,
                    uint64_t incarnation, LogPosition durable) {
-  KVHOST_ASSERT(at.offset % kRecordAlignment == 0, "records are aligned");
+  KVHOST_ASSERT(at.offset % kRecordAlignment == 0, "a log record is not aligned");
   const std::size_t start = out.size();
   const uint64_t back = at.segment - durable.segment;
   const bool near = back < kTooFarBack;

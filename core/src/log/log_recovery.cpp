@@ -74,8 +74,8 @@ class Recovery {
     return Status(StatusCode::CORRUPTION,
                   chain_[i]->path() + ": record at offset " + std::to_string(bad.offset) + ": " +
                       bad.problem + "; the log was durable up to " + to_string(proof->durable) +
-                      " (says " + proof->source +
-                      "), so this is damage and not a crash's torn end");
+                      " (according to " + proof->source +
+                      "), so this is corruption, not a write interrupted by a crash");
   }
 
   // The records go on from `offset` to the end of the file. No crash shortens a segment: one that
@@ -85,8 +85,8 @@ class Recovery {
     if (segment.file_bytes() >= expected) return Status::ok();
     return {StatusCode::CORRUPTION,
             segment.path() + ": expected " + std::to_string(expected) +
-                " bytes, as its header says, found " + std::to_string(segment.file_bytes()) +
-                "; the records from offset " + std::to_string(offset) + " on were cut off"};
+                " bytes according to its header, found " + std::to_string(segment.file_bytes()) +
+                "; the records from offset " + std::to_string(offset) + " onwards are missing"};
   }
 
   // What a torn record takes up; its header may claim more than the file holds.
@@ -130,8 +130,7 @@ class Recovery {
             segment.path() + ": record at offset " + std::to_string(entry.offset) +
                 ": expected an end at or "
                 "before " +
-                std::to_string(limit) +
-                ", where the next segment says the log left this one, found " +
+                std::to_string(limit) + ", where the next segment says this one ends, found " +
                 std::to_string(entry.end())};
   }
 
@@ -159,7 +158,7 @@ Result<LogEnd> recover_log(FileSystem& files, const std::string& directory, cons
   if (start.durable_hint > end.position) {
     return Status(StatusCode::CORRUPTION,
                   directory + ": expected the log to reach " + to_string(start.durable_hint) +
-                      ", which the MANIFEST knows to have been durable, found its end at " +
+                      ", which the MANIFEST records as durable, but it ends at " +
                       to_string(end.position));
   }
   end.next_segment = (numbers.empty() ? 0 : numbers.back()) + 1;

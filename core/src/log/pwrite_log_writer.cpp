@@ -38,7 +38,7 @@ Status as_sync_failure(const Status& cause) {
 }
 
 Status refused(const Status& cause) {
-  return cause.with_context("the log takes no more since an earlier failure");
+  return cause.with_context("the log refuses writes after an earlier failure");
 }
 
 }  // namespace
@@ -357,7 +357,7 @@ Status PwriteLogWriter::fail_write(const Status& cause) {
 
 Status PwriteLogWriter::sync() {
   MutexLock lock(mutex_);
-  KVHOST_ASSERT(!is_syncing_, "the log is synced by one thread at a time");
+  KVHOST_ASSERT(!is_syncing_, "two threads are syncing the log at the same time");
   if (!sync_failure_.is_ok()) return refused(sync_failure_);
   const LogPosition target = end();
   if (durable_ == target) return Status::ok();

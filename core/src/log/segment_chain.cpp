@@ -8,14 +8,14 @@ namespace {
 Status missing(const std::string& directory, uint64_t number, const std::string& who) {
   return {StatusCode::CORRUPTION, directory + ": expected the segment " +
                                       segment_file_name(number) + ", which " + who +
-                                      ", found no such file"};
+                                      ", but the file is missing"};
 }
 
 Status wrong_life(const SegmentReader& successor, const SegmentReader& found) {
   return {StatusCode::CORRUPTION,
           found.path() + ": segment header at offset 24: expected incarnation " +
               std::to_string(successor.header().previous_incarnation) + ", which " +
-              segment_file_name(successor.header().number) + " goes on from, found " +
+              segment_file_name(successor.header().number) + " continues from " +
               std::to_string(found.header().incarnation)};
 }
 
@@ -51,7 +51,7 @@ Result<SegmentChain> open_segment_chain(FileSystem& files, const std::string& di
   while (wanted != 0 && wanted >= from.segment) {
     if (!std::binary_search(numbers.begin(), numbers.end(), wanted)) {
       return missing(directory, wanted,
-                     segment_file_name(chain.back()->header().number) + " goes on from");
+                     segment_file_name(chain.back()->header().number) + " continues from");
     }
     const std::string path = directory + "/" + segment_file_name(wanted);
     KVHOST_TRY_ASSIGN(auto reader, SegmentReader::open(files, path, wanted));

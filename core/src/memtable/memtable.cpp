@@ -19,8 +19,9 @@ std::optional<FoundRecord> visible_record(const Leaf* leaf, SequenceNumber max_s
 }  // namespace
 
 void Memtable::add(const Record& record) {
-  KVHOST_ASSERT(record.type == RecordType::kPut || record.type == RecordType::kTombstone,
-                "a memtable takes puts and tombstones; ranges go through add_range_tombstone()");
+  KVHOST_ASSERT(
+      record.type == RecordType::kPut || record.type == RecordType::kTombstone,
+      "a memtable accepts only puts and tombstones; use add_range_tombstone() for ranges");
   note_sequence(record.sequence);
   index_.insert(record);
   entries_.store(entries() + 1, std::memory_order_relaxed);

@@ -62,7 +62,7 @@ void RadixIterator::seek_for_prev(std::string_view key, SequenceNumber sequence)
 }
 
 void RadixIterator::next() {
-  KVHOST_ASSERT(valid(), "next() of an iterator that is not valid");
+  KVHOST_ASSERT(valid(), "next() was called on an invalid iterator");
   if (const KeyVersion* older = version_->older(); older != nullptr) {
     if (chain_leaf_ == leaf_) ++chain_at_;
     show(older);
@@ -72,7 +72,7 @@ void RadixIterator::next() {
 }
 
 void RadixIterator::next_key() {
-  KVHOST_ASSERT(valid(), "next_key() of an iterator that is not valid");
+  KVHOST_ASSERT(valid(), "next_key() was called on an invalid iterator");
   next_leaf();
   take_newest();
 }
@@ -90,7 +90,7 @@ std::span<const Record> RadixIterator::next_batch() {
 }
 
 void RadixIterator::prev() {
-  KVHOST_ASSERT(valid(), "prev() of an iterator that is not valid");
+  KVHOST_ASSERT(valid(), "prev() was called on an invalid iterator");
   if (chain_leaf_ != leaf_) {
     load_chain();
     chain_at_ = static_cast<std::size_t>(std::find(chain_.begin(), chain_.end(), version_) -

@@ -74,7 +74,7 @@ struct Node48 : Node {
 struct Node256 : Node {
   std::array<TreeSlot, 256> children{};
 };
-static_assert(sizeof(Node4) == 64, "the commonest node fills a cache line");
+static_assert(sizeof(Node4) == 64, "the most common node type must fill one cache line");
 
 // A child and the key byte that leads to it; `byte` is -1 when there is none.
 struct Child {

@@ -7,7 +7,7 @@
 namespace kvhost::engine {
 
 void TombstoneLog::add(const RangeTombstone& tombstone) {
-  KVHOST_ASSERT(tombstone.start < tombstone.end, "a range tombstone covers nothing");
+  KVHOST_ASSERT(tombstone.start < tombstone.end, "a range tombstone has an empty range");
   const Runs* current = runs_.load(std::memory_order_relaxed);
   auto next = current == nullptr ? std::make_unique<Runs>() : std::make_unique<Runs>(*current);
   std::vector<RangeTombstone> merged{tombstone};

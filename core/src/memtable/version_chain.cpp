@@ -22,7 +22,7 @@ KeyVersion::Links KeyVersion::links_over(const KeyVersion* older) {
 
 const KeyVersion* make_version(char* memory, const Record& record, const KeyVersion* older) {
   KVHOST_ASSERT(older == nullptr || older->sequence() < record.sequence,
-                "a memtable takes the versions of a key in ascending order of their numbers");
+                "the versions of a key must be added to a memtable in ascending sequence order");
   KVHOST_ASSERT(record.value.size() <= UINT32_MAX, "a value is longer than 4 GiB");
   uint64_t flags = record.type == RecordType::kPut ? KeyVersion::kIsPut : 0;
   if (older != nullptr) {

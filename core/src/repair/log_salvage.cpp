@@ -40,7 +40,7 @@ class Salvage {
   Result<SalvagedLog> run() {
     KVHOST_TRY_ASSIGN(const bool there, files_.exists(directory_));
     if (!there) {
-      result_.lost.push_back(directory_ + ": expected the log's directory, found none");
+      result_.lost.push_back(directory_ + ": the WAL directory is missing");
       return std::move(result_);
     }
     KVHOST_TRY_ASSIGN(const bool is_sound, recovers());
@@ -100,9 +100,9 @@ class Salvage {
       segments_[number] = std::move(*segment);
     }
     if (segments_.empty() && result_.lost.empty() && start_.from.segment != 0) {
-      result_.lost.push_back("all of the log from " + directory_ + "/" +
-                             segment_file_name(start_.from.segment) +
-                             " on: the MANIFEST says that it begins there, found no such file");
+      result_.lost.push_back(
+          "the whole WAL from " + directory_ + "/" + segment_file_name(start_.from.segment) +
+          " onwards: the MANIFEST says that it starts in this file, which is missing");
     }
     return Status::ok();
   }
@@ -111,7 +111,7 @@ class Salvage {
     const std::string path = directory_ + "/" + segment_file_name(number);
     if (const auto there = files_.exists(path); there && *there) return;  // told already
     result_.lost.push_back("all of " + path + ": " + successor +
-                           " goes on from it, found no such file");
+                           " continues from this file, which is missing");
   }
 
   // Where the next segment says the log left this one; behind it lie bytes that were given up.
@@ -167,9 +167,10 @@ class Salvage {
     if (header.first_sequence <= result_.last_sequence) return Status::ok();
     const SequenceNumber known = std::max(result_.last_sequence, seen_);
     if (result_.was_damaged && header.first_sequence > known + 1) {
-      result_.lost.push_back("sequence numbers " + std::to_string(known + 1) + " to " +
-                             std::to_string(header.first_sequence - 1) +
-                             ": in no record of the log that is whole (or never used)");
+      result_.lost.push_back(
+          "sequence numbers " + std::to_string(known + 1) + " to " +
+          std::to_string(header.first_sequence - 1) +
+          ": not found in any intact WAL record (they may never have been used)");
     }
     result_.last_sequence = newest;
     ++result_.batches;

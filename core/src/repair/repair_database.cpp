@@ -29,7 +29,7 @@ class Repair {
     if (source_.damage.is_ok()) KVHOST_TRY(check_end_of_manifest());
     report_.had_tree = source_.damage.is_ok();
     if (!report_.had_tree) {
-      report_.lost.push_back("the tree of tables: " + source_.damage.message());
+      report_.lost.push_back("the MANIFEST's list of tables: " + source_.damage.message());
     }
     KVHOST_TRY_ASSIGN(versions_, VersionSet::open(files_, target_, {}, null_logger()));
     KVHOST_TRY(report_.had_tree ? keep_tree() : find_tables());
@@ -66,7 +66,8 @@ class Repair {
       const bool is_newer = (*table)->properties().max_sequence > source_.state.last_sequence;
       if (!lacks_tables && !is_newer) continue;
       source_.damage = {StatusCode::CORRUPTION, source_.path + ": expected an edit that adds " +
-                                                    table_name(number) + ", found the end"};
+                                                    table_name(number) +
+                                                    ", found the end of the file"};
       return Status::ok();
     }
     return Status::ok();
@@ -113,10 +114,9 @@ class Repair {
   void lose(const FileMetadata& table, const Status& why) {
     ++report_.tables_lost;
     report_.lost.push_back(describe_lost(table, why));
-    report_.notes.push_back(
-        "keys of the lost table " + table_name(table.number) +
-        ": where an older table holds them, their older values (or keys that had been deleted) are "
-        "visible again");
+    report_.notes.push_back("keys of the lost table " + table_name(table.number) +
+                            ": if an older table holds these keys, their older values are visible "
+                            "again, even if they had been deleted");
   }
 
   // Without a tree: every whole table counts, in no order.
@@ -128,8 +128,8 @@ class Repair {
     for (std::string& line : found_.lost) report_.lost.push_back(std::move(line));
     for (const auto& table : found_.tables) report_.records_kept += table->properties().entries;
     report_.notes.push_back(
-        "the tables were merged by sequence number; tables that a compaction had replaced and not "
-        "yet removed took part, so keys deleted shortly before may be visible again");
+        "all tables were merged by sequence number, including any that a compaction had replaced "
+        "but not yet removed, so recently deleted keys may be visible again");
     return Status::ok();
   }
 
@@ -172,8 +172,9 @@ class Repair {
       edit_.policy_state = state.policy_state;
     }
     if (!state.replication.strategy.empty()) {
-      report_.notes.push_back("this node was a replica (" + state.replication.strategy +
-                              "): after losses take a checkpoint of another node instead");
+      report_.notes.push_back(
+          "this node was a replica (" + state.replication.strategy +
+          "): if data was lost, rebuild it from another node instead of using the repaired copy");
     }
     report_.last_sequence = last;
   }
@@ -263,16 +264,15 @@ Status add_companions(FileSystem& files, const std::vector<std::string>& compani
   for (const std::string& path : companions) {
     if (!report.had_tree) {
       report.lost.push_back(path +
-                            ": left out, as nothing tells any more which of its entries the tables "
-                            "hold; writes that were in it alone are lost");
+                            ": not copied, because it is no longer known which of its entries are "
+                            "in the tables; writes that were only in this log are lost");
       continue;
     }
     if (has_gaps) {
-      report.lost.push_back(
-          path +
-          ": left out, as the tables lack data: a node of a cluster must not come back "
-          "as the member that it was, but be removed and added, empty. On a node that "
-          "stands alone, copy it back from the damaged directory");
+      report.lost.push_back(path +
+                            ": not copied, because the tables have lost data. In a cluster, remove "
+                            "this node and add it again with an empty data directory. On a "
+                            "standalone node, copy this log back from the corrupt directory");
       continue;
     }
     KVHOST_TRY(copy_tree(files, path, target + "/" + path.substr(path.rfind('/') + 1)));
@@ -287,7 +287,7 @@ Result<RepairReport> repair_database(FileSystem& files, const std::string& direc
   KVHOST_TRY(check_is_database(files, directory));
   KVHOST_TRY_ASSIGN(const bool is_taken, files.exists(target));
   if (is_taken) {
-    return Status(StatusCode::CONFLICT, target + " exists already; move it out of the way first");
+    return Status(StatusCode::CONFLICT, target + " already exists; move or remove it first");
   }
   KVHOST_TRY_ASSIGN(const auto lock, files.lock(lock_path(directory)));
   const std::string partial = unfinished_path(target);

@@ -55,12 +55,13 @@ Result<std::shared_ptr<TableReader>> WholeTables::open(const std::string& path,
 Status WholeTables::check(const FileMetadata& table) const {
   const std::string path = table_path(directory_, table.number);
   KVHOST_TRY_ASSIGN(const bool there, files_.exists(path));
-  if (!there) return {StatusCode::CORRUPTION, path + ": expected a table, found no file"};
+  if (!there) return {StatusCode::CORRUPTION, path + ": the table file is missing"};
   KVHOST_TRY_ASSIGN(const auto opened, open(path, table.identity));
   const FileMetadata found =
       FileMetadata::of_table(table.number, opened->properties(), table.created_at_ms);
   if (found == table) return Status::ok();
-  return {StatusCode::CORRUPTION, path + ": the table is not the one that the MANIFEST describes"};
+  return {StatusCode::CORRUPTION,
+          path + ": the table does not match its description in the MANIFEST"};
 }
 
 Result<FoundTables> WholeTables::find_all() const {
@@ -68,7 +69,7 @@ Result<FoundTables> WholeTables::find_all() const {
   const std::string folder = tables_path(directory_);
   KVHOST_TRY_ASSIGN(const bool there, files_.exists(folder));
   if (!there) {
-    found.lost.push_back(folder + ": expected the tables' directory, found none");
+    found.lost.push_back(folder + ": the table directory is missing");
     return found;
   }
   KVHOST_TRY_ASSIGN(const auto names, files_.list(folder));

@@ -25,9 +25,9 @@ Result<BlockBuffer> decompress(std::string_view stored, Codec codec, uint64_t pa
   const uint64_t ratio = codec == Codec::kLz4 ? kMaxLz4Ratio : kMaxZstdRatio;
   const uint64_t limit = std::min(kMaxPayloadBytes, (stored.size() + 1) * ratio);
   if (payload_bytes > limit) {
-    return table_corruption(path, offset,
-                            "block claims more bytes than it can hold: at most " +
-                                expected_found(limit, payload_bytes));
+    return table_corruption(
+        path, offset,
+        "block's uncompressed size is too large: at most " + expected_found(limit, payload_bytes));
   }
   BlockBuffer payload(payload_bytes);
   uint64_t made = 0;
@@ -177,7 +177,7 @@ Result<OpenedBlock> open_block(std::string_view stored, BlockKind kind, uint64_t
   }
   return table_corruption(path, offset,
                           "block has codec " + std::to_string(static_cast<uint8_t>(trailer[0])) +
-                              ", known are 0 (none), 1 (lz4), 2 (zstd)");
+                              "; the supported codecs are 0 (none), 1 (lz4) and 2 (zstd)");
 }
 
 Status table_corruption(const std::string& path, uint64_t offset, const std::string& what) {

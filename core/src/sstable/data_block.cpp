@@ -93,11 +93,12 @@ std::string DataBlock::check(std::string_view bytes) {
   if (!is_one_of(header.sequence_width, {0, 1, 2, 4, 8}) ||
       !is_one_of(header.expiry_width, {0, 1, 2, 4, 8}) || !is_one_of(header.key_width, {0, 2, 4}) ||
       !is_one_of(header.value_width, {0, 2, 4}) || header.types > DataBlockHeader::Types::kColumn) {
-    return "data block has a column width or type that this version does not know";
+    return "data block has a column width or type that this version does not support";
   }
   if (header.entries == 0) return "data block has no entries";
   if (header.block_bytes() != bytes.size()) {
-    return differ("data block's columns do not fill it", bytes.size(), header.block_bytes());
+    return differ("data block's size does not match its columns", bytes.size(),
+                  header.block_bytes());
   }
   const uint64_t n = header.entries;
   if (header.key_width == 0 && n * tail_bytes_of(header.suffix_size) != header.tails_bytes) {
@@ -110,15 +111,15 @@ std::string DataBlock::check(std::string_view bytes) {
   const DataBlock block(bytes);
   if (header.value_width != 0 &&
       !ends_are_sound(block.value_ends_, header.value_width, n, header.values_bytes)) {
-    return "data block's value ends are out of order";
+    return "data block's value offsets are out of order";
   }
   if (header.key_width != 0) {
     if (!ends_are_sound(block.tail_ends_, header.key_width, n, header.tails_bytes)) {
-      return "data block's key ends are out of order";
+      return "data block's key offsets are out of order";
     }
     for (std::size_t i = 0; i < n; ++i) {
       if (tail_bytes_of(block.suffix_size(i)) != block.tail(i).size()) {
-        return "data block's key sizes and key ends disagree at entry " + std::to_string(i);
+        return "data block's key sizes and key offsets disagree at entry " + std::to_string(i);
       }
     }
   }

@@ -11,7 +11,7 @@ namespace kvhost::engine {
 void FenceBuilder::add_block(std::string_view first_key, std::string_view last_key,
                              uint64_t stored_bytes) {
   if (blocks_ > 0) {
-    KVHOST_ASSERT(last_key_ <= first_key, "data blocks came out of order");
+    KVHOST_ASSERT(last_key_ <= first_key, "data blocks were added out of order");
     const bool continues = last_key_ == first_key;
     const std::string_view fence =
         continues ? first_key : first_key.substr(0, shared_prefix(last_key_, first_key) + 1);
@@ -56,7 +56,7 @@ Result<Fences> Fences::load(std::string_view bytes, uint64_t data_end, uint64_t 
       const uint64_t shared = decoder.varint64();
       const std::string_view rest = decoder.length_prefixed();
       if (!decoder.ok() || (shared >> 1) > key.size()) {
-        return damaged("fence " + std::to_string(i) + " shares at most " +
+        return damaged("fence " + std::to_string(i) + " has too long a shared prefix: at most " +
                        expected_found(key.size(), shared >> 1));
       }
       const std::string last = key;
@@ -71,7 +71,7 @@ Result<Fences> Fences::load(std::string_view bytes, uint64_t data_end, uint64_t 
     if (!decoder.ok() || offset > data_end || size > data_end - offset ||
         size < kBlockTrailerBytes) {
       return damaged("block " + std::to_string(i) + " at " + std::to_string(offset) + " of " +
-                     std::to_string(size) + " bytes lies outside of the data, which end at " +
+                     std::to_string(size) + " bytes lies outside the data section, which ends at " +
                      std::to_string(data_end));
     }
     fences.offsets_.push_back(offset);
@@ -83,7 +83,7 @@ Result<Fences> Fences::load(std::string_view bytes, uint64_t data_end, uint64_t 
   }
   uint64_t key_bytes = 0;
   for (const std::string& one : keys) key_bytes += one.size();
-  if (key_bytes > UINT32_MAX) return damaged("keys are longer than 4 GiB together");
+  if (key_bytes > UINT32_MAX) return damaged("the keys exceed 4 GiB in total");
   fences.fences_ = FenceIndex(keys);
   return fences;
 }

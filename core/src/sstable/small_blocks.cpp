@@ -95,12 +95,12 @@ Result<TableProperties> decode_properties(std::string_view payload, uint64_t off
   if (!decoder.finished()) {
     return table_corruption(
         path, offset,
-        "properties end within a value, at byte " + std::to_string(decoder.position()));
+        "the properties block is truncated at byte " + std::to_string(decoder.position()));
   }
   if (numbers.codec > static_cast<uint64_t>(Codec::kZstd)) {
     return table_corruption(path, offset,
-                            "properties name codec " + std::to_string(numbers.codec) +
-                                ", known are 0 (none), 1 (lz4), 2 (zstd)");
+                            "the properties block names codec " + std::to_string(numbers.codec) +
+                                "; the supported codecs are 0 (none), 1 (lz4) and 2 (zstd)");
   }
   properties.codec = static_cast<Codec>(numbers.codec);
   properties.largest_is_exclusive = numbers.largest_is_exclusive != 0;
@@ -137,13 +137,14 @@ Result<std::shared_ptr<const FragmentedRangeTombstones>> decode_range_tombstones
     one.sequence = decoder.varint64();
     if (!decoder.ok() || one.start >= one.end || one.sequence > kMaxSequence) {
       return table_corruption(
-          path, offset, "range tombstone " + std::to_string(i) + " is cut off or covers nothing");
+          path, offset,
+          "range tombstone " + std::to_string(i) + " is truncated or has an empty range");
     }
     tombstones.push_back(one);
   }
   if (!decoder.finished()) {
     return table_corruption(path, offset,
-                            "range tombstones: bytes after the last: " +
+                            "range tombstones: unexpected trailing bytes: " +
                                 expected_found(decoder.position(), payload.size()));
   }
   return FragmentedRangeTombstones::copy_of(tombstones);

@@ -96,27 +96,28 @@ class TableBuilder::Impl {
 };
 
 Status TableBuilder::Impl::add(const Record& record) {
-  KVHOST_ASSERT(file_ != nullptr, "add() after finish()");
+  KVHOST_ASSERT(file_ != nullptr, "add() was called after finish()");
   KVHOST_ASSERT(record.type == RecordType::kPut || record.type == RecordType::kTombstone,
-                "a table takes puts and tombstones; ranges go through add_range_tombstone()");
+                "a table accepts only puts and tombstones; use add_range_tombstone() for ranges");
   KVHOST_ASSERT(record.sequence <= kMaxSequence, "a sequence number is out of bounds");
   KVHOST_TRY(failed_);
   if (record.key.size() + record.value.size() > kMaxRecordBytes) {
     return {StatusCode::TOO_LARGE,
             path_ + ": a record of " + std::to_string(record.key.size() + record.value.size()) +
-                " bytes, a table takes at most " + std::to_string(kMaxRecordBytes)};
+                " bytes exceeds the table format's limit of " + std::to_string(kMaxRecordBytes)};
   }
   const bool is_first = properties_.entries == 0;
   const bool is_new_key = is_first || !is_same_key(record.key, last_key_);
   if (is_new_key) {
-    KVHOST_ASSERT(is_first || compare_keys(last_key_, record.key) < 0, "records came out of order");
+    KVHOST_ASSERT(is_first || compare_keys(last_key_, record.key) < 0,
+                  "records were added out of order");
     last_hash_ = key_hash(record.key);
     filter_.add(last_hash_);
     ++properties_.distinct_keys;
     if (is_first) properties_.smallest_key.assign(record.key);
     last_key_.assign(record.key);
   } else {
-    KVHOST_ASSERT(record.sequence < last_sequence_, "versions of a key came out of order");
+    KVHOST_ASSERT(record.sequence < last_sequence_, "versions of a key were added out of order");
   }
   if (!block_.empty() && must_cut_before(record)) {
     failed_ = write_data_block(false);
@@ -162,7 +163,7 @@ void TableBuilder::Impl::count_sequence(SequenceNumber sequence) {
 }
 
 void TableBuilder::Impl::add_range_tombstone(const RangeTombstone& tombstone) {
-  KVHOST_ASSERT(file_ != nullptr, "add_range_tombstone() after finish()");
+  KVHOST_ASSERT(file_ != nullptr, "add_range_tombstone() was called after finish()");
   KVHOST_ASSERT(tombstone.sequence <= kMaxSequence, "a sequence number is out of bounds");
   if (tombstone.start >= tombstone.end) return;
   tombstones_.push_back(
@@ -183,7 +184,7 @@ Status TableBuilder::Impl::write_data_block(bool is_last) {
   const std::string stored =
       sealer_.seal(payload, BlockKind::kData, options_.codec, offset_, stored_bytes);
   KVHOST_ASSERT(stored_bytes == 0 || stored.size() == stored_bytes,
-                "a data block grew beyond the place that was measured for it");
+                "a data block is larger than the space reserved for it");
   fences_.add_block(first, last, stored.size());
   ++properties_.data_blocks;
   properties_.data_bytes += stored.size();
@@ -233,7 +234,7 @@ void TableBuilder::Impl::note_bounds() {
 
 Result<TableProperties> TableBuilder::Impl::finish() {
   KVHOST_ASSERT(file_ != nullptr, "finish() was called twice");
-  KVHOST_ASSERT(!properties_.empty(), "a table without records and range tombstones was finished");
+  KVHOST_ASSERT(!properties_.empty(), "finish() was called on an empty table");
   KVHOST_TRY(failed_);
   if (!block_.empty()) KVHOST_TRY(write_data_block(true));
   TableFooter footer;

@@ -74,7 +74,7 @@ Result<TableFooter> TableFooter::decode(std::string_view bytes, uint64_t file_si
   };
   if (bytes.substr(kTableFooterBytes - 8) != kFooterMagic) {
     return damaged("no table magic: expected " + std::string(kFooterMagic) +
-                   "; the file is cut off or no table");
+                   "; the file is truncated or is not a table");
   }
   KVHOST_TRY(check_version(load_fixed32(bytes.data() + 96), path));
   const std::string_view summed = bytes.substr(0, kTableFooterBytes - 16);
@@ -89,7 +89,7 @@ Result<TableFooter> TableFooter::decode(std::string_view bytes, uint64_t file_si
     handle->size = decoder.fixed64();
     if (handle->offset > offset || handle->size > offset - handle->offset) {
       return damaged("a block at " + std::to_string(handle->offset) + " of " +
-                     std::to_string(handle->size) + " bytes does not lie before the footer");
+                     std::to_string(handle->size) + " bytes extends into or past the footer");
     }
   }
   footer.identity.high = decoder.fixed64();

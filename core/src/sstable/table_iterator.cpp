@@ -72,7 +72,7 @@ void TableIterator::seek_for_prev(std::string_view key, SequenceNumber sequence)
 }
 
 void TableIterator::next() {
-  KVHOST_ASSERT(valid(), "next() of an iterator that is not valid");
+  KVHOST_ASSERT(valid(), "next() was called on an invalid iterator");
   ++walked_;
   if (entry_ + 1 < block_.entries()) {
     // Near the end of a block the front of the next one is fetched, its slot before.
@@ -107,7 +107,7 @@ std::span<const Record> TableIterator::next_batch() {
 }
 
 void TableIterator::prev() {
-  KVHOST_ASSERT(valid(), "prev() of an iterator that is not valid");
+  KVHOST_ASSERT(valid(), "prev() was called on an invalid iterator");
   if (entry_ > kValuesAhead) block_.prefetch(entry_ - 1 - kValuesAhead);
   if (entry_ == kBlockAhead) table_.prefetch_block(block_index_ - 1);
   if (entry_ > 0) return show(entry_ - 1);

@@ -36,7 +36,7 @@ class Verifier {
       const TableProperties& stated = table_.properties();
       if (one.start < stated.smallest_key || one.end > stated.largest_key) {
         return damaged(table_.footer().range_tombstones.offset,
-                       "a range tombstone lies outside of the table's bounds");
+                       "a range tombstone lies outside the table's key range");
       }
     }
     KVHOST_TRY(check_gaps());
@@ -98,18 +98,20 @@ class Verifier {
       // Keys are in order, so the last one of a block speaks for all.
       if (!is_first && !fences.continues(block) && last_key_ >= fence) {
         return damaged(fences.handle(last_block_).offset,
-                       "block holds a key beyond the next fence");
+                       "block holds a key that the index assigns to the next block");
       }
-      if (record.key < fence) return damaged(offset, "block begins before its fence");
+      if (record.key < fence) return damaged(offset, "block starts before its index key (fence)");
       if (fences.continues(block) != (order == 0))
-        return damaged(offset, "fence is marked wrongly");
+        return damaged(offset, "block's index entry (fence) has a wrong continuation flag");
     }
     const uint64_t hash = key_hash(record.key);
     if (iterator.tag() != key_tag(hash)) {
-      return damaged(offset, "tag of a record: " + expected_found(key_tag(hash), iterator.tag()));
+      return damaged(offset, "wrong key hash tag in a record: " +
+                                 expected_found(key_tag(hash), iterator.tag()));
     }
     if (!table_.filter().may_contain(hash)) {
-      return damaged(table_.footer().filter.offset, "filter lacks a key of the table");
+      return damaged(table_.footer().filter.offset,
+                     "the filter is missing a key that the table holds");
     }
     count(record, hash, /*is_new_key=*/order != 0);
     last_block_ = block;
@@ -164,7 +166,7 @@ class Verifier {
                                  expected_found(one.stated, one.found));
     }
     if (stated.identity != table_.footer().identity) {
-      return damaged(offset, "properties state another file identity: expected " +
+      return damaged(offset, "the properties block has the wrong file identity: expected " +
                                  table_.footer().identity.to_string() + ", found " +
                                  stated.identity.to_string());
     }

@@ -29,7 +29,7 @@ class Replaceable final : public ReplaceableEngine {
         logger_(environment_.logger ? *environment_.logger : null_logger()) {}
   ~Replaceable() override {
     if (const Status closed = close(); !closed.is_ok()) {
-      logger_.log(LogLevel::kError, "the engine's end: " + closed.to_string());
+      logger_.log(LogLevel::kError, "closing the engine failed: " + closed.to_string());
     }
   }
 
@@ -210,7 +210,7 @@ Status Replaceable::replace(const std::string& directory) {
   auto next = open_state(directory, environment);
   if (!next) {
     static_cast<void>(remove_file_tree(files_, directory));
-    return next.error().with_context("the state received");
+    return next.error().with_context("opening the received state");
   }
   watch_durable(*next);
   return switch_to(*next);
@@ -230,8 +230,7 @@ Status Replaceable::switch_to(const HeldStatePointer& next) {
     // Nothing that passes, whatever it was: callers would wait.
     failure_ =
         Status(StatusCode::IO_ERROR, flipped.message())
-            .with_context(
-                "the marker of the active state could not be made durable; restart the node");
+            .with_context("cannot sync the file that marks the active state; restart the node");
     return failure_;
   }
   MutexLock lock(mutex_);
@@ -276,9 +275,10 @@ void Replaceable::remove_retired(const HeldStatePointer& state) {
   const Status removed =
       is_first ? remove_first_state(files_, data_dir_) : remove_file_tree(files_, state->directory);
   if (!removed.is_ok()) {
-    logger_.log(LogLevel::kWarning, state->directory +
-                                        ": a state that was replaced stays until the next start: " +
-                                        removed.to_string());
+    logger_.log(LogLevel::kWarning,
+                state->directory +
+                    ": cannot remove the replaced state; the next start will remove it: " +
+                    removed.to_string());
   }
 }
 

@@ -48,7 +48,8 @@ Result<StateDigest> digest_state(Engine& engine, const Snapshot& snapshot,
     const auto iterator = std::move(iterators[i]);
     for (iterator->seek_to_first(); iterator->valid(); iterator->next()) {
       if (is_over != nullptr && is_over->load(std::memory_order_relaxed)) {
-        return Status(StatusCode::CANCELLED, "the digest was given up: the node stops");
+        return Status(StatusCode::CANCELLED,
+                      "the digest was cancelled because the node is stopping");
       }
       add_record(digest, spaces[i], *iterator, buffer);
     }

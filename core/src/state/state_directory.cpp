@@ -56,8 +56,8 @@ Status remove_other_states(FileSystem& files, const std::string& data_dir,
   KVHOST_TRY_ASSIGN(const std::string now_active, active_state_directory(files, data_dir));
   if (now_active != active) {
     return {StatusCode::LOCKED, data_dir + ": another process has just made " + now_active +
-                                    " the active state, in place of " + active +
-                                    "; nothing was removed; start again"};
+                                    " the active state instead of " + active +
+                                    "; nothing was removed; start the node again"};
   }
   KVHOST_TRY_ASSIGN(const auto names, files.list(data_dir));
   const uint64_t current =
@@ -100,15 +100,13 @@ Status check_state_manifest(const StateManifest& manifest) {
   std::set<std::string_view> seen;
   for (const StateFile& file : manifest.files) {
     if (!is_checkpoint_file(file.name) || !seen.insert(file.name).second) {
-      return {
-          StatusCode::INVALID_ARGUMENT,
-          "manifest of a checkpoint: expected names of a database's files, each once, found \"" +
-              file.name.substr(0, 100) + "\""};
+      return {StatusCode::INVALID_ARGUMENT,
+              "checkpoint manifest: expected unique names of database files, found \"" +
+                  file.name.substr(0, 100) + "\""};
     }
   }
   if (seen.contains(kCurrentName)) return Status::ok();
-  return {StatusCode::INVALID_ARGUMENT,
-          "manifest of a checkpoint: expected a file CURRENT, found none"};
+  return {StatusCode::INVALID_ARGUMENT, "checkpoint manifest: the file CURRENT is missing"};
 }
 
 }  // namespace kvhost::engine

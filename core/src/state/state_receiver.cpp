@@ -35,9 +35,9 @@ class Receiver final : public StateReceiver {
     KVHOST_TRY(remove_strangers(tables_path(incoming_), std::string(kTablesDirectory) + "/"));
     KVHOST_TRY_ASSIGN(const uint64_t free, files_.free_bytes(data_dir_));
     if (missing <= free) return Status::ok();
-    return {StatusCode::NO_SPACE, data_dir_ + ": a state of " + std::to_string(missing) +
-                                      " bytes is to be received, and " + std::to_string(free) +
-                                      " bytes are free"};
+    return {StatusCode::NO_SPACE, data_dir_ + ": receiving the checkpoint needs " +
+                                      std::to_string(missing) + " bytes, but only " +
+                                      std::to_string(free) + " bytes are free"};
   }
 
   std::vector<Wanted> wanted() const override {
@@ -52,16 +52,16 @@ class Receiver final : public StateReceiver {
   Status write(std::string_view name, uint64_t offset, std::string_view bytes) override {
     const auto found = pieces_.find(name);
     if (found == pieces_.end()) {
-      return {StatusCode::INVALID_ARGUMENT, "state being received: no file \"" +
+      return {StatusCode::INVALID_ARGUMENT, "receiving a checkpoint: the file \"" +
                                                 std::string(name.substr(0, 100)) +
-                                                "\" is in its manifest"};
+                                                "\" is not in its manifest"};
     }
     Piece& piece = found->second;
     const uint64_t there = piece.is_complete ? piece.file.bytes : piece.received;
     if (bytes.size() <= there && offset <= there - bytes.size()) return Status::ok();
     if (offset != there || bytes.size() > piece.file.bytes - there) {
       return {StatusCode::INVALID_ARGUMENT,
-              "state being received: " + piece.file.name + ": expected at most " +
+              "receiving a checkpoint: " + piece.file.name + ": expected at most " +
                   std::to_string(piece.file.bytes - there) + " bytes at offset " +
                   std::to_string(there) + ", found " + std::to_string(bytes.size()) +
                   " at offset " + std::to_string(offset)};
@@ -75,10 +75,10 @@ class Receiver final : public StateReceiver {
   Result<std::string> finish() override {
     if (const auto missing = wanted(); !missing.empty()) {
       return Status(StatusCode::INVALID_ARGUMENT,
-                    "state being received: " + missing.front().name + " has " +
+                    "receiving a checkpoint: " + missing.front().name + " has " +
                         std::to_string(missing.front().offset) + " of " +
                         std::to_string(missing.front().bytes) + " bytes; " +
-                        std::to_string(missing.size()) + " files are not complete");
+                        std::to_string(missing.size()) + " files are incomplete");
     }
     KVHOST_TRY(files_.sync_directory(tables_path(incoming_)));
     KVHOST_TRY(files_.sync_directory(incoming_));
@@ -146,7 +146,7 @@ class Receiver final : public StateReceiver {
     KVHOST_TRY(piece.out->close());
     const uint64_t found = piece.checksum->value();
     if (found != piece.file.checksum) {
-      return {StatusCode::CORRUPTION, "state being received: " + piece.file.name +
+      return {StatusCode::CORRUPTION, "receiving a checkpoint: " + piece.file.name +
                                           ": expected checksum " +
                                           std::to_string(piece.file.checksum) + ", found " +
                                           std::to_string(found) + "; send the file again"};

@@ -30,7 +30,7 @@ Status read_records(ManifestReader& reader, ManifestState& into) {
   }
   if (into.records > 0) return Status::ok();
   return damaged(into.path, " at offset " + std::to_string(reader.header().bytes) +
-                                ": expected a first record, found none that is whole");
+                                ": the first record is missing or incomplete");
 }
 
 bool is_damage(const Status& status) {
@@ -50,8 +50,8 @@ Status check_is_database(FileSystem& files, const std::string& directory) {
     }
   }
   return {StatusCode::INVALID_ARGUMENT,
-          directory + ": expected a database, found no CURRENT, MANIFEST or " +
-              std::string(kTablesDirectory) + "; name the data_dir of a node"};
+          directory + ": not a database: found no CURRENT, MANIFEST or " +
+              std::string(kTablesDirectory) + "; give the data_dir of a node"};
 }
 
 Result<ManifestState> read_manifest_state(FileSystem& files, const std::string& directory) {
@@ -64,14 +64,14 @@ Result<ManifestState> read_manifest_state(FileSystem& files, const std::string& 
   };
   const std::string current = current_path(directory);
   KVHOST_TRY_ASSIGN(const bool has_current, files.exists(current));
-  if (!has_current) return finish(current, damaged(current, ": expected a file, found none"));
+  if (!has_current) return finish(current, damaged(current, ": the file is missing"));
   const auto number = read_current(files, directory);
   if (!number) return finish(current, number.error());
   result.path = manifest_path(directory, *number);
   KVHOST_TRY_ASSIGN(const bool has_manifest, files.exists(result.path));
   if (!has_manifest) {
     return finish(current, damaged(current, " names " + manifest_name(*number) +
-                                                ": expected that file, found none"));
+                                                ", but that file is missing"));
   }
   const auto reader = ManifestReader::open(files, result.path);
   if (!reader) return finish(result.path, reader.error());

@@ -67,8 +67,8 @@ class OrderCheck {
     if (is_same_key && record.sequence >= oldest_) {
       return {StatusCode::CORRUPTION,
               "runs are out of order: run " + std::to_string(version_.runs()[newer_run_]->id()) +
-                  " stands before run " + std::to_string(version_.runs()[source.run]->id()) +
-                  ", expected sequence numbers of a key below " + std::to_string(oldest_) +
+                  " is listed before run " + std::to_string(version_.runs()[source.run]->id()) +
+                  ", so a key's sequence numbers there must be below " + std::to_string(oldest_) +
                   ", found " + std::to_string(record.sequence)};
     }
     key_.assign(record.key);

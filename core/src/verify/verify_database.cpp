@@ -69,16 +69,16 @@ class DatabaseVerifier {
     ++report_.tables;
     KVHOST_TRY_ASSIGN(const bool there, files_.exists(path));
     if (!there) {
-      return {StatusCode::CORRUPTION, path + ": expected a table of " +
-                                          std::to_string(stated.bytes) +
-                                          " bytes, as the MANIFEST says; found no file"};
+      return {StatusCode::CORRUPTION,
+              path + ": expected a table of " + std::to_string(stated.bytes) +
+                  " bytes according to the MANIFEST, but the file is missing"};
     }
     KVHOST_TRY_ASSIGN(const uint64_t bytes, files_.file_size(path));
     if (options_.on_file) options_.on_file(path, bytes);
     report_.table_bytes += bytes;
     if (bytes != stated.bytes) {
       return {StatusCode::CORRUPTION, path + ": expected " + std::to_string(stated.bytes) +
-                                          " bytes, as the MANIFEST says; found " +
+                                          " bytes according to the MANIFEST, found " +
                                           std::to_string(bytes)};
     }
     KVHOST_TRY_ASSIGN(const TableReader* const table, tables_.reader(file));
@@ -88,7 +88,7 @@ class DatabaseVerifier {
     if (stated.max_sequence > state.last_sequence) {
       return {StatusCode::CORRUPTION,
               path + ": expected sequence numbers up to " + std::to_string(state.last_sequence) +
-                  ", as the MANIFEST says; found " + std::to_string(stated.max_sequence)};
+                  " according to the MANIFEST, found " + std::to_string(stated.max_sequence)};
     }
     return Status::ok();
   }
@@ -98,7 +98,7 @@ class DatabaseVerifier {
     KVHOST_TRY_ASSIGN(const bool there, files_.exists(path));
     if (!there && state.log_start.segment != 0) {
       return judge(path, {StatusCode::CORRUPTION,
-                          path + ": expected the log, as the MANIFEST says; found no directory"});
+                          path + ": the MANIFEST refers to a WAL, but its directory is missing"});
     }
     if (!there) return Status::ok();
     if (options_.on_file) options_.on_file(path, 0);
@@ -138,9 +138,10 @@ class DatabaseVerifier {
     for (const std::string& name : names) {
       const auto number = parse_table_name(name);
       if (number && live.contains(*number)) continue;
-      report_.notes.push_back(tables + "/" + name +
-                              (number ? ": nothing names this table; the next start removes it"
-                                      : ": not a table's name; it is left alone"));
+      report_.notes.push_back(
+          tables + "/" + name +
+          (number ? ": the MANIFEST does not list this table; the next start will remove it"
+                  : ": not a table file name; the file is ignored"));
     }
     return Status::ok();
   }

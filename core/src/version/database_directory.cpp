@@ -82,16 +82,15 @@ Result<uint64_t> read_current(FileSystem& files, const std::string& directory) {
         return *number;
       }
     }
-    found = std::to_string(text->size()) + " bytes of something else";
+    found = std::to_string(text->size()) + " unrecognized bytes";
   } else if (text.error().code() == StatusCode::TOO_LARGE) {
     found = "more than 64 bytes";
   } else {
     return text.error();
   }
-  return Status(StatusCode::CORRUPTION, path +
-                                            " at offset 0: expected the name of a MANIFEST and a "
-                                            "line end, found " +
-                                            found + "; run `kvctl repair " + directory + "`");
+  return Status(StatusCode::CORRUPTION,
+                path + " at offset 0: expected the name of a MANIFEST and a newline, found " +
+                    found + "; run `kvctl repair " + directory + "`");
 }
 
 Status switch_current(FileSystem& files, const std::string& directory, uint64_t number) {

@@ -21,7 +21,7 @@ Status check(const FileMetadata& file) {
   }
   if (file.tombstones > file.entries || file.ttl_entries > file.entries ||
       file.distinct_keys > file.entries) {
-    return malformed(file.number, "expected no count above that of the entries");
+    return malformed(file.number, "a record count exceeds the total number of entries");
   }
   if (file.min_sequence > file.max_sequence || file.max_sequence > kMaxSequence) {
     return malformed(file.number, "expected sequence numbers in order and below 2^56");
@@ -81,12 +81,12 @@ Result<FileMetadata> decode_file_metadata(Decoder& in) {
   file.created_at_ms = in.varint64();
   const uint8_t codec = in.fixed8();
   file.codec = static_cast<Codec>(codec);
-  if (!in.ok()) return malformed(file.number, "the bytes end early");
+  if (!in.ok()) return malformed(file.number, "the data is truncated");
   if (exclusive > 1) return malformed(file.number, "expected 0 or 1 for the exclusive end");
   if (codec > static_cast<uint8_t>(Codec::kZstd)) {
     return Status(StatusCode::FORMAT_UNSUPPORTED, "table " + std::to_string(file.number) +
                                                       " has codec " + std::to_string(codec) +
-                                                      ", which this program does not know");
+                                                      ", which this version does not support");
   }
   KVHOST_TRY(check(file));
   return file;

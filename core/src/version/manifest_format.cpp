@@ -50,7 +50,7 @@ Result<ManifestHeader> decode_manifest_header(std::string_view bytes, const std:
     return Status(StatusCode::FORMAT_UNSUPPORTED,
                   path + " at offset 8: expected format version 1, found " +
                       std::to_string(header.format) +
-                      "; open it with the program version that wrote it");
+                      "; open it with the version of kvhost that wrote it");
   }
   if (comparator_size > kMaxComparatorName) {
     return damaged(path, 12, "a name of at most 64 bytes", std::to_string(comparator_size));
@@ -59,7 +59,8 @@ Result<ManifestHeader> decode_manifest_header(std::string_view bytes, const std:
   const uint64_t expected = checksum64(bytes.substr(0, in.position()));
   const uint64_t at = in.position();
   const uint64_t found = in.fixed64();
-  if (!in.ok()) return damaged(path, 24, "the comparator's name and a checksum", "the end");
+  if (!in.ok())
+    return damaged(path, 24, "the comparator's name and a checksum", "the end of the file");
   if (found != expected) {
     return damaged(path, at, "the header's checksum " + std::to_string(expected),
                    std::to_string(found));

@@ -46,10 +46,10 @@ Result<std::optional<ManifestReader::Record>> ManifestReader::next() {
     // Where the record would end is unknown. A crash leaves the sector of the length unwritten.
     const uint64_t sector = kManifestSector;
     const uint64_t end = std::min(file_bytes_, (begin + 8 + sector - 1) / sector * sector);
-    return end_at(
-        begin, end,
-        "the check " + std::to_string(wanted) + " of the length " + std::to_string(length),
-        std::to_string(check));
+    return end_at(begin, end,
+                  "the checksum " + std::to_string(wanted) + " for the record length " +
+                      std::to_string(length),
+                  std::to_string(check));
   }
   const uint64_t end = begin + kManifestRecordHeader + length;
   if (end > file_bytes_) {
@@ -81,7 +81,7 @@ Result<std::optional<ManifestReader::Record>> ManifestReader::end_at(uint64_t be
 Status ManifestReader::damaged(uint64_t offset, const std::string& expected,
                                const std::string& found) const {
   return {StatusCode::CORRUPTION, path_ + " at offset " + std::to_string(offset) +
-                                      ": the record is damaged: expected " + expected + ", found " +
+                                      ": the record is corrupt: expected " + expected + ", found " +
                                       found};
 }
 

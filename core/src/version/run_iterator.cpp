@@ -138,7 +138,7 @@ std::unique_ptr<RecordIterator> make_run_iterator(const SortedRunPtr& run, Table
 
 std::unique_ptr<RecordIterator> make_files_iterator(std::vector<TableFilePtr> files,
                                                     TableCache& tables, TableReadOptions options) {
-  KVHOST_ASSERT(!files.empty(), "an iterator over no file");
+  KVHOST_ASSERT(!files.empty(), "a run iterator needs at least one file");
   return std::make_unique<FilesIterator>(
       std::make_shared<const std::vector<TableFilePtr>>(std::move(files)), tables, options);
 }

@@ -36,7 +36,7 @@ Result<std::shared_ptr<TableReader>> TableCache::open(const FileMetadata& metada
       FileMetadata::of_table(metadata.number, reader->properties(), metadata.created_at_ms);
   if (found != metadata) {
     return Status(StatusCode::CORRUPTION,
-                  path + ": the table is not the one that the MANIFEST describes: expected " +
+                  path + ": the table does not match its description in the MANIFEST: expected " +
                       figures(metadata) + "; found " + figures(found));
   }
   return reader;

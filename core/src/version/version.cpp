@@ -25,7 +25,7 @@ FenceIndex index_bounds(const std::vector<TableFilePtr>& files) {
 
 SortedRun::SortedRun(uint64_t id, uint32_t level, std::vector<TableFilePtr> files)
     : id_(id), level_(level), files_(std::move(files)), bounds_(index_bounds(files_)) {
-  KVHOST_ASSERT(!files_.empty(), "a sorted run without files");
+  KVHOST_ASSERT(!files_.empty(), "a sorted run needs at least one file");
   for (const TableFilePtr& file : files_) {
     bytes_ += file->metadata().bytes;
     has_range_deletes_ |= file->metadata().range_deletes > 0;

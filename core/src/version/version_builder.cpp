@@ -51,13 +51,13 @@ class Draft {
   }
 
   Status add_run(const NewRun& run) {
-    if (find(run.id) != nullptr) return broken(run_text(run.id) + " is made twice");
+    if (find(run.id) != nullptr) return broken(run_text(run.id) + " is created twice");
     if (run.id == 0 || run.id == NewRun::kFront) {
-      return broken(run_text(run.id) + " has a number that means something else");
+      return broken(run_text(run.id) + " has a reserved id");
     }
     if (run.level > kMaxLevel) {
       return broken(run_text(run.id) + " has level " + std::to_string(run.level) +
-                    "; the highest is " + std::to_string(kMaxLevel));
+                    ", but the maximum is " + std::to_string(kMaxLevel));
     }
     auto at = runs_.begin();
     if (run.before_run == NewRun::kBack) {
@@ -101,9 +101,9 @@ class Draft {
     std::vector<SortedRunPtr> runs;
     for (DraftRun& run : runs_) {
       if (!runs.empty() && runs.back()->level() > run.level) {
-        return broken("level labels fall from " + std::to_string(runs.back()->level()) + " of " +
-                      run_text(runs.back()->id()) + " to " + std::to_string(run.level) + " of " +
-                      run_text(run.id));
+        return broken("run levels must not decrease, but go from level " +
+                      std::to_string(runs.back()->level()) + " of " + run_text(runs.back()->id()) +
+                      " to level " + std::to_string(run.level) + " of " + run_text(run.id));
       }
       if (run.untouched == nullptr) {
         KVHOST_TRY(sort_and_check(run));
@@ -130,7 +130,8 @@ class Draft {
     for (std::size_t i = 0; i < run.files.size(); ++i) {
       const KeyRange& range = run.files[i]->range();
       if (range.ends_before(range.smallest)) {
-        return broken(file_text(run.files[i]->number()) + " ends before it begins");
+        return broken(file_text(run.files[i]->number()) +
+                      " has a largest key that is before its smallest key");
       }
       if (i > 0 && run.files[i - 1]->range().overlaps(range)) {
         return broken(file_text(run.files[i - 1]->number()) + " and " +

@@ -92,11 +92,11 @@ Status decode_field(EditField field, Decoder& in, VersionEdit& edit) {
     default:
       return {StatusCode::FORMAT_UNSUPPORTED,
               "field " + std::to_string(static_cast<uint64_t>(field)) +
-                  " is not known to this program and may not be skipped"};
+                  " is required, but this version does not support it"};
   }
-  if (!in.ok()) return malformed(field, "the bytes end early");
+  if (!in.ok()) return malformed(field, "the data is truncated");
   if (!in.finished()) {
-    return malformed(field, std::to_string(in.remaining()) + " bytes are left over");
+    return malformed(field, std::to_string(in.remaining()) + " unexpected trailing bytes");
   }
   return {};
 }
@@ -129,13 +129,13 @@ Result<VersionEdit> VersionEdit::decode(std::string_view bytes) {
     const std::string_view body = in.length_prefixed();
     if (!in.ok()) {
       return Status(StatusCode::CORRUPTION,
-                    "the field at byte " + std::to_string(at) + " of the edit ends early");
+                    "the field at byte " + std::to_string(at) + " of the edit is truncated");
     }
     if (number >= kSkippableFields) continue;
     Decoder field(body);
     KVHOST_TRY(decode_field(static_cast<EditField>(number), field, edit));
   }
-  if (!in.ok()) return Status(StatusCode::CORRUPTION, "the edit ends early");
+  if (!in.ok()) return Status(StatusCode::CORRUPTION, "the edit is truncated");
   KVHOST_TRY(check_limits(edit));
   return edit;
 }

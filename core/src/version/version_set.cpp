@@ -49,7 +49,7 @@ Result<VersionPtr> VersionSet::log_and_apply(const EditMaker& make_edit) {
   edit.next_file_number = next_file_number_.load();
   edit.next_run_id = next_run_id_.load();
   Result<AppliedEdit> applied = apply_edit(*base, edit, obsolete_files_);
-  if (!applied) return applied.error().with_context("an edit of the tree was refused");
+  if (!applied) return applied.error().with_context("a change to the LSM tree was rejected");
 
   if (const Status added = append(edit.encode()); !added.is_ok()) {
     // Until the next MANIFEST is whole, nobody knows whether this one names its tables.
@@ -82,7 +82,7 @@ void VersionSet::publish(VersionPtr version, const VersionEdit& edit) {
 
 Status VersionSet::remember_failure(Status failure) {
   logger_.log(LogLevel::kError,
-              "the MANIFEST cannot be written, the tree stays as it is: " + failure.to_string());
+              "cannot write the MANIFEST, so the LSM tree is unchanged: " + failure.to_string());
   const MutexLock lock(current_mutex_);
   failure_ = failure.with_context("the MANIFEST cannot be written");
   return failure_;
@@ -102,8 +102,7 @@ Status VersionSet::switch_manifest() {
   if (!fresh) {
     // The old one is still good, unless it was its failure that brought us here.
     static_cast<void>(files_.remove(manifest_path(directory_, number)));
-    logger_.log(LogLevel::kWarning,
-                "a fresh MANIFEST could not be made: " + fresh.error().to_string());
+    logger_.log(LogLevel::kWarning, "cannot create a new MANIFEST: " + fresh.error().to_string());
     return manifest_ != nullptr && status().is_ok() ? Status::ok() : fresh.error();
   }
   if (Status switched = switch_current(files_, directory_, number); !switched.is_ok()) {
@@ -116,8 +115,9 @@ Status VersionSet::switch_manifest() {
   if (old_number != 0) {
     const Status removed = files_.remove(manifest_path(directory_, old_number));
     if (!removed.is_ok()) {
-      logger_.log(LogLevel::kWarning,
-                  "an old MANIFEST stays until the next start: " + removed.to_string());
+      logger_.log(
+          LogLevel::kWarning,
+          "cannot remove an old MANIFEST; the next start will remove it: " + removed.to_string());
     }
   }
   return {};
@@ -145,7 +145,8 @@ void VersionSet::remove_obsolete_files() {
     const Result<bool> is_there = files_.exists(path);
     if (is_there && !*is_there) continue;
     if (const Status removed = files_.remove(path); !removed.is_ok()) {
-      logger_.log(LogLevel::kWarning, "an obsolete table stays for now: " + removed.to_string());
+      logger_.log(LogLevel::kWarning,
+                  "cannot remove an obsolete table yet: " + removed.to_string());
       obsolete_files_->add(number);
     }
   }

@@ -43,7 +43,7 @@ Result<std::unique_ptr<VersionSet>> VersionSet::open(FileSystem& files, std::str
 Status VersionSet::start_new() {
   KVHOST_TRY(check_fit_for_creation(files_, directory_));
   KVHOST_TRY(make_subdirectories(files_, directory_));
-  logger_.log(LogLevel::kInfo, "made a new database in " + directory_);
+  logger_.log(LogLevel::kInfo, "created a new database in " + directory_);
   return {};
 }
 
@@ -53,7 +53,7 @@ Status VersionSet::recover() {
   KVHOST_TRY_ASSIGN(const bool there, files_.exists(path));
   if (!there) {
     return {StatusCode::CORRUPTION, current_path(directory_) + " names " + manifest_name(number) +
-                                        ": expected that file, found none; run `kvctl repair " +
+                                        ", but that file is missing; run `kvctl repair " +
                                         directory_ + "`"};
   }
   {
@@ -94,11 +94,11 @@ Status VersionSet::replay(const std::string& manifest) {
   if (records == 0) {
     return {StatusCode::CORRUPTION, manifest + " at offset " +
                                         std::to_string(reader->header().bytes) +
-                                        ": expected a first record, found none that is whole"};
+                                        ": the first record is missing or incomplete"};
   }
   if (reader->torn_bytes() > 0) {
-    logger_.log(LogLevel::kInfo, manifest + ": dropped " + std::to_string(reader->torn_bytes()) +
-                                     " bytes of an edit that a crash cut short");
+    logger_.log(LogLevel::kInfo, manifest + ": discarded " + std::to_string(reader->torn_bytes()) +
+                                     " bytes of an edit that was interrupted by a crash");
   }
   const VersionState state = this->state();
   raise_file_number(state.next_file_number - 1);
@@ -137,13 +137,14 @@ Status VersionSet::check_tables() const {
       const std::string path = table_path(directory_, file->number());
       const uint64_t expected = file->metadata().bytes;
       if (!present.contains(table_name(file->number()))) {
-        return {StatusCode::CORRUPTION, path + ": expected a table of " + std::to_string(expected) +
-                                            " bytes, as the MANIFEST says; found no file"};
+        return {StatusCode::CORRUPTION,
+                path + ": expected a table of " + std::to_string(expected) +
+                    " bytes according to the MANIFEST, but the file is missing"};
       }
       KVHOST_TRY_ASSIGN(const uint64_t found, files_.file_size(path));
       if (found != expected) {
         return {StatusCode::CORRUPTION, path + ": expected " + std::to_string(expected) +
-                                            " bytes, as the MANIFEST says; found " +
+                                            " bytes according to the MANIFEST, found " +
                                             std::to_string(found)};
       }
     }
@@ -160,8 +161,8 @@ void VersionSet::remove_orphans() {
   const auto remove = [this](const std::string& path) {
     const Status removed = files_.remove(path);
     logger_.log(removed.is_ok() ? LogLevel::kInfo : LogLevel::kWarning,
-                removed.is_ok() ? "removed " + path + ", which nothing names"
-                                : "could not remove what nothing names: " + removed.to_string());
+                removed.is_ok() ? "removed " + path + ", which is no longer referenced"
+                                : "cannot remove an unreferenced file: " + removed.to_string());
   };
   if (const auto names = files_.list(tables_path(directory_))) {
     for (const std::string& name : *names) {

@@ -198,7 +198,7 @@ class Engine {
   virtual Status checkpoint(const std::string& directory) = 0;
   // Reads and checks every table beside everything else; damage is a finding, not an error.
   virtual Result<ScrubReport> scrub(const ScrubOptions&) {
-    return Status(StatusCode::NOT_SUPPORTED, "this engine has no scrub");
+    return Status(StatusCode::NOT_SUPPORTED, "this engine does not support scrubbing");
   }
 
   // OK, or why writes are refused.
