@@ -36,7 +36,7 @@ int main(int argc, char** argv) {
     return kvhost::host::run_program(std::vector<std::string>(argv + 1, argv + argc), std::cout,
                                      std::cerr);
   } catch (const std::exception& thrown) {
-    std::cerr << "kvhost: internal fault: " << thrown.what() << "\n";
+    std::cerr << "kvhost: internal error: " << thrown.what() << "\n";
   }
   return kvhost::status_info(kvhost::StatusCode::INTERNAL).kvhost_exit;
 }

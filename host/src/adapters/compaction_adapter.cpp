@@ -73,27 +73,27 @@ class AbiTree {
 
 std::string check_job(const kvh_job& raw) {
   if (!KVH_COVERS(&raw, kvh_job, reason)) {
-    return "its size is " + std::to_string(raw.size) + " bytes, at least " +
-           std::to_string(offsetof(kvh_job, reason) + sizeof(kvh_bytes)) + " are needed";
+    return "the struct size is " + std::to_string(raw.size) + " bytes, at least " +
+           std::to_string(offsetof(kvh_job, reason) + sizeof(kvh_bytes)) + " are required";
   }
   if (raw.type < KVH_JOB_MERGE || raw.type > KVH_JOB_REWRITE_BLOBS) {
     return "unknown type " + std::to_string(raw.type);
   }
   if (raw.codec > KVH_CODEC_ZSTD) return "unknown codec " + std::to_string(raw.codec);
-  if (raw.input_count == 0 || raw.inputs == nullptr) return "it names no input";
+  if (raw.input_count == 0 || raw.inputs == nullptr) return "it has no input files";
   if (raw.input_count > kMaxInputsPerJob) {
     return std::to_string(raw.input_count) + " inputs, at most " +
            std::to_string(kMaxInputsPerJob) + " are allowed";
   }
   if (raw.policy_state.size > KVH_MAX_POLICY_STATE) {
     return "policy_state of " + std::to_string(raw.policy_state.size) + " bytes, at most " +
-           std::to_string(KVH_MAX_POLICY_STATE) + " are kept";
+           std::to_string(KVH_MAX_POLICY_STATE) + " are allowed";
   }
   for (const kvh_bytes& text : {raw.clip_start, raw.clip_end, raw.reason, raw.policy_state}) {
     if (text.size > kMaxJobTextBytes) {
-      return "a clip bound or reason of " + std::to_string(text.size) + " bytes";
+      return "a clip bound or the reason is too long: " + std::to_string(text.size) + " bytes";
     }
-    if (text.size != 0 && text.data == nullptr) return "a length without bytes";
+    if (text.size != 0 && text.data == nullptr) return "a string has a length but a null pointer";
   }
   return {};
 }
@@ -126,7 +126,7 @@ struct Collector {
     return detail::guarded(nullptr, "plan", [&]() -> int32_t {
       auto& mine = *static_cast<Collector*>(ctx);
       if (!mine.fault.empty()) return 1;
-      std::string why = raw == nullptr ? "it is null" : check_job(*raw);
+      std::string why = raw == nullptr ? "the job pointer is null" : check_job(*raw);
       if (why.empty() && mine.plan.jobs.size() >= kMaxJobsPerPlan) {
         why = "more than " + std::to_string(kMaxJobsPerPlan) + " jobs in one plan";
       }

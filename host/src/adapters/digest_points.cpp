@@ -24,9 +24,9 @@ Result<std::unique_ptr<engine::Snapshot>> DigestPoints::snapshot_at(
   const std::string words =
       "digest at index " + std::to_string(index) + ": the state is at index " + std::to_string(now);
   if (wish.is_past || now > index) {
-    return Status(StatusCode::COMPACTED, words + " already; ask for a later one");
+    return Status(StatusCode::COMPACTED, words + " already; request a later index");
   }
-  return Status(StatusCode::DEADLINE_EXCEEDED, words + " and does not move on");
+  return Status(StatusCode::DEADLINE_EXCEEDED, words + " and is not advancing");
 }
 
 uint64_t DigestPoints::begin(uint64_t first, uint64_t count) {

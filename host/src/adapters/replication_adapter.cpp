@@ -34,9 +34,9 @@ WriteOutcome outcome_of(const std::string& strategy, Status status, const kvh_re
   if (result == nullptr || is_readable(*result)) return WriteOutcome::of(std::move(status), result);
   if (!status.is_ok()) return WriteOutcome::of(std::move(status));
   return WriteOutcome::of(
-      Status(StatusCode::OUTCOME_UNKNOWN, "replication strategy " + strategy +
-                                              ": the result of a write cannot be read, its sizes "
-                                              "are wrong; this is a bug of the plugin"));
+      Status(StatusCode::OUTCOME_UNKNOWN,
+             "replication strategy " + strategy +
+                 ": the result of a write has invalid sizes; this is a bug in the plugin"));
 }
 
 // A client that is sent elsewhere is told where, whatever the strategy's own words are.
@@ -87,7 +87,7 @@ struct Proposal {
   void finish(const Status& status) {
     const Status told = status.is_ok() ? Status(StatusCode::OUTCOME_UNKNOWN,
                                                 "the replication strategy " + strategy +
-                                                    " completed a proposal without its result")
+                                                    " completed a proposal without a result")
                                        : with_leader(adapter, status);
     for (Proposed& write : writes) {
       if (!write.done) continue;
@@ -127,9 +127,9 @@ struct Barrier {
       return mine->done(with_leader(mine->adapter, status));
     }
     if (!mine->granted) {
-      return mine->done(
-          Status(StatusCode::PLUGIN_ERROR, "the replication strategy " + mine->strategy +
-                                               " granted a read without saying from which index"));
+      return mine->done(Status(
+          StatusCode::PLUGIN_ERROR,
+          "the replication strategy " + mine->strategy + " granted a read without a read index"));
     }
     const uint64_t index = mine->granted->index;
     StateMachine& state = mine->machine;
@@ -207,7 +207,7 @@ void ReplicationAdapter::stopped() {
   state_machine_->detach();
   // What a faulty strategy has never ended. What it ends from now on reaches nobody.
   const std::string words =
-      "the replication strategy " + name_ + " has stopped without ending this";
+      "the replication strategy " + name_ + " stopped before completing this request";
   const Status lost{StatusCode::OUTCOME_UNKNOWN, words};
   for (auto& call : OpenCalls<Proposal>::instance().take_all_of(calls_.get())) call->finish(lost);
   for (auto& call : OpenCalls<Barrier>::instance().take_all_of(calls_.get())) {

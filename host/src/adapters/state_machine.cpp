@@ -90,8 +90,8 @@ int32_t StateMachine::apply(const kvh_position& first, const kvh_ordered_batch* 
                             kvh_error* error) {
   if (count != 0 && (batches == nullptr || stride < KVH_SIZE_TO(kvh_ordered_batch, bytes))) {
     return detail::write_error(error, KVH_INVALID_ARGUMENT,
-                               "state_machine.apply: no array of batches, or a stride below the "
-                               "size of kvh_ordered_batch");
+                               "state_machine.apply: the batch array is null, or its stride is "
+                               "smaller than kvh_ordered_batch");
   }
   std::vector<engine::OrderedBatch> ordered;
   ordered.reserve(count);

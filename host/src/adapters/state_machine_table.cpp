@@ -29,7 +29,8 @@ void StateMachine::fill_table() {
                     uint64_t count, uint64_t stride, kvh_results_sink sink,
                     kvh_error* error) noexcept -> int32_t {
     if (first == nullptr) {
-      return detail::write_error(error, KVH_INVALID_ARGUMENT, "state_machine.apply: no position");
+      return detail::write_error(error, KVH_INVALID_ARGUMENT,
+                                 "state_machine.apply: the position is missing");
     }
     try {
       return of(self).apply(*first, batches, count, stride, sink, error);

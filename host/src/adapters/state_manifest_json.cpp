@@ -13,7 +13,7 @@ constexpr uint64_t kFormat = 1;
 constexpr std::size_t kChecksumDigits = 16;
 
 Status malformed(const std::string& what) {
-  return {StatusCode::INVALID_ARGUMENT, "manifest of a checkpoint: " + what};
+  return {StatusCode::INVALID_ARGUMENT, "checkpoint manifest: " + what};
 }
 
 std::string hex(uint64_t value) {
@@ -78,7 +78,7 @@ Result<engine::StateManifest> manifest_from_json(std::string_view given) {
   KVHOST_TRY_ASSIGN(const uint64_t format, number(object, "format"));
   if (format != kFormat) {
     return malformed("expected format 1, found " + std::to_string(format) +
-                     "; upgrade the node that is behind");
+                     "; upgrade the node that runs the older version");
   }
   engine::StateManifest manifest;
   KVHOST_TRY_ASSIGN(manifest.position.strategy, text(object, "strategy"));

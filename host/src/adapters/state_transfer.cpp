@@ -15,7 +15,7 @@ constexpr uint64_t kMaxPieceBytes = uint64_t{1} << 20;
 
 Status no_handle(const char* what, uint64_t handle) {
   return {StatusCode::INVALID_ARGUMENT,
-          std::to_string(handle) + " is no handle of an open " + what};
+          std::to_string(handle) + " is not the handle of an open " + what};
 }
 
 void remove_directory(const std::string& directory) {
@@ -119,12 +119,13 @@ Result<uint64_t> StateTransfer::begin_install(std::string_view text) {
   KVHOST_TRY_ASSIGN(auto manifest, manifest_from_json(text));
   if (manifest.position.strategy != strategy_) {
     return Status(StatusCode::INVALID_ARGUMENT,
-                  "install_begin: expected a checkpoint made under the strategy " + strategy_ +
-                      ", found one of \"" + manifest.position.strategy.substr(0, 100) + "\"");
+                  "install_begin: expected a checkpoint created by the strategy " + strategy_ +
+                      ", found one created by \"" + manifest.position.strategy.substr(0, 100) +
+                      "\"");
   }
   const std::lock_guard lock(mutex_);
   if (install_ != 0) {
-    return Status(StatusCode::CONFLICT, "install_begin: another install is under way");
+    return Status(StatusCode::CONFLICT, "install_begin: another install is in progress");
   }
   KVHOST_TRY_ASSIGN(
       receiver_, engine::StateReceiver::begin(*place_.files, place_.data_dir, std::move(manifest)));

@@ -1,5 +1,6 @@
 #include "config/address.hpp"
 
+#include <algorithm>
 #include <charconv>
 
 namespace kvhost::host {
@@ -11,7 +12,7 @@ Result<uint16_t> parse_port(std::string_view text) {
   unsigned port = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
   if (text.empty() || error != std::errc() || end != text.data() + text.size() || port > 65535) {
-    return wrong("\"" + std::string(text) + "\" is no port between 0 and 65535");
+    return wrong("\"" + std::string(text) + "\" is not a port number from 0 to 65535");
   }
   return static_cast<uint16_t>(port);
 }
@@ -19,6 +20,11 @@ Result<uint16_t> parse_port(std::string_view text) {
 bool is_host_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
          c == '-' || c == '_';
+}
+
+// An IPv6 address either has eight groups or abbreviates some with "::".
+bool resembles_ipv6(std::string_view text) {
+  return text.find("::") != std::string_view::npos || std::ranges::count(text, ':') >= 7;
 }
 
 bool is_dotted_quad_of_127(std::string_view host) {
@@ -46,17 +52,21 @@ bool Address::is_loopback() const {
 }
 
 Result<Address> parse_address(std::string_view text) {
+  if (const auto scheme = text.find("://"); scheme != std::string_view::npos) {
+    return wrong("an address is HOST:PORT, not a URL; remove \"" +
+                 std::string(text.substr(0, scheme + 3)) + "\"");
+  }
   Address address;
   if (text.starts_with('[')) {
     const auto close = text.find(']');
     if (close == std::string_view::npos) return wrong("the \"]\" is missing");
     address.host = text.substr(1, close - 1);
     if (address.host.find(':') == std::string::npos) {
-      return wrong("what stands in [ ] is no IPv6 address");
+      return wrong("invalid IPv6 address in brackets");
     }
     for (const char c : address.host) {
       if (!is_host_character(c) && c != ':' && c != '%') {
-        return wrong("what stands in [ ] is no IPv6 address");
+        return wrong("invalid IPv6 address in brackets");
       }
     }
     text.remove_prefix(close + 1);
@@ -67,10 +77,12 @@ Result<Address> parse_address(std::string_view text) {
     if (colon == std::string_view::npos) return wrong("the port is missing");
     const auto host = text.substr(0, colon);
     if (host.find(':') != std::string_view::npos) {
-      return wrong("an IPv6 address is written in brackets: \"[" + std::string(host) + "]:PORT\"");
+      if (!resembles_ipv6(text)) return wrong("it has more than one \":\"");
+      return wrong("an IPv6 address must be in brackets: \"[" + std::string(host) + "]:PORT\"");
     }
     for (const char c : host) {
-      if (!is_host_character(c)) return wrong("\"" + std::string(host) + "\" is no host name");
+      if (!is_host_character(c))
+        return wrong("\"" + std::string(host) + "\" is not a valid host name");
     }
     address.host = host.empty() ? "0.0.0.0" : std::string(host);
     text.remove_prefix(colon + 1);

@@ -159,7 +159,7 @@ Result<ConfigValue> parse_config_text(std::string_view text, std::string_view so
   if (const uint32_t line = too_deep_line(text); line != 0) {
     const SourcePlace place{source, line, 0, false};
     return Status(StatusCode::CONFIG_ERROR,
-                  place.to_string() + ": a key of more than 1000 parts; expected section.key");
+                  place.to_string() + ": a key has more than 1000 parts; expected section.key");
   }
   toml::parse_result parsed;
   try {
@@ -167,13 +167,13 @@ Result<ConfigValue> parse_config_text(std::string_view text, std::string_view so
   } catch (const ParserSurprise&) {
     const SourcePlace place{source, surprising_line(text), 0, false};
     return Status(StatusCode::CONFIG_ERROR,
-                  place.to_string() + ": this is no valid TOML: expected key = value or [section]");
+                  place.to_string() + ": invalid TOML: expected key = value or [section]");
   }
   if (!parsed) {
     const auto& error = parsed.error();
     const SourcePlace place = place_of(error.source(), source);
-    return Status(StatusCode::CONFIG_ERROR, place.to_string() + ": this is no valid TOML: " +
-                                                std::string(error.description()));
+    return Status(StatusCode::CONFIG_ERROR,
+                  place.to_string() + ": invalid TOML: " + std::string(error.description()));
   }
   return convert(parsed.table(), source);
 }
@@ -183,20 +183,20 @@ Result<ConfigValue> read_config_file(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   if (!file) {
     return Status(StatusCode::CONFIG_ERROR,
-                  path + ": the configuration file cannot be opened: " + std::strerror(errno) +
-                      ". Give the path of a node.toml to --config, or leave --config away for the "
-                      "built-in default");
+                  path + ": cannot open the configuration file: " + std::strerror(errno) +
+                      ". Pass the path of a node.toml to --config, or omit --config to use the "
+                      "built-in defaults");
   }
   std::string text(kLargest + 1, '\0');
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (file.bad() || (file.fail() && !file.eof())) {
     return Status(StatusCode::CONFIG_ERROR,
-                  path + ": the configuration file cannot be read: " + std::strerror(errno));
+                  path + ": cannot read the configuration file: " + std::strerror(errno));
   }
   text.resize(static_cast<std::size_t>(file.gcount()));
   if (text.size() > kLargest) {
     return Status(StatusCode::CONFIG_ERROR,
-                  path + ": the file is larger than 4 MiB; a node's configuration is not");
+                  path + ": the configuration file exceeds the limit of 4 MiB");
   }
   return parse_config_text(text, path);
 }

@@ -77,7 +77,7 @@ std::string component_options_page(std::string_view name, std::string_view kind,
 
 std::string default_config_page(const NodeSettings& settings,
                                 const std::vector<ComponentPage>& components) {
-  std::string page = "# A configuration of kvhost: every option with its default.\n";
+  std::string page = "# kvhost configuration, showing every option with its default value.\n";
   for (const auto& section : host_sections()) {
     page += "\n";
     append_comment(page, section.doc);

@@ -18,66 +18,76 @@ constexpr Option with_default(Option option, std::string_view text) {
 }
 
 constexpr auto kNodeOptions = kvhost::options(
-    kvhost::string("id", "node1").doc("this node's name among its peers, and in logs"),
+    kvhost::string("id", "node1").doc("the name of this node in the cluster and in logs"),
     kvhost::file_path("data_dir", "./data")
-        .doc("where the data lies; relative paths are relative to this file"),
-    kvhost::file_path("backup_dir", "./backups").doc("where checkpoints and backups go"),
+        .doc("the data directory; a relative path is resolved against this file's directory"),
+    kvhost::file_path("backup_dir", "./backups").doc("the directory for checkpoints and backups"),
     with_default(kvhost::strings("plugin_path"), "/usr/lib/kvhost/plugins")
-        .doc("directories of plugins, searched beside the program's own ../lib/kvhost/plugins"),
+        .doc("directories to search for plugins, in addition to ../lib/kvhost/plugins relative to "
+             "the program"),
     kvhost::duration("request_timeout", "5s")
         .min("1ms")
         .max("1h")
-        .doc("a request without a deadline of its own gets this one"),
+        .doc("the timeout for requests that do not specify their own"),
     kvhost::duration("drain_timeout", "10s")
         .min("0s")
         .max("1h")
         .reloadable()
-        .doc("how long SIGTERM waits for requests under way"),
-    kvhost::integer("io_threads", 2).min(1).max(256).doc("I/O threads of all transports together"),
+        .doc("how long shutdown (SIGTERM) waits for requests in flight"),
+    kvhost::integer("io_threads", 2)
+        .min(1)
+        .max(256)
+        .doc("the number of I/O threads shared by all transports"),
     kvhost::choice("log_level", "info", "debug", "info", "warning", "error")
         .reloadable()
-        .doc("the least important lines that are logged"),
-    kvhost::choice("log_format", "text", "text", "json").doc("how lines are written to stderr"));
+        .doc("the lowest severity that is logged"),
+    kvhost::choice("log_format", "text", "text", "json")
+        .doc("the format of the log lines written to stderr"));
 
 constexpr auto kEngineOptions = kvhost::options(
     kvhost::size("memory", "1GiB")
         .min("16MiB")
         .max("16TiB")
-        .doc("one budget for memtables, block cache, filters and fences"),
+        .doc("the total memory budget for memtables, the block cache, filters and block indexes"),
     kvhost::size("memtable_size", "64MiB")
         .min("1MiB")
         .max("4GiB")
-        .doc(
-            "a memtable of this size is written to a table; at most half of memory (when it is not "
-            "given: a quarter of memory, if that is less)"),
+        .doc("the size at which a memtable is flushed to a table; at most half of `memory`. If not "
+             "set, it is capped at a quarter of `memory`"),
     kvhost::choice("wal_sync", "always", "always", "interval", "never")
-        .doc("when a write is durable: before it is acknowledged, at most wal_sync_interval later, "
-             "or when the kernel likes; ignored where the replication strategy keeps the log"),
+        .doc("when the WAL is synced to disk: before a write is acknowledged (always), within "
+             "wal_sync_interval (interval), or whenever the kernel decides (never). Ignored if the "
+             "replication strategy keeps its own log"),
     kvhost::duration("wal_sync_interval", "10ms")
         .min("1ms")
         .max("1h")
-        .doc("the longest time that an acknowledged write waits for its sync (wal_sync = "
-             "\"interval\")"),
+        .doc("with wal_sync = \"interval\", the longest time that an acknowledged write stays "
+             "unsynced"),
     kvhost::size("wal_segment_size", "64MiB")
         .min("1MiB")
         .max("4GiB")
-        .doc("the size of one file of the log, allocated ahead"),
-    kvhost::choice("compression", "lz4", "none", "lz4", "zstd").doc("of blocks in tables"),
-    kvhost::integer("compaction_workers", 1).min(1).max(64).doc("compactions at the same time"),
-    kvhost::size("max_key_size", "64KiB").min("1B").max("1MiB").doc("longer keys are refused"),
+        .doc("the size of each preallocated WAL file"),
+    kvhost::choice("compression", "lz4", "none", "lz4", "zstd")
+        .doc("the compression algorithm for table blocks"),
+    kvhost::integer("compaction_workers", 1)
+        .min(1)
+        .max(64)
+        .doc("the number of compactions that can run concurrently"),
+    kvhost::size("max_key_size", "64KiB").min("1B").max("1MiB").doc("the maximum size of a key"),
     kvhost::size("max_value_size", "64MiB")
         .min("1B")
         .max("512MiB")
-        .doc("larger values are refused"));
+        .doc("the maximum size of a value"));
 
-constexpr auto kSecurityOptions = kvhost::options(
-    kvhost::boolean("allow_insecure", false)
-        .doc("allows listening beyond this machine although nobody is asked for credentials"));
+constexpr auto kSecurityOptions =
+    kvhost::options(kvhost::boolean("allow_insecure", false)
+                        .doc("allow listening on addresses that other machines can reach, even "
+                             "though clients are not authenticated"));
 
-constexpr auto kCompactionOptions = kvhost::options(
-    kvhost::boolean("allow_lossy_drop", false)
-        .doc("the owner of the data allows policies to drop live data, the oldest first, to stay "
-             "within a size (time-window: max_size)"));
+constexpr auto kCompactionOptions =
+    kvhost::options(kvhost::boolean("allow_lossy_drop", false)
+                        .doc("allow a compaction policy to delete live data, oldest first, to stay "
+                             "within a size limit such as max_size of time-window"));
 
 template <std::size_t N>
 Schema make_schema(const char* name, const OptionList<N>& options) {
@@ -106,11 +116,12 @@ SectionSchema make_section(const char* name, const char* doc, const OptionList<N
 
 const std::vector<SectionSchema>& host_sections() {
   static const auto* const kSections = new std::vector<SectionSchema>{
-      make_section("node", "The node itself.", kNodeOptions),
+      make_section("node", "General settings of the node.", kNodeOptions),
       make_section("engine", "The storage engine.", kEngineOptions),
-      make_section("security",
-                   "Who may do what. Tokens, access lists and TLS are not supported yet.",
-                   kSecurityOptions),
+      make_section(
+          "security",
+          "Access control. Tokens, access lists and TLS for clients are not supported yet.",
+          kSecurityOptions),
   };
   return *kSections;
 }
@@ -124,22 +135,24 @@ const Schema& section_schema(std::string_view name) {
 
 const std::vector<ComponentSection>& component_sections() {
   static const auto* const kSections = new std::vector<ComponentSection>{
-      {"compaction", "Which sorted runs are merged, and when.", KVH_KIND_COMPACTION, false, false,
-       make_schema("compaction", kCompactionOptions)},
+      {"compaction", "The compaction policy, which decides which sorted runs to merge and when.",
+       KVH_KIND_COMPACTION, false, false, make_schema("compaction", kCompactionOptions)},
       {"replication",
-       "How writes are ordered and copied to other nodes; \"none\" = one node alone.",
+       "The replication strategy, which orders writes and copies them to other nodes. Use \"none\" "
+       "for a standalone node.",
        KVH_KIND_REPLICATION,
        false,
        true,
        {}},
       {"transport",
-       "A protocol that clients speak; one section for each.",
+       "A client protocol. Add one section for each protocol.",
        KVH_KIND_TRANSPORT,
        true,
        false,
        {}},
       {"metrics",
-       "Shows the node's metrics to a monitoring system; \"none\" = nobody.",
+       "The exporter that publishes the node's metrics to a monitoring system. Use \"none\" to "
+       "disable it.",
        KVH_KIND_EXPORTER,
        false,
        true,

@@ -99,10 +99,9 @@ class SettingsReader {
     const auto& reserved = reserved_security_keys();
     std::erase_if(security->members, [&](const ConfigMember& member) {
       if (std::find(reserved.begin(), reserved.end(), member.key) == reserved.end()) return false;
-      complain(member.place,
-               "[security] " + member.key +
-                   ": not supported yet. Leave it out, and let only machines that you "
-                   "trust reach this node.");
+      complain(member.place, "[security] " + member.key +
+                                 ": not supported yet. Remove it, and make sure that only trusted "
+                                 "machines can reach this node.");
       return true;
     });
   }
@@ -131,7 +130,7 @@ class SettingsReader {
     constexpr std::array<std::string_view, 5> kOwn = {".", "tables", "wal", "journals", "raft"};
     if (std::find(kOwn.begin(), kOwn.end(), first) == kOwn.end()) return;
     complain(place, "[node] backup_dir: " + settings_.backup_dir +
-                        " is the database's own folder; choose one beside data_dir.");
+                        " is the database's own directory; choose a directory outside data_dir.");
   }
 
   void fill_node() {
@@ -143,7 +142,7 @@ class SettingsReader {
     settings_.data_dir = node.string("data_dir");
     if (settings_.data_dir.empty()) {
       complain(node.at("data_dir").place,
-               "[node] data_dir: expected a folder, found an empty string.");
+               "[node] data_dir: expected a directory, found an empty string.");
     }
     settings_.backup_dir = node.string("backup_dir");
     check_backup_dir(node.at("backup_dir").place);
@@ -176,11 +175,10 @@ class SettingsReader {
       memtable.integer = static_cast<int64_t>(engine.memtable_size);
       given.put("memtable_size", memtable);
     } else if (engine.memtable_size > engine.memory / 2) {
-      complain(memtable.place,
-               "[engine] memtable_size: must be at most half of memory, which is " +
-                   std::to_string(engine.memory >> 20) +
-                   "MiB, so that a full memtable can be "
-                   "written out while the next one fills. Raise memory or lower memtable_size.");
+      complain(memtable.place, "[engine] memtable_size: must be at most half of memory, which is " +
+                                   std::to_string(engine.memory >> 20) +
+                                   "MiB, so that a full memtable can be flushed while the next one "
+                                   "fills. Raise memory or lower memtable_size.");
     }
     const auto& sync = given.string("wal_sync");
     engine.wal_sync = sync == "always"     ? engine::WalSync::kAlways
@@ -274,10 +272,11 @@ class SettingsReader {
           component.options.reset();
         }
       } else {
-        complain(member.place, component.section + " " + member.key +
-                                   ": unknown key. Known keys are plugin and options; options of "
-                                   "the plugin stand in [" +
-                                   section.name + ".options].");
+        complain(
+            member.place,
+            component.section + " " + member.key +
+                ": unknown key. Known keys are plugin and options; the plugin's options go in [" +
+                section.name + ".options].");
       }
     }
     if (component.plugin.empty()) {
@@ -294,12 +293,11 @@ class SettingsReader {
     if (!section.may_be_none) {
       complain(component.place,
                component.section +
-                   " plugin: \"none\" is not possible here; expected the name of a "
-                   "component.");
+                   " plugin: \"none\" is not allowed here; expected the name of a component.");
     } else if (component.options && !component.options->members.empty()) {
       complain(component.options_place, "[" + section.name +
                                             ".options]: plugin = \"none\" takes no options. Name a "
-                                            "plugin, or leave the options out.");
+                                            "plugin, or remove the options.");
     }
   }
 

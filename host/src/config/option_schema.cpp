@@ -17,8 +17,8 @@ constexpr int kDeepestNesting = 4;
 
 Status author_bug(std::string_view owner, std::string_view path, std::string_view text) {
   return {StatusCode::PLUGIN_ERROR, std::string(owner) + ": the declaration of option \"" +
-                                        std::string(path) + "\" is wrong: " + std::string(text) +
-                                        ". This is a bug of the plugin; tell its author"};
+                                        std::string(path) + "\" is invalid: " + std::string(text) +
+                                        ". This is a bug in the plugin; report it to the author"};
 }
 
 bool is_path(std::string_view path) {
@@ -40,13 +40,13 @@ bool can_have_bounds(OptionType type) {
 // What the declaration says must hold for itself: default and bounds parse, the default is allowed.
 Status check_declaration(const OptionSchema& option, std::string_view owner) {
   if (option.type == OptionType::kChoice && option.choices.empty()) {
-    return author_bug(owner, option.path, "it offers no choices");
+    return author_bug(owner, option.path, "it is a choice option without any choices");
   }
   if (option.type == OptionType::kTables && option.nested.empty()) {
     return author_bug(owner, option.path, "its tables have no members");
   }
   if (option.has_bounds() && !can_have_bounds(option.type)) {
-    return author_bug(owner, option.path, "it has bounds, which only numbers can have");
+    return author_bug(owner, option.path, "it has bounds but is not numeric");
   }
   for (const auto& bound : {option.min_text, option.max_text}) {
     if (bound.empty()) continue;
@@ -56,7 +56,7 @@ Status check_declaration(const OptionSchema& option, std::string_view owner) {
   }
   if (option.default_text.empty()) return {};
   if (option.type == OptionType::kTables) {
-    return author_bug(owner, option.path, "an array of tables has no default");
+    return author_bug(owner, option.path, "an array of tables cannot have a default");
   }
   const auto parsed = parse_option_text(option, option.default_text);
   const Status allowed = parsed ? check_bounds(option, *parsed) : parsed.error();
@@ -71,11 +71,12 @@ Result<Schema> read_rows(const kvh_option* options, uint64_t count, uint64_t str
 Result<OptionSchema> read_row(const kvh_option& row, std::string_view owner, int depth) {
   OptionSchema option;
   for (const kvh_bytes& text : {row.path, row.unit, row.default_value, row.min, row.max, row.doc}) {
-    if (!is_readable(text)) return author_bug(owner, "", "it has a length without bytes");
+    if (!is_readable(text))
+      return author_bug(owner, "", "a string has a length but a null pointer");
   }
   option.path = to_view(row.path);
   if (!is_path(option.path)) {
-    return author_bug(owner, option.path, "a name has letters a-z, digits, '_', '-' and '.' only");
+    return author_bug(owner, option.path, "a name may contain only a-z, digits, '_', '-' and '.'");
   }
   if (!is_known_type(row.type)) {
     return author_bug(owner, option.path,
@@ -95,7 +96,7 @@ Result<OptionSchema> read_row(const kvh_option& row, std::string_view owner, int
   }
   for (uint64_t i = 0; i < row.choice_count; ++i) {
     if (!is_readable(row.choices[i])) {
-      return author_bug(owner, option.path, "a choice has a length without bytes");
+      return author_bug(owner, option.path, "a choice has a length but a null pointer");
     }
     option.choices.emplace_back(to_view(row.choices[i]));
   }
@@ -123,14 +124,13 @@ Result<Schema> read_rows(const kvh_option* options, uint64_t count, uint64_t str
     // Everything up to nested_stride is there since the first version.
     if (!KVH_COVERS(&row, kvh_option, nested_stride)) {
       return author_bug(owner, std::to_string(i),
-                        "the size of its row is " + std::to_string(row.size) +
-                            ", the first version's is " +
+                        "its struct size is " + std::to_string(row.size) + ", but the minimum is " +
                             std::to_string(offsetof(kvh_option, nested_stride) + sizeof(uint64_t)));
     }
     if (row.size > stride) {
       return author_bug(owner, std::to_string(i),
-                        "rows of " + std::to_string(row.size) + " bytes that stand " +
-                            std::to_string(stride) + " apart");
+                        "its struct size of " + std::to_string(row.size) +
+                            " bytes exceeds the stride of " + std::to_string(stride) + " bytes");
     }
     KVHOST_TRY_ASSIGN(auto option, read_row(row, owner, depth));
     if (find_option(schema, option.path) != nullptr) {

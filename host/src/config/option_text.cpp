@@ -19,7 +19,7 @@ Result<Number> parse_number(std::string_view text) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error == std::errc::result_out_of_range) return wrong("the number is too large");
   if (text.empty() || error != std::errc() || end != text.data() + text.size()) {
-    return wrong("it is no number");
+    return wrong("it is not a number");
   }
   return number;
 }
@@ -72,7 +72,7 @@ Result<OptionValue> parse_option_text(const OptionSchema& option, std::string_vi
     }
     case OptionType::kNumber: {
       KVHOST_TRY_ASSIGN(value.number, parse_number<double>(text));
-      if (!std::isfinite(value.number)) return wrong("it is no finite number");
+      if (!std::isfinite(value.number)) return wrong("it is not a finite number");
       break;
     }
     case OptionType::kSize: {
@@ -92,7 +92,7 @@ Result<OptionValue> parse_option_text(const OptionSchema& option, std::string_vi
       value.strings = split_at_commas(text);
       break;
     case OptionType::kTables:
-      return wrong("an array of tables cannot be written as one word");
+      return wrong("an array of tables cannot be given as a single value");
     case OptionType::kString:
     case OptionType::kChoice:
     case OptionType::kPath:
@@ -107,7 +107,8 @@ Status check_bounds(const OptionSchema& option, const OptionValue& value) {
     const auto& names = option.choices;
     if (std::find(names.begin(), names.end(), value.string) != names.end()) return {};
     const auto meant = nearest_name(value.string, names);
-    return wrong(meant.empty() ? "it is none of these" : "did you mean \"" + meant + "\"?");
+    return wrong(meant.empty() ? "it is not one of the choices"
+                               : "did you mean \"" + meant + "\"?");
   }
   if (!is_measured(option.type)) return {};
   if (!option.min_text.empty()) {

@@ -25,7 +25,7 @@ const OptionValue* OptionValues::find(std::string_view path) const {
 const OptionValue& OptionValues::at(std::string_view path) const {
   const auto* value = find(path);
   if (value == nullptr) {
-    std::fprintf(stderr, "kvhost: option \"%.*s\" was asked for but is not declared\n",
+    std::fprintf(stderr, "kvhost: option \"%.*s\" was read but is not declared\n",
                  static_cast<int>(path.size()), path.data());
     std::abort();
   }

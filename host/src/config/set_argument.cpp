@@ -60,7 +60,7 @@ class Setter {
     std::size_t first = 0;
     if (parts.front() == "transport") {
       if (parts.size() < 3) {
-        complain("name the transport: transport.NAME.options.KEY=VALUE");
+        complain("specify which transport: transport.NAME.options.KEY=VALUE");
         return;
       }
       table = transport(parts[1]);
@@ -111,7 +111,7 @@ class Setter {
       auto* next = table->find(parts[i]);
       if (next == nullptr) next = &table->set(parts[i], place_, make_table(place_));
       if (next->type != ConfigType::kTable) {
-        complain("\"" + parts[i] + "\" is no section, but " + next->describe());
+        complain("\"" + parts[i] + "\" is not a section; it is " + next->describe());
         return;
       }
       table = next;

@@ -91,10 +91,12 @@ Result<int64_t> parse(std::string_view text, std::span<const Unit> units) {
     if (unit.name == unit_text) return multiply(text.substr(0, digits), fraction, unit.factor);
   }
   if (unit_text.empty()) {
-    return Status(StatusCode::INVALID_ARGUMENT, "the unit is missing; units are " + names(units));
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  "the unit is missing; valid units are " + names(units));
   }
-  return Status(StatusCode::INVALID_ARGUMENT,
-                "\"" + std::string(unit_text) + "\" is no unit; units are " + names(units));
+  return Status(
+      StatusCode::INVALID_ARGUMENT,
+      "\"" + std::string(unit_text) + "\" is not a valid unit; valid units are " + names(units));
 }
 
 }  // namespace

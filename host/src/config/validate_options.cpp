@@ -57,7 +57,7 @@ std::string suggestion(const OptionSchema& option, const ConfigValue& found) {
     written = toml_string(std::to_string(found.integer));
   }
   if (written.empty()) return {};
-  return " Write " + option.path + " = " + written + "?";
+  return " Did you mean " + option.path + " = " + written + "?";
 }
 
 class Validator {
@@ -116,7 +116,7 @@ class Validator {
                                       const std::vector<std::string>& known) {
     const auto meant = nearest_name(path, known);
     if (!meant.empty()) return "unknown key. Did you mean " + meant + "?";
-    if (known.empty()) return "unknown key. There are no options here.";
+    if (known.empty()) return "unknown key. This section has no options.";
     std::string names;
     for (const auto& name : known) names += (names.empty() ? "" : ", ") + name;
     return "unknown key. Known keys are " + names + ".";
@@ -164,7 +164,7 @@ class Validator {
   }
 
   static std::string described(const OptionSchema& option, const ConfigValue& found) {
-    if (option.secret) return "something else (not shown, because it is secret)";
+    if (option.secret) return "an invalid value (not shown because it is secret)";
     if (found.place.command_line && !found.text.empty()) return "\"" + found.text + "\"";
     return found.describe();
   }

@@ -45,10 +45,11 @@ void original_families(const Statistics& all, const StoreCounters& store,
                        std::vector<MetricFamily>& out) {
   family(out, kGauge, "kvstore_memtable_size_bytes", "Bytes in the active memtable.")
       .add(number(all.memtable_bytes));
-  family(out, kGauge, "kvstore_sstable_count", "Tables on disk.").add(number(all.tables));
+  family(out, kGauge, "kvstore_sstable_count", "Number of SSTables on disk.")
+      .add(number(all.tables));
   MetricFamily& operations =
       family(out, kCounter, "kvstore_operations_total",
-             "Operations asked for, those inside batches included.", {"operation"});
+             "Operations requested, including those inside batches.", {"operation"});
   for (std::size_t i = 0; i < kOperationKinds; ++i) {
     const auto kind = static_cast<OperationKind>(i);
     operations.add(number(store.operations(kind)), {std::string(operation_kind_name(kind))});
@@ -57,14 +58,14 @@ void original_families(const Statistics& all, const StoreCounters& store,
 
 void request_families(const StoreCounters& store, std::vector<MetricFamily>& out) {
   MetricFamily requests{"kvhost_store_requests_total",
-                        "Requests that were answered, by the status code of the answer.",
+                        "Completed store requests, by operation and status code.",
                         kCounter,
                         {"operation", "status"},
                         {},
                         {}};
   MetricFamily& durations =
       histogram(out, "kvhost_store_request_duration_seconds",
-                "From the arrival of a request at the store until its answer.", {"operation"});
+                "Time from a request's arrival at the store to its completion.", {"operation"});
   for (std::size_t i = 0; i < kRequestKinds; ++i) {
     const auto kind = static_cast<RequestKind>(i);
     const std::string name(request_kind_name(kind));
@@ -84,13 +85,13 @@ void store_families(const StoreCounters& store, std::vector<MetricFamily>& out) 
   const auto gauge = [&](const char* name, const char* help, uint64_t value) {
     family(out, kGauge, name, help).add(number(value));
   };
-  gauge("kvhost_store_sessions", "Sessions (client connections) that are open.", store.sessions);
-  gauge("kvhost_store_snapshots", "Snapshots that clients hold.", store.snapshots);
-  gauge("kvhost_store_cursors", "Cursors that clients hold.", store.cursors);
-  gauge("kvhost_store_write_in_flight_bytes", "Bytes of writes that are under way.",
+  gauge("kvhost_store_sessions", "Open sessions (client connections).", store.sessions);
+  gauge("kvhost_store_snapshots", "Snapshots held by clients.", store.snapshots);
+  gauge("kvhost_store_cursors", "Cursors held by clients.", store.cursors);
+  gauge("kvhost_store_write_in_flight_bytes", "Total size of the writes in flight, in bytes.",
         store.in_flight_write_bytes);
   family(out, kCounter, "kvhost_store_duplicate_requests_total",
-         "Writes that were answered from the record of their request id.")
+         "Retried writes that were recognized by their request id and not executed again.")
       .add(number(store.duplicate_requests));
 }
 
@@ -100,12 +101,13 @@ void memory_families(const Statistics& all, std::vector<MetricFamily>& out) {
   };
   gauge("kvhost_memtable_size_bytes", "Bytes in the active memtable.", all.memtable_bytes);
   gauge("kvhost_memtable_entries", "Records in the active memtable.", all.memtable_entries);
-  gauge("kvhost_memtable_immutable", "Memtables that wait for their flush.",
+  gauge("kvhost_memtable_immutable", "Immutable memtables waiting to be flushed.",
         all.immutable_memtables);
   gauge("kvhost_cache_size_bytes", "Bytes of blocks in the block cache.", all.block_cache_bytes);
-  gauge("kvhost_cache_capacity_bytes", "Bytes that the block cache may take.",
+  gauge("kvhost_cache_capacity_bytes", "Capacity of the block cache, in bytes.",
         all.block_cache_capacity_bytes);
-  gauge("kvhost_filter_and_fence_bytes", "Bytes of resident filters and fences.",
+  gauge("kvhost_filter_and_fence_bytes",
+        "Memory used by table filters and block indexes (fences), in bytes.",
         all.filter_and_fence_bytes);
 }
 
@@ -113,18 +115,24 @@ void log_families(const Statistics& all, std::vector<MetricFamily>& out) {
   const auto counter = [&](const char* name, const char* help, uint64_t value) {
     family(out, kCounter, name, help).add(number(value));
   };
-  counter("kvhost_wal_written_bytes_total", "Bytes written to the log.", all.wal_bytes_written);
-  counter("kvhost_wal_records_total", "Records written to the log.", all.wal_records);
-  family(out, kGauge, "kvhost_wal_segments", "Log segments in use.").add(number(all.wal_segments));
-  histogram(out, "kvhost_wal_sync_duration_seconds", "How long a sync of the log took.")
+  counter("kvhost_wal_written_bytes_total", "Bytes written to the WAL.", all.wal_bytes_written);
+  counter("kvhost_wal_records_total", "Records written to the WAL.", all.wal_records);
+  family(out, kGauge, "kvhost_wal_segments", "WAL segments in use.").add(number(all.wal_segments));
+  histogram(out, "kvhost_wal_sync_duration_seconds", "Duration of WAL syncs.")
       .samples.push_back(histogram_sample(all.wal_sync_duration, {}));
 }
 
 void tree_families(const Statistics& all, std::vector<MetricFamily>& out) {
-  MetricFamily tables{"kvhost_lsm_tables", "Tables by level.", kGauge, {"level"}, {}, {}};
-  MetricFamily bytes{
-      "kvhost_lsm_size_bytes", "Bytes of tables by level.", kGauge, {"level"}, {}, {}};
-  MetricFamily runs{"kvhost_lsm_runs", "Sorted runs by level.", kGauge, {"level"}, {}, {}};
+  MetricFamily tables{
+      "kvhost_lsm_tables", "Number of tables, by level.", kGauge, {"level"}, {}, {}};
+  MetricFamily bytes{"kvhost_lsm_size_bytes",
+                     "Total size of the tables in bytes, by level.",
+                     kGauge,
+                     {"level"},
+                     {},
+                     {}};
+  MetricFamily runs{
+      "kvhost_lsm_runs", "Number of sorted runs, by level.", kGauge, {"level"}, {}, {}};
   for (const auto& level : all.levels) {
     const std::string label = std::to_string(level.level);
     tables.add(number(level.files), {label});
@@ -132,7 +140,8 @@ void tree_families(const Statistics& all, std::vector<MetricFamily>& out) {
     runs.add(number(level.runs), {label});
   }
   for (MetricFamily* each : {&tables, &bytes, &runs}) out.push_back(std::move(*each));
-  family(out, kGauge, "kvhost_lsm_snapshots", "Snapshots that hold back compaction.")
+  family(out, kGauge, "kvhost_lsm_snapshots",
+         "Open snapshots, which keep compaction from dropping old versions.")
       .add(number(all.snapshots));
 }
 
@@ -152,50 +161,53 @@ void compaction_families(const Statistics& all, std::vector<MetricFamily>& out) 
     family(out, kCounter, name, help).add(number(value));
   };
   family(out, kGauge, "kvhost_lsm_write_amplification_ratio",
-         "Bytes written to log and tables over bytes that clients wrote; 0 before the first write.")
+         "Bytes written to the WAL and tables divided by bytes written by clients; 0 before the "
+         "first write.")
       .add(all.write_amplification());
   family(out, kGauge, "kvhost_lsm_space_amplification_ratio",
-         "Bytes of all tables over those of the last level; 0 while there are none.")
+         "Size of all tables divided by the size of the last level; 0 if there are no tables.")
       .add(space_amplification(all));
   family(out, kGauge, "kvhost_compaction_pending_bytes",
-         "Bytes that compaction would have to write for the tree to be in shape.")
+         "Estimated bytes that compaction must write to catch up.")
       .add(number(all.pending_compaction_bytes));
-  counter("kvhost_flush_runs_total", "Memtables written to tables.", all.flushes);
-  counter("kvhost_flush_written_bytes_total", "Bytes that flushes wrote.", all.flush_bytes_written);
-  counter("kvhost_compaction_runs_total", "Compactions that were carried out.", all.compactions);
-  counter("kvhost_compaction_failures_total", "Compactions that failed.", all.compactions_failed);
+  counter("kvhost_flush_runs_total", "Memtables flushed to tables.", all.flushes);
+  counter("kvhost_flush_written_bytes_total", "Bytes written by flushes.", all.flush_bytes_written);
+  counter("kvhost_compaction_runs_total", "Completed compactions.", all.compactions);
+  counter("kvhost_compaction_failures_total", "Failed compactions.", all.compactions_failed);
   family(out, kGauge, "kvhost_compaction_excluded_tables",
-         "Tables that compactions leave out, because they are damaged or could not be read.")
+         "Tables excluded from compaction because they are corrupt or unreadable.")
       .add(number(all.compaction_excluded_tables));
-  counter("kvhost_compaction_read_bytes_total", "Bytes that compactions read.",
+  counter("kvhost_compaction_read_bytes_total", "Bytes read by compactions.",
           all.compaction_bytes_read);
-  counter("kvhost_compaction_written_bytes_total", "Bytes that compactions wrote.",
+  counter("kvhost_compaction_written_bytes_total", "Bytes written by compactions.",
           all.compaction_bytes_written);
   counter("kvhost_compaction_jobs_refused_total",
-          "Jobs of the policy that the engine refused as unsafe.", all.jobs_refused);
+          "Jobs planned by the compaction policy that the engine rejected as unsafe.",
+          all.jobs_refused);
   counter("kvhost_compaction_policy_faults_total",
-          "Times the policy threw, answered nonsense or took too long.", all.policy_faults);
+          "Times the compaction policy threw an exception, returned an invalid plan or timed out.",
+          all.policy_faults);
   family(out, kCounter, "kvhost_compaction_dropped_entries_total",
          "Records that compaction dropped, by reason.", {"reason"})
       .add(number(all.entries_dropped_shadowed), {"shadowed"})
       .add(number(all.entries_dropped_deleted), {"deleted"})
       .add(number(all.entries_dropped_expired), {"expired"});
   counter("kvhost_expiry_reclaimed_entries_total",
-          "Values that compaction took off the disk because they had expired.",
-          all.entries_expired_reclaimed);
+          "Expired values that compaction removed from disk.", all.entries_expired_reclaimed);
   family(out, kGauge, "kvhost_expiry_lag_seconds",
-         "For how long the oldest expired value that is still in a table has been expired.")
+         "Time since the expiry of the oldest expired value that is still in a table.")
       .add(static_cast<double>(all.expiry_lag_ms) / 1e3);
   family(out, kGauge, "kvhost_compaction_policy_quarantined",
-         "1 while the configured policy is quarantined and the built-in one decides.")
+         "1 while the configured policy is quarantined and the built-in policy is used instead.")
       .add(all.quarantined_policy.empty() ? 0 : 1);
-  family(out, kGauge, "kvhost_compaction_policy_info", "The policy at work; always 1.", {"policy"})
+  family(out, kGauge, "kvhost_compaction_policy_info", "The active compaction policy; always 1.",
+         {"policy"})
       .add(1, {all.policy_name});
 }
 
 void write_stall_families(const Statistics& all, std::vector<MetricFamily>& out) {
   family(out, kCounter, "kvhost_write_stall_seconds_total",
-         "Time that writes were held back, by reason.", {"reason"})
+         "Time that writes were stalled, by reason.", {"reason"})
       .add(seconds(all.slowdown_debt_ns), {"compaction_debt"})
       .add(seconds(all.stall_memtables_ns), {"memtables"})
       .add(seconds(all.stall_no_space_ns), {"no_space"});
@@ -206,16 +218,16 @@ void read_families(const Statistics& all, std::vector<MetricFamily>& out) {
          {"result"})
       .add(number(all.cache_hits), {"hit"})
       .add(number(all.cache_misses), {"miss"});
-  family(out, kCounter, "kvhost_cache_evictions_total", "Blocks that the cache let go.")
+  family(out, kCounter, "kvhost_cache_evictions_total", "Blocks evicted from the block cache.")
       .add(number(all.cache_evictions));
   family(out, kCounter, "kvhost_filter_lookups_total",
-         "Questions to the tables' filters: said no and saved a read, said maybe, or said maybe "
-         "though the key was not there (counted as maybe, too).",
+         "Table filter lookups, by result: the key was ruled out and a read was saved, the key may "
+         "be present, or a false positive (also counted as may be present).",
          {"result"})
       .add(number(all.filter_useful), {"useful"})
       .add(number(all.filter_passed), {"maybe"})
       .add(number(all.filter_false_positives), {"false_positive"});
-  family(out, kCounter, "kvhost_engine_get_hits_total", "Lookups of the engine that found the key.")
+  family(out, kCounter, "kvhost_engine_get_hits_total", "Engine lookups that found the key.")
       .add(number(all.get_hits));
 }
 
@@ -223,10 +235,10 @@ void scrub_families(const Statistics& all, std::vector<MetricFamily>& out) {
   const auto counter = [&](const char* name, const char* help, uint64_t value) {
     family(out, kCounter, name, help).add(number(value));
   };
-  counter("kvhost_scrub_runs_total", "Scrubs that went through all tables.", all.scrub_runs);
-  counter("kvhost_scrub_tables_total", "Tables that scrubs have checked.", all.scrub_tables);
-  counter("kvhost_scrub_read_bytes_total", "Bytes that scrubs have read.", all.scrub_bytes);
-  counter("kvhost_scrub_damaged_tables_total", "Tables that a scrub found damaged.",
+  counter("kvhost_scrub_runs_total", "Completed scrubs of all tables.", all.scrub_runs);
+  counter("kvhost_scrub_tables_total", "Tables checked by scrubs.", all.scrub_tables);
+  counter("kvhost_scrub_read_bytes_total", "Bytes read by scrubs.", all.scrub_bytes);
+  counter("kvhost_scrub_damaged_tables_total", "Corrupt tables found by scrubs.",
           all.scrub_damaged_tables);
 }
 

@@ -27,20 +27,16 @@ std::string labels_of(const MetricFamily& family, std::string_view quote) {
 
 std::string metrics_reference(const std::vector<MetricFamily>& families) {
   std::string page =
-      "# Metrics\n"
-      "\n"
-      "What a node tells about itself, as its exporter shows it (`http://127.0.0.1:2112/metrics` "
-      "by\n"
-      "default). This page is made from the program; a test fails when it is stale.\n"
-      "\n"
-      "Names are `kvhost_<area>_<thing>_<unit>`, with `_total` for counters, in base units. The "
-      "three\n"
-      "`kvstore_…` names are those of the original node and stay. Histograms of durations have "
-      "buckets\n"
-      "from 10 µs, doubling up to 42 s. Keys and clients are never labels. Plugins add families "
-      "of\n"
-      "their own, such as the connections of a transport.\n"
-      "\n"
+      "# Metrics\n\n"
+      "These are the metrics that a node exports (at `http://127.0.0.1:2112/metrics` by default).\n"
+      "This page is generated from the code; a test fails when it is out of date.\n\n"
+      "Names have the form `kvhost_<area>_<thing>_<unit>`, use base units, and end in `_total` for "
+      "counters.\n"
+      "The three `kvstore_…` names are kept for compatibility. The buckets of duration histograms "
+      "start\n"
+      "at 10 µs and double up to 42 s. Keys and clients are never used as labels. Plugins add "
+      "their own\n"
+      "metrics, such as a transport's connection count.\n\n"
       "| metric | type | labels | meaning |\n"
       "|---|---|---|---|\n";
   for (const auto& family : families) {

@@ -92,12 +92,12 @@ Result<uint64_t> MetricsRegistry::family(const MetricFamily& wanted) {
     }
     return Status(StatusCode::INVALID_ARGUMENT,
                   "metric family \"" + shape.name +
-                      "\" is registered already with another type, labels or buckets");
+                      "\" is already registered with a different type, labels or buckets");
   }
   if (families_.size() >= kMaxFamilies) {
     return Status(StatusCode::OVERLOADED,
                   "metric family \"" + shape.name + "\": " + std::to_string(kMaxFamilies) +
-                      " families are registered already, the most there may be");
+                      " families are already registered, which is the limit");
   }
   auto made = std::make_unique<Family>();
   made->shape = std::move(shape);

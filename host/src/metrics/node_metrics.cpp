@@ -57,13 +57,13 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
     plugins = plugins_;
   }
   MetricFamily info{"kvhost_plugin_info",
-                    "A component of a plugin that is in use; always 1.",
+                    "A plugin component that is in use; always 1.",
                     MetricType::kGauge,
                     {"plugin", "version", "kind", "component"},
                     {},
                     {}};
   MetricFamily faults{"kvhost_plugin_faults_total",
-                      "Faults of a component: throws, nonsense, delays.",
+                      "Faults of a plugin component: exceptions, invalid results and timeouts.",
                       MetricType::kCounter,
                       {"plugin", "component"},
                       {},
@@ -77,15 +77,16 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
   out.push_back(std::move(info));
   out.push_back(std::move(faults));
 
-  family(MetricType::kGauge, "kvhost_process_resident_memory_bytes", "Memory that is resident.", {})
+  family(MetricType::kGauge, "kvhost_process_resident_memory_bytes",
+         "Resident memory of the process, in bytes.", {})
       .add(static_cast<double>(resident_bytes()));
-  family(MetricType::kGauge, "kvhost_process_open_files", "File descriptors that are open.", {})
+  family(MetricType::kGauge, "kvhost_process_open_files", "Open file descriptors.", {})
       .add(static_cast<double>(open_files()));
   const std::chrono::duration<double> uptime = std::chrono::steady_clock::now() - started_;
-  family(MetricType::kGauge, "kvhost_process_uptime_seconds", "Time since the start.", {})
+  family(MetricType::kGauge, "kvhost_process_uptime_seconds", "Time since the process started.", {})
       .add(uptime.count());
   family(MetricType::kGauge, "kvhost_executor_queued_tasks",
-         "Work that waits for a thread, by lane.", {"lane"})
+         "Tasks waiting for a thread, by thread pool (lane).", {"lane"})
       .add(static_cast<double>(executor_.queued(KVH_LANE_READ)), {"read"})
       .add(static_cast<double>(executor_.queued(KVH_LANE_BACKGROUND)), {"background"});
 }

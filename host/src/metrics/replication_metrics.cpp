@@ -22,15 +22,18 @@ struct StatusMetric {
 constexpr auto kGauge = MetricType::kGauge;
 constexpr auto kCounter = MetricType::kCounter;
 constexpr std::array<StatusMetric, 7> kStatusMetrics = {{
-    {"kvhost_replication_term", kGauge, {"term", "epoch"}, "The term, or the epoch's counter."},
+    {"kvhost_replication_term",
+     kGauge,
+     {"term", "epoch"},
+     "The current Raft term or leader-follower epoch."},
     {"kvhost_replication_commit_index",
      kGauge,
      {"commit_index", "committed_index"},
-     "The newest index known to be committed."},
+     "The highest log index known to be committed."},
     {"kvhost_replication_last_index",
      kGauge,
      {"last_index", "last_log_index"},
-     "The newest index in this node's log."},
+     "The highest index in this node's log."},
     {"kvhost_replication_quorum_failures_total",
      kCounter,
      {"quorum_failures", "quorum_failures"},
@@ -38,15 +41,15 @@ constexpr std::array<StatusMetric, 7> kStatusMetrics = {{
     {"kvhost_replication_leader_changes_total",
      kCounter,
      {"leader_changes", "leader_changes"},
-     "Changes of the leader that this node has seen."},
+     "Leader changes seen by this node."},
     {"kvhost_replication_snapshots_sent_total",
      kCounter,
      {"snapshots_sent", "snapshots_sent"},
-     "Whole states sent to other nodes."},
+     "Full copies of the data sent to other nodes."},
     {"kvhost_replication_snapshots_received_total",
      kCounter,
      {"snapshots_received", "snapshots_received"},
-     "Whole states received from other nodes."},
+     "Full copies of the data received from other nodes."},
 }};
 
 // What a peer's entry in the status may hold.
@@ -57,8 +60,10 @@ struct PeerMetric {
 };
 constexpr std::array<PeerMetric, 3> kPeerMetrics = {{
     {"kvhost_replication_peer_connected", "connected", "1 while the peer can be reached."},
-    {"kvhost_replication_peer_lag_entries", "lag", "Entries that the peer is behind."},
-    {"kvhost_replication_peer_rtt_seconds", "rtt_seconds", "The last round trip to the peer."},
+    {"kvhost_replication_peer_lag_entries", "lag",
+     "Number of log entries by which the peer lags behind."},
+    {"kvhost_replication_peer_rtt_seconds", "rtt_seconds",
+     "The most recent round-trip time to the peer."},
 }};
 
 constexpr std::array<std::string_view, 4> kRoles = {"leader", "follower", "candidate", "learner"};
@@ -86,7 +91,7 @@ MetricFamily family(const char* name, const char* help, MetricType type,
 
 MetricFamily role_family(const json::object& status, uint32_t told_role) {
   auto roles =
-      family("kvhost_replication_role", "1 for the role that this node has.", kGauge, {"role"});
+      family("kvhost_replication_role", "1 for this node's current role.", kGauge, {"role"});
   const bool is_told = told_role >= 1 && told_role <= kRoles.size();
   std::string mine = text_of(status, "role");
   if (mine.empty() && is_told) mine = kRoles[told_role - 1];
@@ -115,19 +120,19 @@ void add_own(const ReplicaFacts& facts, std::vector<MetricFamily>& out) {
     out.back().add(static_cast<double>(value));
   };
   add("kvhost_replication_applied_index", kGauge, facts.applied_index,
-      "The newest index that this node has applied.");
+      "The highest log index that this node has applied.");
   add("kvhost_replication_durable_index", kGauge, facts.durable_index,
-      "The newest index whose effects are in this node's tables.");
+      "The highest log index whose writes are flushed to this node's tables.");
   add("kvhost_replication_checkpoints_total", kCounter, facts.checkpoints_opened,
-      "Checkpoints made for other nodes.");
+      "Checkpoints created to send to other nodes.");
   add("kvhost_replication_checkpoint_read_bytes_total", kCounter, facts.checkpoint_bytes_read,
-      "Bytes of checkpoints read for other nodes.");
+      "Checkpoint bytes read to send to other nodes.");
   add("kvhost_replication_installs_begun_total", kCounter, facts.installs_begun,
-      "Whole states that this node began to receive.");
+      "Checkpoints that this node started to receive.");
   add("kvhost_replication_installs_total", kCounter, facts.installs_committed,
-      "Whole states received that took the place of this node's.");
+      "Received checkpoints that replaced this node's data.");
   add("kvhost_replication_install_write_bytes_total", kCounter, facts.install_bytes_written,
-      "Bytes of states received.");
+      "Checkpoint bytes received from other nodes.");
 }
 
 }  // namespace

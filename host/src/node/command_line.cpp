@@ -20,21 +20,21 @@ po::options_description main_options() {
   po::options_description options("Options");
   // clang-format off
   options.add_options()
-      ("config", po::value<std::string>()->value_name("FILE"), "the node.toml to run on; without it, the embedded default")
-      ("set", po::value<std::vector<std::string>>()->value_name("SECTION.KEY=VALUE")->composing(), "sets one value, over the file's; may be repeated")
-      ("check-config", "reads the configuration, reports every mistake, and exits")
-      ("print-default-config", "prints a node.toml with every option, and exits")
-      ("print-config-reference", "prints docs/reference/config.md, and exits")
-      ("list-plugins", "lists the plugin files that are found, and exits")
-      ("json", "with --list-plugins: as JSON")
-      ("version", "prints the version, and exits")
-      ("help,h", "prints this, and exits");
+      ("config", po::value<std::string>()->value_name("FILE"), "the configuration file (default: the built-in configuration)")
+      ("set", po::value<std::vector<std::string>>()->value_name("SECTION.KEY=VALUE")->composing(), "set one option, overriding the file; can be repeated")
+      ("check-config", "check the configuration, report every error, and exit")
+      ("print-default-config", "print a configuration file with every option, and exit")
+      ("print-config-reference", "print the configuration reference as Markdown, and exit")
+      ("list-plugins", "list the plugin files found, and exit")
+      ("json", "with --list-plugins: print JSON")
+      ("version", "print the version and exit")
+      ("help,h", "print this help and exit");
   // clang-format on
   return options;
 }
 
 po::options_description alias_options() {
-  po::options_description options("Short for --set (one dash works too)");
+  po::options_description options("Shortcuts for --set (a single dash also works)");
   for (const auto& alias : command_aliases()) {
     const std::string doc = "--set " + alias.sets;
     options.add_options()(alias.flag.c_str(), po::value<std::string>()->value_name(alias.value),
@@ -60,7 +60,7 @@ Status unknown_option(const po::options_description& known, std::string_view giv
   for (const auto& option : known.options()) names.push_back("--" + option->long_name());
   const auto dashes = std::min(given.find_first_not_of('-'), given.size());
   const auto nearest = nearest_name("--" + std::string(given.substr(dashes)), names);
-  return usage("there is no option " + std::string(given) +
+  return usage("unknown option " + std::string(given) +
                (nearest.empty() ? "" : "; did you mean " + nearest + "?"));
 }
 
@@ -104,7 +104,7 @@ Result<CommandMode> mode_of(const po::variables_map& given) {
     if (given.count(named.flag) == 0) continue;
     if (chosen && chosen->mode != CommandMode::kHelp) {
       return usage("--" + std::string(chosen->flag) + " and --" + named.flag +
-                   " cannot go together");
+                   " cannot be used together");
     }
     if (!chosen) chosen = named;
   }
@@ -115,14 +115,16 @@ Result<CommandMode> mode_of(const po::variables_map& given) {
 
 std::string help_text() {
   std::ostringstream text;
-  text
-      << "kvhost: a storage node made of plugins\n\n"
-         "Usage: kvhost [--config node.toml] [--set section.key=value …]\n\n"
-      << main_options() << "\n"
-      << alias_options()
-      << "\nSIGTERM stops the node in order, a second one at once; SIGHUP reloads the options that "
-         "can be.\nExit codes: 0 done, 64 usage, 65 damaged data, 69 address in use, 70 plugin "
-         "fault, 74 I/O,\n75 data directory locked, 78 configuration.\n";
+  text << "kvhost: a plugin-based key-value store\n\n"
+          "Usage: kvhost [--config node.toml] [--set section.key=value …]\n\n"
+       << main_options() << "\n"
+       << alias_options()
+       << "\n"
+          "SIGTERM shuts the node down cleanly, and a second SIGTERM stops it immediately.\n"
+          "SIGHUP reloads the reloadable options.\n"
+          "Exit codes: 0 success, 64 usage error, 65 corrupt data, 69 address in use, 70 plugin "
+          "failure,\n"
+          "74 I/O error, 75 data directory locked, 78 configuration error.\n";
   return text.str();
 }
 
@@ -147,15 +149,14 @@ Result<CommandLine> parse_command_line(const std::vector<std::string>& arguments
     KVHOST_TRY_ASSIGN(command.mode, mode_of(given));
     command.json = given.count("json") != 0;
     if (command.json && command.mode != CommandMode::kListPlugins) {
-      return usage("--json goes with --list-plugins");
+      return usage("--json requires --list-plugins");
     }
     if (given.count("config") != 0) command.request.file = given["config"].as<std::string>();
     KVHOST_TRY_ASSIGN(command.request.arguments, set_arguments(parsed));
     return command;
   } catch (const po::too_many_positional_options_error&) {
     return usage(
-        "kvhost takes no arguments without a name; a configuration is given as --config "
-        "FILE");
+        "kvhost takes no positional arguments; pass a configuration file with --config FILE");
   } catch (const po::unknown_option& unknown) {
     return unknown_option(all, unknown.get_option_name());
   } catch (const po::error& wrong) {

@@ -53,11 +53,12 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
   KVHOST_TRY_ASSIGN(const auto record, read_strategy_record(files, data_dir));
   KVHOST_TRY(check_strategy_change(record, name));
   if (record && record->strategy == name && !has_own_log && !record->is_clean) {
-    return Status(StatusCode::CONFIG_ERROR,
-                  "[replication] plugin: this version of \"" + name +
-                      "\" keeps no log of its own, and the node was not stopped in order under the "
-                      "one before, whose log may hold what the tables do not; start it once with "
-                      "that version, stop it with SIGTERM, then change it");
+    return Status(
+        StatusCode::CONFIG_ERROR,
+        "[replication] plugin: this version of \"" + name +
+            "\" keeps no log of its own, but the previous version did and was not shut down "
+            "cleanly, so its log may hold writes that are not in the tables; start the node once "
+            "with the previous version, stop it with SIGTERM, then switch versions");
   }
   const bool is_other = record ? record->strategy != strategy : has_own_log;
   // Nobody will replace the state: reads need not ask which one it is.
@@ -116,8 +117,8 @@ void Node::judge_log(TimePoint deadline) {
   if (is_log_done_) return;
   node_log_.warning(
       "the log of " + replication_->instance->name() +
-      " holds entries that no leader has confirmed to this node, and that may have been "
-      "acknowledged; the strategy cannot be changed before they are carried out");
+      " holds entries that may have been acknowledged but that no leader has confirmed to this "
+      "node; the strategy cannot be changed until they are applied");
 }
 
 // Everything that was applied is in the tables: another strategy may take over. But not where the

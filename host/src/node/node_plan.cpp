@@ -31,7 +31,7 @@ void check_listening(const NodeSettings& settings, const PlannedComponent& plann
     if (!address || address->is_loopback()) continue;
     diagnostics.add(value.place,
                     planned.context.section + " " + option.path + ": " + value.string +
-                        " can be reached from other machines, and nobody is asked for credentials. "
+                        " can be reached from other machines, and clients are not authenticated. "
                         "Listen on 127.0.0.1, or set [security] allow_insecure = true.");
   }
 }
@@ -51,8 +51,8 @@ void check_distinct_addresses(const NodePlan& plan, Diagnostics& diagnostics) {
       // What nobody wrote has no place of its own.
       const SourcePlace& place = value.place.source ? value.place : planned.place;
       diagnostics.add(place, planned.context.section + " " + option.path + ": " + value.string +
-                                 " is the address of " + owner->second +
-                                 ", too. Give each its own.");
+                                 " is already used by " + owner->second +
+                                 ". Give each listener its own address.");
     }
   };
   if (plan.replication) check(*plan.replication);

@@ -107,7 +107,7 @@ bool Node::apply_reload(Reload& reload, Diagnostics& diagnostics) {
       Diagnostics ignored;
       const Status back =
           undone.part->instance->reconfigure(undone.before, undone.part->plan.context, ignored);
-      if (!back) node_log_.error("the old options could not be put back: " + back.message());
+      if (!back) node_log_.error("cannot restore the previous options: " + back.message());
     }
     return false;
   }
@@ -119,16 +119,17 @@ void Node::reload() {
   Reload reload;
   if (!plan_reload(reload, diagnostics) || !apply_reload(reload, diagnostics)) {
     for (const auto& item : diagnostics.items()) node_log_.error(item.to_string());
-    node_log_.error("the configuration was not reloaded: nothing was changed");
+    node_log_.error("reloading the configuration failed; nothing was changed");
     return;
   }
   settings_ = std::move(reload.settings);
   log_.set_level(settings_.log_level);
   publish_pages();
-  node_log_.info(reload.taken.empty() ? "reloaded: nothing that can be taken over had changed"
+  node_log_.info(reload.taken.empty() ? "reloaded: no reloadable option has changed"
                                       : "reloaded: " + joined(reload.taken));
   if (!reload.needs_restart.empty()) {
-    node_log_.warning("changed, but needs a restart: " + joined(reload.needs_restart));
+    node_log_.warning("these changes take effect only after a restart: " +
+                      joined(reload.needs_restart));
   }
 }
 

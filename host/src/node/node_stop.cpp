@@ -30,7 +30,7 @@ void Node::leave_behind_if_held(std::unique_ptr<Part>& part) {
   }
   if (part->policy.use_count() <= 1) return;
   node_log_.warning(part->plan.component.describe() +
-                    " has not come back from plan(); it is left behind");
+                    " has not returned from plan(); shutting down without waiting for it");
   static auto* const kLeftBehind = new std::vector<std::unique_ptr<Part>>;
   kLeftBehind->push_back(std::move(part));
 }

@@ -74,7 +74,7 @@ std::vector<ListeningAddress> Node::addresses() const {
 
 std::vector<std::string> Node::not_ready_reasons() const {
   if (is_up_) return {};
-  return {"not every transport listens yet"};
+  return {"some transports are not listening yet"};
 }
 
 std::vector<TransportFacts> Node::transports() const {
@@ -159,7 +159,7 @@ Status Node::switch_compaction(const std::string& name, const std::string& optio
   if (compaction_ != nullptr) retired_.push_back(std::move(compaction_));
   compaction_ = std::move(*part);
   publish_pages();
-  node_log_.info("compaction is now decided by " + compaction_->plan.component.describe());
+  node_log_.info("the compaction policy is now " + compaction_->plan.component.describe());
   return {};
 }
 

@@ -20,10 +20,7 @@ struct Console {
 // Tells a failure with its remedy, and returns its exit code.
 int report(const Console& console, const Status& status) {
   console.err << "kvhost: " << status.message() << "\n";
-  // Configuration errors bring their own remedies, each at its place.
-  if (status.code() != StatusCode::CONFIG_ERROR && status.code() != StatusCode::INVALID_ARGUMENT) {
-    console.err << "kvhost: " << status.info().remedy << "\n";
-  }
+  if (!status.remedy().empty()) console.err << "kvhost: " << status.remedy() << "\n";
   return status.info().kvhost_exit;
 }
 
@@ -31,8 +28,8 @@ int report(const Console& console, const Status& status) {
 int report(const Console& console, const Diagnostics& diagnostics) {
   const auto count = diagnostics.items().size();
   console.err << diagnostics.to_status().message() << "\n"
-              << "kvhost: " << count << (count == 1 ? " mistake" : " mistakes")
-              << " in the configuration; nothing was opened\n";
+              << "kvhost: " << count << (count == 1 ? " error" : " errors")
+              << " in the configuration; the node was not started\n";
   return status_info(StatusCode::CONFIG_ERROR).kvhost_exit;
 }
 
@@ -44,7 +41,7 @@ int check_config(const Console& console, const CommandLine& command) {
   const Status checked = Node::check(std::move(*parts), *log);
   if (!checked) return report(console, checked);
   console.out << (command.request.file ? *command.request.file : "the embedded default")
-              << ": no mistakes\n";
+              << ": no errors\n";
   return 0;
 }
 

@@ -64,11 +64,11 @@ void Signals::run() {
       callbacks_.reload();
     } else if (number == 0) {
       if (!stopping || Clock::now() < limit) continue;
-      callbacks_.last_words(
-          70, "the stop took too long: a plugin, or the start, did not come to an end");
+      callbacks_.last_words(70,
+                            "shutdown timed out: a plugin or the startup sequence did not finish");
       _exit(70);
     } else if (stopping) {
-      callbacks_.last_words(0, "a second signal came: stopping at once");
+      callbacks_.last_words(0, "received a second signal; stopping immediately");
       _exit(0);
     } else {
       stopping = true;

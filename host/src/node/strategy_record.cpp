@@ -63,11 +63,12 @@ Status write_strategy_record(engine::FileSystem& files, const std::string& data_
 Status check_strategy_change(const std::optional<StrategyRecord>& record,
                              const std::string& strategy) {
   if (!record || record->strategy == strategy || record->is_clean) return {};
-  return {StatusCode::CONFIG_ERROR,
-          "[replication] plugin: expected \"" + record->strategy + "\", found \"" + strategy +
-              "\": the node was not stopped in order under " + record->strategy +
-              ", whose log may hold what the tables do not; start it once with plugin = \"" +
-              record->strategy + "\", stop it with SIGTERM, then change the strategy"};
+  return {
+      StatusCode::CONFIG_ERROR,
+      "[replication] plugin: expected \"" + record->strategy + "\", found \"" + strategy +
+          "\": the node was not shut down cleanly under " + record->strategy +
+          ", whose log may hold writes that are not in the tables; start it once with plugin = \"" +
+          record->strategy + "\", stop it with SIGTERM, then change the strategy"};
 }
 
 LogProgress log_progress(const std::string& status) {
@@ -103,7 +104,7 @@ Status begin_strategy(engine::Engine& engine, const std::string& data_dir,
     KVHOST_TRY(engine.apply({}, std::span(&ordered, 1)).status());
     KVHOST_TRY(engine.flush());
     if (!engine.durable_position().strategy.empty()) {
-      return {StatusCode::INTERNAL, "the replication position could not be set back"};
+      return {StatusCode::INTERNAL, "cannot reset the replication position"};
     }
   }
   return remove_strategy_files(data_dir, strategy);

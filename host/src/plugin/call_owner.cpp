@@ -61,8 +61,8 @@ void CallOwner::tell_late_end(void* context) noexcept {
     }
     if (owner == nullptr || owner->is_told_.exchange(true)) return;
     owner->log_.warning(
-        "ended a call that was over: twice, or after it had stopped. That reaches nobody, and is "
-        "not told again; this is a bug of the plugin");
+        "completed a call twice, or after it had stopped. The completion is ignored and this "
+        "warning is logged only once; this is a bug in the plugin");
   });
 }
 
@@ -72,7 +72,7 @@ void CallOwner::tell_fault(const Status& words) const noexcept {
   int64_t due = next_fault_.load();
   const int64_t next = now + steady_clock::duration(std::chrono::seconds(1)).count();
   if (now < due || !next_fault_.compare_exchange_strong(due, next)) return;
-  detail::swallowed([&] { log_.error("failed a call: " + words.message()); });
+  detail::swallowed([&] { log_.error("a call failed: " + words.message()); });
 }
 
 }  // namespace kvhost::host

@@ -50,18 +50,16 @@ Result<std::unique_ptr<ComponentInstance>> ComponentInstance::create(
     if (code == KVH_OK && instance->self_ != nullptr)
       component.descriptor->destroy(instance->self_);
     instance->self_ = nullptr;
-    return Status(StatusCode::CONFIG_ERROR,
-                  component.describe() + ": the options are not accepted");
+    return Status(StatusCode::CONFIG_ERROR, component.describe() + ": the options were rejected");
   }
   if (code != KVH_OK) {
     instance->self_ = nullptr;
     return plugin_failure(component, "create", code, error);
   }
   if (instance->self_ == nullptr) {
-    return Status(StatusCode::PLUGIN_ERROR,
-                  component.describe() +
-                      ": create said ok but made nothing; this is a bug of the "
-                      "plugin");
+    return Status(
+        StatusCode::PLUGIN_ERROR,
+        component.describe() + ": create returned OK but no instance; this is a bug in the plugin");
   }
   return instance;
 }
@@ -119,7 +117,7 @@ Status ComponentInstance::finish_drain(TimePoint deadline) {
   constexpr auto kGrace = std::chrono::milliseconds(500);
   if (!await_drain(deadline + kGrace)) {
     return {StatusCode::DEADLINE_EXCEEDED,
-            component_.describe() + ": drain had not ended at its deadline"};
+            component_.describe() + ": drain did not finish before its deadline"};
   }
   if (drain_end_ == nullptr) return {};
   const std::lock_guard lock(drain_end_->mutex);
@@ -139,16 +137,15 @@ Status ComponentInstance::reconfigure(OptionValues values, const ValueContext& c
                                       Diagnostics& diagnostics) {
   const auto* descriptor = component_.descriptor;
   if (!KVH_HAS(descriptor, kvh_component, reconfigure)) {
-    return {StatusCode::NOT_SUPPORTED,
-            component_.describe() +
-                ": declares reloadable options but cannot take new ones; this "
-                "is a bug of the plugin"};
+    return {StatusCode::NOT_SUPPORTED, component_.describe() +
+                                           ": declares reloadable options but does not implement "
+                                           "reconfigure; this is a bug in the plugin"};
   }
   ComponentConfig config(values, context, diagnostics);
   kvh_error error = detail::make_error();
   const int32_t code = descriptor->reconfigure(self_, config.table(), &error);
   if (config.failures() != 0) {
-    return {StatusCode::CONFIG_ERROR, component_.describe() + ": the options are not accepted"};
+    return {StatusCode::CONFIG_ERROR, component_.describe() + ": the options were rejected"};
   }
   if (code != KVH_OK) return plugin_failure(component_, "reconfigure", code, error);
   values_ = std::move(values);

@@ -28,7 +28,7 @@ constexpr uint16_t kOwnMachine = EM_RISCV;
 #elif defined(__powerpc64__)
 constexpr uint16_t kOwnMachine = EM_PPC64;
 #else
-#error "name this machine's ELF number here"
+#error "add the ELF machine number of this architecture here"
 #endif
 
 std::string machine_name(uint16_t number) {
@@ -62,14 +62,15 @@ Status ElfFile::read_header() {
   const auto* ident = header_.e_ident;
   if (std::memcmp(ident, ELFMAG, SELFMAG) != 0) {
     return load_error(LoadCause::kNotElf,
-                      "not an ELF file, so not a shared library of this system");
+                      "not an ELF file, so it is not a shared library for this system");
   }
   if (ident[EI_CLASS] != ELFCLASS64) {
-    return load_error(LoadCause::kOtherMachine, "built for 32 bits; this host has 64");
+    return load_error(LoadCause::kOtherMachine,
+                      "built for a 32-bit machine, but this host is 64-bit");
   }
   constexpr auto kOwnOrder = std::endian::native == std::endian::little ? ELFDATA2LSB : ELFDATA2MSB;
   if (ident[EI_DATA] != kOwnOrder) {
-    return load_error(LoadCause::kOtherMachine, "built for the other byte order");
+    return load_error(LoadCause::kOtherMachine, "built for a machine with a different byte order");
   }
   if (header_.e_machine != kOwnMachine) {
     return load_error(LoadCause::kOtherMachine, "built for " + machine_name(header_.e_machine) +
@@ -80,10 +81,11 @@ Status ElfFile::read_header() {
   }
   if (header_.e_shnum == 0 || header_.e_shoff == 0) {
     return load_error(LoadCause::kNoSections,
-                      "its section headers are gone, and the manifest with them");
+                      "its section headers have been stripped, so the manifest cannot be found");
   }
   if (header_.e_shentsize < sizeof(Elf64_Shdr)) {
-    return damaged("section headers of " + std::to_string(header_.e_shentsize) + " bytes");
+    return damaged("invalid section header size of " + std::to_string(header_.e_shentsize) +
+                   " bytes");
   }
   return {};
 }
@@ -106,7 +108,7 @@ Status ElfFile::read_sections() {
 
 Result<std::string> ElfFile::bytes(uint64_t offset, uint64_t size, const std::string& what) {
   if (offset > file_size_ || size > file_size_ - offset) {
-    return damaged(what + " end beyond the end of the file at " + std::to_string(file_size_));
+    return damaged(what + ": extends past the end of the file at " + std::to_string(file_size_));
   }
   std::string data(size, '\0');
   KVHOST_TRY(read_at_(offset, data.data(), size));
@@ -115,11 +117,12 @@ Result<std::string> ElfFile::bytes(uint64_t offset, uint64_t size, const std::st
 
 Result<std::string> ElfFile::section_names() {
   if (header_.e_shstrndx >= header_.e_shnum) {
-    return damaged("the table of section names is not there");
+    return damaged("the section name table is missing");
   }
   const Elf64_Shdr& row = sections_[header_.e_shstrndx];
   if (row.sh_size > kLargestNames) {
-    return damaged("section names of " + std::to_string(row.sh_size) + " bytes");
+    return damaged("the section name table is too large: " + std::to_string(row.sh_size) +
+                   " bytes");
   }
   return bytes(row.sh_offset, row.sh_size, "the section names");
 }
@@ -130,12 +133,12 @@ Result<std::string> ElfFile::section(std::string_view wanted, uint64_t most_byte
     if (string_at(names, row.sh_name) != wanted) continue;
     if (row.sh_type == SHT_NOBITS || row.sh_size > most_bytes) {
       return damaged("section " + std::string(wanted) + " has " + std::to_string(row.sh_size) +
-                     " bytes; at most " + std::to_string(most_bytes) + " are read");
+                     " bytes; at most " + std::to_string(most_bytes) + " are allowed");
     }
     return bytes(row.sh_offset, row.sh_size, "section " + std::string(wanted));
   }
   return load_error(LoadCause::kNoManifest,
-                    "no kvhost plugin: it has no section " + std::string(wanted));
+                    "not a kvhost plugin: it has no section " + std::string(wanted));
 }
 
 Result<bool> ElfFile::has_symbol_table() {
@@ -146,14 +149,15 @@ Result<bool> ElfFile::has_symbol_table() {
 }
 
 Result<ElfFile::WithStrings> ElfFile::with_strings(const Elf64_Shdr& row, const std::string& what) {
-  if (row.sh_link >= sections_.size()) return damaged(what + " has no strings");
+  if (row.sh_link >= sections_.size()) return damaged(what + " has no string table");
   const Elf64_Shdr& strings = sections_[row.sh_link];
   if (row.sh_size > kLargestTable || strings.sh_size > kLargestTable) {
-    return damaged(what + " of " + std::to_string(row.sh_size) + " bytes");
+    return damaged(what + " has an invalid size of " + std::to_string(row.sh_size) + " bytes");
   }
   WithStrings both;
   KVHOST_TRY_ASSIGN(both.bytes, bytes(row.sh_offset, row.sh_size, what));
-  KVHOST_TRY_ASSIGN(both.strings, bytes(strings.sh_offset, strings.sh_size, "strings of " + what));
+  KVHOST_TRY_ASSIGN(both.strings,
+                    bytes(strings.sh_offset, strings.sh_size, "the string table of " + what));
   return both;
 }
 

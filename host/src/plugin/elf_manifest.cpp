@@ -61,7 +61,7 @@ auto with_elf_file(const std::string& path, Use use) -> decltype(use(std::declva
                                   static_cast<off_t>(offset + done));
       if (count < 0 && errno == EINTR) continue;
       if (count < 0) return io_error("read");
-      if (count == 0) return load_error(LoadCause::kDamaged, "it ends too early");
+      if (count == 0) return load_error(LoadCause::kDamaged, "the file is truncated");
       done += static_cast<uint64_t>(count);
     }
     return {};
@@ -96,7 +96,7 @@ Result<PluginFile> read_plugin_file(const std::string& path) {
 Result<PluginManifest> find_plugin_manifest(std::span<const char> file) {
   const auto read_at = [file](uint64_t offset, void* out, uint64_t size) -> Status {
     if (offset > file.size() || size > file.size() - offset) {
-      return load_error(LoadCause::kDamaged, "it ends too early");
+      return load_error(LoadCause::kDamaged, "the file is truncated");
     }
     if (size != 0) std::memcpy(out, file.data() + offset, size);
     return {};

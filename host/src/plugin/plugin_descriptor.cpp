@@ -20,14 +20,16 @@ Status bug(std::string text) { return load_error(LoadCause::kContradiction, std:
 
 Status check_texts(std::initializer_list<kvh_bytes> texts, const std::string& owner) {
   for (const kvh_bytes& text : texts) {
-    if (text.size != 0 && text.data == nullptr) return bug(owner + " has a length without bytes");
+    if (text.size != 0 && text.data == nullptr)
+      return bug(owner + " has a string with a length but a null pointer");
   }
   return {};
 }
 
 Status check_plugin(const kvh_plugin& plugin, const PluginManifest& manifest) {
   if (!KVH_COVERS(&plugin, kvh_plugin, component_stride)) {
-    return bug("its table has " + std::to_string(plugin.size) + " bytes, fewer than version 1 has");
+    return bug("its table has " + std::to_string(plugin.size) +
+               " bytes, fewer than ABI version 1 requires");
   }
   // The manifest may have been written by hand; the table is what the code was built with.
   PluginManifest built = manifest;
@@ -36,7 +38,7 @@ Status check_plugin(const kvh_plugin& plugin, const PluginManifest& manifest) {
   KVHOST_TRY(check_plugin_abi(built));
   KVHOST_TRY(check_texts({plugin.id, plugin.version}, "its table"));
   if (to_view(plugin.id) != manifest.id || to_view(plugin.version) != manifest.version) {
-    return bug("its manifest says " + manifest.name_and_version() + ", its table says " +
+    return bug("its manifest says " + manifest.name_and_version() + ", but its table says " +
                std::string(to_view(plugin.id)) + " " + std::string(to_view(plugin.version)));
   }
   if (plugin.component_count != 0 &&
@@ -105,14 +107,15 @@ Result<LoadedComponent> read_component(const kvh_plugin& plugin, const PluginMan
     if (!options) {
       // What to do comes from the catalogue.
       std::string words = options.error().message();
-      words.erase(std::min(words.size(), words.find(". This is a bug of the plugin")));
+      words.erase(std::min(words.size(), words.find(". This is a bug in the plugin")));
       return load_error(LoadCause::kBadOptions, words);
     }
     component.options = std::move(*options);
     KVHOST_TRY(check_table(component));
     return component;
   }
-  return bug("its manifest offers " + wanted.kind + " " + wanted.name + ", its table does not");
+  return bug("its manifest declares " + wanted.kind + " " + wanted.name +
+             ", but its table does not");
 }
 
 }  // namespace kvhost::host

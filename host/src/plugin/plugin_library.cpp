@@ -22,8 +22,9 @@ Status refused(std::string text, std::string next = {}) {
 }
 
 std::string owner_text(const struct stat& facts) {
-  return "belongs to user " + std::to_string(facts.st_uid) + ", who is neither root nor the user " +
-         std::to_string(geteuid()) + " of this process";
+  return "is owned by user " + std::to_string(facts.st_uid) +
+         ", who is neither root nor the user (" + std::to_string(geteuid()) +
+         ") running this process";
 }
 
 bool is_trusted_owner(const struct stat& facts) {
@@ -52,7 +53,7 @@ Status link_failure(const std::string& path, const char* words) {
     if (!libraries.is_ok()) return libraries;
   }
   return load_error(LoadCause::kLinkFailed,
-                    "the dynamic loader refuses it: " + loader_words(words));
+                    "the dynamic loader cannot load it: " + loader_words(words));
 }
 
 }  // namespace
@@ -67,32 +68,29 @@ Status check_needed_libraries(const PluginFile& file) {
   for (const auto& directory : file.searched)
     searched += (searched.empty() ? "" : ", ") + directory;
   return load_error(LoadCause::kMissingLibrary,
-                    "needs " + missing + ", which is not here. Searched: " + searched);
+                    "needs " + missing + ", which was not found. Searched: " + searched);
 }
 
 Status check_plugin_file(const std::string& path) {
   struct stat file {};
   if (stat(path.c_str(), &file) != 0)
-    return refused("cannot be examined: " + std::string(std::strerror(errno)));
-  if (!S_ISREG(file.st_mode)) return refused("is no regular file");
+    return refused("cannot be accessed: " + std::string(std::strerror(errno)));
+  if (!S_ISREG(file.st_mode)) return refused("is not a regular file");
   if ((file.st_mode & S_IWOTH) != 0) {
-    return refused(
-        "can be written by everybody on this machine, and a plugin runs with all rights of this "
-        "process",
-        "Run: chmod o-w " + path);
+    return refused("is world-writable, and a plugin runs with the full privileges of this process",
+                   "Run: chmod o-w " + path);
   }
   if (!is_trusted_owner(file)) return refused(owner_text(file), "Run: chown root " + path);
   const std::string directory = std::filesystem::absolute(path).parent_path().string();
   struct stat above {};
   if (stat(directory.c_str(), &above) != 0) {
-    return refused("its directory cannot be examined: " + std::string(std::strerror(errno)));
+    return refused("its directory cannot be accessed: " + std::string(std::strerror(errno)));
   }
   if ((above.st_mode & S_IWOTH) != 0) {
-    return refused("lies in a directory that everybody on this machine can write",
-                   "Run: chmod o-w " + directory);
+    return refused("is in a world-writable directory", "Run: chmod o-w " + directory);
   }
   if (!is_trusted_owner(above)) {
-    return refused("lies in a directory that " + owner_text(above), "Run: chown root " + directory);
+    return refused("is in a directory that " + owner_text(above), "Run: chown root " + directory);
   }
   return {};
 }
@@ -102,8 +100,8 @@ std::string plugin_file_doubt(const std::string& path) {
   for (const std::string& place : {path, directory}) {
     struct stat facts {};
     if (stat(place.c_str(), &facts) != 0 || (facts.st_mode & S_IWGRP) == 0) continue;
-    return place + " can be written by its group " + std::to_string(facts.st_gid) +
-           ", and a plugin runs with all rights of this process. Run: chmod g-w " + place;
+    return place + " is writable by group " + std::to_string(facts.st_gid) +
+           ", and a plugin runs with the full privileges of this process. Run: chmod g-w " + place;
   }
   return {};
 }
@@ -121,7 +119,7 @@ Result<const kvh_plugin*> load_plugin_library(const std::string& path) {
     }
     const kvh_plugin* plugin = found->second.get<Entry>(KVH_ENTRY_SYMBOL)();
     if (plugin == nullptr) {
-      return load_error(LoadCause::kNoTable, KVH_ENTRY_SYMBOL "() returned nothing");
+      return load_error(LoadCause::kNoTable, KVH_ENTRY_SYMBOL "() returned NULL");
     }
     return plugin;
   } catch (const std::exception& thrown) {

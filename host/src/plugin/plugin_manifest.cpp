@@ -34,7 +34,7 @@ Status read_abi(std::string_view value, PluginManifest& manifest) {
   const auto dot = value.find('.');
   if (dot == std::string_view::npos || !parse_number(value.substr(0, dot), manifest.abi_major) ||
       !parse_number(value.substr(dot + 1), manifest.abi_minor_required)) {
-    return malformed("abi=" + std::string(value) + " is no MAJOR.MINOR");
+    return malformed("abi=" + std::string(value) + " is not of the form MAJOR.MINOR");
   }
   return {};
 }
@@ -44,7 +44,7 @@ Status read_component(std::string_view value, PluginManifest& manifest) {
   const auto kind = value.substr(0, space);
   const auto name = space == std::string_view::npos ? std::string_view() : value.substr(space + 1);
   if (!is_name(kind, "./_") || !is_name(name, "")) {
-    return malformed("component=" + std::string(value) + " is no KIND NAME");
+    return malformed("component=" + std::string(value) + " is not of the form KIND NAME");
   }
   if (manifest.components.size() == kMostComponents) return malformed("too many components");
   manifest.components.push_back({std::string(kind), std::string(name)});
@@ -64,7 +64,8 @@ Result<PluginManifest> parse_plugin_manifest(std::string_view text) {
   PluginManifest manifest;
   while (!text.empty()) {
     const auto end = text.find('\n');
-    if (end == std::string_view::npos) return malformed("its last line has no end");
+    if (end == std::string_view::npos)
+      return malformed("its last line does not end with a newline");
     const auto line = text.substr(0, end);
     text.remove_prefix(end + 1);
     const auto equals = line.find('=');
@@ -77,16 +78,17 @@ Result<PluginManifest> parse_plugin_manifest(std::string_view text) {
     // Other keys are a later version's and mean nothing here.
     if (key == "component") KVHOST_TRY(read_component(value, manifest));
   }
-  if (!is_name(manifest.id, "._")) return malformed("id=" + manifest.id + " is no plugin id");
+  if (!is_name(manifest.id, "._"))
+    return malformed("id=" + manifest.id + " is not a valid plugin id");
   if (manifest.version.empty()) return malformed("the line version=… is missing");
   if (manifest.abi_major == 0) return malformed("the line abi=… is missing");
-  if (manifest.components.empty()) return malformed("it offers no component");
+  if (manifest.components.empty()) return malformed("it declares no component");
   return manifest;
 }
 
 Status check_plugin_abi(const PluginManifest& manifest) {
   const std::string needs = "needs plugin ABI " + std::to_string(manifest.abi_major) + "." +
-                            std::to_string(manifest.abi_minor_required) + ", and this host has " +
+                            std::to_string(manifest.abi_minor_required) + ", but this host has " +
                             std::to_string(KVH_ABI_MAJOR) + "." + std::to_string(KVH_ABI_MINOR);
   if (manifest.abi_major != KVH_ABI_MAJOR) return load_error(LoadCause::kOtherAbi, needs);
   if (manifest.abi_minor_required > KVH_ABI_MINOR) {

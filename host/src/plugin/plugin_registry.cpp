@@ -91,7 +91,7 @@ void PluginRegistry::scan_directory(const std::string& directory) {
   std::string note;
   if (error)
     note = error == std::errc::no_such_file_or_directory ? "does not exist" : error.message();
-  if (!error && files.empty()) note = "holds no *.so";
+  if (!error && files.empty()) note = "contains no *.so files";
   directories_.push_back({path, note});
   std::sort(files.begin(), files.end());
   for (const auto& file : files) add_file(file);
@@ -153,10 +153,10 @@ Status PluginRegistry::unknown(std::string_view kind, std::string_view name) con
     }
   }
   std::string text =
-      "no plugin offers " + kind_text(kind) + " named \"" + std::string(name) + "\".";
+      "no plugin provides " + kind_text(kind) + " named \"" + std::string(name) + "\".";
   const auto meant = nearest_name(name, known);
   if (!meant.empty()) text += " Did you mean \"" + meant + "\"?";
-  text += " There are: " + quoted_list(known) + ". Searched: " + searched_text() + "." + unreadable;
+  text += " Available: " + quoted_list(known) + ". Searched: " + searched_text() + "." + unreadable;
   text.pop_back();
   return load_error(LoadCause::kUnknownName, text);
 }
@@ -168,7 +168,7 @@ Result<LoadedComponent> PluginRegistry::load(std::string_view kind, std::string_
                [&](const Match& match) { return match.component->kind == kind; });
   if (matches.empty() && !named.empty()) {
     return load_error(LoadCause::kWrongKind,
-                      "\"" + std::string(name) + "\" of " + file_text(*named.front().candidate) +
+                      "\"" + std::string(name) + "\" in " + file_text(*named.front().candidate) +
                           " is " + kind_text(named.front().component->kind) + ", not " +
                           kind_text(kind),
                       "Name " + kind_text(kind) + " here");
@@ -183,12 +183,12 @@ Result<LoadedComponent> PluginRegistry::load(std::string_view kind, std::string_
     const std::string& id = matches[0].candidate->manifest->id;
     std::string next(load_error_info(LoadCause::kAmbiguous).next);
     if (id == matches[1].candidate->manifest->id) {
-      next = "Remove one, or take its directory out of [node] plugin_path";
+      next = "Remove one file, or remove its directory from [node] plugin_path";
     } else {
       next += ": \"" + id + "/" + matches[0].component->name + "\"";
     }
     return load_error(LoadCause::kAmbiguous,
-                      "two files offer " + kind_text(kind) + " named \"" + std::string(name) +
+                      "two files provide " + kind_text(kind) + " named \"" + std::string(name) +
                           "\": " + file_text(*matches[0].candidate) + " and " +
                           file_text(*matches[1].candidate),
                       std::move(next));

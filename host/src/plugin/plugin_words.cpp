@@ -16,14 +16,14 @@ std::string_view error_text(const kvh_error* error) {
 Status plugin_words(int32_t code, const kvh_error* error) {
   if (code == KVH_OK) return {};
   if (code < 0 || static_cast<std::size_t>(code) >= kStatusTable.size()) {
-    return {StatusCode::PLUGIN_ERROR, "the plugin returned status " + std::to_string(code) +
-                                          ", which no host knows; this is a bug of the plugin"};
+    return {StatusCode::PLUGIN_ERROR, "the plugin returned the unknown status code " +
+                                          std::to_string(code) + "; this is a bug in the plugin"};
   }
   const auto known = static_cast<StatusCode>(code);
   const std::string_view text = error_text(error);
   if (!text.empty()) return {known, std::string(text)};
   return {known, std::string(status_info(known).name) +
-                     ", without a word of why; this is a bug of the plugin"};
+                     ", without an error message; this is a bug in the plugin"};
 }
 
 }  // namespace kvhost::host

@@ -59,9 +59,9 @@ Status ExecutorService::post(uint32_t lane, std::function<void()> work) {
     (void)owned.release();
     return {};
   }
-  return {static_cast<StatusCode>(code),
-          lane == KVH_LANE_READ ? "the queue of reads that wait for the disk is full or closed"
-                                : "the queue of background work is full or closed"};
+  return {static_cast<StatusCode>(code), lane == KVH_LANE_READ
+                                             ? "the disk read queue is full or closed"
+                                             : "the background work queue is full or closed"};
 }
 
 std::size_t ExecutorService::queued(uint32_t lane) const {

@@ -65,7 +65,7 @@ Result<uint64_t> JournalService::open(const std::string& name) {
   }
   for (const auto& [handle, open] : open_) {
     if (open.name != name) continue;
-    return Status(StatusCode::CONFLICT, "journal.open: \"" + name + "\" is open already");
+    return Status(StatusCode::CONFLICT, "journal.open: \"" + name + "\" is already open");
   }
   KVHOST_TRY_ASSIGN(auto journal,
                     engine::Journal::open(files_, directory_ + "/" + name, options_, logger_));
@@ -93,16 +93,16 @@ Result<std::shared_ptr<engine::Journal>> JournalService::find(uint64_t handle) c
   const auto found = open_.find(handle);
   if (found != open_.end()) return found->second.journal;
   return Status(StatusCode::INVALID_ARGUMENT,
-                "journal: " + std::to_string(handle) + " is no handle of an open journal");
+                "journal: " + std::to_string(handle) + " is not the handle of an open journal");
 }
 
 int32_t JournalService::append(uint64_t handle, const kvh_journal_entry* entries, uint64_t count,
                                uint64_t stride, kvh_done done, kvh_error* error) {
   if (count == 0) return KVH_OK;
   if (entries == nullptr || stride < KVH_SIZE_TO(kvh_journal_entry, payload)) {
-    return detail::write_error(error, KVH_INVALID_ARGUMENT,
-                               "journal.append: no array of entries, or a stride below the size of "
-                               "kvh_journal_entry");
+    return detail::write_error(
+        error, KVH_INVALID_ARGUMENT,
+        "journal.append: the entry array is null, or its stride is smaller than kvh_journal_entry");
   }
   const auto journal = find(handle);
   if (!journal) return detail::write_status(error, journal.error());

@@ -59,10 +59,10 @@ Status check_checkpoint_name(const std::string& name) {
   // Names with a dot in front are those of copies that are under way.
   for (const auto& part : path) inside = inside && !part.native().starts_with('.');
   if (inside) return {};
-  return {StatusCode::INVALID_ARGUMENT, "checkpoint: \"" + name +
-                                            "\" is no name of a checkpoint; give a relative path "
-                                            "without names that begin with a dot, it is made "
-                                            "under [node] backup_dir"};
+  return {StatusCode::INVALID_ARGUMENT,
+          "checkpoint: \"" + name +
+              "\" is not a valid checkpoint name; give a path relative to [node] backup_dir in "
+              "which no part begins with a dot"};
 }
 
 Answer checkpoint(CommandScope scope, std::string_view text) {
@@ -76,12 +76,12 @@ Answer checkpoint(CommandScope scope, std::string_view text) {
   std::error_code failure;
   if (fs::exists(fs::symlink_status(target, failure))) {
     return Status(StatusCode::CONFLICT,
-                  "checkpoint: " + target.string() + " exists already; choose another name");
+                  "checkpoint: " + target.string() + " already exists; choose another name");
   }
   fs::create_directories(target.parent_path(), failure);
   if (failure) {
-    return Status(StatusCode::IO_ERROR,
-                  "checkpoint: making " + target.parent_path().string() + ": " + failure.message());
+    return Status(StatusCode::IO_ERROR, "checkpoint: creating " + target.parent_path().string() +
+                                            ": " + failure.message());
   }
   KVHOST_TRY(scope.engine.checkpoint(target.string()));
   return json::object{{"path", target.string()}};
@@ -109,7 +109,8 @@ Answer use_compaction(CommandScope scope, std::string_view text) {
   KVHOST_TRY_ASSIGN(const std::string name, arguments.required_text("name"));
   KVHOST_TRY_ASSIGN(const auto options, arguments.text("options"));
   if (scope.core.node == nullptr) {
-    return Status(StatusCode::NOT_SUPPORTED, "compaction-use: there is no node to ask");
+    return Status(StatusCode::NOT_SUPPORTED,
+                  "compaction-use: this store is not attached to a node");
   }
   KVHOST_TRY(scope.core.node->use_compaction(name, options.value_or("")));
   return json::object{{"policy", scope.engine.statistics().policy_name}};
@@ -143,7 +144,8 @@ bool takes_hours(std::string_view name) {
 }
 
 Status unknown_command(std::string_view name, bool has_strategy) {
-  std::string message = "no command \"" + std::string(name.substr(0, 100)) + "\"; there are";
+  std::string message =
+      "unknown command \"" + std::string(name.substr(0, 100)) + "\"; the commands are";
   for (const auto& command : kCommands) message += " " + std::string(command.name);
   message += has_strategy
                  ? ", and " + std::string(kClusterPrefix) + "… for the replication strategy"

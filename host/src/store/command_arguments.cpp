@@ -16,7 +16,7 @@ Result<CommandArguments> CommandArguments::parse(std::string_view command, std::
   json::value value = json::parse({text.data(), text.size()}, failure);
   if (failure || !value.is_object()) {
     return Status(StatusCode::INVALID_ARGUMENT,
-                  std::string(command) + ": the arguments are no JSON object" +
+                  std::string(command) + ": the arguments are not a JSON object" +
                       (failure ? ": " + failure.message() : std::string()));
   }
   arguments.members_ = std::move(value.as_object());
@@ -24,7 +24,7 @@ Result<CommandArguments> CommandArguments::parse(std::string_view command, std::
     const std::string_view name(member.key().data(), member.key().size());
     if (std::find(known.begin(), known.end(), name) != known.end()) continue;
     std::string message = std::string(command) + ": unknown argument \"" + std::string(name) + "\"";
-    message += known.size() == 0 ? "; it takes none" : "; it takes";
+    message += known.size() == 0 ? "; the command takes no arguments" : "; the command takes";
     for (const auto& each : known) message += " " + std::string(each);
     return Status(StatusCode::INVALID_ARGUMENT, std::move(message));
   }
@@ -45,7 +45,7 @@ Result<std::optional<std::string>> CommandArguments::text(std::string_view name)
 
 Result<std::string> CommandArguments::required_text(std::string_view name) const {
   KVHOST_TRY_ASSIGN(auto given, text(name));
-  if (!given || given->empty()) return wrong(name, "given, a string that is not empty");
+  if (!given || given->empty()) return wrong(name, "a non-empty string, and is required");
   return std::move(*given);
 }
 
@@ -54,7 +54,7 @@ Result<std::optional<std::string>> CommandArguments::bytes(std::string_view name
   KVHOST_TRY_ASSIGN(auto plain, text(name));
   KVHOST_TRY_ASSIGN(const auto encoded, text(encoded_name));
   if (!encoded) return plain;
-  if (plain) return wrong(encoded_name, "left out where \"" + std::string(name) + "\" is given");
+  if (plain) return wrong(encoded_name, "omitted when \"" + std::string(name) + "\" is given");
   auto decoded = decode_base64(*encoded);
   if (!decoded) return wrong(encoded_name, "base64");
   return decoded;

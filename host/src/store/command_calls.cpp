@@ -37,10 +37,10 @@ class PendingCommand final : public PendingCall {
 
   Status abandoned(Abandon why) const override {
     const char* reason = why == Abandon::kDeadline    ? "the deadline passed"
-                         : why == Abandon::kCancelled ? "the caller did not wait"
+                         : why == Abandon::kCancelled ? "the caller cancelled the request"
                                                       : "the node stopped";
     return {StatusCode::OUTCOME_UNKNOWN,
-            name_ + ": " + reason + "; what was begun goes on in the background"};
+            name_ + ": " + reason + "; the operation continues in the background"};
   }
   Status go_to_lane() {
     ref();
@@ -119,7 +119,7 @@ int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh
     }
     constexpr uint64_t kMaxArgumentBytes = 1 << 20;
     if (arguments.size <= kMaxArgumentBytes) return {};
-    return {StatusCode::TOO_LARGE, "arguments of " + std::to_string(arguments.size) +
+    return {StatusCode::TOO_LARGE, "the arguments are " + std::to_string(arguments.size) +
                                        " bytes; the limit is " + std::to_string(kMaxArgumentBytes) +
                                        " bytes"};
   };

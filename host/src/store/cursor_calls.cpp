@@ -34,9 +34,9 @@ class PendingPage final : public PendingCall {
 
   Status abandoned(Abandon why) const override {
     if (why == Abandon::kDeadline) {
-      return {StatusCode::DEADLINE_EXCEEDED, "the page was not read in time"};
+      return {StatusCode::DEADLINE_EXCEEDED, "the deadline passed before the page was read"};
     }
-    if (why == Abandon::kCancelled) return {StatusCode::CANCELLED, "the caller withdrew the scan"};
+    if (why == Abandon::kCancelled) return {StatusCode::CANCELLED, "the caller cancelled the scan"};
     return {StatusCode::DRAINING, "the node stopped before the page was read"};
   }
 
@@ -122,11 +122,11 @@ struct PageRequest {
 Result<PageRequest> check_page(const StoreCore& core, const kvh_call& call, uint64_t cursor,
                                uint64_t max_rows, uint64_t max_bytes) {
   if (max_rows == 0) {
-    return Status(StatusCode::INVALID_ARGUMENT,
-                  "a page of 0 rows; ask for 1 to " + std::to_string(core.settings.max_rows));
+    return Status(StatusCode::INVALID_ARGUMENT, "a page cannot have 0 rows; request 1 to " +
+                                                    std::to_string(core.settings.max_rows));
   }
   if (max_rows > core.settings.max_rows) {
-    return Status(StatusCode::TOO_LARGE, "a page of " + std::to_string(max_rows) +
+    return Status(StatusCode::TOO_LARGE, "the requested page has " + std::to_string(max_rows) +
                                              " rows; the limit is " +
                                              std::to_string(core.settings.max_rows) + " rows");
   }
@@ -168,9 +168,8 @@ int32_t open_snapshot(StoreCore& core, const kvh_call* call, uint64_t* snapshot,
   const auto opened = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
     if (core.ordering != nullptr && call->read_level > KVH_READ_LOCAL) {
-      return {
-          StatusCode::NOT_SUPPORTED,
-          "with a replication strategy a snapshot shows this node's state; ask for level local"};
+      return {StatusCode::NOT_SUPPORTED,
+              "on a replicated node, a snapshot shows only this node's data; use read level local"};
     }
     engine::Engine& engine = *core.engine.load(std::memory_order_acquire);
     KVHOST_TRY_ASSIGN(
@@ -219,9 +218,9 @@ int32_t start_page(StoreCore& core, const kvh_call* call, uint64_t cursor, uint6
     KVHOST_TRY_ASSIGN(level, core.resolve_level(call->read_level));
     KVHOST_TRY_ASSIGN(request, check_page(core, *call, cursor, max_rows, max_bytes));
     if (request.cursor->try_begin()) return {};
-    return {StatusCode::INVALID_ARGUMENT, "cursor " + std::to_string(cursor) +
-                                              " is being read by another call; read one page "
-                                              "after the other"};
+    return {
+        StatusCode::INVALID_ARGUMENT,
+        "cursor " + std::to_string(cursor) + " is in use by another call; read one page at a time"};
   };
   if (const Status status = admitted(); !status.is_ok()) {
     return core.answer(RequestKind::kScan, time.started_ns, status, error);

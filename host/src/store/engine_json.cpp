@@ -84,9 +84,8 @@ json::value quarantine_json(const Statistics& all) {
 
 json::value status_json(const Status& status) {
   if (status.is_ok()) return nullptr;
-  return json::object{{"code", status.info().name},
-                      {"message", status.message()},
-                      {"remedy", status.info().remedy}};
+  return json::object{
+      {"code", status.info().name}, {"message", status.message()}, {"remedy", status.remedy()}};
 }
 
 json::object engine_summary(engine::Engine& engine) {

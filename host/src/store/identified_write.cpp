@@ -82,7 +82,7 @@ void IdentifiedWrite::on_outcome(WriteOutcome outcome) noexcept {
     return;
   } catch (const std::bad_alloc&) {
     deliver(WriteOutcome::of(
-        Status(StatusCode::OUTCOME_UNKNOWN, "memory for the answer could not be had")));
+        Status(StatusCode::OUTCOME_UNKNOWN, "out of memory while building the response")));
   }
   end_turn();
 }
@@ -111,18 +111,20 @@ void IdentifiedWrite::applied(WriteOutcome outcome) {
 
 WriteOutcome IdentifiedWrite::recorded(const engine::GetResult& got) const {
   if (!got.found()) {
-    return unknown("the request with this id was carried out before, but its record has expired");
+    return unknown(
+        "a request with this id was already executed, but its stored result has expired");
   }
   const auto record = decode_record(got.value.view());
   if (!record) return WriteOutcome::of(record.error());
   if (record->fingerprint != fingerprint_) {
-    return WriteOutcome::of(Status(
-        StatusCode::CONFLICT, "the request id \"" + id_ + "\" was used before by another request"));
+    return WriteOutcome::of(
+        Status(StatusCode::CONFLICT,
+               "the request id \"" + id_ + "\" was already used for a different request"));
   }
   if (record->state == RecordState::kAnswersFollow) {
     return unknown(
-        "the request with this id was carried out before, once, but its answers were lost when "
-        "the node went down");
+        "a request with this id was already executed once, but its result was lost when the node "
+        "went down");
   }
   WriteOutcome outcome = outcome_of(*record, got.version);
   outcome.now_ms = core_.engine.load(std::memory_order_acquire)->now_ms();
@@ -159,12 +161,14 @@ void IdentifiedWrite::answer_from_record(bool memory_only) noexcept {
           this);
       if (posted.is_ok()) return;
       unref();
-      answer = unknown("the request with this id was carried out before; " + posted.message());
+      answer = unknown("a request with this id was already executed; " + posted.message());
     } else {
       answer = got ? recorded(*got) : WriteOutcome::of(got.error());
     }
   } catch (const std::bad_alloc&) {
-    answer = unknown("the request with this id was carried out before; memory is out");
+    answer = unknown(
+        "a request with this id was already executed, but the node ran out of memory while reading "
+        "its result");
   }
   deliver(answer);
   end_turn();

@@ -180,7 +180,8 @@ Result<json::value> tell(StoreCore& core, std::string_view name) {
   for (const auto& section : kSections) {
     if (section.name == name) return section.tell(core, core.engine.load());
   }
-  std::string message = "no section \"" + std::string(name.substr(0, 100)) + "\"; there are";
+  std::string message =
+      "unknown section \"" + std::string(name.substr(0, 100)) + "\"; the sections are";
   for (const auto& section : kSections) message.append(" ").append(section.name);
   return Status(StatusCode::UNKNOWN_ROUTE, std::move(message));
 }

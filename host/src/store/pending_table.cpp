@@ -40,7 +40,7 @@ Status PendingTable::add(PendingCall& call) {
   if (pending_.enter() >= limit_) {
     pending_.leave();
     return {StatusCode::OVERLOADED,
-            std::to_string(limit_) + " calls are pending, the most that this node takes at once"};
+            std::to_string(limit_) + " calls are pending, which is this node's limit"};
   }
   call.ref();
   Shard& shard = shard_of(call);

@@ -115,10 +115,10 @@ class PendingRead final : public PendingCall {
 
   Status abandoned(Abandon why) const override {
     if (why == Abandon::kDeadline) {
-      return {StatusCode::DEADLINE_EXCEEDED, "the read did not come to its end in time"};
+      return {StatusCode::DEADLINE_EXCEEDED, "the deadline passed before the read finished"};
     }
-    if (why == Abandon::kCancelled) return {StatusCode::CANCELLED, "the caller withdrew the read"};
-    return {StatusCode::DRAINING, "the node stopped before the read came to its end"};
+    if (why == Abandon::kCancelled) return {StatusCode::CANCELLED, "the caller cancelled the read"};
+    return {StatusCode::DRAINING, "the node stopped before the read finished"};
   }
 
   void wait_for_barrier(const CallRef<PendingRead>& self) {

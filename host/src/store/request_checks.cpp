@@ -17,15 +17,17 @@ constexpr std::size_t kConditionSize = KVH_SIZE_TO(kvh_condition, value);
 Status invalid(std::string text) { return {StatusCode::INVALID_ARGUMENT, std::move(text)}; }
 
 Status too_large(const std::string& what, uint64_t found, uint64_t limit, const char* setting) {
-  return {StatusCode::TOO_LARGE, what + " of " + std::to_string(found) + " bytes; the limit is " +
-                                     std::to_string(limit) + " bytes (" + setting + ")"};
+  return {StatusCode::TOO_LARGE, what + " is too large: " + std::to_string(found) +
+                                     " bytes; the limit is " + std::to_string(limit) + " bytes (" +
+                                     setting + ")"};
 }
 
 Status check_value(const StoreSettings& settings, kvh_bytes value) {
   if (value.size > settings.max_value_bytes) {
     return too_large("value", value.size, settings.max_value_bytes, "[engine] max_value_size");
   }
-  if (value.size != 0 && value.data == nullptr) return invalid("value: a length without bytes");
+  if (value.size != 0 && value.data == nullptr)
+    return invalid("value: the length is not zero but the pointer is null");
   return {};
 }
 
@@ -34,10 +36,10 @@ Status check_put(const StoreSettings& settings, const kvh_op& op) {
   const bool keeps = (op.flags & KVH_OP_KEEP_TTL) != 0;
   if ((op.ttl_ms != 0) + (op.expires_at_ms != 0) + keeps > 1) {
     return invalid(
-        "put: give a ttl, a time of expiry or the flag that keeps the old ttl, not two of them");
+        "put: give only one of a TTL, an expiry time, or the flag that keeps the existing TTL");
   }
   if (op.ttl_ms > kMaxTtlMs) {
-    return invalid("put: a ttl of " + std::to_string(op.ttl_ms) + " ms; the limit is " +
+    return invalid("put: the TTL is " + std::to_string(op.ttl_ms) + " ms; the limit is " +
                    std::to_string(kMaxTtlMs) + " ms (a thousand years)");
   }
   return {};
@@ -45,7 +47,7 @@ Status check_put(const StoreSettings& settings, const kvh_op& op) {
 
 Status check_space(uint32_t space) {
   if (space < kClientSpaces) return {};
-  return invalid("space " + std::to_string(space) + " is reserved; use 0 to " +
+  return invalid("key space " + std::to_string(space) + " is reserved; use 0 to " +
                  std::to_string(kClientSpaces - 1));
 }
 
@@ -82,17 +84,19 @@ Status check_condition(const StoreSettings& settings, const kvh_condition& condi
 
 Status check_counts(const StoreSettings& settings, const WriteInput& input) {
   if (input.op_count > settings.max_batch_ops || input.condition_count > settings.max_batch_ops) {
-    return {StatusCode::TOO_LARGE, "a batch of " + std::to_string(input.op_count) +
+    return {StatusCode::TOO_LARGE, "the batch has " + std::to_string(input.op_count) +
                                        " operations and " + std::to_string(input.condition_count) +
                                        " conditions; the limit is " +
                                        std::to_string(settings.max_batch_ops) + " of each"};
   }
   if (input.op_count != 0 && (input.ops == nullptr || input.op_stride < kOpSize)) {
-    return invalid("operations: no array, or a stride below " + std::to_string(kOpSize));
+    return invalid("operations: the array is null, or its stride is less than " +
+                   std::to_string(kOpSize));
   }
   if (input.condition_count != 0 &&
       (input.conditions == nullptr || input.condition_stride < kConditionSize)) {
-    return invalid("conditions: no array, or a stride below " + std::to_string(kConditionSize));
+    return invalid("conditions: the array is null, or its stride is less than " +
+                   std::to_string(kConditionSize));
   }
   return {};
 }
@@ -109,8 +113,8 @@ Status check_call(const kvh_call* call) {
     return invalid("unknown read level " + std::to_string(call->read_level));
   }
   if (call->request_id.size > kMaxRequestIdBytes) {
-    return invalid("a request id of " + std::to_string(call->request_id.size) + " bytes; at most " +
-                   std::to_string(kMaxRequestIdBytes) + " are kept");
+    return invalid("the request id has " + std::to_string(call->request_id.size) +
+                   " bytes; at most " + std::to_string(kMaxRequestIdBytes) + " are allowed");
   }
   return {};
 }
@@ -119,7 +123,8 @@ Status check_key(const StoreSettings& settings, kvh_bytes key) {
   if (key.size > settings.max_key_bytes) {
     return too_large("key", key.size, settings.max_key_bytes, "[engine] max_key_size");
   }
-  if (key.size != 0 && key.data == nullptr) return invalid("key: a length without bytes");
+  if (key.size != 0 && key.data == nullptr)
+    return invalid("key: the length is not zero but the pointer is null");
   return {};
 }
 
@@ -138,10 +143,12 @@ Status check_bound(const StoreSettings& settings, kvh_bytes bound) {
 
 Status check_read(const StoreSettings& settings, const kvh_bytes* keys, uint64_t count) {
   if (count > settings.max_read_keys) {
-    return {StatusCode::TOO_LARGE, "a read of " + std::to_string(count) + " keys; the limit is " +
-                                       std::to_string(settings.max_read_keys) + " keys a read"};
+    return {StatusCode::TOO_LARGE, "the read has " + std::to_string(count) +
+                                       " keys; the limit is " +
+                                       std::to_string(settings.max_read_keys) + " keys per read"};
   }
-  if (count != 0 && keys == nullptr) return invalid("keys: a count without an array");
+  if (count != 0 && keys == nullptr)
+    return invalid("keys: the count is not zero but the array is null");
   for (uint64_t i = 0; i < count; ++i) KVHOST_TRY(check_key(settings, keys[i]));
   return {};
 }

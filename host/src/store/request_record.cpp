@@ -25,7 +25,7 @@ T load(std::string_view bytes, std::size_t at) {
 }
 
 Status damaged(const std::string& what) {
-  return {StatusCode::CORRUPTION, "the stored record of a request id is damaged: " + what};
+  return {StatusCode::CORRUPTION, "the stored result for a request id is corrupt: " + what};
 }
 
 }  // namespace
@@ -82,7 +82,7 @@ Result<RequestRecord> decode_record(std::string_view bytes) {
   const uint64_t expected = answers_at + uint64_t{record.ops} * kAnswerBytes;
   if (bytes.size() != expected) {
     return damaged(std::to_string(bytes.size()) + " bytes for " + std::to_string(record.ops) +
-                   " answers, " + std::to_string(expected) + " expected");
+                   " results, " + std::to_string(expected) + " expected");
   }
   if (has_version) record.first_version = load<uint64_t>(bytes, kHeadBytes);
   for (uint32_t i = 0; i < record.ops; ++i) {

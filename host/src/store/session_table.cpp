@@ -15,9 +15,9 @@ SessionTable::Slot* SessionTable::slot(uint64_t session) const {
 }
 
 Status SessionTable::not_open(uint64_t session) {
-  return {StatusCode::INVALID_ARGUMENT, "session " + std::to_string(session) +
-                                            " is not open; every call carries a session that "
-                                            "session_open gave and session_close has not ended"};
+  return {StatusCode::INVALID_ARGUMENT,
+          "session " + std::to_string(session) +
+              " is not open; use a session returned by session_open that has not been closed"};
 }
 
 Result<uint64_t> SessionTable::open() {
@@ -28,9 +28,9 @@ Result<uint64_t> SessionTable::open() {
     free_.pop_back();
   } else {
     if (used_ >= settings_.max_sessions || used_ >= kChunk * kChunks) {
-      return Status(StatusCode::OVERLOADED, std::to_string(used_) +
-                                                " sessions are open, the most that this node "
-                                                "takes; close idle connections");
+      return Status(StatusCode::OVERLOADED,
+                    std::to_string(used_) +
+                        " sessions are open, which is this node's limit; close idle connections");
     }
     index = used_;
     if (index % kChunk == 0) chunks_[index / kChunk].store(std::make_unique<Chunk>().release());
@@ -85,14 +85,14 @@ Status SessionTable::reserve(const Slot& owner) {
   const uint64_t held = owner.snapshots.size() + owner.cursors.size();
   if (held >= settings_.max_session_resources) {
     return {StatusCode::OVERLOADED, std::to_string(held) +
-                                        " snapshots and cursors are open in this session, the most "
-                                        "that one may hold; close some"};
+                                        " snapshots and cursors are open in this session, which is "
+                                        "the limit; close some of them"};
   }
   if (resources_.fetch_add(1, std::memory_order_relaxed) >= settings_.max_resources) {
     resources_.fetch_sub(1, std::memory_order_relaxed);
-    return {StatusCode::OVERLOADED, std::to_string(settings_.max_resources) +
-                                        " snapshots and cursors are open, the most that this node "
-                                        "holds for all sessions"};
+    return {StatusCode::OVERLOADED,
+            std::to_string(settings_.max_resources) +
+                " snapshots and cursors are open across all sessions, which is this node's limit"};
   }
   return {};
 }

@@ -21,7 +21,7 @@ Status StoreCore::check_serving() const {
     case StoreState::kStarting:
       return {StatusCode::STARTING, "the node is still opening its data"};
     default:
-      return {StatusCode::DRAINING, "the node takes no new requests"};
+      return {StatusCode::DRAINING, "the node is shutting down and accepts no new requests"};
   }
 }
 
@@ -40,7 +40,8 @@ Status StoreCore::admit(const kvh_call* call, CallTime& time) const {
           ? std::min(call->deadline_ns, kLatestDeadlineNs)
           : time.started_ns + static_cast<uint64_t>(settings.request_timeout.count());
   if (time.deadline_ns <= time.started_ns) {
-    return {StatusCode::DEADLINE_EXCEEDED, "the deadline had passed when the request arrived"};
+    return {StatusCode::DEADLINE_EXCEEDED,
+            "the deadline had already passed when the request arrived"};
   }
   return {};
 }
@@ -61,9 +62,9 @@ Result<uint32_t> StoreCore::resolve_level(uint32_t asked) const {
   }
   if ((asked == KVH_READ_LINEARIZABLE && !linearizable) || (asked == KVH_READ_LEADER && !leader)) {
     return Status(StatusCode::NOT_SUPPORTED,
-                  "the replication strategy " + ordering->name() + " offers no " +
+                  "the replication strategy " + ordering->name() + " does not support " +
                       (asked == KVH_READ_LEADER ? "leader" : "linearizable") +
-                      " reads; ask for level local, or for none");
+                      " reads; use read level local, or the default");
   }
   return asked;
 }
@@ -73,9 +74,8 @@ Status StoreCore::post(uint32_t lane, ActivityCount& count, ExecutorService::Tas
   const int32_t code = executor.post(lane, task, ctx);
   if (code == KVH_OK) return {};
   count.leave();
-  return {static_cast<StatusCode>(code), lane == KVH_LANE_READ
-                                             ? "the queue of reads that wait for the disk is full"
-                                             : "the queue of administrators' commands is full"};
+  return {static_cast<StatusCode>(code), lane == KVH_LANE_READ ? "the disk read queue is full"
+                                                               : "the admin command queue is full"};
 }
 
 void StoreCore::submit(const kvh_call& call, const engine::WriteBatch& batch,

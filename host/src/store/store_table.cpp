@@ -52,8 +52,9 @@ int32_t authenticate(void* self, uint64_t session, kvh_bytes, kvh_bytes,
   return shielded(error, [&] {
     const Status known = core_of(self).sessions.check(session);
     if (!known.is_ok()) return detail::write_status(error, known);
-    return detail::write_error(error, KVH_NOT_SUPPORTED,
-                               "authentication is not supported yet; this node asks for none");
+    return detail::write_error(
+        error, KVH_NOT_SUPPORTED,
+        "authentication is not supported yet; this node does not require credentials");
   });
 }
 

@@ -24,7 +24,7 @@ Result<ByteReservation> reserve_bytes(StoreCore& core, uint64_t bytes) {
   ByteReservation reservation(core.counters, bytes);
   if (before == 0 || before + bytes <= core.settings.max_in_flight_write_bytes) return reservation;
   return Status(StatusCode::OVERLOADED,
-                std::to_string(before) + " bytes of writes are under way; the limit is " +
+                std::to_string(before) + " bytes of writes are in flight; the limit is " +
                     std::to_string(core.settings.max_in_flight_write_bytes) + " bytes");
 }
 
@@ -45,7 +45,7 @@ Status tell(const Result<engine::WriteResult>& result, kvh_result_sink sink) {
     outcome.tell(sink);
     return outcome.status;
   } catch (const std::bad_alloc&) {
-    return {StatusCode::OUTCOME_UNKNOWN, "memory ran out between a write and its answer"};
+    return {StatusCode::OUTCOME_UNKNOWN, "the node ran out of memory after submitting the write"};
   }
 }
 
@@ -78,11 +78,11 @@ Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
 Status PendingWrite::abandoned(Abandon why) const {
   switch (why) {
     case Abandon::kDeadline:
-      return {StatusCode::OUTCOME_UNKNOWN, "the deadline passed while the write was under way"};
+      return {StatusCode::OUTCOME_UNKNOWN, "the deadline passed while the write was in flight"};
     case Abandon::kCancelled:
-      return {StatusCode::OUTCOME_UNKNOWN, "the caller withdrew the write while it was under way"};
+      return {StatusCode::OUTCOME_UNKNOWN, "the caller cancelled the write while it was in flight"};
     default:
-      return {StatusCode::OUTCOME_UNKNOWN, "the node stopped while the write was under way"};
+      return {StatusCode::OUTCOME_UNKNOWN, "the node stopped while the write was in flight"};
   }
 }
 
