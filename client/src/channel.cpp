@@ -39,7 +39,7 @@ Result<tcp::Greeting<tcp::ServerHello>> shake_hands(const Socket& socket, std::s
     const tcp::ServerHello& answer = greeting->hello;
     if (answer.version == tcp::kProtocolVersion) return std::move(*greeting);
     const auto code = answer.code == StatusCode::OK ? StatusCode::PROTOCOL_ERROR : answer.code;
-    return Status(status_info(code).code, "refused: " + answer.text);
+    return Status(status_info(code).code, "the node refused the connection: " + answer.text);
   }
 }
 
@@ -110,11 +110,11 @@ Status Channel::wait_for_room(std::unique_lock<std::mutex>& lock, TimePoint dead
         return {StatusCode::OVERLOADED, "too many requests are in flight on " + endpoint_};
       }
     } else if (!room_.wait_until(lock, deadline, has_room)) {
-      return {StatusCode::DEADLINE_EXCEEDED,
-              "no room for another request on " + endpoint_ + "; it was not sent"};
+      return {StatusCode::DEADLINE_EXCEEDED, "timed out waiting for a free request slot on " +
+                                                 endpoint_ + "; the request was not sent"};
     }
   }
-  if (is_lost_ || is_closing_) return connection_failed(endpoint_ + ": the connection is lost");
+  if (is_lost_ || is_closing_) return connection_failed(endpoint_ + ": the connection was lost");
   return {};
 }
 
@@ -124,7 +124,8 @@ Status Channel::check_size(std::size_t frame_bytes) const {
   const uint64_t most = std::min(hello_.max_frame_bytes, kMaxFrameBytes);
   if (frame_bytes <= most) return {};
   return {StatusCode::TOO_LARGE, endpoint_ + ": the request has " + std::to_string(frame_bytes) +
-                                     " bytes, the node takes at most " + std::to_string(most)};
+                                     " bytes, but the node accepts at most " +
+                                     std::to_string(most)};
 }
 
 // The last request, of which nothing has been sent: its frame begins at `begin`.
@@ -194,7 +195,7 @@ bool Channel::wait_for_work() {
     }
     if (!is_usable() && pending_.count() == 0) {
       is_lost_ = true;
-      end_reason_ = connection_failed(endpoint_ + ": the node asked its clients to go");
+      end_reason_ = connection_failed(endpoint_ + ": the node asked the client to disconnect");
       return false;
     }
     if (unsent_bytes() != 0 && !send_some()) {
@@ -294,7 +295,7 @@ void Channel::expire() {
     sent = sent_ + unsent_bytes();  // what waits to be sent may still take effect
   }
   room_.notify_all();
-  const Status why(StatusCode::DEADLINE_EXCEEDED, endpoint_ + ": no answer came in time");
+  const Status why(StatusCode::DEADLINE_EXCEEDED, endpoint_ + ": timed out waiting for a response");
   for (auto& request : expired) request.done(without_reply(request, why, sent));
   expired.clear();
   is_calling_back_.store(false, std::memory_order_release);

@@ -69,7 +69,7 @@ Result<std::vector<std::optional<Entry>>> Client::multi_get(std::span<const std:
   if (!entries) return entries;
   if (entries->size() != keys.size()) {
     return Status(StatusCode::PROTOCOL_ERROR, "asked for " + std::to_string(keys.size()) +
-                                                  " keys, the reply has " +
+                                                  " keys, but the reply has " +
                                                   std::to_string(entries->size()));
   }
   for (std::size_t i = 0; i < keys.size(); ++i) {
@@ -122,7 +122,7 @@ Status Client::close_snapshot(uint64_t snapshot) {
 // ---- writes
 
 Result<WriteResult> Client::write(const WriteBatch& batch, const CallOptions& options) {
-  if (batch.empty()) return Status(StatusCode::INVALID_ARGUMENT, "the batch has no operation");
+  if (batch.empty()) return Status(StatusCode::INVALID_ARGUMENT, "the batch has no operations");
   const auto raw = Impl::raw(batch);
   return impl_->call(
       options, Effect::kWrite,
@@ -148,7 +148,8 @@ Result<IncrementResult> Client::increment(std::string_view key, int64_t by,
   const auto result = write(WriteBatch().increment(key, by), options);
   KVHOST_TRY_ASSIGN(const auto version, to_version(result));
   if (result->items.size() != 1) {
-    return Status(StatusCode::PROTOCOL_ERROR, "the reply to an increment has no sum");
+    return Status(StatusCode::PROTOCOL_ERROR,
+                  "the reply to an increment does not contain the new value");
   }
   return IncrementResult{result->items[0].number, version};
 }
@@ -226,7 +227,7 @@ void Client::async_erase(std::string_view key, const CallOptions& options, OnVer
 
 void Client::async_write(const WriteBatch& batch, const CallOptions& options, OnWrite done) {
   if (batch.empty()) {
-    return done(Status(StatusCode::INVALID_ARGUMENT, "the batch has no operation"));
+    return done(Status(StatusCode::INVALID_ARGUMENT, "the batch has no operations"));
   }
   const auto raw = Impl::raw(batch);
   impl_->call_async(

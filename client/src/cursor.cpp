@@ -24,7 +24,9 @@ Cursor& Cursor::operator=(Cursor&& other) noexcept {
 Cursor::~Cursor() { close(); }
 
 Result<std::vector<Entry>> Cursor::next(uint32_t max_rows, uint32_t max_bytes) {
-  if (!channel_) return Status(StatusCode::INVALID_ARGUMENT, "the cursor was moved from");
+  if (!channel_)
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  "the cursor cannot be used after it was moved from");
   tcp::RequestContext context;
   context.deadline_ms = static_cast<uint32_t>(timeout_.count());
   const Channel::Terms terms{std::chrono::steady_clock::now() + timeout_, false, true};

@@ -50,7 +50,7 @@ Endpoints::Channels Endpoints::retire() {
 
 Result<std::shared_ptr<Channel>> Endpoints::connect_next() {
   if (options_.endpoints.empty()) {
-    return Status(StatusCode::INVALID_ARGUMENT, "no endpoint is given; expected HOST:PORT");
+    return Status(StatusCode::INVALID_ARGUMENT, "no endpoint was given; expected HOST:PORT");
   }
   Status last;
   std::string all;

@@ -19,7 +19,7 @@ Entry owned(const EntryView& view) {
 
 Status wrong_count(std::size_t found) {
   return {StatusCode::PROTOCOL_ERROR,
-          "a reply with 1 row was expected, one with " + std::to_string(found) + " came"};
+          "expected a reply with 1 row, but it has " + std::to_string(found) + " rows"};
 }
 
 }  // namespace
@@ -90,7 +90,8 @@ Result<std::string> to_text(const Result<tcp::Frame>& reply) {
 Result<uint64_t> to_version(const Result<WriteResult>& result) {
   if (!result) return result.error();
   if (!result->applied) {
-    return Status(StatusCode::PROTOCOL_ERROR, "a condition failed that was never stated");
+    return Status(StatusCode::PROTOCOL_ERROR,
+                  "the node reported a failed condition, but the request had none");
   }
   return result->version;
 }

@@ -26,6 +26,11 @@ struct HostPort {
 };
 
 Result<HostPort> split(const std::string& endpoint) {
+  if (const std::size_t scheme = endpoint.find("://"); scheme != std::string::npos) {
+    return Status(StatusCode::INVALID_ARGUMENT, "endpoint \"" + endpoint +
+                                                    "\": expected HOST:PORT, not a URL; remove \"" +
+                                                    endpoint.substr(0, scheme + 3) + "\"");
+  }
   const std::size_t colon = endpoint.rfind(':');
   HostPort parts;
   if (colon != std::string::npos) {
@@ -39,7 +44,7 @@ Result<HostPort> split(const std::string& endpoint) {
                                      [](char c) { return c >= '0' && c <= '9'; });
   if (!is_number || std::stoi(parts.port) > 65535) {
     return Status(StatusCode::INVALID_ARGUMENT,
-                  "endpoint \"" + endpoint + "\": expected HOST:PORT, as 127.0.0.1:9090");
+                  "endpoint \"" + endpoint + "\": expected HOST:PORT, such as 127.0.0.1:9090");
   }
   if (parts.host.empty()) parts.host = "127.0.0.1";
   return parts;
@@ -87,7 +92,7 @@ Result<Socket> Socket::connect(const std::string& endpoint, Deadline deadline) {
   const int code = ::getaddrinfo(parts.host.c_str(), parts.port.c_str(), &hints, &raw);
   if (code != 0) return failed(endpoint + ": " + ::gai_strerror(code));
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> addresses(raw, &::freeaddrinfo);
-  Status last = failed("has no address");
+  Status last = failed("the host name has no address");
   for (const addrinfo* at = addresses.get(); at != nullptr; at = at->ai_next) {
     Socket socket(::socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     last = connect_one(*at, socket, deadline);
