@@ -60,20 +60,21 @@ Result<std::string> ask_for_checkpoint(Invocation& call, const std::string& name
   const auto* const object = failure ? nullptr : answer.if_object();
   const auto* const path = object == nullptr ? nullptr : object->if_contains("path");
   if (path == nullptr || !path->is_string()) {
-    return Status(StatusCode::PROTOCOL_ERROR, "the node does not say where its checkpoint is");
+    return Status(StatusCode::PROTOCOL_ERROR,
+                  "the node did not report the location of the checkpoint");
   }
   std::string directory(path->as_string());
   // It is removed in the end: nothing else may be, whatever answers at the node's address.
   if (std::filesystem::path(directory).filename() != name) {
     return Status(StatusCode::PROTOCOL_ERROR,
-                  "asked for the checkpoint " + name + ", the node answered " + directory);
+                  "requested the checkpoint " + name + ", but the node returned " + directory);
   }
   KVHOST_TRY_ASSIGN(const bool is_here, engine::posix_file_system().exists(directory));
   if (!is_here) {
     return Status(StatusCode::INVALID_ARGUMENT,
-                  "the node has made the checkpoint " + directory +
-                      ", which cannot be seen from here: run kvctl on the node's machine, or copy "
-                      "it and use --from");
+                  "the node created the checkpoint " + directory +
+                      ", which is not accessible from here: run kvctl on the node's machine, or "
+                      "copy the checkpoint and use --from");
   }
   return directory;
 }
@@ -111,10 +112,10 @@ Status check_is_put_down(engine::FileSystem& files, const std::string& data_dir)
   KVHOST_TRY_ASSIGN(const auto strategy, read_strategy_file(files, data_dir));
   if (!strategy || !strategy->is_open) return {};
   return {StatusCode::INVALID_ARGUMENT,
-          data_dir + ": the node is running, or was not stopped in order under " +
+          data_dir + ": the node is running, or was not shut down cleanly under " +
               printable(strategy->strategy) +
-              ", whose log may hold writes that the tables do not; start it once and stop it with "
-              "SIGTERM, or leave --from away to ask the running node"};
+              ", whose log may hold writes that are not in the tables; start it once and stop it "
+              "with SIGTERM, or omit --from to back up the running node"};
 }
 
 }  // namespace
@@ -134,15 +135,15 @@ Status run_backup_create(Invocation& call) {
   }
   KVHOST_TRY_ASSIGN(const bool is_taken, files.exists(root + "/" + name));
   if (is_taken) {
-    return {StatusCode::CONFLICT, root + "/" + name + " exists already; choose another name"};
+    return {StatusCode::CONFLICT, root + "/" + name + " already exists; choose another name"};
   }
   KVHOST_TRY_ASSIGN(const std::string checkpoint,
                     ask_for_checkpoint(call, kCheckpointPrefix + name));
   remove_leftovers(std::filesystem::path(checkpoint).parent_path().string());
   const auto info = engine::create_backup(files, checkpoint, root, name, now_ms);
   if (const Status removed = remove_checkpoint(checkpoint); !removed) {
-    call.streams.err << "kvctl: the checkpoint " << checkpoint
-                     << " stays behind: " << removed.message() << '\n';
+    call.streams.err << "kvctl: cannot remove the temporary checkpoint " << checkpoint << ": "
+                     << removed.message() << '\n';
   }
   if (!info) return info.error();
   show_info(call, root + "/" + name, *info);
@@ -190,8 +191,8 @@ Status run_backup_restore(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto info, engine::restore_backup(files, call.arguments[0], target));
   // Where nothing was, whoever owns the folder above is to own this.
   const std::string like = is_there ? place : std::filesystem::path(place).parent_path().string();
-  KVHOST_TRY(
-      give_to_owner_of(like, place).with_context("the backup is restored, and still root's"));
+  KVHOST_TRY(give_to_owner_of(like, place)
+                 .with_context("the backup was restored, but its files are still owned by root"));
   show_info(call, target, info);
   return {};
 }

@@ -1,8 +1,10 @@
 // batch: the JSON of POST /v1/batch, carried out over TCP.
 #include <algorithm>
+#include <cerrno>
 #include <cmath>
 #include <fstream>
 #include <iterator>
+#include <system_error>
 
 #include "command_table.hpp"
 #include "text.hpp"
@@ -21,7 +23,10 @@ Result<std::string> read_text(Invocation& call) {
   const std::string& path = call.arguments[0];
   if (path == "-") return call.argument_or_input(0);
   std::ifstream file(path, std::ios::binary);
-  if (!file) return Status(StatusCode::IO_ERROR, path + ": cannot be opened");
+  if (!file) {
+    return Status(StatusCode::IO_ERROR,
+                  path + ": cannot be opened: " + std::generic_category().message(errno));
+  }
   return read_all(file, path);
 }
 
@@ -32,7 +37,8 @@ Status check_members(const json::object& object, const std::string& place,
     if (std::find(known.begin(), known.end(), std::string_view(member.key())) != known.end()) {
       continue;
     }
-    std::string text = "unknown member \"" + std::string(member.key()) + "\"; known are";
+    std::string text =
+        "unknown member \"" + std::string(member.key()) + "\"; the valid members are";
     for (const auto name : known) text += (name == *known.begin() ? " " : ", ") + std::string(name);
     return wrong(place, text);
   }
@@ -46,15 +52,15 @@ Result<std::optional<std::string>> given_bytes(const json::object& object, const
   if (count == 0) return std::optional<std::string>();
   auto bytes = take_bytes(object, name);
   if (count == 1 && bytes) return bytes;
-  return wrong(place, "expected \"" + name + "\", a string, or \"" + name +
-                          "_base64\", a string in base64, not both");
+  return wrong(place, "expected either \"" + name + "\" (a string) or \"" + name +
+                          "_base64\" (a base64 string), but not both");
 }
 
 Result<std::string> needed(const json::object& object, const std::string& name,
                            const std::string& place) {
   KVHOST_TRY_ASSIGN(auto bytes, given_bytes(object, name, place));
   if (bytes) return std::move(*bytes);
-  return wrong(place, "needs \"" + name + "\", a string, or \"" + name + "_base64\"");
+  return wrong(place, "needs \"" + name + "\" (a string) or \"" + name + "_base64\"");
 }
 
 Status add_condition(client::WriteBatch& batch, const json::object& object,
@@ -64,12 +70,12 @@ Status add_condition(client::WriteBatch& batch, const json::object& object,
   KVHOST_TRY_ASSIGN(const auto key, needed(object, "key", place));
   KVHOST_TRY_ASSIGN(const auto value, given_bytes(object, "value", place));
   if (object.contains("version") + object.contains("absent") + (value ? 1 : 0) != 1) {
-    return wrong(place, "must have one of version, absent and value");
+    return wrong(place, "must have exactly one of version, absent and value");
   }
   if (const auto* version = object.if_contains("version")) {
     boost::system::error_code failure;
     const auto number = version->to_number<uint64_t>(failure);
-    if (failure) return wrong(place, "\"version\" must be a whole number");
+    if (failure) return wrong(place, "\"version\" must be an integer");
     batch.require_version(key, number);
   } else if (const auto* absent = object.if_contains("absent")) {
     if (!absent->is_bool()) return wrong(place, "\"absent\" must be true or false");
@@ -120,7 +126,7 @@ Status add_op(client::WriteBatch& batch, const json::object& object, const std::
     if (const auto* given = object.if_contains("by")) {
       boost::system::error_code failure;
       by = given->to_number<int64_t>(failure);
-      if (failure) return wrong(place, "\"by\" must be a whole number of 64 bits");
+      if (failure) return wrong(place, "\"by\" must be a 64-bit integer");
     }
     batch.increment(key, by);
   }
@@ -152,7 +158,7 @@ Result<client::WriteBatch> parse_batch(const std::string& text) {
   client::WriteBatch batch;
   KVHOST_TRY(add_all(batch, root.get_object(), "if", &add_condition));
   KVHOST_TRY(add_all(batch, root.get_object(), "ops", &add_op));
-  if (batch.empty()) return wrong("\"ops\"", "has no operation");
+  if (batch.empty()) return wrong("\"ops\"", "has no operations");
   return batch;
 }
 
@@ -164,7 +170,7 @@ Status failed_conditions(const client::WriteResult& result) {
                  ? " (the key is absent)"
                  : " (its key has version " + std::to_string(failed.current_version) + ")");
   }
-  return {StatusCode::CONDITION_FAILED, text + " does not hold"};
+  return {StatusCode::CONDITION_FAILED, text + " was not met"};
 }
 
 }  // namespace

@@ -150,7 +150,7 @@ Status run_bench(Invocation& call) {
               {"failures", outcome.failures}});
   if (outcome.failures != 0) {
     return outcome.first_failure.with_context(std::to_string(outcome.failures) +
-                                              " requests failed, the first");
+                                              " requests failed; the first error");
   }
   return cleaned;
 }

@@ -39,7 +39,7 @@ Digest ask_digest(Member& member, uint64_t index, uint64_t now_ms,
   const json::value* const text = object == nullptr ? nullptr : object->if_contains("digest");
   const json::value* const records = object == nullptr ? nullptr : object->if_contains("records");
   if (failure || text == nullptr || !text->is_string()) {
-    digest.failure = Status(StatusCode::PROTOCOL_ERROR, "the node's digest is no JSON object");
+    digest.failure = Status(StatusCode::PROTOCOL_ERROR, "the node's digest is not a JSON object");
     return digest;
   }
   digest.text = std::string(text->get_string());
@@ -76,12 +76,12 @@ Status verdict(const std::vector<Digest>& digests) {
     if (first == nullptr) first = &digest;
     if (digest.text == first->text) continue;
     return {StatusCode::CORRUPTION,
-            "the replicas differ; find the one that is wrong (compare with a backup), stop it, "
-            "remove it from the cluster, and add an empty node with an id of its own"};
+            "the replicas differ; find the wrong one by comparing with a backup, stop it, remove "
+            "it from the cluster, and add an empty node with a new id"};
   }
   if (told == digests.size()) return {};
   return {StatusCode::NO_QUORUM, std::to_string(told) + " of " + std::to_string(digests.size()) +
-                                     " endpoints told their digest"};
+                                     " endpoints returned a digest"};
 }
 
 void show(Invocation& call, const std::vector<Member>& members, const std::vector<Digest>& digests,

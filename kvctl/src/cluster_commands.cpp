@@ -74,7 +74,7 @@ void show_status(Invocation& call, const std::vector<Member>& members) {
     auto peers = peer_rows(member);
     if (member.role() != "leader" || peers.empty()) continue;
     peers.insert(peers.begin(), {"PEER", "ADDRESS", "CONNECTED", "LAG"});
-    call.streams.out << "\nas " << member.node() << " sees its peers\n" << table(peers);
+    call.streams.out << "\npeers as seen by " << member.node() << "\n" << table(peers);
   }
 }
 
@@ -121,7 +121,8 @@ Status run_cluster_status(Invocation& call) {
     show_status(call, members);
   }
   if (!is_replicated) return nobody_replicates();
-  return is_led ? Status() : Status(StatusCode::NO_QUORUM, "no node that answers knows a leader");
+  return is_led ? Status()
+                : Status(StatusCode::NO_QUORUM, "none of the reachable nodes knows of a leader");
 }
 
 Status run_cluster_promote(Invocation& call) {

@@ -53,7 +53,7 @@ Member look_at(Invocation& call, const std::string& endpoint) {
   if (!text) {
     member.failure = text.error();
   } else if (failure || !value.is_object()) {
-    member.failure = Status(StatusCode::PROTOCOL_ERROR, "the node's status is no JSON object");
+    member.failure = Status(StatusCode::PROTOCOL_ERROR, "the node's status is not a JSON object");
   } else {
     member.status = std::move(value.get_object());
   }
@@ -104,7 +104,8 @@ Member* best_member(std::vector<Member>& members, const std::string& node) {
 
 Status nobody_replicates() {
   return {StatusCode::NOT_SUPPORTED,
-          "no node that answers has a replication strategy; see [replication] in its file"};
+          "none of the reachable nodes uses replication; see [replication] in their configuration "
+          "files"};
 }
 
 }  // namespace kvhost::kvctl

@@ -9,7 +9,7 @@ namespace json = boost::json;
 namespace {
 
 Status absent(const std::string& key) {
-  return {StatusCode::KEY_ABSENT, "there is no key \"" + printable(key) + "\""};
+  return {StatusCode::KEY_ABSENT, "key not found: \"" + printable(key) + "\""};
 }
 
 std::string ttl_text(const client::Entry& entry) {
@@ -20,7 +20,7 @@ Status condition_failed(const std::string& key, const client::WriteResult& resul
   const uint64_t version = result.failed.empty() ? 0 : result.failed[0].current_version;
   return {StatusCode::CONDITION_FAILED,
           "\"" + printable(key) + "\" " +
-              (version == 0 ? "is absent" : "has version " + std::to_string(version))};
+              (version == 0 ? "does not exist" : "has version " + std::to_string(version))};
 }
 
 // Prints rows as they come.
@@ -67,7 +67,7 @@ Result<client::Range> range_of(Invocation& call) {
   const auto prefix = call.option("prefix");
   const auto start = call.option("start");
   const auto end = call.option("end");
-  if (prefix && (start || end)) return call.usage("--prefix does not go with --start and --end");
+  if (prefix && (start || end)) return call.usage("--prefix cannot be used with --start or --end");
   client::Range range;
   if (prefix) range = client::Range::with_prefix(*prefix);
   if (start) range.start = *start;
@@ -83,9 +83,9 @@ Status run_put(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto ttl, call.duration_option("ttl"));
   KVHOST_TRY_ASSIGN(const auto version, call.integer_option("if-version"));
   if (version && call.has("if-absent")) {
-    return call.usage("--if-version does not go with --if-absent");
+    return call.usage("--if-version cannot be used with --if-absent");
   }
-  if (version && *version < 0) return call.usage("--if-version: a version is not negative");
+  if (version && *version < 0) return call.usage("--if-version: the version must not be negative");
   const std::string& key = call.arguments[0];
   KVHOST_TRY_ASSIGN(const std::string value, call.argument_or_input(1));
   client::WriteBatch batch;
@@ -160,8 +160,7 @@ Status run_incr(Invocation& call) {
   if (call.arguments.size() > 1) {
     const auto number = parse_integer(call.arguments[1]);
     if (!number) {
-      return call.usage("incr: N must be a whole number of 64 bits, found \"" + call.arguments[1] +
-                        "\"");
+      return call.usage("incr: N must be a 64-bit integer, found \"" + call.arguments[1] + "\"");
     }
     by = *number;
   }

@@ -72,7 +72,8 @@ class Examination {
     boost::system::error_code failure;
     json::value value = json::parse(*text, failure);
     if (!failure) return value;
-    return Status(StatusCode::PROTOCOL_ERROR, "the node's answer is no JSON: " + failure.message());
+    return Status(StatusCode::PROTOCOL_ERROR,
+                  "the node's response is not valid JSON: " + failure.message());
   }
   void add(std::string check, std::string found, std::string remedy) {
     findings_.push_back({std::move(check), std::move(found), std::move(remedy)});
@@ -89,49 +90,52 @@ class Examination {
       return add("readiness", "ready", {});
     }
     add("readiness", "not ready: " + text_at(ready, {"reasons"}),
-        "wait if it is starting; otherwise see the node's log");
+        "wait if the node is starting; otherwise see its log");
   }
   void look_at_writes(const json::value& status, const json::value& stats) {
     const std::string error = text_at(status, {"engine", "background_error"});
     // Why the strategy carries nothing out: the disk of its log may be full, too.
     const std::string obstacle = text_at(status, {"replication", "status", "obstacle"});
     if (!error.empty()) {
-      add("writes", "refused: " + error, "mend the cause, then run: kvctl resume");
+      add("writes", "refused: " + error, "fix the cause, then run `kvctl resume`");
     } else if (!obstacle.empty()) {
-      add("writes", "refused: " + obstacle, "mend the cause; see kvctl cluster status");
+      add("writes", "refused: " + obstacle, "fix the cause; see `kvctl cluster status`");
     } else {
       add("writes", "taken", {});
     }
     const double stalled = number_at(stats, {"engine", "stall_memtables_seconds"}) +
                            number_at(stats, {"engine", "stall_no_space_seconds"});
     const double uptime = number_at(status, {"node", "uptime_seconds"});
-    add("stalls", std::to_string(static_cast<uint64_t>(stalled)) + " seconds since the start",
+    add("stalls", std::to_string(static_cast<uint64_t>(stalled)) + " seconds since startup",
         stalled > kUsualStalls * uptime
-            ? "compaction or the disk does not keep up: see kvctl stats --watch, and kvctl lsm"
+            ? "compaction or the disk cannot keep up; see `kvctl stats --watch` and `kvctl lsm`"
             : "");
   }
   void look_at_data(const json::value& stats) {
     add_count("damage", number_at(stats, {"engine", "scrub_damaged_tables"}),
-              "damaged tables found by scrubbing",
-              "restore from a backup or another node, or stop the node and run: kvctl repair");
+              "corrupt tables found by scrubbing",
+              "restore from a backup or another node, or stop the node and run `kvctl repair`");
     add_count("tables", number_at(stats, {"engine", "compaction_excluded_tables"}),
-              "tables left out of compactions",
-              "see the node's log for what is wrong with them");
+              "tables excluded from compaction", "see the node's log for what is wrong with them");
     add_count("jobs", number_at(stats, {"engine", "compactions_failed"}), "compactions failed",
               "see the node's log for the cause");
   }
   void look_at_compaction(const json::value& status, const json::value& stats) {
     const std::string policy = text_at(status, {"engine", "quarantined_policy"});
-    add("policy", policy.empty() ? "at work" : policy + " is quarantined; the built-in decides",
-        policy.empty() ? "" : "see the log for its fault, then run: kvctl compaction use NAME");
-    add_count("plans", number_at(stats, {"engine", "jobs_refused"}), "jobs of policies refused",
-              "the policy has a fault: run kvctl plugin validate on its file");
+    add("policy",
+        policy.empty() ? "active" : policy + " is quarantined; the built-in policy is in use",
+        policy.empty() ? ""
+                       : "see the node's log for the error, then run `kvctl compaction use NAME`");
+    add_count("plans", number_at(stats, {"engine", "jobs_refused"}),
+              "compaction jobs rejected by the engine",
+              "the policy has a bug; run `kvctl plugin validate` on its file");
   }
   void look_at_replication(const json::value& status) {
     const std::string strategy = text_at(status, {"replication", "strategy"});
     if (strategy.empty() || strategy == "none") return;
     const json::value* const peers = member_of(status, {"replication", "status", "peers"});
-    if (peers == nullptr || !peers->is_array()) return add("peers", "not told by " + strategy, {});
+    if (peers == nullptr || !peers->is_array())
+      return add("peers", "not reported by " + strategy, {});
     std::string away;
     for (const auto& peer : peers->get_array()) {
       const json::value* const connected = member_of(peer, {"connected"});
@@ -139,7 +143,8 @@ class Examination {
       away += (away.empty() ? "" : ", ") + text_at(peer, {"id"});
     }
     add("peers", away.empty() ? "all connected" : "not connected: " + away,
-        away.empty() ? "" : "check that they run and can be reached; see kvctl cluster status");
+        away.empty() ? ""
+                     : "check that they are running and reachable; see `kvctl cluster status`");
   }
   void look_at_plugins(const json::value& plugins) {
     const json::value* const list = member_of(plugins, {"plugins"});
@@ -151,7 +156,7 @@ class Examination {
       }
     }
     add("plugins", failed.empty() ? "none failed" : "failed: " + failed,
-        failed.empty() ? "" : "run kvctl plugin inspect on each");
+        failed.empty() ? "" : "run `kvctl plugin inspect` on each file");
   }
 
   Invocation& call_;
@@ -185,15 +190,14 @@ Status run_doctor(Invocation& call) {
 // Reserved names: scripts that use them learn what does instead.
 Status run_watch(Invocation&) {
   return {StatusCode::NOT_SUPPORTED,
-          "watch is not supported yet; poll with scan, whose versions tell what has changed"};
+          "watch is not supported yet; poll with scan and compare the versions to find changes"};
 }
 
 Status run_plugin_reload(Invocation& call) {
-  return {
-      StatusCode::NOT_SUPPORTED,
-      "plugin reload " + call.arguments[0] +
-          " is not supported yet: a library that is loaded stays. Restart the node, or give the "
-          "new policy another name and run: kvctl compaction use NAME"};
+  return {StatusCode::NOT_SUPPORTED,
+          "plugin reload " + call.arguments[0] +
+              " is not supported yet, because a loaded library cannot be replaced. Restart the "
+              "node, or give the new policy a different name and run `kvctl compaction use NAME`"};
 }
 
 }  // namespace kvhost::kvctl

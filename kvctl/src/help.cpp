@@ -97,26 +97,37 @@ std::string help_text() {
   }
   text += "\noptions\n" + option_lines(global_options());
   text +=
-      "\nkvctl help COMMAND says more. KVCTL_ENDPOINT in the environment stands for --endpoint.\n";
+      "\n"
+      "Run `kvctl help COMMAND` for details. The environment variable KVCTL_ENDPOINT sets the "
+      "default for --endpoint.\n";
   return text;
 }
 
 std::string reference_page() {
   std::string text =
-      "# kvctl\n\nGenerated from the command table; a test fails when it is stale.\n\n"
-      "`kvctl [OPTIONS] COMMAND`. Options may stand before or after the command; `--` ends them. "
-      "`KVCTL_ENDPOINT` in the environment stands for `--endpoint`. Errors and progress go to "
-      "stderr, progress only on a terminal; `NO_COLOR` is honoured.\n\n";
+      "# kvctl\n\n"
+      "Generated from the command table; a test fails when it is out of date.\n\n"
+      "`kvctl [OPTIONS] COMMAND`. Options can come before or after the command, and `--` ends "
+      "them. The environment variable `KVCTL_ENDPOINT` sets the default for `--endpoint`. Errors "
+      "go to stderr, as does progress if stderr is a terminal. `NO_COLOR` turns colour off.\n\n";
   text += "| option | meaning |\n|---|---|\n";
   for (const auto& option : global_options()) {
     text += "| `" + cell(option_text(option)) + "` | " + cell(option.doc) + " |\n";
   }
   text +=
-      "\n## Exit codes\n\n| code | meaning |\n|---|---|\n"
-      "| 0 | done |\n| 1 | another error |\n| 2 | no connection |\n"
-      "| 3 | the key is absent (get, delete) |\n| 4 | deadline, or outcome unknown |\n"
-      "| 5 | I/O error or corruption |\n| 6 | a condition failed |\n"
-      "| 7 | no quorum or no leader |\n| 64 | wrong usage |\n";
+      "\n"
+      "## Exit codes\n\n"
+      "| code | meaning |\n"
+      "|---|---|\n"
+      "| 0 | success |\n"
+      "| 1 | any other error |\n"
+      "| 2 | cannot connect |\n"
+      "| 3 | the key does not exist (get, delete) |\n"
+      "| 4 | timeout, or outcome unknown |\n"
+      "| 5 | I/O error or corruption |\n"
+      "| 6 | a condition failed |\n"
+      "| 7 | no quorum or no leader |\n"
+      "| 64 | usage error |\n";
   for (const auto group : kGroups) {
     text += "\n## " + std::string(group) + "\n";
     for (const auto& command : command_table()) {
@@ -149,7 +160,7 @@ Status run_help(Invocation& call) {
     call.streams.out << help_text(command);
     is_known = true;
   }
-  return is_known ? Status() : call.usage("there is no command \"" + name + "\"");
+  return is_known ? Status() : call.usage("unknown command \"" + name + "\"");
 }
 
 }  // namespace kvhost::kvctl

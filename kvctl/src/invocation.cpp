@@ -55,7 +55,7 @@ Result<std::optional<int64_t>> Invocation::integer_option(const std::string& nam
   const auto text = option(name);
   if (!text) return std::optional<int64_t>();
   const auto number = parse_integer(*text);
-  if (!number) return usage("--" + name + ": expected a whole number, found \"" + *text + "\"");
+  if (!number) return usage("--" + name + ": expected an integer, found \"" + *text + "\"");
   return number;
 }
 
@@ -65,8 +65,9 @@ Result<std::optional<std::chrono::milliseconds>> Invocation::duration_option(
   if (!text) return std::optional<std::chrono::milliseconds>();
   const auto duration = parse_duration(*text);
   if (!duration || duration->count() == 0) {
-    return usage("--" + name + ": expected a duration above 0, as 60s, 500ms, 5m or 1h, found \"" +
-                 *text + "\"");
+    return usage("--" + name +
+                 ": expected a positive duration such as 60s, 500ms, 5m or 1h, found \"" + *text +
+                 "\"");
   }
   return duration;
 }

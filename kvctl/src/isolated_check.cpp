@@ -43,7 +43,7 @@ std::string report_text(const conformance::Report& report) {
   try {
     check.run(subject, report);
   } catch (const std::exception& thrown) {
-    report.fail(std::string("threw: ") + thrown.what());
+    report.fail(std::string("threw an exception: ") + thrown.what());
   }
   const std::string text = report_text(report);
   std::size_t done = 0;
@@ -72,7 +72,7 @@ bool read_to_end(int pipe, Clock::time_point end, std::string& text) {
 
 void read_report(const std::string& text, int status, CheckResult& result) {
   if (WIFSIGNALED(status)) {
-    result.failures.push_back("the process was ended by signal " +
+    result.failures.push_back("the process was killed by signal " +
                               std::to_string(WTERMSIG(status)) + " (" +
                               ::strsignal(WTERMSIG(status)) + ")");
     return;
@@ -82,7 +82,7 @@ void read_report(const std::string& text, int status, CheckResult& result) {
   if (failure || !report.is_object()) {
     result.failures.push_back("the process exited with code " +
                               std::to_string(WEXITSTATUS(status)) +
-                              " in the middle: a plugin must not call exit()");
+                              " during the check: a plugin must not call exit()");
     return;
   }
   for (const auto& item : report.at("failures").as_array()) {
@@ -121,7 +121,7 @@ CheckResult run_isolated(const conformance::Check& check, const conformance::Sub
   const auto begin = Clock::now();
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) {
-    result.failures.push_back(std::string("no pipe: ") + std::strerror(errno));
+    result.failures.push_back(std::string("cannot create a pipe: ") + std::strerror(errno));
     return result;
   }
   const pid_t self = ::getpid();
@@ -129,7 +129,7 @@ CheckResult run_isolated(const conformance::Check& check, const conformance::Sub
   if (child == 0) run_child(check, subject, self, ends[1]);
   ::close(ends[1]);
   if (child < 0) {
-    result.failures.push_back(std::string("no process: ") + std::strerror(errno));
+    result.failures.push_back(std::string("cannot start a process: ") + std::strerror(errno));
     ::close(ends[0]);
     return result;
   }
@@ -144,8 +144,9 @@ CheckResult run_isolated(const conformance::Check& check, const conformance::Sub
   if (in_time) {
     read_report(text, status, result);
   } else {
-    result.failures.push_back("had not ended after " + std::to_string(check.limit.count()) +
-                              " s: something hangs");
+    result.failures.push_back("the check did not finish within " +
+                              std::to_string(check.limit.count()) +
+                              " s; the plugin may be hanging");
   }
   result.seconds = std::chrono::duration<double>(Clock::now() - begin).count();
   return result;

@@ -65,7 +65,7 @@ std::string bar(uint64_t part, uint64_t whole) {
 }  // namespace
 
 std::string lsm_picture(const json::value& lsm) {
-  if (!lsm.is_object()) return "no tree\n";
+  if (!lsm.is_object()) return "the node reported no LSM tree\n";
   const json::object& tree = lsm.get_object();
   const auto levels = levels_of(tree);
   uint64_t total = 0;

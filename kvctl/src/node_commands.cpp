@@ -19,7 +19,8 @@ Result<json::value> ask(Invocation& call, std::string_view section) {
   boost::system::error_code failure;
   json::value value = json::parse(text, failure);
   if (failure) {
-    return Status(StatusCode::PROTOCOL_ERROR, "the node's answer is no JSON: " + failure.message());
+    return Status(StatusCode::PROTOCOL_ERROR,
+                  "the node's response is not valid JSON: " + failure.message());
   }
   return value;
 }
@@ -102,7 +103,7 @@ Status watch_stats(Invocation& call) {
       show_changes(call, value, before, std::chrono::duration<double>(pause).count());
     }
     before = numbers_of(value);
-    if (!call.streams.out) return {StatusCode::IO_ERROR, "stdout cannot be written"};
+    if (!call.streams.out) return {StatusCode::IO_ERROR, "cannot write to stdout"};
   }
   return {};
 }
@@ -142,7 +143,7 @@ Status run_health(Invocation& call) {
 Status run_stats(Invocation& call) {
   if (call.has("watch")) return watch_stats(call);
   if (call.has("interval") || call.has("count")) {
-    return call.usage("--interval and --count go with --watch");
+    return call.usage("--interval and --count require --watch");
   }
   KVHOST_TRY_ASSIGN(const auto value, ask(call, "stats"));
   show(call, value);
@@ -165,9 +166,10 @@ Status run_compact(Invocation& call) {
   json::object arguments;
   if (call.has("range")) {
     const auto end = call.option("range.2");
-    if (!end) return call.usage("--range needs two keys: A, inclusive, and B, exclusive");
+    if (!end)
+      return call.usage("--range needs two keys: the start (inclusive) and the end (exclusive)");
     if (!end->empty() && *end <= *call.option("range")) {
-      return call.usage("--range: the second key, exclusive, must come after the first");
+      return call.usage("--range: the end key must come after the start key");
     }
     put_bytes(arguments, "start", *call.option("range"));
     put_bytes(arguments, "end", *end);

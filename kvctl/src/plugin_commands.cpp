@@ -66,7 +66,7 @@ Status run_plugin_list(Invocation& call) {
   }
   boost::system::error_code failure;
   const json::value list = json::parse(answer, failure);
-  if (failure) return {StatusCode::PROTOCOL_ERROR, "the node's answer is no JSON"};
+  if (failure) return {StatusCode::PROTOCOL_ERROR, "the node's response is not valid JSON"};
   call.streams.out << table(plugin_rows(list));
   return {};
 }
@@ -77,7 +77,7 @@ Status run_plugin_new(Invocation& call) {
   const fs::path folder(call.arguments[1]);
   std::error_code failure;
   if (fs::exists(folder, failure)) {
-    return {StatusCode::CONFLICT, folder.string() + " exists already; choose another name"};
+    return {StatusCode::CONFLICT, folder.string() + " already exists; choose another name"};
   }
   json::array files;
   for (const auto& file : *project) {
@@ -89,7 +89,7 @@ Status run_plugin_new(Invocation& call) {
     if (failure || !out) return {StatusCode::IO_ERROR, path.string() + ": cannot be written"};
     files.emplace_back(path.string());
   }
-  std::string text = "made " + folder.string() + ":";
+  std::string text = "created " + folder.string() + ":";
   for (const auto& file : *project) text += "\n  " + file.path;
   const std::string name = folder.string();
   text += "\nbuild it: cmake -S " + name + " -B " + name + "/build && cmake --build " + name +

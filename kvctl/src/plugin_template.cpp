@@ -77,15 +77,15 @@ bool uses(std::string_view code, std::string_view word) {
 // Why a project of that name would not build; empty when it does.
 std::string obstacle(std::span<const TemplateFile> files, std::string_view name) {
   if (std::count(std::begin(kReservedTargets), std::end(kReservedTargets), name) != 0) {
-    return "CMake has a target of that name";
+    return "CMake already has a target with that name";
   }
   const std::string own_class = class_name(name);
   std::set<std::string> paths;
   for (const auto& file : files) {
     const std::string path = replaced(file.path, name);
-    if (!paths.insert(path).second) return "it has another file " + path;
+    if (!paths.insert(path).second) return "the project already has a file " + path;
     const bool is_code = path.ends_with(".cpp") || path.ends_with(".hpp");
-    if (is_code && uses(file.text, own_class)) return path + " has another class " + own_class;
+    if (is_code && uses(file.text, own_class)) return path + " already has a class " + own_class;
   }
   return {};
 }
@@ -97,13 +97,14 @@ Result<std::vector<ProjectFile>> new_plugin_project(std::string_view kind, std::
                                          [&](const Template& one) { return one.kind == kind; });
   if (found == std::end(kTemplates)) {
     return Status(StatusCode::INVALID_ARGUMENT,
-                  "there is no kind of plugins \"" + std::string(kind) +
+                  "unknown plugin kind \"" + std::string(kind) +
                       "\"; expected compaction, transport, replication or metrics");
   }
   if (!is_component_name(name)) {
     return Status(StatusCode::INVALID_ARGUMENT,
                   "\"" + std::string(name) +
-                      "\" is no component's name: a-z, 0-9 and -, at most 64, a letter first");
+                      "\" is not a valid component name: use a-z, 0-9 and -, start with a letter, "
+                      "and use at most 64 characters");
   }
   if (const std::string why = obstacle(found->files(), name); !why.empty()) {
     return Status(StatusCode::INVALID_ARGUMENT,

@@ -21,13 +21,14 @@ CheckResult check_file(const host::PluginFile& file, const std::string& componen
   CheckResult result;
   result.component = component;
   result.check = "file";
-  result.promise = "exports one symbol, needs only libraries that are here, fits this ABI";
+  result.promise =
+      "the file exports one symbol, needs only installed libraries, and matches this plugin ABI";
   std::string exports;
   for (const auto& name : file.exports) exports += (exports.empty() ? "" : ", ") + name;
   if (exports != KVH_ENTRY_SYMBOL) {
-    result.failures.push_back("exports " + (exports.empty() ? "nothing" : exports) +
-                              "; expected " KVH_ENTRY_SYMBOL
-                              " alone: link with the version script of kvhost_add_plugin()");
+    result.failures.push_back("the file exports " + (exports.empty() ? "nothing" : exports) +
+                              "; expected only " KVH_ENTRY_SYMBOL
+                              ": link with the version script that kvhost_add_plugin() uses");
   }
   for (const Status& status :
        {host::check_needed_libraries(file), host::check_plugin_abi(file.manifest)}) {
@@ -100,7 +101,7 @@ Status run_plugin_validate(Invocation& call) {
       if (is_wanted(call, "check", check.name)) add(run_isolated(check, subject));
     }
   }
-  if (results.empty()) return call.usage("no check or component of that name");
+  if (results.empty()) return call.usage("no check or component has that name");
   std::size_t failed = 0;
   std::size_t skipped = 0;
   for (const auto& result : results) {
@@ -121,7 +122,7 @@ Status run_plugin_validate(Invocation& call) {
   if (failed == 0) return {};
   return {StatusCode::PLUGIN_ERROR, path + " (" + file->manifest.name_and_version() +
                                         "): " + std::to_string(failed) +
-                                        " checks failed. Repeat them with --seed " +
+                                        " checks failed. Rerun a check with --seed " +
                                         std::to_string(subject.seed) + " --check NAME"};
 }
 

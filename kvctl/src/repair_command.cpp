@@ -45,8 +45,10 @@ Status check_is_no_mount_point(const std::string& data_dir) {
   if (!is_known || here.st_dev == above.st_dev) return {};
   return {StatusCode::INVALID_ARGUMENT,
           data_dir +
-              " is a mount point, and what lies beside it is on another disk; run kvctl repair " +
-              data_dir + " --to " + data_dir + "/repaired, then set [node] data_dir to that"};
+              " is a mount point, so a directory next to it would be on another disk; run kvctl "
+              "repair " +
+              data_dir + " --to " + data_dir +
+              "/repaired, then set [node] data_dir to that directory"};
 }
 
 // As closed to others as the damaged one, and the node's also when root has made it.
@@ -75,8 +77,8 @@ Result<std::unique_ptr<engine::FileLock>> lock_again(const std::string& data_dir
   std::filesystem::remove_all(repaired, failure);
   return Status(StatusCode::LOCKED,
                 data_dir +
-                    ": a node was started on it during the repair; stop the node and what "
-                    "restarts it, then repair again");
+                    ": a node was started on this directory during the repair; stop the node and "
+                    "anything that restarts it, then repair again");
 }
 
 // The repaired directory and the damaged one swap their names in one step.
@@ -88,8 +90,8 @@ Status exchange(engine::RepairReport& report, const std::string& data_dir) {
     const std::string repaired = data_dir + ".repaired";
     if (files.rename(report.directory, repaired)) report.directory = repaired;
     return {StatusCode::IO_ERROR, "the repaired database is in " + report.directory +
-                                      ", but cannot take the place of " + data_dir +
-                                      " in one step (" + why + "); move both by hand"};
+                                      ", but cannot replace " + data_dir + " atomically (" + why +
+                                      "); rename both directories manually"};
   }
   report.directory = data_dir;
   return files.sync_directory(std::filesystem::path(data_dir).parent_path().string());
@@ -116,7 +118,7 @@ Status note_what_stays(engine::RepairReport& report, const std::string& damaged,
     std::error_code failure;
     const bool is_repaired = std::filesystem::equivalent(path, report.directory, failure);
     if (is_repaired || is_of_database(name, companions)) continue;
-    report.notes.push_back(path + " is no part of the database: it stays there, and is not in " +
+    report.notes.push_back(path + " is not part of the database, so it was not copied to " +
                            report.directory);
   }
   return {};
@@ -141,7 +143,7 @@ void show(Invocation& call, const engine::RepairReport& report, const std::strin
     return;
   }
   call.streams.out << flat_text(facts);
-  if (report.lost.empty()) call.streams.out << "nothing is lost\n";
+  if (report.lost.empty()) call.streams.out << "no data was lost\n";
   for (const auto& line : report.lost) call.streams.out << "lost: " << one_line(line) << '\n';
   for (const auto& line : report.notes) call.streams.out << "note: " << one_line(line) << '\n';
 }
@@ -150,7 +152,8 @@ void show(Invocation& call, const engine::RepairReport& report, const std::strin
 
 Status run_repair(Invocation& call) {
   const bool is_in_place = call.has("in-place");
-  if (is_in_place && call.has("to")) return call.usage("repair: --in-place or --to, not both");
+  if (is_in_place && call.has("to"))
+    return call.usage("repair: --in-place cannot be used with --to");
   auto& files = engine::posix_file_system();
   KVHOST_TRY_ASSIGN(const std::string given, real_path(call.arguments[0]));
   const std::string data_dir = data_dir_of(files, given);
@@ -161,7 +164,7 @@ Status run_repair(Invocation& call) {
     KVHOST_TRY_ASSIGN(const bool is_taken, files.exists(aside));
     if (is_taken) {
       return {StatusCode::CONFLICT,
-              aside + " exists already, from an earlier repair; move it away first"};
+              aside + " already exists from an earlier repair; move or remove it first"};
     }
     // The exchange then leaves both under their last names.
     target = aside;
@@ -183,7 +186,8 @@ Status run_repair(Invocation& call) {
     KVHOST_TRY_ASSIGN(lock, lock_again(data_dir, start, target));
   }
   if (const Status taken = take_over_rights(data_dir, target); !taken) {
-    report.notes.push_back(taken.message() + "; give the directory to the node's user by hand");
+    report.notes.push_back(taken.message() +
+                           "; use chown to give the directory to the node's user");
   }
   // What is lost is told in any case.
   Status done = is_in_place ? exchange(report, data_dir) : Status();

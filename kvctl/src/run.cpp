@@ -90,7 +90,7 @@ std::string unknown_command(const std::vector<std::string>& words) {
     is_group = is_group || command.name.starts_with(words[0] + " ");
   }
   if (is_group && words.size() > 1) given += " " + words[1];
-  std::string text = "there is no command \"" + given + "\"";
+  std::string text = "unknown command \"" + given + "\"";
   const std::string near = nearest(given, names);
   const bool is_group_alone = is_group && words.size() == 1;
   if (!near.empty() && !is_group_alone) return text + "; did you mean \"" + near + "\"?";
@@ -159,7 +159,8 @@ Status read_options(Invocation& call, const CommandSpec& command,
 Status read_globals(Invocation& call) {
   const auto given = call.option("endpoint");
   // An empty variable in a script must not lead to another node than the one that was meant.
-  if (given && given->empty()) return call.usage("--endpoint: expected HOST:PORT, found nothing");
+  if (given && given->empty())
+    return call.usage("--endpoint: expected HOST:PORT, found an empty string");
   std::string endpoints = given.value_or(call.streams.variable("KVCTL_ENDPOINT"));
   if (endpoints.empty()) endpoints = "127.0.0.1:9090";
   for (std::size_t begin = 0; begin <= endpoints.size();) {
@@ -186,9 +187,9 @@ Status check_arguments(Invocation& call, const CommandSpec& command) {
   const std::string problem =
       count < command.min_arguments
           ? "needs " + std::string(command.arguments)
-          : (command.max_arguments == 0
-                 ? "takes no argument, found \"" + call.arguments[0] + "\""
-                 : "has one argument too many, \"" + call.arguments[command.max_arguments] + "\"");
+          : (command.max_arguments == 0 ? "takes no arguments, found \"" + call.arguments[0] + "\""
+                                        : "has an unexpected extra argument \"" +
+                                              call.arguments[command.max_arguments] + "\"");
   return call.usage(std::string(command.name) + " " + problem);
 }
 
@@ -233,11 +234,11 @@ int run(const std::vector<std::string>& arguments, Streams& streams) {
     return complain(streams, "usage", status.message(), usage_line(*found.command), kUsageExit);
   }
   if (!status.is_ok()) {
-    return complain(streams, status.info().name, status.message(), status.info().remedy,
+    return complain(streams, status.info().name, status.message(), status.remedy(),
                     status.info().kvctl_exit);
   }
   if (!streams.out) {
-    return complain(streams, "io-error", "stdout cannot be written", "", 5);
+    return complain(streams, "io-error", "cannot write to stdout", "", 5);
   }
   return call.special_exit;
 }

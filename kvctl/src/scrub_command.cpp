@@ -8,7 +8,7 @@ namespace json = boost::json;
 
 Status run_scrub(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto rate, call.integer_option("rate"));
-  if (rate && *rate < 0) return call.usage("--rate: expected 0 or more MiB a second");
+  if (rate && *rate < 0) return call.usage("--rate: expected 0 or more (MiB per second)");
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   client::CallOptions options;
   // As long as it takes: it reads every table, slowly.
@@ -18,7 +18,8 @@ Status run_scrub(Invocation& call) {
   boost::system::error_code failure;
   const json::value answer = json::parse(text, failure);
   const auto* const object = failure ? nullptr : answer.if_object();
-  if (object == nullptr) return {StatusCode::PROTOCOL_ERROR, "the node's answer is no JSON object"};
+  if (object == nullptr)
+    return {StatusCode::PROTOCOL_ERROR, "the node's response is not a JSON object"};
   if (call.format == Format::kJson) {
     call.streams.out << text << '\n';
   } else {
@@ -31,7 +32,8 @@ Status run_scrub(Invocation& call) {
   if (list == nullptr || list->empty()) return {};
   return {StatusCode::CORRUPTION, std::to_string(list->size()) +
                                       (list->size() == 1 ? " table is" : " tables are") +
-                                      " damaged"};
+                                      " corrupt; restore from a backup or another node, or stop "
+                                      "the node and run `kvctl repair`"};
 }
 
 }  // namespace kvhost::kvctl

@@ -37,8 +37,8 @@ Result<std::optional<StrategyFile>> read_strategy_file(engine::FileSystem& files
     return Status(StatusCode::CORRUPTION,
                   path + ": expected the name of a strategy and \"open\" or \"clean\", found \"" +
                       printable(text.substr(0, 100)) +
-                      "\"; write \"kvhost-strategy 1\" and below it \"NAME open\" into it, with "
-                      "the strategy that the node ran under");
+                      "\"; to fix the file, write the two lines \"kvhost-strategy 1\" and \"NAME "
+                      "open\" into it, where NAME is the strategy that the node last used");
   }
   StrategyFile found;
   found.strategy = text.substr(kHead.size(), text.size() - kHead.size() - tail);

@@ -40,12 +40,13 @@ Result<bool> add_line(ImportBatch& batch, const std::string& line, const std::st
   const auto key = take_bytes(value.get_object(), "key");
   const auto text = take_bytes(value.get_object(), "value");
   if (!key || !text) {
-    return wrong("needs \"key\" and \"value\", strings, or \"key_base64\" and \"value_base64\"");
+    return wrong(
+        "expected the strings \"key\" and \"value\", or \"key_base64\" and \"value_base64\"");
   }
   std::chrono::milliseconds ttl(0);
   if (const auto* given = value.get_object().if_contains("expires_at_ms")) {
     const auto at_ms = given->to_number<uint64_t>(failure);
-    if (failure) return wrong("\"expires_at_ms\" must be a time, milliseconds since 1970");
+    if (failure) return wrong("\"expires_at_ms\" must be a Unix time in milliseconds");
     const uint64_t now_ms = engine::system_clock().wall_ms();
     if (at_ms <= now_ms) return false;
     ttl = std::min(std::chrono::milliseconds(at_ms - now_ms), kLongestTtl);
@@ -134,7 +135,10 @@ Status run_import(Invocation& call) {
   uint64_t total = 0;
   if (path != "-") {
     file.open(path, std::ios::binary);
-    if (!file) return {StatusCode::IO_ERROR, path + ": cannot be opened"};
+    if (!file) {
+      return {StatusCode::IO_ERROR,
+              path + ": cannot be opened: " + std::generic_category().message(errno)};
+    }
     std::error_code unknown;
     total = std::filesystem::file_size(path, unknown);
     if (unknown) total = 0;  // a pipe
@@ -165,7 +169,7 @@ Status run_import(Invocation& call) {
     KVHOST_TRY(writer.write(std::move(batch), place_of(path, first, lines)));
   }
   KVHOST_TRY(writer.finish());
-  if (in.bad()) return {StatusCode::IO_ERROR, path + ": cannot be read to its end"};
+  if (in.bad()) return {StatusCode::IO_ERROR, path + ": reading failed before the end of the file"};
   call.print("imported " + std::to_string(entries) + " entries", {{"imported", entries}});
   return {};
 }
@@ -195,7 +199,8 @@ Status run_export(Invocation& call) {
   const auto entries = write_entries(call, cursor, file, path);
   file.close();
   Status done = entries.status();
-  if (done && !file) done = Status(StatusCode::IO_ERROR, path + ": cannot be written to its end");
+  if (done && !file)
+    done = Status(StatusCode::IO_ERROR, path + ": writing failed before the export was complete");
   if (done && replaces) done = put_in_place(written, target);
   if (!done) {
     if (replaces) std::filesystem::remove(written, failure);

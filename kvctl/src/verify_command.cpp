@@ -20,7 +20,11 @@ Status run_verify(Invocation& call) {
   KVHOST_TRY_ASSIGN(const std::string database,
                     engine::active_state_directory(files, call.arguments[0]));
   KVHOST_TRY_ASSIGN(const auto report, engine::verify_database(files, database, options));
-  return show_report(call, report, database);
+  const Status shown = show_report(call, report, database);
+  if (shown.code() != StatusCode::CORRUPTION) return shown;
+  return {shown.code(), shown.message() +
+                            "; restore from a backup or another node, or run `kvctl repair " +
+                            call.arguments[0] + "`"};
 }
 
 }  // namespace kvhost::kvctl

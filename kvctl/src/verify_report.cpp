@@ -29,13 +29,14 @@ Status show_report(Invocation& call, const engine::VerifyReport& report, const s
   } else {
     call.streams.out << flat_text(facts);
     for (const auto& one : report.damage) {
-      call.streams.out << "damaged: " << one.file << "\n  " << one_line(one.problem) << '\n';
+      call.streams.out << "corrupt: " << one.file << "\n  " << one_line(one.problem) << '\n';
     }
     for (const auto& note : report.notes) call.streams.out << "note: " << one_line(note) << '\n';
   }
   if (report.is_whole()) return {};
-  return {StatusCode::CORRUPTION, what + ": " + std::to_string(report.damage.size()) +
-                                      (report.damage.size() == 1 ? " finding" : " findings")};
+  return {StatusCode::CORRUPTION,
+          what + ": " + std::to_string(report.damage.size()) +
+              (report.damage.size() == 1 ? " problem found" : " problems found")};
 }
 
 }  // namespace kvhost::kvctl

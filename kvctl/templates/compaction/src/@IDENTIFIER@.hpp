@@ -13,13 +13,14 @@
 
 class @CLASS@ final : public kvhost::CompactionPolicy {
  public:
-  static constexpr auto kOptions = kvhost::options(
-      kvhost::integer("runs", 4).min(2).max(64).unit("runs").doc("runs that are merged at once"));
+  static constexpr auto kOptions =
+      kvhost::options(kvhost::integer("runs", 4).min(2).max(64).unit("runs").doc(
+          "the number of runs to merge at a time"));
 
   static kvhost::Result<std::unique_ptr<@CLASS@>> create(kvhost::Context& context,
                                                         const kvhost::Config& config) {
     const auto runs = static_cast<std::size_t>(config.integer("runs"));
-    context.log().info("merges " + std::to_string(runs) + " runs at once");
+    context.log().info("merging " + std::to_string(runs) + " runs at a time");
     return std::make_unique<@CLASS@>(runs);
   }
   explicit @CLASS@(std::size_t runs) : runs_(runs) {}

@@ -2,5 +2,5 @@
 #include "@IDENTIFIER@.hpp"
 
 KVHOST_PLUGIN("org.example.@NAME@", "0.1.0",
-              kvhost::compaction<@CLASS@>("@NAME@",
-                                          "merges the runs of a level when there are enough"));
+              kvhost::compaction<@CLASS@>(
+                  "@NAME@", "merges the runs of a level once it has enough of them"));

@@ -49,7 +49,7 @@ KVHOST_TEST(files_at_work_are_left_alone) {
 KVHOST_TEST(the_log_says_what_was_configured) {
   FakeHost host;
   const auto policy = make_policy(host);
-  KVHOST_CHECK(host.logged("merges 4 runs at once"));
+  KVHOST_CHECK(host.logged("merging 4 runs at a time"));
 }
 
 KVHOST_TEST_MAIN()

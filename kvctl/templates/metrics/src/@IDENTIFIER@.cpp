@@ -50,7 +50,7 @@ class @CLASS@::Writer : public std::enable_shared_from_this<Writer> {
   // By a rename, so that nobody reads half a file.
   void write() {
     const auto text = kvhost::exposition_text(*registry_);
-    if (!text) return log_.warning("metrics cannot be collected: " + text.error().message());
+    if (!text) return log_.warning("cannot collect the metrics: " + text.error().message());
     const std::string draft = file_ + ".new";
     std::ofstream out(draft, std::ios::binary | std::ios::trunc);
     out << *text;
@@ -74,7 +74,8 @@ class @CLASS@::Writer : public std::enable_shared_from_this<Writer> {
 kvhost::Result<std::unique_ptr<@CLASS@>> @CLASS@::create(kvhost::Context& context,
                                                         const kvhost::Config& config) {
   if (!context.timer() || !context.executor()) {
-    return kvhost::Status(kvhost::StatusCode::NOT_SUPPORTED, "the host has no timer or executor");
+    return kvhost::Status(kvhost::StatusCode::NOT_SUPPORTED,
+                          "the host provides no timer or executor");
   }
   return std::make_unique<@CLASS@>(context, config.string("file"), config.duration("interval"));
 }

@@ -12,9 +12,10 @@
 
 class @CLASS@ final : public kvhost::Exporter {
  public:
-  static constexpr auto kOptions = kvhost::options(
-      kvhost::file_path("file", "@NAME@.prom").doc("what is written; replaced as a whole"),
-      kvhost::duration("interval", "15s").min("1s").doc("between two writes"));
+  static constexpr auto kOptions =
+      kvhost::options(kvhost::file_path("file", "@NAME@.prom")
+                          .doc("the file to write; each write replaces it atomically"),
+                      kvhost::duration("interval", "15s").min("1s").doc("the time between writes"));
 
   static kvhost::Result<std::unique_ptr<@CLASS@>> create(kvhost::Context& context,
                                                         const kvhost::Config& config);

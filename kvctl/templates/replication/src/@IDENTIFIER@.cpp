@@ -12,7 +12,8 @@ kvhost::Status @CLASS@::attach(kvhost::StateMachine state_machine) {
   is_running_ = true;
   state_machine.role_changed(KVH_ROLE_LEADER, {});
   thread_ = std::thread([this] { work(); });
-  log_.info("leads itself from index " + std::to_string(state_machine.applied().index + 1));
+  log_.info("ordering writes as a single node, starting at index " +
+            std::to_string(state_machine.applied().index + 1));
   return {};
 }
 

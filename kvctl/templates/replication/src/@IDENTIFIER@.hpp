@@ -22,8 +22,11 @@
 class @CLASS@ final : public kvhost::Replication {
  public:
   static constexpr auto kOptions = kvhost::options(
-      kvhost::integer("max_waiting", 10000).min(1).max(1000000).unit("proposals").doc(
-          "more than these waiting are refused as overloaded"));
+      kvhost::integer("max_waiting", 10000)
+          .min(1)
+          .max(1000000)
+          .unit("proposals")
+          .doc("the maximum number of waiting proposals; more are refused as overloaded"));
 
   static kvhost::Result<std::unique_ptr<@CLASS@>> create(kvhost::Context& context,
                                                         const kvhost::Config& config);

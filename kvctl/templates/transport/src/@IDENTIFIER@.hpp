@@ -20,10 +20,16 @@
 
 class @CLASS@ final : public kvhost::Transport {
  public:
-  static constexpr auto kOptions = kvhost::options(
-      kvhost::address("listen", "127.0.0.1:7070").doc("where clients connect"),
-      kvhost::integer("max_connections", 1000).min(1).max(10000).doc("more are turned away"),
-      kvhost::size("max_line", "64KiB").min("64B").max("16MiB").doc("the longest request"));
+  static constexpr auto kOptions =
+      kvhost::options(kvhost::address("listen", "127.0.0.1:7070").doc("the address to listen on"),
+                      kvhost::integer("max_connections", 1000)
+                          .min(1)
+                          .max(10000)
+                          .doc("the maximum number of client connections"),
+                      kvhost::size("max_line", "64KiB")
+                          .min("64B")
+                          .max("16MiB")
+                          .doc("the maximum length of a request line"));
 
   static kvhost::Result<std::unique_ptr<@CLASS@>> create(kvhost::Context& context,
                                                         const kvhost::Config& config);

@@ -26,7 +26,7 @@ void Connection::advance() {
     const auto length = (end == std::string::npos ? input_.size() : end) - begin;
     if (length > max_line_) {
       is_broken_ = true;
-      reply("ERROR a line has at most " + std::to_string(max_line_) + " bytes");
+      reply("ERROR a line can have at most " + std::to_string(max_line_) + " bytes");
     } else if (end == std::string::npos) {
       break;
     } else {
@@ -64,7 +64,7 @@ void Connection::get(std::string_view key) {
       [found, self = shared_from_this()](const kvhost::Status& status) {
         if (!status.is_ok()) return self->reply_error(status);
         const bool is_line = found->find('\n') == std::string::npos;
-        self->reply(is_line ? *found : "ERROR the value is more than a line");
+        self->reply(is_line ? *found : "ERROR the value does not fit on one line");
       });
 }
 

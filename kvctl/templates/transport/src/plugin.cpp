@@ -2,4 +2,4 @@
 #include "@IDENTIFIER@.hpp"
 
 KVHOST_PLUGIN("org.example.@NAME@", "0.1.0",
-              kvhost::transport<@CLASS@>("@NAME@", "GET, SET and DEL, a line each"));
+              kvhost::transport<@CLASS@>("@NAME@", "a line-based protocol with GET, SET and DEL"));

@@ -49,7 +49,7 @@ KVHOST_TEST(what_is_no_request_is_refused) {
   client.send("HELLO\n\nGET\n");
   for (int i = 0; i < 3; ++i) KVHOST_CHECK(client.read_line().starts_with("ERROR expected"));
   client.send(std::string(1000, 'x'));
-  KVHOST_CHECK(client.read_line() == "ERROR a line has at most 64 bytes");
+  KVHOST_CHECK(client.read_line() == "ERROR a line can have at most 64 bytes");
   KVHOST_CHECK(client.is_closed_by_peer());
 }
 
