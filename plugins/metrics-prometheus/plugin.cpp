@@ -4,4 +4,5 @@
 
 KVHOST_PLUGIN("org.kvhost.metrics-prometheus", "0.1.0",
               kvhost::exporter<kvhost::prometheus_exporter::PrometheusExporter>(
-                  "prometheus", "the node's metrics at /metrics, in Prometheus' text format"));
+                  "prometheus",
+                  "serves the node's metrics at /metrics in the Prometheus text format"));

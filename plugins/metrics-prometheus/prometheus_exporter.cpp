@@ -45,7 +45,7 @@ Status PrometheusExporter::start() {
         "listening_ports", address_, "num_threads", "16", "request_timeout_ms", "2000",
         "enable_keep_alive", "yes", "keep_alive_timeout_ms", "500"});
   } catch (const std::exception& thrown) {
-    return {StatusCode::IO_ERROR, "serving metrics on " + address_ + ": " + thrown.what()};
+    return {StatusCode::IO_ERROR, "cannot serve metrics on " + address_ + ": " + thrown.what()};
   }
   return {};
 }

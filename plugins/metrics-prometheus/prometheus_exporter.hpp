@@ -19,11 +19,10 @@ namespace kvhost::prometheus_exporter {
 
 class PrometheusExporter final : public Exporter {
  public:
-  static constexpr auto kOptions = kvhost::options(
-      kvhost::address("listen", "127.0.0.1:2112")
-          .doc(
-              "address to serve /metrics on, of IPv4; \":2112\" is every interface, port 0 picks a "
-              "free one"));
+  static constexpr auto kOptions =
+      kvhost::options(kvhost::address("listen", "127.0.0.1:2112")
+                          .doc("the IPv4 address to serve /metrics on; \":2112\" listens on all "
+                               "interfaces, and port 0 picks a free port"));
 
   static Result<std::unique_ptr<PrometheusExporter>> create(Context& context, const Config& config);
 

@@ -82,7 +82,7 @@ std::vector<prometheus::MetricFamily> RegistryCollectable::Collect() const {
   std::vector<prometheus::MetricFamily> families;
   const Status status = registry_.collect(
       [&](const kvh_family& family) { families.push_back(to_metric_family(family)); });
-  if (!status.is_ok()) log_.warning("collecting the metrics: " + status.to_string());
+  if (!status.is_ok()) log_.warning("cannot collect the metrics: " + status.to_string());
   return families;
 }
 

@@ -4,4 +4,4 @@
 
 KVHOST_PLUGIN("org.kvhost.transport-http", "0.1.0",
               kvhost::transport<kvhost::http::HttpTransport>(
-                  "http", "the store over HTTP/1.1, JSON and raw bytes"));
+                  "http", "serves the store over HTTP/1.1, with JSON or raw bodies"));

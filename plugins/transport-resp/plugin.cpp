@@ -5,4 +5,4 @@
 
 KVHOST_PLUGIN("org.kvhost.transport-resp", "0.1.0",
               kvhost::transport<kvhost::resp::RespTransport>(
-                  "resp", "the store over Redis protocol 2 and 3"));
+                  "resp", "serves the store over the Redis protocol (RESP2 and RESP3)"));

@@ -175,9 +175,9 @@ void Connection::read() {
   if (is_reading_ || is_shut_ || !wants) return;
   const auto room = session_.input_room();
   if (!has_room_for_input()) {
-    return fail({StatusCode::OVERLOADED,
-                 "the large requests of all connections together take more than input_limit; try "
-                 "again later"});
+    return fail(
+        {StatusCode::OVERLOADED,
+         "partially received requests across all connections exceed input_limit; try again later"});
   }
   reading_since_ = Clock::now();
   socket_.async_read_some(
@@ -200,7 +200,7 @@ void Connection::take_input(const error_code& failure, std::size_t bytes) {
   const bool was_greeting = session_.in_handshake();
   session_.received(bytes);
   if (was_greeting && session_.is_open() && environment_.log.enabled(KVH_LOG_DEBUG)) {
-    environment_.log.debug(peer_address(socket_.native_handle()) + " is \"" +
+    environment_.log.debug(peer_address(socket_.native_handle()) + " identified itself as \"" +
                            session_.client_name() + "\"");
   }
   work();
@@ -295,7 +295,7 @@ void Connection::on_time() {
   if (is_output_ended_ || is_writing_ || session_.in_handshake() || leaves_) return shut();
   if (session_.awaits_rest()) {
     fail({StatusCode::REQUEST_TIMEOUT,
-          "the rest of a request did not come within send_timeout; it was not executed"});
+          "the rest of the request did not arrive within send_timeout; it was not executed"});
     return watch_time();
   }
   // A request that is on its way meanwhile is answered as not executed.

@@ -4,4 +4,5 @@
 #include "tcp_transport.hpp"
 
 KVHOST_PLUGIN("org.kvhost.transport-tcp", "0.1.0",
-              kvhost::transport<kvhost::tcp::TcpTransport>("tcp", "the binary protocol over TCP"));
+              kvhost::transport<kvhost::tcp::TcpTransport>(
+                  "tcp", "serves the store over kvhost's binary TCP protocol"));

@@ -105,7 +105,7 @@ bool RequestRunner::finish_quick(StoreCall& call, Opcode opcode) {
           store.info(store.self, detail::to_bytes(request.name), detail::string_sink(text), &error);
       break;
     default:
-      code = detail::write_error(&error, KVH_INTERNAL, "an opcode that nobody carries out");
+      code = detail::write_error(&error, KVH_INTERNAL, "the opcode has no handler");
   }
   if (code != KVH_OK) {
     call.finish_error(detail::read_status(code, &error));

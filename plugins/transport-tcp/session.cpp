@@ -56,8 +56,8 @@ void Session::read_hello() {
   const ClientHello& hello = (*greeting)->hello;
   if (hello.min_version > kProtocolVersion || hello.max_version < kProtocolVersion) {
     refuse({StatusCode::NOT_SUPPORTED,
-            "this node speaks protocol version " + std::to_string(kProtocolVersion) +
-                ", the client offers " + std::to_string(hello.min_version) + " to " +
+            "this node supports protocol version " + std::to_string(kProtocolVersion) +
+                ", but the client supports " + std::to_string(hello.min_version) + " to " +
                 std::to_string(hello.max_version)});
     return;
   }
@@ -102,8 +102,7 @@ std::optional<Frame> Session::cut_frame() {
   wanted_ = header->frame_bytes();
   if (bytes.size() < wanted_) return std::nullopt;
   if (header->request_id == 0) {
-    fail(
-        {StatusCode::PROTOCOL_ERROR, "frame header: the request id is 0, expected another number"});
+    fail({StatusCode::PROTOCOL_ERROR, "frame header: the request id must not be 0"});
     return std::nullopt;
   }
   begin_ += wanted_;

@@ -217,13 +217,13 @@ void StoreCall::complete(int32_t code, const kvh_error* error) {
   }
   if (!thrown_.is_ok() && code == KVH_OK) {
     finish_error({StatusCode::OUTCOME_UNKNOWN,
-                  "it was carried out, but its answer is lost: " + thrown_.message()});
+                  "the request was executed, but its result was lost: " + thrown_.message()});
     return;
   }
   if (code == KVH_OK && is_too_large_) {
-    finish_error({StatusCode::TOO_LARGE, "the reply would be larger than a frame's " +
+    finish_error({StatusCode::TOO_LARGE, "the reply would exceed the frame limit of " +
                                              std::to_string(max_frame_bytes_) +
-                                             " bytes; ask for fewer keys at once"});
+                                             " bytes; read fewer keys per request"});
     return;
   }
   if (code != KVH_OK) {
@@ -245,8 +245,8 @@ void StoreCall::complete(int32_t code, const kvh_error* error) {
 
 void StoreCall::finish_text(std::string_view text) {
   if (text.size() + kHeaderBytes > max_frame_bytes_) {
-    finish_error({StatusCode::TOO_LARGE, "the answer of " + std::to_string(text.size()) +
-                                             " bytes does not fit a frame of " +
+    finish_error({StatusCode::TOO_LARGE, "the reply of " + std::to_string(text.size()) +
+                                             " bytes exceeds the frame limit of " +
                                              std::to_string(max_frame_bytes_)});
     return;
   }

@@ -16,7 +16,8 @@ TcpMetrics::TcpMetrics(const Metrics& metrics)
                                 {"op", "status"})) {
   const Family durations = metrics.histogram(
       "kvhost_tcp_request_duration_seconds",
-      "From a request's last byte to its reply being ready, by operation.", {"op"});
+      "Time from receiving the last byte of a request until its reply is ready, by operation.",
+      {"op"});
   for (std::size_t op = 0; op < kOps; ++op) durations_[op] = durations.series({op_name(op)});
 }
 

@@ -14,46 +14,48 @@ namespace kvhost::tcp {
 
 inline constexpr auto kTcpOptions = kvhost::options(
     kvhost::address("listen", "127.0.0.1:9090")
-        .doc("address to listen on; port 0 picks a free one"),
+        .doc("the address to listen on; port 0 picks a free port"),
     kvhost::integer("max_connections", 1024)
         .min(1)
         .max(1'000'000)
         .unit("connections")
-        .doc("more are refused with `overloaded`")
+        .doc("the maximum number of connections; further clients get `overloaded`")
         .reloadable(),
     kvhost::integer("max_in_flight", 1024)
         .min(1)
         .max(65536)
         .unit("requests")
-        .doc("unanswered requests of one connection; at the limit it is not read from")
+        .doc("the maximum number of requests in flight on one connection; at the limit, the node "
+             "stops reading from it")
         .reloadable(),
     kvhost::size("output_limit", "8MiB")
         .min("64KiB")
         .max("1GiB")
-        .doc("replies that may wait for one slow client; at the limit it is not read from")
+        .doc("the limit on unread replies for one client; at the limit, the node stops reading "
+             "from that client")
         .reloadable(),
     kvhost::size("input_limit", "1GiB")
         .min("1MiB")
         .max("64GiB")
-        .doc(
-            "bytes of large requests that have begun to arrive, of all connections together; above "
-            "it a connection that needs more is closed. The largest request always has room")
+        .doc("the total size of partially received large requests across all connections; a "
+             "connection that would exceed it is closed. One request of the maximum size always "
+             "fits")
         .reloadable(),
     kvhost::duration("handshake_timeout", "5s")
         .min("10ms")
         .max("1h")
-        .doc("how long a new connection may take to say its greeting")
+        .doc("how long a new connection can take to complete the handshake")
         .reloadable(),
     kvhost::duration("idle_timeout", "10m")
         .min("0s")
         .max("168h")
-        .doc("a connection without requests is closed after this; 0s never")
+        .doc("close a connection that has sent no requests for this long; 0s disables the timeout")
         .reloadable(),
     kvhost::duration("send_timeout", "30s")
         .min("10ms")
         .max("1h")
-        .doc("a client that takes no byte of its replies, or sends none of a request that it has "
-             "begun, for this long is disconnected")
+        .doc("disconnect a client that stalls for this long while reading a reply or sending a "
+             "request")
         .reloadable());
 
 struct TcpOptions {

@@ -46,7 +46,8 @@ class Countdown {
 Result<std::unique_ptr<TcpTransport>> TcpTransport::create(Context& context, const Config& config) {
   const auto* store = context.service<kvh_store>(KVH_SERVICE_STORE);
   if (store == nullptr) {
-    return Status(StatusCode::NOT_SUPPORTED, "the host offers no store to this component");
+    return Status(StatusCode::NOT_SUPPORTED,
+                  "the host does not provide the store service to this component");
   }
   return std::make_unique<TcpTransport>(context, *store, TcpOptions::from(config));
 }
@@ -115,15 +116,15 @@ void TcpTransport::admit(tcp::socket socket) {
       if (is_draining_) {
         refusal = draining();
       } else if (connections_.size() >= options_.max_connections) {
-        refusal = Status(
-            StatusCode::OVERLOADED,
-            "max_connections of " + std::to_string(options_.max_connections) + " is reached");
+        refusal = Status(StatusCode::OVERLOADED, "the node has reached its limit of " +
+                                                     std::to_string(options_.max_connections) +
+                                                     " connections (max_connections)");
       }
       connections_.insert(connection);
     }
     connection->open(std::move(refusal));
   } catch (const std::exception&) {
-    log_.warning("a new connection is closed: memory for it cannot be had");
+    log_.warning("closed a new connection: out of memory");
     if (connection) forget(*connection);
   }
 }

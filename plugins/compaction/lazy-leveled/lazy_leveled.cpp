@@ -8,25 +8,27 @@ namespace {
 
 class LazyLeveled final : public kvhost::LazyLeveledPolicy {
  public:
-  static constexpr auto kOptions = kvhost::options(
-      kvhost::integer("fanout", 4)
-          .min(2)
-          .max(16)
-          .unit("runs")
-          .doc("runs of a tier that are merged at once"),
-      kvhost::integer("max_space", 25)
-          .min(1)
-          .max(1000)
-          .unit("percent")
-          .doc("newer runs may hold so much of the last level before they go down into it"),
-      kvhost::size("target_file", "64MiB")
-          .min("64KiB")
-          .max("4GiB")
-          .doc("size at which an output file is cut"),
-      kvhost::duration("expiry_lag", "1h")
-          .min("1s")
-          .max("8760h")
-          .doc("how long an expired value may stay until a file is rewritten for it"));
+  static constexpr auto kOptions =
+      kvhost::options(kvhost::integer("fanout", 4)
+                          .min(2)
+                          .max(16)
+                          .unit("runs")
+                          .doc("the number of runs in a tier that are merged at a time"),
+                      kvhost::integer("max_space", 25)
+                          .min(1)
+                          .max(1000)
+                          .unit("percent")
+                          .doc("merge the newer runs into the last level when they exceed this "
+                               "percentage of its size"),
+                      kvhost::size("target_file", "64MiB")
+                          .min("64KiB")
+                          .max("4GiB")
+                          .doc("the target size of each output file"),
+                      kvhost::duration("expiry_lag", "1h")
+                          .min("1s")
+                          .max("8760h")
+                          .doc("how long an expired value can stay on disk before its file is "
+                               "rewritten to remove it"));
 
   using LazyLeveledPolicy::LazyLeveledPolicy;
 

@@ -9,34 +9,35 @@ namespace {
 
 class Leveled final : public kvhost::LeveledPolicy {
  public:
-  static constexpr auto kOptions = kvhost::options(
-      kvhost::integer("level0_trigger", 4)
-          .min(1)
-          .max(64)
-          .unit("runs")
-          .doc("level-0 runs that start a merge into level 1"),
-      kvhost::size("level_base", "256MiB")
-          .min("1MiB")
-          .max("1TiB")
-          .doc("size of the first level below level 0"),
-      kvhost::integer("fanout", 10)
-          .min(2)
-          .max(100)
-          .doc("each level is this many times larger than the one above"),
-      kvhost::size("target_file", "64MiB")
-          .min("64KiB")
-          .max("4GiB")
-          .doc("size at which an output file is cut"),
-      kvhost::duration("expiry_lag", "1h")
-          .min("1s")
-          .max("8760h")
-          .doc("how long an expired value may stay until a file is rewritten for it"),
-      kvhost::duration("burst", "30s")
-          .min("0s")
-          .max("1h")
-          .doc(
-              "level 0 may hold what writers bring within this time, and as much as the levels "
-              "below at most, before it is merged with them; 0s = never more than level0_trigger"));
+  static constexpr auto kOptions =
+      kvhost::options(kvhost::integer("level0_trigger", 4)
+                          .min(1)
+                          .max(64)
+                          .unit("runs")
+                          .doc("the number of runs in level 0 that triggers a merge into level 1"),
+                      kvhost::size("level_base", "256MiB")
+                          .min("1MiB")
+                          .max("1TiB")
+                          .doc("the target size of the first level below level 0"),
+                      kvhost::integer("fanout", 10)
+                          .min(2)
+                          .max(100)
+                          .doc("each level is this many times larger than the one above"),
+                      kvhost::size("target_file", "64MiB")
+                          .min("64KiB")
+                          .max("4GiB")
+                          .doc("the target size of each output file"),
+                      kvhost::duration("expiry_lag", "1h")
+                          .min("1s")
+                          .max("8760h")
+                          .doc("how long an expired value can stay on disk before its file is "
+                               "rewritten to remove it"),
+                      kvhost::duration("burst", "30s")
+                          .min("0s")
+                          .max("1h")
+                          .doc("during a write burst, let level 0 grow by this much time's worth "
+                               "of writes (at most the size of the lower levels) before merging it "
+                               "down; 0s always merges at level0_trigger"));
 
   using LeveledPolicy::LeveledPolicy;
 
@@ -51,7 +52,7 @@ class Leveled final : public kvhost::LeveledPolicy {
         static_cast<uint64_t>(config.duration("expiry_lag").count()) / 1'000'000;
     options.burst_seconds = static_cast<uint32_t>(config.duration("burst").count() / 1'000'000'000);
     if (options.target_file_bytes > options.level_base_bytes) {
-      return config.fail("target_file", "must not be above level_base");
+      return config.fail("target_file", "must not exceed level_base");
     }
     return std::make_unique<Leveled>(options);
   }

@@ -12,30 +12,32 @@ class Tiered final : public kvhost::TieredPolicy {
           .min(2)
           .max(16)
           .unit("runs")
-          .doc("runs of like size that are merged at once"),
+          .doc("the number of runs of similar size that are merged at a time"),
       kvhost::integer("size_ratio", 50)
           .min(0)
           .max(1000)
           .unit("percent")
-          .doc("how much larger than its newer neighbours a run of like size may be"),
+          .doc("a run counts as similar in size if it is at most this percentage larger than its "
+               "newer neighbours"),
       kvhost::integer("max_space", 200)
           .min(1)
           .max(10000)
           .unit("percent")
-          .doc("newer runs may hold so much of the oldest one before everything is merged"),
+          .doc("merge all runs when the newer runs exceed this percentage of the oldest run"),
       kvhost::integer("max_runs", 12)
           .min(2)
           .max(200)
           .unit("runs")
-          .doc("more runs than these are merged whatever their sizes"),
+          .doc("merge runs regardless of their sizes when there are more than this many"),
       kvhost::size("target_file", "64MiB")
           .min("64KiB")
           .max("4GiB")
-          .doc("size at which an output file is cut"),
+          .doc("the target size of each output file"),
       kvhost::duration("expiry_lag", "1h")
           .min("1s")
           .max("8760h")
-          .doc("how long an expired value may stay until a file is rewritten for it"));
+          .doc("how long an expired value can stay on disk before its file is rewritten to remove "
+               "it"));
 
   using TieredPolicy::TieredPolicy;
 
@@ -50,7 +52,7 @@ class Tiered final : public kvhost::TieredPolicy {
     options.expiry_lag_ms =
         static_cast<uint64_t>(config.duration("expiry_lag").count()) / 1'000'000;
     if (options.max_runs < options.fanout) {
-      return config.fail("max_runs", "must not be below fanout");
+      return config.fail("max_runs", "must be at least fanout");
     }
     return std::make_unique<Tiered>(options);
   }
@@ -59,5 +61,5 @@ class Tiered final : public kvhost::TieredPolicy {
 }  // namespace
 
 KVHOST_PLUGIN("org.kvhost.tiered", "1.0.0",
-              kvhost::compaction<Tiered>("tiered",
-                                         "tiered compaction: several runs merged at once"));
+              kvhost::compaction<Tiered>(
+                  "tiered", "tiered compaction: merges several runs of similar size at a time"));

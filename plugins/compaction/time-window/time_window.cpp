@@ -13,24 +13,24 @@ class TimeWindow final : public kvhost::TimeWindowPolicy {
       kvhost::duration("window", "1h")
           .min("1s")
           .max("8760h")
-          .doc("what is written within one window becomes one run"),
+          .doc("the length of a time window; the data written in one window becomes one run"),
       kvhost::integer("fanout", 4)
           .min(2)
           .max(16)
           .unit("runs")
-          .doc("runs of the open window that are merged at once"),
+          .doc("the number of runs in the current window that are merged at a time"),
       kvhost::integer("max_windows", 32)
           .min(1)
           .max(1000)
           .unit("runs")
-          .doc("more runs of past windows than these are merged"),
+          .doc("merge the runs of past windows when there are more than this many"),
       kvhost::size("max_size", "0B")
-          .doc("above this the oldest run is dropped with everything in it, if [compaction] "
-               "allow_lossy_drop is true; 0 = never"),
+          .doc("when the data exceeds this size, delete the oldest run, including its live data; "
+               "requires [compaction] allow_lossy_drop = true; 0 means no limit"),
       kvhost::size("target_file", "64MiB")
           .min("64KiB")
           .max("4GiB")
-          .doc("size at which an output file is cut"));
+          .doc("the target size of each output file"));
 
   TimeWindow(kvhost::TimeWindowOptions options, kvhost::Log log)
       : TimeWindowPolicy(options), log_(std::move(log)) {}
@@ -62,4 +62,5 @@ class TimeWindow final : public kvhost::TimeWindowPolicy {
 
 KVHOST_PLUGIN("org.kvhost.time-window", "1.0.0",
               kvhost::compaction<TimeWindow>(
-                  "time-window", "one run for each window of time, dropped when expired"));
+                  "time-window",
+                  "time-window compaction: one run per time window, deleted once it has expired"));

@@ -3,6 +3,8 @@
 
 #include "leader_follower.hpp"
 
-KVHOST_PLUGIN("org.kvhost.leader-follower", "0.1.0",
-              kvhost::replication<kvhost::leader_follower::LeaderFollower>(
-                  "leader-follower", "one leader, followers, quorums for writes and reads"))
+KVHOST_PLUGIN(
+    "org.kvhost.leader-follower", "0.1.0",
+    kvhost::replication<kvhost::leader_follower::LeaderFollower>(
+        "leader-follower",
+        "replication with one leader, manual failover, and configurable write and read quorums"))

@@ -77,7 +77,7 @@ void CoreHost::fill_log(kvr_host& host) {
     }
   };
   host.fatal = [](void* self, const char* text, uint64_t size) {
-    of(self).log_.error("stops at once: " + std::string(view(text, size)));
+    of(self).log_.error("fatal error, stopping immediately: " + std::string(view(text, size)));
     // No destructors: other threads still use what they would destroy, and the log is all that
     // counts.
     _exit(kExitPluginFault);

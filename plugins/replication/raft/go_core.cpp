@@ -25,14 +25,14 @@ Status refused(const std::string& path, const std::string& why) {
 Status check_entry(const std::string& path) {
   struct stat facts {};
   if (stat(path.c_str(), &facts) != 0) {
-    return refused(path, "cannot be examined: " + std::string(std::strerror(errno)) +
-                             ". It belongs beside the raft plugin's own file");
+    return refused(path, "cannot be accessed: " + std::string(std::strerror(errno)) +
+                             ". It must be in the same directory as the raft plugin");
   }
   if ((facts.st_mode & S_IWOTH) != 0) {
-    return refused(path, "can be written by everybody on this machine. Run: chmod o-w " + path);
+    return refused(path, "is world-writable. Run: chmod o-w " + path);
   }
   if (facts.st_uid != 0 && facts.st_uid != geteuid()) {
-    return refused(path, "belongs to neither root nor the user of this process");
+    return refused(path, "is owned by neither root nor the user running this process");
   }
   return {};
 }
@@ -41,8 +41,8 @@ template <typename Function>
 Status find(void* library, const char* name, Function& out) {
   out = reinterpret_cast<Function>(dlsym(library, name));
   if (out != nullptr) return {};
-  return {StatusCode::PLUGIN_INCOMPATIBLE,
-          std::string(kFileName) + " has no function " + name + "; it is of another version"};
+  return {StatusCode::PLUGIN_INCOMPATIBLE, std::string(kFileName) + " has no function " + name +
+                                               "; it is from a different version of the plugin"};
 }
 
 // Go's runtime has a thread that looks every 20 us for goroutines in system calls, and wakes

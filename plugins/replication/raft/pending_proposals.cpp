@@ -34,8 +34,8 @@ Status PendingProposals::add(std::span<const std::string_view> batches, uint64_t
   if (pending_.size() + batches.size() > kMaxPending ||
       (waiting_bytes_ != 0 && waiting_bytes_ + bytes > kMaxWaitingBytes)) {
     return {StatusCode::OVERLOADED,
-            std::to_string(pending_.size()) + " writes wait for the cluster already, " +
-                std::to_string(waiting_bytes_) + " bytes of them not yet sent"};
+            std::to_string(pending_.size()) + " writes are already waiting for the cluster, and " +
+                std::to_string(waiting_bytes_) + " bytes of them have not been sent yet"};
   }
   for (std::size_t i = 0; i < batches.size(); ++i) {
     pending_.emplace(next_number_, Entry{group, i});

@@ -9,7 +9,8 @@ namespace kvhost::raft {
 Status PendingReads::add(Level level, uint64_t deadline_ns, const BarrierDone& done) {
   const std::lock_guard lock(mutex_);
   if (count_ >= kMaxPending) {
-    return {StatusCode::OVERLOADED, std::to_string(count_) + " reads wait for the leader already"};
+    return {StatusCode::OVERLOADED,
+            std::to_string(count_) + " reads are already waiting for the leader"};
   }
   ++count_;
   waiting_[static_cast<std::size_t>(level)].push_back({done, deadline_ns});
@@ -103,8 +104,8 @@ std::vector<uint64_t> PendingReads::expire(uint64_t now_ns) {
   }
   quorum_failures_ += unanswered.size();
   for (const Read& read : unanswered) {
-    read.done.refuse({StatusCode::NO_QUORUM,
-                      "no leader with a majority behind it answered within the deadline"});
+    read.done.refuse(
+        {StatusCode::NO_QUORUM, "no leader backed by a majority responded before the deadline"});
   }
   for (const Read& read : behind) {
     read.done.refuse({StatusCode::DEADLINE_EXCEEDED,

@@ -4,5 +4,7 @@
 
 KVHOST_PLUGIN("org.kvhost.replication-raft", "1.0.0",
               kvhost::replication<kvhost::raft::RaftStrategy>(
-                  "raft", "elects a leader by itself: etcd's Raft, linearizable reads",
+                  "raft",
+                  "Raft consensus (etcd's implementation) with automatic leader election and "
+                  "linearizable reads",
                   KVH_COMPONENT_FOREIGN_RUNTIME))

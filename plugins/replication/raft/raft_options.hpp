@@ -11,36 +11,46 @@ namespace kvhost::raft {
 
 inline constexpr auto kPeerOptions =
     kvhost::options(kvhost::string("id").required().doc("the peer's [node] id"),
-                    kvhost::address("address").required().doc("where it listens for peers"));
+                    kvhost::address("address").required().doc(
+                        "the address on which the peer listens for replication"));
 
 inline constexpr auto kRaftOptions = kvhost::options(
-    kvhost::string("cluster_id").required().doc("name of the cluster; the same on all nodes"),
-    kvhost::address("listen", "127.0.0.1:10001").doc("address for peers"),
-    kvhost::string("address").doc("where peers reach this node, if not at listen"),
-    kvhost::string("advertise").doc("where clients reach this node, for redirects"),
-    kvhost::tables("peers", kPeerOptions).doc("the other nodes"),
+    kvhost::string("cluster_id")
+        .required()
+        .doc("the name of the cluster; it must be the same on all nodes"),
+    kvhost::address("listen", "127.0.0.1:10001")
+        .doc("the address to listen on for connections from peers"),
+    kvhost::string("address").doc(
+        "the address at which peers reach this node, if it differs from `listen`"),
+    kvhost::string("advertise")
+        .doc("the address that clients are redirected to when this node is the leader"),
+    kvhost::tables("peers", kPeerOptions).doc("the other nodes of the cluster"),
     kvhost::choice("bootstrap", "new", "new", "existing")
-        .doc("without data of a cluster: form a new one, or wait to be brought into one"),
-    kvhost::boolean("forward", true).doc("followers pass requests on to the leader"),
+        .doc("what a node without cluster data does: \"new\" forms a new cluster, and \"existing\" "
+             "waits to be added to one"),
+    kvhost::boolean("forward", true).doc("whether followers forward requests to the leader"),
     kvhost::duration("heartbeat_interval", "50ms")
         .min("5ms")
         .max("10s")
-        .doc("between signs of life of the leader"),
+        .doc("the interval between heartbeats from the leader"),
     kvhost::duration("election_timeout", "400ms")
         .min("20ms")
         .max("60s")
-        .doc("without a sign of life until another election, up to twice this"),
-    kvhost::file_path("tls_ca").doc("certificate of the cluster's own authority; turns TLS on"),
-    kvhost::file_path("tls_cert").doc("this node's certificate; its name is the node's id"),
-    kvhost::file_path("tls_key").doc("the certificate's key"),
+        .doc("how long a follower waits without a heartbeat before it starts an election; "
+             "randomized up to twice this value"),
+    kvhost::file_path("tls_ca").doc("the certificate of the cluster's CA; setting it enables TLS"),
+    kvhost::file_path("tls_cert")
+        .doc("this node's certificate, which must be issued for the node's id"),
+    kvhost::file_path("tls_key").doc("the private key for tls_cert"),
     kvhost::size("log_retention", "256MiB")
         .min("1MiB")
-        .doc("log kept for followers that lag; beyond it they take a snapshot"),
+        .doc("how much log to keep for lagging followers; a follower that is further behind "
+             "receives a snapshot"),
     kvhost::size("log_cache", "64MiB")
         .min("64KiB")
-        .doc("newest log entries kept in memory, 65536 at most"),
+        .doc("the memory for caching the newest log entries; at most 65536 entries are cached"),
     kvhost::size("snapshot_rate", "64MiB")
-        .doc("bytes a second that snapshots are sent with; 0: no limit"));
+        .doc("the rate limit for sending snapshots, in bytes per second; 0 means no limit"));
 
 std::string core_config(const Config& config, const NodeInfo& node);
 

@@ -65,9 +65,9 @@ Result<std::unique_ptr<RaftStrategy>> RaftStrategy::create(Context& context, con
   KVHOST_TRY_ASSIGN(const GoCore* const core, GoCore::load());
   const int wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
   if (wake_fd < 0) {
-    return Status(StatusCode::OVERLOADED,
-                  "no descriptor to wake the core with: " + std::string(std::strerror(errno)) +
-                      ". Allow more open files (ulimit -n)");
+    return Status(StatusCode::OVERLOADED, "cannot create the raft core's wake-up descriptor: " +
+                                              std::string(std::strerror(errno)) +
+                                              ". Raise the limit on open files (ulimit -n)");
   }
   auto made = std::make_unique<RaftStrategy>(context, *core, config.boolean("forward"), wake_fd);
   std::string text = core_config(config, made->node_);
@@ -112,14 +112,13 @@ void RaftStrategy::stop(Deadline /*deadline*/) {
 
 Status RaftStrategy::check_serving() const {
   if (is_serving_) return {};
-  return {StatusCode::STARTING, "the replication strategy raft does not serve now"};
+  return {StatusCode::STARTING, "the raft strategy is not running"};
 }
 
 Status RaftStrategy::not_leader() const {
   const auto hint = leader_hint();
-  return {StatusCode::NOT_LEADER,
-          node_.node_id + " does not lead and forward = false; " +
-              (hint ? "the leader's clients use " + *hint : "no leader is known")};
+  return {StatusCode::NOT_LEADER, node_.node_id + " is not the leader and has forward = false; " +
+                                      (hint ? "the leader is at " + *hint : "no leader is known")};
 }
 
 uint64_t RaftStrategy::deadline_of(const kvh_call& call) const {
@@ -174,7 +173,7 @@ int32_t RaftStrategy::apply(const kvr_position& first, uint64_t count, const cha
                              }
                            });
   } else {
-    status = {StatusCode::INTERNAL, "the core's frames do not fit their count"};
+    status = {StatusCode::INTERNAL, "the raft core returned frames that do not match their count"};
   }
   if (status) {
     reads_.applied(first.index + count - 1, read_time());
@@ -187,7 +186,7 @@ int32_t RaftStrategy::apply(const kvr_position& first, uint64_t count, const cha
        ++i) {
     proposals_.tell(run.numbers[i],
                     {StatusCode::OUTCOME_UNKNOWN,
-                     "the batch was carried out; the disk was full before its answer was told"},
+                     "the batch was applied, but its result was lost because the disk was full"},
                     nullptr);
   }
   error->code = static_cast<int32_t>(status.code());

@@ -67,8 +67,8 @@ Response not_found(const Target& target) {
   if (!is_utf8(path)) path = "the path";
   const bool root = target.path == "/";
   return problem({StatusCode::UNKNOWN_ROUTE,
-                  root ? "/ alone is no route; the empty key is /v1/kv/"
-                       : path + " is no route; keys that begin with v1/ are reached by /v1/kv/…"});
+                  root ? "/ is not a route; use /v1/kv/ for the empty key"
+                       : path + " is not a route; use /v1/kv/… for keys that begin with v1/"});
 }
 
 Status check_parameters(const Target& target, const Route& route) {
@@ -77,14 +77,14 @@ Status check_parameters(const Target& target, const Route& route) {
         route.parameters.begin(), route.parameters.end(),
         [&name = name](const Parameter& row) { return row.in == "query" && row.name == name; });
     if (known) continue;
-    std::string text = "unknown parameter \"" + name + "\"; this route knows";
+    std::string text = "unknown parameter \"" + name + "\"; this route accepts";
     std::string_view separator = " ";
     for (const auto& row : route.parameters) {
       if (row.in != "query") continue;
       text.append(separator).append(row.name);
       separator = ", ";
     }
-    return {StatusCode::INVALID_ARGUMENT, separator == " " ? text + " none" : text};
+    return {StatusCode::INVALID_ARGUMENT, separator == " " ? text + " no parameters" : text};
   }
   return {};
 }
@@ -123,8 +123,8 @@ Admission admit(const Request& head, const Limits& limits) {
     if (match.allow.empty()) {
       admission.refusal = not_found(admission.target);
     } else {
-      admission.refusal =
-          problem({StatusCode::METHOD_NOT_ALLOWED, "this path takes the methods " + match.allow});
+      admission.refusal = problem(
+          {StatusCode::METHOD_NOT_ALLOWED, "this path supports only the methods " + match.allow});
       admission.refusal->add("Allow", match.allow);
     }
     return admission;
@@ -134,17 +134,17 @@ Admission admit(const Request& head, const Limits& limits) {
   admission.max_body_bytes = body_limit(*match.route, head, limits);
   if (is_for_another_host(head, limits.allowed_hosts)) {
     admission.refusal = problem(
-        {StatusCode::FORBIDDEN, "the request's Host is not among the allowed_hosts of this node"});
+        {StatusCode::FORBIDDEN, "the request's Host header is not in this node's allowed_hosts"});
   } else if (is_from_another_site(head)) {
     admission.refusal =
         problem({StatusCode::FORBIDDEN,
-                 "a web page of another site had a browser send this request; nothing was done"});
+                 "cross-site requests from a browser are not allowed; nothing was executed"});
   } else if (head.has_header("Expect") &&
              !equals_ignoring_case(head.header("Expect"), "100-continue")) {
     ProblemExtras extras;
     extras.http_status = 417;
     admission.refusal = problem(
-        {StatusCode::NOT_SUPPORTED, "the only expectation understood is 100-continue"}, extras);
+        {StatusCode::NOT_SUPPORTED, "the Expect header supports only 100-continue"}, extras);
   } else if (const Status status = check_parameters(admission.target, *match.route);
              !status.is_ok()) {
     admission.refusal = problem(status);

@@ -62,7 +62,7 @@ class BatchReader {
     const int given = (version ? 1 : 0) + (value ? 1 : 0) + (absent != nullptr ? 1 : 0);
     if (given != 1) {
       return invalid("\"" + place.substr(0, place.size() - 1) +
-                     "\" must have one of version, absent and value");
+                     "\" must have exactly one of version, absent and value");
     }
     if (absent != nullptr) {
       if (!absent->is_bool()) return invalid("\"" + place + "absent\" must be true or false");

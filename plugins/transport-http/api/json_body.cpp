@@ -50,8 +50,8 @@ const boost::json::value* find(const JsonBody::Object& object, std::string_view 
 Result<uint64_t> ttl_from_seconds(double seconds, std::string_view what) {
   if (!std::isfinite(seconds) || seconds <= 0 || seconds > kMaxTtlSeconds) {
     return invalid(std::string(what) +
-                   " must be a number of seconds above 0 and at most 1e10; leave it out for a key "
-                   "that does not expire");
+                   " must be a number of seconds above 0 and at most 1e10; omit it for a key that "
+                   "does not expire");
   }
   return static_cast<uint64_t>(std::max(1.0, std::ceil(seconds * 1000 - 1e-6)));
 }
@@ -62,7 +62,7 @@ Result<JsonBody> JsonBody::parse(std::string_view text) {
   }
   if (text.size() > kMaxValues && count_values(text) > kMaxValues) {
     return Status(StatusCode::TOO_LARGE, "the body has more than " + std::to_string(kMaxValues) +
-                                             " values; send less at once");
+                                             " JSON values; split the request");
   }
   boost::json::stream_parser parser;
   boost::json::error_code ec;
@@ -73,7 +73,8 @@ Result<JsonBody> JsonBody::parse(std::string_view text) {
     ec = boost::json::error::extra_data;
   }
   if (ec) {
-    return invalid("the body is no JSON: " + ec.message() + " near byte " + std::to_string(used));
+    return invalid("the body is not valid JSON: " + ec.message() + " near byte " +
+                   std::to_string(used));
   }
   JsonBody body;
   body.root_ = parser.release();
@@ -86,7 +87,7 @@ Status JsonBody::check_members(const Object& object, std::string_view place,
   for (const auto& [key, value] : object) {
     const std::string_view name(key.data(), key.size());
     if (std::find(known.begin(), known.end(), name) != known.end()) continue;
-    std::string text = "unknown member " + member(place, name) + "; known are";
+    std::string text = "unknown member " + member(place, name) + "; the valid members are";
     for (const auto row : known) text += (row == *known.begin() ? " " : ", ") + std::string(row);
     return invalid(std::move(text));
   }
@@ -101,7 +102,7 @@ Result<std::optional<std::string_view>> JsonBody::bytes(const Object& object,
   const auto* coded = find(object, coded_name);
   if (plain != nullptr && coded != nullptr) {
     return invalid(member(place, name) + " and " + member(place, coded_name) +
-                   " exclude each other");
+                   " cannot be used together");
   }
   if (plain == nullptr && coded == nullptr) return std::optional<std::string_view>();
   if (plain != nullptr) {
@@ -110,7 +111,7 @@ Result<std::optional<std::string_view>> JsonBody::bytes(const Object& object,
   }
   if (!coded->is_string()) return invalid(member(place, coded_name) + " must be a string");
   auto bytes = decode_base64(view(coded->get_string()));
-  if (!bytes) return invalid(member(place, coded_name) + " is no base64 (RFC 4648)");
+  if (!bytes) return invalid(member(place, coded_name) + " is not valid base64 (RFC 4648)");
   return std::optional<std::string_view>(decoded_.emplace_back(std::move(*bytes)));
 }
 
@@ -118,8 +119,8 @@ Result<std::string_view> JsonBody::required_bytes(const Object& object, std::str
                                                   std::string_view name) {
   KVHOST_TRY_ASSIGN(const auto found, bytes(object, place, name));
   if (!found) {
-    return invalid(member(place, name) + " is missing; give it, or " +
-                   member(place, std::string(name) + "_base64") + " for bytes that are no text");
+    return invalid(member(place, name) + " is missing; provide it, or use " +
+                   member(place, std::string(name) + "_base64") + " for binary data");
   }
   return *found;
 }
@@ -137,7 +138,7 @@ Result<std::optional<int64_t>> JsonBody::integer(const Object& object, std::stri
   const auto* found = find(object, name);
   if (found == nullptr) return std::optional<int64_t>();
   if (found->is_int64()) return std::optional(found->get_int64());
-  return invalid(member(place, name) + " must be an integer of 64 bits");
+  return invalid(member(place, name) + " must be a 64-bit integer");
 }
 
 }  // namespace kvhost::http

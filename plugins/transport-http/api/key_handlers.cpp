@@ -51,15 +51,15 @@ Result<Value> value_of(const Request& request, Result<JsonBody>& json) {
   }
   if (request.target.parameter("ttl")) {
     return Status(StatusCode::INVALID_ARGUMENT,
-                  "the parameter \"ttl\" goes with Content-Type: application/octet-stream; in a "
-                  "JSON body give the member \"ttl\"");
+                  "the parameter \"ttl\" requires Content-Type: application/octet-stream; in a "
+                  "JSON body, use the member \"ttl\"");
   }
   json = JsonBody::parse(request.body());
   if (!json) {
-    return Status(json.error().code(),
-                  json.error().message() +
-                      "; a body that is the value itself goes with Content-Type: "
-                      "application/octet-stream");
+    return Status(
+        json.error().code(),
+        json.error().message() +
+            "; to send the raw value as the body, use Content-Type: application/octet-stream");
   }
   KVHOST_TRY(JsonBody::check_members(json->root(), "", {"value", "value_base64", "ttl"}));
   KVHOST_TRY_ASSIGN(const auto bytes, json->required_bytes(json->root(), "", "value"));

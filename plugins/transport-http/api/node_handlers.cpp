@@ -35,7 +35,7 @@ void show_ready(const ExchangePtr& exchange) {
   boost::json::error_code ec;
   const auto value = boost::json::parse(*text, ec);
   if (ec || !value.is_object()) {
-    return exchange->fail({StatusCode::INTERNAL, "the section \"ready\" is no JSON object"});
+    return exchange->fail({StatusCode::INTERNAL, "the section \"ready\" is not a JSON object"});
   }
   const auto* ready = value.get_object().if_contains("ready");
   const bool serves = ready != nullptr && ready->is_bool() && ready->get_bool();

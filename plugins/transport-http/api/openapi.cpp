@@ -101,7 +101,7 @@ json::object operation_of(const Route& route) {
     if (route.response_schema == "Page") content["application/x-ndjson"] = json::object();
     done["content"] = std::move(content);
   }
-  json::object failed{{"description", "A problem; its code is one of the status table's."},
+  json::object failed{{"description", "An error. Its code is one of kvhost's status codes."},
                       {"content", content_of("application/problem+json", "Problem")}};
   operation["responses"] = json::object{{"200", std::move(done)}, {"default", std::move(failed)}};
   return operation;

@@ -8,7 +8,7 @@ Status add_preconditions(const Request& request, std::string_view key, WriteRequ
   if (request.has_header("If-None-Match")) {
     if (request.header("If-None-Match") != "*") {
       return {StatusCode::INVALID_ARGUMENT,
-              "the header If-None-Match must be *, which requires that the key is absent"};
+              "the header If-None-Match must be *, which means that the key must not exist"};
     }
     write.require_absent(key);
   }
@@ -25,7 +25,7 @@ Status add_preconditions(const Request& request, std::string_view key, WriteRequ
   const auto parsed = std::from_chars(tag.data(), tag.data() + tag.size(), version);
   if (parsed.ec != std::errc() || parsed.ptr != tag.data() + tag.size()) {
     return {StatusCode::INVALID_ARGUMENT,
-            "the header If-Match must be one version in quotes, as an ETag gives it, or *"};
+            "the header If-Match must be * or one quoted version, as returned in an ETag"};
   }
   write.require_version(key, version);
   return {};

@@ -56,7 +56,8 @@ Status apply_cursor(RangeQuery& query, const Target& target) {
   if (!text) return {};
   KVHOST_TRY_ASSIGN(const RangeCursor cursor, RangeCursor::decode(*text));
   if (target.parameter("reverse") && query.reverse != cursor.reverse) {
-    return invalid("the parameter \"reverse\" differs from that of the page that gave the cursor");
+    return invalid(
+        "the parameter \"reverse\" must be the same as in the request that returned the cursor");
   }
   query.reverse = cursor.reverse;
   if (cursor.reverse) {

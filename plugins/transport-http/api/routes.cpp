@@ -9,36 +9,41 @@
 namespace kvhost::http {
 namespace {
 
-constexpr Parameter kConsistency{"consistency", "query", "string",
-                                 "local, leader or linearizable; the strongest offered if absent"};
+constexpr Parameter kConsistency{
+    "consistency", "query", "string",
+    "local, leader or linearizable (default: the strongest level available)"};
 constexpr Parameter kTimeout{"Request-Timeout", "header", "number",
-                             "seconds after which the node gives up"};
-constexpr Parameter kIdempotency{"Idempotency-Key", "header", "string",
-                                 "a retry with the same key is applied once; at most 128 bytes"};
+                             "the request's timeout in seconds"};
+constexpr Parameter kIdempotency{
+    "Idempotency-Key", "header", "string",
+    "retries with the same idempotency key are applied only once; at most 128 bytes"};
 constexpr Parameter kIfMatch{"If-Match", "header", "string",
-                             "\"<version>\" that the key must have, or * for any"};
-constexpr Parameter kIfNoneMatch{"If-None-Match", "header", "string", "*: the key must be absent"};
+                             "the quoted version that the key must have, or * for any version"};
+constexpr Parameter kIfNoneMatch{"If-None-Match", "header", "string",
+                                 "* requires that the key does not exist"};
 constexpr Parameter kTtl{"ttl", "query", "number",
-                         "seconds to live, with an application/octet-stream body"};
+                         "the TTL in seconds, for an application/octet-stream body"};
 
 constexpr std::array kPutParameters = {kTtl, kIfMatch, kIfNoneMatch, kTimeout, kIdempotency};
-constexpr std::array kGetParameters = {Parameter{"If-None-Match", "header", "string",
-                                                 "the ETag that is known: 304 while it is current"},
-                                       kConsistency, kTimeout};
+constexpr std::array kGetParameters = {
+    Parameter{"If-None-Match", "header", "string",
+              "a previously returned ETag; the response is 304 if it is still current"},
+    kConsistency, kTimeout};
 constexpr std::array kWriteParameters = {kIfMatch, kIfNoneMatch, kTimeout, kIdempotency};
 constexpr std::array kBatchParameters = {kTimeout, kIdempotency};
 constexpr std::array kRangeParameters = {
-    Parameter{"prefix", "query", "string", "keys that begin so"},
-    Parameter{"start", "query", "string", "first key, inclusive"},
-    Parameter{"end", "query", "string", "last key, exclusive"},
-    Parameter{"limit", "query", "integer", "rows of a page, 1 to 10000; 100 if absent"},
-    Parameter{"cursor", "query", "string", "next_cursor of the page before"},
-    Parameter{"reverse", "query", "boolean", "from the end backwards"},
-    Parameter{"keys_only", "query", "boolean", "leave the values out"},
+    Parameter{"prefix", "query", "string", "only keys with this prefix"},
+    Parameter{"start", "query", "string", "the start of the range (inclusive)"},
+    Parameter{"end", "query", "string", "the end of the range (exclusive)"},
+    Parameter{"limit", "query", "integer",
+              "the number of rows per page, 1 to 10000 (default: 100)"},
+    Parameter{"cursor", "query", "string", "the next_cursor value from the previous page"},
+    Parameter{"reverse", "query", "boolean", "list in descending order"},
+    Parameter{"keys_only", "query", "boolean", "omit the values"},
     kConsistency,
     kTimeout};
 constexpr std::array kReadyParameters = {
-    Parameter{"verbose", "query", "boolean", "list what keeps the node from serving"}};
+    Parameter{"verbose", "query", "boolean", "list the reasons why the node is not ready"}};
 constexpr std::array kCommandParameters = {kTimeout};
 
 constexpr auto kRoutes = std::to_array<Route>({
@@ -51,11 +56,11 @@ constexpr auto kRoutes = std::to_array<Route>({
      {},
      "",
      "Health"},
-    {"GET", "/v1/ready", "Whether the node can serve; 503 when it cannot", show_ready,
+    {"GET", "/v1/ready", "Whether the node can serve requests; 503 if it cannot", show_ready,
      BodyKind::kNone, false, kReadyParameters, "", "Ready"},
     {"GET",
      "/v1/status",
-     "Engine, tree, plugins and replication",
+     "The status of the engine, LSM tree, plugins and replication",
      show_section,
      BodyKind::kNone,
      false,
@@ -73,7 +78,7 @@ constexpr auto kRoutes = std::to_array<Route>({
      "Section"},
     {"GET",
      "/v1/lsm",
-     "The tree, level by level",
+     "The LSM tree, level by level",
      show_section,
      BodyKind::kNone,
      false,
@@ -91,30 +96,31 @@ constexpr auto kRoutes = std::to_array<Route>({
      "Section"},
     {"GET",
      "/v1/openapi.json",
-     "This description",
+     "This OpenAPI description",
      show_openapi,
      BodyKind::kNone,
      false,
      {},
      "",
      ""},
-    {"POST", "/v1/admin/{command}", "Administration: flush, compact, resume, sync and others",
+    {"POST", "/v1/admin/{command}", "Runs an admin command such as flush, compact, resume or sync",
      run_command, BodyKind::kSmallJson, true, kCommandParameters, "Section", "Section"},
-    {"POST", "/v1/batch", "Conditions and operations, all or nothing", apply_batch,
+    {"POST", "/v1/batch", "Checks conditions and applies operations atomically", apply_batch,
      BodyKind::kBatch, true, kBatchParameters, "Batch", "BatchResult"},
-    {"GET", "/v1/kv", "A range in key order; application/x-ndjson streams all of it", read_range,
+    {"GET", "/v1/kv",
+     "Lists a range in key order; with application/x-ndjson, streams the whole range", read_range,
      BodyKind::kNone, true, kRangeParameters, "", "Page"},
-    {"POST", "/v1/kv/{key}/incr", "Adds to a decimal number", increment_key, BodyKind::kSmallJson,
-     true, kWriteParameters, "Increment", "Number"},
-    {"GET", "/v1/kv/{key}", "Reads any key, the empty one and those beginning with v1/ included",
+    {"POST", "/v1/kv/{key}/incr", "Increments a decimal integer", increment_key,
+     BodyKind::kSmallJson, true, kWriteParameters, "Increment", "Number"},
+    {"GET", "/v1/kv/{key}", "Reads any key, including the empty key and keys that begin with v1/",
      get_key, BodyKind::kNone, true, kGetParameters, "", "Entry"},
     {"PUT", "/v1/kv/{key}", "Writes any key", put_key, BodyKind::kValue, true, kPutParameters,
      "Value", "Written"},
     {"DELETE", "/v1/kv/{key}", "Deletes any key", delete_key, BodyKind::kNone, true,
      kWriteParameters, "", "Deleted"},
     {"GET", "/{key}", "Reads a key", get_key, BodyKind::kNone, true, kGetParameters, "", "Entry"},
-    {"PUT", "/{key}", "Writes a key; without ttl it lives for ever", put_key, BodyKind::kValue,
-     true, kPutParameters, "Value", "Written"},
+    {"PUT", "/{key}", "Writes a key, which does not expire unless ttl is given", put_key,
+     BodyKind::kValue, true, kPutParameters, "Value", "Written"},
     {"DELETE", "/{key}", "Deletes a key", delete_key, BodyKind::kNone, true, kWriteParameters, "",
      "Deleted"},
 });

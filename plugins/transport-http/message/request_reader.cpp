@@ -49,8 +49,7 @@ RequestReader::Progress RequestReader::read_head(InputBuffer& input) {
   const std::string_view bytes = input.view();
   if (bytes.empty() || bytes == "\r") return Progress::kNeedMore;
   if (!begins_a_method(bytes.front())) {
-    return fail(StatusCode::PROTOCOL_ERROR,
-                "expected the method of an HTTP/1.1 request, found a byte that begins none");
+    return fail(StatusCode::PROTOCOL_ERROR, "the request does not begin with a valid HTTP method");
   }
   const Progress scanned = scan_lines(bytes);
   return scanned == Progress::kHead ? parse_head(input) : scanned;
@@ -69,9 +68,9 @@ RequestReader::Progress RequestReader::scan_lines(std::string_view bytes) {
     if (progress != Progress::kNeedMore) return progress;
   }
   if (first_line_ == 0 && scanned_ > limits_.max_line_bytes) {
-    return fail(StatusCode::URI_TOO_LONG, "the request line is longer than " +
-                                              std::to_string(limits_.max_line_bytes) +
-                                              " bytes, the room of a percent-encoded largest key");
+    return fail(StatusCode::URI_TOO_LONG,
+                "the request line is longer than " + std::to_string(limits_.max_line_bytes) +
+                    " bytes, which is enough for the longest key when percent-encoded");
   }
   if (first_line_ != 0 && scanned_ - first_line_ > limits_.max_headers_bytes) {
     return fail(
@@ -85,7 +84,7 @@ RequestReader::Progress RequestReader::end_line(std::string_view bytes, std::siz
   const std::string_view line = bytes.substr(line_start_, line_feed - line_start_);
   if (line.empty() || line.back() != '\r') {
     return fail(StatusCode::PROTOCOL_ERROR,
-                "a line of the head ends with a line feed alone; lines end with CR LF");
+                "a request or header line ends with a bare LF; lines must end with CR LF");
   }
   line_start_ = line_feed + 1;
   if (first_line_ == 0) {
@@ -93,12 +92,12 @@ RequestReader::Progress RequestReader::end_line(std::string_view bytes, std::siz
     if (first_line_ > limits_.max_line_bytes) {
       return fail(StatusCode::URI_TOO_LONG,
                   "the request line is longer than " + std::to_string(limits_.max_line_bytes) +
-                      " bytes, the room of a percent-encoded largest key");
+                      " bytes, which is enough for the longest key when percent-encoded");
     }
     // Who speaks another protocol waits for an answer now: headers will not come.
     if (names_a_version(line)) return Progress::kNeedMore;
     return fail(StatusCode::PROTOCOL_ERROR,
-                "the first line is no request: expected METHOD TARGET HTTP/1.1");
+                "invalid request line: expected METHOD TARGET HTTP/1.1");
   }
   if (line_start_ - first_line_ > limits_.max_headers_bytes) {
     return fail(
@@ -123,7 +122,7 @@ RequestReader::Progress RequestReader::parse_head(InputBuffer& input) {
   }
   if (ec) {
     return fail(StatusCode::PROTOCOL_ERROR,
-                "the head of the request is malformed: " + ec.message());
+                "the request line or headers are malformed: " + ec.message());
   }
   input.consume(used);
   scanned_ = line_start_ = first_line_ = 0;
@@ -162,11 +161,10 @@ RequestReader::Progress RequestReader::check_framing() {
   }
   if (codings > 1 ||
       (codings == 1 && !equals_ignoring_case(head_.header("Transfer-Encoding"), "chunked"))) {
-    return fail(StatusCode::PROTOCOL_ERROR,
-                "the only transfer coding that is understood is: Transfer-Encoding: chunked");
+    return fail(StatusCode::PROTOCOL_ERROR, "only Transfer-Encoding: chunked is supported");
   }
   if (codings == 1 && head_.is_http_1_0()) {
-    return fail(StatusCode::PROTOCOL_ERROR, "HTTP/1.0 has no transfer codings");
+    return fail(StatusCode::PROTOCOL_ERROR, "HTTP/1.0 does not support Transfer-Encoding");
   }
   return Progress::kHead;
 }
@@ -180,7 +178,7 @@ void RequestReader::accept_body(uint64_t limit_bytes, bool keep) {
 RequestReader::Progress RequestReader::read_body(InputBuffer& input) {
   if (content_length_.value_or(0) > body_limit_) {
     return fail(StatusCode::TOO_LARGE, "the body has " + std::to_string(*content_length_) +
-                                           " bytes; this request takes at most " +
+                                           " bytes; the limit for this request is " +
                                            std::to_string(body_limit_));
   }
   while (!parser_->is_done()) {
@@ -191,18 +189,17 @@ RequestReader::Progress RequestReader::read_body(InputBuffer& input) {
     input.consume(used);
     if (ec == beast_http::error::need_more) {
       if (bytes.size() - used <= kMaxChunkHeadBytes) return Progress::kNeedMore;
-      return fail(StatusCode::PROTOCOL_ERROR,
-                  "the head of a chunk, or the trailer, is longer than " +
-                      std::to_string(kMaxChunkHeadBytes) + " bytes");
+      return fail(StatusCode::PROTOCOL_ERROR, "a chunk header or the trailer is longer than " +
+                                                  std::to_string(kMaxChunkHeadBytes) + " bytes");
     }
     if (ec == beast_http::error::body_limit) {
-      return fail(StatusCode::TOO_LARGE, "the chunks of the body come to more than the " +
+      return fail(StatusCode::TOO_LARGE, "the chunked body exceeds the limit of " +
                                              std::to_string(body_limit_) +
-                                             " bytes that this request takes");
+                                             " bytes for this request");
     }
     if (ec == boost::system::errc::no_buffer_space) {
       return fail(StatusCode::OVERLOADED,
-                  "the bodies of all requests together need more memory than max_body_memory");
+                  "the bodies of all requests in flight exceed max_body_memory");
     }
     if (ec) {
       return fail(StatusCode::PROTOCOL_ERROR, "the body is malformed: " + ec.message());

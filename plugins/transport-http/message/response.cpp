@@ -21,7 +21,7 @@ void append_text_member(std::string& out, std::string_view name, std::string_vie
   out += ",\"";
   out += name;
   out += "\":";
-  append_json_string(out, is_utf8(text) ? text : "(bytes that are no UTF-8)");
+  append_json_string(out, is_utf8(text) ? text : "(invalid UTF-8)");
 }
 
 }  // namespace
@@ -70,7 +70,7 @@ Response problem(const Status& status, const ProblemExtras& extras) {
   response.body += ",\"status\":" + std::to_string(response.status);
   append_text_member(response.body, "code", info.name);
   append_text_member(response.body, "detail", status.message());
-  append_text_member(response.body, "remedy", info.remedy);
+  append_text_member(response.body, "remedy", status.remedy());
   response.body += extras.members;
   response.body += '}';
   if (response.status == 503 || response.status == 429) {

@@ -44,7 +44,8 @@ void HttpConnection::start(bool refused) {
     });
     if (!refused) return;
     session_->refuse(
-        {StatusCode::OVERLOADED, "the limit on connections, max_connections, is reached"}, 503);
+        {StatusCode::OVERLOADED, "the node has reached its connection limit (max_connections)"},
+        503);
   });
 }
 

@@ -6,6 +6,13 @@
 
 namespace kvhost::http {
 
+namespace {
+
+// The default of the option max_body_memory.
+constexpr uint64_t kDefaultBodyMemoryBytes = uint64_t{512} << 20;
+
+}  // namespace
+
 Result<std::unique_ptr<HttpTransport>> HttpTransport::create(Context& context,
                                                              const Config& config) {
   KVHOST_TRY_ASSIGN(const Store store, Store::from(context));
@@ -24,10 +31,11 @@ Result<std::unique_ptr<HttpTransport>> HttpTransport::create(Context& context,
   // A body that a single request may have must fit.
   const uint64_t given = config.bytes("max_body_memory");
   settings.max_body_memory = std::max(given, 2 * settings.limits.batch_body());
-  if (settings.max_body_memory != given) {
-    context.log().info("max_body_memory is " + std::to_string(settings.max_body_memory) +
-                       " bytes, the room of two largest bodies, instead of " +
-                       std::to_string(given));
+  // The default grows silently; only a value that the operator chose is worth a log line.
+  if (settings.max_body_memory != given && given != kDefaultBodyMemoryBytes) {
+    context.log().info("max_body_memory was raised from " + std::to_string(given >> 20) +
+                       " MiB to " + std::to_string(settings.max_body_memory >> 20) +
+                       " MiB to fit two request bodies of the maximum size");
   }
   return std::unique_ptr<HttpTransport>(new HttpTransport(context, store, std::move(settings)));
 }

@@ -18,41 +18,44 @@ class HttpTransport final : public Transport {
  public:
   static constexpr auto kOptions = kvhost::options(
       kvhost::address("listen", "127.0.0.1:8080")
-          .doc("address to listen on; \":8080\" is every interface, port 0 picks a free one"),
+          .doc("the address to listen on; \":8080\" listens on all interfaces, and port 0 picks a "
+               "free port"),
       kvhost::integer("max_connections", 1024)
           .min(1)
           .max(100'000)
           .unit("connections")
-          .doc("further clients are answered 503"),
+          .doc("the maximum number of connections; further clients get a 503 response"),
       kvhost::duration("header_timeout", "10s")
           .min("10ms")
           .max("1h")
-          .doc("time for the head of a request, from its first byte"),
+          .doc("the time allowed to receive a request's headers, counted from its first byte"),
       kvhost::duration("body_timeout", "30s")
           .min("10ms")
           .max("1h")
-          .doc("time for the body of a request; each 64 KiB that arrive add a second"),
+          .doc("the time allowed to receive a request's body; every 64 KiB received adds one "
+               "second"),
       kvhost::duration("idle_timeout", "60s")
           .min("10ms")
           .max("24h")
-          .doc("how long a connection may wait for its next request"),
+          .doc("close a connection that has been idle for this long"),
       kvhost::duration("write_timeout", "30s")
           .min("10ms")
           .max("1h")
-          .doc("how long a client may take none of an answer"),
+          .doc("close a connection whose client reads no response data for this long"),
       kvhost::integer("max_pipelined", 32)
           .min(1)
           .max(1024)
           .unit("requests")
-          .doc("requests of one connection that are worked on or wait for their turn"),
+          .doc("the maximum number of pipelined requests in flight on one connection"),
       kvhost::size("max_body_memory", "512MiB")
           .min("1MiB")
           .max("1TiB")
-          .doc("memory for the bodies of all requests together; never less than two largest ones"),
+          .doc("the total memory for the bodies of requests in flight; raised automatically to fit "
+               "two bodies of the maximum size"),
       kvhost::strings("allowed_hosts")
-          .doc("the names under which clients reach the node, without port, as [\"localhost\", "
-               "\"127.0.0.1\", \"[::1]\"]; a request whose Host is another is answered 403. Empty: "
-               "any"));
+          .doc("the host names that clients may use, without a port, such as [\"localhost\", "
+               "\"127.0.0.1\", \"[::1]\"]; a request with any other Host header gets a 403 "
+               "response. An empty list allows any host"));
 
   static Result<std::unique_ptr<HttpTransport>> create(Context& context, const Config& config);
   ~HttpTransport() override;

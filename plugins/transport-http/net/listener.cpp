@@ -59,11 +59,12 @@ void Listener::on_accept(Error error, tcp::socket socket) {
     try {
       hand_over(std::move(socket));
     } catch (const std::exception&) {
-      log_.warning("a new connection is closed: memory for it cannot be had");
+      log_.warning("closed a new connection: out of memory");
     }
     return accept();
   }
-  log_.warning("accepting on " + address_ + ": " + error.message() + "; trying again in 100 ms");
+  log_.warning("cannot accept a connection on " + address_ + ": " + error.message() +
+               "; trying again in 100 ms");
   pause_.expires_after(kPauseWithoutDescriptors);
   pause_.async_wait([self = shared_from_this()](Error stopped) {
     if (!stopped && self->acceptor_.is_open()) self->accept();

@@ -21,12 +21,13 @@ std::string_view known_method(std::string_view method) {
 HttpMetrics::HttpMetrics(const Metrics& metrics)
     : requests_(metrics.counter("kvhost_http_requests_total", "HTTP requests answered.",
                                 {"route", "method", "status"})),
-      durations_(metrics.histogram("kvhost_http_request_duration_seconds",
-                                   "From a request's last byte to its answer.", {"route"})),
+      durations_(metrics.histogram(
+          "kvhost_http_request_duration_seconds",
+          "Time from receiving the last byte of an HTTP request to its response.", {"route"})),
       connections_(metrics.gauge("kvhost_http_connections", "Open HTTP connections.").series()),
       refused_(metrics
                    .counter("kvhost_http_connections_refused_total",
-                            "HTTP connections refused at the limit.")
+                            "HTTP connections refused because max_connections was reached.")
                    .series()) {}
 
 void HttpMetrics::count(std::string_view route, std::string_view method, int status,

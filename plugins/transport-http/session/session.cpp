@@ -96,8 +96,8 @@ void HttpSession::tick() {
     return;
   }
   end_input({StatusCode::REQUEST_TIMEOUT, phase_ == Phase::kHead
-                                              ? "the head of the request did not arrive in time"
-                                              : "the body of the request did not arrive in time"});
+                                              ? "timed out waiting for the request's headers"
+                                              : "timed out waiting for the request's body"});
   pump();
 }
 
@@ -223,9 +223,10 @@ void HttpSession::take_head() {
                std::move(admission.refusal)};
   if (length <= limit && !(waits && refused)) return;
   if (!incoming_.refusal) {
-    incoming_.refusal = problem({StatusCode::TOO_LARGE, "the body has " + std::to_string(length) +
-                                                            " bytes; this request takes at most " +
-                                                            std::to_string(limit)});
+    incoming_.refusal =
+        problem({StatusCode::TOO_LARGE, "the body has " + std::to_string(length) +
+                                            " bytes; the limit for this request is " +
+                                            std::to_string(limit)});
   }
   continue_owed_ = false;
   input_over_ = true;

@@ -14,8 +14,8 @@ constexpr std::size_t kHeadBytes = 10;
 
 Status malformed() {
   return {StatusCode::INVALID_ARGUMENT,
-          "the parameter \"cursor\" is no cursor of this node; pass next_cursor of the page before "
-          "as it came, or leave it out to begin anew"};
+          "the parameter \"cursor\" is not a valid cursor for this node; pass the previous page's "
+          "next_cursor unchanged, or omit it to start again"};
 }
 
 }  // namespace

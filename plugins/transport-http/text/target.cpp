@@ -33,9 +33,10 @@ Result<std::string> percent_decode(std::string_view raw) {
     const int high = raw.size() - i > 2 ? hex_digit(raw[i + 1]) : -1;
     const int low = raw.size() - i > 2 ? hex_digit(raw[i + 2]) : -1;
     if (high < 0 || low < 0) {
-      return Status(StatusCode::INVALID_ARGUMENT,
-                    "the target has a % at byte " + std::to_string(i) +
-                        " that two hexadecimal digits do not follow; write %25 for a percent sign");
+      return Status(
+          StatusCode::INVALID_ARGUMENT,
+          "the URL has a % at byte " + std::to_string(i) +
+              " that is not followed by two hexadecimal digits; write %25 for a percent sign");
     }
     decoded.push_back(static_cast<char>(high * 16 + low));
     i += 2;
@@ -53,7 +54,7 @@ std::optional<std::string_view> Target::parameter(std::string_view name) const {
 Result<Target> Target::parse(std::string_view raw) {
   raw = without_authority(raw);
   if (raw.empty() || raw.front() != '/') {
-    return Status(StatusCode::INVALID_ARGUMENT, "the target of a request begins with a slash");
+    return Status(StatusCode::INVALID_ARGUMENT, "the request target must begin with a slash");
   }
   const auto question = raw.find('?');
   Target target;
@@ -71,7 +72,7 @@ Result<Target> Target::parse(std::string_view raw) {
                                                                       : pair.substr(equals + 1)));
     if (target.parameter(name)) {
       return Status(StatusCode::INVALID_ARGUMENT,
-                    "the query gives the parameter \"" + name + "\" twice");
+                    "the query contains the parameter \"" + name + "\" twice");
     }
     target.query.emplace_back(std::move(name), std::move(value));
   }

@@ -125,8 +125,8 @@ bool Connection::cut_off_if_stuck(uint64_t now_ns) {
   const uint64_t since = std::max(over_limit_ns_, taking_ns_);
   if (!client().is_monitor && now_ns - std::min(now_ns, since) < kPatienceNs) return false;
   server().counters.output_limit_closes.fetch_add(1);
-  server().log.warning("a client at " + client().address +
-                       " does not take its replies: disconnected at the output limit");
+  server().log.warning("disconnected the client at " + client().address +
+                       " because its unread replies reached output_limit");
   shut();
   return true;
 }

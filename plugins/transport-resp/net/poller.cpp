@@ -41,7 +41,8 @@ Status Poller::open() {
       ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, event_.get(), &event) == 0) {
     return {};
   }
-  return {StatusCode::IO_ERROR, std::string("making an event loop: ") + std::strerror(errno)};
+  return {StatusCode::IO_ERROR,
+          std::string("cannot create an event loop: ") + std::strerror(errno)};
 }
 
 bool Poller::add(int descriptor, uint32_t events, PollTarget& target) {

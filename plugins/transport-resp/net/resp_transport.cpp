@@ -43,7 +43,8 @@ Result<std::unique_ptr<RespTransport>> RespTransport::create(Context& context,
                                                              const Config& config) {
   const auto* store = context.service<kvh_store>(KVH_SERVICE_STORE);
   if (store == nullptr) {
-    return Status(StatusCode::NOT_SUPPORTED, "the host offers no store to this component");
+    return Status(StatusCode::NOT_SUPPORTED,
+                  "the host does not provide the store service to this component");
   }
   return std::make_unique<RespTransport>(context, *store, RespOptions::from(config));
 }
@@ -72,7 +73,7 @@ Status RespTransport::start() {
   acceptor_ = std::make_unique<Acceptor>(server_, loops_, std::move(listening.fd));
   if (!acceptor_->open()) {
     loops_.clear();
-    return {StatusCode::IO_ERROR, "the event loop refuses the listening socket"};
+    return {StatusCode::IO_ERROR, "cannot add the listening socket to the event loop"};
   }
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     loops_[i]->start("kvhost-resp-" + std::to_string(i));

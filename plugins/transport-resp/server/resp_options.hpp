@@ -14,43 +14,44 @@ namespace kvhost::resp {
 
 inline constexpr auto kRespOptions = kvhost::options(
     kvhost::address("listen", "127.0.0.1:6380")
-        .doc("address to listen on; port 0 picks a free one"),
+        .doc("the address to listen on; port 0 picks a free port"),
     kvhost::integer("max_connections", 10'000)
         .min(1)
         .max(1'000'000)
         .unit("connections")
-        .doc("more are refused with `max number of clients reached`")
+        .doc("the maximum number of connections; further clients get `max number of clients "
+             "reached`")
         .reloadable(),
     kvhost::size("output_limit", "64MiB")
         .min("64KiB")
         .max("4GiB")
-        .doc("replies that may wait for one slow client; above it the client must go on taking "
-             "them, and at an eighth of it its commands wait")
+        .doc("the limit on unread replies for one client. Above it, a client that stops reading is "
+             "disconnected; above one eighth of it, the client's commands are paused")
         .reloadable(),
     kvhost::size("input_limit", "1GiB")
         .min("1MiB")
         .max("64GiB")
-        .doc("bytes of requests that have begun to arrive, of all connections together; above it a "
-             "connection that needs more is closed")
+        .doc("the total size of partially received requests across all connections; a connection "
+             "that would exceed it is closed")
         .reloadable(),
     kvhost::duration("idle_timeout", "0s")
         .min("0s")
         .max("168h")
-        .doc("a connection without a byte in either direction is closed after this; 0s never")
+        .doc("close a connection that has had no traffic for this long; 0s disables the timeout")
         .reloadable(),
     kvhost::duration("slowlog_slower_than", "10ms")
         .min("0s")
         .max("1h")
-        .doc("commands that take longer are kept for SLOWLOG")
+        .doc("commands that take longer than this are recorded in the SLOWLOG")
         .reloadable(),
     kvhost::integer("slowlog_max_len", 128)
         .min(0)
         .max(100'000)
         .unit("commands")
-        .doc("how many slow commands are kept")
+        .doc("the maximum number of SLOWLOG entries")
         .reloadable(),
     kvhost::boolean("enable_debug_command", true)
-        .doc("DEBUG is carried out; test suites ask for it"));
+        .doc("whether to allow the DEBUG command, which Redis test suites use"));
 
 struct RespOptions {
   std::string listen;

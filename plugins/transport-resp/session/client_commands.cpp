@@ -158,7 +158,7 @@ void session_client_getredir(Session&, Arguments, ReplyWriter& reply) { reply.in
 void session_client_tracking(Session&, Arguments words, ReplyWriter& reply) {
   if (is_word(words[2], "off")) return reply.ok();
   if (!is_word(words[2], "on")) return reply.error(kSyntaxError);
-  reply.error("ERR this server does not tell clients of changed keys");
+  reply.error("ERR client tracking is not supported by this server");
 }
 
 void session_client_trackinginfo(Session&, Arguments, ReplyWriter& reply) {

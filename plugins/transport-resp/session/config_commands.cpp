@@ -154,7 +154,7 @@ const Setting kSettings[] = {
     {"port", [](const Server& server) { return std::to_string(server.port); },
      [](Server& server, std::string_view text) -> std::string {
        if (text == std::to_string(server.port)) return {};
-       return "Unable to listen on this port: the node's configuration names it";
+       return "Unable to listen on this port: set the port in the node's configuration file";
      }},
     {"proto-max-bulk-len",
      [](const Server& server) { return std::to_string(server.settings.max_bulk_bytes); },

@@ -131,7 +131,7 @@ void GetFlight::on_done(void* ctx, int32_t code, const kvh_error* error) KVH_NOE
 
 void GetFlight::after_read() {
   if (status_.is_ok() && told_ == 0) {
-    status_ = {StatusCode::OUT_OF_MEMORY, "memory for the reply could not be had"};
+    status_ = {StatusCode::OUT_OF_MEMORY, "out of memory while building the reply"};
   }
   // What is too much together may be served one by one.
   const bool is_together = status_.code() == StatusCode::TOO_LARGE && asked_ > 1;

@@ -18,8 +18,8 @@ bool Session::refuses_http(std::string_view word) {
   if (loop_.now_ns >= due_ns &&
       next_warning_ns.compare_exchange_strong(due_ns, loop_.now_ns + kPauseNs)) {
     server().log.warning(
-        "a client speaks HTTP to the port of Redis's protocol: its connection is closed. Perhaps a "
-        "web page tries to reach this node through somebody's browser");
+        "closed a connection that sent HTTP to the Redis protocol port. A web page may be trying "
+        "to reach this node through a user's browser");
   }
   is_closing_ = true;
   return true;

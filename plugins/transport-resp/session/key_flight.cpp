@@ -415,7 +415,8 @@ void KeyFlight::after_write() {
   if (status_.code() != StatusCode::CONDITION_FAILED) return fail(status_);
   const auto timeout = static_cast<uint64_t>(session_.server().node.request_timeout.count());
   if (steady_ns() - started_ns_ > timeout) {
-    return fail({StatusCode::DEADLINE_EXCEEDED, "other writers changed the key again and again"});
+    return fail({StatusCode::DEADLINE_EXCEEDED,
+                 "gave up retrying because other clients kept changing the key"});
   }
   session_.server().counters.retries.fetch_add(1, std::memory_order_relaxed);
   // A transaction that only reads has taken no turns.

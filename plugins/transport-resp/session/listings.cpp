@@ -344,7 +344,7 @@ std::unique_ptr<Listing> make_listing(Session& session, const Command& command, 
   if (request->cursor != 0 && !server.cursors.was_given(request->cursor) &&
       server.node_status.facts().has_peers) {
     reply.error("ERR cursor " + std::to_string(request->cursor) +
-                " is not of this node: keep a SCAN on one node, or begin it anew");
+                " was not issued by this node: send a whole SCAN to one node, or start it again");
     return nullptr;
   }
   return std::make_unique<ScanListing>(session.server().cursors, space, std::move(*request));

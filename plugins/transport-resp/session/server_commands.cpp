@@ -48,7 +48,7 @@ void session_shutdown(Session& session, Arguments words, ReplyWriter& reply) {
   }
   if (saves > 1 || (aborts && words.size() > 2)) return reply.error(kSyntaxError);
   if (aborts) return reply.error("ERR No shutdown in progress.");
-  session.server().log.warning("SHUTDOWN was asked for by " + session.client().address);
+  session.server().log.warning("SHUTDOWN requested by " + session.client().address);
   session.close_after_reply();
   session.server().shut_down();
 }

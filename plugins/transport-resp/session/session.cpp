@@ -142,7 +142,7 @@ void Session::work() {
   is_held_back_ = (has_command_ && turn_bytes_ >= kTurnBytes) ||
                   (!may_take() && (has_command_ || parser_.unread_bytes() != 0 || !may_wait()));
   if (!count_input()) {
-    refuse("ERR Protocol error: too many bytes of requests are under way in this node");
+    refuse("ERR Protocol error: partially received requests exceed this node's input_limit");
   }
 }
 

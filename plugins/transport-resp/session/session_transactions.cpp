@@ -30,12 +30,12 @@ void Session::queue(const Command& command, Arguments words) {
   const std::size_t keys = queued_keys_ + key_places(command, words.size()).size();
   if (keys > kMaxQueuedKeys) {
     return refuse_command(
-        "ERR the transaction's commands name more than " + std::to_string(kMaxQueuedKeys) + " keys",
+        "ERR the transaction's commands use more than " + std::to_string(kMaxQueuedKeys) + " keys",
         &command);
   }
   const std::size_t bytes = bytes_of(words);
   if (queued_bytes_ + bytes > server().settings.max_request_bytes) {
-    return refuse_command("ERR the transaction's commands take more than " +
+    return refuse_command("ERR the transaction's commands exceed " +
                               std::to_string(server().settings.max_request_bytes) + " bytes",
                           &command);
   }
@@ -87,7 +87,7 @@ bool Session::run_transaction(const Command& command, Arguments words) {
     } else if (const uint64_t most = server().settings.max_request_bytes;
                queued_bytes_ + bytes_of(words) > most) {
       tell([&](ReplyWriter& reply) {
-        reply.error("ERR the watched keys take more than " + std::to_string(most) + " bytes");
+        reply.error("ERR the watched keys exceed " + std::to_string(most) + " bytes");
       });
     } else {
       start_watch(*this, command, words);

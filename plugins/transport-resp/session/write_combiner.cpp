@@ -150,7 +150,7 @@ class CombinedWrite final : public Task {
 
   void tell(const Entry& entry, ReplyWriter& reply) const {
     if (results_.size() < entry.first_op + entry.op_count) {
-      return reply.error("ERR the store told no result of a write");
+      return reply.error("ERR the store returned no result for a write");
     }
     int64_t existed = 0;
     switch (entry.reply) {

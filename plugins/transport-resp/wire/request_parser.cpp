@@ -182,7 +182,7 @@ RequestParser::Step RequestParser::read_bulk() {
   }
   const auto size = static_cast<std::size_t>(bulk_bytes_);
   if (at_ + size + 2 > limits_.max_request_bytes) {
-    return fail("a command of more than " + std::to_string(limits_.max_request_bytes) + " bytes");
+    return fail("the command exceeds " + std::to_string(limits_.max_request_bytes) + " bytes");
   }
   if (unread().size() < at_ + size + 2) {
     wanted_ = at_ + size + 2;

@@ -13,7 +13,8 @@
 
 namespace kvhost::tcp {
 
-static_assert(std::endian::native == std::endian::little, "the wire is written as memory holds it");
+static_assert(std::endian::native == std::endian::little,
+              "the wire format requires a little-endian machine");
 
 class ByteWriter {
  public:

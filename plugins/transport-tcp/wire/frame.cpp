@@ -13,12 +13,12 @@ Status bad_header(const std::string& problem) {
 Status check_length(std::string_view bytes, uint64_t max_frame_bytes) {
   const uint32_t length = ByteReader(bytes.substr(0, kLengthBytes)).u32("length");
   if (length < kHeaderBytes - kLengthBytes) {
-    return bad_header("length says " + std::to_string(length) + ", expected at least " +
+    return bad_header("the length is " + std::to_string(length) + ", expected at least " +
                       std::to_string(kHeaderBytes - kLengthBytes));
   }
   if (kLengthBytes + uint64_t{length} > max_frame_bytes) {
-    return bad_header("length says " + std::to_string(length) + ", a frame has at most " +
-                      std::to_string(max_frame_bytes - kLengthBytes) + " bytes after it");
+    return bad_header("the length is " + std::to_string(length) + ", but at most " +
+                      std::to_string(max_frame_bytes - kLengthBytes) + " bytes can follow it");
   }
   return {};
 }

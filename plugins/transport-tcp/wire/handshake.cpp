@@ -14,8 +14,8 @@ Status check_magic(std::string_view bytes) {
   const auto there = bytes.substr(0, kMagic.size());
   if (there == kMagic.substr(0, there.size())) return {};
   return {StatusCode::PROTOCOL_ERROR,
-          "handshake: expected the magic \"KVHTCP\\r\\n\", found other bytes; this port speaks the "
-          "kvhost TCP protocol"};
+          "handshake: expected the magic \"KVHTCP\\r\\n\", found other bytes; the other side does "
+          "not speak the kvhost TCP protocol, so check the port"};
 }
 
 }  // namespace
@@ -59,7 +59,7 @@ Result<std::optional<Greeting<ClientHello>>> decode_client_hello(std::string_vie
   hello.features = reader.u32("features");
   const uint16_t name_bytes = reader.u16("name length");
   if (name_bytes > kMaxNameBytes) {
-    return Status(StatusCode::PROTOCOL_ERROR, "handshake: name length says " +
+    return Status(StatusCode::PROTOCOL_ERROR, "handshake: the name length is " +
                                                   std::to_string(name_bytes) + ", at most " +
                                                   std::to_string(kMaxNameBytes) + " are allowed");
   }

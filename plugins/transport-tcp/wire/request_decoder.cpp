@@ -24,7 +24,7 @@ void restart(std::vector<T>& items) {
 
 uint32_t read_item_count(ByteReader& reader, const char* field, uint64_t element_bytes) {
   const uint32_t count = reader.count(field, element_bytes);
-  if (count > kMaxItems) reader.refuse(field, "is above 1048576, the most of one request");
+  if (count > kMaxItems) reader.refuse(field, "exceeds the limit of 1048576 per request");
   return count;
 }
 
@@ -36,7 +36,7 @@ RequestContext read_context(ByteReader& reader) {
   if ((mask & kContextSpace) != 0) context.space = reader.u32("space");
   if ((mask & kContextReadLevel) != 0) context.read_level = reader.u8("read level");
   if (context.read_level > KVH_READ_LINEARIZABLE) {
-    reader.refuse("read level", "is none of 0, 1, 2, 3");
+    reader.refuse("read level", "must be 0, 1, 2 or 3");
   }
   if ((mask & kContextSnapshot) != 0) context.snapshot = reader.u64("snapshot");
   if ((mask & kContextIdempotencyId) != 0) {
@@ -64,7 +64,8 @@ RangeMessage read_range(ByteReader& reader) {
 // stays.
 uint64_t read_time(ByteReader& reader, const char* field) {
   const uint64_t time = reader.u64(field);
-  if (time == 0) reader.refuse(field, "is 0; without the flag the value does not expire");
+  if (time == 0)
+    reader.refuse(field, "must not be 0; omit the flag for a value that does not expire");
   return time;
 }
 
@@ -92,7 +93,7 @@ kvh_op read_op(ByteReader& reader) {
       op.by = reader.i64("by");
       break;
     default:
-      reader.refuse("op type", "is none of 1, 2, 3, 4");
+      reader.refuse("op type", "must be 1, 2, 3 or 4");
   }
   return op;
 }
@@ -106,7 +107,7 @@ kvh_condition read_condition(ByteReader& reader) {
   } else if (condition.type == KVH_IF_VALUE) {
     condition.value = detail::to_bytes(reader.counted32("condition value"));
   } else if (condition.type != KVH_IF_ABSENT && condition.type != KVH_IF_PRESENT) {
-    reader.refuse("condition type", "is none of 1, 2, 3, 4");
+    reader.refuse("condition type", "must be 1, 2, 3 or 4");
   }
   return condition;
 }
@@ -187,7 +188,7 @@ Status RequestDecoder::decode(const Frame& frame) {
   const std::size_t index = request_index(frame.opcode);
   if (index == kRequestOpcodes.size()) {
     return {StatusCode::NOT_SUPPORTED,
-            "opcode " + std::to_string(frame.opcode) + " is not one of protocol version 1"};
+            "opcode " + std::to_string(frame.opcode) + " is not defined in protocol version 1"};
   }
   ByteReader reader(frame.payload);
   request_.context = {};

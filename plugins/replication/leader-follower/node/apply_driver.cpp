@@ -69,7 +69,7 @@ std::size_t ApplyDriver::wait_for_room(uint64_t incarnation, std::vector<ApplyIt
          items[at].entry.index <= applied.index) {
     take_result(items[at++],
                 Status(StatusCode::OUTCOME_UNKNOWN,
-                       "the batch was carried out; the disk was full before its answer was told"),
+                       "the batch was applied, but its result was lost because the disk was full"),
                 nullptr);
   }
   if (at != begin) callbacks_.on_applied(items[at - 1].entry.index);

@@ -66,8 +66,8 @@ void ClusterNode::run_command(const std::string& name, const std::string& argume
   if (!parsed) return end(parsed.error(), "");
   if (name == "add" && is_set(*parsed, "learner")) {
     return end(Status(StatusCode::NOT_SUPPORTED,
-                      "under leader-follower every member counts in the quorums: add it without "
-                      "--learner, or take the strategy raft"),
+                      "leader-follower does not support learners: add the node without --learner, "
+                      "or use the raft strategy"),
                "");
   }
   if (name == "promote") {
@@ -75,14 +75,16 @@ void ClusterNode::run_command(const std::string& name, const std::string& argume
     const NodeKey key = node_key(node);
     if (node.empty() || key == replica_->self()) return run_here(name, arguments, deadline, end);
     if (!replica_->members().contains(key)) {
-      return end(Status(StatusCode::INVALID_ARGUMENT, "\"" + node + "\" is no member"), "");
+      return end(
+          Status(StatusCode::INVALID_ARGUMENT, "\"" + node + "\" is not a member of the cluster"),
+          "");
     }
     return forward_command(key, name, arguments, deadline, std::move(end));
   }
   if (is_leaders(name) && replica_->role() != Role::kLeader) {
     if (replica_->leader() == 0) {
       return end(Status(StatusCode::NO_QUORUM,
-                        "no leader is known: promote one with kvctl cluster promote"),
+                        "no leader is known: promote a node with `kvctl cluster promote`"),
                  "");
     }
     return forward_command(replica_->leader(), name, arguments, deadline, std::move(end));
@@ -108,8 +110,9 @@ void ClusterNode::run_here(const std::string& name, const std::string& arguments
     CommandEnd told = [this, end, is_forced, held](const Status& status, const std::string&) {
       json::object answer{{"leader", node_.node_id}, {"epoch", replica_->epoch().counter}};
       if (is_forced) {
-        answer["warning"] = "what only the lost nodes had is lost; this node's log ended at " +
-                            held + ". Other nodes must come back with empty data directories";
+        answer["warning"] =
+            "writes that only the lost nodes had are lost; this node's log ended at " + held +
+            ". The other nodes must rejoin with empty data directories";
       }
       end(status, json::serialize(answer));
     };
@@ -125,8 +128,8 @@ void ClusterNode::run_here(const std::string& name, const std::string& arguments
                             actions_);
   } else {
     end(Status(StatusCode::UNKNOWN_ROUTE,
-               "no command \"" + name.substr(0, 100) +
-                   "\"; there are status promote transfer-leader add remove"),
+               "unknown command \"" + name.substr(0, 100) +
+                   "\"; the commands are status, promote, transfer-leader, add and remove"),
         "");
   }
   touch();
@@ -145,8 +148,8 @@ void ClusterNode::forward_command(NodeKey to, const std::string& name, const std
   const auto peer = replica_->peers().find(to);
   if (peer == replica_->peers().end() || !peer->second.is_up) {
     return end(
-        Status(StatusCode::CONNECTION_FAILED, "there is no link with " + replica_->name_of(to) +
-                                                  ": " + mesh_->problem_of(replica_->name_of(to))),
+        Status(StatusCode::CONNECTION_FAILED, "not connected to " + replica_->name_of(to) + ": " +
+                                                  mesh_->problem_of(replica_->name_of(to))),
         "");
   }
   const Nanos time = now();
@@ -175,7 +178,7 @@ void ClusterNode::on_command(NodeKey from, const Forward& request) {
     mesh_->send(from, std::move(reply));
   };
   if (is_leaders(request.name) && replica_->role() != Role::kLeader) {
-    return end(Status(StatusCode::NO_QUORUM, node_.node_id + " does not lead any more"), "");
+    return end(Status(StatusCode::NO_QUORUM, node_.node_id + " is no longer the leader"), "");
   }
   run_here(request.name, arguments, deadline, std::move(end));
 }
@@ -191,7 +194,7 @@ void ClusterNode::expire_commands(Nanos time) {
     at = commands_.erase(at);
   }
   for (const auto& end : late) {
-    end(Status(StatusCode::OUTCOME_UNKNOWN, "the command did not end within its deadline"), "");
+    end(Status(StatusCode::OUTCOME_UNKNOWN, "the command did not finish before its deadline"), "");
   }
 }
 
@@ -207,7 +210,7 @@ void ClusterNode::drop_commands_to(NodeKey peer) {
   }
   for (const auto& end : lost) {
     end(Status(StatusCode::OUTCOME_UNKNOWN,
-               "the connection to " + replica_->name_of(peer) + " broke during the command"),
+               "the connection to " + replica_->name_of(peer) + " was lost during the command"),
         "");
   }
 }

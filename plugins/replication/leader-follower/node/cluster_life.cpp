@@ -39,7 +39,9 @@ Status ClusterNode::start() {
   if (options_.tls.is_used()) {
     KVHOST_TRY_ASSIGN(tls, tls_context(options_.tls));
   } else {
-    log_.info("links between peers are not encrypted: see tls_ca");
+    log_.info(
+        "connections between peers are not encrypted; set tls_ca, tls_cert and tls_key to enable "
+        "TLS");
   }
   KVHOST_TRY_ASSIGN(journal_, Journal::open(context_, kJournalName));
   KVHOST_TRY_ASSIGN(Recovered recovered, recover());
@@ -52,10 +54,9 @@ Status ClusterNode::start() {
   const Members& members = replica_->members();
   is_linearizable_ = replica_->reads_are_linearizable();
   if (!is_linearizable_) {
-    log_.warning("write_quorum " + std::to_string(members.write_quorum()) + " and read_quorum " +
-                 std::to_string(members.read_quorum()) +
-                 " together are not larger than the cluster of " + std::to_string(members.count()) +
-                 ": linearizable reads are not offered");
+    log_.warning("write_quorum " + std::to_string(members.write_quorum()) + " plus read_quorum " +
+                 std::to_string(members.read_quorum()) + " does not exceed the cluster size of " +
+                 std::to_string(members.count()) + ", so linearizable reads are not available");
   }
   // Whoever stops this node at once judges by the view whether the log may be given up.
   last_batch_index_ = replica_->last_batch_index();
@@ -116,10 +117,9 @@ Result<Recovered> ClusterNode::recover() {
   const bool is_known = applied.index <= last && (applied.index >= base || base == 1);
   if (has_joined && !recovered.state.installing && !is_known) {
     // Another strategy, or another journal, has been at work since: a new life begins.
-    log_.warning("the state is at index " + std::to_string(applied.index) +
-                 ", the journal holds what follows " + std::to_string(base) + " up to " +
-                 std::to_string(last) +
-                 ": they do not belong together. The node starts as a new one");
+    log_.warning("the data is at index " + std::to_string(applied.index) +
+                 ", but the journal covers the entries after " + std::to_string(base) + " up to " +
+                 std::to_string(last) + ", so they do not match. The node starts as a new node");
     recovered = Recovered{};
   }
   if (recovered.state.incarnation != 0 && !recovered.state.installing) {
@@ -217,7 +217,7 @@ void ClusterNode::make_parts(const std::shared_ptr<boost::asio::ssl::context>& t
           },
           [this](const PeerHello& hello) { return replica_->admit(hello); },
           [this](const PeerHello& hello) {
-            log_.info("linked with " + hello.id);
+            log_.info("connected to peer " + hello.id);
             replica_->peer_up(hello, now(), actions_);
             touch();
           },

@@ -37,9 +37,10 @@ void ClusterNode::propose(const kvh_call& call, std::span<const std::string_view
   if (batches.empty()) return done.finish({});
   for (const auto batch : batches) {
     if (batch.size() <= kLargestBatch) continue;
-    return done.finish(Status(StatusCode::TOO_LARGE, "a batch of " + std::to_string(batch.size()) +
-                                                         " bytes: leader-follower takes at most " +
-                                                         std::to_string(kLargestBatch)));
+    return done.finish(
+        Status(StatusCode::TOO_LARGE, "a batch of " + std::to_string(batch.size()) +
+                                          " bytes exceeds the leader-follower limit of " +
+                                          std::to_string(kLargestBatch)));
   }
   Request request;
   request.deadline = deadline_of(call);
@@ -151,7 +152,7 @@ void ClusterNode::perform(Actions actions) {
   for (const NodeKey peer : actions.checkpoints) transfers_->offer(peer);
   if (actions.members_changed) mesh_->set_targets(targets());
   if (actions.greet_anew) {
-    mesh_->drop_all(Status(StatusCode::CONNECTION_FAILED, "the nodes greet each other anew"));
+    mesh_->drop_all(Status(StatusCode::CONNECTION_FAILED, "reconnecting to repeat the handshake"));
   }
   if (actions.role_changed || actions.greet_anew) refresh_view();
   if (!actions.failure.is_ok()) fail(actions.failure);
@@ -179,7 +180,7 @@ void ClusterNode::disown(uint64_t from) {
     const auto proposal = std::move(owners_.back().proposal);
     owners_.pop_back();
     finish(proposal, Status(StatusCode::OUTCOME_UNKNOWN,
-                            "the leader was deposed while the batch was on its way"));
+                            "leadership changed while the batch was being replicated"));
   }
 }
 
@@ -324,8 +325,8 @@ void ClusterNode::tick() {
     if (owner.proposal->deadline == 0 || time < owner.proposal->deadline) continue;
     owner.proposal->deadline = 0;
     finish(owner.proposal, Status(StatusCode::OUTCOME_UNKNOWN,
-                                  "the batch was ordered, but write_quorum nodes did not have it "
-                                  "within the deadline"));
+                                  "the batch is in the leader's log, but did not reach "
+                                  "write_quorum nodes before the deadline"));
   }
   if (time - last_view_ >= kViewAge) refresh_view();
   touch();
@@ -335,7 +336,7 @@ void ClusterNode::tick() {
 
 void ClusterNode::fail(const Status& why) {
   if (!failure_.is_ok()) return;
-  log_.error("this node takes no part in the cluster any more: " + why.message());
+  log_.error("this node has stopped participating in the cluster: " + why.message());
   failure_ =
       Status(why.code() == StatusCode::CORRUPTION ? StatusCode::CORRUPTION : StatusCode::READ_ONLY,
              "replication has stopped on this node: " + why.message());

@@ -18,13 +18,15 @@ constexpr std::size_t kKeptBytes = std::size_t{4} << 20;
 Status check_protocol(std::string_view bytes) {
   const bool is_tls = bytes.size() >= 3 && (bytes[0] == 0x15 || bytes[0] == 0x16) && bytes[1] == 3;
   if (is_tls) {
-    return {StatusCode::PROTOCOL_ERROR, "the peer speaks TLS, this node does not: see tls_ca"};
+    return {StatusCode::PROTOCOL_ERROR,
+            "the peer uses TLS, but this node does not; set tls_ca, tls_cert and tls_key on all "
+            "nodes or on none"};
   }
   for (const std::string_view begin : {"HTTP/", "POST /", "GET /"}) {
     if (!bytes.starts_with(begin)) continue;
     return {StatusCode::PROTOCOL_ERROR,
-            "the peer speaks HTTP, as the strategy raft does: all nodes of a cluster run the same "
-            "strategy"};
+            "the peer speaks HTTP, so it may be using raft; all nodes of a cluster must use the "
+            "same replication strategy"};
   }
   return {};
 }
@@ -63,7 +65,7 @@ void Link::append_frame(uint8_t type, std::string_view payload) {
 void Link::send(const Message& message) {
   if (!is_up_ || is_closed_) return;
   if (outgoing_.size() > settings_.max_output_bytes) {
-    return close(Status(StatusCode::OVERLOADED, "the peer does not read what is sent to it"));
+    return close(Status(StatusCode::OVERLOADED, "the peer is not reading the data sent to it"));
   }
   FrameWriter frame(outgoing_, type_of(message));
   encode(message, outgoing_);
@@ -122,7 +124,7 @@ void Link::take(const Frame& frame) {
   if (!has_hello_) {
     if (frame.type != kHelloFrame) {
       return close({StatusCode::PROTOCOL_ERROR,
-                    "expected a greeting, found a frame of type " + std::to_string(frame.type)});
+                    "expected a handshake, found a frame of type " + std::to_string(frame.type)});
     }
     const auto hello = Hello::decode(*frame.payload);
     if (!hello) return close(hello.error());
@@ -136,8 +138,9 @@ void Link::take(const Frame& frame) {
   }
   if (frame.type == kPingFrame) return;
   if (!is_up_) {
-    return close({StatusCode::PROTOCOL_ERROR,
-                  "a message of type " + std::to_string(frame.type) + " before both sides agreed"});
+    return close({StatusCode::PROTOCOL_ERROR, "received a message of type " +
+                                                  std::to_string(frame.type) +
+                                                  " before the handshake completed"});
   }
   auto message = decode(frame.type, frame.payload, 0);
   if (!message) return close(message.error());
@@ -173,7 +176,8 @@ void Link::watch() {
     if (stopped || !self || self->is_closed_) return;
     const auto silence = std::chrono::steady_clock::now() - self->heard_;
     if (silence > std::chrono::nanoseconds(self->settings_.silence)) {
-      return self->close({StatusCode::CONNECTION_FAILED, "nothing was heard from the peer"});
+      return self->close(
+          {StatusCode::CONNECTION_FAILED, "timed out waiting for data from the peer"});
     }
     if (self->is_up_ && !self->has_sent_) {
       self->append_frame(kPingFrame, {});

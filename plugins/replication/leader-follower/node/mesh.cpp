@@ -149,7 +149,7 @@ void Mesh::adopt(tcp::socket socket, bool is_client, const std::string& address,
     const auto older = links_.find(key);
     if (older != links_.end()) {
       const auto replaced = older->second;
-      replaced->close({StatusCode::CONNECTION_FAILED, "the peer connected anew"});
+      replaced->close({StatusCode::CONNECTION_FAILED, "the peer opened a new connection"});
     }
     links_[key] = link.shared_from_this();
     said_.erase(link.hello().peer.id);
@@ -200,7 +200,7 @@ void Mesh::closed(Link& link, const Status& why, const std::string& expected_id)
     dialer->second.is_dialing = false;
   }
   if (was_up) {
-    log_.info("link with " + id + " ended: " + why.message());
+    log_.info("connection to " + id + " closed: " + why.message());
     if (dialers_.contains(id)) dial_later(id);
     return;
   }
@@ -210,7 +210,7 @@ void Mesh::closed(Link& link, const Status& why, const std::string& expected_id)
   const std::string place =
       is_accepted ? link.address().substr(0, link.address().rfind(':')) : link.address();
   say_once(is_stranger ? "strangers" : id,
-           (is_stranger ? "a connection to the replication port" : "link with " + id) + " at " +
+           (is_stranger ? "a connection to the replication port" : "connection to " + id) + " at " +
                place + ": " + why.message());
   if (dialers_.contains(id)) dial_later(id);
 }
@@ -256,7 +256,7 @@ void Mesh::close() {
     dialer.resolver->cancel();
   }
   const auto links = all_;
-  for (const auto& link : links) link->close({StatusCode::DRAINING, "this node stops"});
+  for (const auto& link : links) link->close({StatusCode::DRAINING, "this node is shutting down"});
   links_.clear();
 }
 

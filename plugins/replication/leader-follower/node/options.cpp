@@ -22,7 +22,9 @@ Result<Members> members_of(const Config& config, const std::string& node_id,
     if (!address) return config.fail(peer + ".address", address.error().message());
     if (member.id.empty()) member.id = address->host;
     if (member.id == node_id) {
-      return config.fail(peer + ".id", "\"" + node_id + "\" is this node: peers are the others");
+      return config.fail(
+          peer + ".id",
+          "\"" + node_id + "\" is this node's own id; list only the other nodes in peers");
     }
     members.nodes.push_back(std::move(member));
   }
@@ -78,7 +80,7 @@ Result<LeaderFollowerOptions> LeaderFollowerOptions::from(const Config& config,
       options.tls.is_used() || !options.tls.certificate.empty() || !options.tls.key.empty();
   if (any &&
       (options.tls.ca.empty() || options.tls.certificate.empty() || options.tls.key.empty())) {
-    return config.fail("tls_ca", "TLS needs all of tls_ca, tls_cert and tls_key");
+    return config.fail("tls_ca", "TLS requires all three of tls_ca, tls_cert and tls_key");
   }
   return options;
 }

@@ -16,56 +16,66 @@
 namespace kvhost::leader_follower {
 
 inline constexpr auto kPeerOptions = kvhost::options(
-    kvhost::string("id").doc("[node] id of the peer; by default the host part of its address"),
-    kvhost::address("address").required().doc("where the peer listens for replication"));
+    kvhost::string("id").doc("the peer's [node] id (default: the host part of its address)"),
+    kvhost::address("address").required().doc(
+        "the address on which the peer listens for replication"));
 
 inline constexpr auto kLeaderFollowerOptions = kvhost::options(
-    kvhost::string("cluster_id", "kvhost").doc("nodes of another cluster are refused"),
-    kvhost::address("listen", "127.0.0.1:10001").doc("address to listen on for peers"),
+    kvhost::string("cluster_id", "kvhost")
+        .doc("the name of the cluster; nodes with a different name are refused"),
+    kvhost::address("listen", "127.0.0.1:10001")
+        .doc("the address to listen on for connections from peers"),
     kvhost::string("advertise")
-        .doc("where clients reach this node, for redirects: http://HOST:PORT"),
-    kvhost::tables("peers", kPeerOptions).doc("the other nodes"),
+        .doc("the URL (http://HOST:PORT) that clients are redirected to when this node is the "
+             "leader"),
+    kvhost::tables("peers", kPeerOptions).doc("the other nodes of the cluster"),
     kvhost::integer("write_quorum", 0)
         .min(0)
         .max(1000)
         .unit("nodes")
-        .doc("nodes that have a batch on disk before it is acknowledged; 0: a majority. The "
-             "leader's "
-             "file counts"),
+        .doc("the number of nodes that must have a write on disk before it is acknowledged; 0 "
+             "means a majority. The leader's setting applies to the whole cluster"),
     kvhost::integer("read_quorum", 0)
         .min(0)
         .max(1000)
         .unit("nodes")
-        .doc("nodes that a linearizable read asks; 0: N − write_quorum + 1"),
+        .doc("the number of nodes that a linearizable read consults; 0 means the cluster size − "
+             "write_quorum + 1"),
     kvhost::string("leader").doc(
-        "id of the first leader of a new cluster; by default the least id"),
+        "the id of a new cluster's first leader (default: the id that sorts first)"),
     kvhost::choice("bootstrap", "new", "new", "existing")
-        .doc(
-            "without data of a cluster: `leader` forms a new one, or this node waits to be brought "
-            "into one"),
-    kvhost::boolean("forward", true).doc("requests on a follower are carried out by the leader"),
+        .doc("what a node without cluster data does: \"new\" lets the node named by `leader` form "
+             "a new cluster, and \"existing\" waits to be added to one"),
+    kvhost::boolean("forward", true).doc("whether followers forward requests to the leader"),
     kvhost::duration("heartbeat", "100ms")
         .min("5ms")
         .max("10s")
-        .doc("how often an idle leader is heard"),
+        .doc("the interval between heartbeats from an idle leader"),
     kvhost::duration("peer_timeout", "2s")
         .min("50ms")
         .max("10m")
-        .doc("a peer that is silent for so long does not count as reachable"),
+        .doc("a peer that is silent for this long is considered unreachable"),
     kvhost::duration("resume_delay", "500ms")
         .min("10ms")
         .max("10m")
-        .doc("how long a restarted leader looks for a successor before it resumes"),
-    kvhost::size("retain_log", "64MiB").min("0B").doc("log kept for followers that come back"),
+        .doc("how long a restarted leader waits to hear of a newer leader before it resumes "
+             "leading"),
+    kvhost::size("retain_log", "64MiB")
+        .min("0B")
+        .doc("how much log to keep so that a returning follower can catch up"),
     kvhost::size("retain_log_max", "1GiB")
         .min("1MiB")
-        .doc("log kept for a follower that is behind; beyond it gets a checkpoint"),
+        .doc("the most log to keep for a lagging follower; a follower that is further behind "
+             "receives a checkpoint"),
     kvhost::size("checkpoint_rate", "64MiB")
         .min("0B")
-        .doc("bytes per second of checkpoints sent to followers; 0: no limit"),
-    kvhost::file_path("tls_ca").doc("certificate of the authority that all peers' are signed by"),
-    kvhost::file_path("tls_cert").doc("this node's certificate, which names its id"),
-    kvhost::file_path("tls_key").doc("the key of tls_cert"));
+        .doc("the rate limit for sending checkpoints to followers, in bytes per second; 0 means no "
+             "limit"),
+    kvhost::file_path("tls_ca").doc(
+        "the certificate of the CA that signs the certificates of all nodes"),
+    kvhost::file_path("tls_cert")
+        .doc("this node's certificate, which must be issued for the node's id"),
+    kvhost::file_path("tls_key").doc("the private key for tls_cert"));
 
 struct LeaderFollowerOptions {
   std::string cluster_id;

@@ -52,7 +52,7 @@ class TlsStream final : public Stream, public std::enable_shared_from_this<TlsSt
         [self = shared_from_this(), done = std::move(done)](boost::system::error_code failure) {
           if (!failure) return done({});
           done({StatusCode::UNAUTHENTICATED,
-                "TLS: " + (is_plain_text(failure) ? std::string("the peer does not speak TLS")
+                "TLS: " + (is_plain_text(failure) ? std::string("the peer does not use TLS")
                                                   : failure.message())});
         });
   }
@@ -75,7 +75,7 @@ class TlsStream final : public Stream, public std::enable_shared_from_this<TlsSt
     X509* const certificate =
         SSL_get1_peer_certificate(const_cast<TlsStream*>(this)->stream_.native_handle());
     if (certificate == nullptr) {
-      return {StatusCode::UNAUTHENTICATED, "TLS: the peer showed no certificate"};
+      return {StatusCode::UNAUTHENTICATED, "TLS: the peer presented no certificate"};
     }
     const int matches = X509_check_host(certificate, node_id.data(), node_id.size(),
                                         X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr);
@@ -83,7 +83,7 @@ class TlsStream final : public Stream, public std::enable_shared_from_this<TlsSt
     X509_free(certificate);
     if (matches == 1) return {};
     return {StatusCode::UNAUTHENTICATED,
-            "TLS: the peer says it is \"" + node_id + "\", but its certificate names " + names};
+            "TLS: the peer claims to be \"" + node_id + "\", but its certificate names " + names};
   }
 
  private:

@@ -31,7 +31,8 @@ Result<std::vector<WantedFile>> parse_wanted(const std::string& text) {
     const auto* const bytes = file == nullptr ? nullptr : file->if_contains("bytes");
     if (name == nullptr || !name->is_string() || offset == nullptr || bytes == nullptr ||
         !offset->is_number() || !bytes->is_number()) {
-      return Status(StatusCode::INTERNAL, "install_wanted: a file without name, offset or bytes");
+      return Status(StatusCode::INTERNAL,
+                    "install_wanted: a file entry lacks name, offset or bytes");
     }
     wanted.push_back({std::string(name->get_string()), offset->to_number<uint64_t>(),
                       bytes->to_number<uint64_t>()});
@@ -78,7 +79,7 @@ void Transfers::opened(NodeKey peer, uint64_t transfer,
   const auto at = sending_.find(peer);
   const bool is_wanted = at != sending_.end() && at->second.transfer == transfer;
   if (!checkpoint) {
-    log_.warning("no checkpoint for " + node_.replica.name_of(peer) + ": " +
+    log_.warning("cannot create a checkpoint for " + node_.replica.name_of(peer) + ": " +
                  checkpoint.error().message());
     if (is_wanted) end_sending(peer);
     return;
@@ -135,7 +136,8 @@ void Transfers::serve_asks(NodeKey peer, Sending& sending) {
         const auto at = sending_.find(peer);
         if (at == sending_.end()) return;
         if (failure.is_ok()) return node_.send(peer, std::move(*chunk));
-        log_.warning("checkpoint for " + node_.replica.name_of(peer) + ": " + failure.message());
+        log_.warning("cannot send a checkpoint to " + node_.replica.name_of(peer) + ": " +
+                     failure.message());
         end_sending(peer);
       });
     });
@@ -148,7 +150,8 @@ void Transfers::ended(NodeKey peer, const CheckpointEnd& end) {
   if (end.status.is_ok()) {
     ++sent_;
   } else {
-    log_.warning("checkpoint for " + node_.replica.name_of(peer) + ": " + end.status.message());
+    log_.warning("cannot send a checkpoint to " + node_.replica.name_of(peer) + ": " +
+                 end.status.message());
   }
   end_sending(peer);
 }
@@ -193,10 +196,11 @@ void Transfers::offered(NodeKey from, CheckpointOffer offer) {
     give_up(Status(StatusCode::CANCELLED, "another checkpoint was offered"), false);
   }
   if (receiving_ || !node_.replica.accepts_checkpoint(offer)) {
-    return node_.send(from, CheckpointEnd{offer.transfer, Status(StatusCode::CONFLICT,
-                                                                 "no checkpoint is wanted here")});
+    return node_.send(
+        from, CheckpointEnd{offer.transfer,
+                            Status(StatusCode::CONFLICT, "this node does not need a checkpoint")});
   }
-  log_.info("receives a checkpoint from " + node_.replica.name_of(from) + " at " +
+  log_.info("receiving a checkpoint from " + node_.replica.name_of(from) + " at " +
             to_string(offer.position));
   receiving_.emplace();
   receiving_->from = from;
@@ -264,7 +268,7 @@ void Transfers::maybe_commit() {
     return;
   }
   if (!node_.replica.accepts_checkpoint(receiving_->offer)) {
-    return give_up(Status(StatusCode::CONFLICT, "the checkpoint came too late"), true);
+    return give_up(Status(StatusCode::CONFLICT, "the checkpoint is no longer needed"), true);
   }
   receiving_->is_committing = true;
   const uint64_t sequence = node_.replica.begin_install(receiving_->offer, node_.actions());
@@ -283,11 +287,11 @@ void Transfers::committed(const Status& status) {
   node_.send(done.from, CheckpointEnd{done.offer.transfer, status});
   if (status.code() == StatusCode::IO_ERROR) {
     // Which of the two states the disk has will show at the next start.
-    node_.actions().failure = status.with_context("install of a checkpoint");
+    node_.actions().failure = status.with_context("installing a checkpoint");
     return;
   }
   if (!status.is_ok()) {
-    log_.error("install of a checkpoint: " + status.message());
+    log_.error("cannot install a checkpoint: " + status.message());
     thread_.post([this, install = done.install] { machine_.install_abort(install); });
     return node_.replica.abandon_install(node_.actions());
   }
@@ -298,8 +302,8 @@ void Transfers::committed(const Status& status) {
 void Transfers::give_up(const Status& why, bool tells_peer) {
   const Receiving lost = std::move(*receiving_);
   receiving_.reset();
-  log_.warning("checkpoint from " + node_.replica.name_of(lost.from) +
-               " given up: " + why.message());
+  log_.warning("stopped receiving the checkpoint from " + node_.replica.name_of(lost.from) + ": " +
+               why.message());
   if (tells_peer) node_.send(lost.from, CheckpointEnd{lost.offer.transfer, why});
   if (lost.install != 0) {
     thread_.post([this, install = lost.install] { machine_.install_abort(install); });
@@ -324,7 +328,7 @@ void Transfers::tick() {
   ask_more();
   const bool is_stuck = receiving_ && receiving_->pieces && !receiving_->is_committing &&
                         now - receiving_->pieces->last_progress() > kGiveUpAfter;
-  if (is_stuck) give_up(Status(StatusCode::DEADLINE_EXCEEDED, "nothing came for 30 s"), true);
+  if (is_stuck) give_up(Status(StatusCode::DEADLINE_EXCEEDED, "no data arrived for 30 s"), true);
 }
 
 void Transfers::stop() {

@@ -5,7 +5,7 @@
 namespace kvhost::leader_follower {
 
 static_assert(std::endian::native == std::endian::little,
-              "payloads are written as memory holds it");
+              "the payload format requires a little-endian machine");
 
 NodeKey node_key(std::string_view id) {
   uint64_t hash = 0xcbf29ce484222325u;

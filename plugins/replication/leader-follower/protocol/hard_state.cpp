@@ -70,7 +70,7 @@ Result<HardState> HardState::decode(std::string_view bytes) {
   HardState state;
   const uint8_t version = reader.u8("version");
   if (reader.ok() && version != kVersion) {
-    return Status(StatusCode::FORMAT_UNSUPPORTED, "journal's state: expected version " +
+    return Status(StatusCode::FORMAT_UNSUPPORTED, "journal state: expected version " +
                                                       std::to_string(kVersion) + ", found " +
                                                       std::to_string(version));
   }
@@ -91,7 +91,7 @@ Result<HardState> HardState::decode(std::string_view bytes) {
     const NodeKey key = reader.u64("known node");
     state.known[key] = reader.u64("known identity");
   }
-  if (const Status whole = reader.finish("journal's state"); !whole) {
+  if (const Status whole = reader.finish("journal state"); !whole) {
     return Status(StatusCode::CORRUPTION, whole.message());
   }
   return state;

@@ -30,15 +30,16 @@ void Members::erase(NodeKey key) {
 Status Members::check() const {
   std::set<NodeKey> keys;
   for (const auto& member : nodes) {
-    if (member.id.empty()) return {StatusCode::CONFIG_ERROR, "a member without an id"};
+    if (member.id.empty()) return {StatusCode::CONFIG_ERROR, "a member has no id"};
     if (!keys.insert(member.key()).second) {
-      return {StatusCode::CONFIG_ERROR, "two members have the id \"" + member.id +
-                                            "\" (or ids with one hash): name each node once"};
+      return {StatusCode::CONFIG_ERROR,
+              "two members have the id \"" + member.id +
+                  "\" (or ids with the same hash): give each node a unique id and list it once"};
     }
   }
   const auto too_large = [&](const char* what, uint32_t quorum) {
     return Status(StatusCode::CONFIG_ERROR, std::string(what) + " of " + std::to_string(quorum) +
-                                                " is larger than the cluster of " +
+                                                " exceeds the cluster size of " +
                                                 std::to_string(count()));
   };
   if (write_quorum() > count()) return too_large("write_quorum", write_quorum());

@@ -124,10 +124,11 @@ void Replica::peer_down(NodeKey key, Nanos now, Actions& out) {
       held.until = std::min(held.deadline, now + settings_.hold_limit);
       held_.push_back(std::move(held));
     } else {
-      refuse(held,
-             Status(StatusCode::OUTCOME_UNKNOWN, "the connection to " + name_of(key) +
-                                                     " broke while it carried the request out"),
-             out);
+      refuse(
+          held,
+          Status(StatusCode::OUTCOME_UNKNOWN, "the connection to " + name_of(key) +
+                                                  " was lost while it was executing the request"),
+          out);
     }
   }
   if (leader_ == key && role_ == Role::kFollower) {
@@ -276,7 +277,7 @@ void Replica::adopt(Epoch epoch, Actions& out) {
   if (role_ == Role::kLeader) become_follower(0, out);
   if (candidacy_ && candidacy_->epoch < epoch) {
     end_candidacy(Status(StatusCode::CONFLICT,
-                         "another promotion, of " + name_of(epoch.node) + ", came in between"),
+                         "a concurrent promotion of " + name_of(epoch.node) + " took precedence"),
                   out);
   }
 }
@@ -284,15 +285,15 @@ void Replica::adopt(Epoch epoch, Actions& out) {
 void Replica::become_follower(NodeKey leader, Actions& out) {
   if (role_ == Role::kLeader) {
     const Status deposed(StatusCode::OUTCOME_UNKNOWN,
-                         "the leader was deposed while the batch was on its way");
+                         "leadership changed while the batch was being replicated");
     // What was accepted since the last settle() has no owner yet that could be disowned, and its
     // place in the log may become another leader's.
     for (const auto& accepted : std::exchange(out.accepted, {})) {
       answer(accepted.origin, ForwardKind::kPropose, deposed, out);
     }
     out.disown_from = commit_ + 1;
-    refuse_reads(Status(StatusCode::NO_QUORUM, "this node was deposed as the leader"), out);
-    end_change(Status(StatusCode::OUTCOME_UNKNOWN, "this node was deposed as the leader"), out);
+    refuse_reads(Status(StatusCode::NO_QUORUM, "this node is no longer the leader"), out);
+    end_change(Status(StatusCode::OUTCOME_UNKNOWN, "this node is no longer the leader"), out);
     verified_ = 0;
   }
   role_ = Role::kFollower;

@@ -25,7 +25,7 @@ void Replica::on_append(NodeKey from, Append message, Nanos now, Actions& out) {
   }
   // Who has not joined promises only what it is asked for: leaders of two lives may court it.
   if (!is_fresh()) adopt(message.epoch, out);
-  if (candidacy_) end_candidacy(Status(StatusCode::CONFLICT, "another leader serves"), out);
+  if (candidacy_) end_candidacy(Status(StatusCode::CONFLICT, "another leader is active"), out);
   if (accepted_ != message.epoch || epoch_ != message.epoch || role_ != Role::kFollower) {
     accepted_ = epoch_ = message.epoch;
     verified_ = 0;
@@ -73,10 +73,10 @@ std::optional<uint64_t> Replica::merge(NodeKey from, uint64_t matched, std::span
     const auto own = log_.epoch_at(entry.index);
     if (own && *own == entry.epoch()) continue;
     if (own && entry.index <= commit_) {
-      fail(Status(StatusCode::CORRUPTION, "the log of " + name_of(from) + " has " +
-                                              to_string(entry.position()) + " where " +
-                                              to_string(LogPosition{*own, entry.index}) +
-                                              " is committed: two histories of one cluster"),
+      fail(Status(StatusCode::CORRUPTION,
+                  "the log of " + name_of(from) + " has " + to_string(entry.position()) +
+                      " where " + to_string(LogPosition{*own, entry.index}) +
+                      " is already committed: the nodes' histories have diverged"),
            out);
       return std::nullopt;
     }
@@ -116,15 +116,15 @@ void Replica::on_grant_ask(NodeKey from, const GrantAsk& message, Nanos now, Act
     send(from, std::move(reply), out);
   };
   if (message.resume_of.counter != 0 && message.resume_of < accepted_) {
-    return refuse_grant(settings_.node_id + " has followed " + name_of(accepted_.node) + " since");
+    return refuse_grant(settings_.node_id + " has since followed " + name_of(accepted_.node));
   }
   if (message.resume_of.counter != 0 && leader_ != 0 && leader_ != from) {
-    return refuse_grant(settings_.node_id + " follows " + name_of(leader_));
+    return refuse_grant(settings_.node_id + " is following " + name_of(leader_));
   }
-  if (state_.installing) return refuse_grant(settings_.node_id + " installs a checkpoint");
+  if (state_.installing) return refuse_grant(settings_.node_id + " is installing a checkpoint");
   if (message.epoch < state_.promised) {
-    return refuse_grant(settings_.node_id + " has promised a later epoch, counter " +
-                        std::to_string(state_.promised.counter) + ", to " +
+    return refuse_grant(settings_.node_id + " has already promised the later epoch " +
+                        std::to_string(state_.promised.counter) + " to " +
                         name_of(state_.promised.node));
   }
   // Whoever led and grants takes the office back when it has heard of no candidate for as long as

@@ -33,7 +33,7 @@ void Replica::lead(Nanos now, Actions& out) {
   last_ordered_ = now;
   order(EntryKind::kNothing, draft_payload({}));
   out.role_changed = true;
-  out.log.push_back("leads from epoch " + std::to_string(epoch_.counter) + ", index " +
+  out.log.push_back("became the leader in epoch " + std::to_string(epoch_.counter) + ", index " +
                     std::to_string(first_of_epoch_));
 }
 
@@ -134,8 +134,8 @@ void Replica::on_append_reply(NodeKey from, const AppendReply& message, Nanos no
   if (message.is_accepted && message.match > log_.last_index()) {
     return fail(Status(StatusCode::CORRUPTION,
                        name_of(from) + " has committed index " + std::to_string(message.match) +
-                           ", the log of its leader ends at " + to_string(log_.last()) +
-                           ": two histories of one cluster"),
+                           ", but the leader's log ends at " + to_string(log_.last()) +
+                           ": the nodes' histories have diverged"),
                 out);
   }
   if (message.is_accepted) {

@@ -27,23 +27,23 @@ Status Replica::admit(const PeerHello& hello) const {
   const auto peer = peers_.find(key);
   const bool is_learner = peer != peers_.end() && peer->second.is_learner;
   if (!decides(key) && !is_learner) {
-    return {StatusCode::NOT_SUPPORTED, "\"" + hello.id + "\" is no member of the cluster as " +
-                                           settings_.node_id +
-                                           " knows it: kvctl cluster add makes it one"};
+    return {StatusCode::NOT_SUPPORTED, "\"" + hello.id +
+                                           "\" is not a member of the cluster according to " +
+                                           settings_.node_id + ": add it with `kvctl cluster add`"};
   }
   if (hello.incarnation != 0 && state_.incarnation != 0 &&
       hello.incarnation != state_.incarnation) {
-    return {
-        StatusCode::CONFLICT,
-        "\"" + hello.id + "\" and " + settings_.node_id +
-            " belong to different lives of the cluster (formed anew, or promoted by force); the "
-            "one whose data is given up must be started with an empty data directory"};
+    return {StatusCode::CONFLICT,
+            "\"" + hello.id + "\" and " + settings_.node_id +
+                " belong to different incarnations of the cluster (it was formed again, or a node "
+                "was promoted with --force); decide whose data to discard, and restart that node "
+                "with an empty data directory"};
   }
   if (hello.incarnation == 0 && hello.data_version != 0 && state_.incarnation != 0) {
     return {StatusCode::CONFLICT,
             "\"" + hello.id +
-                "\" holds data that is not this cluster's, and would lose it: "
-                "start it with an empty data directory to let it join"};
+                "\" holds data from outside this cluster, which joining would erase: to let it "
+                "join, start it with an empty data directory"};
   }
   const auto known = state_.known.find(key);
   // Who was replaced while this node was away has joined by a leader's checkpoint; one that has not
@@ -53,8 +53,8 @@ Status Replica::admit(const PeerHello& hello) const {
   if (known != state_.known.end() && known->second != hello.identity && !may_differ) {
     return {StatusCode::CONFLICT,
             "\"" + hello.id +
-                "\" comes with another data directory than before: it lost its data, or two nodes "
-                "have its id. To replace a lost node: kvctl cluster remove " +
+                "\" has a different data directory than before: either it lost its data, or two "
+                "nodes share its id. To replace a lost node, run kvctl cluster remove " +
                 hello.id + ", then kvctl cluster add"};
   }
   if (peer != peers_.end() && peer->second.is_up && peer->second.hello.identity != hello.identity) {
@@ -80,10 +80,10 @@ std::vector<Member> Replica::others() const {
 // ---- changes of members
 
 std::string Replica::change_under_way() const {
-  const std::string words = "another change of members is under way";
+  const std::string words = "another membership change is in progress";
   if (!change_ || change_->index != 0) return words;
   return words + ": " + change_->member.id + " at " + change_->member.address +
-         " is to join; kvctl cluster remove " + change_->member.id + " takes that back";
+         " is joining; run kvctl cluster remove " + change_->member.id + " to cancel that";
 }
 
 void Replica::add_member(Origin origin, Member member, Nanos now, Actions& out) {
@@ -95,7 +95,7 @@ void Replica::add_member(Origin origin, Member member, Nanos now, Actions& out) 
     return refuse_change(StatusCode::CONFLICT, change_under_way());
   }
   if (members().contains(member.key())) {
-    return refuse_change(StatusCode::CONFLICT, member.id + " is a member already");
+    return refuse_change(StatusCode::CONFLICT, member.id + " is already a member");
   }
   if (member.id.empty() || member.address.empty()) {
     return refuse_change(StatusCode::INVALID_ARGUMENT, "a new member needs an id and an address");
@@ -111,17 +111,21 @@ void Replica::remove_member(Origin origin, NodeKey member, Nanos now, Actions& o
   };
   if (!is_serving()) return refuse_change(StatusCode::NO_QUORUM, why_not_serving(now));
   if (change_ && change_->index == 0 && change_->member.key() == member) {
-    end_change(Status(StatusCode::CANCELLED, change_->member.id + " was removed meanwhile"), out);
+    end_change(Status(StatusCode::CANCELLED,
+                      change_->member.id + " was removed before it finished joining"),
+               out);
     return answer(origin, ForwardKind::kCommand, Status::ok(), out);
   }
   if (change_ || configs_.back().index > commit_) {
     return refuse_change(StatusCode::CONFLICT, change_under_way());
   }
   const Member* const leaving = members().find(member);
-  if (leaving == nullptr) return refuse_change(StatusCode::INVALID_ARGUMENT, "no such member");
+  if (leaving == nullptr)
+    return refuse_change(StatusCode::INVALID_ARGUMENT, "the node is not a member of the cluster");
   if (member == self_) {
-    return refuse_change(StatusCode::NOT_SUPPORTED,
-                         "the leader cannot remove itself: transfer its office first");
+    return refuse_change(
+        StatusCode::NOT_SUPPORTED,
+        "cannot remove the leader: run `kvctl cluster transfer-leader NODE` first");
   }
   Members fewer = members();
   fewer.erase(member);
@@ -132,9 +136,9 @@ void Replica::remove_member(Origin origin, NodeKey member, Nanos now, Actions& o
   if (!has_write_quorum(now)) return refuse_change(StatusCode::NO_QUORUM, obstacle(now));
   if (!is_reachable(fewer, now)) {
     return refuse_change(StatusCode::NO_QUORUM,
-                         "without " + leaving->id +
-                             " fewer than write_quorum = " + std::to_string(fewer.write_quorum()) +
-                             " nodes could be reached: remove a node that is down first");
+                         "removing " + leaving->id + " would leave fewer than write_quorum = " +
+                             std::to_string(fewer.write_quorum()) +
+                             " reachable nodes: remove an unreachable node first");
   }
   change_ = Change{origin, log_.last_index() + 1, *leaving, now + settings_.promotion_timeout};
   order_members(std::move(fewer), out);
@@ -153,7 +157,7 @@ void Replica::adjust_quorums(Nanos now, Actions& out) {
   wanted.chosen_write_quorum = settings_.members.chosen_write_quorum;
   wanted.chosen_read_quorum = settings_.members.chosen_read_quorum;
   if (wanted == members() || !wanted.check() || !is_reachable(wanted, now)) return;
-  out.log.push_back("the quorums become those of this node's file: write_quorum " +
+  out.log.push_back("changing the quorums to match this node's configuration: write_quorum " +
                     std::to_string(wanted.write_quorum()) + ", read_quorum " +
                     std::to_string(wanted.read_quorum()));
   order_members(std::move(wanted), out);
@@ -168,14 +172,14 @@ void Replica::change_tick(Nanos now, Actions& out) {
     change_->deadline = now + kJoinTimeouts * settings_.promotion_timeout;
   }
   if (now >= change_->deadline) {
-    return end_change(change_->index == 0 ? Status(StatusCode::DEADLINE_EXCEEDED,
-                                                   change_->member.id +
-                                                       " did not catch up: check that it runs with "
-                                                       "an empty data directory at " +
-                                                       change_->member.address)
-                                          : Status(StatusCode::OUTCOME_UNKNOWN,
-                                                   "the change of members is not committed yet"),
-                      out);
+    return end_change(
+        change_->index == 0
+            ? Status(StatusCode::DEADLINE_EXCEEDED, change_->member.id +
+                                                        " did not catch up: check that it is "
+                                                        "running with an empty data directory at " +
+                                                        change_->member.address)
+            : Status(StatusCode::OUTCOME_UNKNOWN, "the membership change is not committed yet"),
+        out);
   }
   if (change_->index != 0 || !is_serving()) return;
   constexpr uint64_t kClose = 1000;
@@ -230,14 +234,14 @@ void Replica::transfer(Origin origin, NodeKey to, Nanos now, Actions& out) {
   }
   const auto at = peers_.find(to);
   if (!members().contains(to) || at == peers_.end() || !at->second.is_usable) {
-    return answer(
-        origin, ForwardKind::kCommand,
-        Status(StatusCode::INVALID_ARGUMENT, name_of(to) + " is no member that can be reached"),
-        out);
+    return answer(origin, ForwardKind::kCommand,
+                  Status(StatusCode::INVALID_ARGUMENT,
+                         name_of(to) + " is not a reachable member of the cluster"),
+                  out);
   }
   if (transfer_) {
     return answer(origin, ForwardKind::kCommand,
-                  Status(StatusCode::CONFLICT, "another transfer is under way"), out);
+                  Status(StatusCode::CONFLICT, "another leadership transfer is in progress"), out);
   }
   transfer_ = Transfer{origin, to, now + settings_.promotion_timeout, 0, 0, 0, false};
   hold_for_transfer(now);
@@ -273,18 +277,19 @@ void Replica::transfer_tick(Nanos now, Actions& out) {
     }
     if (is_linked && now < transfer_->deadline) return;
     return end(Status(StatusCode::OUTCOME_UNKNOWN,
-                      name_of(transfer_->to) + " did not take the office over in time"));
+                      name_of(transfer_->to) + " did not take over as leader in time"));
   }
   const auto keep_leading = [&](const std::string& why) {
     // Whoever was asked may still come.
     const auto code =
         transfer_->asked == 0 ? StatusCode::DEADLINE_EXCEEDED : StatusCode::OUTCOME_UNKNOWN;
-    end(Status(code, name_of(transfer_->to) + why + "; " + settings_.node_id + " leads on"));
+    end(Status(code,
+               name_of(transfer_->to) + why + "; " + settings_.node_id + " remains the leader"));
   };
   if (!is_linked || now - at->second.last_heard > settings_.peer_timeout) {
-    return keep_leading(" cannot be reached any more");
+    return keep_leading(" is no longer reachable");
   }
-  if (now >= transfer_->deadline) return keep_leading(" did not take the office over in time");
+  if (now >= transfer_->deadline) return keep_leading(" did not take over as leader in time");
   hold_for_transfer(now);
   const Peer& peer = at->second;
   if (peer.match != log_.last_index() || commit_ != log_.last_index()) return;

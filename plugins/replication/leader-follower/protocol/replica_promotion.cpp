@@ -13,24 +13,24 @@ void Replica::promote(Origin origin, bool is_forced, Nanos now, Actions& out) {
     return answer(origin, ForwardKind::kCommand, Status::ok(), out);
   }
   if (is_fresh() || !members().contains(self_)) {
-    return answer(origin, ForwardKind::kCommand,
-                  Status(StatusCode::NOT_SUPPORTED,
-                         settings_.node_id + " holds no data of the cluster: promote a member that "
-                                             "has joined"),
-                  out);
+    return answer(
+        origin, ForwardKind::kCommand,
+        Status(StatusCode::NOT_SUPPORTED,
+               settings_.node_id +
+                   " has no data from this cluster: promote a member that has already joined"),
+        out);
   }
   // Its log and its data are about to be others: there is nothing yet to lead with.
   if (state_.installing) {
-    return answer(
-        origin, ForwardKind::kCommand,
-        Status(StatusCode::CONFLICT,
-               settings_.node_id + " installs a leader's checkpoint: promote another node, or "
-                                   "this one when that is done"),
-        out);
+    return answer(origin, ForwardKind::kCommand,
+                  Status(StatusCode::CONFLICT,
+                         settings_.node_id + " is installing a checkpoint from the leader: promote "
+                                             "another node, or wait for the install to finish"),
+                  out);
   }
   if (is_forced) return force_office(origin, now, out);
   if (candidacy_) {
-    end_candidacy(Status(StatusCode::CONFLICT, "another promotion was asked for"), out);
+    end_candidacy(Status(StatusCode::CONFLICT, "another promotion was requested"), out);
   }
   Candidacy candidacy;
   candidacy.origin = origin;
@@ -89,8 +89,9 @@ void Replica::on_grant_reply(NodeKey from, const GrantReply& message, Nanos now,
   if (candidacy_->is_resume && message.accepted > candidacy_->resume_of) {
     state_.reign = {};
     put_state(out);
-    return end_candidacy(
-        Status(StatusCode::CONFLICT, name_of(message.accepted.node) + " has led since"), out);
+    return end_candidacy(Status(StatusCode::CONFLICT, name_of(message.accepted.node) +
+                                                          " has become the leader in the meantime"),
+                         out);
   }
   if (message.promised <= candidacy_->epoch) return;
   if (had_granted) {
@@ -98,7 +99,7 @@ void Replica::on_grant_reply(NodeKey from, const GrantReply& message, Nanos now,
     leaderless_since_ = now;
     return end_candidacy(
         Status(StatusCode::CONFLICT,
-               "another promotion, of " + name_of(message.promised.node) + ", came in between"),
+               "a concurrent promotion of " + name_of(message.promised.node) + " took precedence"),
         out);
   }
   // Somebody was promised more. An operator's word outbids it; the last leader does so only while
@@ -161,8 +162,9 @@ void Replica::consider_grants(Nanos now, Actions& out) {
   }
   if (candidacy_->grants[best].base_index > log_.last_index()) {
     return end_candidacy(
-        Status(StatusCode::CONFLICT, settings_.node_id + " is behind what " + name_of(best) +
-                                         " keeps in its log: promote " + name_of(best)),
+        Status(StatusCode::CONFLICT, settings_.node_id +
+                                         " is too far behind to catch up from the log of " +
+                                         name_of(best) + ": promote " + name_of(best)),
         out);
   }
   candidacy_->source = best;
@@ -190,7 +192,7 @@ void Replica::on_fetch_reply(NodeKey from, FetchReply message, Nanos now, Action
       return end_candidacy(
           Status(StatusCode::CONFLICT, settings_.node_id + " cannot copy the log of " +
                                            name_of(from) + " from " + to_string(message.prev) +
-                                           " on: promote " + name_of(from)),
+                                           " onwards: promote " + name_of(from)),
           out);
     }
     candidacy_->asked_from = {*epoch, lower};
@@ -231,13 +233,13 @@ void Replica::candidacy_tick(Nanos now, Actions& out) {
     leaderless_since_ = now;
     const Status why =
         role_ == Role::kLeader
-            ? Status(StatusCode::NO_QUORUM, settings_.node_id + " leads, but " +
-                                                std::to_string(members().write_quorum()) +
-                                                " nodes do not have its first entry yet")
+            ? Status(StatusCode::NO_QUORUM,
+                     settings_.node_id + " is the leader, but its first entry has not reached " +
+                         std::to_string(members().write_quorum()) + " nodes yet")
             : Status(StatusCode::NO_QUORUM,
-                     "of the " + std::to_string(needed) + " grants needed " +
-                         std::to_string(granted) + " came" + reasons +
-                         "; when the other nodes are lost for good, promote with --force");
+                     "the promotion needs " + std::to_string(needed) + " votes but received " +
+                         std::to_string(granted) + reasons +
+                         "; if the other nodes are permanently lost, promote with --force");
     return end_candidacy(why, out);
   }
   if (candidacy_ && role_ == Role::kCandidate && now - candidacy_->asked >= settings_.heartbeat) {
@@ -261,7 +263,8 @@ void Replica::candidacy_tick(Nanos now, Actions& out) {
 // The operator asserts that the other nodes are lost. Their data, should they come back, is of
 // another life of the cluster and is refused.
 void Replica::force_office(Origin origin, Nanos now, Actions& out) {
-  if (candidacy_) end_candidacy(Status(StatusCode::CONFLICT, "a forced promotion followed"), out);
+  if (candidacy_)
+    end_candidacy(Status(StatusCode::CONFLICT, "a forced promotion replaced this one"), out);
   become_follower(0, out);
   state_.incarnation = state_.incarnation * 0x9e3779b97f4a7c15u + (settings_.seed | 1);
   if (state_.incarnation == 0) state_.incarnation = 1;
@@ -270,8 +273,10 @@ void Replica::force_office(Origin origin, Nanos now, Actions& out) {
   promise_sequence_ = put_state(out);
   for (auto& [key, peer] : peers_) peer.is_usable = peer.is_up = false;
   out.greet_anew = true;
-  out.log.push_back("forced into office: what only the lost nodes had is lost; own log ends at " +
-                    to_string(log_.last()));
+  out.log.push_back(
+      "became the leader by forced promotion; writes that only the lost nodes had are lost; this "
+      "node's log ends at " +
+      to_string(log_.last()));
   epoch_ = state_.promised;
   verified_ = 0;
   answer(origin, ForwardKind::kCommand, Status::ok(), out);

@@ -23,7 +23,8 @@ void Replica::propose(Origin origin, Nanos deadline, std::vector<DraftPayload> b
   held.batches = std::move(batches);
   if (held_.empty() && begin(held, now, out)) return;
   if (held_.size() >= kMaxHeld) {
-    return refuse(held, Status(StatusCode::OVERLOADED, "too many requests wait for a leader"), out);
+    return refuse(
+        held, Status(StatusCode::OVERLOADED, "too many requests are waiting for a leader"), out);
   }
   held_.push_back(std::move(held));
 }
@@ -37,7 +38,8 @@ void Replica::read(Origin origin, uint32_t level, Nanos deadline, Nanos now, Act
   held.until = std::min(deadline, now + settings_.hold_limit);
   if (held_.empty() && begin(held, now, out)) return;
   if (held_.size() >= kMaxHeld) {
-    return refuse(held, Status(StatusCode::OVERLOADED, "too many requests wait for a leader"), out);
+    return refuse(
+        held, Status(StatusCode::OVERLOADED, "too many requests are waiting for a leader"), out);
   }
   held_.push_back(std::move(held));
 }
@@ -76,14 +78,14 @@ bool Replica::begin(Held& held, Nanos now, Actions& out) {
     if (held.level != KVH_READ_LINEARIZABLE) {
       out.answers.push_back({held.origin, held.kind, {}, acknowledged_index(), 0, {}});
     } else if (!reads_are_linearizable()) {
-      refuse(held,
-             Status(StatusCode::NOT_SUPPORTED,
-                    "write_quorum " + std::to_string(members().write_quorum()) +
-                        " and read_quorum " + std::to_string(members().read_quorum()) +
-                        " together are not larger than the cluster of " +
-                        std::to_string(members().count()) +
-                        ": a read could miss the newest writes; ask for level leader or local"),
-             out);
+      refuse(
+          held,
+          Status(StatusCode::NOT_SUPPORTED,
+                 "write_quorum " + std::to_string(members().write_quorum()) + " plus read_quorum " +
+                     std::to_string(members().read_quorum()) +
+                     " does not exceed the cluster size of " + std::to_string(members().count()) +
+                     ", so a read could miss the latest writes; use read level leader or local"),
+          out);
     } else {
       readings_.push_back({held.origin, held.deadline, next_round_, std::nullopt});
     }
@@ -97,8 +99,7 @@ void Replica::order_batches(Held& held, Nanos now, Actions& out) {
   if (now >= held.deadline) {
     return refuse(held,
                   Status(StatusCode::DEADLINE_EXCEEDED,
-                         "the deadline passed before the "
-                         "batch was ordered"),
+                         "the deadline passed before the batch was added to the log"),
                   out);
   }
   if (!has_write_quorum(now)) {
@@ -109,7 +110,7 @@ void Replica::order_batches(Held& held, Nanos now, Actions& out) {
     return refuse(held,
                   Status(StatusCode::OVERLOADED,
                          std::to_string(log_.memory_bytes()) +
-                             " bytes wait for the followers or for the state machine"),
+                             " bytes of writes are waiting to be replicated or applied"),
                   out);
   }
   out.accepted.push_back({held.origin, log_.last_index() + 1, held.batches.size()});
@@ -157,7 +158,8 @@ void Replica::on_forward_reply(NodeKey from, ForwardReply message, Nanos now, Ac
       return;
     }
     // Clients take NOT_LEADER for the word of a node that does not forward.
-    message.status = Status(StatusCode::NO_QUORUM, "the lead changes: " + message.status.message());
+    message.status =
+        Status(StatusCode::NO_QUORUM, "leadership is changing: " + message.status.message());
   }
   Answer whole{held.origin,   held.kind,      std::move(message.status),
                message.index, message.now_ms, std::move(message.outcomes)};
@@ -191,7 +193,7 @@ Status Replica::no_leader() const {
 // Words for an administrator whose command only a leader that serves can carry out.
 std::string Replica::why_not_serving(Nanos now) const {
   const std::string why = obstacle(now);
-  return why.empty() ? settings_.node_id + " does not lead any more" : why;
+  return why.empty() ? settings_.node_id + " is no longer the leader" : why;
 }
 
 std::string Replica::obstacle(Nanos now) const {
@@ -199,24 +201,23 @@ std::string Replica::obstacle(Nanos now) const {
   const bool is_to_form = is_fresh() && settings_.is_first_leader;
   if (const Peer* const rich = is_to_form ? peer_with_data() : nullptr; rich != nullptr) {
     return rich->hello.id +
-           " holds data of its own, which a new cluster would not have: give its name as `leader`, "
-           "or "
+           " already holds data that a new cluster would not have: set `leader` to its id, or "
            "start it with an empty data directory";
   }
   if (is_fresh()) {
     return settings_.is_first_leader
-               ? "waits for nodes that belong to no cluster, to form a new one with them"
-               : "belongs to no cluster yet: waits for a leader's checkpoint";
+               ? "waiting for the other nodes in order to form a new cluster"
+               : "not in a cluster yet: waiting for a checkpoint from a leader";
   }
-  if (role_ == Role::kCandidate) return "asks the others for their grants";
+  if (role_ == Role::kCandidate) return "being promoted: waiting for the other nodes' votes";
   if (role_ == Role::kFollower) {
-    return leader_ != 0 ? "" : "no leader is known: promote one with kvctl cluster promote";
+    return leader_ != 0 ? "" : "no leader is known: promote a node with `kvctl cluster promote`";
   }
   if (!has_write_quorum(now)) {
     return "fewer than write_quorum = " + std::to_string(members().write_quorum()) +
            " nodes can be reached";
   }
-  if (!is_serving()) return "the first entry of the leader's epoch is not committed yet";
+  if (!is_serving()) return "the new leader has not committed its first entry yet";
   return {};
 }
 
@@ -280,8 +281,8 @@ void Replica::serve_reads(Nanos now, Actions& out) {
     if (applied_ < granted.index && now < granted.deadline) return false;
     if (applied_ < granted.index) {
       granted.answer.status =
-          Status(StatusCode::NO_QUORUM, settings_.node_id + " has not applied index " +
-                                            std::to_string(granted.index) + " within the deadline");
+          Status(StatusCode::NO_QUORUM, settings_.node_id + " did not apply index " +
+                                            std::to_string(granted.index) + " before the deadline");
     }
     out.answers.push_back(std::move(granted.answer));
     return true;
@@ -305,11 +306,11 @@ void Replica::requests_tick(Nanos now, Actions& out) {
     if (now < held.until) return false;
     ++counters_.quorum_failures;
     const std::string why = obstacle(now);
-    refuse(
-        held,
-        Status(StatusCode::NO_QUORUM,
-               why.empty() ? "the leader " + name_of(leader_) + " did not take the request" : why),
-        out);
+    refuse(held,
+           Status(StatusCode::NO_QUORUM,
+                  why.empty() ? "the leader " + name_of(leader_) + " did not accept the request"
+                              : why),
+           out);
     return true;
   });
   std::erase_if(readings_, [&](const Reading& reading) {
@@ -317,8 +318,8 @@ void Replica::requests_tick(Nanos now, Actions& out) {
     ++counters_.quorum_failures;
     answer(reading.origin, ForwardKind::kBarrier,
            Status(StatusCode::NO_QUORUM,
-                  "not all of read_quorum = " + std::to_string(members().read_quorum()) +
-                      " nodes answered, or what they hold was not committed"),
+                  "fewer than read_quorum = " + std::to_string(members().read_quorum()) +
+                      " nodes responded, or their latest entries were not committed in time"),
            out);
     return true;
   });
@@ -333,7 +334,7 @@ void Replica::requests_tick(Nanos now, Actions& out) {
     refuse(held,
            Status(is_read ? StatusCode::NO_QUORUM : StatusCode::OUTCOME_UNKNOWN,
                   "the leader " + name_of(forwarded_to_[sent->first]) +
-                      " did not answer within the deadline"),
+                      " did not respond before the deadline"),
            out);
     forwarded_to_.erase(sent->first);
     sent = forwarded_.erase(sent);

@@ -51,9 +51,9 @@ class ByteReader {
   Status finish(std::string_view message) const {
     if (!ok()) return {StatusCode::PROTOCOL_ERROR, std::string(message) + ": " + problem_};
     if (left() == 0) return {};
-    return {StatusCode::PROTOCOL_ERROR, std::string(message) + ": expected its end at byte " +
-                                            std::to_string(offset_) + ", found " +
-                                            std::to_string(left()) + " bytes more"};
+    return {StatusCode::PROTOCOL_ERROR,
+            std::string(message) + ": expected the message to end at byte " +
+                std::to_string(offset_) + ", found " + std::to_string(left()) + " extra bytes"};
   }
 
  private:
@@ -61,7 +61,7 @@ class ByteReader {
     if (!ok()) return false;
     if (wanted <= left()) return true;
     problem_ = std::string(field) + " at byte " + std::to_string(offset_) + " needs " +
-               std::to_string(wanted) + " bytes, " + std::to_string(left()) + " are left";
+               std::to_string(wanted) + " bytes, but only " + std::to_string(left()) + " remain";
     return false;
   }
   template <typename T>

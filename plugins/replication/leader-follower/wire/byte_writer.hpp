@@ -12,7 +12,8 @@
 
 namespace kvhost::leader_follower {
 
-static_assert(std::endian::native == std::endian::little, "the wire is written as memory holds it");
+static_assert(std::endian::native == std::endian::little,
+              "the wire format requires a little-endian machine");
 
 class ByteWriter {
  public:

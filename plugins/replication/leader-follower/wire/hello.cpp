@@ -25,7 +25,8 @@ std::string Hello::encode() const {
 Result<Hello> Hello::decode(std::string_view payload) {
   ByteReader in(payload);
   if (in.raw("magic", kMagic.size()) != kMagic) {
-    return Status(StatusCode::PROTOCOL_ERROR, "greeting: no magic, so this is no peer of kvhost");
+    return Status(StatusCode::PROTOCOL_ERROR,
+                  "handshake: wrong magic number; the other side is not a kvhost peer");
   }
   Hello hello;
   hello.version = in.u32("version");
@@ -53,7 +54,7 @@ Status Hello::check(const Hello& own) const {
   if (strategy != own.strategy) return differs("replication strategy", own.strategy, strategy);
   if (cluster_id != own.cluster_id) return differs("cluster_id", own.cluster_id, cluster_id);
   if (peer.id.empty() || peer.identity == 0) {
-    return {StatusCode::PROTOCOL_ERROR, "greeting: a node without an id or an identity"};
+    return {StatusCode::PROTOCOL_ERROR, "handshake: the peer sent no node id or identity"};
   }
   return {};
 }
@@ -72,7 +73,7 @@ Status decode_verdict(std::string_view payload) {
   std::string words = in.text("words");
   KVHOST_TRY(in.finish("verdict"));
   if (code >= kStatusTable.size()) {
-    return {StatusCode::PROTOCOL_ERROR, "verdict: unknown code " + std::to_string(code)};
+    return {StatusCode::PROTOCOL_ERROR, "handshake reply: unknown code " + std::to_string(code)};
   }
   return code == 0 ? Status() : Status(static_cast<StatusCode>(code), std::move(words));
 }

@@ -331,7 +331,7 @@ void encode(const Message& message, std::string& out) {
 Result<Message> decode(uint8_t type, const std::shared_ptr<const std::string>& frame,
                        std::size_t payload_at) {
   if (type == 0 || type > std::variant_size_v<Message>) {
-    return Status(StatusCode::PROTOCOL_ERROR, "unknown type of message " + std::to_string(type));
+    return Status(StatusCode::PROTOCOL_ERROR, "unknown message type " + std::to_string(type));
   }
   return decode_type(type, frame, payload_at,
                      std::make_index_sequence<std::variant_size_v<Message>>());

@@ -112,7 +112,8 @@ func kvr_create(host *C.kvr_host, config *C.char, size C.uint64_t, out *C.kvr_er
 	// A descriptor of its own: closing it here leaves the host's open.
 	fd, err := syscall.Dup(int(host.wake_fd))
 	if err != nil {
-		failed(out, fmt.Errorf("duplicate the descriptor that wakes the core: %v. Allow more open files (ulimit -n)", err))
+		failed(out, fmt.Errorf("cannot duplicate the raft core's wake-up descriptor: %v. Raise the limit on open files "+
+			"(ulimit -n)", err))
 		return 0
 	}
 	syscall.CloseOnExec(fd)

@@ -99,7 +99,7 @@ func Create(dir string, metadata []byte, snapshot raftpb.Snapshot, options Optio
 	}
 	w, err := wal.Create(options.Logger, walDir(dir), metadata)
 	if err != nil {
-		return fmt.Errorf("make the raft log in %s: %w", dir, err)
+		return fmt.Errorf("cannot create the raft log in %s: %w", dir, err)
 	}
 	l := &Log{dir: dir, options: options, wal: w, snapshotter: snap.New(options.Logger, snapDir(dir))}
 	if !raft.IsEmptySnap(snapshot) {
@@ -112,7 +112,7 @@ func Create(dir string, metadata []byte, snapshot raftpb.Snapshot, options Optio
 		err = closed
 	}
 	if err != nil {
-		return fmt.Errorf("make the raft log in %s: %w", dir, err)
+		return fmt.Errorf("cannot create the raft log in %s: %w", dir, err)
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func Open(dir string, options Options) (l *Log, metadata []byte, err error) {
 	}
 	var entries []raftpb.Entry
 	if metadata, entries, err = l.openAt(usable[0]); err != nil {
-		return nil, nil, fmt.Errorf("read the raft log %s: %w", walDir(dir), err)
+		return nil, nil, fmt.Errorf("cannot read the raft log %s: %w", walDir(dir), err)
 	}
 	newest := usable[len(usable)-1]
 	if newest.index > 0 {
@@ -136,7 +136,7 @@ func Open(dir string, options Options) (l *Log, metadata []byte, err error) {
 		loaded, err := snap.Read(options.Logger, l.markPath(newest.index, newest.term))
 		if err != nil {
 			l.wal.Close()
-			return nil, nil, fmt.Errorf("read the newest mark in %s: %w", snapDir(dir), err)
+			return nil, nil, fmt.Errorf("cannot read the latest snapshot marker in %s: %w", snapDir(dir), err)
 		}
 		l.snapshot = *loaded
 	}
@@ -168,7 +168,7 @@ func Open(dir string, options Options) (l *Log, metadata []byte, err error) {
 func (l *Log) usableMarks() ([]mark, error) {
 	written, err := wal.ValidSnapshotEntries(l.options.Logger, walDir(l.dir))
 	if err != nil {
-		return nil, fmt.Errorf("read the raft log %s: %w", walDir(l.dir), err)
+		return nil, fmt.Errorf("cannot read the raft log %s: %w", walDir(l.dir), err)
 	}
 	sort.Slice(written, func(i, j int) bool { return written[i].Index < written[j].Index })
 	var usable []mark
@@ -194,7 +194,7 @@ func (l *Log) usableMarks() ([]mark, error) {
 		}
 	}
 	if len(usable) == 0 {
-		return nil, fmt.Errorf("raft log %s: none of its marks has a file in %s", walDir(l.dir), snapDir(l.dir))
+		return nil, fmt.Errorf("raft log %s: none of its snapshot markers has a file in %s", walDir(l.dir), snapDir(l.dir))
 	}
 	return usable, nil
 }
@@ -260,7 +260,7 @@ func (l *Log) Save(hard raftpb.HardState, entries []raftpb.Entry) error {
 		l.prewrite(bytes)
 	}
 	if err := l.wal.Save(hard, entries); err != nil {
-		return fmt.Errorf("write the raft log %s: %w", walDir(l.dir), err)
+		return fmt.Errorf("cannot write the raft log %s: %w", walDir(l.dir), err)
 	}
 	l.unseen += bytes
 	l.mu.Lock()

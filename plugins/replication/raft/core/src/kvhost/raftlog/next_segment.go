@@ -20,7 +20,7 @@ import (
 // log looks for the segment in time, and opens the wal anew where it is missing.
 
 // ErrNoSegment is wrapped by errors about a segment that the system does not grant now.
-var ErrNoSegment = errors.New("the next segment cannot be made now")
+var ErrNoSegment = errors.New("cannot create the next raft log segment")
 
 const (
 	// Before an allocation that nobody is seen at counts as failed: it may be about to begin.
@@ -108,13 +108,13 @@ func (l *Log) reopen() error {
 		err := l.wal.Close()
 		l.wal = nil
 		if err != nil { // of a sync: what it was to write may be lost
-			return fmt.Errorf("write the raft log %s: %w", walDir(l.dir), err)
+			return fmt.Errorf("cannot write the raft log %s: %w", walDir(l.dir), err)
 		}
 	}
 	w, err := openWAL(l.dir, l.options, l.marks[len(l.marks)-1])
 	if err == nil {
 		if _, _, _, err = w.ReadAll(); err == nil && l.lacksNextSegment() {
-			err = fmt.Errorf("%w: no room, or no more files", ErrNoSegment)
+			err = fmt.Errorf("%w: out of disk space or file descriptors", ErrNoSegment)
 		}
 		if err == nil {
 			// A segment begins with the state that was saved last, as far as this wal knows.
@@ -128,7 +128,7 @@ func (l *Log) reopen() error {
 		err = fmt.Errorf("%w: %v", ErrNoSegment, err)
 	}
 	if err != nil {
-		return fmt.Errorf("open the raft log %s again: %w", walDir(l.dir), err)
+		return fmt.Errorf("cannot reopen the raft log %s: %w", walDir(l.dir), err)
 	}
 	l.wal, l.unseen = w, wal.SegmentSizeBytes/2 // as after Open
 	return nil

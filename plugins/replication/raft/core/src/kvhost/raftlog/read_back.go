@@ -18,7 +18,7 @@ const (
 )
 
 // ErrGivenUp is wrapped by the error of a read that waited when the log was to be closed.
-var ErrGivenUp = errors.New("the read was given up")
+var ErrGivenUp = errors.New("the read was cancelled")
 
 // readers are those that wait where they stopped. One for all would look for its place in a segment again
 // and again, as soon as two read in turns.
@@ -87,7 +87,7 @@ func (l *Log) readBack(lo, hi, maxBytes uint64) ([]raftpb.Entry, error) {
 			return entries, err
 		}
 		if !isTold {
-			l.options.Logger.Error("old entries cannot be read back for now", zap.Error(err))
+			l.options.Logger.Error("old raft log entries are temporarily unreadable", zap.Error(err))
 		}
 		select {
 		case <-l.givenUp:

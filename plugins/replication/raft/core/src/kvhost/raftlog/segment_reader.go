@@ -201,7 +201,7 @@ func (r *segmentReader) record() (walpb.Record, error) {
 		padding = (field >> 56) & 7
 	}
 	if size > maxRecordBytes {
-		return rec, fmt.Errorf("a record claims %d bytes, at most %d are possible", size, maxRecordBytes)
+		return rec, fmt.Errorf("a record has a length of %d bytes, but the maximum is %d", size, maxRecordBytes)
 	}
 	data := make([]byte, size+padding)
 	if _, err := io.ReadFull(r.in, data); err != nil {
@@ -215,7 +215,7 @@ func (r *segmentReader) record() (walpb.Record, error) {
 		return rec, nil
 	}
 	if r.crc = crc32.Update(r.crc, crcTable, rec.Data); r.crc != rec.Crc {
-		return rec, fmt.Errorf("checksum %08x, the record says %08x", r.crc, rec.Crc)
+		return rec, fmt.Errorf("checksum mismatch: computed %08x, but the record has %08x", r.crc, rec.Crc)
 	}
 	return rec, nil
 }

@@ -124,14 +124,14 @@ func (a *applier) applySome() bool {
 	if err != nil {
 		// A snapshot took the log's place a moment ago; its state is installed, and `next` moves.
 		if a.isBehindLog() {
-			a.n.host.Fatal(fmt.Sprintf("entry %d is committed, not applied, and no longer in the log: %v", a.next, err))
+			a.n.host.Fatal(fmt.Sprintf("entry %d is committed but not applied, and is no longer in the log: %v", a.next, err))
 		}
 		// A segment may have gone with the old log under the reader; what lasts is damage.
 		if a.fails++; a.fails > readRetries {
-			a.n.host.Fatal(fmt.Sprintf("entry %d is committed, not applied, and cannot be read: %v", a.next, err))
+			a.n.host.Fatal(fmt.Sprintf("entry %d is committed but not applied, and cannot be read: %v", a.next, err))
 		}
 		if a.fails == 2 {
-			a.n.host.Log(LogWarning, fmt.Sprintf("entry %d is committed and cannot be read now: %v", a.next, err))
+			a.n.host.Log(LogWarning, fmt.Sprintf("committed entry %d is temporarily unreadable: %v", a.next, err))
 		}
 		return false
 	}
@@ -190,7 +190,7 @@ func (a *applier) apply(run []ordered) bool {
 			a.n.host.Fatal(fmt.Sprintf("the state machine failed at index %d: %v", first+uint64(done), err))
 		}
 		// A full disk is waited for: this node lags, the others go on.
-		a.n.isWaiting(&a.n.stateFull, fmt.Sprintf("the state machine takes nothing now: %v", err))
+		a.n.isWaiting(&a.n.stateFull, fmt.Sprintf("the state machine cannot apply writes right now: %v", err))
 		select {
 		case <-a.stopc:
 			return false

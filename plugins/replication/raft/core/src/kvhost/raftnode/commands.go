@@ -34,10 +34,11 @@ func (n *Node) Command(name string, arguments []byte, patience time.Duration) ([
 	switch name {
 	case "add", "remove", "transfer-leader":
 	case "promote":
-		return nil, &Error{CodeNotSupported, "promote: raft elects a leader by itself as soon as a majority of the voters can talk to " +
-			"each other; to move the leadership use transfer-leader"}
+		return nil, &Error{CodeNotSupported, "promote: raft elects a leader automatically once a majority of the voters can " +
+			"reach each other; use transfer-leader to choose the leader"}
 	default:
-		return nil, &Error{9, fmt.Sprintf("the strategy raft has no command %q; it has add, remove, transfer-leader and digest", name)}
+		return nil, &Error{9, fmt.Sprintf("the raft strategy has no command %q; its commands are add, remove, "+
+			"transfer-leader and digest", name)}
 	}
 	if code, why := n.unfit(); code != CodeOK {
 		return nil, &Error{code, why}
@@ -113,14 +114,14 @@ func (n *Node) lead_(ctx context.Context, name string, arguments []byte) (answer
 	}
 	if len(arguments) > 0 {
 		if err := json.Unmarshal(arguments, &a); err != nil {
-			return nil, false, &Error{CodeInvalidArgument, name + ": the arguments are no JSON object: " + err.Error()}
+			return nil, false, &Error{CodeInvalidArgument, name + ": the arguments are not a JSON object: " + err.Error()}
 		}
 	}
 	if a.ID == "" {
 		a.ID = a.Node
 	}
 	if a.ID == "" {
-		return nil, false, &Error{CodeInvalidArgument, name + ": which node? Name its id"}
+		return nil, false, &Error{CodeInvalidArgument, name + ": the node id is missing"}
 	}
 	switch name {
 	case "add":
@@ -137,10 +138,11 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 	_, _, exists := n.conf.members.byName(id)
 	n.mu.Unlock()
 	if exists {
-		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: %s is a member already; to replace it remove it first", id)}
+		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: %s is already a member; to replace it, remove it first", id)}
 	}
 	if address == "" {
-		return nil, false, &Error{CodeInvalidArgument, "add: at which address? Give the new node's replication address as HOST:PORT"}
+		return nil, false, &Error{CodeInvalidArgument, "add: the address is missing; give the new node's replication address " +
+			"as HOST:PORT"}
 	}
 	var other hello
 	mine := n.introduce()
@@ -149,10 +151,10 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 			"cluster_id and bootstrap = \"existing\"; nothing was changed", address, err)}
 	}
 	if why := misfit(&mine, &other); why != "" {
-		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: the node at %s: %s", address, why)}
+		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: cannot add the node at %s: %s", address, why)}
 	}
 	if other.NodeID != id {
-		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: the node at %s calls itself %q, not %q", address, other.NodeID, id)}
+		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: the node at %s has the id %q, not %q", address, other.NodeID, id)}
 	}
 	raftID, err := raftIDFromText(other.RaftID)
 	if err != nil {
@@ -162,7 +164,8 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 	gone := n.conf.members.Removed[raftID]
 	n.mu.Unlock()
 	if gone {
-		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: this data directory of %s was a member and was removed: empty it first", id)}
+		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: the data directory of %s belongs to a member that was "+
+			"removed: empty it first", id)}
 	}
 	member := Member{ID: id, RaftID: other.RaftID, Address: address, Advertise: other.Advertise, StaysLearner: learner}
 	context, err := json.Marshal(member)
@@ -186,7 +189,7 @@ func (n *Node) remove(ctx context.Context, id string) ([]byte, bool, error) {
 	n.mu.Unlock()
 	raftID, _, exists := conf.members.byName(id)
 	if !exists {
-		return nil, false, &Error{CodeInvalidArgument, fmt.Sprintf("remove: %q is no member; the members are %s", id, names(conf.members))}
+		return nil, false, &Error{CodeInvalidArgument, fmt.Sprintf("remove: %q is not a member; the members are %s", id, names(conf.members))}
 	}
 	if raftID == n.raftID {
 		// The leader hands over first; the command goes on at its successor.
@@ -261,8 +264,8 @@ func (n *Node) quorumWithout(r *runningRaft, gone uint64) string {
 	if !isVoter || alive > voters/2 {
 		return ""
 	}
-	return fmt.Sprintf("remove: of the %d voters that would be left only %d answer, which is no majority; nothing was changed. Bring a node "+
-		"back first", voters, alive)
+	return fmt.Sprintf("remove: %d voters would remain and only %d of them are reachable, which is not a majority; nothing "+
+		"was changed. Bring a node back first", voters, alive)
 }
 
 func names(m membership) string {
@@ -282,7 +285,7 @@ func (n *Node) change(ctx context.Context, change raftpb.ConfChange) (retry bool
 	dropped := false
 	if !n.onLoop(ctx, func(r *runningRaft) {
 		if len(r.waiters) > 0 || r.promotion != 0 {
-			done <- &Error{CodeConflict, "another change of the membership is under way; nothing was changed"}
+			done <- &Error{CodeConflict, "another membership change is in progress; nothing was changed"}
 			return
 		}
 		if !r.mayChange() {
@@ -303,10 +306,10 @@ func (n *Node) change(ctx context.Context, change raftpb.ConfChange) (retry bool
 		return false, err
 	case <-ctx.Done():
 		n.onLoop(context.Background(), func(r *runningRaft) { delete(r.waiters, change.ID) })
-		return false, &Error{CodeOutcomeUnknown, "the change of the membership was proposed and not committed within the deadline; it may or " +
-			"may not take effect: see the status"}
+		return false, &Error{CodeOutcomeUnknown, "the membership change was proposed but not committed before the deadline; " +
+			"it may or may not take effect: check `kvctl cluster status`"}
 	case <-n.stopc:
-		return false, &Error{CodeOutcomeUnknown, "the node stopped while the change of the membership was under way"}
+		return false, &Error{CodeOutcomeUnknown, "the node stopped while the membership change was in progress"}
 	}
 }
 
@@ -314,7 +317,7 @@ func (n *Node) change(ctx context.Context, change raftpb.ConfChange) (retry bool
 func (n *Node) applyChange(r *runningRaft, e *raftpb.Entry) {
 	var change raftpb.ConfChange
 	if err := change.Unmarshal(e.Data); err != nil {
-		n.host.Fatal(fmt.Sprintf("entry %d holds a change of the configuration that cannot be read: %v", e.Index, err))
+		n.host.Fatal(fmt.Sprintf("entry %d holds a membership change that cannot be decoded: %v", e.Index, err))
 	}
 	members, err := r.history.newest().members.changed(change)
 	if err != nil {
@@ -328,9 +331,9 @@ func (n *Node) applyChange(r *runningRaft, e *raftpb.Entry) {
 	r.history.add(at)
 	n.confMoved(r, at)
 	if member, known := members.Members[change.NodeID]; known {
-		n.host.Log(LogInfo, fmt.Sprintf("the configuration changed: %v %s at %s", change.Type, member.ID, member.Address))
+		n.host.Log(LogInfo, fmt.Sprintf("the membership changed: %v %s at %s", change.Type, member.ID, member.Address))
 	} else {
-		n.host.Log(LogInfo, fmt.Sprintf("the configuration changed: %v %016x", change.Type, change.NodeID))
+		n.host.Log(LogInfo, fmt.Sprintf("the membership changed: %v %016x", change.Type, change.NodeID))
 	}
 	if change.ID == r.promotion {
 		r.promotion = 0
@@ -376,11 +379,11 @@ func (n *Node) transferLeader(ctx context.Context, id string) ([]byte, bool, err
 	if id != "" {
 		known := false
 		if target, _, known = conf.members.byName(id); !known {
-			return nil, false, &Error{CodeInvalidArgument, fmt.Sprintf("transfer-leader: %q is no member; the members are %s", id, names(conf.members))}
+			return nil, false, &Error{CodeInvalidArgument, fmt.Sprintf("transfer-leader: %q is not a member; the members are %s", id, names(conf.members))}
 		}
 		for _, learner := range conf.conf.Learners {
 			if learner == target {
-				return nil, false, &Error{CodeConflict, "transfer-leader: " + id + " is a learner, which cannot lead"}
+				return nil, false, &Error{CodeConflict, "transfer-leader: " + id + " is a learner and cannot become the leader"}
 			}
 		}
 		if target == n.raftID {
@@ -404,7 +407,7 @@ func (n *Node) transferLeader(ctx context.Context, id string) ([]byte, bool, err
 		return nil, true, nil
 	}
 	if target == 0 {
-		return nil, false, &Error{CodeNoQuorum, "transfer-leader: no other voter answers"}
+		return nil, false, &Error{CodeNoQuorum, "transfer-leader: no other voter is reachable"}
 	}
 	patience := time.After(3 * n.config.ElectionTimeout)
 	for {
@@ -419,7 +422,8 @@ func (n *Node) transferLeader(ctx context.Context, id string) ([]byte, bool, err
 			return nil, false, &Error{CodeConflict, fmt.Sprintf("transfer-leader: %s did not take over: it cannot be reached, or lags too far "+
 				"behind", conf.members.Members[target].ID)}
 		case <-ctx.Done():
-			return nil, false, &Error{CodeDeadlineExceeded, "transfer-leader: the deadline passed before the leadership had moved"}
+			return nil, false, &Error{CodeDeadlineExceeded, "transfer-leader: the deadline passed before leadership was " +
+				"transferred"}
 		case <-n.stopc:
 			return nil, false, &Error{CodeDraining, "the node is shutting down"}
 		case <-time.After(5 * time.Millisecond):

@@ -59,7 +59,7 @@ func (c *Config) check() error {
 			return &Error{CodeConfigError, fmt.Sprintf("peers: %q is this node's own [node] id; list the other nodes only", p.ID)}
 		}
 		if _, twice := names[p.ID]; twice {
-			return &Error{CodeConfigError, fmt.Sprintf("peers: the id %q stands there twice; every node has its own", p.ID)}
+			return &Error{CodeConfigError, fmt.Sprintf("peers: the id %q appears twice; each node needs a unique id", p.ID)}
 		}
 		if other, twice := addresses[p.Address]; twice {
 			return &Error{CodeConfigError, fmt.Sprintf("peers: %q and %q have the same address %s", other, p.ID, p.Address)}
@@ -67,11 +67,11 @@ func (c *Config) check() error {
 		names[p.ID], addresses[p.Address] = "peer", p.ID
 	}
 	if c.ElectionTimeout < 4*c.HeartbeatInterval {
-		return &Error{CodeConfigError, fmt.Sprintf("election_timeout: %v is below four times heartbeat_interval (%v); "+
-			"a late heartbeat would end a leader's term", c.ElectionTimeout, c.HeartbeatInterval)}
+		return &Error{CodeConfigError, fmt.Sprintf("election_timeout: %v is less than four times heartbeat_interval (%v), so "+
+			"one late heartbeat could trigger an election", c.ElectionTimeout, c.HeartbeatInterval)}
 	}
 	if (c.TLSCA == "") != (c.TLSCert == "") || (c.TLSCert == "") != (c.TLSKey == "") {
-		return &Error{CodeConfigError, "tls_ca, tls_cert and tls_key: give all three, or none for no TLS"}
+		return &Error{CodeConfigError, "tls_ca, tls_cert and tls_key: set all three to enable TLS, or none of them"}
 	}
 	return nil
 }

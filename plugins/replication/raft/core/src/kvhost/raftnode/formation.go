@@ -111,7 +111,7 @@ func (n *Node) unfit() (int, string) {
 	}
 	why := n.lastProblem
 	if why == "" {
-		why = "it waits for its peers"
+		why = "waiting for peers"
 	}
 	return CodeStarting, "the cluster is not formed yet: " + why
 }
@@ -133,7 +133,7 @@ func (n *Node) tryToForm() error {
 		view := n.hellos[p.Address]
 		switch {
 		case view == nil || view.hello == nil && view.problem == "":
-			missing = append(missing, p.ID+" at "+p.Address+" was not asked yet")
+			missing = append(missing, p.ID+" at "+p.Address+" has not been contacted yet")
 		case view.hello == nil:
 			missing = append(missing, view.problem)
 		default:
@@ -169,18 +169,18 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 				continue
 			}
 			if member.RaftID == mine.RaftID {
-				return "the cluster exists; " + other.NodeID + " is about to bring this node in", nil
+				return "the cluster already exists; " + other.NodeID + " is about to add this node", nil
 			}
 			return "refused", lostData(&mine, member.RaftID)
 		}
 		if removed[mine.RaftID] {
 			return "refused", &Error{CodeConfigError, "this node was removed from the cluster: empty its data directory and add it again"}
 		}
-		return fmt.Sprintf("cluster %q exists without this node: on one of its nodes run: kvctl cluster add %s %s", mine.ClusterID,
+		return fmt.Sprintf("cluster %q exists, but this node is not a member; on one of its nodes, run: kvctl cluster add %s %s", mine.ClusterID,
 			mine.NodeID, mine.Address), nil
 	}
 	if mine.Bootstrap != "new" {
-		return "bootstrap = \"existing\": it waits to be brought in", nil
+		return "bootstrap = \"existing\": waiting to be added to a cluster", nil
 	}
 	if len(missing) > 0 {
 		sort.Strings(missing)
@@ -189,26 +189,27 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 	all := append([]hello{mine}, others...)
 	for _, other := range others {
 		if other.Nodes != mine.Nodes {
-			return fmt.Sprintf("%s is configured with the nodes %s, this one with %s: they must agree", other.NodeID, other.Nodes, mine.Nodes), nil
+			return fmt.Sprintf("%s is configured with the nodes %s, but this node with %s; the lists must match", other.NodeID, other.Nodes, mine.Nodes), nil
 		}
 	}
 	if len(others) > 0 && !isReachable(mine.Address) {
-		return "it waits for a peer to say at which address it reaches this node", nil
+		return "waiting for a peer to report this node's address", nil
 	}
 	founder, why := chooseFounder(all)
 	if why != "" {
 		return why, nil
 	}
 	if founder != mine.NodeID {
-		return "it waits for " + founder + ", which forms it", nil
+		return "waiting for the bootstrap node " + founder + " to form it", nil
 	}
 	return "", n.found(all)
 }
 
 func lostData(mine *hello, known string) error {
-	return &Error{CodeConfigError, fmt.Sprintf("cluster %q knows %s as member %s, but this data directory is member %s: the data of %s "+
-		"was lost or replaced, and with it what it had promised to the others. On a living node run: kvctl cluster remove %s, then start "+
-		"this node with an empty data directory and bootstrap = \"existing\" and run: kvctl cluster add %s", mine.ClusterID, mine.NodeID,
+	return &Error{CodeConfigError, fmt.Sprintf("cluster %q knows %s as member %s, but this data directory belongs to member "+
+		"%s: the data of %s was lost or replaced, including its votes and acknowledged writes. On a running node, run: "+
+		"kvctl cluster remove %s, then start this node with an empty data directory and bootstrap = \"existing\" and run: "+
+		"kvctl cluster add %s", mine.ClusterID, mine.NodeID,
 		known, mine.RaftID, mine.NodeID, mine.NodeID, mine.NodeID)}
 }
 
@@ -242,8 +243,8 @@ func chooseFounder(all []hello) (founder, why string) {
 	sort.Strings(candidates)
 	sort.Strings(holders)
 	if len(holders) > 1 && len(candidates) > 1 {
-		return "", strings.Join(holders, " and ") + " hold data: set bootstrap = \"existing\" on all nodes but the one whose data the " +
-			"cluster shall have; theirs will be replaced"
+		return "", strings.Join(holders, " and ") + " already hold data: choose the node whose data the cluster should keep, " +
+			"and set bootstrap = \"existing\" on the others; their data will be replaced"
 	}
 	if len(holders) == 1 {
 		return holders[0], ""
@@ -257,7 +258,7 @@ func (n *Node) found(all []hello) error {
 	for _, h := range all {
 		members = append(members, Member{ID: h.NodeID, RaftID: h.RaftID, Address: h.Address, Advertise: h.Advertise})
 	}
-	n.host.Log(LogInfo, fmt.Sprintf("forms cluster %q of %d nodes", n.config.ClusterID, len(members)))
+	n.host.Log(LogInfo, fmt.Sprintf("forming cluster %q with %d nodes", n.config.ClusterID, len(members)))
 	return n.belong(adoption{ClusterID: n.config.ClusterID, Formation: randomName(), Members: members}, true)
 }
 
@@ -269,7 +270,7 @@ func (n *Node) belong(to adoption, founder bool) error {
 		return nil
 	}
 	if n.identity.Formation != "" {
-		return &Error{CodeConflict, "this node belongs to another formation already"}
+		return &Error{CodeConflict, "this node already belongs to another incarnation of the cluster"}
 	}
 	next := *n.identity
 	next.Formation, next.Members, next.Founder = to.Formation, to.Members, founder
@@ -307,12 +308,12 @@ func (n *Node) serveAdopt(w http.ResponseWriter, r *http.Request) {
 		isMember = isMember || member.RaftID == mine.RaftID
 	}
 	if to.ClusterID != mine.ClusterID || to.Formation == "" || !isMember {
-		http.Error(w, "this node is not meant", http.StatusConflict)
+		http.Error(w, "the request is addressed to a different node", http.StatusConflict)
 		return
 	}
 	// A new log takes two segments at once.
 	if !n.hasRoom(leastRoom + 2*uint64(wal.SegmentSizeBytes)) {
-		http.Error(w, "the disk of "+mine.NodeID+" has no room for a log", http.StatusInsufficientStorage)
+		http.Error(w, "the disk of "+mine.NodeID+" has too little free space for a raft log", http.StatusInsufficientStorage)
 		return
 	}
 	if err := n.belong(to, false); err != nil {
@@ -323,7 +324,7 @@ func (n *Node) serveAdopt(w http.ResponseWriter, r *http.Request) {
 		}
 		return
 	}
-	n.host.Log(LogInfo, fmt.Sprintf("joins cluster %q of %d nodes", to.ClusterID, len(to.Members)))
+	n.host.Log(LogInfo, fmt.Sprintf("joining cluster %q with %d nodes", to.ClusterID, len(to.Members)))
 	writeJSON(w, n.introduce())
 }
 
@@ -347,14 +348,14 @@ func (n *Node) bringIn() {
 	}
 	n.mu.Unlock()
 	if removed {
-		n.refuse("this node was removed from the cluster. To take part again it must be emptied and added (kvctl cluster add)")
+		n.refuse("this node was removed from the cluster. To rejoin, empty its data directory and run `kvctl cluster add`")
 	}
 	for address, node := range fresh {
 		var answer hello
 		err := n.post(node, address, adoptPath, adoption{ClusterID: mine.ClusterID, Formation: mine.Formation, Members: members.list()},
 			&answer, helloPatience)
 		if err != nil {
-			n.host.Log(LogWarning, fmt.Sprintf("the new member at %s does not come in: %v", address, err))
+			n.host.Log(LogWarning, fmt.Sprintf("the new member at %s has not joined: %v", address, err))
 		}
 	}
 }

@@ -55,10 +55,10 @@ func loadIdentity(c *Config) (*identity, error) {
 	}
 	i := &identity{}
 	if err := json.Unmarshal(text, i); err != nil || i.Birth == "" {
-		return nil, &Error{CodeCorruption, fmt.Sprintf("%s is damaged: %v", path, err)}
+		return nil, &Error{CodeCorruption, fmt.Sprintf("%s is corrupt: %v", path, err)}
 	}
 	if i.Format != identityFormat {
-		return nil, &Error{CodeCorruption, fmt.Sprintf("%s has format %d, this program knows %d", path, i.Format, identityFormat)}
+		return nil, &Error{CodeCorruption, fmt.Sprintf("%s has format version %d, but this program supports version %d", path, i.Format, identityFormat)}
 	}
 	if i.ClusterID != c.ClusterID {
 		return nil, &Error{CodeConfigError, fmt.Sprintf("cluster_id is %q, but the data directory belongs to cluster %q (%s)",

@@ -65,7 +65,7 @@ func (l *links) open(key uint64, name string) (*link, error) {
 		ClusterID: types.ID(n.identity.transportCluster()), Raft: &raftPort{n, l.r, key},
 		ServerStats: stats.NewServerStats("", ""), LeaderStats: l.stats, ErrorC: l.r.errorc}
 	if err := t.Start(); err != nil {
-		return nil, &Error{CodeConfigError, "TLS between peers: " + err.Error()}
+		return nil, &Error{CodeConfigError, "cannot set up TLS between peers: " + err.Error()}
 	}
 	made := &link{t, t.Handler()}
 	l.all[key] = made
@@ -127,7 +127,7 @@ func (l *links) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	by := l.find(from)
 	if by == nil {
-		http.Error(w, fmt.Sprintf("member %016x is not known here", from), http.StatusNotFound)
+		http.Error(w, fmt.Sprintf("member %016x is unknown to this node", from), http.StatusNotFound)
 		return
 	}
 	if !strings.HasPrefix(r.URL.Path, rafthttp.RaftStreamPrefix+"/") {
@@ -153,11 +153,11 @@ func (l *links) stop() {
 func sender(r *http.Request) (uint64, error) {
 	from, err := types.IDFromString(r.Header.Get("X-Server-From"))
 	if err != nil {
-		return 0, fmt.Errorf("X-Server-From names no member: %v", err)
+		return 0, fmt.Errorf("X-Server-From is not a valid member id: %v", err)
 	}
 	if strings.HasPrefix(r.URL.Path, rafthttp.RaftStreamPrefix+"/") {
 		if reader, err := types.IDFromString(path.Base(r.URL.Path)); err != nil || reader != from {
-			return 0, fmt.Errorf("member %s asks for the messages to %s", from, path.Base(r.URL.Path))
+			return 0, fmt.Errorf("member %s requested messages that are addressed to %s", from, path.Base(r.URL.Path))
 		}
 	}
 	return uint64(from), nil
@@ -182,7 +182,7 @@ func (c *clients) to(node string) (*http.Client, error) {
 	}
 	trip, err := rafthttp.NewRoundTripper(c.n.tlsInfo, time.Second)
 	if err != nil {
-		return nil, &Error{CodeConfigError, "TLS between peers: " + err.Error()}
+		return nil, &Error{CodeConfigError, "cannot set up TLS between peers: " + err.Error()}
 	}
 	if c.n.config.tls() {
 		trip.(*http.Transport).TLSClientConfig.VerifyConnection = func(state tls.ConnectionState) error {

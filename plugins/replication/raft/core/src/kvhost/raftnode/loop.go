@@ -36,8 +36,7 @@ func (n *Node) loop(r *runningRaft) {
 		case <-r.notices.timer.C:
 			r.links.send(r.notices.release())
 		case <-r.errorc:
-			n.refuse("this node was removed from the cluster. To take part again it must be emptied and added " +
-				"(kvctl cluster add)")
+			n.refuse("this node was removed from the cluster. To rejoin, empty its data directory and run `kvctl cluster add`")
 		}
 		n.drainQueues(r)
 		n.showInstalled(r)
@@ -96,7 +95,7 @@ func (n *Node) step(r *runningRaft, m raftpb.Message) {
 	}
 	// raft answers messages of members alone; an error here says that the sender is none.
 	if err := r.node.Step(m); err != nil {
-		n.host.Log(LogDebug, fmt.Sprintf("a message %v of member %016x is ignored: %v", m.Type, m.From, err))
+		n.host.Log(LogDebug, fmt.Sprintf("ignoring message %v from member %016x: %v", m.Type, m.From, err))
 	}
 }
 
@@ -220,9 +219,9 @@ func (n *Node) tellRole(r *runningRaft) {
 	}
 	switch {
 	case role == roleLeader:
-		n.host.Log(LogInfo, fmt.Sprintf("leads the cluster in term %d", r.node.BasicStatus().Term))
+		n.host.Log(LogInfo, fmt.Sprintf("became the leader in term %d", r.node.BasicStatus().Term))
 	case known:
-		n.host.Log(LogInfo, fmt.Sprintf("follows %s in term %d", member.ID, r.node.BasicStatus().Term))
+		n.host.Log(LogInfo, fmt.Sprintf("following leader %s in term %d", member.ID, r.node.BasicStatus().Term))
 	}
 	n.host.RoleChanged(role, advertise)
 }
@@ -246,7 +245,7 @@ func (n *Node) mark(r *runningRaft) {
 	}
 	at := r.history.at(index)
 	if err := r.log.Mark(index, at.conf, at.members.encode(), r.snapshots.keepFrom(index)); err != nil {
-		n.host.Fatal(fmt.Sprintf("cut the raft log: %v", err))
+		n.host.Fatal(fmt.Sprintf("cannot truncate the raft log: %v", err))
 	}
 	r.history.cut(index)
 }
@@ -256,14 +255,14 @@ func (n *Node) takeSnapshot(r *runningRaft, rd raft.Ready) {
 	meta := rd.Snapshot.Metadata
 	members, err := decodeMembership(rd.Snapshot.Data)
 	if err != nil {
-		n.host.Fatal(fmt.Sprintf("the snapshot at index %d: %v", meta.Index, err))
+		n.host.Fatal(fmt.Sprintf("cannot apply the snapshot at index %d: %v", meta.Index, err))
 	}
 	hard := rd.HardState
 	if raft.IsEmptyHardState(hard) {
 		hard = raftpb.HardState{}
 	}
 	if err := r.log.SaveSnapshot(rd.Snapshot, hard); err != nil {
-		n.host.Fatal(fmt.Sprintf("save the snapshot at index %d: %v", meta.Index, err))
+		n.host.Fatal(fmt.Sprintf("cannot save the snapshot at index %d: %v", meta.Index, err))
 	}
 	at := configuration{index: meta.Index, conf: meta.ConfState, members: members}
 	r.history.all = []configuration{at}
@@ -278,8 +277,7 @@ func (n *Node) confMoved(r *runningRaft, at configuration) {
 	n.mu.Unlock()
 	n.updatePeers(r, at.members)
 	if at.members.Removed[n.raftID] {
-		n.refuse("this node was removed from the cluster. To take part again it must be emptied and added " +
-			"(kvctl cluster add)")
+		n.refuse("this node was removed from the cluster. To rejoin, empty its data directory and run `kvctl cluster add`")
 	}
 }
 
@@ -293,7 +291,7 @@ type raftPort struct {
 type forgedError struct{ from, claimed uint64 }
 
 func (e forgedError) Error() string {
-	return fmt.Sprintf("member %016x sends a message that says to be from %016x", e.from, e.claimed)
+	return fmt.Sprintf("member %016x sent a message that claims to be from %016x", e.from, e.claimed)
 }
 func (e forgedError) WriteTo(w http.ResponseWriter) {
 	http.Error(w, e.Error(), http.StatusUnauthorized)

@@ -37,7 +37,7 @@ func raftIDText(id uint64) string { return fmt.Sprintf("%016x", id) }
 func raftIDFromText(text string) (uint64, error) {
 	var id uint64
 	if _, err := fmt.Sscanf(text, "%016x", &id); err != nil || len(text) != 16 || id == 0 {
-		return 0, fmt.Errorf("%q is no raft id", text)
+		return 0, fmt.Errorf("%q is not a valid raft id", text)
 	}
 	return id, nil
 }
@@ -93,7 +93,7 @@ func decodeMembership(text []byte) (membership, error) {
 	}
 	var in membershipJSON
 	if err := json.Unmarshal(text, &in); err != nil {
-		return membership{}, fmt.Errorf("the list of members is damaged: %v", err)
+		return membership{}, fmt.Errorf("the member list is corrupt: %v", err)
 	}
 	m, err := newMembership(in.Members)
 	if err != nil {
@@ -122,7 +122,7 @@ func (m membership) changed(change raftpb.ConfChange) (membership, error) {
 	case raftpb.ConfChangeAddNode, raftpb.ConfChangeAddLearnerNode, raftpb.ConfChangeUpdateNode:
 		var member Member
 		if err := json.Unmarshal(change.Context, &member); err != nil {
-			return m, fmt.Errorf("a change of the configuration names no member: %v", err)
+			return m, fmt.Errorf("a membership change does not identify a member: %v", err)
 		}
 		next.Members[change.NodeID] = member
 	}

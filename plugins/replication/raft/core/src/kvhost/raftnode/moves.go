@@ -383,8 +383,8 @@ func (m *moves) settle() {
 			m.forget(p)
 			seq := p.seq
 			m.tell(func() {
-				m.n.host.FinishProposal(seq, CodeOutcomeUnknown, "the node took over a snapshot while the write was under "+
-					"way; it may or may not have taken effect")
+				m.n.host.FinishProposal(seq, CodeOutcomeUnknown, "the node installed a snapshot while the write was in "+
+					"flight; it may or may not have taken effect")
 			})
 			continue
 		}
@@ -448,8 +448,8 @@ func (m *moves) finishAll() {
 	m.proposals = map[uint64]*proposal{}
 	m.mu.Unlock()
 	for seq := range left {
-		m.n.host.FinishProposal(seq, CodeOutcomeUnknown, "the node stopped while the write was under way; "+
-			"it may or may not take effect")
+		m.n.host.FinishProposal(seq, CodeOutcomeUnknown, "the node stopped while the write was in flight; it may or may not "+
+			"take effect")
 	}
 }
 
@@ -466,7 +466,7 @@ func (n *Node) noLeader() string {
 	defer n.mu.Unlock()
 	why := n.obstacle()
 	if why == "" {
-		why = "the leader could not take the write within the deadline"
+		why = "the leader could not accept the write before the deadline"
 	}
 	return why + "; nothing was executed"
 }
@@ -475,7 +475,7 @@ func (n *Node) noLeader() string {
 func (n *Node) obstacle() string {
 	switch voters := len(n.conf.conf.Voters); {
 	case voters == 0:
-		return "this node waits for the leader's snapshot"
+		return "this node is waiting for a snapshot from the leader"
 	case n.lead == 0:
 		return fmt.Sprintf("no leader is known: fewer than a majority of the %d voters can be reached", voters)
 	}

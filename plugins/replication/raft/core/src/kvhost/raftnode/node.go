@@ -102,7 +102,7 @@ func New(configText []byte, host Host) (*Node, error) {
 	n := &Node{host: host, stopc: make(chan struct{}), wakec: make(chan struct{}, 1),
 		hellos: map[string]*peerView{}, role: roleFollower}
 	if err := json.Unmarshal(configText, &n.config); err != nil {
-		return nil, &Error{CodeInternal, "the configuration handed over is no JSON: " + err.Error()}
+		return nil, &Error{CodeInternal, "the configuration passed to the raft core is not valid JSON: " + err.Error()}
 	}
 	if err := n.config.check(); err != nil {
 		return nil, err
@@ -195,7 +195,7 @@ func (n *Node) Stop() {
 			r.links.stop()
 			r.snapshots.close()
 			if err := r.log.Close(); err != nil {
-				n.host.Log(LogError, "close the raft log: "+err.Error())
+				n.host.Log(LogError, "cannot close the raft log: "+err.Error())
 			}
 		}
 		n.clients.close()
@@ -214,7 +214,7 @@ func (n *Node) handOver() {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*n.config.ElectionTimeout)
 	defer cancel()
 	if _, _, err := n.transferLeader(ctx, ""); err != nil {
-		n.host.Log(LogInfo, "the leadership was not handed over: "+err.Error())
+		n.host.Log(LogInfo, "could not transfer leadership: "+err.Error())
 	}
 }
 
@@ -244,7 +244,7 @@ func (n *Node) startRaft() error {
 	}
 	if string(metadata) != n.logMetadata() {
 		log.Close()
-		return &Error{CodeCorruption, fmt.Sprintf("the raft log in %s belongs to another member than %s says",
+		return &Error{CodeCorruption, fmt.Sprintf("the raft log in %s belongs to a different member than the one recorded in %s",
 			n.config.dir(), identityPath(n.config.dir()))}
 	}
 	r, err := n.newRaft(log, founded)
@@ -273,8 +273,9 @@ func (n *Node) makeLog(founded membership, options raftlog.Options) error {
 	exists := raftlog.Exists(dir)
 	if i.HasLog {
 		if !exists {
-			return &Error{CodeCorruption, fmt.Sprintf("the raft log in %s is gone, though this node has voted and acknowledged in "+
-				"cluster %q. Remove the node (kvctl cluster remove %s), empty its data directory, and add it again", dir, i.ClusterID, i.NodeID)}
+			return &Error{CodeCorruption, fmt.Sprintf("the raft log in %s is missing, although this node has voted and "+
+				"acknowledged writes in cluster %q. Remove the node (kvctl cluster remove %s), empty its data directory, "+
+				"and add it again", dir, i.ClusterID, i.NodeID)}
 		}
 		return nil
 	}
@@ -307,9 +308,10 @@ func failedLog(err error) error {
 	var refused syscall.Errno
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return &Error{CodeNoSpace, err.Error() + ". The log is not damaged: make room, then start the node again"}
+		return &Error{CodeNoSpace, err.Error() + ". The log is not corrupt: free some disk space, then start the node again"}
 	case errors.Is(err, fileutil.ErrLocked), errors.As(err, &refused) && refused != syscall.ENOENT:
-		return &Error{CodeIOError, err.Error() + ". That is the system's refusal, not damage: mend its cause, then start the node again"}
+		return &Error{CodeIOError, err.Error() + ". This is an operating system error, not corruption: fix the cause, then " +
+			"start the node again"}
 	}
 	return &Error{CodeCorruption, err.Error()}
 }
@@ -361,9 +363,9 @@ func (n *Node) firstApplied(log *raftlog.Log, marked uint64) (uint64, error) {
 	begin := first - 1
 	if index < begin {
 		if begin > 1 || index != 0 || !n.identity.Founder {
-			return 0, &Error{CodeCorruption, fmt.Sprintf("the data stands at index %d of incarnation %x, but the raft log in %s begins "+
-				"after %d of incarnation %x: the data was replaced, or changed without raft. Remove the node from the cluster, empty "+
-				"its data directory, and add it again", at.Index, at.Incarnation, n.config.dir(), begin, n.identity.incarnation())}
+			return 0, &Error{CodeCorruption, fmt.Sprintf("the data is at index %d of incarnation %x, but the raft log in %s "+
+				"begins after index %d of incarnation %x: the data was replaced, or changed without raft. Remove the node "+
+				"from the cluster, empty its data directory, and add it again", at.Index, at.Incarnation, n.config.dir(), begin, n.identity.incarnation())}
 		}
 		// The founder's data, whatever ordered it before, is what stands at the log's beginning.
 		empty := encodeBatch(nil, &ordered{}, 0)

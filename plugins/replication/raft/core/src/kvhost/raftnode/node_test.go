@@ -472,11 +472,11 @@ func TestConfigurationMistakes(t *testing.T) {
 	c := newFakeCluster(t, "node1")
 	good := c.configs["node1"]
 	for words, spoil := range map[string]func(*Config){
-		"own [node] id":      func(c *Config) { c.Peers = []Peer{{"node1", "a:1"}} },
-		"stands there twice": func(c *Config) { c.Peers = []Peer{{"x", "a:1"}, {"x", "b:1"}} },
-		"the same address":   func(c *Config) { c.Peers = []Peer{{"x", "a:1"}, {"y", "a:1"}} },
-		"four times":         func(c *Config) { c.ElectionTimeout = 60 * time.Millisecond },
-		"give all three":     func(c *Config) { c.TLSCA = "/x" },
+		"own [node] id":    func(c *Config) { c.Peers = []Peer{{"node1", "a:1"}} },
+		"appears twice":    func(c *Config) { c.Peers = []Peer{{"x", "a:1"}, {"x", "b:1"}} },
+		"the same address": func(c *Config) { c.Peers = []Peer{{"x", "a:1"}, {"y", "a:1"}} },
+		"four times":       func(c *Config) { c.ElectionTimeout = 60 * time.Millisecond },
+		"set all three":    func(c *Config) { c.TLSCA = "/x" },
 	} {
 		bad := good
 		spoil(&bad)

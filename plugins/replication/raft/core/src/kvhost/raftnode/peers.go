@@ -128,7 +128,7 @@ func (n *Node) listen() error {
 		if errors.Is(err, syscall.EADDRINUSE) {
 			code = CodeAddressInUse
 		}
-		return &Error{code, fmt.Sprintf("listen for peers on %s: %v", n.config.Listen, err)}
+		return &Error{code, fmt.Sprintf("cannot listen for peers on %s: %v", n.config.Listen, err)}
 	}
 	if _, err := n.clients.to(n.config.NodeID); err != nil { // tells at once of files that are no good
 		listener.Close()
@@ -140,7 +140,7 @@ func (n *Node) listen() error {
 	if n.config.tls() {
 		if n.server.TLSConfig, err = n.tlsInfo.ServerConfig(); err != nil {
 			listener.Close()
-			return &Error{CodeConfigError, "TLS between peers: " + err.Error()}
+			return &Error{CodeConfigError, "cannot set up TLS between peers: " + err.Error()}
 		}
 	}
 	n.host.Log(LogInfo, "listening for peers on "+listener.Addr().String())
@@ -160,7 +160,7 @@ func (n *Node) listen() error {
 
 func (n *Node) serve(w http.ResponseWriter, r *http.Request) {
 	if why := n.checkCertificate(r); why != "" {
-		n.host.Log(LogWarning, "a connection from "+r.RemoteAddr+" is refused: "+why)
+		n.host.Log(LogWarning, "refused a connection from "+r.RemoteAddr+": "+why)
 		// Not 403: the transport of raft takes that for its removal from the cluster.
 		http.Error(w, why, http.StatusUnauthorized)
 		return
@@ -175,7 +175,7 @@ func (n *Node) serve(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == adoptPath:
 		n.serveAdopt(w, r)
 	case running == nil:
-		http.Error(w, "this node takes part in no cluster yet", http.StatusServiceUnavailable)
+		http.Error(w, "this node is not in a cluster yet", http.StatusServiceUnavailable)
 	case r.URL.Path == commandPath:
 		n.serveCommand(w, r)
 	case r.URL.Path == snapshotOfferPath:
@@ -197,7 +197,7 @@ func (n *Node) checkCertificate(r *http.Request) string {
 		return ""
 	}
 	if r.TLS == nil || len(r.TLS.PeerCertificates) == 0 {
-		return "no certificate of a peer"
+		return "no peer certificate was presented"
 	}
 	if r.URL.Path == rafthttp.ProbingPrefix {
 		return "" // says nothing and learns nothing
@@ -213,7 +213,7 @@ func (n *Node) checkCertificate(r *http.Request) string {
 		member, known := n.conf.members.Members[from]
 		n.mu.Unlock()
 		if !known {
-			return fmt.Sprintf("member %016x is not known here", from)
+			return fmt.Sprintf("member %016x is unknown to this node", from)
 		}
 		name = member.ID
 	}
@@ -225,16 +225,16 @@ func misnamed(certificate *x509.Certificate, node string) string {
 	if node != "" && certificate.VerifyHostname(node) == nil {
 		return ""
 	}
-	return fmt.Sprintf("the peer is to be %q, but its certificate names %s", node, strings.Join(certificate.DNSNames, ", "))
+	return fmt.Sprintf("expected peer %q, but its certificate names %s", node, strings.Join(certificate.DNSNames, ", "))
 }
 
 func readJSON(w http.ResponseWriter, r *http.Request, into interface{}) bool {
 	if r.Method != "POST" {
-		http.Error(w, "POST only", http.StatusMethodNotAllowed)
+		http.Error(w, "only POST is allowed", http.StatusMethodNotAllowed)
 		return false
 	}
 	if err := json.NewDecoder(io.LimitReader(r.Body, maxQuestion)).Decode(into); err != nil {
-		http.Error(w, "not the expected JSON: "+err.Error(), http.StatusBadRequest)
+		http.Error(w, "invalid JSON request: "+err.Error(), http.StatusBadRequest)
 		return false
 	}
 	return true
@@ -274,7 +274,7 @@ func (n *Node) post(node, address, path string, what, into interface{}, patience
 		return &refusal{strings.TrimSpace(string(words))}
 	}
 	if err := json.Unmarshal(words, into); err != nil {
-		return &refusal{"it answers with something that is not this protocol"}
+		return &refusal{"its response does not follow the raft peer protocol"}
 	}
 	return nil
 }
@@ -309,16 +309,17 @@ func (n *Node) serveHello(w http.ResponseWriter, r *http.Request) {
 func misfit(mine, other *hello) string {
 	switch {
 	case other.Protocol != mine.Protocol:
-		return fmt.Sprintf("it speaks version %d of the protocol between peers, %s speaks %d: run the same program on all nodes",
+		return fmt.Sprintf("it uses version %d of the peer protocol, but %s uses version %d: run the same version of kvhost "+
+			"on all nodes",
 			other.Protocol, mine.NodeID, mine.Protocol)
 	case other.ClusterID != mine.ClusterID:
-		return fmt.Sprintf("it belongs to cluster %q, %s belongs to cluster %q: correct cluster_id, or the address",
+		return fmt.Sprintf("it belongs to cluster %q, but %s belongs to cluster %q: correct cluster_id or the address",
 			other.ClusterID, mine.NodeID, mine.ClusterID)
 	case other.NodeID == mine.NodeID && other.Birth != mine.Birth:
-		return fmt.Sprintf("two nodes call themselves %q: give one of them another [node] id", mine.NodeID)
+		return fmt.Sprintf("two nodes have the id %q: give one of them a different [node] id", mine.NodeID)
 	case other.Formation != "" && mine.Formation != "" && other.Formation != mine.Formation:
-		return fmt.Sprintf("it belongs to another formation of cluster %q (%s) than %s (%s): one of them must be emptied and "+
-			"added to the other's cluster", mine.ClusterID, other.Formation, mine.NodeID, mine.Formation)
+		return fmt.Sprintf("it belongs to a different incarnation of cluster %q (%s) than %s (%s): empty the data directory "+
+			"of one node and add it to the other's cluster", mine.ClusterID, other.Formation, mine.NodeID, mine.Formation)
 	}
 	return ""
 }
@@ -380,9 +381,10 @@ func (n *Node) lookAt(address, node string) {
 	view := &peerView{node: node, at: time.Now(), rtt: time.Since(begun)}
 	switch refused := (*refusal)(nil); {
 	case errors.As(err, &refused):
-		view.problem = fmt.Sprintf("peer %s at %s refuses this node: %s", node, address, refused.words)
+		view.problem = fmt.Sprintf("peer %s at %s refused this node: %s", node, address, refused.words)
 	case err != nil && strings.Contains(err.Error(), "malformed HTTP"):
-		view.problem = fmt.Sprintf("peer %s at %s answers, but not as a peer: does it run another strategy than raft? (%v)", node,
+		view.problem = fmt.Sprintf("peer %s at %s does not speak the raft peer protocol; check that it uses the raft "+
+			"strategy (%v)", node,
 			address, err)
 	case err != nil:
 		view.problem = fmt.Sprintf("peer %s at %s cannot be reached: %v", node, address, err)
@@ -390,9 +392,10 @@ func (n *Node) lookAt(address, node string) {
 		if why := misfit(&mine, &other); why != "" {
 			view.problem = fmt.Sprintf("peer %s at %s: %s", node, address, why)
 		} else if other.NodeID == mine.NodeID {
-			view.problem = fmt.Sprintf("the address %s of peer %s is this node's own", address, node)
+			view.problem = fmt.Sprintf("the address %s of peer %s is this node's own address", address, node)
 		} else if other.NodeID != node {
-			view.problem = fmt.Sprintf("the node at %s calls itself %q, peers calls it %q: correct the id or the address", address,
+			view.problem = fmt.Sprintf("the node at %s has the id %q, but the peers option lists it as %q: correct the id or "+
+				"the address", address,
 				other.NodeID, node)
 		} else {
 			view.hello = &other
@@ -406,6 +409,6 @@ func (n *Node) lookAt(address, node string) {
 		n.host.Log(LogWarning, view.problem)
 	}
 	if view.problem == "" && before != nil && before.problem != "" {
-		n.host.Log(LogInfo, fmt.Sprintf("peer %s at %s answers", node, address))
+		n.host.Log(LogInfo, fmt.Sprintf("peer %s at %s is reachable", node, address))
 	}
 }

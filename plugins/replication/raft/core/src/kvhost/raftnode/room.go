@@ -52,14 +52,15 @@ func (n *Node) waitForRoom(r *runningRaft) bool {
 func (n *Node) mayNotWrite(r *runningRaft) string {
 	if time.Since(r.roomSeen) >= roomLook {
 		if !n.hasRoom(leastRoom) {
-			return fmt.Sprintf("the disk of %s has less than %d MiB free: this node takes no part until it has more", n.config.dir(),
+			return fmt.Sprintf("the disk of %s has less than %d MiB free: this node will not participate in the cluster "+
+				"until more space is free", n.config.dir(),
 				leastRoom>>20)
 		}
 		r.roomSeen = time.Now()
 	}
 	err := r.log.Provide()
 	if errors.Is(err, raftlog.ErrNoSegment) {
-		return err.Error() + ": this node takes no part until the system has more"
+		return err.Error() + "; this node will not participate in the cluster until they are available"
 	}
 	if err != nil {
 		n.host.Fatal(err.Error())
@@ -77,6 +78,6 @@ func (n *Node) isWaiting(what *string, why string) {
 	if isNew && why != "" {
 		n.host.Log(LogError, why)
 	} else if isNew {
-		n.host.Log(LogInfo, "the disk has room again: this node takes part")
+		n.host.Log(LogInfo, "disk space is available again: this node is participating in the cluster")
 	}
 }

@@ -35,14 +35,14 @@ func (s *snapshots) serveOffer(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if err := what.message.Unmarshal(what.Message); err != nil || what.message.Type != raftpb.MsgSnap {
-		http.Error(w, fmt.Sprintf("no message about a snapshot: %v", err), http.StatusBadRequest)
+		http.Error(w, fmt.Sprintf("invalid snapshot message: %v", err), http.StatusBadRequest)
 		return
 	}
 	s.n.mu.Lock()
 	sender, known := s.n.conf.members.Members[what.message.From]
 	s.n.mu.Unlock()
 	if !known || s.n.config.tls() && sender.ID != r.Header.Get("X-Kvhost-Node") {
-		http.Error(w, "the offer is not of the member that it names", http.StatusUnauthorized)
+		http.Error(w, "the snapshot offer was not sent by the member that it names", http.StatusUnauthorized)
 		return
 	}
 	what.sender, what.heard = sender, time.Now()
@@ -81,7 +81,7 @@ func (s *snapshots) serveOffer(w http.ResponseWriter, r *http.Request) {
 
 func (s *snapshots) install(what *incoming) error {
 	if what.Incarnation != s.n.identity.incarnation() {
-		return fmt.Errorf("it is of another formation of the cluster")
+		return fmt.Errorf("it belongs to a different incarnation of the cluster")
 	}
 	if s.r.applier.appliedIndex() < what.message.Snapshot.Metadata.Index {
 		if err := s.fetchAndInstall(what); err != nil {
@@ -136,7 +136,7 @@ func (s *snapshots) fetchAndInstall(what *incoming) error {
 		// The old state goes on, and takes the next snapshot; a host that cannot tell which of the two the
 		// disk has refuses all that follows: that will show at the next start.
 		if s.spoiled++; s.spoiled == mostSpoiled {
-			s.n.host.Fatal(fmt.Sprintf("%d snapshots in a row could not be put in place, the last one at index %d: %v", s.spoiled, meta.Index, err))
+			s.n.host.Fatal(fmt.Sprintf("%d snapshots in a row could not be installed, the last one at index %d: %v", s.spoiled, meta.Index, err))
 		}
 	}
 	if err != nil || !done {
@@ -166,7 +166,7 @@ func (s *snapshots) wantedFiles(install uint64, manifest []byte) ([]wantedFile, 
 	if text != nil {
 		var wanted []wantedFile
 		if err := json.Unmarshal(text, &wanted); err != nil {
-			return nil, fmt.Errorf("the list of wanted files: %v", err)
+			return nil, fmt.Errorf("cannot decode the list of files to fetch: %v", err)
 		}
 		return wanted, nil
 	}
@@ -174,7 +174,7 @@ func (s *snapshots) wantedFiles(install uint64, manifest []byte) ([]wantedFile, 
 		Files []wantedFile `json:"files"`
 	}
 	if err := json.Unmarshal(manifest, &list); err != nil {
-		return nil, fmt.Errorf("the checkpoint's manifest is no JSON object with \"files\": %v", err)
+		return nil, fmt.Errorf("the checkpoint's manifest is not a JSON object with \"files\": %v", err)
 	}
 	return list.Files, nil
 }
@@ -185,7 +185,7 @@ func (s *snapshots) fetchFile(what *incoming, install uint64, file string, offse
 		if retry > 0 {
 			select {
 			case <-what.life.Done():
-				return offset, fmt.Errorf("it was given up")
+				return offset, fmt.Errorf("the transfer was cancelled")
 			case <-time.After(200 * time.Millisecond):
 			}
 		}
@@ -228,13 +228,13 @@ func (s *snapshots) fetchFrom(what *incoming, install uint64, file string, offse
 			return offset, false, nil
 		}
 		if size > pieceBytes {
-			return offset, false, fmt.Errorf("a piece claims %d bytes, at most %d are possible", size, pieceBytes)
+			return offset, false, fmt.Errorf("a chunk has a length of %d bytes, but the maximum is %d", size, pieceBytes)
 		}
 		if _, err := io.ReadFull(reply.Body, buffer[:size]); err != nil {
 			return offset, false, err
 		}
 		if sum := crc32.Checksum(buffer[:size], pieceCRC); sum != binary.LittleEndian.Uint32(head[4:]) {
-			return offset, false, fmt.Errorf("the piece at byte %d arrived with checksum %08x", offset, sum)
+			return offset, false, fmt.Errorf("the chunk at byte %d has the wrong checksum %08x", offset, sum)
 		}
 		silence.Stop() // the disk is given its time
 		if err := s.n.host.InstallWrite(install, file, offset, buffer[:size]); err != nil {

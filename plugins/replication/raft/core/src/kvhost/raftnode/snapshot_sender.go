@@ -50,7 +50,7 @@ func (s *snapshots) send(m raftpb.Message) {
 
 func (s *snapshots) offer(m raftpb.Message) error {
 	if !s.n.host.CanCheckpoint() {
-		return fmt.Errorf("the state machine offers no checkpoints")
+		return fmt.Errorf("the state machine does not support checkpoints")
 	}
 	id, at, manifest, err := s.n.host.CheckpointOpen()
 	if err != nil {
@@ -66,7 +66,7 @@ func (s *snapshots) offer(m raftpb.Message) error {
 	t.checkpoint, t.index, t.used = id, at.Index, time.Now()
 	s.mu.Unlock()
 	if at.Incarnation != s.n.identity.incarnation() {
-		return fmt.Errorf("the state is of another incarnation")
+		return fmt.Errorf("the checkpoint belongs to a different incarnation of the cluster")
 	}
 	term, err := s.r.log.Term(at.Index)
 	if err != nil {
@@ -78,7 +78,7 @@ func (s *snapshots) offer(m raftpb.Message) error {
 	}
 	member, known := conf.members.Members[m.To]
 	if !known {
-		return fmt.Errorf("the state has not come to its joining yet")
+		return fmt.Errorf("the snapshot predates the receiving node's membership")
 	}
 	m.Snapshot = raftpb.Snapshot{Metadata: raftpb.SnapshotMetadata{Index: at.Index, Term: term, ConfState: conf.conf}}
 	text, err := m.Marshal()
@@ -108,7 +108,7 @@ func (s *snapshots) configurationAt(index uint64) (conf configuration, err error
 
 // present says what is on offer until the receiver takes it, or needs it no more.
 func (s *snapshots) present(to uint64, member Member, index uint64, what offer) error {
-	s.n.host.Log(LogInfo, fmt.Sprintf("offers a snapshot at index %d to %s", index, member.ID))
+	s.n.host.Log(LogInfo, fmt.Sprintf("offering a snapshot at index %d to %s", index, member.ID))
 	for begun := time.Now(); ; {
 		var taken struct{}
 		err := s.n.post(member.ID, s.n.addressOf(member), snapshotOfferPath, what, &taken, helloPatience)
@@ -116,7 +116,7 @@ func (s *snapshots) present(to uint64, member Member, index uint64, what offer) 
 			return err
 		}
 		if !s.isWanted(to) {
-			return fmt.Errorf("it is needed no more")
+			return fmt.Errorf("the snapshot is no longer needed")
 		}
 		select {
 		case <-s.n.stopc:
@@ -228,7 +228,7 @@ func (s *snapshots) finish(to uint64, ok bool, why string) {
 	status := raft.SnapshotFinish
 	if !ok {
 		status = raft.SnapshotFailure
-		s.n.host.Log(LogWarning, fmt.Sprintf("the snapshot for member %016x failed: %s", to, why))
+		s.n.host.Log(LogWarning, fmt.Sprintf("sending a snapshot to member %016x failed: %s", to, why))
 	} else {
 		s.n.mu.Lock()
 		s.n.sent++
@@ -269,7 +269,7 @@ func (s *snapshots) tick() {
 	s.mu.Unlock()
 	for _, to := range gone {
 		to := to
-		s.n.goRun("snapshot", func() { s.finish(to, false, "it gave no sign for "+transferPatience.String()) })
+		s.n.goRun("snapshot", func() { s.finish(to, false, "the receiver was silent for "+transferPatience.String()) })
 	}
 }
 
@@ -296,7 +296,7 @@ func (s *snapshots) find(r *http.Request) (*transfer, error) {
 			return t, nil
 		}
 	}
-	return nil, fmt.Errorf("no transfer %d is under way", id)
+	return nil, fmt.Errorf("transfer %d is not in progress", id)
 }
 
 // serveFile answers with pieces from an offset on: length, checksum, bytes; a length of 0 ends the file.
@@ -344,7 +344,7 @@ func (s *snapshots) readPiece(t *transfer, file string, offset uint64, buffer []
 	t.readMu.Lock()
 	defer t.readMu.Unlock()
 	if t.isClosed {
-		return 0, fmt.Errorf("the transfer was given up")
+		return 0, fmt.Errorf("the transfer was cancelled")
 	}
 	s.markUsed(t)
 	return s.n.host.CheckpointRead(t.checkpoint, file, offset, buffer)

@@ -179,11 +179,11 @@ func TestAMemberSpeaksForItselfAlone(t *testing.T) {
 		body               []byte
 		words              string
 	}{
-		{"POST", "/raft", node3, message(id["node2"]), "says to be from " + raftIDText(id["node2"])},
+		{"POST", "/raft", node3, message(id["node2"]), "claims to be from " + raftIDText(id["node2"])},
 		{"POST", "/raft", node2, message(id["node2"]), "its certificate names node3"},
-		{"POST", "/raft", "", message(id["node2"]), "names no member"},
-		{"POST", "/raft", "77", message(id["node2"]), "is not known here"},
-		{"GET", "/raft/stream/message/" + node2, node3, nil, "asks for the messages to " + node2},
+		{"POST", "/raft", "", message(id["node2"]), "is not a valid member id"},
+		{"POST", "/raft", "77", message(id["node2"]), "is unknown to this node"},
+		{"GET", "/raft/stream/message/" + node2, node3, nil, "requested messages that are addressed to " + node2},
 		{"GET", "/raft/stream/message/" + node2, node2, nil, "its certificate names node3"},
 	} {
 		code, words := ask(forged.method, forged.path, forged.from, forged.body)
