@@ -36,17 +36,18 @@ static int32_t create(const kvh_host* host, const kvh_config* config, void** sel
                       kvh_error* error) {
   const kvh_bytes runs = BYTES("runs");
   const kvh_bytes merge = BYTES("merge");
-  const kvh_bytes too_many = BYTES("must not be above runs + 1");
+  const kvh_bytes too_many = BYTES("must not exceed runs + 1");
   const int64_t wanted_runs = option(config, runs);
   const int64_t wanted_merge = option(config, merge);
   flat* made = NULL;
   (void)host;
   if (wanted_merge > wanted_runs + 1) {
     config->fail(config->self, merge, too_many);
-    return fail(error, KVH_CONFIG_ERROR, "merge must not be above runs + 1");
+    return fail(error, KVH_CONFIG_ERROR, "merge must not exceed runs + 1");
   }
   made = malloc(sizeof(*made));
-  if (made == NULL) return fail(error, KVH_OUT_OF_MEMORY, "no memory for the policy");
+  if (made == NULL)
+    return fail(error, KVH_OUT_OF_MEMORY, "out of memory while creating the policy");
   made->runs = (uint64_t)wanted_runs;
   made->merge = (uint64_t)wanted_merge;
   *self = made;
@@ -88,11 +89,12 @@ static int32_t plan(void* self, const kvh_tree* tree, const kvh_event* events, u
   if (tree->run_count <= policy->runs) return KVH_OK;
   for (uint64_t r = 0; r < policy->merge; ++r) files += run_at(tree, r)->file_count;
   ids = malloc(files * sizeof(*ids));
-  if (ids == NULL) return fail(error, KVH_OUT_OF_MEMORY, "no memory for the list of files");
+  if (ids == NULL)
+    return fail(error, KVH_OUT_OF_MEMORY, "out of memory while listing the input files");
   job.inputs = ids;
   job.input_count = collect(tree, policy->merge, ids);
   job.target_level = run_at(tree, policy->merge - 1)->level;
-  snprintf(reason, sizeof(reason), "%llu runs, at most %llu are left alone",
+  snprintf(reason, sizeof(reason), "%llu runs exceed the limit of %llu",
            (unsigned long long)tree->run_count, (unsigned long long)policy->runs);
   job.reason = (kvh_bytes){reason, strlen(reason)};
   if (job.input_count != 0) jobs.fn(jobs.ctx, &job);
@@ -110,7 +112,7 @@ static const kvh_option options[] = {
      .default_value = BYTES("8"),
      .min = BYTES("1"),
      .max = BYTES("1000"),
-     .doc = BYTES("so many sorted runs are left alone")},
+     .doc = BYTES("the number of sorted runs allowed before a merge starts")},
     {.size = sizeof(kvh_option),
      .type = KVH_OPTION_INTEGER,
      .path = BYTES("merge"),
@@ -118,14 +120,14 @@ static const kvh_option options[] = {
      .default_value = BYTES("4"),
      .min = BYTES("2"),
      .max = BYTES("1001"),
-     .doc = BYTES("so many of the youngest runs become one")},
+     .doc = BYTES("the number of newest runs to merge into one")},
 };
 
 static const kvh_component components[] = {{
     .size = sizeof(kvh_component),
     .kind = BYTES(KVH_KIND_COMPACTION),
     .name = BYTES("flat"),
-    .doc = BYTES("merges the youngest runs, without levels"),
+    .doc = BYTES("merges the newest runs, without using levels"),
     .options = options,
     .option_count = sizeof(options) / sizeof(options[0]),
     .option_stride = sizeof(kvh_option),

@@ -22,7 +22,7 @@ KVHOST_TEST(the_youngest_runs_become_one) {
   const auto plan = policy.plan(tree);
   KVHOST_CHECK(plan->jobs.size() == 1);
   KVHOST_CHECK(plan->jobs.at(0).inputs.size() == 2);
-  KVHOST_CHECK(plan->jobs.at(0).reason == "4 runs, at most 3 are left alone");
+  KVHOST_CHECK(plan->jobs.at(0).reason == "4 runs exceed the limit of 3");
   KVHOST_CHECK(tree.apply(plan->jobs.at(0)).is_ok());
   KVHOST_CHECK(tree.runs.size() == 3);
 }
@@ -40,7 +40,7 @@ KVHOST_TEST(options_that_contradict_each_other_are_told) {
   FakeHost host;
   const auto made = make(host, {{"runs", "2"}, {"merge", "4"}});
   KVHOST_CHECK(!made);
-  KVHOST_CHECK(made.error().message() == "merge: must not be above runs + 1");
+  KVHOST_CHECK(made.error().message() == "merge: must not exceed runs + 1");
 }
 
 KVHOST_TEST_MAIN()

@@ -58,15 +58,15 @@ std::optional<sockaddr_in> parse_address(const std::string& text) {
 class Statsd final : public kvhost::Exporter {
  public:
   static constexpr auto kOptions = kvhost::options(
-      kvhost::address("server", "127.0.0.1:8125").doc("where the statsd server listens"),
-      kvhost::duration("interval", "10s").min("100ms").doc("between two pushes"));
+      kvhost::address("server", "127.0.0.1:8125").doc("the address of the statsd server"),
+      kvhost::duration("interval", "10s").min("100ms").doc("the time between pushes"));
 
   static kvhost::Result<std::unique_ptr<Statsd>> create(kvhost::Context& context,
                                                         const kvhost::Config& config) {
     const auto server = parse_address(config.string("server"));
     if (!server) return config.fail("server", "expected an IPv4 address and a port");
     if (!context.timer()) {
-      return kvhost::Status(kvhost::StatusCode::NOT_SUPPORTED, "the host has no timer");
+      return kvhost::Status(kvhost::StatusCode::NOT_SUPPORTED, "the host provides no timer");
     }
     return std::make_unique<Statsd>(context.timer(), *server, config.duration("interval"));
   }
@@ -77,7 +77,7 @@ class Statsd final : public kvhost::Exporter {
   kvhost::Status start() override {
     socket_ = ::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (socket_ >= 0) return {};
-    return {kvhost::StatusCode::IO_ERROR, "no UDP socket could be opened"};
+    return {kvhost::StatusCode::IO_ERROR, "cannot open a UDP socket"};
   }
   kvhost::Status attach(kvhost::Registry registry) override {
     const std::lock_guard lock(mutex_);

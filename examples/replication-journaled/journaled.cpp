@@ -112,17 +112,18 @@ kvh_ordered_batch to_batch(std::string_view payload) {
 
 class Journaled final : public kvhost::Replication {
  public:
-  static constexpr auto kOptions =
-      kvhost::options(kvhost::integer("max_waiting", 10000)
-                          .min(1)
-                          .max(1000000)
-                          .unit("proposals")
-                          .doc("more than these waiting are refused as overloaded"));
+  static constexpr auto kOptions = kvhost::options(
+      kvhost::integer("max_waiting", 10000)
+          .min(1)
+          .max(1000000)
+          .unit("proposals")
+          .doc("the maximum number of waiting proposals; more are refused as overloaded"));
 
   static kvhost::Result<std::unique_ptr<Journaled>> create(kvhost::Context& context,
                                                            const kvhost::Config& config) {
     const Journal journal(context.service<kvh_journal>(KVH_SERVICE_JOURNAL));
-    if (!journal.is_there()) return Status(StatusCode::NOT_SUPPORTED, "the host has no journal");
+    if (!journal.is_there())
+      return Status(StatusCode::NOT_SUPPORTED, "the host provides no journal");
     return std::make_unique<Journaled>(journal,
                                        static_cast<std::size_t>(config.integer("max_waiting")));
   }
@@ -280,4 +281,5 @@ class Journaled final : public kvhost::Replication {
 }  // namespace
 
 KVHOST_PLUGIN("org.example.journaled", "1.0.0",
-              kvhost::replication<Journaled>("journaled", "one node with a log of its own"));
+              kvhost::replication<Journaled>("journaled",
+                                             "a single-node strategy that keeps its own log"));

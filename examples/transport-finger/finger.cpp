@@ -48,9 +48,12 @@ struct Client {
 
 class Finger final : public kvhost::Transport {
  public:
-  static constexpr auto kOptions = kvhost::options(
-      kvhost::address("listen", "127.0.0.1:7979").doc("where clients connect"),
-      kvhost::integer("max_clients", 256).min(1).max(10000).doc("more are turned away"));
+  static constexpr auto kOptions =
+      kvhost::options(kvhost::address("listen", "127.0.0.1:7979").doc("the address to listen on"),
+                      kvhost::integer("max_clients", 256)
+                          .min(1)
+                          .max(10000)
+                          .doc("the maximum number of client connections"));
 
   static kvhost::Result<std::unique_ptr<Finger>> create(kvhost::Context& context,
                                                         const kvhost::Config& config) {
@@ -241,5 +244,5 @@ class Finger final : public kvhost::Transport {
 }  // namespace
 
 KVHOST_PLUGIN("org.example.finger", "1.0.0",
-              kvhost::transport<Finger>("finger",
-                                        "a key per connection, as finger asks for users"));
+              kvhost::transport<Finger>(
+                  "finger", "returns one key per connection, like the finger protocol"));
