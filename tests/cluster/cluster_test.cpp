@@ -98,7 +98,7 @@ TEST_CASE("cluster: a node that lost its data is refused until it is replaced") 
   cluster.kill("node3");
   cluster.wipe("node3");
   cluster.start("node3");
-  CHECK(cluster.logs("node3", "comes with another data directory"));
+  CHECK(cluster.logs("node3", "has a different data directory"));
   const std::string address =
       R"({"id":"node3","address":")" + cluster.peer_address("node3") + "\"}";
   CHECK_THAT(cluster.command("node1", "remove", R"({"id":"node3"})"), Contains("{}"));
@@ -153,14 +153,14 @@ TEST_CASE("cluster: the last one is promoted by force") {
   cluster.kill("node1");
   cluster.kill("node3");
   CHECK_THAT(cluster.command("node2", "promote", R"({"node":"node2","force":true})"),
-             Contains("what only the lost nodes had is lost"));
+             Contains("writes that only the lost nodes had are lost"));
   cluster.wipe("node3");
   cluster.start("node3");
   CHECK(cluster.takes_writes("node2"));
   CHECK(cluster.get("node3", "k") == "v");
   // A node of the old life is told so.
   cluster.start("node1");
-  CHECK(cluster.logs("node1", "different lives of the cluster"));
+  CHECK(cluster.logs("node1", "different incarnations of the cluster"));
 }
 
 TEST_CASE("cluster: a paused leader serves nothing stale after a promotion") {

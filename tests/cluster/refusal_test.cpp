@@ -50,7 +50,7 @@ TEST_CASE("refusal: a node that is to be brought into a cluster forms none, whoe
   cluster.write_config("node1", "bootstrap = \"existing\"\n");
   cluster.start("node1");
   CHECK_THAT(cluster.status("node1"),
-             Contains("belongs to no cluster yet: waits for a leader's checkpoint"));
+             Contains("not in a cluster yet: waiting for a checkpoint from a leader"));
 }
 
 TEST_CASE("refusal: another cluster, two nodes with one id") {

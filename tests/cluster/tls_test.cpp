@@ -61,7 +61,7 @@ TEST_CASE("tls: a certificate is good for the node that it names alone") {
   TlsCluster tls;
   tls.issue_for_node3(tls.authority, "node7");
   const std::string words =
-      "the peer says it is \"node3\", but its certificate names CN=node7, DNS:node7";
+      "the peer claims to be \"node3\", but its certificate names CN=node7, DNS:node7";
   CHECK(tls.cluster.logs("node1", words));
   CHECK(tls.cluster.logs("node3", words));
   tls.check_without_node3();
@@ -72,8 +72,8 @@ TEST_CASE("tls: a node without TLS and nodes with it tell each other") {
   tls.cluster.kill("node3");
   tls.cluster.write_config("node3");
   tls.cluster.start("node3");
-  CHECK(tls.cluster.logs("node1", "the peer does not speak TLS"));
-  CHECK(tls.cluster.logs("node3", "the peer speaks TLS, this node does not: see tls_ca"));
+  CHECK(tls.cluster.logs("node1", "the peer does not use TLS"));
+  CHECK(tls.cluster.logs("node3", "the peer uses TLS, but this node does not; set tls_ca"));
   tls.check_without_node3();
 }
 

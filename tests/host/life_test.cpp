@@ -203,7 +203,7 @@ TEST_CASE("a second SIGTERM ends the node at once") {
   node.send(SIGTERM);
   const auto end = node.wait();
   CHECK(end.exit_code == 0);
-  CHECK(says(end.err, "a second signal came"));
+  CHECK(says(end.err, "received a second signal"));
   CHECK(Clock::now() - begin < std::chrono::seconds(10));
 }
 
@@ -215,10 +215,11 @@ TEST_CASE("SIGHUP takes over what is reloadable and names what is not") {
   folder.write_tiny("", "fanout = 9\ntarget = \"2MiB\"", "",
                     "log_level = \"debug\"\nid = \"other\"");
   node.send(SIGHUP);
-  REQUIRE(node.prints("needs a restart"));
+  REQUIRE(node.prints("only after a restart"));
   CHECK(says(node.err(), "tiny: fanout is 9"));
   CHECK(says(node.err(), "reloaded: [node] log_level, [compaction.options] (\"tiny\") fanout"));
-  CHECK(says(node.err(), "needs a restart: [node] id, [compaction.options] (\"tiny\") target"));
+  CHECK(
+      says(node.err(), "only after a restart: [node] id, [compaction.options] (\"tiny\") target"));
   node.send(SIGTERM);
   CHECK(node.wait().exit_code == 0);
 }

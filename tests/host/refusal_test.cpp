@@ -46,7 +46,7 @@ TEST_CASE("all mistakes of a configuration are told, and nothing is opened") {
   CHECK(says(text, "fannout: unknown key. Did you mean fanout?"));
   CHECK(says(text, "[transport.options] (\"tiny-line\") listen: expected an address"));
   CHECK(says(text, "[colours]: unknown section"));
-  CHECK(says(text, "5 mistakes in the configuration; nothing was opened"));
+  CHECK(says(text, "5 errors in the configuration; the node was not started"));
   CHECK_FALSE(std::filesystem::exists(folder.path() + "/data"));
 }
 
@@ -58,12 +58,12 @@ TEST_CASE("a check finds what only a component can say of its options") {
       "level_base = \"2MiB\"\ntarget_file = \"4MiB\"\n");
   const auto text = refusal(folder, 78, {"--check-config"});
   CHECK(says(text, "node.toml:9:"));
-  CHECK(says(text, "target_file: must not be above level_base"));
+  CHECK(says(text, "target_file: must not exceed level_base"));
   CHECK_FALSE(std::filesystem::exists(folder.path() + "/data"));
   const auto told =
       NodeProcess(folder.path(), {"config", "check", "node.toml"}, {}, "kvctl").wait();
   CHECK(told.exit_code == 1);
-  CHECK(says(told.err, "target_file: must not be above level_base"));
+  CHECK(says(told.err, "target_file: must not exceed level_base"));
 }
 
 TEST_CASE("checkpoints do not go among the database's own files") {
@@ -72,7 +72,7 @@ TEST_CASE("checkpoints do not go among the database's own files") {
   for (const char* const wrong : {"data", "data/journals/mine"}) {
     const auto text =
         refusal(folder, 78, {"--check-config", "--set", std::string("node.backup_dir=") + wrong});
-    CHECK(says(text, "is the database's own folder"));
+    CHECK(says(text, "is the database's own directory"));
   }
 }
 
@@ -82,7 +82,7 @@ TEST_CASE("two that listen on one address are told of each other") {
   const auto text = refusal(folder, 78,
                             {"--check-config", "--set", "metrics.listen=127.0.0.1:8080", "--set",
                              "transport.http.listen=127.0.0.1:8080"});
-  CHECK(says(text, "127.0.0.1:8080 is the address of [transport.options] (\"http\"), too"));
+  CHECK(says(text, "127.0.0.1:8080 is already used by [transport.options] (\"http\")."));
   // An address that is a default is told where its plugin is named.
   folder.write("[[transport]]\nplugin = \"http\"\n\n[[transport]]\nplugin = \"http\"\n");
   CHECK(says(refusal(folder, 78, {"--check-config"}), "node.toml:5:"));
@@ -94,7 +94,7 @@ TEST_CASE("what is no TOML, and what is no file") {
   CHECK(says(refusal(folder, 78), "node.toml:1:"));
   const auto missing = run_kvhost(folder.path(), {"--config", "nothing.toml"});
   CHECK(missing.exit_code == 78);
-  CHECK(says(missing.err, "nothing.toml: the configuration file cannot be opened"));
+  CHECK(says(missing.err, "nothing.toml: cannot open the configuration file"));
 }
 
 TEST_CASE("an address that this machine does not have is the configuration's mistake") {
@@ -149,7 +149,7 @@ TEST_CASE("a plugin that throws in create costs words, not a crash") {
   CHECK(says(text, "the cat sat on the keyboard"));
   CHECK(says(text, "node.toml:8:10"));
   folder.write_policy("silent", "faulty");
-  CHECK(says(refusal(folder, 78), "without a word of why"));
+  CHECK(says(refusal(folder, 78), "without an error message"));
   CHECK_FALSE(std::filesystem::exists(folder.path() + "/data/CURRENT"));
 }
 
@@ -227,7 +227,7 @@ TEST_CASE("a taken port exits with 69") {
   folder.write_tiny("", "", "listen = \"" + listen + "\"");
   const auto text = refusal(folder, 69);
   CHECK(says(text, "cannot listen on " + listen));
-  CHECK(says(text, "port 0 picks a free one"));
+  CHECK(says(text, "port 0 picks a free port"));
   close(taken);
 }
 
@@ -275,7 +275,7 @@ TEST_CASE("the flags --check-config --list-plugins and --version open nothing") 
   folder.write_tiny();
   const auto checked = run_kvhost(folder.path(), {"--check-config", "--config", "node.toml"});
   CHECK(checked.exit_code == 0);
-  CHECK(checked.out == "node.toml: no mistakes\n");
+  CHECK(checked.out == "node.toml: no errors\n");
   const auto listed =
       run_kvhost(folder.path(), {"--list-plugins", "--json", "--config", "node.toml"});
   CHECK(listed.exit_code == 0);

@@ -80,7 +80,7 @@ TEST_CASE("throws: a component that throws while it is made or started ends the 
     CHECK(says(TrappedNode(kind, "create").refusal(78), "create threw: the cat sat on create"));
     CHECK(says(TrappedNode(kind, "start").refusal(70), "start threw: the cat sat on start"));
   }
-  CHECK(says(TrappedNode("transport", "start:odd").refusal(70), "no std::exception"));
+  CHECK(says(TrappedNode("transport", "start:odd").refusal(70), "not a std::exception"));
   for (const char* kind : {"replication", "metrics"}) {
     INFO(kind);
     CHECK(says(TrappedNode(kind, "attach").refusal(70), "attach threw: the cat sat on attach"));
@@ -90,7 +90,8 @@ TEST_CASE("throws: a component that throws while it is made or started ends the 
 TEST_CASE("throws: a create that makes nothing and says ok is refused") {
   for (const char* kind : kKinds) {
     INFO(kind);
-    CHECK(says(TrappedNode(kind, "nothing").refusal(78), "create made nothing"));
+    CHECK(says(TrappedNode(kind, "nothing").refusal(78),
+               "create returned neither an instance nor an error"));
   }
 }
 
@@ -98,11 +99,12 @@ TEST_CASE("throws: a component that throws while it ends is told of, and the nod
   for (const char* kind : kKinds) {
     INFO(kind);
     CHECK(says(TrappedNode(kind, "stop").life(), "stop threw: the cat sat on stop"));
-    CHECK(says(TrappedNode(kind, "stop:odd").life(), "threw something that is no std"));
+    CHECK(says(TrappedNode(kind, "stop:odd").life(), "threw an exception that is not a std"));
   }
   CHECK(says(TrappedNode("transport", "drain").life(), "drain threw: the cat sat on drain"));
   // It had told its end before it threw.
-  CHECK(says(TrappedNode("transport", "drained").life(), "trap-line: ended a call that was over"));
+  CHECK(says(TrappedNode("transport", "drained").life(),
+             "trap-line: completed a call twice, or after it had stopped"));
 }
 
 TEST_CASE("throws: a reload that throws changes nothing") {
@@ -157,7 +159,7 @@ TEST_CASE("throws: a strategy that throws refuses its clients with words") {
   // It had ended the call before it threw: the first end counts, and the second is told of.
   const auto twice = answer("proposed", {"put", "k", "v"});
   CHECK(says(twice, "it orders nothing"));
-  CHECK(says(twice, "trap-queue: ended a call"));
+  CHECK(says(twice, "trap-queue: completed a call twice"));
 }
 
 }  // namespace

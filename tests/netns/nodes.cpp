@@ -122,12 +122,13 @@ std::string Nodes::replace(int node) {
       std::this_thread::sleep_for(milliseconds(200));
     }
   };
-  std::string problem = insist("remove", id + "}", {"{", "no such member", "is no member"});
+  std::string problem =
+      insist("remove", id + "}", {"{", "the node is not a member", "is not a member"});
   if (!problem.empty()) return problem;
   if (strategy_ == "raft") configure(node, "bootstrap = \"existing\"\n");
   start(node);
   problem = insist("add", id + ",\"address\":\"" + network_.address(node) + ":7400\"}",
-                   {"{", "is a member already"});
+                   {"{", "is already a member"});
   // Until it votes, another disk that is lost would take the majority with it, for good.
   while (problem.empty() && strategy_ == "raft" && !votes(node)) {
     if (std::chrono::steady_clock::now() > end) problem = name(node) + " stays a learner";

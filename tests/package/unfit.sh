@@ -16,23 +16,23 @@ expect() {
   echo "$1: found by $2"
 }
 
-expect STARTS_WHEN_LOADED load 'threads are left'
+expect STARTS_WHEN_LOADED load 'threads are still running'
 expect READS_IN_ENTRY entry 'system call'
 expect LIES_ABOUT_SIZE table 'size'
-expect BAD_DEFAULT options 'none of the choices'
+expect BAD_DEFAULT options 'not one of the choices'
 expect CRASHES create 'signal'
-expect LEAKS_FILES create 'left open'
-expect SILENT services 'without a word'
+expect LEAKS_FILES create 'is still open'
+expect SILENT services 'without an error message'
 expect TAKES_BUSY legal-jobs 'running job'
-expect PASSES_OLDER legal-jobs 'would pass'
+expect PASSES_OLDER legal-jobs 'would be reordered past'
 expect MOODY same-plan 'for the same tree'
 expect NEVER_RESTS converges 'without a write'
 expect IGNORES_STRIDES newer-tree 'stride'
 
 # A strategy of which each node goes its own way: nodes that do not agree are found.
 source=$(dirname "$source")/unfit_strategy.cpp
-expect LONELY partition 'was acknowledged and is applied 0 times'
-expect HASTY partition 'was refused as not executed, and is applied'
+expect LONELY partition 'was acknowledged but was applied 0 times'
+expect HASTY partition 'was reported as not executed, but was applied'
 source=$3
 
 # Who ends kvctl ends the check that it runs: a plugin that hangs is not left behind.

@@ -304,7 +304,7 @@ TEST_CASE("policies: a policy that hangs in plan() does not delay the end of the
   node.send(SIGTERM);
   const auto end = node.wait();
   CHECK(end.exit_code == 0);
-  CHECK(says(end.err, "has not come back from plan(); it is left behind"));
+  CHECK(says(end.err, "has not returned from plan(); shutting down without waiting for it"));
   CHECK(Clock::now() - begin < std::chrono::seconds(14));
 }
 

@@ -83,8 +83,9 @@ TEST_CASE("raft: the leadership moves on request") {
     cluster.put("node1", "key", name);
   }
   CHECK(says(cluster.command("node1", "promote", "{\"node\":\"node2\"}"),
-             "elects a leader by itself"));
-  CHECK(says(cluster.command("node1", "transfer-leader", "{\"node\":\"node7\"}"), "is no member"));
+             "elects a leader automatically"));
+  CHECK(
+      says(cluster.command("node1", "transfer-leader", "{\"node\":\"node7\"}"), "is not a member"));
   CHECK(cluster.get("node3", "key") == "node2");
 }
 

@@ -63,14 +63,15 @@ TEST_CASE("raft refusal: what is no peer gets an answer in words and harms nobod
              Contains("404"));
   CHECK_THAT(talk(port, "GET / HTTP/1.1\r\nX: " + std::string(1 << 20, 'x') + "\r\n\r\n"),
              Contains("431"));
-  CHECK_THAT(talk(port, post("/kvhost/hello", "{not json")), Contains("not the expected JSON"));
-  CHECK_THAT(talk(port, post("/kvhost/hello", "[1]")), Contains("not the expected JSON"));
-  CHECK_THAT(talk(port, post("/kvhost/adopt", "{}")), Contains("this node is not meant"));
+  CHECK_THAT(talk(port, post("/kvhost/hello", "{not json")), Contains("invalid JSON request"));
+  CHECK_THAT(talk(port, post("/kvhost/hello", "[1]")), Contains("invalid JSON request"));
+  CHECK_THAT(talk(port, post("/kvhost/adopt", "{}")),
+             Contains("the request is addressed to a different node"));
   CHECK_THAT(talk(port, post("/raft", std::string(100, 'x'))), Contains("HTTP/1.1 4"));
   CHECK_THAT(talk(port, hello(99, "test", "node9")),
-             Contains("speaks version 99 of the protocol") && Contains("node1 speaks 1"));
+             Contains("uses version 99 of the peer protocol") && Contains("node1 speaks 1"));
   CHECK_THAT(talk(port, hello(1, "other", "node9")), Contains("belongs to cluster \"other\""));
-  CHECK_THAT(talk(port, hello(1, "test", "node1")), Contains("two nodes call themselves"));
+  CHECK_THAT(talk(port, hello(1, "test", "node1")), Contains("two nodes have the id"));
   for (const auto& name : cluster.names()) CHECK(cluster.takes_writes(name));
 }
 
@@ -108,8 +109,9 @@ TEST_CASE("raft refusal: nodes of another strategy are told apart, on both sides
   text.replace(text.find("bootstrap = \"new\""), 17, "leader = \"node1\"");
   std::ofstream(cluster.config_path("node3")) << text;
   for (const auto& name : cluster.names()) cluster.start(name);
-  CHECK(logs(cluster, "node1", "does it run another strategy than raft?"));
-  CHECK(logs(cluster, "node3", "the peer speaks HTTP, as the strategy raft does"));
+  CHECK(logs(cluster, "node1",
+             "does not speak the raft peer protocol; check that it uses the raft strategy"));
+  CHECK(logs(cluster, "node3", "the peer speaks HTTP, so it may be using raft"));
 }
 #endif
 

@@ -353,9 +353,8 @@ Result<std::unique_ptr<FileLock>> CrashFileSystem::lock(const std::string& path)
   KVHOST_TRY(check_alive(path, "open"));
   if (tree_.locate(path).directory == nullptr) return posix_error(path, "open", ENOENT);
   if (!locks_.insert(path).second) {
-    return Status(StatusCode::LOCKED, path +
-                                          ": held by this process already; stop that one first, "
-                                          "or use another directory");
+    return Status(StatusCode::LOCKED,
+                  path + ": locked by this same process; stop it first, or use another directory");
   }
   if (tree_.find(path) == nullptr) {
     auto node = std::make_shared<Node>();

@@ -192,7 +192,7 @@ TEST_CASE("a strategy is not changed over a log that the tables may lack") {
     NodeProcess refused(folder.directory.path(), {"--config", "node.toml"});
     const auto end = refused.wait();
     CHECK(end.exit_code == 78);
-    CHECK_THAT(end.err, Contains("was not stopped in order under solo") &&
+    CHECK_THAT(end.err, Contains("was not shut down cleanly under solo") &&
                             Contains("start it once with plugin = \"solo\""));
   }
   folder.write(solo("solo"));
@@ -226,7 +226,7 @@ TEST_CASE("a replay that was not waited for does not count") {
   if (!changed.prints("ready\n")) {
     const auto end = changed.wait();
     CHECK(end.exit_code == 78);
-    CHECK_THAT(end.err, Contains("was not stopped in order under " + name));
+    CHECK_THAT(end.err, Contains("was not shut down cleanly under " + name));
     folder.write(section);
     Node node(folder);
     // Whoever can read has a leader.
@@ -261,7 +261,7 @@ TEST_CASE("a strategy that gives up its own log, or takes one, loses nothing eit
     const auto end = refused.wait();
     CHECK(end.exit_code == 78);
     CHECK_THAT(end.err, Contains("\"solo\" keeps no log of its own") &&
-                            Contains("was not stopped in order"));
+                            Contains("was not shut down cleanly"));
   }
   folder.write(solo("solo"));
   {

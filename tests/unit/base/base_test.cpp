@@ -42,7 +42,7 @@ TEST_CASE("a failed assertion names file, line and message and aborts") {
   CHECK(WIFSIGNALED(state));
   CHECK(WTERMSIG(state) == SIGABRT);
   CHECK(text.find("base_test.cpp:") != std::string::npos);
-  CHECK(text.find("sums are right (1 + 1 == 3 does not hold)") != std::string::npos);
+  CHECK(text.find("sums are right (assertion failed: 1 + 1 == 3)") != std::string::npos);
 }
 
 TEST_CASE("the checksum is XXH3 with 64 bits, for ever") {

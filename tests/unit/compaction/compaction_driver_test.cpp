@@ -46,7 +46,7 @@ TEST_CASE("driver: a damaged table is worked around, and level 0 stays short") {
   }
   CHECK(story.level0_runs() <= 10);
   CHECK(story.driver.statistics().jobs_failed == 1);
-  CHECK_THAT(story.logger.text(), Contains("is damaged and left out of compactions"));
+  CHECK_THAT(story.logger.text(), Contains("is corrupt and is excluded from compaction"));
 }
 
 TEST_CASE("driver: a policy that waits for the end of a burst of writes is asked when it comes") {
@@ -207,7 +207,7 @@ TEST_CASE("driver: where level 0 piles up and the policy does nothing, the built
   CHECK(story.level0_runs() < 6);
   CHECK(story.driver.statistics().built_in_rounds > 0);
   CHECK(story.driver.statistics().policy_name == "under test");
-  CHECK_THAT(story.logger.text(), Contains("steps in for this round"));
+  CHECK_THAT(story.logger.text(), Contains("the built-in policy plans this round"));
   story.database.check_visible(kKeys);
 }
 
@@ -225,7 +225,7 @@ TEST_CASE("driver: a policy without an end for a compaction asked for is helped 
   DriverStory story(policy);
   story.flush_some(3);
   REQUIRE(story.driver.compact_range("", "").is_ok());
-  CHECK_THAT(story.logger.text(), Contains("finds no end"));
+  CHECK_THAT(story.logger.text(), Contains("did not finish a manual compaction"));
   CHECK(story.database.versions->current()->runs().size() == 1);
   story.database.check_visible(kKeys);
 }
@@ -311,7 +311,7 @@ TEST_CASE("driver: an input that cannot be read is left out, and writes have not
   CHECK(story.level0_runs() <= 10);
   CHECK(story.database.host.last_failure().is_ok());
   CHECK(story.driver.statistics().excluded_tables == 1);
-  CHECK_THAT(story.logger.text(), Contains(path + " cannot be read and is left out"));
+  CHECK_THAT(story.logger.text(), Contains(path + " cannot be read and is temporarily excluded"));
   const uint64_t number = merged->runs().back()->files()[0]->number();
   const auto removed =
       story.database.versions->log_and_apply([&](const Version&) -> Result<VersionEdit> {

@@ -72,32 +72,36 @@ TEST_CASE("admission: where a new run stands") {
 }
 
 TEST_CASE("admission: newer data never passes older data, nor the other way") {
-  CHECK_THAT(verdict(job(JobType::kMerge, {1}, 3)), Contains("table 1 would pass table 2"));
-  CHECK_THAT(verdict(job(JobType::kMerge, {1, 4, 5}, 2, 7)), Contains("would pass table 2"));
-  CHECK_THAT(verdict(job(JobType::kMerge, {2, 3}, 4)), Contains("would pass"));
-  CHECK_THAT(verdict(job(JobType::kMove, {7}, 0, 9)), Contains("would pass"));
-  CHECK_THAT(verdict(job(JobType::kMerge, {1, 7}, 4, 6)), Contains("would pass"));
+  CHECK_THAT(verdict(job(JobType::kMerge, {1}, 3)),
+             Contains("table 1 would be reordered past table 2"));
+  CHECK_THAT(verdict(job(JobType::kMerge, {1, 4, 5}, 2, 7)),
+             Contains("would be reordered past table 2"));
+  CHECK_THAT(verdict(job(JobType::kMerge, {2, 3}, 4)), Contains("would be reordered past"));
+  CHECK_THAT(verdict(job(JobType::kMove, {7}, 0, 9)), Contains("would be reordered past"));
+  CHECK_THAT(verdict(job(JobType::kMerge, {1, 7}, 4, 6)), Contains("would be reordered past"));
 }
 
 TEST_CASE("admission: outputs must find their run free") {
   CHECK_THAT(verdict(job(JobType::kMerge, {4, 6, 1, 2, 3}, 2, 7)), Contains("table 5"));
   CHECK_THAT(verdict(job(JobType::kMove, {3}, 2, 7)), Contains("table 6"));
-  CHECK_THAT(verdict(job(JobType::kMove, {1, 2}, 0)), Contains("are to be moved into one run"));
-  CHECK_THAT(verdict(job(JobType::kMove, {4}, 2, 7)), Contains("to where they are"));
+  CHECK_THAT(verdict(job(JobType::kMove, {1, 2}, 0)), Contains("cannot be moved into one run"));
+  CHECK_THAT(verdict(job(JobType::kMove, {4}, 2, 7)), Contains("to the run they are already in"));
 }
 
 TEST_CASE("admission: nonsense is told by name") {
   CHECK_THAT(verdict(job(JobType::kMerge, {}, 2)), Contains("no input"));
-  CHECK_THAT(verdict(job(JobType::kMerge, {1, 1}, 2)), Contains("named twice"));
+  CHECK_THAT(verdict(job(JobType::kMerge, {1, 1}, 2)), Contains("listed twice"));
   CHECK_THAT(verdict(job(JobType::kMerge, {42}, 2)), Contains("table 42"));
-  CHECK_THAT(verdict(job(JobType::kMerge, {7}, 64)), Contains("the highest is 63"));
+  CHECK_THAT(verdict(job(JobType::kMerge, {7}, 64)), Contains("the maximum is 63"));
   CHECK_THAT(verdict(job(JobType::kMerge, {7}, 4, 99)), Contains("run 99 is not in the tree"));
   CHECK_THAT(verdict(job(JobType::kMerge, {7}, 3, 6)), Contains("is not in level 3"));
   CHECK_THAT(verdict(job(JobType::kMerge, {7}, 1)),
-             Contains("cannot stand behind run 7 of level 2"));
-  CHECK_THAT(verdict(job(JobType::kRewriteBlobs, {7}, 4)), Contains("no blob segments"));
+             Contains("cannot be placed after run 7 of level 2"));
+  CHECK_THAT(verdict(job(JobType::kRewriteBlobs, {7}, 4)),
+             Contains("does not support rewriting blob segments"));
   CHECK_THAT(verdict(job(static_cast<JobType>(77), {7}, 4)), Contains("unknown type 77"));
-  CHECK_THAT(verdict(job(JobType::kDropOldestLossy, {7}, 4)), Contains("has not allowed"));
+  CHECK_THAT(verdict(job(JobType::kDropOldestLossy, {7}, 4)),
+             Contains("allow_lossy_drop is not enabled"));
   Job clipped = job(JobType::kMerge, {7}, 4, 6);
   clipped.clip_start = "b";
   CHECK_THAT(verdict(clipped), Contains("clip"));

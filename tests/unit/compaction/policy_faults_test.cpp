@@ -52,7 +52,8 @@ TEST_CASE("driver: a policy that rewrites a table for ever, legally, is quaranti
   fill(story, 6);
   REQUIRE(story.driver.wait_until_idle().is_ok());
   CHECK(story.level0_runs() < 4);
-  CHECK_THAT(story.logger.text(), Contains("\"under test\" is quarantined: its jobs make no"));
+  CHECK_THAT(story.logger.text(),
+             Contains("\"under test\" is quarantined: the policy's jobs make no"));
   story.database.check_visible(kKeys);
   story.driver.set_policy(lazy_policy(), "next");
   CHECK(story.driver.statistics().quarantined_policy.empty());
@@ -86,7 +87,7 @@ TEST_CASE("driver: a policy that lets level 0 pile up again and again is quarant
   const CompactionStatistics counted = story.driver.statistics();
   CHECK(counted.policy_faults == 1);
   CHECK(counted.built_in_rounds >= 3);
-  CHECK_THAT(counted.quarantine_reason, Contains("had to step in 3 times in a row"));
+  CHECK_THAT(counted.quarantine_reason, Contains("had to take over 3 times in a row"));
   story.database.check_visible(kKeys);
 }
 

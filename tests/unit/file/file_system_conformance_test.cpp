@@ -228,7 +228,7 @@ TEMPLATE_TEST_CASE("a lock has one holder at a time", "", EVERY_WORLD) {
   REQUIRE_FALSE(second);
   CHECK(second.error().code() == StatusCode::LOCKED);
   CHECK(second.error().message() ==
-        path + ": held by this process already; stop that one first, or use another directory");
+        path + ": locked by this same process; stop it first, or use another directory");
   lock.value().reset();
   CHECK(world.files.lock(path).has_value());
 }

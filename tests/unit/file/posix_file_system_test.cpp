@@ -23,7 +23,9 @@ TEST_CASE("a full disk is told from every other failure") {
   CHECK(posix_error("p", "write", EDQUOT).code() == StatusCode::NO_SPACE);
   CHECK(posix_error("p", "write", EIO).code() == StatusCode::IO_ERROR);
   CHECK(posix_error("/a/b", "fdatasync", EIO).message() ==
-        "/a/b: fdatasync: Input/output error (errno 5)");
+        "/a/b: fdatasync: Input/output error (errno 5); check the disk and the kernel log");
+  CHECK(posix_error("/a/b", "open", ENOENT).message() ==
+        "/a/b: open: No such file or directory (errno 2)");
   // A device that is always full.
   const auto full = posix_file_system().open_positioned("/dev/full");
   REQUIRE(full);
@@ -75,7 +77,7 @@ TEST_CASE("a second process is refused by the lock, and gets it when the first o
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code() == StatusCode::LOCKED);
   CHECK(refused.error().message() ==
-        path + ": held by another process; stop that one first, or use another directory");
+        path + ": locked by another process; stop it first, or use another directory");
   REQUIRE(::write(leave[1], "x", 1) == 1);
   int state = 0;
   ::waitpid(child, &state, 0);

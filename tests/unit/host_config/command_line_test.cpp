@@ -116,7 +116,8 @@ TEST_CASE("usage errors") {
   CHECK(wrong({"--config"}).find("config") != std::string::npos);
   CHECK(wrong({"--set", "memory=5"}).find("section.key=value") != std::string::npos);
   CHECK(wrong({"--json"}).find("--list-plugins") != std::string::npos);
-  CHECK(wrong({"--check-config", "--version"}).find("cannot go together") != std::string::npos);
+  CHECK(wrong({"--check-config", "--version"}).find("cannot be used together") !=
+        std::string::npos);
   CHECK(wrong({"--config", "a", "--config", "b"}).find("config") != std::string::npos);
 }
 

@@ -24,7 +24,7 @@ std::string bug_of(const OptionList<N>& options) {
   const auto schema = schema_of(options);
   REQUIRE_FALSE(schema.has_value());
   CHECK(schema.error().code() == StatusCode::PLUGIN_ERROR);
-  CHECK(schema.error().message().find("bug of the plugin") != std::string::npos);
+  CHECK(schema.error().message().find("bug in the plugin") != std::string::npos);
   return schema.error().message();
 }
 
@@ -38,10 +38,10 @@ TEST_CASE("a declaration that contradicts itself is called a bug") {
   CHECK(says(bug_of(kvhost::options(kvhost::size("a", "1MiB").max("lots"))), "bound \"lots\""));
   CHECK(says(bug_of(kvhost::options(kvhost::string("a").min(1))), "bounds"));
   CHECK(says(bug_of(kvhost::options(kvhost::choice("a", "x", "y", "z"))), "default \"x\""));
-  CHECK(says(bug_of(kvhost::options(kvhost::string("A b"))), "a name has letters"));
+  CHECK(says(bug_of(kvhost::options(kvhost::string("A b"))), "a name may contain only"));
   CHECK(says(bug_of(kvhost::options(kvhost::string("a"), kvhost::boolean("a", true))), "twice"));
   CHECK(says(bug_of(kvhost::options(kvhost::address("a", "nowhere"))), "the port is missing"));
-  CHECK(says(bug_of(kvhost::options(kvhost::Option{})), "a name has letters"));
+  CHECK(says(bug_of(kvhost::options(kvhost::Option{})), "a name may contain only"));
 }
 
 TEST_CASE("an unknown type is refused with its number") {

@@ -26,9 +26,9 @@ TEST_CASE("a size that is none says why") {
   CHECK(parse_size("-1MiB").error().message() == "it does not begin with a number");
   CHECK(parse_size("1.MiB").error().message() == "it does not begin with a number");
   CHECK(parse_size("64").error().message() ==
-        "the unit is missing; units are TiB GiB MiB KiB TB GB MB KB B");
+        "the unit is missing; valid units are TiB GiB MiB KiB TB GB MB KB B");
   CHECK(parse_size("64mb").error().message() ==
-        "\"mb\" is no unit; units are TiB GiB MiB KiB TB GB MB KB B");
+        "\"mb\" is not a valid unit; valid units are TiB GiB MiB KiB TB GB MB KB B");
   CHECK(parse_size("99999999999999999999B").error().message() == "the number is too large");
   CHECK(parse_size("9223372036854775807KiB").error().message() == "the number is too large");
   CHECK(parse_size("8388607.9999999TiB").has_value());
@@ -42,7 +42,8 @@ TEST_CASE("durations are numbers with units") {
   CHECK(parse_duration("5m").value() == int64_t{300} * 1'000'000'000);
   CHECK(parse_duration("2h").value() == int64_t{7200} * 1'000'000'000);
   CHECK(parse_duration("1d").value() == int64_t{86400} * 1'000'000'000);
-  CHECK(parse_duration("5").error().message() == "the unit is missing; units are d h m s ms us ns");
+  CHECK(parse_duration("5").error().message() ==
+        "the unit is missing; valid units are d h m s ms us ns");
 }
 
 TEST_CASE("sizes and durations are written the short way") {
@@ -70,6 +71,16 @@ TEST_CASE("addresses have a host and a port") {
     INFO(text);
     CHECK_FALSE(parse_address(text).has_value());
   }
+}
+
+TEST_CASE("only an address that resembles IPv6 is answered with advice on brackets") {
+  const auto why = [](const char* text) { return parse_address(text).error().message(); };
+  CHECK(why("http://127.0.0.1:80") == "an address is HOST:PORT, not a URL; remove \"http://\"");
+  CHECK(why("tcp://node2") == "an address is HOST:PORT, not a URL; remove \"tcp://\"");
+  CHECK(why("127.0.0.1:80:90") == "it has more than one \":\"");
+  CHECK(why("::1:80") == "an IPv6 address must be in brackets: \"[::1]:PORT\"");
+  CHECK(why("1:2:3:4:5:6:7:8:80") ==
+        "an IPv6 address must be in brackets: \"[1:2:3:4:5:6:7:8]:PORT\"");
 }
 
 TEST_CASE("loopback is this machine alone") {

@@ -82,19 +82,19 @@ TEST_CASE("a table in order is read, and so is a longer one of a newer SDK") {
 TEST_CASE("the table's own ABI counts, whatever its manifest says") {
   Policy policy;
   policy.table.plugin.abi_major = 2;
-  CHECK(says(policy.table.refusal(), "needs plugin ABI 2.0, and this host has 1.0"));
+  CHECK(says(policy.table.refusal(), "needs plugin ABI 2.0, but this host has 1.0"));
   policy.table.plugin.abi_major = 0;
-  CHECK(says(policy.table.refusal(), "needs plugin ABI 0.0, and this host has 1.0"));
+  CHECK(says(policy.table.refusal(), "needs plugin ABI 0.0, but this host has 1.0"));
   policy.table.plugin.abi_major = KVH_ABI_MAJOR;
   policy.table.plugin.abi_minor_required = KVH_ABI_MINOR + 1;
-  CHECK(says(policy.table.refusal(), "needs plugin ABI 1.1, and this host has 1.0"));
+  CHECK(says(policy.table.refusal(), "needs plugin ABI 1.1, but this host has 1.0"));
 }
 
 TEST_CASE("structs that are too short for their first version are refused") {
   for (const uint32_t size : {0u, 4u, 8u, static_cast<uint32_t>(sizeof(kvh_plugin)) - 8}) {
     Policy policy;
     policy.table.plugin.size = size;
-    CHECK(says(policy.table.refusal(), "fewer than version 1 has"));
+    CHECK(says(policy.table.refusal(), "fewer than ABI version 1 requires"));
   }
   for (const uint32_t size : {0u, 4u, static_cast<uint32_t>(offsetof(kvh_component, destroy))}) {
     Policy policy;
@@ -125,7 +125,7 @@ TEST_CASE("a length without bytes is refused, not read") {
   const auto refused = [&](auto spoil) {
     Policy policy;
     spoil(policy.table);
-    return says(policy.table.refusal(), "a length without bytes");
+    return says(policy.table.refusal(), "a length but a null pointer");
   };
   CHECK(refused([&](Table& table) { table.plugin.id = lie; }));
   CHECK(refused([&](Table& table) { table.plugin.version = lie; }));
@@ -144,12 +144,12 @@ TEST_CASE("a length without bytes is refused, not read") {
   };
   CHECK(with_option().empty());
   option.doc = lie;
-  CHECK(says(with_option(), "a length without bytes"));
+  CHECK(says(with_option(), "a length but a null pointer"));
   option.doc = {};
   option.type = KVH_OPTION_CHOICE;
   option.choices = &lie;
   option.choice_count = 1;
-  CHECK(says(with_option(), "a length without bytes"));
+  CHECK(says(with_option(), "a length but a null pointer"));
 }
 
 TEST_CASE("options whose rows are too short or overlap are refused") {
@@ -165,10 +165,11 @@ TEST_CASE("options whose rows are too short or overlap are refused") {
   row.option_count = 1;
   row.option_stride = sizeof(kvh_option);
   options[0].size = 16;
-  CHECK(says(policy.table.refusal(), "the size of its row is 16, the first version's is 152"));
+  CHECK(says(policy.table.refusal(), "its struct size is 16, but the minimum is 152"));
   options[0].size = sizeof(kvh_option);
   row.option_stride = 16;
-  CHECK(says(policy.table.refusal(), "rows of 152 bytes that stand 16 apart"));
+  CHECK(
+      says(policy.table.refusal(), "its struct size of 152 bytes exceeds the stride of 16 bytes"));
   row.option_stride = sizeof(kvh_option);
   row.option_count = 2;
   CHECK(says(policy.table.refusal(), "declared twice"));

@@ -95,9 +95,10 @@ TEST_CASE("a throw in create becomes words") {
 
 TEST_CASE(
     "failures without words, with strange codes or without an instance are the plugin's bug") {
-  CHECK(says(Trial("silent").failure("faulty"), "without a word of why; this is a bug"));
+  CHECK(says(Trial("silent").failure("faulty"), "without an error message; this is a bug"));
   CHECK(says(Trial("strange_status").failure("faulty"), "status 4711"));
-  CHECK(says(Trial("made_nothing").failure("faulty"), "made nothing; this is a bug"));
+  CHECK(
+      says(Trial("made_nothing").failure("faulty"), "returned OK but no instance; this is a bug"));
 }
 
 TEST_CASE("reconfigure takes new values or leaves the old") {

@@ -56,10 +56,10 @@ TEST_CASE("files that are no shared library of this machine") {
   CHECK(says(refusal(std::string(4096, 'x')), "not an ELF file"));
   auto bytes = tiny();
   bytes[EI_CLASS] = ELFCLASS32;
-  CHECK(says(refusal(bytes), "built for 32 bits"));
+  CHECK(says(refusal(bytes), "built for a 32-bit machine"));
   bytes = tiny();
   bytes[EI_DATA] = ELFDATA2MSB;
-  CHECK(says(refusal(bytes), "other byte order"));
+  CHECK(says(refusal(bytes), "different byte order"));
   bytes = tiny();
   poke<uint16_t>(bytes, offsetof(Elf64_Ehdr, e_machine), EM_S390);
   CHECK(says(refusal(bytes), "built for s390"));
@@ -71,16 +71,16 @@ TEST_CASE("files that are no shared library of this machine") {
 TEST_CASE("section headers that are gone or lie") {
   auto bytes = tiny();
   poke<uint16_t>(bytes, offsetof(Elf64_Ehdr, e_shnum), 0);
-  CHECK(says(refusal(bytes), "section headers are gone"));
+  CHECK(says(refusal(bytes), "section headers have been stripped"));
   bytes = tiny();
   poke<uint64_t>(bytes, offsetof(Elf64_Ehdr, e_shoff), ~uint64_t{0} - 8);
   CHECK(says(refusal(bytes), "beyond the end"));
   bytes = tiny();
   poke<uint16_t>(bytes, offsetof(Elf64_Ehdr, e_shentsize), 3);
-  CHECK(says(refusal(bytes), "section headers of 3 bytes"));
+  CHECK(says(refusal(bytes), "invalid section header size of 3 bytes"));
   bytes = tiny();
   poke<uint16_t>(bytes, offsetof(Elf64_Ehdr, e_shstrndx), 0xFFFF);
-  CHECK(says(refusal(bytes), "section names is not there"));
+  CHECK(says(refusal(bytes), "section name table is missing"));
 }
 
 TEST_CASE("every truncation of a plugin is refused without a fault") {

@@ -51,7 +51,7 @@ TEST_CASE("a component is found by its name and by its qualified name") {
 TEST_CASE("an unknown name says what there is, what was meant and where was searched") {
   auto registry = PluginRegistry::scan({plugin_folder("tiny"), "/no/such/place"});
   const auto text = failure(registry, "tinny");
-  CHECK(says(text, "no plugin offers a compaction policy named \"tinny\""));
+  CHECK(says(text, "no plugin provides a compaction policy named \"tinny\""));
   CHECK(says(text, "Did you mean \"tiny\"?"));
   CHECK(says(text, plugin_folder("tiny")));
   CHECK(says(text, "/no/such/place (does not exist)"));
@@ -70,7 +70,7 @@ TEST_CASE("two files that offer one name are both named") {
   write_bytes(other.path() + "/copy.so", read_bytes(plugin_file("tiny", "tiny")));
   auto registry = PluginRegistry::scan({plugin_folder("tiny"), other.path()});
   const auto text = failure(registry, "tiny");
-  CHECK(says(text, "two files offer a compaction policy named \"tiny\""));
+  CHECK(says(text, "two files provide a compaction policy named \"tiny\""));
   CHECK(says(text, plugin_file("tiny", "tiny")));
   CHECK(says(text, other.path() + "/copy.so"));
 }
@@ -95,17 +95,17 @@ TEST_CASE("one file by two ways is one file") {
 
 TEST_CASE("an incompatible plugin says what it needs and what is here") {
   CHECK(says(failure_in("newer-major", "faulty"),
-             "newer-major.so (test.faulty 1.0.0): needs plugin ABI 99.0, and this host has 1.0"));
+             "newer-major.so (test.faulty 1.0.0): needs plugin ABI 99.0, but this host has 1.0"));
   CHECK(says(failure_in("newer-minor", "faulty"), "needs plugin ABI 1.999"));
   CHECK(says(failure_in("newer-minor", "faulty"), "Use a newer kvhost"));
 }
 
 TEST_CASE("plugins that contradict themselves") {
   CHECK(says(failure_in("liar", "faulty"),
-             "its manifest says test.honest 1.0.0, its table says test.faulty 1.0.0"));
+             "its manifest says test.honest 1.0.0, but its table says test.faulty 1.0.0"));
   CHECK(says(failure_in("malformed_schema", "faulty"), "default \"1\": it is too small"));
   CHECK(says(failure_in("no_table", "faulty"), "lacks the required slot plan"));
-  CHECK(says(failure_in("no_entry", "faulty"), "the dynamic loader refuses it"));
+  CHECK(says(failure_in("no_entry", "faulty"), "the dynamic loader cannot load it"));
   CHECK(says(failure_in("no_entry", "faulty"), "kvhost_plugin_v1"));
 }
 
@@ -120,14 +120,14 @@ TEST_CASE("files that others could have written are not loaded") {
     return failure(registry, "tiny");
   };
   REQUIRE(chmod(file.c_str(), 0666) == 0);
-  CHECK(says(refused(), "can be written by everybody"));
+  CHECK(says(refused(), "is world-writable"));
   REQUIRE(chmod(file.c_str(), 0644) == 0);
   REQUIRE(chmod(folder.path().c_str(), 0777) == 0);
-  CHECK(says(refused(), "lies in a directory that everybody"));
+  CHECK(says(refused(), "is in a world-writable directory"));
   REQUIRE(chmod(folder.path().c_str(), 0755) == 0);
   if (geteuid() == 0) {
     REQUIRE(chown(file.c_str(), 12345, 0) == 0);
-    CHECK(says(refused(), "belongs to user 12345"));
+    CHECK(says(refused(), "is owned by user 12345"));
     REQUIRE(chown(file.c_str(), 0, 0) == 0);
   }
   auto registry = PluginRegistry::scan({folder.path()});

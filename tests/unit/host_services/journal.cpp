@@ -63,7 +63,7 @@ TEST_CASE("a strategy appends, reads, cuts and stores values") {
   REQUIRE(journal->truncate_after(3).is_ok());
   REQUIRE(journal->truncate_before(2).is_ok());
   CHECK(held(*journal, 2) == "2=p2 3=p3 ");
-  CHECK_THAT(held(*journal, 1), Contains("the first one held is 2"));
+  CHECK_THAT(held(*journal, 1), Contains("the first available index is 2"));
   CHECK_FALSE(journal->get_meta("epoch")->has_value());
   REQUIRE(journal->put_meta("epoch", "7").is_ok());
   REQUIRE(journal->put_meta("empty", "").is_ok());

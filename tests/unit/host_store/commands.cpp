@@ -64,12 +64,14 @@ TEST_CASE("commands refuse what they do not understand, and list what there is")
     return answer->status.message();
   };
   using Catch::Matchers::Contains;
-  CHECK_THAT(refused("flush", R"({"x":1})"), Contains("unknown argument \"x\"; it takes none"));
-  CHECK_THAT(refused("flush", "[1]"), Contains("no JSON object"));
-  CHECK_THAT(refused("flush", "{"), Contains("no JSON object"));
+  CHECK_THAT(refused("flush", R"({"x":1})"),
+             Contains("unknown argument \"x\"; the command takes no arguments"));
+  CHECK_THAT(refused("flush", "[1]"), Contains("not a JSON object"));
+  CHECK_THAT(refused("flush", "{"), Contains("not a JSON object"));
   CHECK_THAT(refused("compact", R"({"start":1})"), Contains("must be a string"));
   CHECK_THAT(refused("compact", R"({"start_base64":"!"})"), Contains("must be base64"));
-  CHECK_THAT(refused("compact", R"({"start":"a","start_base64":"YQ=="})"), Contains("left out"));
+  CHECK_THAT(refused("compact", R"({"start":"a","start_base64":"YQ=="})"),
+             Contains("must be omitted"));
   CHECK_THAT(refused("compact", R"({"space":16})"), Contains("from 0 to 15"));
   CHECK_THAT(refused("checkpoint", "{}"), Contains("\"name\""));
 }

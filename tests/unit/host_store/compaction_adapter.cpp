@@ -144,7 +144,7 @@ TEST_CASE("malformed jobs are PLUGIN_ERROR that says what is wrong") {
   REQUIRE(adapter.plan({}, {}, Deadline::max()).has_value());
   kvh_job bad = good;
   bad.size = 16;
-  CHECK_THAT(refused(bad), Contains("job 0: its size is 16 bytes"));
+  CHECK_THAT(refused(bad), Contains("job 0: the struct size is 16 bytes"));
   bad = good;
   bad.type = 77;
   CHECK_THAT(refused(bad), Contains("unknown type 77"));
@@ -162,7 +162,7 @@ TEST_CASE("malformed jobs are PLUGIN_ERROR that says what is wrong") {
   CHECK_THAT(refused(bad), Contains("policy_state"));
   bad = good;
   bad.reason = {nullptr, 5};
-  CHECK_THAT(refused(bad), Contains("a length without bytes"));
+  CHECK_THAT(refused(bad), Contains("a length but a null pointer"));
   bad = good;
   bad.clip_end = {"x", UINT64_MAX};
   CHECK_THAT(refused(bad), Contains("clip bound"));

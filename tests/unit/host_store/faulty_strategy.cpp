@@ -106,7 +106,7 @@ TEST_CASE("a result whose sizes are wrong is not read, and its outcome is unknow
   }
   const auto outcome = node.propose();
   CHECK(outcome.status.code() == StatusCode::OUTCOME_UNKNOWN);
-  CHECK(says(outcome.status, "faulty: the result of a write cannot be read"));
+  CHECK(says(outcome.status, "faulty: the result of a write has invalid sizes"));
   CHECK(outcome.items.empty());
 }
 
@@ -161,12 +161,12 @@ TEST_CASE("codes that nobody knows, and words that are missing or shorter than t
   FaultyNode node;
   node.script.code = 4711;
   CHECK(node.propose().status.code() == StatusCode::PLUGIN_ERROR);
-  CHECK(says(node.propose().status, "status 4711, which no host knows"));
+  CHECK(says(node.propose().status, "unknown status code 4711"));
   node.script.code = -2;
-  CHECK(says(node.barrier(), "status -2, which no host knows"));
+  CHECK(says(node.barrier(), "unknown status code -2"));
   node.script.code = KVH_NO_QUORUM;
   CHECK(node.propose().status.code() == StatusCode::NO_QUORUM);
-  CHECK(says(node.propose().status, "faulty: no-quorum, without a word of why"));
+  CHECK(says(node.propose().status, "faulty: no-quorum, without an error message"));
   node.script.code = KVH_PENDING;
   node.script.propose = [](kvh_results_sink, kvh_done done) {
     // An error with room for four bytes that claims to have a thousand.
@@ -205,7 +205,7 @@ TEST_CASE("a call that is ended twice, or when all is over, is told of once") {
     done.fn(done.ctx, KVH_OK, nullptr);
   };
   node.propose();
-  CHECK(node.script.log.find("ended a call that was over") == 0);
+  CHECK(node.script.log.find("completed a call twice, or after it had stopped") == 0);
   const std::string first = node.script.log;
   node.propose();
   node.script.barrier = [](kvh_barrier_sink, kvh_done done) {

@@ -77,11 +77,11 @@ TEST_CASE("malformed calls are refused with words") {
                 StatusCode::INVALID_ARGUMENT, "session 0 is not open");
   const std::string long_id(129, 'i');
   check_refusal(node.finished(node.start_write(node.call(long_id), put_request("k", "v"))).status,
-                StatusCode::INVALID_ARGUMENT, "request id of 129 bytes");
+                StatusCode::INVALID_ARGUMENT, "request id has 129 bytes");
 
   WriteRequest both;
   both.put("k", "v", 1000, KVH_OP_KEEP_TTL);
-  check_refusal(node.write(both)->status, StatusCode::INVALID_ARGUMENT, "not two of them");
+  check_refusal(node.write(both)->status, StatusCode::INVALID_ARGUMENT, "give only one of");
   WriteRequest ages;
   ages.put("k", "v", UINT64_MAX);
   check_refusal(node.write(ages)->status, StatusCode::INVALID_ARGUMENT, "thousand years");

@@ -166,7 +166,7 @@ TEST_CASE("records of earlier programs are answered") {
   keep(RecordState::kAnswersFollow);
   const auto lost = node.write(increment("n"), "id");
   CHECK(lost->status.code() == StatusCode::OUTCOME_UNKNOWN);
-  CHECK_THAT(lost->status.message(), Catch::Matchers::Contains("carried out before, once"));
+  CHECK_THAT(lost->status.message(), Catch::Matchers::Contains("already executed once"));
   CHECK(node.get("n") == "1");
 }
 

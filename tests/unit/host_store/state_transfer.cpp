@@ -137,7 +137,8 @@ TEST_CASE("manifests that are none, or of another strategy, are refused with wor
   CHECK_THAT(refusal("{}"), Contains("\"format\""));
   std::string other = checkpoint->manifest;
   other.replace(other.find("\"strategy\":\"test\""), 17, "\"strategy\":\"raft\"");
-  CHECK_THAT(refusal(other), Contains("under the strategy test, found one of \"raft\""));
+  CHECK_THAT(refusal(other),
+             Contains("created by the strategy test, found one created by \"raft\""));
   std::string unknown = checkpoint->manifest;
   unknown.replace(unknown.find("\"format\":1"), 10, "\"format\":9");
   CHECK_THAT(refusal(unknown), Contains("expected format 1, found 9"));

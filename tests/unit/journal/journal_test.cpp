@@ -152,7 +152,7 @@ TEST_CASE("what is cut below is gone for readers, and whole segments go from the
   const auto gone = world.journal->read(289, 100);
   REQUIRE_FALSE(gone.has_value());
   CHECK(gone.error().code() == StatusCode::COMPACTED);
-  CHECK_THAT(gone.error().message(), Contains("the first one held is 290"));
+  CHECK_THAT(gone.error().message(), Contains("the first available index is 290"));
   world.append(301, 301, 1);
   for (int i = 0; i < 10'000 && world.journal->disk_bytes() * 4 > before; ++i) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
@@ -226,7 +226,7 @@ TEST_CASE("a failed sync refuses everything from then on, with its cause") {
   for (int i = 0; i < 3; ++i) {
     const Status refused = append_and_wait(*world.journal, 3, 1);
     CHECK(refused.code() == StatusCode::IO_ERROR);
-    CHECK_THAT(refused.message(), Contains("since an earlier failure"));
+    CHECK_THAT(refused.message(), Contains("after an earlier failure"));
   }
   CHECK(world.journal->truncate_after(1).code() == StatusCode::IO_ERROR);
   CHECK(world.journal->durable() == 1);

@@ -59,6 +59,26 @@ TEST_CASE("kvctl: any byte goes through stdin and back") {
   CHECK(run(server, {"get", "bytes"}).out == value + "\n");
 }
 
+TEST_CASE("kvctl: an error comes with advice only if the advice fits its cause") {
+  testing::TcpServer server;
+  const engine::testing::TemporaryDirectory folder;
+  const std::string typo = folder.path() + "/typo.jsonl";
+  for (const char* command : {"import", "batch"}) {
+    const auto ran = run(server, {command, typo});
+    CHECK(ran.code == 5);
+    CHECK(ran.err ==
+          "kvctl: io-error: " + typo + ": cannot be opened: No such file or directory\n");
+  }
+  // A Raft node whose disk is full refuses reads with no-quorum.
+  server.store.fail_next({StatusCode::NO_QUORUM, "the disk has less than 96 MiB free"});
+  CHECK(run(server, {"get", "k"}).err == "kvctl: no-quorum: the disk has less than 96 MiB free\n");
+  server.store.fail_next({StatusCode::NO_SPACE, "the disk is full"});
+  CHECK(run(server, {"put", "k", "v"}).err ==
+        "kvctl: no-space: the disk is full\n  Free some space on the full disk.\n");
+  CHECK(run(server, {"batch", "-"}, R"({"ops":[]})").err ==
+        "kvctl: invalid-argument: \"ops\": has no operations\n");
+}
+
 TEST_CASE("kvctl backup create: checkpoints of backups that were cut off do not stay for ever") {
   const engine::testing::TemporaryDirectory folder;
   const std::string checkpoints = folder.path() + "/checkpoints";
@@ -109,7 +129,7 @@ TEST_CASE("kvctl import: a refusal that says that nothing was executed does not 
   }
   server.store.fail_next({StatusCode::STALLED, "compaction is behind"});
   server.store.fail_next({StatusCode::OVERLOADED, "too much at once"});
-  server.store.fail_next({StatusCode::OUTCOME_UNKNOWN, "no answer came in time"});
+  server.store.fail_next({StatusCode::OUTCOME_UNKNOWN, "timed out waiting for a response"});
   const auto ran = run(server, {"import", "-", "--batch", "1"}, lines);
   INFO(ran.err);
   CHECK(ran.out == "imported 200 entries\n");
@@ -316,16 +336,18 @@ TEST_CASE("kvctl plugin new: no project that cannot build") {
   };
   for (const char* kind : {"compaction", "transport", "replication", "metrics"}) {
     INFO(kind);
-    CHECK(refusal(kind, "test").find("CMake has a target") != std::string::npos);
+    CHECK(refusal(kind, "test").find("CMake already has a target") != std::string::npos);
     // The project's tests use the sdk's.
     CHECK(refusal(kind, "fake-host").find("class FakeHost") != std::string::npos);
     for (const char* name : {"tiered", "mine", "tests", "the", "looks", "writer-2"}) {
       CHECK(refusal(kind, name) == "");
     }
   }
-  CHECK(refusal("metrics", "writer").find("another class Writer") != std::string::npos);
-  CHECK(refusal("replication", "proposal").find("another class Proposal") != std::string::npos);
-  CHECK(refusal("transport", "peer").find("another class Peer") != std::string::npos);
+  CHECK(refusal("metrics", "writer").find("already has a class Writer") != std::string::npos);
+  CHECK(refusal("replication", "proposal").find("already has a class Proposal") !=
+        std::string::npos);
+  CHECK(refusal("transport", "peer").find("already has a class Peer") != std::string::npos);
   CHECK(refusal("transport", "connection").find("choose another name") != std::string::npos);
-  CHECK(refusal("metrics", "plugin").find("another file src/plugin.cpp") != std::string::npos);
+  CHECK(refusal("metrics", "plugin").find("already has a file src/plugin.cpp") !=
+        std::string::npos);
 }

@@ -111,7 +111,7 @@ TEST_CASE("kvctl repair: the strategy's log goes with the data") {
   const auto ran = run(arguments);
   INFO(ran.out << ran.err);
   REQUIRE(ran.code == 0);
-  CHECK(ran.out.find("nothing is lost") != std::string::npos);
+  CHECK(ran.out.find("no data was lost") != std::string::npos);
   check_has_log(data);
   check_has_log(data + (is_in_place ? ".damaged" : ".repaired"));
 }
@@ -242,7 +242,8 @@ TEST_CASE("kvctl repair --in-place: not over what a node has written since") {
   const auto ran = run({"repair", data, "--in-place"});
   after_rename = nullptr;
   CHECK(ran.code != 0);
-  CHECK(ran.err.find("a node was started on it during the repair") != std::string::npos);
+  CHECK(ran.err.find("a node was started on this directory during the repair") !=
+        std::string::npos);
   CHECK(read(data + "/journals/raft/000001.log") == "entries");
   CHECK_FALSE(fs::exists(data + ".damaged"));
 }
@@ -274,8 +275,7 @@ TEST_CASE("kvctl repair --in-place: a database that cannot take its place is cal
   const auto ran = run({"repair", data, "--in-place"});
   before_exchange = nullptr;
   CHECK(ran.code == 5);
-  CHECK(ran.err.find("is in " + data + ".repaired, but cannot take the place") !=
-        std::string::npos);
+  CHECK(ran.err.find("is in " + data + ".repaired, but cannot replace") != std::string::npos);
   CHECK(fs::exists(data + ".repaired/CURRENT"));
   CHECK_FALSE(fs::exists(data + ".damaged"));
 }
@@ -289,7 +289,7 @@ TEST_CASE("kvctl repair: names what else was in the data directory") {
                                : run({"repair", data, "--to", data + "/./repaired"});
   const std::string where = data + (is_in_place ? ".damaged" : "") + "/backups";
   INFO(ran.out);
-  CHECK(ran.out.find("note: " + where + " is no part of the database") != std::string::npos);
+  CHECK(ran.out.find("note: " + where + " is not part of the database") != std::string::npos);
   CHECK(fs::exists(where + "/monday"));
   // Nothing else is named.
   CHECK(ran.out.find("note: ") == ran.out.rfind("note: "));

@@ -154,7 +154,7 @@ TEST_CASE("office: who lacks what a follower has committed does not go on leadin
   cluster.simulation.feed(cluster.node(0), [&](Replica& replica, Actions& out) {
     replica.receive(cluster.node(1).key, reply, cluster.simulation.now(), out);
   });
-  CHECK(cluster.simulation.problem().find("two histories") != std::string::npos);
+  CHECK(cluster.simulation.problem().find("histories have diverged") != std::string::npos);
 }
 
 TEST_CASE("office: a promotion that cannot succeed deposes the leader once") {

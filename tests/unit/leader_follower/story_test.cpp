@@ -151,7 +151,7 @@ TEST_CASE(
   REQUIRE_FALSE(cluster.simulation.command_answers().empty());
   const Status& status = cluster.simulation.command_answers().back().status;
   CHECK(status.code() == StatusCode::NO_QUORUM);
-  CHECK_THAT(status.message(), Contains("grants needed") && Contains("--force"));
+  CHECK_THAT(status.message(), Contains("votes but received") && Contains("--force"));
   cluster.cut_off(2, false);
   cluster.simulation.run_for(2 * kSecond);
   CHECK(cluster.put(2, "k", "v").status.is_ok());
@@ -165,7 +165,7 @@ TEST_CASE("story: a node that lost its data is refused, and grants nothing") {
   cluster.simulation.run_for(1 * kSecond);
   CHECK(cluster.node(2).replica->is_fresh());
   REQUIRE_FALSE(cluster.simulation.refusals().empty());
-  CHECK_THAT(cluster.simulation.refusals().back(), Contains("another data directory"));
+  CHECK_THAT(cluster.simulation.refusals().back(), Contains("a different data directory"));
   cluster.simulation.crash(cluster.node(0));
   CHECK_FALSE(cluster.promote(1));
 }
@@ -400,7 +400,7 @@ TEST_CASE("story: a forced promotion begins a new life that the old nodes are no
   CHECK(cluster.get(2, "k").value == "v");
   cluster.simulation.start(cluster.node(0));
   cluster.simulation.run_for(1 * kSecond);
-  CHECK_THAT(cluster.simulation.refusals().back(), Contains("different lives"));
+  CHECK_THAT(cluster.simulation.refusals().back(), Contains("different incarnations"));
 }
 
 TEST_CASE("story: quorums that do not meet offer no linearizable reads, and say why") {
@@ -410,7 +410,7 @@ TEST_CASE("story: quorums that do not meet offer no linearizable reads, and say 
   Cluster cluster(options);
   const auto outcome = cluster.get(0, "k");
   CHECK(outcome.status.code() == StatusCode::NOT_SUPPORTED);
-  CHECK_THAT(outcome.status.message(), Contains("write_quorum 1 and read_quorum 1"));
+  CHECK_THAT(outcome.status.message(), Contains("write_quorum 1 plus read_quorum 1"));
   CHECK(cluster.get(0, "k", KVH_READ_LEADER).status.is_ok());
 }
 
@@ -536,14 +536,14 @@ TEST_CASE("story: a cluster is not formed over the head of a node with data") {
   simulation.run_for(3 * kSecond);
   CHECK(simulation.serving() == nullptr);
   CHECK_THAT(simulation.nodes()[0].replica->obstacle(simulation.now()),
-             Contains("node2 holds data of its own"));
+             Contains("node2 already holds data"));
   simulation.crash(simulation.nodes()[1]);
   data_version = 0;
   simulation.start(simulation.nodes()[1]);
   REQUIRE(simulation.run_until([&] { return simulation.serving() != nullptr; }, 5 * kSecond));
   // Nor is one with data taken in later: a checkpoint would replace it.
   const Status refused = simulation.nodes()[0].replica->admit({"node2", 5, 0, "", 7});
-  CHECK_THAT(refused.message(), Contains("data that is not this cluster's"));
+  CHECK_THAT(refused.message(), Contains("data from outside this cluster"));
 }
 
 TEST_CASE("story: a node that never comes can be taken back before it is a member") {

@@ -99,7 +99,7 @@ TEST_CASE("the hint of the MANIFEST proves durability where no later record does
   CHECK(recover(world.files, "/wal").value().payloads == Payloads{"one"});
   const Status status = world.refused({{0, 0}, durable});
   CHECK(status.code() == StatusCode::CORRUPTION);
-  CHECK_THAT(status.message(), Catch::Contains("says the MANIFEST"));
+  CHECK_THAT(status.message(), Catch::Contains("according to the MANIFEST"));
 }
 
 TEST_CASE("after an orderly close damage to the last record is told from a crash") {
@@ -198,9 +198,9 @@ TEST_CASE("a missing segment is named") {
     REQUIRE(world.files.remove("/wal/000002.log").is_ok());
     const Status status = world.refused();
     CHECK(status.code() == StatusCode::CORRUPTION);
-    CHECK(
-        status.message() ==
-        "/wal: expected the segment 000002.log, which 000003.log goes on from, found no such file");
+    CHECK(status.message() ==
+          "/wal: expected the segment 000002.log, which 000003.log continues from, but the file is "
+          "missing");
   }
   SECTION("at the start") {
     REQUIRE(world.files.remove("/wal/000001.log").is_ok());
@@ -213,8 +213,9 @@ TEST_CASE("a missing segment is named") {
     for (const char* name : {"1", "2", "3", "4"}) {
       REQUIRE(world.files.remove(std::string("/wal/00000") + name + ".log").is_ok());
     }
-    CHECK(world.refused({{2, kFirst}, {}}).message() ==
-          "/wal: expected the segment 000002.log, which recovery starts at, found no such file");
+    CHECK(
+        world.refused({{2, kFirst}, {}}).message() ==
+        "/wal: expected the segment 000002.log, which recovery starts at, but the file is missing");
   }
   SECTION("the newest, which the hint knows") {
     REQUIRE(world.files.remove("/wal/000004.log").is_ok());

@@ -78,7 +78,7 @@ TEST_CASE("repair: without CURRENT or MANIFEST the tables are merged by their nu
   const RepairReport report = repair(database);
   CHECK_FALSE(report.had_tree);
   REQUIRE(report.lost.size() == 1);
-  CHECK(report.lost[0].find("the tree of tables") == 0);
+  CHECK(report.lost[0].find("the MANIFEST's list of tables") == 0);
   CHECK(database.contents_of("new") == database.contents());
   const auto engine = database.open("new");
   CHECK(engine->last_sequence() > database.last_sequence());
@@ -144,7 +144,7 @@ TEST_CASE("repair: a log that is gone with all its segments is told") {
   }
   const RepairReport report = repair(database);
   REQUIRE(report.lost.size() == 1);
-  CHECK(report.lost[0].find("found no such file") != std::string::npos);
+  CHECK(report.lost[0].find("which is missing") != std::string::npos);
   CHECK_FALSE(database.contents_of("new").contains("c"));
 }
 

@@ -12,9 +12,12 @@ std::string errors_page() {
   std::ostringstream page;
   page
       << "# Errors\n\n"
-         "Made from `sdk/include/kvhost/abi/status.h`; do not edit.\n\n"
-         "Every protocol names the same codes. A *retryable* request may be sent again as it is. "
-         "Only answers\nof 4xx, 503 and 507 promise that a write had no effect.\n\n"
+         "Generated from `sdk/include/kvhost/abi/status.h`; do not edit.\n\n"
+         "Every protocol uses the same codes. A *retryable* request can be sent again unchanged.\n"
+         "Only a 4xx, 503 or 507 response guarantees that a write had no effect. A write with an\n"
+         "unknown outcome can be retried safely if it has a request id.\n\n"
+         "The last column is general advice. It accompanies an error only if it fits every cause\n"
+         "of the code. Otherwise the `remedy` field is empty, and any advice is in the message.\n\n"
          "| number | code | HTTP | RESP | kvctl exit | kvhost exit | retryable | meaning | what to "
          "do |\n"
          "|---|---|---|---|---|---|---|---|---|\n";

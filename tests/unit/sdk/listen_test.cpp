@@ -79,7 +79,7 @@ TEST_CASE("listen: a taken port is ADDRESS_IN_USE and is named") {
 
 TEST_CASE("listen: what is wrong with an address is said with the remedy") {
   for (const char* text : {"", "7070", "127.0.0.1", "127.0.0.1:", "127.0.0.1:http", ":-1", ":65536",
-                           "[::1]", "127.0.0.1:80 "}) {
+                           "[::1]", "127.0.0.1:80 ", "http://127.0.0.1:80"}) {
     INFO(text);
     CHECK(refusal(text).code() == StatusCode::INVALID_ARGUMENT);
     CHECK(says(refusal(text), "\"" + std::string(text) + "\": expected HOST:PORT"));
@@ -87,7 +87,7 @@ TEST_CASE("listen: what is wrong with an address is said with the remedy") {
   // Longer than a name's part may be, so that nobody is asked.
   const std::string unknown = std::string(64, 'x') + ":0";
   CHECK(refusal(unknown).code() == StatusCode::INVALID_ARGUMENT);
-  CHECK(says(refusal(unknown), "its host cannot be resolved"));
+  CHECK(says(refusal(unknown), "cannot resolve the host name"));
   // TEST-NET-1 is nobody's.
   CHECK(refusal("192.0.2.1:0").code() == StatusCode::INVALID_ARGUMENT);
   CHECK(says(refusal("192.0.2.1:0"), "choose an address of this machine"));

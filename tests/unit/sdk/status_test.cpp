@@ -24,6 +24,28 @@ TEST_CASE("the status table: numbers are positions, names are unique, words are 
   }
 }
 
+TEST_CASE("a status has a remedy only if the advice fits every cause of its code") {
+  using kvhost::Status;
+  using kvhost::StatusCode;
+  CHECK(Status().remedy().empty());
+  for (const Status& status :
+       {Status(StatusCode::IO_ERROR, "typo.jsonl: cannot be opened: No such file or directory"),
+        Status(StatusCode::NO_QUORUM, "the disk of data/raft has less than 96 MiB free"),
+        Status(StatusCode::INVALID_ARGUMENT, "the batch has no operations"),
+        Status(StatusCode::NOT_SUPPORTED, "watch is not supported yet"),
+        Status(StatusCode::CONFIG_ERROR, "typo.toml: cannot open the configuration file"),
+        Status(StatusCode::CONFLICT, "node2 is the only voter"),
+        Status(StatusCode::TOO_LARGE, "the read has 100001 keys"),
+        Status(StatusCode::CORRUPTION, "the replicas differ"),
+        Status(StatusCode::READ_ONLY, "replication has stopped on this node"),
+        Status(StatusCode::PLUGIN_ERROR, "2 checks failed")}) {
+    INFO(status.to_string());
+    CHECK(status.remedy().empty());
+  }
+  CHECK(Status(StatusCode::NO_SPACE, "backups/b1: write: No space left on device").remedy() ==
+        "Free some space on the full disk.");
+}
+
 TEST_CASE("the status table: only 4xx, 503 and 507 are retryable") {
   for (const auto& row : kvhost::kStatusTable) {
     INFO(row.name);

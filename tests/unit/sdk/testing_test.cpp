@@ -184,16 +184,16 @@ TEST_CASE("tree: jobs are carried out as the engine would, or refused with the r
   REQUIRE(tree.fault().empty());
   const auto why = [&](Job job) { return tree.check(job).message(); };
   Job job;
-  CHECK(why(job) == "the job names no input");
+  CHECK(why(job) == "the job has no input files");
   job.inputs = {newer, newer};
-  CHECK(why(job).ends_with("is named twice"));
+  CHECK(why(job).ends_with("is listed twice"));
   job.inputs = {999};
   CHECK(why(job) == "file 999 is not in the tree");
   job.inputs = {newer};
   job.target_level = 1;
-  CHECK(why(job).find("would pass") != std::string::npos);
+  CHECK(why(job).find("would be reordered past") != std::string::npos);
   job.type = JobType::kDropExpired;
-  CHECK(why(job).find("holds data that lives") != std::string::npos);
+  CHECK(why(job).find("holds live data") != std::string::npos);
   job.type = JobType::kDropOldestLossy;
   CHECK(why(job).find("may hide older records") != std::string::npos);
 

@@ -80,7 +80,7 @@ TEST_CASE("inspection names what is wrong with a file") {
   REQUIRE_FALSE(report);
   CHECK(report.error().to_string() ==
         "corruption: /text.sst: offset 372: footer: no table magic: expected ELBATHVK; the file is "
-        "cut off or no table");
+        "truncated or is not a table");
   put_file(files, "/empty.sst", "");
   CHECK(inspect_table(files, "/empty.sst").error().to_string() ==
         "corruption: /empty.sst: offset 0: file is shorter than a table's header and footer: at "

@@ -72,7 +72,7 @@ TEST_CASE("an unfinished state is not finished") {
   const auto finished = receiver->finish();
   REQUIRE_FALSE(finished.has_value());
   CHECK(finished.error().code() == StatusCode::INVALID_ARGUMENT);
-  CHECK_THAT(finished.error().message(), Contains("files are not complete"));
+  CHECK_THAT(finished.error().message(), Contains("files are incomplete"));
 }
 
 TEST_CASE("names that lead elsewhere are refused before anything is made") {

@@ -87,7 +87,7 @@ TEST_CASE("who has found an active state that was replaced meanwhile removes not
   REQUIRE(install(pair.source, pair.source.make_checkpoint(), pair.target).is_ok());
   const Status refused = remove_other_states(pair.target.disk, "/data", "/data");
   CHECK(refused.code() == StatusCode::LOCKED);
-  CHECK_THAT(refused.message(), Catch::Contains("start again"));
+  CHECK_THAT(refused.message(), Catch::Contains("start the node again"));
   CHECK(pair.target.disk.exists("/data/state-000002/CURRENT").value());
 }
 

@@ -71,7 +71,7 @@ TEST_CASE("batches that make no sense are 400 and name the place") {
       {R"({"ops":[]})", "the batch is empty"},
       {R"({"ops":{}})", "\"ops\" must be an array"},
       {R"({"ops":[1]})", "\"ops[0]\" must be an object"},
-      {R"({"operations":[]})", "unknown member \"operations\"; known are if, ops"},
+      {R"({"operations":[]})", "unknown member \"operations\"; the valid members are if, ops"},
       {R"({"ops":[{"op":"put","key":"a","value":"1"},{"op":"set","key":"a"}]})", "\"ops[1].op\""},
       {R"({"ops":[{"key":"a"}]})", "\"ops[0].op\""},
       {R"({"ops":[{"op":"put","value":"1"}]})", "\"ops[0].key\" is missing"},

@@ -43,17 +43,18 @@ TEST_CASE("a key expires, and a put without ttl removes an old one") {
 TEST_CASE("bad bodies are 400 and say which member") {
   const std::vector<std::pair<std::string, std::string>> bodies = {
       {"", "empty"},
-      {"{", "no JSON"},
+      {"{", "not valid JSON"},
       {"curl -T sends a file as it is", "application/octet-stream"},
       {"[1]", "must be a JSON object"},
-      {R"({"value":"v"} x)", "no JSON"},
-      {"{\"value\":\"\xff\"}", "no JSON"},
+      {R"({"value":"v"} x)", "not valid JSON"},
+      {"{\"value\":\"\xff\"}", "not valid JSON"},
       {"{}", "\"value\" is missing"},
       {R"({"value":7})", "\"value\" must be a string"},
       {R"({"value":null})", "\"value\" must be a string"},
-      {R"({"value":"v","value_base64":"dg=="})", "exclude each other"},
-      {R"({"value_base64":"*"})", "\"value_base64\" is no base64"},
-      {R"({"value":"v","tttl":5})", "unknown member \"tttl\"; known are value, value_base64, ttl"},
+      {R"({"value":"v","value_base64":"dg=="})", "cannot be used together"},
+      {R"({"value_base64":"*"})", "\"value_base64\" is not valid base64"},
+      {R"({"value":"v","tttl":5})",
+       "unknown member \"tttl\"; the valid members are value, value_base64, ttl"},
       {R"({"value":"v","ttl":0})", "\"ttl\""},
       {R"({"value":"v","ttl":-1})", "\"ttl\""},
       {R"({"value":"v","ttl":"60"})", "\"ttl\""},
@@ -69,7 +70,8 @@ TEST_CASE("bad bodies are 400 and say which member") {
     CHECK(answer.status == 400);
     CHECK(answer.code() == "invalid-argument");
     CHECK_THAT(answer.detail(), Catch::Contains(words));
-    CHECK(answer.json().at("remedy").as_string().size() > 0);
+    // The detail says what to correct, so no stock advice follows it.
+    CHECK(answer.json().at("remedy").as_string().empty());
   }
   CHECK(http.store.version() == 0);
 }
@@ -237,7 +239,8 @@ TEST_CASE("unknown parameters are named") {
   SessionHarness http;
   const auto answer = http.ask("GET", "/k?consistncy=local");
   CHECK(answer.status == 400);
-  CHECK(answer.detail() == "unknown parameter \"consistncy\"; this route knows consistency");
-  CHECK(http.ask("DELETE", "/k?x=1").detail() == "unknown parameter \"x\"; this route knows none");
+  CHECK(answer.detail() == "unknown parameter \"consistncy\"; this route accepts consistency");
+  CHECK(http.ask("DELETE", "/k?x=1").detail() ==
+        "unknown parameter \"x\"; this route accepts no parameters");
   CHECK(http.ask("GET", "/k?consistency=local&consistency=local").status == 400);
 }

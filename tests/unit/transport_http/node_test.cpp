@@ -104,7 +104,7 @@ TEST_CASE("every status of the table becomes its HTTP status, with code and reme
     CHECK(answer.status == info.http_status);
     CHECK(answer.code() == std::string(info.name));
     CHECK(answer.detail() == "words of the store");
-    CHECK(answer.json().at("remedy").as_string() == std::string(info.remedy));
+    CHECK(answer.json().at("remedy").as_string() == std::string(Status(info.code, "").remedy()));
     CHECK((answer.header("retry-after") == "1") == (answer.status == 503 || answer.status == 429));
   }
 }

@@ -276,6 +276,11 @@ TEST_CASE("what is listened on and how many clients there are shows in the info"
   const auto info = boost::json::parse(http.transport->info()).as_object();
   CHECK(info.at("listen").as_string() == http.address());
   CHECK(info.at("connections").as_int64() == 1);
-  // The default is less than two of the largest bodies.
-  CHECK(http.host.logged("max_body_memory is "));
+}
+
+TEST_CASE("raising max_body_memory is logged for a chosen value, but not for the default") {
+  RunningTransport by_default;
+  CHECK_FALSE(by_default.host.logged("max_body_memory"));
+  RunningTransport chosen(Completion::kThread, {{"max_body_memory", "1MiB"}});
+  CHECK(chosen.host.logged("max_body_memory was raised from 1 MiB to "));
 }

@@ -47,7 +47,7 @@ TEST_CASE(
       R"({"replication":{"strategy":"raft","status":{"peers":[{"id":"a","self":true},{"id":"b"}]}}})";
   with.server.look(2'000'000'000);
   with.host.executor().run_all();
-  CHECK(with.ask("scan 12345\r\n").substr(0, 40) == "-ERR cursor 12345 is not of this node: k");
+  CHECK(with.ask("scan 12345\r\n").substr(0, 40) == "-ERR cursor 12345 was not issued by this");
   CHECK(with.ask("scan 0\r\n") == anew);
 }
 

@@ -106,7 +106,7 @@ TEST_CASE("resp limits: a transaction that names too many keys is refused as it 
   for (int i = 1; i < 1'000'000; ++i) command += "$1\r\nk\r\n";
   CHECK(with.ask("multi\r\n" + command + "set a 1\r\n") == "+OK\r\n+QUEUED\r\n+QUEUED\r\n");
   CHECK(with.ask("set b 1\r\n") ==
-        "-ERR the transaction's commands name more than 1000000 keys\r\n");
+        "-ERR the transaction's commands use more than 1000000 keys\r\n");
   CHECK(with.ask("exec\r\n").substr(0, 10) == "-EXECABORT");
   CHECK(with.ask("multi\r\nset b 1\r\nexec\r\n") == "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
 }
@@ -194,7 +194,7 @@ TEST_CASE("resp limits: watched keys are bytes of a transaction") {
     said = with.ask("watch " + std::string(1000, 'k') + std::to_string(watched) + "\r\n");
     if (said == "+OK\r\n") said.clear();
   }
-  CHECK(said == "-ERR the watched keys take more than 10000000 bytes\r\n");
+  CHECK(said == "-ERR the watched keys exceed 10000000 bytes\r\n");
   CHECK(watched > 5'000);
   CHECK(with.server.buffered_input > 5'000'000);
   CHECK(with.ask("unwatch\r\nwatch k\r\n") == "+OK\r\n+OK\r\n");

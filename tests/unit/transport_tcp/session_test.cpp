@@ -117,7 +117,7 @@ TEST_CASE("session: a header that cannot be one ends the connection with words")
   }
   SECTION("request id 0") {
     bytes = info_request(0);
-    expected = "request id is 0";
+    expected = "request id must not be 0";
   }
   Session session = opened();
   feed(session, bytes);

@@ -78,7 +78,7 @@ TEST_CASE("verify: what is missing, cut short or exchanged is named") {
   SECTION("a missing table") {
     REQUIRE(database.disk.remove(tables[0]).is_ok());
     CHECK(names(verify(database), tables[0]));
-    CHECK(names(verify(database), "found no file"));
+    CHECK(names(verify(database), "the file is missing"));
   }
   SECTION("a short table") {
     REQUIRE(database.disk.truncate(tables[1], 100).is_ok());

@@ -91,7 +91,7 @@ TEST_CASE("applying edits: broken invariants are refused") {
   VersionEdit levels;
   levels.new_runs = {{9, 3, 1}};
   levels.added_files = {{9, metadata_of(20, "x", "y")}};
-  CHECK_THAT(refusal(levels), Contains("level labels fall"));
+  CHECK_THAT(refusal(levels), Contains("run levels must not decrease"));
   VersionEdit nowhere;
   nowhere.new_runs = {{9, 1, 77}};
   CHECK_THAT(refusal(nowhere), Contains("before run 77"));
