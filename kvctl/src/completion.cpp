@@ -69,7 +69,7 @@ std::string bash_script() {
 
 std::string zsh_script() {
   std::string text =
-      "#compdef kvctl\n# zsh completion of kvctl: put it as _kvctl into a folder of "
+      "#compdef kvctl\n# zsh completion of kvctl: save it as _kvctl in a directory of "
       "$fpath\ncase ${words[2]} in\n";
   for (const auto& [first, second] : words()) {
     const std::string choices = second.empty() ? "" : second + " ";
