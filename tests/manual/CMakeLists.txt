@@ -1,0 +1,77 @@
+# Runs the commands that the manual shows; see README.md.
+find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+set(runner ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_page.py ${CMAKE_BINARY_DIR})
+
+add_test(NAME "manual: links"
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_links.py ${PROJECT_SOURCE_DIR})
+
+foreach(fault command output output-of-failure exit-code hang)
+  set(name "manual: the runner detects a fault, ${fault}")
+  set(expected "exit code 1")
+  set(deadline 60)
+  if(fault STREQUAL "hang")
+    set(expected "not finished")
+    set(deadline 1)
+  endif()
+  add_test(NAME ${name} COMMAND ${runner} ${CMAKE_CURRENT_SOURCE_DIR}/faulty_page.md
+    --variant ${fault} --deadline ${deadline})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 300 SKIP_REGULAR_EXPRESSION "SKIPPED: "
+    PASS_REGULAR_EXPRESSION "FAILED: .*: ${expected}")
+endforeach()
+
+if(NOT TARGET kvhost OR NOT TARGET kvctl)
+  return()
+endif()
+
+# kvhost_add_page_test(PAGE [VARIANT name] [INSTALLS])
+# INSTALLS marks a page that installs the build and may compile against it.
+function(kvhost_add_page_test page)
+  cmake_parse_arguments(PAGE "INSTALLS" "VARIANT" "" ${ARGN})
+  set(name "manual: ${page}")
+  set(command ${runner} ${PROJECT_SOURCE_DIR}/${page})
+  set(environment ${KVHOST_MEMORY_FOLDER})
+  if(PAGE_VARIANT)
+    string(APPEND name ", ${PAGE_VARIANT}")
+    list(APPEND command --variant ${PAGE_VARIANT})
+  endif()
+  if(PAGE_INSTALLS)
+    list(APPEND command --deadline 600)
+    # Not in /dev/shm, which may forbid running programs.
+    set(environment CXX=${CMAKE_CXX_COMPILER})
+  endif()
+  add_test(NAME ${name} COMMAND ${command})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 SKIP_REGULAR_EXPRESSION "SKIPPED: "
+    ENVIRONMENT "${environment}")
+endfunction()
+
+kvhost_add_page_test(README.md)
+foreach(page CONCEPTS OPERATIONS BACKUP MONITORING TUNING protocols/http protocols/resp)
+  kvhost_add_page_test(docs/${page}.md)
+endforeach()
+
+set(strategies leader-follower)
+if(TARGET replication-raft)
+  list(APPEND strategies raft)
+endif()
+foreach(strategy IN LISTS strategies)
+  # Both pages run CLUSTERS.md first.
+  kvhost_add_page_test(docs/CLUSTER_MAINTENANCE.md VARIANT ${strategy})
+  kvhost_add_page_test(docs/SECURITY.md VARIANT ${strategy})
+endforeach()
+
+# Other projects cannot link against an instrumented build.
+if(NOT KVHOST_SANITIZED)
+  foreach(page INSTALL CLIENT PLUGINS)
+    kvhost_add_page_test(docs/${page}.md INSTALLS)
+  endforeach()
+endif()
+
+# The embedding example links this build's engine, which saves compiling the engine again.
+set(embedding_page ${PROJECT_SOURCE_DIR}/docs/EMBEDDING.md)
+add_custom_command(OUTPUT embed.cpp
+  COMMAND ${runner} ${embedding_page} --extract ${CMAKE_CURRENT_BINARY_DIR}/embed.cpp
+  DEPENDS ${embedding_page} run_page.py VERBATIM)
+add_executable(manual_embed ${CMAKE_CURRENT_BINARY_DIR}/embed.cpp)
+target_link_libraries(manual_embed PRIVATE kvhost::core kvhost_warnings)
+set_target_properties(manual_embed PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+kvhost_add_page_test(docs/EMBEDDING.md)
