@@ -8,6 +8,14 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export PATH=$prefix/bin:$PATH
 
+# Most of these tests' time is compiling. The cache's place is fixed here, since a test may change HOME.
+launcher=()
+if command -v ccache >/dev/null; then
+  launcher=(ccache)
+  CCACHE_DIR=$(ccache --get-config cache_dir)
+  export CCACHE_DIR CCACHE_BASEDIR=$work CCACHE_NOHASHDIR=1 CMAKE_CXX_COMPILER_LAUNCHER=ccache
+fi
+
 fail() {
   echo "FAILED: $*" >&2
   exit 1
@@ -29,7 +37,7 @@ build_and_test() {
 build_plugin() {
   local source=$1 output=$2
   shift 2
-  "$@" -std=c++20 -fPIC -shared -fvisibility=hidden -I"$prefix/include" \
-    -Wl,--version-script="$(find "$prefix" -name plugin.version)" \
-    -Wl,-z,defs -Wl,-z,now "$source" -o "$output"
+  "${launcher[@]}" "$@" -std=c++20 -fPIC -fvisibility=hidden -I"$prefix/include" -c "$source" -o "$output.o"
+  "$@" -shared -Wl,--version-script="$(find "$prefix" -name plugin.version)" \
+    -Wl,-z,defs -Wl,-z,now "$output.o" -o "$output"
 }
