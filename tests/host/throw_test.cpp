@@ -77,13 +77,16 @@ const char* const kKinds[] = {"compaction", "replication", "transport", "metrics
 TEST_CASE("throws: a component that throws while it is made or started ends the start with words") {
   for (const char* kind : kKinds) {
     INFO(kind);
-    CHECK(says(TrappedNode(kind, "create").refusal(78), "create threw: the cat sat on create"));
-    CHECK(says(TrappedNode(kind, "start").refusal(70), "start threw: the cat sat on start"));
+    CHECK(says(TrappedNode(kind, "create").refusal(78),
+               "create threw an exception: the cat sat on create"));
+    CHECK(says(TrappedNode(kind, "start").refusal(70),
+               "start threw an exception: the cat sat on start"));
   }
   CHECK(says(TrappedNode("transport", "start:odd").refusal(70), "not a std::exception"));
   for (const char* kind : {"replication", "metrics"}) {
     INFO(kind);
-    CHECK(says(TrappedNode(kind, "attach").refusal(70), "attach threw: the cat sat on attach"));
+    CHECK(says(TrappedNode(kind, "attach").refusal(70),
+               "attach threw an exception: the cat sat on attach"));
   }
 }
 
@@ -98,10 +101,11 @@ TEST_CASE("throws: a create that makes nothing and says ok is refused") {
 TEST_CASE("throws: a component that throws while it ends is told of, and the node ends well") {
   for (const char* kind : kKinds) {
     INFO(kind);
-    CHECK(says(TrappedNode(kind, "stop").life(), "stop threw: the cat sat on stop"));
+    CHECK(says(TrappedNode(kind, "stop").life(), "stop threw an exception: the cat sat on stop"));
     CHECK(says(TrappedNode(kind, "stop:odd").life(), "threw an exception that is not a std"));
   }
-  CHECK(says(TrappedNode("transport", "drain").life(), "drain threw: the cat sat on drain"));
+  CHECK(says(TrappedNode("transport", "drain").life(),
+             "drain threw an exception: the cat sat on drain"));
   // It had told its end before it threw.
   CHECK(says(TrappedNode("transport", "drained").life(),
              "trap-line: completed a call twice, or after it had stopped"));
@@ -110,7 +114,8 @@ TEST_CASE("throws: a component that throws while it ends is told of, and the nod
 TEST_CASE("throws: a reload that throws changes nothing") {
   for (const char* kind : {"compaction", "transport"}) {
     INFO(kind);
-    CHECK(says(TrappedNode(kind, "reconfigure").reload(), "reconfigure threw: the cat sat"));
+    CHECK(says(TrappedNode(kind, "reconfigure").reload(),
+               "reconfigure threw an exception: the cat sat"));
   }
 }
 
@@ -126,7 +131,7 @@ TEST_CASE("throws: what only shows something throws, and the node serves") {
   for (const char* method : {"addresses", "info"}) TrappedNode("transport", method).life();
   TrappedNode("metrics", "addresses").life();
   TrappedNode("compaction", "pressure").life();
-  TrappedNode("compaction", "plan").life("plan threw: the cat sat on plan");
+  TrappedNode("compaction", "plan").life("plan threw an exception: the cat sat on plan");
 }
 
 TEST_CASE("throws: a strategy that throws refuses its clients with words") {
@@ -150,12 +155,15 @@ TEST_CASE("throws: a strategy that throws refuses its clients with words") {
     CHECK(node.wait().exit_code == 0);
     return told.out + told.err + node.err();
   };
-  CHECK(says(answer("propose", {"put", "k", "v"}), "propose threw: the cat sat on propose"));
-  CHECK(says(answer("read_barrier", {"get", "k"}), "read_barrier threw: the cat sat on read"));
+  CHECK(says(answer("propose", {"put", "k", "v"}),
+             "propose threw an exception: the cat sat on propose"));
+  CHECK(says(answer("read_barrier", {"get", "k"}),
+             "read_barrier threw an exception: the cat sat on read"));
   CHECK(says(answer("command", {"cluster", "transfer-leader", "node2"}), "the cat sat on command"));
   CHECK(says(answer("leader_hint", {"put", "k", "v"}), "it orders nothing"));
   CHECK(says(answer("status", {"status"}), "ready"));
-  CHECK(says(answer("traits", {"put", "k", "v"}), "traits threw: the cat sat on traits"));
+  CHECK(says(answer("traits", {"put", "k", "v"}),
+             "traits threw an exception: the cat sat on traits"));
   // It had ended the call before it threw: the first end counts, and the second is told of.
   const auto twice = answer("proposed", {"put", "k", "v"});
   CHECK(says(twice, "it orders nothing"));

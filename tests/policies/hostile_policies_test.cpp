@@ -80,7 +80,7 @@ constexpr Misbehaviour kMisbehaviours[] = {
     {"hang", "did not answer within 200 ms"},
     {"many-jobs", "more than 1024 jobs in one plan"},
     {"many-inputs", "200000 inputs, at most 100000 are allowed"},
-    {"big-state", "policy_state of 5000 bytes, at most 4096 are kept"},
+    {"big-state", "policy_state of 5000 bytes, at most 4096 are allowed"},
     {"no-such-file", "contained only invalid jobs"},
     {"twice", "contained only invalid jobs"},
     {"wrong-target", "contained only invalid jobs"},

@@ -69,7 +69,7 @@ TEST_CASE("raft refusal: what is no peer gets an answer in words and harms nobod
              Contains("the request is addressed to a different node"));
   CHECK_THAT(talk(port, post("/raft", std::string(100, 'x'))), Contains("HTTP/1.1 4"));
   CHECK_THAT(talk(port, hello(99, "test", "node9")),
-             Contains("uses version 99 of the peer protocol") && Contains("node1 speaks 1"));
+             Contains("uses version 99 of the peer protocol") && Contains("node1 uses version 1"));
   CHECK_THAT(talk(port, hello(1, "other", "node9")), Contains("belongs to cluster \"other\""));
   CHECK_THAT(talk(port, hello(1, "test", "node1")), Contains("two nodes have the id"));
   for (const auto& name : cluster.names()) CHECK(cluster.takes_writes(name));
@@ -84,7 +84,7 @@ TEST_CASE("raft refusal: two nodes with one id") {
   text.replace(text.find("id = \"node3\""), 12, "id = \"node9\"");
   std::ofstream(cluster.config_path("node3")) << text;
   cluster.start("node3");
-  CHECK(logs(cluster, "node1", "calls itself \"node9\", peers calls it \"node3\""));
+  CHECK(logs(cluster, "node1", "has the id \"node9\", but the peers option lists it as \"node3\""));
 }
 
 TEST_CASE("raft refusal: a peer that is not there is named with what was tried") {

@@ -68,7 +68,7 @@ TEST_CASE("raft tls: a certificate is good for the node that it names alone") {
   tls.cluster.kill("node3");
   tls.issue(tls.authority, "node3", "node7");
   tls.cluster.start("node3");
-  const std::string words = "the peer is to be \"node3\", but its certificate names node7";
+  const std::string words = "expected peer \"node3\", but its certificate names node7";
   CHECK(tls.logs("node1", words));
   CHECK(tls.logs("node3", words));
   tls.check_without_node3();

@@ -28,7 +28,8 @@ TEST_CASE("a rule counts the calls that match, by kind and name") {
   CHECK(other->sync().is_ok());
   const Status failed = log->sync();
   CHECK(failed.code() == StatusCode::IO_ERROR);
-  CHECK(failed.message() == "/d/1.log: sync: Input/output error (errno 5)");
+  CHECK(failed.message() ==
+        "/d/1.log: sync: Input/output error (errno 5); check the disk and the kernel log");
   CHECK(log->sync().is_ok());
   CHECK(machine.files.faults() == 1);
 }

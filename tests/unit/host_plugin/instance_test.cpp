@@ -96,7 +96,7 @@ TEST_CASE("a throw in create becomes words") {
 TEST_CASE(
     "failures without words, with strange codes or without an instance are the plugin's bug") {
   CHECK(says(Trial("silent").failure("faulty"), "without an error message; this is a bug"));
-  CHECK(says(Trial("strange_status").failure("faulty"), "status 4711"));
+  CHECK(says(Trial("strange_status").failure("faulty"), "status code 4711"));
   CHECK(
       says(Trial("made_nothing").failure("faulty"), "returned OK but no instance; this is a bug"));
 }

@@ -130,7 +130,7 @@ TEST_CASE("manifests that are malformed") {
   CHECK(says(wrong(head + "abi=1.99999999999\n"), "MAJOR.MINOR"));
   CHECK(says(wrong(head + "abi=1.0\ncomponent=x\n"), "KIND NAME"));
   CHECK(says(wrong(head + "abi=1.0\ncomponent=k/1 BAD\n"), "KIND NAME"));
-  CHECK(says(wrong(head + "abi=1.0\ncomponent=k/1 x"), "no end"));
+  CHECK(says(wrong(head + "abi=1.0\ncomponent=k/1 x"), "does not end with a newline"));
   CHECK(says(wrong("kvhost-plugin 1\nid=\nversion=1\nabi=1.0\ncomponent=k/1 x\n"), "plugin id"));
   CHECK(parse_plugin_manifest(head + "abi=1.0\nfuture=yes\ncomponent=k/1 x\n").has_value());
 }

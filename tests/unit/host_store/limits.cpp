@@ -32,7 +32,7 @@ TEST_CASE("sizes beyond a limit are TOO_LARGE, and the limit is named") {
 
   WriteRequest batch;
   for (int i = 0; i < 3; ++i) batch.put("k", std::string(16, 'v'));
-  check_refusal(node.write(batch)->status, StatusCode::TOO_LARGE, "batch of 51 bytes");
+  check_refusal(node.write(batch)->status, StatusCode::TOO_LARGE, "batch is too large: 51 bytes");
   WriteRequest many;
   for (int i = 0; i < 5; ++i) many.put("k", "v");
   check_refusal(node.write(many)->status, StatusCode::TOO_LARGE, "the limit is 4");

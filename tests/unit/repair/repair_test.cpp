@@ -211,7 +211,7 @@ TEST_CASE("repair: what goes on where the tables end comes along, if its place i
     CHECK(report->lost.empty());
     CHECK(bytes_of(database, "new/journals/mine/000001.log") == "db/journals/mine/000001.log");
   } else {
-    CHECK(all_lines(report->lost).find("db/journals: left out") != std::string::npos);
+    CHECK(all_lines(report->lost).find("db/journals: not copied") != std::string::npos);
   }
   CHECK(database.contents_of("new") == database.contents());
 }

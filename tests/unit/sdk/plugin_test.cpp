@@ -114,7 +114,8 @@ TEST_CASE("create: a throw and a refusal become words") {
 
   config.fanout = 1;
   CHECK(component.create(&kNoHost, &config.table, &self, &error) == KVH_PLUGIN_ERROR);
-  CHECK(std::string(error.text, error.text_size) == "create threw: cannot fan out to one");
+  CHECK(std::string(error.text, error.text_size) ==
+        "create threw an exception: cannot fan out to one");
 
   config.fanout = 2;
   CHECK(component.create(&kNoHost, &config.table, &self, &error) == KVH_CONFIG_ERROR);
@@ -172,6 +173,6 @@ TEST_CASE("plan: the tree crosses by strides, the jobs by a sink, a throw as wor
 
   tree.run_count = 0;
   CHECK(table->plan(self, &tree, &event, 1, sizeof(event), 0, sink, &error) == KVH_PLUGIN_ERROR);
-  CHECK(std::string(error.text, error.text_size) == "plan threw: no runs");
+  CHECK(std::string(error.text, error.text_size) == "plan threw an exception: no runs");
   component.destroy(self);
 }

@@ -154,7 +154,7 @@ TEST_CASE("server: the log tells which program has connected") {
   hello.name = "nightly-import";
   client.send(encode_client_hello(hello));
   client.hello();
-  CHECK(eventually([&] { return server.host.logged("is \"nightly-import\""); }));
+  CHECK(eventually([&] { return server.host.logged("identified itself as \"nightly-import\""); }));
 }
 
 TEST_CASE("server: requests under way are limited per connection") {

@@ -317,14 +317,14 @@ func TestStrangersAreToldApart(t *testing.T) {
 	config.Peers = []Peer{{"node2x", c.configs["node2"].Listen}}
 	twin.configs["node2"] = config
 	twin.start("node2")
-	twin.eventually("two nodes of one name are noticed", func() bool { return twin.hosts["node2"].logged(`two nodes call themselves "node2"`) })
+	twin.eventually("two nodes of one name are noticed", func() bool { return twin.hosts["node2"].logged(`two nodes have the id "node2"`) })
 
 	wrong := newFakeCluster(t, "node8")
 	config = wrong.configs["node8"]
 	config.Peers = []Peer{{"node9", address}}
 	wrong.configs["node8"] = config
 	wrong.start("node8")
-	wrong.eventually("a wrong address is noticed", func() bool { return wrong.hosts["node8"].logged(`calls itself "node1"`) })
+	wrong.eventually("a wrong address is noticed", func() bool { return wrong.hosts["node8"].logged(`has the id "node1"`) })
 
 	got := <-other.hosts["node7"].propose("nothing", 5*time.Second)
 	if got.code != CodeStarting || !strings.Contains(got.text, "cluster") {

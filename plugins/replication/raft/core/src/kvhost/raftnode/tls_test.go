@@ -100,7 +100,7 @@ func TestACertificateIsGoodForTheNodeThatItNamesAlone(t *testing.T) {
 	c.crash("node3")
 	a.give(c, "node3", "node7")
 	c.start("node3")
-	words := `the peer is to be "node3", but its certificate names node7`
+	words := `expected peer "node3", but its certificate names node7`
 	c.eventually("both sides tell", func() bool { return c.hosts["node1"].logged(words) && c.hosts["node3"].logged(words) })
 	for i := 0; i < 20; i++ {
 		c.put("node1", fmt.Sprint("batch ", i))
