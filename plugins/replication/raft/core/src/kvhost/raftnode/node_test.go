@@ -293,7 +293,7 @@ func TestALostLogIsNoticed(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.hosts["node2"] = c.hosts["node2"].reborn()
-	if err := c.tryStart("node2"); err == nil || !strings.Contains(err.Error(), "is gone") {
+	if err := c.tryStart("node2"); err == nil || !strings.Contains(err.Error(), "is missing") {
 		t.Fatalf("a node without its log: %v", err)
 	}
 }
