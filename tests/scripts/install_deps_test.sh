@@ -11,7 +11,7 @@ write_script "$work/mocks/dpkg-query" 'case "$*" in *" cmake") echo "ii ";; *) e
 # On Debian 12 it names the missing packages before it installs them. A node gets no test tools.
 printf 'ID=debian\nVERSION_ID="12"\n' >"$KVHOST_OS_RELEASE"
 succeeds "$install_deps" --node
-prints '^apt-get install .* ninja-build .* libspdlog-dev '
+prints '^apt-get install .* ninja-build make .* libspdlog-dev '
 does_not_print 'cmake|redis|clang|catch2|iptables|strace'
 [[ $(grep -m 1 -E 'ninja-build|^apt-get' "$work/out") != apt-get* ]] || fail "apt-get ran unannounced"
 
