@@ -76,8 +76,8 @@ Status verdict(const std::vector<Digest>& digests) {
     if (first == nullptr) first = &digest;
     if (digest.text == first->text) continue;
     return {StatusCode::CORRUPTION,
-            "the replicas differ; find the wrong one by comparing with a backup, stop it, remove "
-            "it from the cluster, and add an empty node with a new id"};
+            "the replicas differ. Compare each with a backup to find the faulty node. Stop that "
+            "node, remove it from the cluster, and add an empty node with a new id"};
   }
   if (told == digests.size()) return {};
   return {StatusCode::NO_QUORUM, std::to_string(told) + " of " + std::to_string(digests.size()) +

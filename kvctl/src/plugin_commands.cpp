@@ -93,7 +93,8 @@ Status run_plugin_new(Invocation& call) {
   for (const auto& file : *project) text += "\n  " + file.path;
   const std::string name = folder.string();
   text += "\nbuild it: cmake -S " + name + " -B " + name + "/build && cmake --build " + name +
-          "/build && ctest --test-dir " + name + "/build";
+          "/build && ctest --test-dir " + name +
+          "/build\nif CMake does not find kvhost, add -DCMAKE_PREFIX_PATH=<installation prefix>";
   call.print(text, {{"files", std::move(files)}});
   return {};
 }

@@ -1,6 +1,7 @@
 #include "run.hpp"
 
 #include <boost/program_options.hpp>
+#include <map>
 #include <optional>
 
 #include "command_table.hpp"
@@ -91,7 +92,10 @@ std::string unknown_command(const std::vector<std::string>& words) {
   }
   if (is_group && words.size() > 1) given += " " + words[1];
   std::string text = "unknown command \"" + given + "\"";
-  const std::string near = nearest(given, names);
+  // What other stores call these commands. By spelling alone, "set" would suggest "get".
+  static const std::map<std::string, std::string> kSynonyms = {
+      {"set", "put"}, {"del", "delete"}, {"rm", "delete"}, {"list", "scan"}, {"keys", "scan"}};
+  const std::string near = kSynonyms.contains(given) ? kSynonyms.at(given) : nearest(given, names);
   const bool is_group_alone = is_group && words.size() == 1;
   if (!near.empty() && !is_group_alone) return text + "; did you mean \"" + near + "\"?";
   if (!is_group) return text;

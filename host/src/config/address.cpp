@@ -74,7 +74,10 @@ Result<Address> parse_address(std::string_view text) {
     text.remove_prefix(1);
   } else {
     const auto colon = text.rfind(':');
-    if (colon == std::string_view::npos) return wrong("the port is missing");
+    if (colon == std::string_view::npos) {
+      const bool is_port = !text.empty() && text.find_first_not_of("0123456789") == text.npos;
+      return wrong(is_port ? "the host is missing" : "the port is missing");
+    }
     const auto host = text.substr(0, colon);
     if (host.find(':') != std::string_view::npos) {
       if (!resembles_ipv6(text)) return wrong("it has more than one \":\"");

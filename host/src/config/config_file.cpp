@@ -172,8 +172,9 @@ Result<ConfigValue> parse_config_text(std::string_view text, std::string_view so
   if (!parsed) {
     const auto& error = parsed.error();
     const SourcePlace place = place_of(error.source(), source);
-    return Status(StatusCode::CONFIG_ERROR,
-                  place.to_string() + ": invalid TOML: " + std::string(error.description()));
+    std::string why(error.description());
+    if (why.ends_with("could not determine value type")) why += "; put a string in quotes";
+    return Status(StatusCode::CONFIG_ERROR, place.to_string() + ": invalid TOML: " + why);
   }
   return convert(parsed.table(), source);
 }

@@ -112,7 +112,7 @@ std::string config_reference_page(const std::vector<ComponentPage>& components) 
     const std::string header =
         section.repeated ? "[[" + section.name + "]]" : "[" + section.name + "]";
     page += "\n## " + header + "\n\n" + section.doc +
-            "\n\n`plugin` names the component. Its options go in `[" + section.name +
+            "\n\nSet `plugin` to the name to use. Its options go in `[" + section.name +
             ".options]`.\n";
     if (!section.own_options.empty()) {
       page += "\n";

@@ -75,7 +75,15 @@ class SettingsReader {
     for (const auto& section : component_sections()) known.push_back(section.name);
     for (const auto& member : root.members) {
       if (std::find(known.begin(), known.end(), member.key) != known.end()) continue;
-      const auto meant = nearest_name(member.key, known);
+      if (member.value.type != ConfigType::kTable && member.value.type != ConfigType::kArray) {
+        complain(member.place, member.key + ": this key is outside any section. Put it under one " +
+                                   "of the sections " + quoted_list(known) + ".");
+        continue;
+      }
+      auto meant = nearest_name(member.key, known);
+      for (const auto& section : component_sections()) {
+        if (section.repeated && section.name == meant) meant = "[" + section.name + "]";
+      }
       complain(member.place, "[" + member.key + "]: unknown section." +
                                  (meant.empty() ? " Known sections are " + quoted_list(known) + "."
                                                 : " Did you mean [" + meant + "]?"));

@@ -43,7 +43,7 @@ Status check_declaration(const OptionSchema& option, std::string_view owner) {
     return author_bug(owner, option.path, "it is a choice option without any choices");
   }
   if (option.type == OptionType::kTables && option.nested.empty()) {
-    return author_bug(owner, option.path, "its tables have no members");
+    return author_bug(owner, option.path, "it is an array of tables but declares no keys");
   }
   if (option.has_bounds() && !can_have_bounds(option.type)) {
     return author_bug(owner, option.path, "it has bounds but is not numeric");

@@ -13,7 +13,8 @@ namespace {
 namespace po = boost::program_options;
 
 Status usage(std::string text) {
-  return {StatusCode::INVALID_ARGUMENT, std::move(text) + ". See kvhost --help"};
+  if (!text.ends_with('?')) text += '.';
+  return {StatusCode::INVALID_ARGUMENT, std::move(text) + " See kvhost --help"};
 }
 
 po::options_description main_options() {

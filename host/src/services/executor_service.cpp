@@ -59,9 +59,9 @@ Status ExecutorService::post(uint32_t lane, std::function<void()> work) {
     (void)owned.release();
     return {};
   }
-  return {static_cast<StatusCode>(code), lane == KVH_LANE_READ
-                                             ? "the disk read queue is full or closed"
-                                             : "the background work queue is full or closed"};
+  const std::string queue = lane == KVH_LANE_READ ? "disk read" : "background work";
+  return {static_cast<StatusCode>(code),
+          code == KVH_DRAINING ? "the node is shutting down" : "the " + queue + " queue is full"};
 }
 
 std::size_t ExecutorService::queued(uint32_t lane) const {

@@ -17,8 +17,8 @@ class Tiered final : public kvhost::TieredPolicy {
           .min(0)
           .max(1000)
           .unit("percent")
-          .doc("a run counts as similar in size if it is at most this percentage larger than its "
-               "newer neighbours"),
+          .doc("how much larger, in percent, a run may be than the largest newer run in the same "
+               "merge"),
       kvhost::integer("max_space", 200)
           .min(1)
           .max(10000)

@@ -33,9 +33,9 @@ Status PendingProposals::add(std::span<const std::string_view> batches, uint64_t
   const std::lock_guard lock(mutex_);
   if (pending_.size() + batches.size() > kMaxPending ||
       (waiting_bytes_ != 0 && waiting_bytes_ + bytes > kMaxWaitingBytes)) {
-    return {StatusCode::OVERLOADED,
-            std::to_string(pending_.size()) + " writes are already waiting for the cluster, and " +
-                std::to_string(waiting_bytes_) + " bytes of them have not been sent yet"};
+    return {StatusCode::OVERLOADED, "too many writes are waiting for replication (" +
+                                        std::to_string(pending_.size()) + " writes, " +
+                                        std::to_string(waiting_bytes_) + " bytes unsent)"};
   }
   for (std::size_t i = 0; i < batches.size(); ++i) {
     pending_.emplace(next_number_, Entry{group, i});

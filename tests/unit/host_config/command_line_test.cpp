@@ -109,7 +109,7 @@ TEST_CASE("a flag may be given nothing, as scripts do for an empty variable") {
 
 TEST_CASE("usage errors") {
   CHECK(wrong({"--http-adr=:8080"}).find("did you mean --http-addr?") != std::string::npos);
-  CHECK(wrong({"-dat-dir", "x"}).find("did you mean --data-dir?") != std::string::npos);
+  CHECK(wrong({"-dat-dir", "x"}).find("did you mean --data-dir? See") != std::string::npos);
   CHECK(wrong({"--no-such-flag"}).find("no-such-flag") != std::string::npos);
   CHECK(wrong({"--http"}).find("http") != std::string::npos);
   CHECK(wrong({"node.toml"}).find("--config FILE") != std::string::npos);

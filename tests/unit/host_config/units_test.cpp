@@ -77,6 +77,7 @@ TEST_CASE("only an address that resembles IPv6 is answered with advice on bracke
   const auto why = [](const char* text) { return parse_address(text).error().message(); };
   CHECK(why("http://127.0.0.1:80") == "an address is HOST:PORT, not a URL; remove \"http://\"");
   CHECK(why("tcp://node2") == "an address is HOST:PORT, not a URL; remove \"tcp://\"");
+  CHECK(why("8080") == "the host is missing");
   CHECK(why("127.0.0.1:80:90") == "it has more than one \":\"");
   CHECK(why("::1:80") == "an IPv6 address must be in brackets: \"[::1]:PORT\"");
   CHECK(why("1:2:3:4:5:6:7:8:80") ==

@@ -25,7 +25,7 @@ class @CLASS@ final : public kvhost::CompactionPolicy {
   }
   explicit @CLASS@(std::size_t runs) : runs_(runs) {}
 
-  // Looks for neighbours of one level, newest first, that are enough and not at work.
+  // Looks for enough adjacent runs of one level, newest first, that no job is using.
   kvhost::Result<kvhost::Plan> plan(const kvhost::TreeView& tree,
                                     std::span<const kvhost::TreeEvent> /*events*/,
                                     kvhost::Deadline /*deadline*/) override {

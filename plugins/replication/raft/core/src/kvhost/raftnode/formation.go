@@ -180,7 +180,7 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 			mine.NodeID, mine.Address), nil
 	}
 	if mine.Bootstrap != "new" {
-		return "bootstrap = \"existing\": waiting to be added to a cluster", nil
+		return "bootstrap = \"existing\": waiting to be added to a cluster; to form a new cluster instead, remove this setting", nil
 	}
 	if len(missing) > 0 {
 		sort.Strings(missing)
