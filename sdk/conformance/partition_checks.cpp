@@ -176,9 +176,14 @@ void expect_no_stale_read(Cluster& cluster, std::size_t lone, Report& report) {
 void check_partition(const Subject& subject, Report& report) {
   Cluster cluster(subject, report);
   if (!cluster.has_peers() || !cluster.start()) return;
-  const std::size_t leader = cluster.accepting({0, 1, 2}, "first", seconds(40));
+  std::size_t leader = cluster.accepting({0, 1, 2}, "first", seconds(40));
   if (leader == kNodes)
     return report.fail("none of the three nodes accepted a proposal within 40 s");
+  // If the cluster became ready between two attempts, that node may be a follower that forwards.
+  // Ask the nodes before it again, or a fixed leader would later be cut off as a follower.
+  for (std::size_t i = 0; i < leader; ++i) {
+    if (cluster.accepting({i}, "again", seconds(5)) == i) leader = i;
+  }
   for (int i = 0; i < 20; ++i) cluster.propose(leader, "whole-" + std::to_string(i), seconds(5));
 
   cluster.network().cut(leader);
