@@ -112,10 +112,10 @@ def slow_reader(node):
 def large_reply(node):
     """A reply that is larger than what may wait for a client reaches one that takes it."""
     peer = Peer(node.port)
-    peer.socket.settimeout(PATIENCE_S)
     for name in ("a", "b", "c"):
         answer = peer.ask("SET", name, b"x" * (60 * MIB))
         check("a large value is taken", answer == b"+OK\r\n", answer)
+    peer.socket.settimeout(PATIENCE_S)
     for pause_s in (0, 3):
         peer.socket.sendall(b"MGET a b c\r\n")
         time.sleep(pause_s)
@@ -215,7 +215,8 @@ def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, max(soft, arguments.idle + 1000)), hard))
     small_limit(arguments.build)
     with WorkFolder() as work:
-        node = Node(arguments.build, work, ('input_limit = "256MiB"',))
+        # On a busy machine a write of 60 MiB takes longer than the default request_timeout.
+        node = Node(arguments.build, work, ('input_limit = "256MiB"',), ("--set", "node.request_timeout=60s"))
         node.memory_factor = memory_factor(arguments.build)
         try:
             with Bystander(node):

@@ -160,7 +160,7 @@ class RedisServer:
 class Node:
     """A kvhost node that serves RESP alone."""
 
-    def __init__(self, build, work, options=()):
+    def __init__(self, build, work, options=(), arguments=()):
         self.work = work
         self.log = os.path.join(work, "node.log")
         self.port = free_port()
@@ -173,7 +173,7 @@ class Node:
                        "[transport.options]\n"
                        'listen = "127.0.0.1:%d"\nenable_debug_command = true\n' % self.port)
             text.write("".join(line + "\n" for line in options))
-        self.command = [os.path.join(build, "bin", "kvhost"), "--config", config]
+        self.command = [os.path.join(build, "bin", "kvhost"), "--config", config, *arguments]
         self.start()
 
     def start(self):

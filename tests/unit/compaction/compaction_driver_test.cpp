@@ -97,20 +97,25 @@ TEST_CASE("driver: a compaction that is asked for ends with one run") {
 }
 
 TEST_CASE("driver: a policy that hangs is quarantined, and the built-in decision takes over") {
-  const auto policy = std::make_shared<HangingPolicy>();
-  {
-    DriverStory story(policy, DriverStory::with_timeout(50ms));
-    policy->wait_until_inside();
-    story.flush_some(10);
-    REQUIRE(story.driver.wait_until_idle().is_ok());
-    CHECK(story.level0_runs() < 4);
-    CHECK(story.driver.statistics().policy_faults == 1);
-    CHECK(story.driver.statistics().policy_name == "built-in");
-    CHECK_THAT(story.logger.text(), Contains("\"under test\" is quarantined") &&
-                                        Contains("did not answer within 50 ms"));
-    story.database.check_visible(kKeys);
+  // On a busy machine the timeout can pass before the policy is called. Then try again.
+  bool has_hung = false;
+  for (int attempt = 0; !has_hung; ++attempt) {
+    REQUIRE(attempt < 100);
+    const auto policy = std::make_shared<HangingPolicy>();
+    {
+      DriverStory story(policy, DriverStory::with_timeout(50ms));
+      story.flush_some(10);
+      REQUIRE(story.driver.wait_until_idle().is_ok());
+      CHECK(story.level0_runs() < 4);
+      CHECK(story.driver.statistics().policy_faults == 1);
+      CHECK(story.driver.statistics().policy_name == "built-in");
+      CHECK_THAT(story.logger.text(), Contains("\"under test\" is quarantined") &&
+                                          Contains("did not answer within 50 ms"));
+      story.database.check_visible(kKeys);
+      has_hung = policy->is_inside();
+    }
+    policy->let_go();
   }
-  policy->let_go();
 }
 
 TEST_CASE("driver: closing does not wait for a policy that hangs") {

@@ -53,6 +53,10 @@ class HangingPolicy final : public CompactionPolicy {
     changed_.notify_all();
     return Plan{};
   }
+  bool is_inside() {
+    const MutexLock lock(mutex_);
+    return is_inside_;
+  }
   void wait_until_inside() {
     const MutexLock lock(mutex_);
     while (!is_inside_) changed_.wait(mutex_);
