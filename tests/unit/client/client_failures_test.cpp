@@ -91,8 +91,9 @@ TEST_CASE("client: a deadline passes without a word") {
   CHECK(client->put("k", "v", put).status().code() == StatusCode::OUTCOME_UNKNOWN);
   CHECK(client->get("k", within(0ms)).status().code() == StatusCode::INVALID_ARGUMENT);
   // Late answers disturb nobody.
-  server.store.set_completion(Completion::kAtOnce);
+  for (int i = 0; i < 10'000 && server.store.pending() != 2; ++i) std::this_thread::sleep_for(1ms);
   server.store.complete_all();
+  server.store.set_completion(Completion::kAtOnce);
   CHECK((*client->get("k"))->value == "v");
 }
 
