@@ -40,11 +40,11 @@ def read_flags(build_dir: Path) -> dict[Path, list[str]]:
 
 def flags_for(file: Path, known: dict[Path, list[str]]) -> list[str]:
     """A header, or a source that the build does not compile, takes the nearest source's flags."""
-    is_c = file.suffix in (".c", ".h")
     nearest = max(known, key=lambda other: (len(os.path.commonpath([file, other])), other == file))
     flags = [flag for flag in known[nearest] if not flag.startswith("-std=")]
-    language = ("c" if is_c else "c++") + ("-header" if file.suffix in (".h", ".hpp") else "")
-    return [*flags, f"-I{ROOT}/sdk/include", "-std=c11" if is_c else "-std=c++20", "-x", language]
+    # Not "-x c++-header": with that, clang-tidy drops all the flags.
+    language = ["-xc", "-std=c11"] if file.suffix in (".c", ".h") else ["-xc++", "-std=c++20"]
+    return [*flags, f"-I{ROOT}/sdk/include", *language]
 
 
 @functools.cache

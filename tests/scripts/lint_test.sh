@@ -21,22 +21,25 @@ cat >CMakeLists.txt <<'END'
 cmake_minimum_required(VERSION 3.25)
 project(planted CXX)
 add_library(planted core/new.cpp)
+target_include_directories(planted PRIVATE .)
 END
 printf 'inline int*   old_pointer() { return 0; }\nusing Pointer = long;\n' >core/old.hpp
 printf '#include "old.hpp"\nPointer none() { return 0; }\n' >core/new.cpp
+printf '#pragma once\n#include "core/old.hpp"\n' >core/new.hpp
+printf 'int in_c(void);\n' >core/new.h
 printf 'package raft\nfunc   old(x int) int { x = x; return x }\n' >raft/old.go
 printf 'package raft\n' >raft/new.go
 printf 'import os\n' >core/old.py
 printf 'def untyped(x):\n    return x\n' >tests/untyped.py
 find scripts .ci/run {core,raft}/old.* -type f >.ci/lint-exempt
 succeeds .ci/run
-prints 'clang-tidy: 0 cached, 1 passed'
+prints 'clang-tidy: 0 cached, 3 passed'
 prints 'the tests ran'
 
 # A pass is cached by content, whatever the time stamps say.
 touch core/*
 succeeds .ci/run
-prints 'clang-tidy: 1 cached, 0 passed'
+prints 'clang-tidy: 3 cached, 0 passed'
 
 # A change in an included file, even an exempt one, invalidates the cached pass.
 sed -i 's/= long/= long*/' core/old.hpp
