@@ -17,7 +17,7 @@ endif()
 
 # kvhost_add_test(NAME folder… [LIBRARIES target…] [LABELS label…] [APART file…] [SERIAL] [IN_MEMORY])
 # One program from every *.cpp of the folders; each TEST_CASE is one test of ctest. APART is as in
-# kvhost_unity().
+# kvhost_unity(). SERIAL runs the program's tests one at a time, beside those of other programs.
 function(kvhost_add_test name)
   cmake_parse_arguments(TEST "SERIAL;IN_MEMORY" "TIMEOUT" "FOLDERS;LIBRARIES;LABELS;APART" ${ARGN})
   set(sources)
@@ -48,7 +48,7 @@ function(kvhost_add_test name)
     list(APPEND properties LABELS "${TEST_LABELS}")
   endif()
   if(TEST_SERIAL)
-    list(APPEND properties RUN_SERIAL TRUE)
+    list(APPEND properties RESOURCE_LOCK ${name})
   endif()
   if(TEST_IN_MEMORY AND KVHOST_MEMORY_FOLDER)
     list(APPEND properties ENVIRONMENT ${KVHOST_MEMORY_FOLDER})
