@@ -11,7 +11,7 @@ if(TARGET replication-raft AND TARGET kvhost AND TARGET kvhost_client)
   # With -trimpath and position-independent code, the packages that the plugin's build left in Go's
   # cache serve the tests too.
   add_test(NAME "raft core: go test"
-    COMMAND ${KVHOST_GO_ENVIRONMENT} go test -trimpath -buildmode=pie -timeout 560s
+    COMMAND ${KVHOST_GO_ENVIRONMENT} go test -trimpath -buildmode=pie -count=1 -timeout 560s
       kvhost/raftlog kvhost/raftnode)
   set_tests_properties("raft core: go test" PROPERTIES TIMEOUT 600
     ENVIRONMENT "${KVHOST_MEMORY_FOLDER}")
