@@ -1,0 +1,27 @@
+# Faults of the environment and of operators, replayed on real processes; see README.md.
+# Each class of a *_test.py file that derives from FieldTest is one test.
+if(NOT TARGET kvhost OR NOT TARGET kvctl OR NOT TARGET transport-http OR NOT TARGET transport-resp)
+  return()
+endif()
+find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+set(environment KVHOST_BUILD=${CMAKE_BINARY_DIR} PYTHONDONTWRITEBYTECODE=1 ${KVHOST_MEMORY_FOLDER})
+if(KVHOST_SANITIZED)
+  list(APPEND environment KVHOST_SANITIZED=1)
+endif()
+
+file(GLOB files CONFIGURE_DEPENDS *_test.py)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${files})
+foreach(file IN LISTS files)
+  cmake_path(GET file STEM module)
+  file(STRINGS ${file} classes REGEX "^class [A-Za-z]+\\(.*FieldTest\\):")
+  list(TRANSFORM classes REPLACE "^class ([A-Za-z]+).*" "\\1")
+  foreach(class IN LISTS classes)
+    if(class MATCHES "Raft" AND NOT TARGET replication-raft)
+      continue()
+    endif()
+    add_test(NAME "field: ${module}.${class}" WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+      COMMAND ${Python3_EXECUTABLE} -m unittest --buffer --verbose ${module}.${class})
+    set_tests_properties("field: ${module}.${class}" PROPERTIES TIMEOUT 900 LABELS process
+      ENVIRONMENT "${environment}")
+  endforeach()
+endforeach()
