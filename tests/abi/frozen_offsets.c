@@ -295,6 +295,16 @@ FROZEN(kvh_state_machine, install_abort, 112);
 FROZEN(kvh_state_machine, digest, 120);
 FROZEN(kvh_state_machine, install_wanted, 128);
 FROZEN(kvh_state_machine, last_version, 136);
+FROZEN(kvh_state_machine, facts, 144);
+FROZEN(kvh_state_machine, report, 152);
+FROZEN(kvh_state_machine, peer_report, 160);
+FROZEN(kvh_state_machine, set_members, 168);
+FROZEN(kvh_state_machine, advance_versions, 176);
+
+FROZEN(kvh_state_facts, size, 0);
+FROZEN(kvh_state_facts, is_seed, 4);
+FROZEN(kvh_state_facts, feature_level, 8);
+FROZEN(kvh_state_facts, memory_bytes, 16);
 
 FROZEN(kvh_barrier, size, 0);
 FROZEN(kvh_barrier, reserved, 4);
@@ -313,6 +323,7 @@ FROZEN(kvh_replication, read_barrier, 32);
 FROZEN(kvh_replication, leader_hint, 40);
 FROZEN(kvh_replication, status, 48);
 FROZEN(kvh_replication, command, 56);
+FROZEN(kvh_replication, replay_log, 64);
 
 FROZEN(kvh_file, id, 0);
 FROZEN(kvh_file, identity, 8);

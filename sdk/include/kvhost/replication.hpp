@@ -31,7 +31,8 @@ class StateMachine {
   explicit StateMachine(const kvh_state_machine* table) : table_(table) {}
 
   // Applies batches first.index, first.index + 1, …; on_result(offset, status, result) for each,
-  // where result may be null. One caller at a time; may block. An error is fatal for the node.
+  // where result may be null. One caller at a time; may block. An error other than CORRUPTION is
+  // fatal for the node.
   template <typename OnResult>
   Status apply(const Position& first, std::span<const kvh_ordered_batch> batches,
                OnResult on_result) const {
@@ -142,6 +143,38 @@ class StateMachine {
     if (code != KVH_OK) return detail::read_status(code, &error);
     return out;
   }
+  // The next five calls came with ABI 1.1; abi/replication.h describes them. An older host reports
+  // level 1, no seed and the default memory budget, accepts every peer and cannot advance versions.
+  kvh_state_facts facts() const {
+    kvh_state_facts out{sizeof(kvh_state_facts), 0, 1, uint64_t{1} << 30};
+    if (KVH_HAS(table_, kvh_state_machine, facts)) table_->facts(table_->self, &out);
+    return out;
+  }
+  std::string report() const {
+    std::string bytes;
+    if (KVH_HAS(table_, kvh_state_machine, report)) {
+      table_->report(table_->self, detail::string_sink(bytes));
+    }
+    return bytes;
+  }
+  Status peer_report(std::string_view id, std::string_view report) const {
+    if (!KVH_HAS(table_, kvh_state_machine, peer_report)) return {};
+    kvh_error error = detail::make_error();
+    return detail::read_status(
+        table_->peer_report(table_->self, detail::to_bytes(id), detail::to_bytes(report), &error),
+        &error);
+  }
+  void set_members(std::span<const std::string> others) const {
+    if (!KVH_HAS(table_, kvh_state_machine, set_members)) return;
+    std::vector<kvh_bytes> ids;
+    for (const std::string& id : others) ids.push_back(detail::to_bytes(id));
+    table_->set_members(table_->self, ids.data(), ids.size());
+  }
+  Status advance_versions() const {
+    if (!KVH_HAS(table_, kvh_state_machine, advance_versions)) return missing("advancing versions");
+    kvh_error error = detail::make_error();
+    return detail::read_status(table_->advance_versions(table_->self, &error), &error);
+  }
   const kvh_state_machine* table() const { return table_; }
 
  private:
@@ -215,6 +248,8 @@ class CommandDone {
   kvh_done done_;
 };
 
+// A strategy with a log of its own can let kvctl verify and recover it; see kvh_replication:
+//   static Status replay_log(const std::string& data_dir, const kvh_journal*, StateMachine);
 class Replication {
  public:
   virtual ~Replication() = default;

@@ -181,7 +181,13 @@ class Engine {
 
   // Log time now: what expiry is judged by, Unix milliseconds, never going back.
   virtual uint64_t now_ms() = 0;
+  // Raises the time that reads use to `now_ms`. Batches in apply() still use their own stamps.
+  virtual void advance_time(uint64_t /*now_ms*/) {}
   virtual uint64_t last_sequence() = 0;
+  // Durably moves the sequence numbers beyond any that a lost copy of this data may have used.
+  virtual Status advance_sequence() {
+    return {StatusCode::NOT_SUPPORTED, "this engine cannot advance its sequence numbers"};
+  }
 
   // Writes the memtables to tables and returns when they are durable.
   virtual Status flush() = 0;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "kvhost/compaction.hpp"
 #include "kvhost/engine/clock.hpp"
@@ -49,6 +50,9 @@ struct Options {
   uint64_t stall_debt = uint64_t{64} << 30;
   // The owner of the data allows policies to drop live data (FIFO by size).
   bool allow_lossy_drop = false;
+  // With WalSync::kOff: whether log time starts at the wall clock when the engine opens. If not,
+  // the owner accounts for the downtime with Engine::advance_time().
+  bool starts_at_wall_clock = true;
 };
 
 // References and components. The pointed-to objects outlive the engine.
@@ -59,6 +63,9 @@ struct Environment {
   // Decides on compactions; null: the built-in leveled decision of kvhost/policy/leveled.hpp.
   std::shared_ptr<CompactionPolicy> policy;
   std::string policy_name = "built-in";
+  // The engine refuses writes once one of its directories has been removed or replaced. These
+  // further paths get the same treatment from the moment that they exist.
+  std::vector<std::string> watched_paths = {};
 };
 
 }  // namespace kvhost::engine

@@ -39,13 +39,27 @@ typedef struct kvh_results_sink {
 #define KVH_ROLE_CANDIDATE 3u
 #define KVH_ROLE_LEARNER 4u
 
+/* Since ABI 1.1. The caller sets `size`. */
+typedef struct kvh_state_facts {
+  uint32_t size;
+  /* Not 0: the operator has restored or recovered this state as the seed of a new cluster. A node
+   * that belongs to no cluster then forms one from this state, whatever its options say. */
+  uint32_t is_seed;
+  /* The feature level that every member has; it never falls. Level 1 is ABI 1.0's release. */
+  uint64_t feature_level;
+  /* The node's memory budget. The strategy should hold no more than a quarter of it in memory, or
+   * one batch if that is larger. */
+  uint64_t memory_bytes;
+} kvh_state_facts;
+
 /* state_machine/1 */
 typedef struct kvh_state_machine {
   uint32_t size;
   uint32_t reserved;
   void* self;
   /* Carries out batches first.index, first.index + 1, …; deterministic. One caller at a time; may
-   * block. An error is fatal for the node. */
+   * block. After KVH_CORRUPTION the state is at applied() and still serves reads: this replica's
+   * copy is corrupt, and an installed checkpoint replaces it. Any other error is fatal for the node. */
   int32_t (*apply)(void* self, const kvh_position* first, const kvh_ordered_batch* batches,
                    uint64_t count, uint64_t stride, kvh_results_sink sink,
                    kvh_error* error) KVH_NOEXCEPT;
@@ -54,7 +68,9 @@ typedef struct kvh_state_machine {
   void (*on_durable)(void* self, void (*fn)(void* ctx, const kvh_position* position) KVH_NOEXCEPT,
                      void* ctx) KVH_NOEXCEPT;
   void (*role_changed)(void* self, uint32_t role, kvh_bytes leader_advertise) KVH_NOEXCEPT;
-  uint64_t (*now_ms)(void* self) KVH_NOEXCEPT; /* the stamp for the next batch this node orders */
+  /* The stamp for the next batch or barrier. After set_members it follows the time that a majority
+   * of the members have reported, and never this node's clock alone. */
+  uint64_t (*now_ms)(void* self) KVH_NOEXCEPT;
 
   /* A checkpoint to send: a copy of the state at *position that costs no copying (hard links) and stays
    * as it is until it is closed, while batches go on being applied. Its manifest, one JSON text, goes to
@@ -62,7 +78,7 @@ typedef struct kvh_state_machine {
    *   {"format":1,"strategy":"raft","incarnation":1,"term":2,"index":345,"bytes":…,
    *    "files":[{"name":"tables/000007.sst","bytes":…,"checksum":"16 hex digits"},…]}
    * At most 4 are open at once (KVH_OVERLOADED). May block for as long as reading the state once takes.
-   * Optional. */
+   * KVH_CORRUPTION: a block of this replica's state is corrupt. Optional. */
   int32_t (*checkpoint_open)(void* self, uint64_t* checkpoint, kvh_position* position,
                              kvh_bytes_sink manifest, kvh_error* error) KVH_NOEXCEPT;
   /* Bytes of a file of the manifest from `offset`, at most max_bytes and at most 1 MiB; none at its
@@ -81,7 +97,8 @@ typedef struct kvh_state_machine {
   int32_t (*install_write)(void* self, uint64_t install, kvh_bytes file, uint64_t offset,
                            kvh_bytes bytes, kvh_error* error) KVH_NOEXCEPT;
   /* Not while apply runs. At return applied() and durable() are the manifest's position; reads under
-   * way end on the old state. On failure the old state goes on and the install is over. May block. */
+   * way end on the old state. On failure the old state goes on and the install is over;
+   * KVH_CORRUPTION: a block that the sender sent is corrupt. May block. */
   int32_t (*install_commit)(void* self, uint64_t install, kvh_error* error) KVH_NOEXCEPT;
   /* Gives up; what was completed is removed. */
   void (*install_abort)(void* self, uint64_t install) KVH_NOEXCEPT;
@@ -95,6 +112,23 @@ typedef struct kvh_state_machine {
                             kvh_error* error) KVH_NOEXCEPT;
   /* The newest version given to a write; 0: nothing was ever written to this state. Optional. */
   uint64_t (*last_version)(void* self) KVH_NOEXCEPT;
+
+  /* Since ABI 1.1, all optional. Any thread may call them, and only advance_versions blocks. */
+  void (*facts)(void* self, kvh_state_facts* out) KVH_NOEXCEPT;
+  /* What this node's peers need to know about it: its clock, feature level and size limits. The
+   * bytes (at most 1 KiB) are opaque to the strategy. Send a fresh report to each peer when the link
+   * comes up and at least every 2 s. A node must have the reports of the peers that elect it before
+   * it calls now_ms as their leader. */
+  void (*report)(void* self, kvh_bytes_sink sink) KVH_NOEXCEPT;
+  /* Records the report of the node `id`; an empty one stands for a peer whose release sends none.
+   * KVH_FORMAT_UNSUPPORTED: the peer is too old for this cluster. Do not add it or send it entries. */
+  int32_t (*peer_report)(void* self, kvh_bytes id, kvh_bytes report, kvh_error* error) KVH_NOEXCEPT;
+  /* The node ids of the other members, including those that are joining. Call it in attach, with the
+   * configured peers if the membership is not known yet, and after every change. */
+  void (*set_members)(void* self, const kvh_bytes* ids, uint64_t count) KVH_NOEXCEPT;
+  /* Durably moves the versions far ahead, so that those of lost writes are not used again. Only for
+   * a state from which every other member will be rebuilt. Not while apply runs. */
+  int32_t (*advance_versions)(void* self, kvh_error* error) KVH_NOEXCEPT;
 } kvh_state_machine;
 
 #define KVH_TRAIT_OWN_LOG 1u        /* the strategy keeps the log: the engine's is off */
@@ -142,6 +176,13 @@ typedef struct kvh_replication {
    * answer as JSON texts. Called on a thread of the host's that may block. Optional. */
   int32_t (*command)(void* self, const kvh_call* call, kvh_bytes name, kvh_bytes arguments,
                      kvh_bytes_sink sink, kvh_done done, kvh_error* error) KVH_NOEXCEPT;
+  /* For kvctl's verify, repair and cluster recover; there is no instance. Checks all of a stopped
+   * node's log without changing it, and passes the entries above state->applied() to state->apply(),
+   * whether committed or not. `state` has only those two slots, and `journal` is read-only. After the
+   * entries that precede a corrupt or missing part, returns KVH_CORRUPTION and names the file.
+   * Since ABI 1.1. Optional. */
+  int32_t (*replay_log)(kvh_bytes data_dir, const kvh_journal* journal,
+                        const kvh_state_machine* state, kvh_error* error) KVH_NOEXCEPT;
 } kvh_replication;
 
 #ifdef __cplusplus

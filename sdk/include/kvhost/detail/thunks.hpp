@@ -319,6 +319,18 @@ struct ReplicationThunks {
       return KVH_OK;
     });
   }
+  static constexpr decltype(kvh_replication::replay_log) replay_log() {
+    if constexpr (requires { &T::replay_log; }) {
+      return [](kvh_bytes data_dir, const kvh_journal* journal, const kvh_state_machine* state,
+                kvh_error* error) noexcept -> int32_t {
+        return guarded(error, "replay_log", [&] {
+          return write_status(
+              error, T::replay_log(std::string(to_view(data_dir)), journal, StateMachine(state)));
+        });
+      };
+    }
+    return nullptr;
+  }
   static constexpr kvh_replication kTable = {sizeof(kvh_replication),
                                              0,
                                              &traits,
@@ -327,7 +339,8 @@ struct ReplicationThunks {
                                              &read_barrier,
                                              &leader_hint,
                                              &status,
-                                             &command};
+                                             &command,
+                                             replay_log()};
 };
 
 }  // namespace kvhost::detail
