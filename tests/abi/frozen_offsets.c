@@ -240,6 +240,7 @@ FROZEN(kvh_store, watch_close, 112);
 FROZEN(kvh_store, command, 120);
 FROZEN(kvh_store, info, 128);
 FROZEN(kvh_store, cancel, 136);
+FROZEN(kvh_store, now_ms, 144);
 
 FROZEN(kvh_transport, size, 0);
 FROZEN(kvh_transport, reserved, 4);
@@ -300,6 +301,7 @@ FROZEN(kvh_state_machine, report, 152);
 FROZEN(kvh_state_machine, peer_report, 160);
 FROZEN(kvh_state_machine, set_members, 168);
 FROZEN(kvh_state_machine, advance_versions, 176);
+FROZEN(kvh_state_machine, install_suspend, 184);
 
 FROZEN(kvh_state_facts, size, 0);
 FROZEN(kvh_state_facts, is_seed, 4);

@@ -61,7 +61,7 @@ std::string sound_data_block() {
 // A sealed block whose body claims to be compressed by `codec`.
 std::string sealed_as(BlockSealer& sealer, std::string_view body, Codec codec, uint64_t claimed,
                       uint64_t offset, const FileIdentity& identity) {
-  std::string stored = sealer.seal(body, BlockKind::kData, Codec::kNone, offset);
+  std::string stored = sealer.seal(std::string(body), BlockKind::kData, Codec::kNone, offset);
   char* trailer = stored.data() + stored.size() - kBlockTrailerBytes;
   trailer[0] = static_cast<char>(codec);
   store_fixed32(trailer + 4, static_cast<uint32_t>(claimed));
@@ -82,13 +82,13 @@ std::string table_with(Role role, std::string_view payload) {
                       role == kLz4 ? Codec::kLz4 : Codec::kZstd, claimed, file.size(), identity);
   } else {
     const std::string data = role == kData ? std::string(payload) : sound_data_block();
-    file += sealer.seal(data, BlockKind::kData, Codec::kNone, file.size());
+    file += sealer.seal(std::string(data), BlockKind::kData, Codec::kNone, file.size());
   }
   footer.data_end = file.size();
   const auto add = [&](BlockKind kind, Role own_role, const std::string& sound) {
     const BlockHandle handle{file.size(), 0};
     const std::string bytes = role == own_role ? std::string(payload) : sound;
-    file += sealer.seal(bytes, kind, Codec::kNone, file.size());
+    file += sealer.seal(std::string(bytes), kind, Codec::kNone, file.size());
     return BlockHandle{handle.offset, file.size() - handle.offset};
   };
   FilterBuilder filter(10);

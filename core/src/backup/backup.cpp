@@ -5,7 +5,9 @@
 #include "backup/checked_copy.hpp"
 #include "file/file_tree.hpp"
 #include "file/whole_file.hpp"
+#include "kvhost/engine/clock.hpp"
 #include "log/log_format.hpp"
+#include "verify/manifest_rewrite.hpp"
 #include "verify/manifest_state.hpp"
 #include "version/file_names.hpp"
 
@@ -101,7 +103,7 @@ Status check_is_empty(FileSystem& files, const std::string& data_dir) {
   const std::string earlier = restore_path(data_dir, true).substr(data_dir.size() + 1);
   for (const std::string& name : names) {
     // A new file system has the one, an attempt that was killed leaves the other.
-    if (name == "lost+found" || name == earlier) continue;
+    if (is_volume_entry(name) || name == earlier) continue;
     return {StatusCode::CONFLICT, data_dir + ": expected an empty directory, found \"" + name +
                                       "\" in it; restore to another directory, or empty this one"};
   }
@@ -220,6 +222,8 @@ Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
                         copy_counting(files, from, partial + "/" + file.name));
       KVHOST_TRY(check_copied(from, file, copied));
     }
+    KVHOST_TRY(
+        advance_stored_sequence(files, partial, info.last_sequence, system_clock().wall_ms()));
     KVHOST_TRY(sync_folders(files, partial));
     return is_there ? move_up(files, partial, data_dir) : publish(files, partial, data_dir);
   };

@@ -5,6 +5,7 @@
 #include "engine/engine_impl.hpp"
 #include "engine/memory_guard.hpp"
 #include "format/space_key.hpp"
+#include "verify/manifest_rewrite.hpp"
 
 namespace kvhost::engine {
 
@@ -34,6 +35,20 @@ Status EngineImpl::flush_everything() {
     memtables_->wait_until_flushed(newest_immutable, kFlushCheck);
   }
   return Status::ok();
+}
+
+Status EngineImpl::advance_sequence() {
+  const EngineUse in_use = use();
+  if (!in_use) return refuse_closed();
+  // A strategy's batches that are replayed after a crash must get the numbers that they had.
+  KVHOST_TRY(flush_everything());
+  queue_.lead();
+  VersionEdit edit;
+  edit.reserved_sequence = sequence_after_loss(last_sequence(), clock_.wall_ms());
+  const Status reserved = versions_->log_and_apply(edit).status();
+  if (reserved) visible_.store(*edit.reserved_sequence, std::memory_order_release);
+  queue_.give_up_lead();
+  return reserved;
 }
 
 Status EngineImpl::sync_wal() {
@@ -93,6 +108,7 @@ Status EngineImpl::resume() {
   const EngineUse in_use = use();
   if (!in_use) return refuse_closed();
   if (!errors_.any()) return Status::ok();
+  if (watch_ != nullptr) KVHOST_TRY(watch_->check_directories().with_context("resume"));
   KVHOST_TRY(versions_->resume());
   queue_.lead();
   const auto store_and_rotate = [&]() -> Status {

@@ -10,12 +10,15 @@ namespace kvhost::engine {
 namespace {
 
 constexpr uint64_t kNsPerSecond = 1'000'000'000;
+// How long point deletes must have paused before they cause a flush.
+constexpr uint64_t kDeletePauseNs = 10 * kNsPerSecond;
 
 }  // namespace
 
 void EngineImpl::maintain() {
   const uint64_t now_ns = clock_.monotonic_ns();
   const uint64_t elapsed_ns = now_ns - std::exchange(last_maintained_ns_, now_ns);
+  check_directory();
   if (errors_.is_soft()) {
     count(counters_.stall_no_space_ns, elapsed_ns);
     retry_after_soft_error();
@@ -49,19 +52,41 @@ void EngineImpl::maintain() {
   }
 }
 
-// A range delete gives what it hides back with its flush, and a node that writes little would not
-// come to that for long: scans step over all of it meanwhile. Judged once the range deletes have
-// paused.
+void EngineImpl::check_directory() {
+  if (watch_ == nullptr || errors_.is_hard()) return;
+  Status found = watch_->check_directories();
+  if (found && wal_ != nullptr && !errors_.any()) found = watch_->check_segment(wal_->writer());
+  errors_.report("checking the data directory", found);
+}
+
+// Deletes free their space only after a flush, which a node that writes little would not reach for
+// a long time. Scans also step over the deleted records until then.
 void EngineImpl::flush_for_space() {
-  const SuperVersionPtr now = super_versions_.share();
-  const RangeDeletes seen{now->active->id, now->active->table.range_tombstone_count()};
-  const bool have_paused = std::exchange(last_range_deletes_, seen) == seen;
-  if (!have_paused || seen == judged_range_deletes_) return;
-  judged_range_deletes_ = seen;
-  if (flusher_->hidden_bytes(*now) < options_.memtable_size / 8) return;
+  if (!have_deletes_hidden_much(*super_versions_.share())) return;
   queue_.lead();
   switch_memtable();
   queue_.give_up_lead();
+}
+
+// Each kind of delete is evaluated when it has paused.
+bool EngineImpl::have_deletes_hidden_much(const SuperVersion& now) {
+  const Memtable& table = now.active->table;
+  const uint64_t much = options_.memtable_size / 8;
+  const RangeDeletes ranges{now.active->id, table.range_tombstone_count()};
+  if (std::exchange(last_range_deletes_, ranges) == ranges &&
+      std::exchange(judged_range_deletes_, ranges) != ranges &&
+      flusher_->hidden_bytes(now) >= much) {
+    return true;
+  }
+  const RangeDeletes points{now.active->id, table.tombstones()};
+  if (std::exchange(last_deletes_, points) != points) last_delete_ns_ = last_maintained_ns_;
+  if (points.second == 0 || last_maintained_ns_ - last_delete_ns_ < kDeletePauseNs) return false;
+  last_delete_ns_ = last_maintained_ns_;
+  uint64_t puts = 0;
+  now.version->for_each_file([&](const SortedRun&, const TableFilePtr& file) {
+    puts += file->metadata().entries - file->metadata().tombstones;
+  });
+  return puts != 0 && std::min(points.second, puts) * (now.version->bytes() / puts) >= much;
 }
 
 // What the log alone would not tell the next life.

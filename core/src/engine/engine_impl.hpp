@@ -19,6 +19,7 @@
 
 #include "cache/block_cache.hpp"
 #include "compaction/compaction_driver.hpp"
+#include "engine/directory_watch.hpp"
 #include "engine/engine_use.hpp"
 #include "engine/flusher.hpp"
 #include "engine/group_commit.hpp"
@@ -57,7 +58,9 @@ class EngineImpl final : public Engine, private CompactionHost {
   void on_durable(std::function<void(ReplicationPosition)> callback) override;
 
   uint64_t now_ms() override { return log_time_.now(); }
+  void advance_time(uint64_t now_ms) override { log_time_.raise(now_ms); }
   uint64_t last_sequence() override { return visible_.load(std::memory_order_acquire); }
+  Status advance_sequence() override;
 
   Status flush() override;
   Status sync_wal() override;
@@ -100,6 +103,7 @@ class EngineImpl final : public Engine, private CompactionHost {
   void look_after_writes();
   // False: the leader's own request was refused meanwhile.
   bool make_room(WriteRequest* mine);
+  bool may_switch_memtable() const;
   void switch_memtable();
   // The leader, after a strategy's batch.
   void bound_log(std::size_t batch_bytes);
@@ -113,6 +117,8 @@ class EngineImpl final : public Engine, private CompactionHost {
   // In the background (engine_background.cpp).
   void maintain();
   void flush_for_space();
+  bool have_deletes_hidden_much(const SuperVersion& now);
+  void check_directory();
   void note_for_next_life();
   void retry_after_soft_error();
   void note_flushed(const MemtableUnit& unit);
@@ -156,6 +162,8 @@ class EngineImpl final : public Engine, private CompactionHost {
   std::unique_ptr<Scrubber> scrubber_;
   // The maintenance thread's.
   std::unique_ptr<SpaceReserve> space_;
+  // Null on a file system other than the operating system's.
+  std::unique_ptr<DirectoryWatch> watch_;
 
   std::thread commit_thread_;
   std::thread flush_thread_;
@@ -174,6 +182,9 @@ class EngineImpl final : public Engine, private CompactionHost {
   using RangeDeletes = std::pair<uint64_t, uint64_t>;
   RangeDeletes last_range_deletes_;
   RangeDeletes judged_range_deletes_;
+  // The same pair for point deletes, and when it last changed.
+  RangeDeletes last_deletes_;
+  uint64_t last_delete_ns_ = 0;
 
   // Batches of a strategy that went into the memtable with this id, bytes. The leader's.
   uint64_t applied_bytes_ = 0;

@@ -88,6 +88,10 @@ Status EngineImpl::start(const std::string& directory) {
   space_->adopt();
   KVHOST_TRY(recover());
   versions_->remove_orphans();
+  if (&files_ == &posix_file_system()) {
+    watch_ = std::make_unique<DirectoryWatch>(directory);
+    if (wal_ != nullptr) KVHOST_TRY(watch_->check_segment(wal_->writer()));
+  }
   build_write_path();
   start_threads();
   is_open_.store(true, std::memory_order_release);
@@ -100,7 +104,7 @@ Status EngineImpl::recover() {
                     replay_log(files_, versions_->directory(), state, *memtables_, *flusher_));
   // Numbers up to the reserved mark may have been seen by somebody before a power cut.
   visible_.store(std::max(replayed.last_sequence, state.reserved_sequence));
-  log_time_.restore(replayed.last_now_ms);
+  log_time_.restore(replayed.last_now_ms, has_log() || options_.starts_at_wall_clock);
   {
     MutexLock lock(position_mutex_);
     applied_ = state.replication;
@@ -251,11 +255,13 @@ Status EngineImpl::close() {
   wal_.reset();
   flusher_.reset();
   reserve_.reset();
+  watch_.reset();
   versions_.reset();
   return finished;
 }
 
 Status EngineImpl::finish_log() {
+  check_directory();
   if (errors_.any()) return errors_.cause();
   const bool is_large = memtables_->active().table.approximate_bytes() >= kReplayedBytes;
   if (!has_log() || is_large || memtables_->immutable_count() > 0) {

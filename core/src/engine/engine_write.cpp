@@ -111,16 +111,20 @@ bool EngineImpl::is_at_ease() const {
 }
 
 void EngineImpl::look_after_writes() {
-  if (memtables_->is_active_full() &&
-      memtables_->immutable_count() < options_.max_immutable_memtables) {
-    switch_memtable();
-  }
+  if (memtables_->is_active_full() && may_switch_memtable()) switch_memtable();
   if (log_sync_ != nullptr) log_sync_->nudge();
   if (log_window_ != nullptr && wal_->writer().needs_window_moved()) log_window_->nudge();
   const bool needs_segment = wal_ != nullptr && wal_->writer().needs_next();
   if (needs_segment || reserve_->is_low(visible_.load(std::memory_order_relaxed))) {
     maintenance_->wake();
   }
+}
+
+// Large values overfill memtables, so their number alone does not bound the memory.
+bool EngineImpl::may_switch_memtable() const {
+  const std::size_t waiting = memtables_->immutable_count();
+  return waiting == 0 || (waiting < options_.max_immutable_memtables &&
+                          memtables_->usage().bytes + options_.memtable_size <= options_.memory);
 }
 
 // Without the memory for another one the memtable grows for now; the next group tries again.
@@ -133,12 +137,13 @@ void EngineImpl::switch_memtable() {
 
 bool EngineImpl::make_room(WriteRequest* mine) {
   while (memtables_->is_active_full() && !errors_.any()) {
-    if (memtables_->immutable_count() < options_.max_immutable_memtables) {
+    const std::size_t waiting = memtables_->immutable_count();
+    if (may_switch_memtable()) {
       switch_memtable();
       break;
     }
     const uint64_t begin_ns = clock_.monotonic_ns();
-    memtables_->wait_for_fewer(options_.max_immutable_memtables, kStallCheck);
+    memtables_->wait_for_fewer(waiting, kStallCheck);
     counters_.stall_memtables_ns.add(clock_.monotonic_ns() - begin_ns);
     if (queue_.refuse_overdue(mine)) return false;
   }

@@ -149,7 +149,13 @@ Result<WriteResult> GroupCommit::apply(const ReplicationPosition& position,
   const uint64_t now_ms = with_.log_time.advance_to(batch.now_ms);
   Result<WriteResult> resolved = resolver.resolve(batch.bytes, now_ms);
   if (!resolved) {
-    // Every replica finds the same fault in the batch; a failed read is this node's alone.
+    // Every replica finds the same fault in a malformed batch. A failed read is this node's alone,
+    // and so is a batch version that a newer replica may have applied.
+    if (resolved.error().code() == StatusCode::FORMAT_UNSUPPORTED) {
+      return Status(StatusCode::FORMAT_UNSUPPORTED,
+                    "cannot apply log entry " + std::to_string(position.index) + ": " +
+                        resolved.error().message() + "; upgrade this node");
+    }
     if (WriteBatch::parse(batch.bytes)) return resolved;
     WriteResult refused;
     refused.outcome = resolved.error();

@@ -11,12 +11,13 @@ constexpr uint64_t kNsPerMs = 1'000'000;
 
 }  // namespace
 
-void LogTime::restore(uint64_t now_ms) {
+void LogTime::restore(uint64_t now_ms, bool starts_at_wall_clock) {
   const uint64_t newest = std::max(now_ms, last_stamp());
   last_stamp_.store(newest, std::memory_order_release);
   // What has expired while this node was down must not be seen again. Batches are judged by their
   // own stamps.
-  if (newest > 0) set_anchor(std::max(newest, clock_.wall_ms()), monotonic_ms());
+  const uint64_t wall_ms = starts_at_wall_clock ? clock_.wall_ms() : 0;
+  if (newest > 0) set_anchor(std::max(newest, wall_ms), monotonic_ms());
   note_kept(newest);
 }
 

@@ -21,7 +21,9 @@ class LogTime {
       : clock_(clock), follows_wall_clock_(follows_wall_clock) {}
 
   // The newest stamp that a former life is known to have given.
-  void restore(uint64_t now_ms);
+  void restore(uint64_t now_ms, bool starts_at_wall_clock = true);
+  // Makes now() return at least `now_ms`, and changes no stamp. Any thread.
+  void raise(uint64_t now_ms) { raise_floor(now_ms); }
 
   // The time of a batch ordered here, at least every time that now() has told.
   uint64_t stamp();

@@ -23,7 +23,13 @@ std::string unfinished_path(std::string path) {
   return path.insert(path.rfind('/') + 1, ".") + ".unfinished";
 }
 
+bool is_volume_entry(std::string_view name) {
+  return name == "lost+found" || name == ".snapshot" || name == ".snapshots" || name == ".zfs";
+}
+
 Status remove_file_tree(FileSystem& files, const std::string& directory) {
+  KVHOST_TRY_ASSIGN(const bool is_link, files.is_symbolic_link(directory));
+  if (is_link) return files.remove(directory);
   KVHOST_TRY_ASSIGN(const bool there, files.exists(directory));
   if (!there) return Status::ok();
   KVHOST_TRY_ASSIGN(const auto names, files.list(directory));

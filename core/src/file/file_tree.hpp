@@ -17,7 +17,11 @@ std::string parent_directory(std::string_view path);
 // a name, so what a killed attempt left there may be removed.
 std::string unfinished_path(std::string path);
 
+// Whether a file system creates `name` at the root of a volume, which still counts as empty.
+bool is_volume_entry(std::string_view name);
+
 // Removes a directory with all it holds; one that is not there is fine.
+// A symbolic link is removed and never followed.
 Status remove_file_tree(FileSystem& files, const std::string& directory);
 
 // Copies the bytes of `from` to the new file `to` and syncs it; the directory is the caller's.

@@ -70,6 +70,12 @@ class PosixFileSystem final : public FileSystem {
     if (errno == ENOENT || errno == ENOTDIR) return false;
     return posix_error(path, "stat", errno);
   }
+  Result<bool> is_symbolic_link(const std::string& path) override {
+    struct stat status {};
+    if (::lstat(path.c_str(), &status) == 0) return S_ISLNK(status.st_mode);
+    if (errno == ENOENT || errno == ENOTDIR) return false;
+    return posix_error(path, "lstat", errno);
+  }
   Result<uint64_t> file_size(const std::string& path) override {
     struct stat status {};
     if (::stat(path.c_str(), &status) != 0) return posix_error(path, "stat", errno);

@@ -63,8 +63,12 @@ Status locked(const std::string& path, const std::string& holder) {
 
 Result<std::unique_ptr<FileLock>> posix_lock(const std::string& path) {
   Descriptor fd = Descriptor::open(path, O_RDWR | O_CREAT);
-  // Nobody writes to what is mounted read-only: a look at it needs no lock.
-  if (!fd.is_open() && errno == EROFS) return std::unique_ptr<FileLock>(std::make_unique<NoLock>());
+  // A node may use the same directory through a writable mount, so a reader needs the lock too.
+  const bool is_read_only = !fd.is_open() && errno == EROFS;
+  if (is_read_only) {
+    fd = Descriptor::open(path, O_RDONLY);
+    if (!fd.is_open() && errno == ENOENT) return std::unique_ptr<FileLock>(new NoLock);
+  }
   if (!fd.is_open()) return posix_error(path, "open", errno);
   struct stat status {};
   if (::fstat(fd.get(), &status) != 0) return posix_error(path, "fstat", errno);
@@ -72,7 +76,7 @@ Result<std::unique_ptr<FileLock>> posix_lock(const std::string& path) {
   if (!lock_table().insert(file)) return locked(path, "this same process");
 
   struct flock range {};
-  range.l_type = F_WRLCK;
+  range.l_type = is_read_only ? F_RDLCK : F_WRLCK;
   range.l_whence = SEEK_SET;
   if (::fcntl(fd.get(), F_OFD_SETLK, &range) != 0) {
     const int error = errno;

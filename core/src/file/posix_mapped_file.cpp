@@ -7,10 +7,10 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
-#include <cstring>
 #include <utility>
 
 #include "base/prefetch.hpp"
+#include "file/mapped_copy.hpp"
 #include "file/posix_error.hpp"
 #include "file/posix_file.hpp"
 
@@ -90,7 +90,8 @@ class PosixMappedFile final : public PositionedFile {
       }
       if (const int error = prefault(offset, end)) return posix_error(path_, "madvise", error);
     }
-    std::memcpy(mapping_.begin() + offset, data.data(), data.size());
+    has_failed_ = has_failed_ || !copy_to_mapping(mapping_.begin() + offset, data);
+    if (has_failed_) return posix_error(path_, "write to the mapping", EIO);
     note_written(end);
     fetch_ahead(mapping_.begin() + end, data.size());
     return Status::ok();
@@ -164,28 +165,19 @@ class PosixMappedFile final : public PositionedFile {
   const std::string path_;
   const std::unique_ptr<PositionedFile> file_;
   Mapping mapping_;
+  bool has_failed_ = false;
   std::atomic<uint64_t> writable_to_{0};
   std::atomic<uint64_t> written_to_{0};  // the furthest end of all writes
   std::atomic<uint64_t> let_go_to_{0};
 };
 
-// Where a file's blocks move when they are written again, a store to a page that was written back
-// needs new space, and without any it is a SIGBUS: btrfs, ZFS, bcachefs, F2FS, NILFS. overlayfs
-// does not tell what lies below it.
-bool copies_on_write(int fd) {
+// Only local file systems that overwrite in place are mapped: ext2 to ext4, XFS and tmpfs. On
+// others, a store can need new space or a server, and its failure does not say why.
+bool overwrites_in_place(int fd) {
   struct statfs where {};
   if (::fstatfs(fd, &where) != 0) return false;
-  switch (static_cast<uint32_t>(where.f_type)) {
-    case 0x9123683E:
-    case 0x2FC12FC1:
-    case 0xCA451A4E:
-    case 0xF2F52010:
-    case 0x00003434:
-    case 0x794C7630:
-      return true;
-    default:
-      return false;
-  }
+  const auto type = static_cast<uint32_t>(where.f_type);
+  return type == 0xEF53 || type == 0x58465342 || type == 0x01021994;
 }
 
 }  // namespace
@@ -193,7 +185,9 @@ bool copies_on_write(int fd) {
 Result<std::unique_ptr<PositionedFile>> make_posix_mapped_file(std::string path, Descriptor fd) {
   struct stat status {};
   if (::fstat(fd.get(), &status) != 0) return posix_error(path, "fstat", errno);
-  if (copies_on_write(fd.get())) return make_posix_positioned_file(path, std::move(fd));
+  if (!overwrites_in_place(fd.get()) || !prepare_mapped_copies()) {
+    return make_posix_positioned_file(path, std::move(fd));
+  }
   const auto size = static_cast<uint64_t>(status.st_size);
   void* const begin = ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd.get(), 0);
   auto file = make_posix_positioned_file(path, std::move(fd));

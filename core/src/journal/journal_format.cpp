@@ -43,10 +43,19 @@ Result<JournalRecord> decode_journal_record(std::string_view bytes) {
 std::string encode_journal_meta(const JournalMeta& meta) {
   std::string bytes(kJournalMetaMagic);
   append_fixed32(bytes, kJournalMetaVersion);
-  append_fixed32(bytes, static_cast<uint32_t>(meta.values.size()));
+  const bool has_durable = meta.durable > LogPosition{};
+  append_fixed32(bytes, static_cast<uint32_t>(meta.values.size() + (has_durable ? 1 : 0)));
   append_fixed64(bytes, meta.first);
   append_fixed64(bytes, meta.start.segment);
   append_fixed64(bytes, meta.start.offset);
+  if (has_durable) {
+    // No strategy can use the empty name, and a release that does not know it keeps the value.
+    std::string position;
+    append_fixed64(position, meta.durable.segment);
+    append_fixed64(position, meta.durable.offset);
+    append_length_prefixed(bytes, "");
+    append_length_prefixed(bytes, position);
+  }
   for (const auto& [name, value] : meta.values) {
     append_length_prefixed(bytes, name);
     append_length_prefixed(bytes, value);
@@ -88,7 +97,13 @@ Result<JournalMeta> decode_journal_meta(std::string_view bytes) {
     const std::string_view name = decoder.length_prefixed();
     meta.values[std::string(name)] = decoder.length_prefixed();
   }
-  if (decoder.finished() && meta.values.size() == count) return meta;
+  if (decoder.finished() && meta.values.size() == count) {
+    if (const auto position = meta.values.extract(std::string())) {
+      Decoder numbers(position.mapped());
+      meta.durable = {numbers.fixed64(), numbers.fixed64()};
+    }
+    return meta;
+  }
   return damaged("offset " + std::to_string(decoder.position()) + ": expected " +
                  std::to_string(count) + " values and no more, found other bytes");
 }

@@ -48,6 +48,8 @@ struct JournalMeta {
   // Where reading the log begins; {0, 0}: at its first segment.
   LogPosition start;
   std::map<std::string, std::string, std::less<>> values;
+  // The log was durable up to here. Updated once per segment, so that a missing one is noticed.
+  LogPosition durable = {};
 };
 
 std::string encode_journal_meta(const JournalMeta& meta);

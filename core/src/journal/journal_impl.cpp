@@ -39,7 +39,8 @@ JournalImpl::JournalImpl(FileSystem& files, std::string directory, const Journal
       durable_(recovered.last),
       floor_(recovered.meta.start),
       released_segment_(std::max<uint64_t>(recovered.meta.start.segment, 1)),
-      meta_(std::move(recovered.meta)) {}
+      meta_(std::move(recovered.meta)),
+      corruption_(std::move(recovered.corruption)) {}
 
 Status JournalImpl::start(const LogEnd& end) {
   LogOptions log_options;
@@ -62,7 +63,7 @@ Status JournalImpl::start(const LogEnd& end) {
 
 JournalImpl::~JournalImpl() { stop_threads(); }
 
-// The writer completes what is queued; the keeper leaves what is left for the next life.
+// The writer completes what is queued, and the keeper stores META if that is due.
 void JournalImpl::stop_threads() {
   {
     MutexLock lock(mutex_);
@@ -79,6 +80,7 @@ void JournalImpl::stop_threads() {
 }
 
 Status JournalImpl::close() {
+  if (options_.is_read_only) return corruption_;
   stop_threads();
   {
     MutexLock lock(mutex_);
@@ -104,6 +106,7 @@ uint64_t JournalImpl::durable() const {
 }
 
 Status JournalImpl::check_open() const {
+  if (options_.is_read_only) return {StatusCode::READ_ONLY, directory_ + ": opened read-only"};
   if (!failure_.is_ok()) {
     return failure_.with_context("the journal refuses writes after an earlier failure");
   }
@@ -275,7 +278,10 @@ void JournalImpl::commit(Changes& changes) {
     if (synced.is_ok()) {
       durable_ = written_last_;
       tail_.trim(options_.tail_bytes, durable_);
-      if (floor_.segment > released_segment_) want_release();
+      // META also learns of each segment that has entries.
+      const uint64_t newest = log_->durable_position().segment;
+      const bool is_new = std::exchange(noted_segment_, newest) != newest;
+      if (is_new || floor_.segment > released_segment_) want_release();
     }
     if (!failure.is_ok() && !is_full) {
       failure_ = failure;

@@ -39,7 +39,7 @@ class JournalImpl final : public Journal {
   Status truncate_after(uint64_t index) override;
   Status put_meta(std::string_view name, std::string_view value) override;
   std::optional<std::string> get_meta(std::string_view name) const override;
-  uint64_t disk_bytes() const override { return log_->usage().bytes; }
+  uint64_t disk_bytes() const override { return log_ == nullptr ? 0 : log_->usage().bytes; }
   Status close() override;
 
  private:
@@ -113,8 +113,11 @@ class JournalImpl final : public Journal {
   // META may hold what a put_meta() that failed was given, and not what meta_ says.
   bool is_meta_doubtful_ KVHOST_GUARDED_BY(meta_mutex_) = false;
 
+  const Status corruption_;  // of a read-only journal
+
   // The writer's own.
   uint64_t segment_ = 0;
+  uint64_t noted_segment_ = 0;
   bool must_rotate_ = false;
   // A cut below that a full disk kept out of the log: it goes before the next entry.
   uint64_t owed_start_ = 0;

@@ -20,6 +20,15 @@ std::string parent_of(const std::string& path) {
 
 Result<std::unique_ptr<Journal>> Journal::open(FileSystem& files, const std::string& directory,
                                                const JournalOptions& options, Logger& logger) {
+  if (options.is_read_only) {
+    KVHOST_TRY_ASSIGN(const bool exists, files.exists(directory));
+    RecoveredJournal recovered;
+    if (exists) {
+      KVHOST_TRY_ASSIGN(recovered, recover_journal(files, directory, /*keeps_prefix=*/true));
+    }
+    return std::unique_ptr<Journal>(
+        std::make_unique<JournalImpl>(files, directory, options, logger, std::move(recovered)));
+  }
   KVHOST_TRY(files.create_directories(directory));
   // The folder of all journals may be new, too.
   KVHOST_TRY(files.sync_directory(parent_of(directory)));
@@ -56,6 +65,7 @@ Status JournalImpl::put_meta(std::string_view name, std::string_view value) {
                 " bytes and a value of at most " + std::to_string(kMaxJournalMetaValue) +
                 ", found " + std::to_string(name.size()) + " and " + std::to_string(value.size())};
   }
+  if (options_.is_read_only) return {StatusCode::READ_ONLY, directory_ + ": opened read-only"};
   MutexLock meta_lock(meta_mutex_);
   KVHOST_TRY(meta_failure_);
   JournalMeta meta;
@@ -96,9 +106,9 @@ void JournalImpl::run_keeper() {
   MutexLock lock(mutex_);
   for (;;) {
     while (!wants_release_ && !wants_spare_ && !keeper_ends_) keeping_.wait(mutex_);
-    if (keeper_ends_) return;
+    if (keeper_ends_ && !wants_release_) return;
     const bool release = std::exchange(wants_release_, false);
-    const bool spare = std::exchange(wants_spare_, false);
+    const bool spare = std::exchange(wants_spare_, false) && !keeper_ends_;
     lock.unlock();
     // Released segments become spares, so they go first.
     if (release) release_segments();
@@ -120,6 +130,7 @@ void JournalImpl::release_segments() {
     meta.first = written_first_;
     meta.start = floor_;
   }
+  meta.durable = log_->durable_position();
   Status released = store_meta(meta);
   if (released.is_ok()) {
     {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "file/whole_file.hpp"
+#include "log/segment_chain.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -80,16 +81,37 @@ class Replay {
 
 }  // namespace
 
-Result<RecoveredJournal> recover_journal(FileSystem& files, const std::string& directory) {
+Result<RecoveredJournal> recover_journal(FileSystem& files, const std::string& directory,
+                                         bool keeps_prefix) {
   RecoveredJournal journal;
-  KVHOST_TRY_ASSIGN(journal.meta, read_meta(files, directory));
+  const auto tolerate = [&](const Status& failure) -> Status {
+    if (!keeps_prefix || failure.code() != StatusCode::CORRUPTION) return failure;
+    if (journal.corruption.is_ok()) journal.corruption = failure;
+    return Status::ok();
+  };
+  auto meta = read_meta(files, directory);
+  KVHOST_TRY(tolerate(meta.status()));
+  if (meta) journal.meta = std::move(*meta);
+  if (keeps_prefix && journal.meta.start == LogPosition{}) {
+    // A lost META no longer says that the first segments were discarded.
+    KVHOST_TRY_ASSIGN(const auto names, files.list(directory));
+    const std::vector<uint64_t> segments = segment_numbers(names);
+    if (!segments.empty() && segments.front() > 1) {
+      journal.meta.start = {segments.front(), kSegmentHeaderSize};
+      KVHOST_TRY(tolerate({StatusCode::CORRUPTION,
+                           directory + ": META or the first segment is missing"}));
+    }
+  }
   Replay replay(journal);
   const auto callback = [&](std::string_view payload, LogPosition position) {
     const Status taken = replay.take(payload, position);
     return taken.is_ok() ? taken
                          : taken.with_context(directory + ": log at " + to_string(position));
   };
-  KVHOST_TRY_ASSIGN(journal.end, recover_log(files, directory, {journal.meta.start, {}}, callback));
+  auto end = recover_log(files, directory,
+                         {journal.meta.start, journal.meta.durable, kJournalMetaName}, callback);
+  KVHOST_TRY(tolerate(end.status()));
+  if (end) journal.end = std::move(*end);
   replay.finish();
   return journal;
 }

@@ -21,8 +21,11 @@ struct RecoveredJournal {
   uint64_t first = 1;
   uint64_t last = 0;
   LogEnd end;
+  // With `keeps_prefix`: the corruption at which the journal ends.
+  Status corruption;
 };
 
-Result<RecoveredJournal> recover_journal(FileSystem& files, const std::string& directory);
+Result<RecoveredJournal> recover_journal(FileSystem& files, const std::string& directory,
+                                         bool keeps_prefix = false);
 
 }  // namespace kvhost::engine

@@ -97,7 +97,7 @@ class Recovery {
   Result<std::optional<Proof>> find_proof(std::size_t i, uint64_t offset) {
     const LogPosition at{number(i), offset};
     if (start_.durable_hint > at) {
-      return std::optional(Proof{start_.durable_hint, "the MANIFEST"});
+      return std::optional(Proof{start_.durable_hint, std::string(start_.hint_source)});
     }
     uint64_t from = offset + kRecordAlignment;
     for (std::size_t later = i; later < chain_.size(); ++later, from = kSegmentHeaderSize) {
@@ -158,8 +158,8 @@ Result<LogEnd> recover_log(FileSystem& files, const std::string& directory, cons
   if (start.durable_hint > end.position) {
     return Status(StatusCode::CORRUPTION,
                   directory + ": expected the log to reach " + to_string(start.durable_hint) +
-                      ", which the MANIFEST records as durable, but it ends at " +
-                      to_string(end.position));
+                      ", which " + std::string(start.hint_source) +
+                      " records as durable, but it ends at " + to_string(end.position));
   }
   end.next_segment = (numbers.empty() ? 0 : numbers.back()) + 1;
   return end;

@@ -27,6 +27,7 @@ struct LogStart {
   LogPosition from;
   // The log was durable up to here; an earlier end is damage. {0, 0}: nothing is known.
   LogPosition durable_hint;
+  std::string_view hint_source = "the MANIFEST";
 };
 
 // Where the log ended: what LogWriter::open() needs to go on.

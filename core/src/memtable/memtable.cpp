@@ -25,6 +25,9 @@ void Memtable::add(const Record& record) {
   note_sequence(record.sequence);
   index_.insert(record);
   entries_.store(entries() + 1, std::memory_order_relaxed);
+  if (record.type == RecordType::kTombstone) {
+    tombstones_.store(tombstones() + 1, std::memory_order_relaxed);
+  }
 }
 
 void Memtable::add_range_tombstone(std::string_view start, std::string_view end,

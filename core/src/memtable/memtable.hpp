@@ -64,6 +64,7 @@ class Memtable {
 
   // Records added, range tombstones not counted.
   uint64_t entries() const { return entries_.load(std::memory_order_relaxed); }
+  uint64_t tombstones() const { return tombstones_.load(std::memory_order_relaxed); }
   uint64_t range_tombstone_count() const { return range_tombstones_.count(); }
   bool empty() const { return entries() == 0 && range_tombstone_count() == 0; }
   // Memory taken, index included.
@@ -80,6 +81,7 @@ class Memtable {
   RadixTree index_{nodes_, records_};
   TombstoneLog range_tombstones_;
   std::atomic<uint64_t> entries_{0};
+  std::atomic<uint64_t> tombstones_{0};
   std::atomic<SequenceNumber> min_sequence_{0};
   std::atomic<SequenceNumber> max_sequence_{0};
 };

@@ -7,16 +7,15 @@
 #include "kvhost/engine/repair.hpp"
 #include "repair/batch_tables.hpp"
 #include "repair/log_salvage.hpp"
+#include "repair/table_salvage.hpp"
 #include "repair/whole_tables.hpp"
+#include "verify/manifest_rewrite.hpp"
 #include "verify/manifest_state.hpp"
 #include "version/file_names.hpp"
 
 namespace kvhost::engine {
 
 namespace {
-
-// Numbers that a lost MANIFEST may have reserved are jumped over.
-constexpr SequenceNumber kJump = SequenceNumber{1} << 21;
 
 class Repair {
  public:
@@ -26,6 +25,7 @@ class Repair {
 
   Result<RepairReport> run() {
     KVHOST_TRY_ASSIGN(source_, read_manifest_state(files_, directory_));
+    if (source_.damaged_file == current_path(directory_)) KVHOST_TRY(read_newest_manifest());
     if (source_.damage.is_ok()) KVHOST_TRY(check_end_of_manifest());
     report_.had_tree = source_.damage.is_ok();
     if (!report_.had_tree) {
@@ -43,6 +43,20 @@ class Repair {
   }
 
  private:
+  // Without CURRENT, the newest MANIFEST is only a guess. Its tree is not trusted, but set_state()
+  // can use its numbers.
+  Status read_newest_manifest() {
+    KVHOST_TRY_ASSIGN(const auto names, files_.list(directory_));
+    uint64_t newest = 0;
+    for (const std::string& name : names) {
+      newest = std::max(newest, parse_manifest_name(name).value_or(0));
+    }
+    if (newest == 0) return Status::ok();
+    KVHOST_TRY_ASSIGN(const ManifestState found, read_manifest_state(files_, directory_, newest));
+    source_.state = found.state;
+    return Status::ok();
+  }
+
   // A MANIFEST that has lost its end looks like one that a crash has left, and its tree is that of
   // an earlier time: tables of it are gone, or the log does not go on from there, and what came
   // between lies in tables that nothing names. Then that tree does not count.
@@ -87,45 +101,61 @@ class Repair {
       for (const TableFilePtr& file : run->files()) {
         const Status checked = whole.check(file->metadata());
         if (is_fatal(checked)) return checked;
-        if (!checked) {
-          lose(file->metadata(), checked);
+        FileMetadata table = file->metadata();
+        const std::string path = table_path(directory_, table.number);
+        if (checked) {
+          table.number = versions_->new_file_number();
+          KVHOST_TRY(link_or_copy(files_, path, table_path(target_, table.number)));
+          keep(*run, std::move(table));
           continue;
         }
-        KVHOST_TRY(keep(run->id(), run->level(), file->metadata()));
+        KVHOST_TRY_ASSIGN(auto saved, save_blocks(path, &table, describe_lost(table, checked)));
+        if (saved) keep(*run, std::move(*saved));
       }
     }
     return Status::ok();
   }
 
-  Status keep(uint64_t old_run, uint32_t level, FileMetadata table) {
-    if (kept_runs_.empty() || kept_from_ != old_run) {
-      kept_runs_.push_back({versions_->new_run_id(), level, NewRun::kBack});
-      kept_from_ = old_run;
+  void keep(const SortedRun& old_run, FileMetadata table) {
+    if (kept_runs_.empty() || kept_from_ != old_run.id()) {
+      kept_runs_.push_back({versions_->new_run_id(), old_run.level(), NewRun::kBack});
+      kept_from_ = old_run.id();
     }
-    const std::string from = table_path(directory_, table.number);
-    table.number = versions_->new_file_number();
-    KVHOST_TRY(link_or_copy(files_, from, table_path(target_, table.number)));
     report_.records_kept += table.entries;
     ++report_.tables_kept;
     edit_.added_files.push_back({kept_runs_.back().id, std::move(table)});
-    return Status::ok();
   }
 
-  void lose(const FileMetadata& table, const Status& why) {
-    ++report_.tables_lost;
-    report_.lost.push_back(describe_lost(table, why));
-    report_.notes.push_back("keys of the lost table " + table_name(table.number) +
-                            ": if an older table holds these keys, their older values are visible "
-                            "again, even if they had been deleted");
+  // `whole_loss` is reported if no block of the table is intact.
+  Result<std::optional<FileMetadata>> save_blocks(const std::string& path,
+                                                  const FileMetadata* known,
+                                                  const std::string& whole_loss) {
+    KVHOST_TRY_ASSIGN(SalvagedTable saved, salvage_table(files_, path, known, *versions_));
+    ++(saved.table ? report_.tables_salvaged : report_.tables_lost);
+    if (!saved.table) saved.lost = {whole_loss};
+    report_.lost.insert(report_.lost.end(), saved.lost.begin(), saved.lost.end());
+    if (!saved.lost.empty()) {
+      report_.notes.push_back("lost keys of " + path.substr(path.rfind('/') + 1) +
+                              ": if an older table holds these keys, their older values are visible "
+                              "again, even if they had been deleted");
+    }
+    return std::move(saved.table);
   }
 
   // Without a tree: every whole table counts, in no order.
   Status find_tables() {
     WholeTables whole(files_, directory_);
     KVHOST_TRY_ASSIGN(found_, whole.find_all());
-    report_.tables_kept = found_.tables.size();
-    report_.tables_lost = found_.lost.size();
     for (std::string& line : found_.lost) report_.lost.push_back(std::move(line));
+    for (const auto& [name, problem] : found_.corrupt) {
+      KVHOST_TRY_ASSIGN(const auto saved, save_blocks(tables_path(directory_) + "/" + name, nullptr,
+                                                      name + ": " + problem));
+      if (!saved) continue;
+      temporary_.push_back(table_path(target_, saved->number));
+      KVHOST_TRY_ASSIGN(auto opened, whole.open(temporary_.back()));
+      found_.tables.push_back(std::move(opened));
+    }
+    report_.tables_kept = found_.tables.size();
     for (const auto& table : found_.tables) report_.records_kept += table->properties().entries;
     report_.notes.push_back(
         "all tables were merged by sequence number, including any that a compaction had replaced "
@@ -163,15 +193,21 @@ class Repair {
     }
     edit_.last_sequence = last;
     const bool knows_all = report_.had_tree && !log.was_damaged;
-    edit_.reserved_sequence = std::max(state.reserved_sequence, knows_all ? last : last + kJump);
+    edit_.reserved_sequence = std::max(state.reserved_sequence, last);
     edit_.log_time_ms = std::max(state.log_time_ms, log.last_now_ms);
-    if (!knows_all) edit_.log_time_ms = std::max(*edit_.log_time_ms, clock().wall_ms());
+    // The readable part of a MANIFEST is up to date if no table holds anything newer.
+    report_.has_position = report_.had_tree || last == state.last_sequence;
+    // A strategy's entries are replayed at their own times.
+    const bool will_replay = report_.has_position && options_.salvage_companions;
+    if (!knows_all && !will_replay) {
+      edit_.log_time_ms = std::max(*edit_.log_time_ms, clock().wall_ms());
+    }
+    if (report_.had_tree || will_replay) edit_.replication = state.replication;
     if (report_.had_tree) {
-      edit_.replication = state.replication;
       edit_.policy_name = state.policy_name;
       edit_.policy_state = state.policy_state;
     }
-    if (!state.replication.strategy.empty()) {
+    if (!state.replication.strategy.empty() && !options_.salvage_companions) {
       report_.notes.push_back(
           "this node was a replica (" + state.replication.strategy +
           "): if data was lost, rebuild it from another node instead of using the repaired copy");
@@ -193,14 +229,13 @@ class Repair {
   Status merge_everything() {
     WholeTables fresh(files_, target_);
     for (const FileMetadata& table : from_log_) {
-      KVHOST_TRY_ASSIGN(auto opened, fresh.open(table_path(target_, table.number)));
+      temporary_.push_back(table_path(target_, table.number));
+      KVHOST_TRY_ASSIGN(auto opened, fresh.open(temporary_.back()));
       found_.tables.push_back(std::move(opened));
     }
     KVHOST_TRY(write_merged());
     found_.tables.clear();
-    for (const FileMetadata& table : from_log_) {
-      KVHOST_TRY(files_.remove(table_path(target_, table.number)));
-    }
+    for (const std::string& path : temporary_) KVHOST_TRY(files_.remove(path));
     return Status::ok();
   }
 
@@ -243,6 +278,8 @@ class Repair {
   uint64_t kept_from_ = 0;
   FoundTables found_;
   std::vector<FileMetadata> from_log_;
+  // Tables in the target that are only inputs of merge_everything().
+  std::vector<std::string> temporary_;
   RepairReport report_;
 };
 
@@ -258,26 +295,27 @@ Status copy_tree(FileSystem& files, const std::string& from, const std::string& 
   return files.sync_directory(to);
 }
 
-Status add_companions(FileSystem& files, const std::vector<std::string>& companions,
-                      const std::string& target, RepairReport& report) {
-  const bool has_gaps = !report.lost.empty();
-  for (const std::string& path : companions) {
-    if (!report.had_tree) {
-      report.lost.push_back(path +
-                            ": not copied, because it is no longer known which of its entries are "
-                            "in the tables; writes that were only in this log are lost");
-      continue;
+// A replica that rejoins with its log must number its writes as its peers do. Any other database
+// moves its numbers ahead, because clients may hold versions of writes that are lost.
+Status add_companions(FileSystem& files, const RepairOptions& options, const std::string& target,
+                      RepairReport& report) {
+  if (!options.companions.empty() && report.lost.empty() && !options.drops_companions) {
+    for (const std::string& path : options.companions) {
+      KVHOST_TRY(copy_tree(files, path, target + "/" + path.substr(path.rfind('/') + 1)));
     }
-    if (has_gaps) {
-      report.lost.push_back(path +
-                            ": not copied, because the tables have lost data. In a cluster, remove "
-                            "this node and add it again with an empty data directory. On a "
-                            "standalone node, copy this log back from the corrupt directory");
-      continue;
-    }
-    KVHOST_TRY(copy_tree(files, path, target + "/" + path.substr(path.rfind('/') + 1)));
+    return files.sync_directory(target);
   }
-  return companions.empty() ? Status::ok() : files.sync_directory(target);
+  if (options.salvage_companions) {
+    KVHOST_TRY(options.salvage_companions(target, report));
+  } else {
+    for (const std::string& path : options.companions) {
+      report.lost.push_back(path +
+                            ": not copied, because it does not continue the repaired tables; "
+                            "writes that were only in this log are lost");
+    }
+  }
+  Clock& clock = options.clock != nullptr ? *options.clock : system_clock();
+  return advance_stored_sequence(files, target, report.last_sequence, clock.wall_ms());
 }
 
 }  // namespace
@@ -294,7 +332,7 @@ Result<RepairReport> repair_database(FileSystem& files, const std::string& direc
   KVHOST_TRY(remove_file_tree(files, partial));
   const auto make = [&]() -> Result<RepairReport> {
     KVHOST_TRY_ASSIGN(RepairReport report, Repair(files, directory, partial, options).run());
-    KVHOST_TRY(add_companions(files, options.companions, partial, report));
+    KVHOST_TRY(add_companions(files, options, partial, report));
     KVHOST_TRY(files.rename(partial, target));
     return report;
   };

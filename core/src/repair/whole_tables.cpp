@@ -23,25 +23,24 @@ std::string printable(std::string_view key) {
   return out + "\"";
 }
 
-// The user's part of an engine key, with its space where that is not 0.
-std::string shown(std::string_view engine_key) {
+}  // namespace
+
+std::string shown_key(std::string_view engine_key) {
   if (engine_key.empty()) return printable(engine_key);
   return engine_key[0] == '\0' ? printable(engine_key.substr(1)) : printable(engine_key);
 }
 
-}  // namespace
-
 bool is_fatal(const Status& status) {
   return status.code() == StatusCode::NO_SPACE || status.code() == StatusCode::OUT_OF_MEMORY ||
-         status.code() == StatusCode::FORMAT_UNSUPPORTED;
+         status.code() == StatusCode::OVERLOADED || status.code() == StatusCode::FORMAT_UNSUPPORTED;
 }
 
 std::string describe_lost(const FileMetadata& table, const Status& why) {
   return table_name(table.number) + ": " + std::to_string(table.entries) + " records and " +
          std::to_string(table.range_deletes) + " range deletes, keys " +
-         shown(table.range.smallest) + " to " + shown(table.range.largest) + ", sequence numbers " +
-         std::to_string(table.min_sequence) + " to " + std::to_string(table.max_sequence) + ": " +
-         why.message();
+         shown_key(table.range.smallest) + " to " + shown_key(table.range.largest) +
+         ", sequence numbers " + std::to_string(table.min_sequence) + " to " +
+         std::to_string(table.max_sequence) + ": " + why.message();
 }
 
 Result<std::shared_ptr<TableReader>> WholeTables::open(const std::string& path,
@@ -80,7 +79,7 @@ Result<FoundTables> WholeTables::find_all() const {
     if (table) {
       found.tables.push_back(std::move(*table));
     } else {
-      found.lost.push_back(name + ": " + table.error().message());
+      found.corrupt.push_back({name, table.error().message()});
     }
   }
   return found;

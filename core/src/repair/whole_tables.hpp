@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kvhost/engine/file_system.hpp"
+#include "kvhost/engine/verify.hpp"
 #include "sstable/table_reader.hpp"
 #include "version/file_metadata.hpp"
 
@@ -18,6 +19,7 @@ namespace kvhost::engine {
 
 struct FoundTables {
   std::vector<std::shared_ptr<TableReader>> tables;
+  std::vector<Damage> corrupt;
   std::vector<std::string> lost;
 };
 
@@ -41,6 +43,8 @@ class WholeTables {
 
 // Errors that are not the table's: out of descriptors or memory, a format that is newer.
 bool is_fatal(const Status& status);
+// The user's part of an engine key, quoted, with its space where that is not 0.
+std::string shown_key(std::string_view engine_key);
 // `000007.sst: 12 records, keys "a" to "z": why`.
 std::string describe_lost(const FileMetadata& table, const Status& why);
 

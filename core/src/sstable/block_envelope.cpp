@@ -110,24 +110,24 @@ bool BlockSealer::compress(std::string_view payload, Codec codec) {
   return true;
 }
 
-std::string BlockSealer::seal(std::string_view payload, BlockKind kind, Codec codec,
-                              uint64_t offset, uint64_t stored_bytes) {
+std::string BlockSealer::seal(std::string payload, BlockKind kind, Codec codec, uint64_t offset,
+                              uint64_t stored_bytes) {
   KVHOST_ASSERT(payload.size() <= kMaxPayloadBytes, "a block is larger than 2 GiB");
-  std::string stored;
-  if (codec != Codec::kNone && compress(payload, codec)) {
-    stored.reserve(compressed_.size() + kBlockTrailerBytes);
-    stored.append(compressed_);
+  const std::size_t payload_bytes = payload.size();
+  std::string stored = std::move(payload);
+  if (codec != Codec::kNone && compress(stored, codec)) {
+    stored.assign(compressed_);
   } else {
     codec = Codec::kNone;
-    const uint64_t size = std::max<uint64_t>(stored_bytes, payload.size() + kBlockTrailerBytes);
+    const uint64_t size = std::max<uint64_t>(stored_bytes, payload_bytes + kBlockTrailerBytes);
     stored.reserve(size);
-    stored.append(payload);
     stored.resize(size - kBlockTrailerBytes, '\0');
   }
+  if (compressed_.capacity() > kLargeBlockBytes) std::string().swap(compressed_);
   char trailer[kBlockTrailerBytes] = {};
   trailer[0] = static_cast<char>(codec);
   trailer[1] = static_cast<char>(kind);
-  store_fixed32(trailer + 4, static_cast<uint32_t>(payload.size()));
+  store_fixed32(trailer + 4, static_cast<uint32_t>(payload_bytes));
   stored.append(trailer, 8);
   append_fixed64(stored, checksum64(stored, block_seed(identity_, offset)));
   return stored;

@@ -39,6 +39,8 @@ struct BlockHandle {
 
 // codec (1), kind (1), zero (2), payload bytes (4), checksum (8).
 inline constexpr std::size_t kBlockTrailerBytes = 16;
+// A buffer that one block has grown beyond this is not kept for the next.
+inline constexpr std::size_t kLargeBlockBytes = std::size_t{1} << 20;
 
 // What a block's checksum is seeded with: different for every file and every place in it.
 uint64_t block_seed(const FileIdentity& identity, uint64_t offset);
@@ -54,7 +56,7 @@ class BlockSealer {
   // The block as it is stored at `offset`. With a codec the payload is stored raw all the same when
   // it does not shrink by an eighth. A raw one is padded with zeros up to `stored_bytes`, when that
   // is more than it needs.
-  std::string seal(std::string_view payload, BlockKind kind, Codec codec, uint64_t offset,
+  std::string seal(std::string payload, BlockKind kind, Codec codec, uint64_t offset,
                    uint64_t stored_bytes = 0);
 
  private:

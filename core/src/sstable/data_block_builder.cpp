@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "sstable/block_envelope.hpp"
 #include "sstable/shared_prefix.hpp"
 
 namespace kvhost::engine {
@@ -129,12 +130,16 @@ void DataBlockBuilder::add(const Record& record, uint8_t tag) {
 std::string DataBlockBuilder::finish() {
   KVHOST_ASSERT(!empty(), "an empty data block was finished");
   const DataBlockHeader head = header(figures_, prefix_size_);
-  std::string block(head.block_bytes(), '\0');
+  std::string block;
+  // The trailer is appended in place.
+  block.reserve(head.block_bytes() + kBlockTrailerBytes);
+  block.resize(head.block_bytes());
   head.store(block.data());
   write_columns(head, block.data() + DataBlockHeader::kBytes);
   entries_.clear();
   keys_.clear();
   values_.clear();
+  if (values_.capacity() > kLargeBlockBytes) values_.shrink_to_fit();
   figures_ = Figures();
   known_tails_prefix_ = SIZE_MAX;
   return block;

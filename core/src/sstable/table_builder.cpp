@@ -177,12 +177,12 @@ void TableBuilder::Impl::add_range_tombstone(const RangeTombstone& tombstone) {
 Status TableBuilder::Impl::write_data_block(bool is_last) {
   const std::string first(block_.first_key());
   const std::string last(block_.last_key());
-  const std::string payload = block_.finish();
+  std::string payload = block_.finish();
   const uint64_t end = offset_ + payload.size() + kBlockTrailerBytes;
   const bool is_padded = is_aligned_ && !is_last && block_end_ <= end + options_.block_bytes / 8;
   const uint64_t stored_bytes = is_padded ? block_end_ - offset_ : 0;
   const std::string stored =
-      sealer_.seal(payload, BlockKind::kData, options_.codec, offset_, stored_bytes);
+      sealer_.seal(std::move(payload), BlockKind::kData, options_.codec, offset_, stored_bytes);
   KVHOST_ASSERT(stored_bytes == 0 || stored.size() == stored_bytes,
                 "a data block is larger than the space reserved for it");
   fences_.add_block(first, last, stored.size());
@@ -192,17 +192,18 @@ Status TableBuilder::Impl::write_data_block(bool is_last) {
 }
 
 Status TableBuilder::Impl::write(std::string_view bytes) {
-  pending_.append(bytes);
+  const bool is_large = bytes.size() > kLargeBlockBytes;
+  if (!is_large) pending_.append(bytes);
   offset_ += bytes.size();
-  if (pending_.size() < kWriteBytes) return Status::ok();
+  if (!is_large && pending_.size() < kWriteBytes) return Status::ok();
   const Status written = file_->append(pending_);
   pending_.clear();
-  return written;
+  return written && is_large ? file_->append(bytes) : written;
 }
 
 Result<BlockHandle> TableBuilder::Impl::write_block(std::string_view payload, BlockKind kind) {
   const BlockHandle handle{offset_, payload.size() + kBlockTrailerBytes};
-  KVHOST_TRY(write(sealer_.seal(payload, kind, Codec::kNone, offset_)));
+  KVHOST_TRY(write(sealer_.seal(std::string(payload), kind, Codec::kNone, offset_)));
   return handle;
 }
 

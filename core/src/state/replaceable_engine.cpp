@@ -101,7 +101,9 @@ class Replaceable final : public ReplaceableEngine {
   }
 
   uint64_t now_ms() override { return current()->engine->now_ms(); }
+  void advance_time(uint64_t now_ms) override { current()->engine->advance_time(now_ms); }
   uint64_t last_sequence() override { return current()->engine->last_sequence(); }
+  Status advance_sequence() override { return current()->engine->advance_sequence(); }
   Status flush() override { return current()->engine->flush(); }
   Status sync_wal() override { return current()->engine->sync_wal(); }
   Status compact(const std::optional<Range>& range) override {
@@ -207,11 +209,14 @@ Status Replaceable::replace(const std::string& directory) {
     KVHOST_TRY(failure_);
     environment = environment_;
   }
-  auto next = open_state(directory, environment);
+  // The checksums of a transfer prove only that the files arrived as the sender had them.
+  const Status verified = check_state_blocks(files_, directory);
+  auto next = verified ? open_state(directory, environment) : Result<HeldStatePointer>(verified);
   if (!next) {
     static_cast<void>(remove_file_tree(files_, directory));
     return next.error().with_context("opening the received state");
   }
+  (*next)->engine->advance_time(now_ms());
   watch_durable(*next);
   return switch_to(*next);
 }

@@ -5,6 +5,7 @@
 
 #include "file/file_tree.hpp"
 #include "file/whole_file.hpp"
+#include "repair/whole_tables.hpp"
 #include "state/file_checksum.hpp"
 #include "state/state_names.hpp"
 #include "verify/manifest_state.hpp"
@@ -31,6 +32,33 @@ Result<std::string> active_state_directory(FileSystem& files, const std::string&
   const auto name = decode_state_marker(bytes);
   if (!name) return name.error().with_context(path);
   return data_dir + "/" + *name;
+}
+
+Result<std::string> likely_state_directory(FileSystem& files, const std::string& data_dir) {
+  auto active = active_state_directory(files, data_dir);
+  if (!active && active.error().code() != StatusCode::CORRUPTION) return active;
+  if (active && check_is_database(files, *active)) return active;
+  const auto names = files.list(data_dir);
+  std::string newest = data_dir;
+  for (const std::string& name : names ? *names : std::vector<std::string>()) {
+    if (parse_state_name(name)) newest = data_dir + "/" + name;
+  }
+  return newest;
+}
+
+Result<ReplicationPosition> stored_position(FileSystem& files, const std::string& directory) {
+  KVHOST_TRY_ASSIGN(const ManifestState manifest, read_manifest_state(files, directory));
+  return manifest.state.replication;
+}
+
+Status check_state_blocks(FileSystem& files, const std::string& directory) {
+  KVHOST_TRY_ASSIGN(const ManifestState manifest, read_manifest_state(files, directory));
+  Status found = manifest.damage;
+  const WholeTables tables(files, directory);
+  manifest.version->for_each_file([&](const SortedRun&, const TableFilePtr& file) {
+    if (found) found = tables.check(file->metadata());
+  });
+  return found;
 }
 
 Status activate_state(FileSystem& files, const std::string& data_dir, const std::string& state) {
@@ -75,9 +103,8 @@ Status remove_other_states(FileSystem& files, const std::string& data_dir,
 
 Result<StateManifest> describe_state(FileSystem& files, const std::string& directory) {
   StateManifest manifest;
-  KVHOST_TRY_ASSIGN(const ManifestState state, read_manifest_state(files, directory));
-  if (!state.damage.is_ok()) return state.damage;
-  manifest.position = state.state.replication;
+  KVHOST_TRY(check_state_blocks(files, directory));
+  KVHOST_TRY_ASSIGN(manifest.position, stored_position(files, directory));
   const auto add = [&](const std::string& name) -> Status {
     const std::string path = directory + "/" + name;
     KVHOST_TRY_ASSIGN(const uint64_t bytes, files.file_size(path));

@@ -54,7 +54,8 @@ Status check_is_database(FileSystem& files, const std::string& directory) {
               std::string(kTablesDirectory) + "; give the data_dir of a node"};
 }
 
-Result<ManifestState> read_manifest_state(FileSystem& files, const std::string& directory) {
+Result<ManifestState> read_manifest_state(FileSystem& files, const std::string& directory,
+                                          std::optional<uint64_t> chosen) {
   ManifestState result;
   const auto finish = [&](const std::string& file, const Status& failure) -> Result<ManifestState> {
     if (!failure.is_ok() && !is_damage(failure)) return failure;
@@ -64,8 +65,8 @@ Result<ManifestState> read_manifest_state(FileSystem& files, const std::string& 
   };
   const std::string current = current_path(directory);
   KVHOST_TRY_ASSIGN(const bool has_current, files.exists(current));
-  if (!has_current) return finish(current, damaged(current, ": the file is missing"));
-  const auto number = read_current(files, directory);
+  if (!has_current && !chosen) return finish(current, damaged(current, ": the file is missing"));
+  const auto number = chosen ? Result<uint64_t>(*chosen) : read_current(files, directory);
   if (!number) return finish(current, number.error());
   result.path = manifest_path(directory, *number);
   KVHOST_TRY_ASSIGN(const bool has_manifest, files.exists(result.path));

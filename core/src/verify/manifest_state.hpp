@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "kvhost/engine/file_system.hpp"
@@ -28,7 +29,8 @@ struct ManifestState {
 // OK when `directory` holds a database or what is left of one; INVALID_ARGUMENT otherwise.
 Status check_is_database(FileSystem& files, const std::string& directory);
 
-// Of the MANIFEST that CURRENT names.
-Result<ManifestState> read_manifest_state(FileSystem& files, const std::string& directory);
+// Of the MANIFEST that CURRENT names, or of the one with the number `chosen`.
+Result<ManifestState> read_manifest_state(FileSystem& files, const std::string& directory,
+                                          std::optional<uint64_t> chosen = std::nullopt);
 
 }  // namespace kvhost::engine

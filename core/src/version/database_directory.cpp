@@ -1,8 +1,10 @@
 #include "version/database_directory.hpp"
 
+#include <algorithm>
 #include <string_view>
 #include <vector>
 
+#include "file/file_tree.hpp"
 #include "file/whole_file.hpp"
 #include "version/file_names.hpp"
 
@@ -24,7 +26,7 @@ std::string parent_of(const std::string& path) {
 Result<bool> is_empty_directory(FileSystem& files, const std::string& path) {
   const Result<std::vector<std::string>> names = files.list(path);
   if (!names) return names.error();
-  return names->empty();
+  return std::all_of(names->begin(), names->end(), is_volume_entry);
 }
 
 }  // namespace
@@ -48,7 +50,7 @@ Status check_fit_for_creation(FileSystem& files, const std::string& directory) {
   KVHOST_TRY_ASSIGN(const auto names, files.list(directory));
   for (const std::string& name : names) {
     bool is_ours = name == kLockName || name == std::string(kCurrentName) + ".tmp" ||
-                   parse_manifest_name(name).has_value();
+                   parse_manifest_name(name).has_value() || is_volume_entry(name);
     if (name == kTablesDirectory || name == kLogDirectory) {
       const std::string path = directory + "/" + name;
       KVHOST_TRY_ASSIGN(is_ours, is_empty_directory(files, path));

@@ -126,6 +126,11 @@ class StateMachine {
     return detail::read_status(table_->install_commit(table_->self, install, &error), &error);
   }
   void install_abort(uint64_t install) const { table_->install_abort(table_->self, install); }
+  // Keeps the completed files for the next install, unless the host is older than ABI 1.1.
+  void install_suspend(uint64_t install) const {
+    if (!KVH_HAS(table_, kvh_state_machine, install_suspend)) return install_abort(install);
+    table_->install_suspend(table_->self, install);
+  }
   // Of every live record in [start, end) as of `index`; 0 = now. An empty `end` is the end.
   struct Digest {
     uint64_t words[2] = {0, 0};

@@ -316,6 +316,10 @@ class Store {
     if (code != KVH_OK) return detail::read_status(code, &error);
     return json;
   }
+  // The time that decides expiry, in Unix milliseconds; 0 if the host does not know or report it.
+  uint64_t now_ms() const {
+    return KVH_HAS(table_, kvh_store, now_ms) ? table_->now_ms(table_->self) : 0;
+  }
   // Hastens the completion of the pending call with this token.
   void cancel(uint64_t session, uint64_t token) const {
     table_->cancel(table_->self, session, token);

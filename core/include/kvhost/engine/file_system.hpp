@@ -90,6 +90,7 @@ class FileSystem {
   }
 
   virtual Result<bool> exists(const std::string& path) = 0;
+  virtual Result<bool> is_symbolic_link(const std::string& /*path*/) { return false; }
   virtual Result<uint64_t> file_size(const std::string& path) = 0;
   // Names (not paths) of the entries of a directory, sorted, without "." and "..".
   virtual Result<std::vector<std::string>> list(const std::string& directory) = 0;

@@ -53,6 +53,9 @@ struct JournalOptions {
   uint64_t tail_bytes = uint64_t{16} << 20;
   // Appends that wait for their sync; more are OVERLOADED.
   uint64_t max_pending_bytes = uint64_t{256} << 20;
+  // Changes nothing on disk. A corrupt journal opens with the entries before the corruption, and
+  // close() returns the CORRUPTION.
+  bool is_read_only = false;
 };
 
 class Journal {

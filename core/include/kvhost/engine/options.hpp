@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "kvhost/compaction.hpp"
 #include "kvhost/engine/clock.hpp"
@@ -63,9 +62,6 @@ struct Environment {
   // Decides on compactions; null: the built-in leveled decision of kvhost/policy/leveled.hpp.
   std::shared_ptr<CompactionPolicy> policy;
   std::string policy_name = "built-in";
-  // The engine refuses writes once one of its directories has been removed or replaced. These
-  // further paths get the same treatment from the moment that they exist.
-  std::vector<std::string> watched_paths = {};
 };
 
 }  // namespace kvhost::engine

@@ -1,5 +1,6 @@
-// Makes a sound database from what is whole of a damaged one: every table whose every block is
-// good, every record of the log whose checksum holds. The damaged directory is only read.
+// Makes a sound database from the intact parts of a corrupt one: every table block and every WAL
+// record whose checksum holds. The corrupt directory is only read. Unless the companions are kept,
+// the new database continues with sequence numbers far above the old ones.
 //
 // Where the MANIFEST can be read, the tables keep their places in the tree. Where it cannot, they
 // are merged anew by sequence number, the only order that then is left.
@@ -11,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -36,6 +38,11 @@ struct RepairReport {
   std::vector<std::string> lost;
   // What the losses may mean for what is still there.
   std::vector<std::string> notes;
+
+  // Corrupt tables whose intact blocks were saved. They also count as kept.
+  uint64_t tables_salvaged = 0;
+  // Whether the repaired database knows which entries of a strategy's log its tables hold.
+  bool has_position = true;
 };
 
 struct RepairOptions {
@@ -45,10 +52,14 @@ struct RepairOptions {
   // Records of the log gathered in memory before they become a table.
   uint64_t memtable_size = uint64_t{32} << 20;
   // Files and folders that go on where the tables end: the log of a node that keeps one of its own.
-  // They are copied into the repaired database under their names before it appears. Where the tree
-  // is lost, nothing tells which of their entries the tables hold: they are left out, and `lost`
-  // says so.
+  // If nothing is lost, they are copied into the repaired database under their names. Otherwise they
+  // are left out, because a replica must not rejoin with other data than its peers have.
   std::vector<std::string> companions = {};
+  // If the companions are left out, this may apply their entries to the unfinished database in
+  // `directory`, and it reports what it cannot save. Without it, they are reported as lost.
+  std::function<Status(const std::string& directory, RepairReport& report)> salvage_companions = {};
+  // Leave the companions out in any case, for example because they are corrupt.
+  bool drops_companions = false;
 };
 
 // `target` must not exist. On the same file system whole tables are linked, not copied.

@@ -49,6 +49,15 @@ struct StateManifest {
 // The folder that holds the database of `data_dir`: itself, or a state-NNNNNN in it.
 Result<std::string> active_state_directory(FileSystem& files, const std::string& data_dir);
 
+// The same for a repair: if the marker is missing or corrupt, the newest state that is there.
+Result<std::string> likely_state_directory(FileSystem& files, const std::string& data_dir);
+
+// The position that the MANIFEST in `directory` records, or its last readable part.
+Result<ReplicationPosition> stored_position(FileSystem& files, const std::string& directory);
+
+// CORRUPTION unless the MANIFEST in `directory` and every block of its tables are intact.
+Status check_state_blocks(FileSystem& files, const std::string& directory);
+
 // Makes `state`, a folder of `data_dir`, the active one; durable at return. Nothing is removed.
 Status activate_state(FileSystem& files, const std::string& data_dir, const std::string& state);
 
@@ -61,7 +70,7 @@ Status remove_other_states(FileSystem& files, const std::string& data_dir,
 // What the first state left in the data directory itself, once another one is active.
 Status remove_first_state(FileSystem& files, const std::string& data_dir);
 
-// Reads the checkpoint in `directory` in full.
+// Reads and verifies the checkpoint in `directory` in full.
 Result<StateManifest> describe_state(FileSystem& files, const std::string& directory);
 
 // OK when every name is one that a checkpoint has, and each is there once.

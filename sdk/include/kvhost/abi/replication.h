@@ -113,7 +113,7 @@ typedef struct kvh_state_machine {
   /* The newest version given to a write; 0: nothing was ever written to this state. Optional. */
   uint64_t (*last_version)(void* self) KVH_NOEXCEPT;
 
-  /* Since ABI 1.1, all optional. Any thread may call them, and only advance_versions blocks. */
+  /* Since ABI 1.1, all optional. Any thread may call them, and only the last two block. */
   void (*facts)(void* self, kvh_state_facts* out) KVH_NOEXCEPT;
   /* What this node's peers need to know about it: its clock, feature level and size limits. The
    * bytes (at most 1 KiB) are opaque to the strategy. Send a fresh report to each peer when the link
@@ -129,6 +129,8 @@ typedef struct kvh_state_machine {
   /* Durably moves the versions far ahead, so that those of lost writes are not used again. Only for
    * a state from which every other member will be rebuilt. Not while apply runs. */
   int32_t (*advance_versions)(void* self, kvh_error* error) KVH_NOEXCEPT;
+  /* Ends an install like install_abort, but keeps the completed files for the next install_begin. */
+  void (*install_suspend)(void* self, uint64_t install) KVH_NOEXCEPT;
 } kvh_state_machine;
 
 #define KVH_TRAIT_OWN_LOG 1u        /* the strategy keeps the log: the engine's is off */

@@ -187,6 +187,9 @@ typedef struct kvh_store {
   int32_t (*info)(void* self, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error) KVH_NOEXCEPT;
   /* Hastens the `done` of the pending call with this token; never skips it. */
   void (*cancel)(void* self, uint64_t session, uint64_t token) KVH_NOEXCEPT;
+  /* The store's time in Unix milliseconds, which decides expiry. It differs from this machine's clock
+   * when that is wrong; 0 if it is not known yet. Since ABI 1.1. */
+  uint64_t (*now_ms)(void* self) KVH_NOEXCEPT;
 } kvh_store;
 
 #ifdef __cplusplus

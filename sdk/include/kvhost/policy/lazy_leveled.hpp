@@ -83,6 +83,7 @@ class LazyLeveledRound {
     merge_full_tiers();
     policy::rewrite_overdue(plan_, options_.expiry_lag_ms);
     policy::rewrite_garbage(plan_, options_.garbage_percent);
+    policy::merge_if_mostly_deleted(plan_, options_.target_file_bytes);
     return plan_.take();
   }
 

@@ -86,6 +86,7 @@ class LeveledRound {
     policy::rewrite_overdue(plan_, options_.expiry_lag_ms);
     rewrite_garbage();
     merge_where_it_pays();
+    policy::merge_if_mostly_deleted(plan_, options_.target_file_bytes);
     return plan_.take();
   }
 

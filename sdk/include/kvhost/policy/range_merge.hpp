@@ -23,7 +23,8 @@ inline bool holds(const RunView& run, std::string_view start, std::string_view e
 
 // The one run that holds the range: files whose records could be fewer are rewritten.
 inline void clean_range(PlanBuilder& plan, std::size_t run, std::string_view start,
-                        std::string_view end) {
+                        std::string_view end, uint32_t priority = kAskedFor,
+                        const char* reason = "manual compaction") {
   const TreeView& tree = plan.tree();
   for (const FileView& file : tree.runs[run].files) {
     if (!plan.has_room()) return;
@@ -33,13 +34,14 @@ inline void clean_range(PlanBuilder& plan, std::size_t run, std::string_view sta
         is_free_of_snapshots(tree, file);
     if (!reaches(file, start, end) || !(expired || hidden)) continue;
     if (plan.is_taken(file) || !plan.is_bottommost(run, file)) continue;
-    rewrite_in_place(plan, run, file, kAskedFor, "manual compaction");
+    rewrite_in_place(plan, run, file, priority, reason);
   }
 }
 
 // [start, end), an empty `end` standing for no end.
 inline void merge_range(PlanBuilder& plan, std::string_view start, std::string_view end,
-                        uint64_t split_file_bytes) {
+                        uint64_t split_file_bytes, uint32_t priority = kAskedFor,
+                        const char* reason = "manual compaction") {
   const TreeView& tree = plan.tree();
   Selection selection;
   std::size_t holders = 0;
@@ -54,16 +56,36 @@ inline void merge_range(PlanBuilder& plan, std::string_view start, std::string_v
     }
   }
   if (holders == 0) return;
-  if (holders == 1) return clean_range(plan, selection.oldest_run, start, end);
+  if (holders == 1) return clean_range(plan, selection.oldest_run, start, end, priority, reason);
   if (!plan.gather(selection.newest_run, selection.oldest_run + 1, selection)) return;
   const RunView& oldest = tree.runs[selection.oldest_run];
   Job job;
   job.target_level = oldest.level;
   job.target_run = oldest.id;
   job.split_file_bytes = split_file_bytes;
-  job.priority = kAskedFor;
-  job.reason = "manual compaction";
+  job.priority = priority;
+  job.reason = reason;
   plan.add(std::move(job), selection);
+}
+
+// Merges the whole tree when writes have almost stopped and most of its records are deleted, because
+// no later flush would start a merge. The result has no tombstones, so this does not repeat.
+inline void merge_if_mostly_deleted(PlanBuilder& plan, uint64_t split_file_bytes) {
+  constexpr uint64_t kQuietBytesPerSecond = 1 << 20;
+  const TreeView& tree = plan.tree();
+  if (tree.write_bytes_per_s > kQuietBytesPerSecond || tree.runs.size() < 2) return;
+  if (tree.total_bytes < tree.memtable_bytes / 8) return;
+  uint64_t puts = 0;
+  uint64_t tombstones = 0;
+  for (const RunView& run : tree.runs) {
+    for (const FileView& file : run.files) {
+      if (plan.is_taken(file)) return;
+      puts += file.entries - file.tombstones;
+      if (is_free_of_snapshots(tree, file)) tombstones += file.tombstones;
+    }
+  }
+  if (tombstones == 0 || 4 * tombstones < 3 * puts) return;
+  merge_range(plan, {}, {}, split_file_bytes, 30, "most records are deleted");
 }
 
 }  // namespace kvhost::policy

@@ -65,6 +65,7 @@ class TieredPolicy : public CompactionPolicy {
     reshape(plan);
     policy::rewrite_overdue(plan, options_.expiry_lag_ms);
     policy::rewrite_garbage(plan, options_.garbage_percent);
+    policy::merge_if_mostly_deleted(plan, options_.target_file_bytes);
     return plan.take();
   }
 
