@@ -1,7 +1,7 @@
 // Package raftlog keeps the raft log: etcd's write-ahead log on disk, the newest entries in memory up
 // to a limit of bytes, older ones read back from the disk.
 //
-// Threads:   Provide, Save, SaveSnapshot, Mark and Close by one caller at a time (the raft loop); the rest
+// Threads:   Provide, Save, Sync, SaveSnapshot, Mark and Close by one caller at a time (the raft loop); the rest
 //
 //	by anyone.
 //
@@ -16,7 +16,6 @@ package raftlog
 
 import (
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -62,6 +61,8 @@ type Log struct {
 	unseen      int64    // about how many bytes were written since the next segment was seen
 	prewritten  int64    // about how many bytes after the last record lie in blocks that were written
 	snapshotter *snap.Snapshotter
+	metadata    []byte
+	syncPoint   *os.File // nil: the log is read-only
 
 	mu       sync.RWMutex
 	hard     raftpb.HardState
@@ -86,8 +87,10 @@ func Exists(dir string) bool { return wal.Exist(walDir(dir)) }
 
 // Remove deletes a log that was never opened.
 func Remove(dir string) error {
-	if err := os.RemoveAll(walDir(dir)); err != nil {
-		return err
+	for _, path := range []string{syncPointPath(dir), walDir(dir)} {
+		if err := os.RemoveAll(path); err != nil {
+			return err
+		}
 	}
 	return os.RemoveAll(snapDir(dir))
 }
@@ -117,103 +120,60 @@ func Create(dir string, metadata []byte, snapshot raftpb.Snapshot, options Optio
 	return nil
 }
 
-// Open reads a log back.
+func scanLog(dir string, options Options) (*scan, error) {
+	s := &scan{Log: &Log{dir: dir, options: options, snapshotter: snap.New(options.Logger, snapDir(dir)),
+		readers: readers{dir: walDir(dir)}, givenUp: make(chan struct{})}}
+	if err := s.run(); err != nil {
+		s.marks = []mark{{index: s.first - 1}}
+		return s, fmt.Errorf("cannot read the raft log %s: %w", walDir(dir), err)
+	}
+	return s, nil
+}
+
+// Inspect opens a log for reading and changes no file. After an error, the log that it returns holds
+// the entries that precede the fault.
+func Inspect(dir string, options Options) (l *Log, metadata []byte, err error) {
+	s, err := scanLog(dir, options)
+	return s.Log, s.metadata, err
+}
+
+// Open reads a log back, cuts off a write that a crash interrupted, and makes the rest durable.
 func Open(dir string, options Options) (l *Log, metadata []byte, err error) {
-	l = &Log{dir: dir, options: options, snapshotter: snap.New(options.Logger, snapDir(dir)),
-		readers: readers{dir: walDir(dir)}, givenUp: make(chan struct{}),
-		unseen: wal.SegmentSizeBytes / 2} // the last segment may be full
-	usable, err := l.usableMarks()
+	s, err := scanLog(dir, options)
 	if err != nil {
 		return nil, nil, err
 	}
-	var entries []raftpb.Entry
-	if metadata, entries, err = l.openAt(usable[0]); err != nil {
-		return nil, nil, fmt.Errorf("cannot read the raft log %s: %w", walDir(dir), err)
+	if err := s.prepareWrites(s.path, s.end); err != nil {
+		s.Close()
+		return nil, nil, fmt.Errorf("cannot open the raft log %s for writing: %w", walDir(dir), err)
 	}
-	newest := usable[len(usable)-1]
-	if newest.index > 0 {
-		// Not by the snapshotter: it sets a file aside that it cannot open just now.
-		loaded, err := snap.Read(options.Logger, l.markPath(newest.index, newest.term))
-		if err != nil {
-			l.wal.Close()
-			return nil, nil, fmt.Errorf("cannot read the latest snapshot marker in %s: %w", snapDir(dir), err)
-		}
-		l.snapshot = *loaded
-	}
-	l.marks = usable
-	l.last = usable[0].index
-	l.terms.reset(l.last, usable[0].term)
-	// Entries that a snapshot replaced may follow it in the file with a lower term.
-	for i, e := range entries {
-		if e.Index > newest.index && e.Term < newest.term {
-			entries = entries[:i]
-			break
-		}
-	}
-	l.append(entries)
-	if l.last < newest.index {
-		l.last = newest.index
-		l.marks = usable[len(usable)-1:]
-		l.terms.reset(newest.index, newest.term)
-		l.cache, l.cached = nil, 0
-	}
-	if l.hard.Commit < newest.index {
-		l.hard.Commit = newest.index
-	}
-	l.trim()
-	return l, metadata, nil
+	return s.Log, s.metadata, nil
 }
 
-// usableMarks are those that stand in the log and have their file, oldest first.
-func (l *Log) usableMarks() ([]mark, error) {
-	written, err := wal.ValidSnapshotEntries(l.options.Logger, walDir(l.dir))
+func (l *Log) prepareWrites(lastSegment string, end int64) error {
+	// The first release left a copy of each segment whose torn tail it cut off.
+	files, err := os.ReadDir(walDir(l.dir))
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the raft log %s: %w", walDir(l.dir), err)
+		return err
 	}
-	sort.Slice(written, func(i, j int) bool { return written[i].Index < written[j].Index })
-	var usable []mark
-	for _, s := range written {
-		if s.Index != 0 {
-			if _, err := os.Stat(l.markPath(s.Index, s.Term)); os.IsNotExist(err) {
-				continue
-			} else if err != nil {
-				return nil, err
+	for _, file := range files {
+		if filepath.Ext(file.Name()) == ".broken" {
+			if err := os.Remove(filepath.Join(walDir(l.dir), file.Name())); err != nil {
+				return err
 			}
 		}
-		usable = append(usable, mark{index: s.Index, term: s.Term})
 	}
-	// The empty mark that a new log begins with counts while there is no other.
-	if len(usable) > 1 && usable[0].index == 0 {
-		usable = usable[1:]
+	if err := cutTail(lastSegment, end); err != nil {
+		return err
 	}
-	// What stands before a snapshot that was received need not be its past.
-	for i := len(usable) - 1; i > 0; i-- {
-		if fileutil.Exist(l.receivedPath(usable[i].index)) {
-			usable = usable[i:]
-			break
-		}
+	// A crash may have come between the renaming of a segment and the sync of its directory.
+	if err := syncDirectory(walDir(l.dir)); err != nil {
+		return err
 	}
-	if len(usable) == 0 {
-		return nil, fmt.Errorf("raft log %s: none of its snapshot markers has a file in %s", walDir(l.dir), snapDir(l.dir))
+	if l.syncPoint, err = os.OpenFile(syncPointPath(l.dir), os.O_WRONLY|os.O_CREATE, fileutil.PrivateFileMode); err != nil {
+		return err
 	}
-	return usable, nil
-}
-
-func (l *Log) openAt(begin mark) (metadata []byte, entries []raftpb.Entry, err error) {
-	for repaired := false; ; repaired = true {
-		if l.wal, err = openWAL(l.dir, l.options, begin); err != nil {
-			return nil, nil, err
-		}
-		metadata, l.hard, entries, err = l.wal.ReadAll()
-		if err == nil {
-			return metadata, entries, nil
-		}
-		l.wal.Close()
-		// A torn tail is the normal mark of a crash.
-		if repaired || err != io.ErrUnexpectedEOF || !wal.Repair(l.options.Logger, walDir(l.dir)) {
-			return nil, nil, err
-		}
-	}
+	return l.openWAL()
 }
 
 func (l *Log) markPath(index, term uint64) string {
@@ -253,7 +213,8 @@ func syncDirectory(path string) error {
 	return fileutil.Fsync(d)
 }
 
-// Save appends entries and makes them and the state durable.
+// Save appends entries and makes them, the term and the vote durable. A new commit index alone is
+// only buffered; see Sync.
 func (l *Log) Save(hard raftpb.HardState, entries []raftpb.Entry) error {
 	bytes := recordBytes(entries)
 	if len(entries) > 0 {
@@ -263,13 +224,25 @@ func (l *Log) Save(hard raftpb.HardState, entries []raftpb.Entry) error {
 		return fmt.Errorf("cannot write the raft log %s: %w", walDir(l.dir), err)
 	}
 	l.unseen += bytes
+	hasState := !raft.IsEmptyHardState(hard)
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !raft.IsEmptyHardState(hard) {
+	if hasState {
 		l.hard = hard
 	}
 	l.append(entries)
 	l.trim()
+	l.mu.Unlock()
+	if hasState {
+		l.noteSynced()
+	}
+	return nil
+}
+
+// Sync makes the commit index durable.
+func (l *Log) Sync() error {
+	if err := l.wal.Sync(); err != nil {
+		return fmt.Errorf("cannot sync the raft log %s: %w", walDir(l.dir), err)
+	}
 	return nil
 }
 
@@ -333,6 +306,9 @@ func (l *Log) Uncache(index uint64) {
 // SaveSnapshot takes over a snapshot that was received; the log is empty after it.
 func (l *Log) SaveSnapshot(snapshot raftpb.Snapshot, hard raftpb.HardState) error {
 	m := snapshot.Metadata
+	if hard.Commit > m.Index { // the entries after the snapshot are not saved yet
+		hard.Commit = m.Index
+	}
 	if err := os.WriteFile(l.receivedPath(m.Index), nil, fileutil.PrivateFileMode); err != nil {
 		return err
 	}
@@ -359,6 +335,7 @@ func (l *Log) SaveSnapshot(snapshot raftpb.Snapshot, hard raftpb.HardState) erro
 	if err := l.wal.Sync(); err != nil {
 		return err
 	}
+	l.noteSynced()
 	return l.removeBefore(old, m.Index)
 }
 
@@ -466,6 +443,9 @@ func (l *Log) tryToRemoveBefore(old []mark, begin uint64) error {
 func (l *Log) Close() error {
 	l.GiveUp()
 	l.readers.closeBefore(math.MaxUint64)
+	if l.syncPoint != nil {
+		l.syncPoint.Close()
+	}
 	if l.wal == nil {
 		return nil
 	}

@@ -102,7 +102,7 @@ func (l *Log) lacksNextSegment() bool {
 	return true
 }
 
-// reopen closes the wal and reads its end again, from the newest mark on.
+// reopen closes the wal and reads its end again.
 func (l *Log) reopen() error {
 	if l.wal != nil {
 		err := l.wal.Close()
@@ -111,18 +111,10 @@ func (l *Log) reopen() error {
 			return fmt.Errorf("cannot write the raft log %s: %w", walDir(l.dir), err)
 		}
 	}
-	w, err := openWAL(l.dir, l.options, l.marks[len(l.marks)-1])
-	if err == nil {
-		if _, _, _, err = w.ReadAll(); err == nil && l.lacksNextSegment() {
-			err = fmt.Errorf("%w: out of disk space or file descriptors", ErrNoSegment)
-		}
-		if err == nil {
-			// A segment begins with the state that was saved last, as far as this wal knows.
-			err = w.Save(l.hard, nil)
-		}
-		if err != nil {
-			w.Close()
-		}
+	err := l.openWAL()
+	if err == nil && l.lacksNextSegment() {
+		l.wal.Close()
+		l.wal, err = nil, fmt.Errorf("%w: out of disk space or file descriptors", ErrNoSegment)
 	}
 	if err != nil && isPassing(err) {
 		err = fmt.Errorf("%w: %v", ErrNoSegment, err)
@@ -130,16 +122,37 @@ func (l *Log) reopen() error {
 	if err != nil {
 		return fmt.Errorf("cannot reopen the raft log %s: %w", walDir(l.dir), err)
 	}
-	l.wal, l.unseen = w, wal.SegmentSizeBytes/2 // as after Open
 	return nil
 }
 
-// openWAL removes what an earlier life left of a next segment: it would pass for the one to come.
-func openWAL(dir string, options Options, begin mark) (*wal.WAL, error) {
-	for _, path := range nextSegments(dir) {
+// openWAL prepares etcd's wal for appending. It opens it at the last entry, so that it loads no others.
+func (l *Log) openWAL() error {
+	// What an earlier run left of a next segment would pass for the one to come.
+	for _, path := range nextSegments(l.dir) {
 		if err := os.Remove(path); err != nil && !os.IsNotExist(err) {
-			return nil, err
+			return err
 		}
 	}
-	return wal.Open(options.Logger, walDir(dir), walpb.Snapshot{Index: begin.index, Term: begin.term})
+	end := walpb.Snapshot{Index: l.last, Term: l.terms.at(l.last)}
+	w, err := wal.Open(l.options.Logger, walDir(l.dir), end)
+	if err != nil {
+		return err
+	}
+	if _, _, _, err = w.ReadAll(); err == wal.ErrSnapshotNotFound {
+		err = nil
+	}
+	// The wal names its next segment after the last index that it has seen, and begins it with the
+	// last state that it has saved. ReadAll restores neither from a mark or a state record.
+	if err == nil && l.last > 0 && l.last == l.snapshot.Metadata.Index {
+		err = w.SaveSnapshot(end)
+	}
+	if err == nil {
+		err = w.Save(l.hard, nil)
+	}
+	if err != nil {
+		w.Close()
+		return err
+	}
+	l.wal, l.unseen = w, wal.SegmentSizeBytes/2 // the last segment may be full
+	return nil
 }

@@ -2,9 +2,7 @@ package raftlog
 
 import (
 	"bufio"
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,17 +12,6 @@ import (
 	"go.etcd.io/etcd/raft/raftpb"
 	"go.etcd.io/etcd/wal/walpb"
 )
-
-// Types of records as etcd's wal writes them.
-const (
-	walEntryType = 2
-	walCrcType   = 4
-)
-
-var crcTable = crc32.MakeTable(crc32.Castagnoli)
-
-// No record is longer: etcd's wal refuses to read longer ones.
-const maxRecordBytes = 10 << 20
 
 // segmentReader reads old entries back from the segments of etcd's wal, which itself reads a log
 // only as a whole. An entry that a later leader replaced may stand in a segment beside the one that
@@ -183,39 +170,10 @@ func (r *segmentReader) close() {
 
 // record reads one record; io.EOF at the end of what was written.
 func (r *segmentReader) record() (walpb.Record, error) {
-	var rec walpb.Record
-	var head [8]byte
-	if _, err := io.ReadFull(r.in, head[:]); err != nil {
-		if err == io.ErrUnexpectedEOF {
-			err = io.EOF
-		}
-		return rec, err
+	rec, _, err := readRecord(r.in)
+	if err == nil && rec.Type != walCrcType {
+		err = checkRecord(&rec, r.crc)
 	}
-	field := binary.LittleEndian.Uint64(head[:])
-	if field == 0 {
-		return rec, io.EOF
-	}
-	size := field & (1<<56 - 1)
-	padding := uint64(0)
-	if field>>63 == 1 {
-		padding = (field >> 56) & 7
-	}
-	if size > maxRecordBytes {
-		return rec, fmt.Errorf("a record has a length of %d bytes, but the maximum is %d", size, maxRecordBytes)
-	}
-	data := make([]byte, size+padding)
-	if _, err := io.ReadFull(r.in, data); err != nil {
-		return rec, err
-	}
-	if err := rec.Unmarshal(data[:size]); err != nil {
-		return rec, err
-	}
-	if rec.Type == walCrcType {
-		r.crc = rec.Crc
-		return rec, nil
-	}
-	if r.crc = crc32.Update(r.crc, crcTable, rec.Data); r.crc != rec.Crc {
-		return rec, fmt.Errorf("checksum mismatch: computed %08x, but the record has %08x", r.crc, rec.Crc)
-	}
-	return rec, nil
+	r.crc = rec.Crc
+	return rec, err
 }
