@@ -3,8 +3,11 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdlib>
 #include <cstring>
+#include <thread>
+#include <vector>
 
 #include "kvhost/detail/boundary.hpp"
 #include "monotonic.hpp"
@@ -14,6 +17,9 @@ namespace {
 
 // What the host's exit codes call a fault of a plugin.
 constexpr int kExitPluginFault = 70;
+constexpr int kExitBadData = 65;
+// The host writes its log on a thread of its own.
+constexpr std::chrono::milliseconds kLastLinePatience{200};
 
 std::string_view view(const char* data, uint64_t size) {
   return size == 0 ? std::string_view() : std::string_view(data, size);
@@ -49,10 +55,17 @@ struct Room {
 
 }  // namespace
 
+int32_t write_core_error(const Status& status, kvr_error* error) {
+  error->code = static_cast<int32_t>(status.code());
+  error->text_size = static_cast<uint32_t>(status.message().copy(error->text, sizeof(error->text)));
+  return error->code;
+}
+
 kvr_host CoreHost::table(RaftStrategy& strategy) {
   kvr_host host{};
   host.self = &strategy;
   fill_log(host);
+  fill_members(host);
   fill_proposals(host);
   fill_reads(host);
   fill_state(host);
@@ -76,11 +89,39 @@ void CoreHost::fill_log(kvr_host& host) {
         return log.error(words);
     }
   };
-  host.fatal = [](void* self, const char* text, uint64_t size) {
+  host.fatal = [](void* self, uint32_t of_data, const char* text, uint64_t size) {
     of(self).log_.error("fatal error, stopping immediately: " + std::string(view(text, size)));
+    std::this_thread::sleep_for(kLastLinePatience);
     // No destructors: other threads still use what they would destroy, and the log is all that
     // counts.
-    _exit(kExitPluginFault);
+    _exit(of_data != 0 ? kExitBadData : kExitPluginFault);
+  };
+}
+
+void CoreHost::fill_members(kvr_host& host) {
+  host.stop_serving = [](void* self, const char* text, uint64_t size) {
+    const std::lock_guard lock(of(self).mutex_);
+    of(self).refusal_ = view(text, size);
+    of(self).is_refused_ = true;
+  };
+  host.facts = [](void* self, kvr_facts* out) {
+    const kvh_state_facts facts = of(self).state_->facts();
+    *out = {facts.is_seed, facts.memory_bytes};
+  };
+  host.report = [](void* self, kvr_buffer* out) {
+    const std::string report = of(self).state_->report();
+    *out = {};
+    grow(out, bytes(report.data(), report.size()));
+  };
+  host.peer_report = [](void* self, const char* id, uint64_t id_size, const char* report,
+                        uint64_t size, kvr_error* error) {
+    return write_core_error(of(self).state_->peer_report(view(id, id_size), view(report, size)),
+                            error);
+  };
+  host.set_members = [](void* self, const char* ids, uint64_t size) {
+    std::vector<std::string> others;
+    for (uint64_t at = 0; at < size; at += others.back().size() + 1) others.emplace_back(ids + at);
+    of(self).state_->set_members(others);
   };
 }
 

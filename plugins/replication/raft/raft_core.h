@@ -30,6 +30,11 @@ typedef struct kvr_buffer {
   uint64_t size;
 } kvr_buffer;
 
+typedef struct kvr_facts {
+  uint64_t is_seed;
+  uint64_t memory_bytes;
+} kvr_facts;
+
 /* What the core calls; on threads of Go's, any number at once. */
 typedef struct kvr_host {
   void* self;
@@ -37,7 +42,17 @@ typedef struct kvr_host {
    * could not return while Go's scheduler is busy. */
   int32_t wake_fd;
   void (*log)(void* self, uint32_t level, const char* text, uint64_t size);
-  void (*fatal)(void* self, const char* text, uint64_t size); /* does not return */
+  /* Does not return. `of_data`: stored data is corrupt or has an unknown format. */
+  void (*fatal)(void* self, uint32_t of_data, const char* text, uint64_t size);
+  /* From now on, local reads are refused too, with this message. */
+  void (*stop_serving)(void* self, const char* text, uint64_t size);
+
+  /* As the slots of kvh_state_machine with the same names. Each of the `ids` ends in a zero byte. */
+  void (*facts)(void* self, kvr_facts* out);
+  void (*report)(void* self, kvr_buffer* out);
+  int32_t (*peer_report)(void* self, const char* id, uint64_t id_size, const char* report,
+                         uint64_t size, kvr_error* error);
+  void (*set_members)(void* self, const char* ids, uint64_t size);
 
   /* Bytes that take_proposals needs; 0: nothing waits. */
   uint64_t (*waiting_proposals)(void* self);
@@ -88,6 +103,8 @@ typedef int32_t (*kvr_start_fn)(uint64_t node, kvr_error* error);
 typedef void (*kvr_stop_fn)(uint64_t node);
 typedef void (*kvr_destroy_fn)(uint64_t node);
 typedef void (*kvr_status_fn)(uint64_t node, kvr_buffer* out);
+/* Needs no node; see kvh_replication.replay_log. It calls only the host's `apply` and `applied`. */
+typedef int32_t (*kvr_replay_fn)(kvr_host* host, char* data_dir, uint64_t size, kvr_error* error);
 /* Blocks until the command is carried out or the time is over. */
 typedef int32_t (*kvr_command_fn)(uint64_t node, char* name, uint64_t name_size, char* arguments,
                                   uint64_t arguments_size, uint64_t patience_ns, kvr_buffer* out,

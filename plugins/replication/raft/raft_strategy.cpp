@@ -42,21 +42,25 @@ struct Run {
   std::vector<uint64_t> numbers;
 };
 
-bool split(const char* at, uint64_t size, uint64_t count, Run& run) {
+Status split(const char* at, uint64_t size, uint64_t count, Run& run) {
   run.batches.reserve(count);
   run.numbers.reserve(count);
   const char* const end = at + size;
+  const auto mismatch = [] {
+    return Status(StatusCode::INTERNAL,
+                  "the raft core returned frames that do not match their count");
+  };
   for (uint64_t i = 0; i < count; ++i) {
     uint64_t head[3];
-    if (static_cast<uint64_t>(end - at) < sizeof(head)) return false;
+    if (static_cast<uint64_t>(end - at) < sizeof(head)) return mismatch();
     std::memcpy(head, at, sizeof(head));
     at += sizeof(head);
-    if (static_cast<uint64_t>(end - at) < head[2]) return false;
+    if (static_cast<uint64_t>(end - at) < head[2]) return mismatch();
     run.batches.push_back({head[0], {at, head[2]}});
     run.numbers.push_back(head[1]);
     at += head[2];
   }
-  return at == end;
+  return at == end ? Status() : mismatch();
 }
 
 }  // namespace
@@ -75,6 +79,31 @@ Result<std::unique_ptr<RaftStrategy>> RaftStrategy::create(Context& context, con
   made->core_node_ = core->create(&made->host_, text.data(), text.size(), &error);
   if (made->core_node_ == 0) return to_status(error);
   return made;
+}
+
+Status RaftStrategy::replay_log(const std::string& data_dir, const kvh_journal* /*journal*/,
+                                StateMachine state) {
+  KVHOST_TRY_ASSIGN(const GoCore* const core, GoCore::load());
+  kvr_host host{};
+  host.self = &state;
+  host.applied = [](void* self, kvr_position* out) {
+    const Position at = static_cast<StateMachine*>(self)->applied();
+    *out = {at.incarnation, at.term, at.index};
+  };
+  host.apply = [](void* self, kvr_position first, uint64_t count, const char* frames, uint64_t size,
+                  kvr_error* error) {
+    Run run;
+    Status status = split(frames, size, count, run);
+    if (status) {
+      status = static_cast<StateMachine*>(self)->apply(
+          {first.incarnation, first.term, first.index}, run.batches,
+          [](uint64_t, const Status&, const kvh_result*) {});
+    }
+    return write_core_error(status, error);
+  };
+  kvr_error error{};
+  if (core->replay(&host, writable(data_dir), data_dir.size(), &error) == KVH_OK) return {};
+  return to_status(error);
 }
 
 RaftStrategy::RaftStrategy(const Context& context, const GoCore& core, bool forward, int wake_fd)
@@ -111,8 +140,10 @@ void RaftStrategy::stop(Deadline /*deadline*/) {
 }
 
 Status RaftStrategy::check_serving() const {
-  if (is_serving_) return {};
-  return {StatusCode::STARTING, "the raft strategy is not running"};
+  if (!is_serving_) return {StatusCode::STARTING, "the raft strategy is not running"};
+  if (!is_refused_) return {};
+  const std::lock_guard lock(mutex_);
+  return {StatusCode::NO_QUORUM, refusal_};
 }
 
 Status RaftStrategy::not_leader() const {
@@ -163,8 +194,8 @@ void RaftStrategy::wake() {
 int32_t RaftStrategy::apply(const kvr_position& first, uint64_t count, const char* frames,
                             uint64_t size, kvr_error* error) {
   Run run;
-  Status status;
-  if (split(frames, size, count, run)) {
+  Status status = split(frames, size, count, run);
+  if (status) {
     const Position position{first.incarnation, first.term, first.index};
     status = state_->apply(position, run.batches,
                            [&](uint64_t offset, const Status& outcome, const kvh_result* result) {
@@ -172,8 +203,6 @@ int32_t RaftStrategy::apply(const kvr_position& first, uint64_t count, const cha
                                proposals_.tell(run.numbers[offset], outcome, result);
                              }
                            });
-  } else {
-    status = {StatusCode::INTERNAL, "the raft core returned frames that do not match their count"};
   }
   if (status) {
     reads_.applied(first.index + count - 1, read_time());
@@ -186,13 +215,10 @@ int32_t RaftStrategy::apply(const kvr_position& first, uint64_t count, const cha
        ++i) {
     proposals_.tell(run.numbers[i],
                     {StatusCode::OUTCOME_UNKNOWN,
-                     "the batch was applied, but its result was lost because the disk was full"},
+                     "the batch was applied, but its result was lost: " + status.message()},
                     nullptr);
   }
-  error->code = static_cast<int32_t>(status.code());
-  error->text_size = static_cast<uint32_t>(std::min(sizeof(error->text), status.message().size()));
-  std::memcpy(error->text, status.message().data(), error->text_size);
-  return error->code;
+  return write_core_error(status, error);
 }
 
 std::optional<std::string> RaftStrategy::leader_hint() const {

@@ -4,7 +4,8 @@
 //
 // Threads:   as kvhost::Replication; the core calls on threads of its own.
 // Lifetime:  the core is stopped before this is destroyed.
-// Errors:    a fault of the core, of its log or of the state machine ends the process, exit 70.
+// Errors:    a fault of the core, of its log or of the state machine ends the process, exit 70;
+//            a corrupt log or an unknown format does so with exit 65.
 #pragma once
 
 #include <atomic>
@@ -25,6 +26,8 @@ class RaftStrategy final : public Replication {
  public:
   static constexpr auto kOptions = kRaftOptions;
   static Result<std::unique_ptr<RaftStrategy>> create(Context& context, const Config& config);
+  static Status replay_log(const std::string& data_dir, const kvh_journal* journal,
+                           StateMachine state);
 
   // `wake_fd`: of kvr_host; closed with the strategy.
   RaftStrategy(const Context& context, const GoCore& core, bool forward, int wake_fd);
@@ -70,10 +73,12 @@ class RaftStrategy final : public Replication {
   PendingProposals proposals_;
   PendingReads reads_;
   std::atomic<bool> is_serving_{false};
+  std::atomic<bool> is_refused_{false};
   std::atomic<bool> is_woken_{false};
   std::atomic<uint32_t> role_{KVH_ROLE_FOLLOWER};
   mutable std::mutex mutex_;
   std::string leader_advertise_;
+  std::string refusal_;  // set with is_refused_
 };
 
 }  // namespace kvhost::raft

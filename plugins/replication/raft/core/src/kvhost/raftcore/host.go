@@ -8,7 +8,16 @@ package main
 static void host_log(kvr_host* h, uint32_t level, const char* text, uint64_t size) {
   h->log(h->self, level, text, size);
 }
-static void host_fatal(kvr_host* h, const char* text, uint64_t size) { h->fatal(h->self, text, size); }
+static void host_fatal(kvr_host* h, uint32_t of_data, const char* text, uint64_t size) {
+  h->fatal(h->self, of_data, text, size);
+}
+static void host_stop_serving(kvr_host* h, const char* text, uint64_t size) { h->stop_serving(h->self, text, size); }
+static void host_facts(kvr_host* h, kvr_facts* out) { h->facts(h->self, out); }
+static void host_report(kvr_host* h, kvr_buffer* out) { h->report(h->self, out); }
+static int32_t host_peer_report(kvr_host* h, const char* id, uint64_t id_size, const char* report, uint64_t size, kvr_error* e) {
+  return h->peer_report(h->self, id, id_size, report, size, e);
+}
+static void host_set_members(kvr_host* h, const char* ids, uint64_t size) { h->set_members(h->self, ids, size); }
 static uint64_t host_waiting_proposals(kvr_host* h) { return h->waiting_proposals(h->self); }
 static uint64_t host_take_proposals(kvr_host* h, char* buffer, uint64_t capacity) {
   return h->take_proposals(h->self, buffer, capacity);
@@ -89,7 +98,50 @@ func (h *cHost) Log(level int, text string) {
 
 func (h *cHost) Fatal(text string) {
 	data, size := lend([]byte(text))
-	C.host_fatal(h.host, data, size)
+	C.host_fatal(h.host, 0, data, size)
+}
+
+func (h *cHost) FatalData(text string) {
+	data, size := lend([]byte(text))
+	C.host_fatal(h.host, 1, data, size)
+}
+
+func (h *cHost) StopServing(text string) {
+	data, size := lend([]byte(text))
+	C.host_stop_serving(h.host, data, size)
+}
+
+func (h *cHost) Facts() raftnode.Facts {
+	var facts C.kvr_facts
+	C.host_facts(h.host, &facts)
+	return raftnode.Facts{IsSeed: facts.is_seed != 0, MemoryBytes: uint64(facts.memory_bytes)}
+}
+
+func (h *cHost) Report() []byte {
+	var report C.kvr_buffer
+	C.host_report(h.host, &report)
+	defer C.free(unsafe.Pointer(report.data))
+	return bytesOf(report.data, report.size)
+}
+
+func (h *cHost) PeerReport(node string, report []byte) error {
+	id, idSize := lend([]byte(node))
+	data, size := lend(report)
+	var e C.kvr_error
+	if C.host_peer_report(h.host, id, idSize, data, size, &e) != 0 {
+		return told(&e)
+	}
+	return nil
+}
+
+func (h *cHost) SetMembers(nodes []string) {
+	var ids []byte
+	for _, node := range nodes {
+		ids = append(append(ids, node...), 0)
+	}
+	data, size := lend(ids)
+	C.host_set_members(h.host, data, size)
+	limitHeap(h.Facts().MemoryBytes, len(nodes))
 }
 
 func (h *cHost) TakeProposals() []byte {

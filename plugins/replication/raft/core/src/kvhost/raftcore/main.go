@@ -40,6 +40,7 @@ var ballast = make([]byte, 16<<20)
 
 type hostedNode struct {
 	*raftnode.Node
+	host *cHost
 	wake *os.File // kvr_host.wake_fd
 }
 
@@ -104,7 +105,8 @@ func fill(out *C.kvr_buffer, text []byte) {
 func kvr_create(host *C.kvr_host, config *C.char, size C.uint64_t, out *C.kvr_error) (handle C.uint64_t) {
 	var code C.int32_t
 	defer guarded("create", out, &code)
-	node, err := raftnode.New(bytesOf(config, size), &cHost{host})
+	plugin := &cHost{host}
+	node, err := raftnode.New(bytesOf(config, size), plugin)
 	if err != nil {
 		failed(out, err)
 		return 0
@@ -117,7 +119,8 @@ func kvr_create(host *C.kvr_host, config *C.char, size C.uint64_t, out *C.kvr_er
 		return 0
 	}
 	syscall.CloseOnExec(fd)
-	hosted := hostedNode{node, os.NewFile(uintptr(fd), "wake")}
+	hosted := hostedNode{node, plugin, os.NewFile(uintptr(fd), "wake")}
+	libraryLines.attach(plugin)
 	go hosted.passWakes()
 	nodesMu.Lock()
 	defer nodesMu.Unlock()
@@ -143,7 +146,17 @@ func kvr_destroy(handle C.uint64_t) {
 	nodesMu.Lock()
 	defer nodesMu.Unlock()
 	nodes[uint64(handle)].wake.Close()
+	libraryLines.detach(nodes[uint64(handle)].host)
 	delete(nodes, uint64(handle))
+}
+
+//export kvr_replay
+func kvr_replay(host *C.kvr_host, dataDir *C.char, size C.uint64_t, out *C.kvr_error) (code C.int32_t) {
+	defer guarded("replay", out, &code)
+	if err := raftnode.Replay(string(bytesOf(dataDir, size)), &cHost{host}); err != nil {
+		return failed(out, err)
+	}
+	return 0
 }
 
 //export kvr_status

@@ -1,7 +1,6 @@
 package raftnode
 
 import (
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -52,6 +51,10 @@ func (a *applier) committed(index uint64) {
 		return
 	}
 	atomic.StoreUint64(&a.commit, index)
+	a.wake()
+}
+
+func (a *applier) wake() {
 	select {
 	case a.wakec <- struct{}{}:
 	default:
@@ -116,7 +119,7 @@ func (a *applier) applySome() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	commit := atomic.LoadUint64(&a.commit)
-	if a.next > commit {
+	if a.next > commit || a.n.stateFault().haltsApplier() {
 		a.fails = 0
 		return false
 	}
@@ -128,7 +131,8 @@ func (a *applier) applySome() bool {
 		}
 		// A segment may have gone with the old log under the reader; what lasts is damage.
 		if a.fails++; a.fails > readRetries {
-			a.n.host.Fatal(fmt.Sprintf("entry %d is committed but not applied, and cannot be read: %v", a.next, err))
+			a.n.host.FatalData(fmt.Sprintf("entry %d is committed but not applied, and cannot be read: %v. %s", a.next, err,
+				corruptLogAdvice))
 		}
 		if a.fails == 2 {
 			a.n.host.Log(LogWarning, fmt.Sprintf("committed entry %d is temporarily unreadable: %v", a.next, err))
@@ -136,20 +140,20 @@ func (a *applier) applySome() bool {
 		return false
 	}
 	a.fails = 0
+	if err := checkFormats(entries); err != nil {
+		a.n.host.FatalData(err.Error())
+	}
 	run := make([]ordered, 0, len(entries))
 	for i := range entries {
 		run = a.parts.add(run, &entries[i])
 	}
 	a.next += uint64(len(entries))
 	for len(run) > 0 {
-		same := 1
-		for same < len(run) && run[same].term == run[0].term {
-			same++
-		}
-		if !a.apply(run[:same]) {
+		call := nextCall(run)
+		if !a.apply(call) {
 			return false
 		}
-		run = run[same:]
+		run = run[len(call):]
 	}
 	return true
 }
@@ -159,35 +163,30 @@ func (a *applier) isBehindLog() bool {
 	return a.next < first && a.appliedIndex()+1 < first
 }
 
-// apply hands over batches of one term.
+// apply hands over batches of one term; false: the node stops, or its state is corrupt.
 func (a *applier) apply(run []ordered) bool {
-	first := atomic.LoadUint64(&a.applied) + 1
-	local := make([]uint64, 0, len(run))
-	size := 0
-	for i := range run {
-		size += 24 + run[i].size()
-	}
-	frames := a.room[:0]
-	if size > len(a.room) {
-		frames = make([]byte, 0, size)
-	}
-	for i := range run {
-		seq := uint64(0)
-		if run[i].origin == a.n.raftID {
-			if seq = run[i].seq; seq != 0 {
-				local = append(local, seq)
-			}
-		}
-		frames = encodeBatch(frames, &run[i], seq)
-	}
-	for done := 0; ; {
-		err := a.n.host.Apply(a.n.identity.incarnation(), run[0].term, first+uint64(done), len(run)-done, frames)
+	first, incarnation := atomic.LoadUint64(&a.applied)+1, a.n.identity.incarnation()
+	frames, local := encodeCall(a.room, run, a.n.raftID)
+	for done := 0; done < len(run); {
+		err := a.n.host.Apply(incarnation, run[0].term, first+uint64(done), len(run)-done, frames)
 		if err == nil {
 			break
 		}
-		var known *Error
-		if !errors.As(err, &known) || (known.Code != CodeNoSpace && known.Code != CodeStalled && known.Code != CodeOverloaded) {
-			a.n.host.Fatal(fmt.Sprintf("the state machine failed at index %d: %v", first+uint64(done), err))
+		for at := a.n.host.Applied(); at.Incarnation == incarnation && done < len(run) && first+uint64(done) <= at.Index; done++ {
+			frames = frames[frameHeadBytes+len(run[done].batch):]
+		}
+		failed := first + uint64(done)
+		switch codeOf(err) {
+		case CodeNoSpace, CodeStalled, CodeOverloaded:
+		case CodeCorruption:
+			atomic.StoreUint64(&a.applied, failed-1)
+			a.n.isWaiting(&a.n.stateFull, "")
+			a.n.cannotApply(a.r, failed, err)
+			return false
+		case CodeFormatUnsupported:
+			a.n.host.FatalData(fmt.Sprintf("cannot apply entry %d: %v", failed, err))
+		default:
+			a.n.host.Fatal(fmt.Sprintf("the state machine failed at index %d: %v", failed, err))
 		}
 		// A full disk is waited for: this node lags, the others go on.
 		a.n.isWaiting(&a.n.stateFull, fmt.Sprintf("the state machine cannot apply writes right now: %v", err))
@@ -196,16 +195,6 @@ func (a *applier) apply(run []ordered) bool {
 			return false
 		case <-time.After(200 * time.Millisecond):
 		}
-		if at := a.n.host.Applied(); at.Incarnation == a.n.identity.incarnation() && at.Index+1 > first+uint64(done) {
-			left := int(at.Index+1-first) - done
-			for i := 0; i < left; i++ {
-				frames = frames[24+run[done+i].size():]
-			}
-			done += left
-			if done == len(run) {
-				break
-			}
-		}
 	}
 	a.n.isWaiting(&a.n.stateFull, "")
 	atomic.StoreUint64(&a.applied, first+uint64(len(run))-1)
@@ -213,11 +202,18 @@ func (a *applier) apply(run []ordered) bool {
 	return true
 }
 
+// wants reports whether a state at index should replace this node's. A state never goes back, because
+// reads may have seen it.
+func (a *applier) wants(index uint64) bool {
+	applied := a.appliedIndex()
+	return index > applied || index == applied && a.n.stateFault().isCorrupt()
+}
+
 // install runs `commit`, which replaces the state by one at index. False: the state is newer already.
 func (a *applier) install(index, term uint64, commit func() error) (bool, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if atomic.LoadUint64(&a.applied) >= index {
+	if !a.wants(index) {
 		return false, nil
 	}
 	if err := commit(); err != nil {
@@ -228,5 +224,7 @@ func (a *applier) install(index, term uint64, commit func() error) (bool, error)
 	atomic.StoreUint64(&a.applied, index)
 	a.n.moves.skipped(term)
 	a.n.host.AppliedTo(index)
+	a.n.clearFault()
+	a.wake()
 	return true, nil
 }

@@ -35,7 +35,8 @@ func (n *Node) Command(name string, arguments []byte, patience time.Duration) ([
 	case "add", "remove", "transfer-leader":
 	case "promote":
 		return nil, &Error{CodeNotSupported, "promote: raft elects a leader automatically once a majority of the voters can " +
-			"reach each other; use transfer-leader to choose the leader"}
+			"reach each other; use transfer-leader to choose the leader. If the majority is lost for good, stop the most " +
+			"up-to-date survivor and run `kvctl cluster recover DATA_DIR` on it"}
 	default:
 		return nil, &Error{9, fmt.Sprintf("the raft strategy has no command %q; its commands are add, remove, "+
 			"transfer-leader and digest", name)}
@@ -48,7 +49,7 @@ func (n *Node) Command(name string, arguments []byte, patience time.Duration) ([
 	for {
 		n.mu.Lock()
 		lead := n.lead
-		member := n.conf.members.Members[lead]
+		member, isKnown := n.member(lead)
 		n.mu.Unlock()
 		switch {
 		case lead == n.raftID:
@@ -56,7 +57,7 @@ func (n *Node) Command(name string, arguments []byte, patience time.Duration) ([
 			if !retry {
 				return answer, err
 			}
-		case lead != 0:
+		case isKnown:
 			deadline, _ := ctx.Deadline()
 			left := time.Until(deadline)
 			var answer commandAnswer
@@ -144,6 +145,9 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 		return nil, false, &Error{CodeInvalidArgument, "add: the address is missing; give the new node's replication address " +
 			"as HOST:PORT"}
 	}
+	if err := checkAddress(address); err != nil {
+		return nil, false, &Error{CodeInvalidArgument, "add: invalid address: " + err.Error()}
+	}
 	var other hello
 	mine := n.introduce()
 	if err := n.post(id, address, helloPath, mine, &other, helloPatience); err != nil {
@@ -155,6 +159,12 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 	}
 	if other.NodeID != id {
 		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: the node at %s has the id %q, not %q", address, other.NodeID, id)}
+	}
+	if other.IsSeed {
+		return nil, false, &Error{CodeConflict, "add: " + seedRefusal(id)}
+	}
+	if err := n.host.PeerReport(id, other.Report); err != nil {
+		return nil, false, &Error{codeOf(err), "add: " + err.Error()}
 	}
 	raftID, err := raftIDFromText(other.RaftID)
 	if err != nil {
@@ -392,9 +402,10 @@ func (n *Node) transferLeader(ctx context.Context, id string) ([]byte, bool, err
 	}
 	if !n.onceHeard(ctx, func(r *runningRaft) bool {
 		if target == 0 {
-			best := uint64(0)
+			first, _ := r.log.FirstIndex()
+			best := first - 1 // a voter that needs a snapshot cannot take over in time
 			r.node.WithProgress(func(id uint64, kind raft.ProgressType, pr tracker.Progress) {
-				if kind == raft.ProgressTypePeer && id != n.raftID && pr.RecentActive && pr.Match >= best {
+				if kind == raft.ProgressTypePeer && id != n.raftID && pr.RecentActive && pr.Match >= best && n.isSound(id) {
 					best, target = pr.Match, id
 				}
 			})

@@ -2,8 +2,11 @@ package raftnode
 
 import (
 	"fmt"
+	"net"
+	"net/url"
 	"path/filepath"
 	"sort"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -64,7 +67,16 @@ func (c *Config) check() error {
 		if other, twice := addresses[p.Address]; twice {
 			return &Error{CodeConfigError, fmt.Sprintf("peers: %q and %q have the same address %s", other, p.ID, p.Address)}
 		}
+		if err := checkAddress(p.Address); err != nil {
+			return &Error{CodeConfigError, "peers: " + err.Error()}
+		}
 		names[p.ID], addresses[p.Address] = "peer", p.ID
+	}
+	if err := checkAddress(c.Address); err != nil && c.Address != "" {
+		return &Error{CodeConfigError, "address: " + err.Error()}
+	}
+	if peer, isTaken := addresses[c.Address]; isTaken {
+		return &Error{CodeConfigError, fmt.Sprintf("address: %s is also the address of peer %q", c.Address, peer)}
 	}
 	if c.ElectionTimeout < 4*c.HeartbeatInterval {
 		return &Error{CodeConfigError, fmt.Sprintf("election_timeout: %v is less than four times heartbeat_interval (%v), so "+
@@ -74,6 +86,19 @@ func (c *Config) check() error {
 		return &Error{CodeConfigError, "tls_ca, tls_cert and tls_key: set all three to enable TLS, or none of them"}
 	}
 	return nil
+}
+
+// checkAddress rejects what etcd's transport would panic on.
+func checkAddress(address string) error {
+	parsed, err := url.Parse("http://" + address)
+	if err == nil && parsed.Host == strings.Replace(address, "%25", "%", 1) { // an IPv6 zone is escaped
+		if _, port, err := net.SplitHostPort(address); err == nil {
+			if _, err := strconv.ParseUint(port, 10, 16); err == nil {
+				return nil
+			}
+		}
+	}
+	return fmt.Errorf("expected HOST:PORT, found %q", address)
 }
 
 // nodes lists this node and its peers by name, for comparison between nodes.

@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"encoding/binary"
+	"fmt"
 
 	"go.etcd.io/etcd/raft/raftpb"
 )
@@ -12,7 +13,7 @@ import (
 //	16–23 raft id of the proposing node · 24–31 its number there · 32–39 now_ms
 //
 // The batch follows. One longer than partBytes becomes several entries, because etcd's wal reads no
-// record above 10 MiB. They follow each other in the log; the batch is applied at the first one's
+// record above 10 MiB and raft limits the messages in flight by their number. They follow each other in the log; the batch is applied at the first one's
 // index, the others' indexes carry an empty batch.
 //
 // An entry counts only in the term that it was proposed in. So when an entry of a later term is
@@ -20,7 +21,9 @@ import (
 // again without risk of carrying it out twice.
 const (
 	headerBytes = 40
-	partBytes   = 4 << 20
+	partBytes   = 1<<20 - 4<<10 // fits the buffers of etcd's wal and transport
+	// Host.Apply takes each batch after now_ms, seq and the length.
+	frameHeadBytes = 24
 )
 
 type header struct {
@@ -84,16 +87,8 @@ type ordered struct {
 	nowMs  uint64
 	origin uint64
 	seq    uint64
-	batch  []byte   // empty: only the position moves
-	rest   [][]byte // of a batch in several entries
-}
-
-func (o *ordered) size() int {
-	sum := len(o.batch)
-	for _, piece := range o.rest {
-		sum += len(piece)
-	}
-	return sum
+	batch  []byte // empty: only the position moves
+	frame  []byte // of a batch in several entries: space for the head of its frame, then the batch
 }
 
 // assembler turns committed entries into ordered batches, one per index, in order. It holds back the
@@ -117,13 +112,14 @@ func (a *assembler) add(run []ordered, e *raftpb.Entry) []ordered {
 		if !fits {
 			return a.begin(a.giveUp(run), h, body, e.Term)
 		}
-		a.held[0].rest = append(a.held[0].rest, body)
+		a.held[0].frame = append(a.held[0].frame, body...)
 		a.held = append(a.held, nothing)
 		if h.part+1 < h.parts {
 			return run
 		}
 		all := a.held
 		all[0].origin, all[0].seq, all[0].nowMs = h.origin, h.seq, h.nowMs
+		all[0].batch = all[0].frame[frameHeadBytes:]
 		a.held = nil
 		return append(run, all...)
 	}
@@ -138,7 +134,8 @@ func (a *assembler) begin(run []ordered, h header, body []byte, term uint64) []o
 		return append(run, ordered{term: term})
 	}
 	a.open = h
-	a.held = []ordered{{term: term, batch: body}}
+	frame := make([]byte, frameHeadBytes, frameHeadBytes+int(h.parts)*len(body))
+	a.held = []ordered{{term: term, frame: append(frame, body...)}}
 	return run
 }
 
@@ -147,21 +144,64 @@ func (a *assembler) giveUp(run []ordered) []ordered {
 	all := a.held
 	a.held = nil
 	if len(all) > 0 {
-		all[0].batch, all[0].rest = nil, nil
+		all[0].frame = nil
 	}
 	return append(run, all...)
 }
 
+// checkFormats fails at an entry that a newer release has written. To skip it would make replicas diverge.
+func checkFormats(entries []raftpb.Entry) error {
+	for i := range entries {
+		if e := &entries[i]; e.Type == raftpb.EntryNormal && len(e.Data) > 0 && e.Data[0] != 1 {
+			return &Error{CodeFormatUnsupported, fmt.Sprintf("entry %d of the raft log has format version %d, but this program "+
+				"supports version 1: upgrade this node", e.Index, e.Data[0])}
+		}
+	}
+	return nil
+}
+
+// nextCall returns the batches at the front of a run that one Host.Apply takes: those of one term, or
+// a single batch that has a frame of its own.
+func nextCall(run []ordered) []ordered {
+	count := 1
+	for run[0].frame == nil && count < len(run) && run[count].term == run[0].term && run[count].frame == nil {
+		count++
+	}
+	return run[:count]
+}
+
+// encodeCall returns the frames of a call, in `buffer` if they fit. Only the batches that `self` has
+// proposed keep their number.
+func encodeCall(buffer []byte, call []ordered, self uint64) (frames []byte, local []uint64) {
+	size := 0
+	for i := range call {
+		size += frameHeadBytes + len(call[i].batch)
+	}
+	switch {
+	case call[0].frame != nil:
+		frames = call[0].frame[:0] // the batch is in its place already
+	case size <= cap(buffer):
+		frames = buffer[:0]
+	default:
+		frames = make([]byte, 0, size)
+	}
+	local = make([]uint64, 0, len(call))
+	for i := range call {
+		seq := uint64(0)
+		if call[i].origin == self && call[i].seq != 0 {
+			seq = call[i].seq
+			local = append(local, seq)
+		}
+		frames = encodeBatch(frames, &call[i], seq)
+	}
+	return frames, local
+}
+
 // encodeBatch appends a batch as Host.Apply takes it: now_ms, seq (0: not of this node), length, bytes.
 func encodeBatch(frames []byte, o *ordered, seq uint64) []byte {
-	var head [24]byte
+	var head [frameHeadBytes]byte
 	binary.LittleEndian.PutUint64(head[0:], o.nowMs)
 	binary.LittleEndian.PutUint64(head[8:], seq)
-	binary.LittleEndian.PutUint64(head[16:], uint64(o.size()))
-	frames = append(frames, head[:]...)
-	frames = append(frames, o.batch...)
-	for _, piece := range o.rest {
-		frames = append(frames, piece...)
-	}
-	return frames
+	binary.LittleEndian.PutUint64(head[16:], uint64(len(o.batch)))
+	return append(append(frames, head[:]...), o.batch...)
 }

@@ -55,11 +55,20 @@ type fakeHost struct {
 	lines       []string
 	role        int
 	leader      string
+
+	isSeed          bool
+	report          string
+	reports         map[string]string // by node
+	members         []string
+	corruptBatch    string // Apply fails at it until an install
+	hasCorruptBlock bool   // CheckpointOpen fails until an install
+	corruptCommits  int    // installs that still find a corrupt block
 }
 
 func newFakeHost(t *testing.T, name string) *fakeHost {
 	return &fakeHost{t: t, name: name, nextSeq: uint64(time.Now().UnixNano()), nextBatch: 1, proposals: map[uint64]chan outcome{},
-		readsAsked: map[uint64][]chan outcome{}, readsIndex: map[uint64][]chan outcome{}, checkpoints: map[uint64][]byte{}}
+		readsAsked: map[uint64][]chan outcome{}, readsIndex: map[uint64][]chan outcome{}, checkpoints: map[uint64][]byte{},
+		report: "of " + name, reports: map[string]string{}}
 }
 
 // reborn is the host after a crash: what was not durable is gone.
@@ -121,6 +130,37 @@ func (h *fakeHost) logged(words string) bool {
 }
 
 func (h *fakeHost) Fatal(text string) { panic(h.name + " is told to stop: " + text) }
+
+func (h *fakeHost) FatalData(text string) { h.Fatal(text) }
+
+func (h *fakeHost) StopServing(string) {}
+
+// with runs a function under the host's lock.
+func (h *fakeHost) with(run func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	run()
+}
+
+func (h *fakeHost) Facts() (facts Facts) {
+	h.with(func() { facts = Facts{IsSeed: h.isSeed, MemoryBytes: 1 << 30} })
+	return facts
+}
+
+func (h *fakeHost) Report() (report []byte) {
+	h.with(func() { report = []byte(h.report) })
+	return report
+}
+
+func (h *fakeHost) PeerReport(node string, report []byte) error {
+	h.with(func() { h.reports[node] = string(report) })
+	if len(report) == 0 {
+		return &Error{CodeFormatUnsupported, node + " is too old"}
+	}
+	return nil
+}
+
+func (h *fakeHost) SetMembers(nodes []string) { h.with(func() { h.members = nodes }) }
 
 func (h *fakeHost) TakeProposals() []byte {
 	h.mu.Lock()
@@ -205,6 +245,9 @@ func (h *fakeHost) Apply(incarnation, term, first uint64, count int, frames []by
 		size := binary.LittleEndian.Uint64(frames[16:])
 		batch := string(frames[24 : 24+size])
 		frames = frames[24+size:]
+		if size > 0 && batch == h.corruptBatch {
+			return &Error{CodeCorruption, "a block is corrupt"}
+		}
 		if size > 0 {
 			if now < h.lastNow {
 				return fmt.Errorf("the stamp went back from %d to %d", h.lastNow, now)
@@ -255,7 +298,7 @@ func (h *fakeHost) HasData() bool {
 	return len(h.state) > 0
 }
 
-func (h *fakeHost) NowMs() uint64 { return 0 }
+func (h *fakeHost) NowMs() uint64 { return uint64(time.Now().UnixMilli()) }
 
 func (h *fakeHost) RoleChanged(role int, leader string) {
 	h.mu.Lock()
@@ -279,6 +322,9 @@ func (h *fakeHost) CheckpointOpen() (uint64, Position, []byte, error) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.hasCorruptBlock {
+		return 0, Position{}, nil, &Error{CodeCorruption, "a block is corrupt"}
+	}
 	content, err := json.Marshal(fakeState{h.at, h.state})
 	h.nextBatch++
 	h.checkpoints[h.nextBatch] = content
@@ -344,6 +390,10 @@ func (h *fakeHost) InstallCommit(id uint64) error {
 		h.badCommits--
 		return &Error{CodeIOError, "a block of the state received cannot be read"}
 	}
+	if h.corruptCommits > 0 {
+		h.corruptCommits--
+		return &Error{CodeCorruption, "a received block is corrupt"}
+	}
 	var s fakeState
 	if err := json.Unmarshal(h.installing, &s); err != nil {
 		return err
@@ -351,6 +401,7 @@ func (h *fakeHost) InstallCommit(id uint64) error {
 	h.state, h.at = s.Batches, s.At
 	h.kept, h.keptAt = append([]string(nil), h.state...), h.at
 	h.installs++
+	h.corruptBatch, h.hasCorruptBlock = "", false
 	return nil
 }
 

@@ -1,7 +1,6 @@
 package raftnode
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"sort"
@@ -14,10 +13,12 @@ import (
 // How often peers are asked who they are.
 const (
 	lookWhileForming = 200 * time.Millisecond
-	lookAfterwards   = 2 * time.Second
+	lookAfterwards   = time.Second
 )
 
-// A cluster is formed once, by one node, the founder: the only one configured with bootstrap = "new",
+const removedText = "this node was removed from the cluster. To rejoin, empty its data directory and run `kvctl cluster add`"
+
+// A cluster is formed once, by one node, the founder: a seed, or the only one with bootstrap = "new",
 // or the one of these that holds data, or else the one with the smallest id. It waits until all its
 // peers have told their raft ids, writes the first configuration into its log, and has the others adopt
 // the formation. They begin empty and take the founder's state as a snapshot.
@@ -32,64 +33,79 @@ type adoption struct {
 // firstLook finds out at start what would make taking part unsafe.
 func (n *Node) firstLook() error {
 	n.look()
-	if err := n.tryToForm(); err != nil {
-		return err
-	}
-	return nil
+	return n.tryToForm(nil)
 }
 
 // watchPeers keeps in touch with the peers: to form the cluster, to bring new members in, to know who
 // answers.
 func (n *Node) watchPeers() {
-	for isFirst := true; ; isFirst = false {
+	for {
 		n.mu.Lock()
 		formed := n.formed
 		n.mu.Unlock()
-		pause := lookAfterwards
-		if !formed || isFirst {
-			pause = lookWhileForming
+		pause := lookWhileForming
+		if formed {
+			pause = lookAfterwards
+			for address, node := range n.targets() {
+				n.lookSoon(address, node)
+			}
+		} else {
+			n.look()
+			n.judged(n.tryToForm(n.recentCallers()))
 		}
+		n.bringIn()
 		select {
 		case <-n.stopc:
 			return
 		case <-time.After(pause):
 		}
-		n.look()
-		if !formed {
-			n.judged(n.tryToForm())
-		}
-		n.bringIn()
 	}
 }
 
-// refuse lets the node answer everything with these words from now on.
+// refuse lets the node answer every request with this message from now on.
 func (n *Node) refuse(why string) {
 	n.mu.Lock()
-	isNew := n.refusal != why
-	n.refusal = why
+	isNew := n.refusal == nil || n.refusal.Text != why
+	n.refusal, n.isRefusalFinal = &Error{CodeNoQuorum, why}, true
 	n.mu.Unlock()
 	if isNew {
+		n.host.StopServing(why)
 		n.host.Log(LogError, why)
+	}
+}
+
+// learnOfRemoval ends the service of this node, also after a restart: its own log may never hold the change.
+func (n *Node) learnOfRemoval() {
+	n.mu.Lock()
+	isNew := !n.isRemoved
+	n.isRemoved = true
+	n.mu.Unlock()
+	if isNew {
+		n.refuse(removedText)
+		n.goRun("removal", func() { n.updateIdentity(func(i *identity) { i.IsRemoved = true }) })
 	}
 }
 
 // judged keeps what speaks against taking part, until the next look finds it gone. Once the cluster is
 // formed, or has taken this node in, it says nothing any more.
 func (n *Node) judged(err error) {
-	why := ""
+	var refusal *Error
 	if err != nil {
-		why = err.Error()
+		refusal = &Error{CodeNoQuorum, err.Error()}
+		if codeOf(err) == CodeNoSpace {
+			refusal.Code = CodeNoSpace
+		}
 	}
 	n.mu.Lock()
 	if n.formed {
 		n.mu.Unlock()
 		return
 	}
-	isNew := n.refusal != why
-	n.refusal = why
+	isNew := refusal != nil && (n.refusal == nil || *n.refusal != *refusal)
+	n.refusal = refusal
 	n.mu.Unlock()
-	if isNew && why != "" {
-		n.host.Log(LogError, why)
+	if isNew {
+		n.host.Log(LogError, refusal.Text)
 	}
 }
 
@@ -97,8 +113,15 @@ func (n *Node) judged(err error) {
 func (n *Node) unfit() (int, string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.refusal != "" {
-		return CodeNoQuorum, n.refusal
+	return n.unfitLocked()
+}
+
+func (n *Node) unfitLocked() (int, string) {
+	if n.refusal != nil {
+		return n.refusal.Code, n.refusal.Text
+	}
+	if n.fault.haltsApplier() {
+		return n.fault.refusal()
 	}
 	if n.logFull != "" {
 		return CodeNoSpace, n.logFull
@@ -116,8 +139,8 @@ func (n *Node) unfit() (int, string) {
 	return CodeStarting, "the cluster is not formed yet: " + why
 }
 
-// tryToForm looks at what the peers said. An error means that this node must not take part.
-func (n *Node) tryToForm() error {
+// tryToForm looks at what the peers and `callers` said. An error means that this node must not take part.
+func (n *Node) tryToForm(callers []hello) error {
 	if isBound, err := n.startBound(); isBound {
 		return err
 	}
@@ -141,7 +164,7 @@ func (n *Node) tryToForm() error {
 		}
 	}
 	n.mu.Unlock()
-	waits, err := n.judge(mine, others, missing)
+	waits, err := n.judge(mine, append(others, callers...), missing)
 	n.mu.Lock()
 	isNew := waits != n.lastProblem
 	n.lastProblem = waits
@@ -164,6 +187,10 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 		if other.Formation == "" {
 			continue
 		}
+		if mine.IsSeed {
+			return fmt.Sprintf("this node is the seed of a new cluster, but %s still holds the data of cluster %q: stop %s, "+
+				"empty its data directory, and start it again", other.NodeID, mine.ClusterID, other.NodeID), nil
+		}
 		for _, member := range other.Members {
 			if member.ID != mine.NodeID || removed[member.RaftID] {
 				continue
@@ -184,11 +211,14 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 	}
 	if len(missing) > 0 {
 		sort.Strings(missing)
+		if mine.IsSeed {
+			missing = append(missing, "start each peer with an empty data directory, or take it out of the peers option")
+		}
 		return strings.Join(missing, "; "), nil
 	}
 	all := append([]hello{mine}, others...)
 	for _, other := range others {
-		if other.Nodes != mine.Nodes {
+		if other.Nodes != mine.Nodes && !mine.IsSeed {
 			return fmt.Sprintf("%s is configured with the nodes %s, but this node with %s; the lists must match", other.NodeID, other.Nodes, mine.Nodes), nil
 		}
 	}
@@ -202,6 +232,9 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 	if founder != mine.NodeID {
 		return "waiting for the bootstrap node " + founder + " to form it", nil
 	}
+	if n.isSought() {
+		return "members of an existing cluster are contacting this node", nil
+	}
 	return "", n.found(all)
 }
 
@@ -209,7 +242,7 @@ func lostData(mine *hello, known string) error {
 	return &Error{CodeConfigError, fmt.Sprintf("cluster %q knows %s as member %s, but this data directory belongs to member "+
 		"%s: the data of %s was lost or replaced, including its votes and acknowledged writes. On a running node, run: "+
 		"kvctl cluster remove %s, then start this node with an empty data directory and bootstrap = \"existing\" and run: "+
-		"kvctl cluster add %s", mine.ClusterID, mine.NodeID,
+		"kvctl cluster add %s. If a majority has lost its data, run `kvctl cluster recover` on a survivor instead", mine.ClusterID, mine.NodeID,
 		known, mine.RaftID, mine.NodeID, mine.NodeID, mine.NodeID)}
 }
 
@@ -231,8 +264,11 @@ func (n *Node) refuseSecondCluster(mine, caller *hello) {
 }
 
 func chooseFounder(all []hello) (founder, why string) {
-	var candidates, holders []string
+	var candidates, holders, seeds []string
 	for _, h := range all {
+		if h.IsSeed {
+			seeds = append(seeds, h.NodeID)
+		}
 		if h.Bootstrap == "new" {
 			candidates = append(candidates, h.NodeID)
 			if h.HasData {
@@ -242,6 +278,15 @@ func chooseFounder(all []hello) (founder, why string) {
 	}
 	sort.Strings(candidates)
 	sort.Strings(holders)
+	if len(seeds) > 1 {
+		sort.Strings(seeds)
+		return "", strings.Join(seeds, " and ") + " were each restored or recovered as the seed of a new cluster: keep one, and " +
+			"empty the data directories of the others"
+	}
+	if len(holders) > 1 && len(seeds) == 1 {
+		return "", strings.Join(holders, " and ") + " already hold data, and " + seeds[0] + " is the seed of the new cluster: " +
+			"empty the data directories of the others"
+	}
 	if len(holders) > 1 && len(candidates) > 1 {
 		return "", strings.Join(holders, " and ") + " already hold data: choose the node whose data the cluster should keep, " +
 			"and set bootstrap = \"existing\" on the others; their data will be replaced"
@@ -250,6 +295,11 @@ func chooseFounder(all []hello) (founder, why string) {
 		return holders[0], ""
 	}
 	return candidates[0], ""
+}
+
+func seedRefusal(node string) string {
+	return node + " was restored or recovered as the seed of a new cluster, and joining would replace its data; empty its " +
+		"data directory first"
 }
 
 // found makes this node the first of a new cluster.
@@ -311,6 +361,10 @@ func (n *Node) serveAdopt(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the request is addressed to a different node", http.StatusConflict)
 		return
 	}
+	if mine.IsSeed {
+		http.Error(w, seedRefusal(mine.NodeID), http.StatusConflict)
+		return
+	}
 	// A new log takes two segments at once.
 	if !n.hasRoom(leastRoom + 2*uint64(wal.SegmentSizeBytes)) {
 		http.Error(w, "the disk of "+mine.NodeID+" has too little free space for a raft log", http.StatusInsufficientStorage)
@@ -318,8 +372,7 @@ func (n *Node) serveAdopt(w http.ResponseWriter, r *http.Request) {
 	}
 	if err := n.belong(to, false); err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)
-		var known *Error
-		if !errors.As(err, &known) || known.Code != CodeConflict {
+		if code := codeOf(err); code != CodeConflict && code != CodeNoSpace {
 			n.host.Fatal("joining the cluster failed: " + err.Error())
 		}
 		return
@@ -348,7 +401,7 @@ func (n *Node) bringIn() {
 	}
 	n.mu.Unlock()
 	if removed {
-		n.refuse("this node was removed from the cluster. To rejoin, empty its data directory and run `kvctl cluster add`")
+		n.learnOfRemoval()
 	}
 	for address, node := range fresh {
 		var answer hello

@@ -10,6 +10,8 @@
 //	Host.Fatal: what this node knows is safe only while its log is.
 package raftnode
 
+import "errors"
+
 // Levels of the host's log.
 const (
 	LogDebug = iota
@@ -20,24 +22,25 @@ const (
 
 // Status codes, as the host's table numbers them.
 const (
-	CodeOK               = 0
-	CodeInvalidArgument  = 2
-	CodeNotSupported     = 8
-	CodeConflict         = 12
-	CodeOverloaded       = 15
-	CodeNoQuorum         = 18
-	CodeStalled          = 19
-	CodeStarting         = 20
-	CodeDraining         = 21
-	CodeOutcomeUnknown   = 22
-	CodeDeadlineExceeded = 23
-	CodeNoSpace          = 24
-	CodeIOError          = 25
-	CodeCorruption       = 26
-	CodeConfigError      = 30
-	CodeAddressInUse     = 33
-	CodeConnectionFailed = 36
-	CodeInternal         = 38
+	CodeOK                = 0
+	CodeInvalidArgument   = 2
+	CodeNotSupported      = 8
+	CodeConflict          = 12
+	CodeOverloaded        = 15
+	CodeNoQuorum          = 18
+	CodeStalled           = 19
+	CodeStarting          = 20
+	CodeDraining          = 21
+	CodeOutcomeUnknown    = 22
+	CodeDeadlineExceeded  = 23
+	CodeNoSpace           = 24
+	CodeIOError           = 25
+	CodeCorruption        = 26
+	CodeConfigError       = 30
+	CodeAddressInUse      = 33
+	CodeFormatUnsupported = 35
+	CodeConnectionFailed  = 36
+	CodeInternal          = 38
 )
 
 // Roles, as the host's table numbers them.
@@ -56,9 +59,24 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Text }
 
+// codeOf returns the status code of an error that is not nil.
+func codeOf(err error) int {
+	var known *Error
+	if errors.As(err, &known) {
+		return known.Code
+	}
+	return CodeInternal
+}
+
 // Position in the order of batches.
 type Position struct {
 	Incarnation, Term, Index uint64
+}
+
+// Facts describe the host's state and limits.
+type Facts struct {
+	IsSeed      bool   // the operator wants a new cluster to be formed from this state
+	MemoryBytes uint64 // the budget of the whole node
 }
 
 // Host is what the node asks of the program around it. All methods may be called from any goroutine.
@@ -66,6 +84,18 @@ type Host interface {
 	Log(level int, text string)
 	// Fatal says why in the host's log and ends the process.
 	Fatal(text string)
+	// FatalData is Fatal for stored data that is corrupt or has an unknown format.
+	FatalData(text string)
+	// StopServing makes the host refuse local reads too, with this message.
+	StopServing(text string)
+
+	Facts() Facts
+	// Report returns what the peers' hosts need to know about this one. The bytes are opaque.
+	Report() []byte
+	// PeerReport fails if the peer is too old for this cluster.
+	PeerReport(node string, report []byte) error
+	// SetMembers names the other members.
+	SetMembers(nodes []string)
 
 	// TakeProposals returns frames of waiting proposals, as raftnode.splitProposals reads them.
 	TakeProposals() []byte

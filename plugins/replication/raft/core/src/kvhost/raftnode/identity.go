@@ -1,12 +1,19 @@
 package raftnode
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
+	"syscall"
+	"unicode/utf8"
+
+	"kvhost/raftlog"
 
 	"go.etcd.io/etcd/pkg/fileutil"
 )
@@ -22,6 +29,11 @@ type identity struct {
 	Founder   bool     `json:"founder,omitempty"`
 	Members   []Member `json:"members,omitempty"` // as of the formation or the joining
 	HasLog    bool     `json:"has_log,omitempty"`
+	IsRemoved bool     `json:"removed,omitempty"` // from the cluster
+	// The index of a batch that a sole member could not apply the first time, and never acknowledged.
+	StuckAt uint64 `json:"stuck_at,omitempty"`
+	// The CRC-32C of the other fields, as compact JSON. The first release writes none.
+	Checksum string `json:"checksum,omitempty"`
 }
 
 const identityFormat = 1
@@ -42,23 +54,59 @@ func randomName() string {
 
 func identityPath(dir string) string { return filepath.Join(dir, "member.json") }
 
-// loadIdentity reads the directory's identity, or makes a new one.
-func loadIdentity(c *Config) (*identity, error) {
-	path := identityPath(c.dir())
+func (i identity) checksum() string {
+	i.Checksum = ""
+	text, _ := json.Marshal(i)
+	return fmt.Sprintf("%08x", crc32.Checksum(text, pieceCRC))
+}
+
+// readIdentity returns nil for a directory that has never held a member. `applied` is the position
+// of the state beside it.
+func readIdentity(dir string, applied Position) (*identity, error) {
+	path := identityPath(dir)
+	hasHistory := applied.Index != 0 || raftlog.Exists(dir)
 	text, err := os.ReadFile(path)
-	if os.IsNotExist(err) {
-		born := &identity{Format: identityFormat, ClusterID: c.ClusterID, NodeID: c.NodeID, Birth: randomName()}
-		return born, born.save(c.dir())
-	}
-	if err != nil {
+	switch {
+	case os.IsNotExist(err) && !hasHistory:
+		return nil, nil
+	case os.IsNotExist(err):
+		return nil, &Error{CodeCorruption, path + " is missing, although this node has been a member of a cluster. " + corruptLogAdvice}
+	case err != nil:
 		return nil, &Error{CodeIOError, err.Error()}
 	}
 	i := &identity{}
-	if err := json.Unmarshal(text, i); err != nil || i.Birth == "" {
-		return nil, &Error{CodeCorruption, fmt.Sprintf("%s is corrupt: %v", path, err)}
-	}
-	if i.Format != identityFormat {
+	if json.Unmarshal(text, i) == nil && i.Format > identityFormat {
 		return nil, &Error{CodeCorruption, fmt.Sprintf("%s has format version %d, but this program supports version %d", path, i.Format, identityFormat)}
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	switch err = decoder.Decode(i); {
+	case err != nil:
+	case !utf8.Valid(text) || !json.Valid(text):
+		err = errors.New("it is not valid JSON")
+	case i.Checksum != "" && i.Checksum != i.checksum():
+		err = errors.New("checksum mismatch")
+	case i.Format != identityFormat || i.Birth == "":
+		err = errors.New("a required field is missing")
+	case hasHistory && i.Formation == "", !i.HasLog && applied.Index != 0 && applied.Incarnation == i.incarnation():
+		err = errors.New("it is older than the data beside it")
+	}
+	if err != nil {
+		return nil, &Error{CodeCorruption, fmt.Sprintf("%s is corrupt: %v. %s", path, err, corruptLogAdvice)}
+	}
+	return i, nil
+}
+
+// loadIdentity reads the directory's identity, or makes a new one.
+func loadIdentity(c *Config, applied Position) (*identity, error) {
+	path := identityPath(c.dir())
+	i, err := readIdentity(c.dir(), applied)
+	if err != nil {
+		return nil, err
+	}
+	if i == nil {
+		born := &identity{Format: identityFormat, ClusterID: c.ClusterID, NodeID: c.NodeID, Birth: randomName()}
+		return born, born.save(c.dir())
 	}
 	if i.ClusterID != c.ClusterID {
 		return nil, &Error{CodeConfigError, fmt.Sprintf("cluster_id is %q, but the data directory belongs to cluster %q (%s)",
@@ -71,28 +119,53 @@ func loadIdentity(c *Config) (*identity, error) {
 	return i, nil
 }
 
-func (i *identity) save(dir string) error {
+// updateIdentity changes the identity of a running node. A failure costs only the note.
+func (n *Node) updateIdentity(change func(*identity)) {
+	n.identityMu.Lock()
+	defer n.identityMu.Unlock()
+	change(n.identity)
+	if err := n.identity.save(n.config.dir()); err != nil {
+		n.host.Log(LogWarning, "cannot update the node's identity: "+err.Error())
+	}
+}
+
+func (i identity) save(dir string) error {
+	i.Checksum = i.checksum()
 	text, err := json.MarshalIndent(i, "", "  ")
-	if err != nil {
+	if err == nil {
+		err = replaceDurably(identityPath(dir), append(text, '\n'))
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+		return &Error{CodeNoSpace, err.Error()}
+	}
+	return &Error{CodeIOError, err.Error()}
+}
+
+func replaceDurably(path string, text []byte) error {
+	dir := filepath.Dir(path)
+	if err := fileutil.TouchDirAll(dir); err != nil {
 		return err
 	}
-	if err := fileutil.TouchDirAll(dir); err != nil {
-		return &Error{CodeIOError, err.Error()}
+	if err := writeDurably(path+".new", text); err != nil {
+		return err
 	}
-	next := identityPath(dir) + ".new"
-	if err := writeDurably(next, append(text, '\n')); err != nil {
-		return &Error{CodeIOError, err.Error()}
+	if err := os.Rename(path+".new", path); err != nil {
+		return err
 	}
-	if err := os.Rename(next, identityPath(dir)); err != nil {
-		return &Error{CodeIOError, err.Error()}
-	}
-	d, err := fileutil.OpenDir(dir)
-	if err != nil {
-		return &Error{CodeIOError, err.Error()}
-	}
-	defer d.Close()
-	if err := fileutil.Fsync(d); err != nil {
-		return &Error{CodeIOError, err.Error()}
+	// The directory itself may be new.
+	for _, changed := range []string{dir, filepath.Dir(dir)} {
+		d, err := fileutil.OpenDir(changed)
+		if err != nil {
+			return err
+		}
+		err = fileutil.Fsync(d)
+		d.Close()
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"reflect"
 	"strings"
 	"sync"
 	"time"
@@ -67,6 +68,14 @@ func (l *links) open(key uint64, name string) (*link, error) {
 	if err := t.Start(); err != nil {
 		return nil, &Error{CodeConfigError, "cannot set up TLS between peers: " + err.Error()}
 	}
+	// The transport offers no way to configure its two clients.
+	for _, field := range []string{"streamRt", "pipelineRt"} {
+		client := reflect.ValueOf(t).Elem().FieldByName(field).Elem()
+		if client.Type() != reflect.TypeOf(&http.Transport{}) {
+			return nil, &Error{CodeInternal, "etcd's transport has an unexpected type of client"}
+		}
+		(*http.Transport)(client.UnsafePointer()).Proxy = nil
+	}
 	made := &link{t, t.Handler()}
 	l.all[key] = made
 	return made, nil
@@ -80,6 +89,9 @@ func (l *links) find(member uint64) *link {
 
 // keep makes the link to a member, or moves it to another address.
 func (l *links) keep(member uint64, name, address string) error {
+	if err := checkAddress(address); err != nil {
+		return err
+	}
 	to, err := l.open(l.key(member), name)
 	if err != nil {
 		return err
@@ -130,10 +142,14 @@ func (l *links) serve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("member %016x is unknown to this node", from), http.StatusNotFound)
 		return
 	}
+	// The transport would connect to any address in this header. Unknown members come in as guests instead.
+	r.Header.Del("X-PeerURLs")
 	if !strings.HasPrefix(r.URL.Path, rafthttp.RaftStreamPrefix+"/") {
 		by.handler.ServeHTTP(w, r)
 		return
 	}
+	l.n.doubt(from)
+	l.n.lookAtMember(from)
 	stream := &messageStream{ResponseWriter: w}
 	defer stream.close()
 	by.handler.ServeHTTP(stream, r)
@@ -184,6 +200,7 @@ func (c *clients) to(node string) (*http.Client, error) {
 	if err != nil {
 		return nil, &Error{CodeConfigError, "cannot set up TLS between peers: " + err.Error()}
 	}
+	trip.(*http.Transport).Proxy = nil // peers are reached directly, whatever HTTP_PROXY says
 	if c.n.config.tls() {
 		trip.(*http.Transport).TLSClientConfig.VerifyConnection = func(state tls.ConnectionState) error {
 			if why := misnamed(state.PeerCertificates[0], node); why != "" {

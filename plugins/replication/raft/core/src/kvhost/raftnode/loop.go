@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/etcdserver/api/rafthttp"
@@ -28,7 +29,7 @@ func (n *Node) loop(r *runningRaft) {
 			}
 			n.tick(r)
 		case m := <-r.recvc:
-			n.step(r, m)
+			n.receive(r, m)
 		case call := <-r.callc:
 			call()
 		case <-n.wakec:
@@ -36,7 +37,7 @@ func (n *Node) loop(r *runningRaft) {
 		case <-r.notices.timer.C:
 			r.links.send(r.notices.release())
 		case <-r.errorc:
-			n.refuse("this node was removed from the cluster. To rejoin, empty its data directory and run `kvctl cluster add`")
+			n.refuse(removedText)
 		}
 		n.drainQueues(r)
 		n.showInstalled(r)
@@ -54,7 +55,7 @@ func (n *Node) drainQueues(r *runningRaft) {
 	for i := 0; i < maxMessagesARound; i++ {
 		select {
 		case m := <-r.recvc:
-			n.step(r, m)
+			n.receive(r, m)
 		case call := <-r.callc:
 			call()
 		case <-n.wakec:
@@ -66,7 +67,12 @@ func (n *Node) drainQueues(r *runningRaft) {
 }
 
 func (n *Node) tick(r *runningRaft) {
-	r.node.Tick()
+	n.mu.Lock()
+	isRemoved := n.isRemoved
+	n.mu.Unlock()
+	if !isRemoved { // raft lets a removed leader go on leading
+		r.node.Tick()
+	}
 	n.moves.tick(r)
 	n.mark(r)
 	n.promoteLearners(r)
@@ -85,6 +91,26 @@ func servedIndex(r *runningRaft) uint64 {
 		})
 	}
 	return served
+}
+
+// receive takes a message from the queue of the loop.
+func (n *Node) receive(r *runningRaft, m raftpb.Message) {
+	atomic.AddInt64(&r.queued, -entryBytes(m.Entries))
+	switch m.Type {
+	case raftpb.MsgAppResp:
+		r.windows.answered(m)
+	case raftpb.MsgVote, raftpb.MsgPreVote, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp:
+		if !n.admitsElection(m) {
+			return
+		}
+	case raftpb.MsgHeartbeat:
+		// A heartbeat commits only what this node has acknowledged. Raft would panic.
+		if last, _ := r.log.LastIndex(); m.Commit > last && m.Term >= r.node.BasicStatus().Term {
+			n.host.FatalData(fmt.Sprintf("the raft log in %s ends at entry %d, but this node has acknowledged entry %d. %s",
+				n.config.dir(), last, m.Commit, corruptLogAdvice))
+		}
+	}
+	n.step(r, m)
 }
 
 // step hands a message of a peer to raft.
@@ -109,7 +135,11 @@ func (n *Node) handleReady(r *runningRaft, rd raft.Ready) bool {
 	}
 	saved, _, _ := r.log.InitialState()
 	last, _ := r.log.LastIndex()
-	sendsFirst := maySendFirst(n.role, saved, last, rd.HardState)
+	changesMembers := false
+	for i := range rd.CommittedEntries {
+		changesMembers = changesMembers || rd.CommittedEntries[i].Type != raftpb.EntryNormal
+	}
+	sendsFirst := !changesMembers && maySendFirst(n.role, saved, last, rd.HardState)
 	rd.Messages = r.notices.sift(rd.Messages, func(to uint64) bool { return mayHearLate(r.node, to, rd.CommittedEntries) })
 	if sendsFirst {
 		n.sendMessages(r, rd.Messages)
@@ -124,6 +154,13 @@ func (n *Node) handleReady(r *runningRaft, rd raft.Ready) bool {
 	}
 	if !n.save(r, rd) {
 		return false
+	}
+	// After a restart the commit index decides which membership is in force, and the members that
+	// could commit the change again may be gone by then.
+	if changesMembers {
+		if err := r.log.Sync(); err != nil {
+			n.host.Fatal(err.Error())
+		}
 	}
 	for i := range rd.Entries {
 		if h, ok := readHeader(rd.Entries[i].Data); ok && rd.Entries[i].Type == raftpb.EntryNormal && h.nowMs > r.maxStamp {
@@ -164,12 +201,31 @@ func maySendFirst(role int, saved raftpb.HardState, last uint64, next raftpb.Har
 
 func (n *Node) sendMessages(r *runningRaft, messages []raftpb.Message) {
 	for i := range messages {
-		if messages[i].Type == raftpb.MsgSnap {
-			r.snapshots.send(messages[i])
-			messages[i].To = 0
+		switch m := &messages[i]; m.Type {
+		case raftpb.MsgSnap:
+			r.snapshots.send(*m)
+			m.To = 0
+		case raftpb.MsgApp:
+			if len(m.Entries) > 0 && !n.mayReceiveEntries(m.To) {
+				m.To = 0
+			} else {
+				r.windows.limit(m, time.Now())
+			}
+		case raftpb.MsgAppResp:
+			shortenProbing(m, r.node.BasicStatus().Commit)
+		case raftpb.MsgVoteResp:
+			m.Context = n.host.Report() // raft ignores this field of a vote
 		}
 	}
 	r.links.send(messages)
+}
+
+// shortenProbing changes a rejection that is due to a conflicting entry. Raft's leader would step back
+// one entry for each round trip; the commit index is a place where the logs are known to agree.
+func shortenProbing(m *raftpb.Message, commit uint64) {
+	if m.Reject && m.Index <= m.RejectHint {
+		m.RejectHint = commit
+	}
 }
 
 func (n *Node) roleMoved(r *runningRaft, soft *raft.SoftState) {
@@ -195,6 +251,7 @@ func (n *Node) roleMoved(r *runningRaft, soft *raft.SoftState) {
 	n.mu.Unlock()
 	if role != roleLeader {
 		r.promotion = 0 // the next leader's business
+		r.windows = sendWindows{}
 	}
 	if moved {
 		n.tellRole(r)
@@ -206,7 +263,7 @@ func (n *Node) roleMoved(r *runningRaft, soft *raft.SoftState) {
 func (n *Node) tellRole(r *runningRaft) {
 	n.mu.Lock()
 	lead, role := n.lead, n.role
-	member, known := n.conf.members.Members[lead]
+	member, known := n.member(lead)
 	advertise := member.Advertise
 	if known {
 		if view := n.hellos[n.addressOf(member)]; view != nil && view.hello != nil && view.hello.Advertise != "" {
@@ -257,11 +314,7 @@ func (n *Node) takeSnapshot(r *runningRaft, rd raft.Ready) {
 	if err != nil {
 		n.host.Fatal(fmt.Sprintf("cannot apply the snapshot at index %d: %v", meta.Index, err))
 	}
-	hard := rd.HardState
-	if raft.IsEmptyHardState(hard) {
-		hard = raftpb.HardState{}
-	}
-	if err := r.log.SaveSnapshot(rd.Snapshot, hard); err != nil {
+	if err := r.log.SaveSnapshot(rd.Snapshot, rd.HardState); err != nil {
 		n.host.Fatal(fmt.Sprintf("cannot save the snapshot at index %d: %v", meta.Index, err))
 	}
 	at := configuration{index: meta.Index, conf: meta.ConfState, members: members}
@@ -274,10 +327,15 @@ func (n *Node) takeSnapshot(r *runningRaft, rd raft.Ready) {
 func (n *Node) confMoved(r *runningRaft, at configuration) {
 	n.mu.Lock()
 	n.conf = at
+	n.forgetGuests()
+	formed := n.formed
 	n.mu.Unlock()
 	n.updatePeers(r, at.members)
+	if formed {
+		n.shareMembers()
+	}
 	if at.members.Removed[n.raftID] {
-		n.refuse("this node was removed from the cluster. To rejoin, empty its data directory and run `kvctl cluster add`")
+		n.learnOfRemoval()
 	}
 }
 
@@ -316,10 +374,16 @@ func (p *raftPort) Process(ctx context.Context, m raftpb.Message) error {
 	if m.Type == raftpb.MsgSnap {
 		return nil // it comes as an offer, whose state is installed first
 	}
+	bytes := entryBytes(m.Entries)
+	if bytes > 0 && !fitsQueue(m.Type, atomic.LoadInt64(&p.r.queued)) {
+		return nil
+	}
+	atomic.AddInt64(&p.r.queued, bytes)
 	select {
 	case p.r.recvc <- m:
 		return nil
 	case <-ctx.Done():
+		atomic.AddInt64(&p.r.queued, -bytes)
 		return ctx.Err()
 	case <-p.n.stopc:
 		return raft.ErrStopped
@@ -341,7 +405,11 @@ func (p *raftPort) later(call func()) {
 }
 
 func (p *raftPort) ReportUnreachable(id uint64) {
-	p.later(func() { p.r.node.ReportUnreachable(id) })
+	p.n.doubt(id)
+	p.later(func() {
+		delete(p.r.windows, id)
+		p.r.node.ReportUnreachable(id)
+	})
 }
 
 // ReportSnapshot has nothing to tell: snapshots are offered apart from raft's transport.

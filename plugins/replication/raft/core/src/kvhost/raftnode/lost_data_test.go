@@ -57,7 +57,7 @@ func TestAFounderThatDiedWhileMakingItsLogLeads(t *testing.T) {
 		t.Fatal(err)
 	}
 	options := raftlog.Options{CacheBytes: 1 << 20, RetainBytes: 1 << 20, Logger: node.zap}
-	if err := raftlog.Create(node.config.dir(), []byte(node.logMetadata()), raftpb.Snapshot{}, options); err != nil {
+	if err := raftlog.Create(node.config.dir(), []byte(node.identity.logMetadata()), raftpb.Snapshot{}, options); err != nil {
 		t.Fatal(err)
 	}
 	node.identity.HasLog = false

@@ -15,6 +15,8 @@ const (
 	readRetry = 100 * time.Millisecond
 	// Questions to a quorum at a time; reads that come meanwhile share the next one.
 	maxQuestions = 2
+	// A ReadIndex context holds the raft id, the run, the batch of reads and the attempt.
+	questionBytes = 32
 )
 
 // proposal of this node, until it is applied here or its outcome is told.
@@ -47,6 +49,7 @@ type moves struct {
 	checkedTerm uint64
 	reads       map[uint64]*readBatch
 	life        uint64           // a question of an earlier life may still be answered: by an old index
+	questions   uint64           // asked in this run
 	parked      []raftpb.Message // proposals of other nodes that this leader could not take yet
 
 	// Words for the host, which may do anything when it hears them: told by a goroutine of their own.
@@ -109,6 +112,9 @@ func (m *moves) run() {
 		if code, why := m.n.unfit(); code != CodeOK {
 			m.refuseAll(code, why)
 		}
+		if code, why := m.n.stateFault().inFlightOutcome(); code != CodeOK {
+			m.abandon(code, why)
+		}
 		m.expire(time.Now())
 	}
 }
@@ -126,11 +132,29 @@ func (m *moves) refuseAll(code int, why string) {
 	for _, p := range waiting {
 		m.n.host.FinishProposal(p.seq, code, why)
 	}
-	if code == CodeNoSpace {
-		code = CodeNoQuorum // that it is said of writes alone would be wrong here
-	}
+	servesReads := code == CodeCorruption && m.n.stateFault().servesReads()
 	for id := range reads {
-		m.n.host.ReadsFailed(id, code, why)
+		if servesReads {
+			m.n.host.ReadsReady(id, 0)
+		} else {
+			m.n.host.ReadsFailed(id, code, why)
+		}
+	}
+}
+
+// abandon ends the proposals that were sent.
+func (m *moves) abandon(code int, why string) {
+	var sent []uint64
+	m.mu.Lock()
+	for seq, p := range m.proposals {
+		if p.term != 0 {
+			m.forget(p)
+			sent = append(sent, seq)
+		}
+	}
+	m.mu.Unlock()
+	for _, seq := range sent {
+		m.n.host.FinishProposal(seq, code, why)
 	}
 }
 
@@ -188,7 +212,10 @@ func (m *moves) takeReads() {
 
 // send proposes and asks what waits. Called by the loop after every round.
 func (m *moves) send(r *runningRaft) {
-	if code, _ := m.n.unfit(); code != CodeOK {
+	if code, why := m.n.unfit(); code != CodeOK {
+		if code == CodeCorruption { // reads are still served, and should not wait for run()
+			m.tell(func() { m.refuseAll(code, why) })
+		}
 		return // refused by run()
 	}
 	m.mu.Lock()
@@ -234,6 +261,9 @@ func (m *moves) sendProposals(r *runningRaft) bool {
 	for _, p := range m.waiting[:count] {
 		p.term = term
 	}
+	for i := range m.waiting[:count] {
+		m.waiting[i] = nil // the array must not keep a batch alive
+	}
 	m.waiting = m.waiting[count:]
 	return true
 }
@@ -262,7 +292,11 @@ func (m *moves) forwarded(r *runningRaft, message raftpb.Message) {
 	m.stampAll(r, message.Entries)
 	if err := r.node.Step(message); err != nil {
 		m.mu.Lock()
-		if len(m.parked) < 256 {
+		var bytes int64
+		for i := range m.parked {
+			bytes += entryBytes(m.parked[i].Entries)
+		}
+		if len(m.parked) < 256 && fitsQueue(raftpb.MsgProp, bytes) {
 			m.parked = append(m.parked, message)
 		}
 		m.mu.Unlock()
@@ -280,6 +314,7 @@ func (m *moves) sendParked(r *runningRaft) {
 				return
 			}
 		}
+		m.parked[0] = raftpb.Message{}
 		m.parked = m.parked[1:]
 	}
 }
@@ -301,8 +336,12 @@ func (m *moves) sendRead(r *runningRaft, read *readBatch, now time.Time) {
 	r.node.ReadIndex(m.question(read.id))
 }
 
+// question returns a ReadIndex context that was never used before. The leader matches heartbeat replies
+// by context, so a late reply to an earlier attempt would confirm a repeated one and all reads before it.
 func (m *moves) question(read uint64) []byte {
-	context := make([]byte, 24)
+	m.questions++
+	context := make([]byte, questionBytes)
+	binary.LittleEndian.PutUint64(context[24:], m.questions)
 	binary.LittleEndian.PutUint64(context[0:], m.n.raftID)
 	binary.LittleEndian.PutUint64(context[8:], m.life)
 	binary.LittleEndian.PutUint64(context[16:], read)
@@ -312,7 +351,7 @@ func (m *moves) question(read uint64) []byte {
 // readable takes raft's answer: a read may be served from a state at its index.
 func (m *moves) readable(state raft.ReadState) {
 	context := state.RequestCtx
-	if len(context) != 24 || binary.LittleEndian.Uint64(context) != m.n.raftID || binary.LittleEndian.Uint64(context[8:]) != m.life {
+	if len(context) != questionBytes || binary.LittleEndian.Uint64(context) != m.n.raftID || binary.LittleEndian.Uint64(context[8:]) != m.life {
 		return
 	}
 	id := binary.LittleEndian.Uint64(context[16:])
@@ -419,7 +458,7 @@ func (m *moves) expire(now time.Time) {
 		}
 	}
 	if len(ends) > 0 {
-		kept := m.waiting[:0]
+		var kept []*proposal
 		for _, p := range m.waiting {
 			if m.proposals[p.seq] == p {
 				kept = append(kept, p)
@@ -443,14 +482,7 @@ func (m *moves) expire(now time.Time) {
 func (m *moves) finishAll() {
 	m.tellNow()
 	m.refuseAll(CodeDraining, "the node is shutting down; nothing was executed")
-	m.mu.Lock()
-	left := m.proposals
-	m.proposals = map[uint64]*proposal{}
-	m.mu.Unlock()
-	for seq := range left {
-		m.n.host.FinishProposal(seq, CodeOutcomeUnknown, "the node stopped while the write was in flight; it may or may not "+
-			"take effect")
-	}
+	m.abandon(CodeOutcomeUnknown, "the node stopped while the write was in flight; it may or may not take effect")
 }
 
 // count of proposals under way, for status.

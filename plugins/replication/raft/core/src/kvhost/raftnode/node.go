@@ -24,13 +24,16 @@ import (
 // What a message, a commit and a round of the loop take at most.
 const (
 	maxMessageBytes     = 1 << 20
-	maxInflightMessages = 16 // that many are read back at once for a follower that returns, between heartbeats
-	maxUncommittedBytes = 64 << 20
+	maxInflightMessages = 16        // that many are read back at once for a follower that returns, between heartbeats
+	maxUncommittedBytes = 256 << 20 // they wait on disk, whereas a proposal that raft refuses waits in memory
 	maxCommittedBytes   = 4 << 20
 	maxLocalBytes       = 64 << 20 // of proposals of this node under way
 	maxMessagesARound   = 1024
 	receiveQueue        = 4096
 )
+
+const corruptLogAdvice = "If the other members have a majority, remove this node (kvctl cluster remove), empty its data " +
+	"directory, and add it again. Otherwise run `kvctl repair`"
 
 // Node is one member. Made by New, set going by Start, ended by Stop.
 type Node struct {
@@ -42,10 +45,11 @@ type Node struct {
 	identity   *identity
 	raftID     uint64
 
-	listener net.Listener
-	server   *http.Server
-	clients  clients
-	tlsInfo  transport.TLSInfo
+	listener     net.Listener
+	listensSince time.Time
+	server       *http.Server
+	clients      clients
+	tlsInfo      transport.TLSInfo
 
 	stopc   chan struct{}
 	life    context.Context // ends with stopc
@@ -54,23 +58,33 @@ type Node struct {
 	running sync.WaitGroup
 
 	// Guards what the loop, status and peers' goroutines share.
-	mu          sync.Mutex
-	formed      bool // the raft below exists
-	refusal     string
-	logFull     string // why the loop waits; empty: it does not
-	stateFull   string // why the applier waits
-	reachedAt   string
-	raft        *runningRaft
-	hellos      map[string]*peerView // by address
-	lastProblem string
-	lead        uint64
-	role        int
-	leads       bool
-	term        uint64
-	conf        configuration
-	leaderMoves uint64
-	sent        uint64
-	received    uint64
+	mu             sync.Mutex
+	formed         bool   // the raft below exists
+	refusal        *Error // why this node takes no requests; nil: it does
+	isRefusalFinal bool
+	isRemoved      bool // for certain
+	fault          stateFault
+	isRebuilding   bool   // the goroutine of rebuild runs
+	logFull        string // why the loop waits; empty: it does not
+	stateFull      string // why the applier waits
+	reachedAt      string
+	raft           *runningRaft
+	hellos         map[string]*peerView // by address
+	looking        map[string]bool      // the addresses with a hello in flight
+	callers        map[string]*peerView // members of a cluster that contact this node while it has none, by node id
+	soughtAt       time.Time            // when such a member last asked for raft's messages
+	guests         map[uint64]Member
+	confirmed      map[uint64]bool // the members that have reported since their link came up
+	tooOld         map[uint64]bool // the members whose last report the host has refused
+	lastProblem    string
+	lead           uint64
+	role           int
+	leads          bool
+	term           uint64
+	conf           configuration
+	leaderMoves    uint64
+	sent           uint64
+	received       uint64
 
 	wakec chan struct{} // proposals or reads wait
 	moves *moves        // local proposals and reads on their way
@@ -86,6 +100,9 @@ type runningRaft struct {
 	applier   *applier    // its own locks
 	snapshots *snapshots  // its own locks
 	notices   *commitNotices
+	windows   sendWindows
+	queued    int64  // atomic: the bytes of the entries in recvc
+	openedAt  uint64 // the last index when the log was opened
 	history   confHistory
 	commit    uint64 // the configuration is known up to here
 	maxStamp  uint64
@@ -100,15 +117,23 @@ type runningRaft struct {
 // New checks the configuration and reads the identity; it starts nothing.
 func New(configText []byte, host Host) (*Node, error) {
 	n := &Node{host: host, stopc: make(chan struct{}), wakec: make(chan struct{}, 1),
-		hellos: map[string]*peerView{}, role: roleFollower}
+		hellos: map[string]*peerView{}, looking: map[string]bool{}, callers: map[string]*peerView{}, guests: map[uint64]Member{},
+		confirmed: map[uint64]bool{}, tooOld: map[uint64]bool{}, role: roleFollower}
 	if err := json.Unmarshal(configText, &n.config); err != nil {
 		return nil, &Error{CodeInternal, "the configuration passed to the raft core is not valid JSON: " + err.Error()}
 	}
 	if err := n.config.check(); err != nil {
 		return nil, err
 	}
-	n.life, n.die = context.WithCancel(context.Background())
 	n.zap = newZapLogger(host)
+	if n.config.tls() {
+		n.tlsInfo = transport.TLSInfo{CertFile: n.config.TLSCert, KeyFile: n.config.TLSKey,
+			TrustedCAFile: n.config.TLSCA, ClientCertAuth: true, SkipClientSANVerify: true, Logger: n.zap}
+		if _, err := n.tlsInfo.ClientConfig(); err != nil {
+			return nil, &Error{CodeConfigError, "cannot set up TLS between peers: " + err.Error()}
+		}
+	}
+	n.life, n.die = context.WithCancel(context.Background())
 	n.moves = newMoves(n)
 	n.clients = clients{n: n, all: map[string]*http.Client{}}
 	return n, nil
@@ -117,15 +142,20 @@ func New(configText []byte, host Host) (*Node, error) {
 // Start listens, looks at the peers once, and begins to take part: at once where this node belongs to
 // a cluster already, else as soon as the cluster is formed.
 func (n *Node) Start() error {
-	if n.config.tls() {
-		n.tlsInfo = transport.TLSInfo{CertFile: n.config.TLSCert, KeyFile: n.config.TLSKey,
-			TrustedCAFile: n.config.TLSCA, ClientCertAuth: true, SkipClientSANVerify: true, Logger: n.zap}
+	applied := n.host.Applied()
+	if n.host.Facts().IsSeed {
+		applied = Position{} // it may still name the cluster that the data came from
 	}
 	var err error
-	if n.identity, err = loadIdentity(&n.config); err != nil {
+	if n.identity, err = loadIdentity(&n.config, applied); err != nil {
 		return err
 	}
 	n.raftID = n.identity.raftID()
+	n.shareMembers()
+	if n.identity.IsRemoved {
+		n.isRemoved = true
+		n.refuse(removedText)
+	}
 	if err := n.listen(); err != nil {
 		return err
 	}
@@ -206,7 +236,7 @@ func (n *Node) Stop() {
 // handOver moves the leadership away, so that the others need not find out that this node is gone.
 func (n *Node) handOver() {
 	n.mu.Lock()
-	leads := n.formed && n.refusal == "" && n.role == roleLeader && len(n.conf.conf.Voters) > 1
+	leads := n.formed && n.refusal == nil && n.role == roleLeader && len(n.conf.conf.Voters) > 1
 	n.mu.Unlock()
 	if !leads {
 		return
@@ -231,6 +261,9 @@ func (n *Node) isStopping() bool {
 func (n *Node) startRaft() error {
 	i := n.identity
 	options := raftlog.Options{CacheBytes: n.config.LogCache, RetainBytes: n.config.LogRetention, Logger: n.zap}
+	if share := n.host.Facts().MemoryBytes / 8; share < options.CacheBytes {
+		options.CacheBytes = share
+	}
 	founded, err := newMembership(i.Members)
 	if err != nil {
 		return &Error{CodeCorruption, identityPath(n.config.dir()) + ": " + err.Error()}
@@ -242,10 +275,9 @@ func (n *Node) startRaft() error {
 	if err != nil {
 		return failedLog(err)
 	}
-	if string(metadata) != n.logMetadata() {
+	if err := i.checkOwns(n.config.dir(), metadata); err != nil {
 		log.Close()
-		return &Error{CodeCorruption, fmt.Sprintf("the raft log in %s belongs to a different member than the one recorded in %s",
-			n.config.dir(), identityPath(n.config.dir()))}
+		return err
 	}
 	r, err := n.newRaft(log, founded)
 	if err != nil {
@@ -253,8 +285,10 @@ func (n *Node) startRaft() error {
 		return err
 	}
 	n.mu.Lock()
-	n.raft, n.formed, n.conf = r, true, r.history.newest()
-	n.refusal = "" // what spoke against forming the cluster, or against coming in
+	n.raft, n.formed = r, true
+	if !n.isRefusalFinal {
+		n.refusal = nil // what spoke against forming the cluster, or against coming in
+	}
 	n.mu.Unlock()
 	n.goRun("loop", func() { n.loop(r) })
 	n.goRun("applier", r.applier.run)
@@ -262,8 +296,21 @@ func (n *Node) startRaft() error {
 	return nil
 }
 
-func (n *Node) logMetadata() string {
-	return n.identity.ClusterID + "\x00" + n.identity.Formation + "\x00" + raftIDText(n.raftID)
+func (i *identity) logMetadata() string {
+	return i.ClusterID + "\x00" + i.Formation + "\x00" + raftIDText(i.raftID())
+}
+
+func (i *identity) checkOwns(dir string, metadata []byte) error {
+	if string(metadata) == i.logMetadata() {
+		return nil
+	}
+	return &Error{CodeCorruption, fmt.Sprintf("the raft log in %s belongs to a different member than the one recorded in %s",
+		dir, identityPath(dir))}
+}
+
+func missingLog(dir string, i *identity) error {
+	return &Error{CodeCorruption, fmt.Sprintf("the raft log in %s is missing, although this node has voted and "+
+		"acknowledged writes in cluster %q. %s", dir, i.ClusterID, corruptLogAdvice)}
 }
 
 // makeLog makes the log where there is none yet. One that the identity does not know is what a crash left
@@ -273,9 +320,7 @@ func (n *Node) makeLog(founded membership, options raftlog.Options) error {
 	exists := raftlog.Exists(dir)
 	if i.HasLog {
 		if !exists {
-			return &Error{CodeCorruption, fmt.Sprintf("the raft log in %s is missing, although this node has voted and "+
-				"acknowledged writes in cluster %q. Remove the node (kvctl cluster remove %s), empty its data directory, "+
-				"and add it again", dir, i.ClusterID, i.NodeID)}
+			return missingLog(dir, i)
 		}
 		return nil
 	}
@@ -291,7 +336,7 @@ func (n *Node) makeLog(founded membership, options raftlog.Options) error {
 			first.Metadata.ConfState.Voters = append(first.Metadata.ConfState.Voters, id)
 		}
 	}
-	if err := raftlog.Create(dir, []byte(n.logMetadata()), first, options); err != nil {
+	if err := raftlog.Create(dir, []byte(i.logMetadata()), first, options); err != nil {
 		return failedLog(err)
 	}
 	known := *i
@@ -313,12 +358,13 @@ func failedLog(err error) error {
 		return &Error{CodeIOError, err.Error() + ". This is an operating system error, not corruption: fix the cause, then " +
 			"start the node again"}
 	}
-	return &Error{CodeCorruption, err.Error()}
+	return &Error{CodeCorruption, err.Error() + ". " + corruptLogAdvice}
 }
 
 func (n *Node) newRaft(log *raftlog.Log, founded membership) (*runningRaft, error) {
 	r := &runningRaft{log: log, recvc: make(chan raftpb.Message, receiveQueue), callc: make(chan func(), 64),
-		errorc: make(chan error, 1), waiters: map[uint64]func(error){}, notices: newCommitNotices()}
+		errorc: make(chan error, 1), waiters: map[uint64]func(error){}, notices: newCommitNotices(), windows: sendWindows{}}
+	r.openedAt, _ = log.LastIndex()
 	hard, conf, _ := log.InitialState()
 	snapshot, _ := log.Snapshot()
 	at := configuration{index: snapshot.Metadata.Index, conf: conf, members: founded}
@@ -330,7 +376,7 @@ func (n *Node) newRaft(log *raftlog.Log, founded membership) (*runningRaft, erro
 	}
 	r.history.add(at)
 	r.commit = snapshot.Metadata.Index
-	applied, err := n.firstApplied(log, snapshot.Metadata.Index)
+	applied, isFounding, err := firstApplied(n.config.dir(), n.host.Applied(), n.identity, log)
 	if err != nil {
 		return nil, err
 	}
@@ -338,7 +384,7 @@ func (n *Node) newRaft(log *raftlog.Log, founded membership) (*runningRaft, erro
 	r.snapshots = newSnapshots(n, r)
 	n.scanStamps(r)
 	r.node, err = raft.NewRawNode(&raft.Config{
-		ID: n.raftID, ElectionTick: n.config.electionTicks(), HeartbeatTick: 1, Storage: log,
+		ID: n.raftID, ElectionTick: n.config.electionTicks(), HeartbeatTick: 1, Storage: &storage{Log: log, n: n, r: r},
 		Applied: snapshot.Metadata.Index, MaxSizePerMsg: maxMessageBytes, MaxCommittedSizePerReady: maxCommittedBytes,
 		MaxUncommittedEntriesSize: maxUncommittedBytes, MaxInflightMsgs: maxInflightMessages,
 		CheckQuorum: true, PreVote: true, ReadOnlyOption: raft.ReadOnlySafe, Logger: raftLogger{n.host}})
@@ -348,34 +394,43 @@ func (n *Node) newRaft(log *raftlog.Log, founded membership) (*runningRaft, erro
 	if r.links, err = newLinks(n, r); err != nil {
 		return nil, err
 	}
-	n.updatePeers(r, at.members)
+	// The host must know the committed membership before it is asked for the time.
+	n.confMoved(r, at)
+	for r.node.HasReady() && n.handleReady(r, r.node.Ready()) {
+	}
+	n.shareMembers()
+	if isFounding {
+		if err := applyFounding(n.host, n.identity); err != nil {
+			r.links.stop()
+			return nil, err
+		}
+	}
+	n.host.AppliedTo(applied)
 	return r, nil
 }
 
-// firstApplied is the index that the state machine is at; the log must reach back to it.
-func (n *Node) firstApplied(log *raftlog.Log, marked uint64) (uint64, error) {
-	at := n.host.Applied()
-	index := at.Index
-	if at.Incarnation != n.identity.incarnation() {
-		index = 0
+// firstApplied returns the index after which the log is to be applied to a state at `at`. If
+// isFounding, the caller must first call applyFounding.
+func firstApplied(dir string, at Position, i *identity, log *raftlog.Log) (index uint64, isFounding bool, err error) {
+	if at.Incarnation == i.incarnation() {
+		index = at.Index
 	}
 	first, _ := log.FirstIndex()
 	begin := first - 1
-	if index < begin {
-		if begin > 1 || index != 0 || !n.identity.Founder {
-			return 0, &Error{CodeCorruption, fmt.Sprintf("the data is at index %d of incarnation %x, but the raft log in %s "+
-				"begins after index %d of incarnation %x: the data was replaced, or changed without raft. Remove the node "+
-				"from the cluster, empty its data directory, and add it again", at.Index, at.Incarnation, n.config.dir(), begin, n.identity.incarnation())}
-		}
-		// The founder's data, whatever ordered it before, is what stands at the log's beginning.
-		empty := encodeBatch(nil, &ordered{}, 0)
-		if err := n.host.Apply(n.identity.incarnation(), 1, begin, 1, empty); err != nil {
-			return 0, err
-		}
-		index = begin
+	switch {
+	case index >= begin:
+		return index, false, nil
+	case begin == 1 && i.Founder:
+		return begin, true, nil
 	}
-	n.host.AppliedTo(index)
-	return index, nil
+	return 0, false, &Error{CodeCorruption, fmt.Sprintf("the data is at index %d of incarnation %x, but the raft log in %s "+
+		"begins after index %d of incarnation %x: a part of the log is missing, or the data was replaced. %s",
+		at.Index, at.Incarnation, dir, begin, i.incarnation(), corruptLogAdvice)}
+}
+
+// applyFounding makes the bootstrap node's data, whatever ordered it before, the state at index 1.
+func applyFounding(host Host, i *identity) error {
+	return host.Apply(i.incarnation(), 1, 1, 1, encodeBatch(nil, &ordered{}, 0))
 }
 
 // scanStamps finds the newest stamp in the log: what this node stamps as a leader must not go back.
@@ -395,13 +450,9 @@ func (n *Node) scanStamps(r *runningRaft) {
 	}
 }
 
-// stamp is the time of the next batch that this node orders: by its clock, never going back.
+// stamp is the time of the next batch that this node orders: the host's, never going back.
 func (n *Node) stamp(r *runningRaft) uint64 {
-	now := n.host.NowMs()
-	if wall := uint64(time.Now().UnixMilli()); wall > now {
-		now = wall
-	}
-	if now > r.maxStamp {
+	if now := n.host.NowMs(); now > r.maxStamp {
 		r.maxStamp = now
 	}
 	return r.maxStamp

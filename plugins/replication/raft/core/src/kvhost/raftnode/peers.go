@@ -47,6 +47,10 @@ type hello struct {
 	Advertise string   `json:"advertise"`
 	Members   []Member `json:"members,omitempty"`
 	Removed   []string `json:"removed,omitempty"`
+	// The first release sends none of the following, and ignores them.
+	Report    []byte `json:"report,omitempty"`
+	IsSeed    bool   `json:"seed,omitempty"`
+	IsCorrupt bool   `json:"corrupt,omitempty"`
 }
 
 // peerView is what is known of the node at an address.
@@ -63,17 +67,22 @@ func (n *Node) introduce() hello {
 	i := *n.identity
 	n.identityMu.Unlock()
 	h := hello{Protocol: protocol, ClusterID: i.ClusterID, NodeID: i.NodeID, RaftID: raftIDText(n.raftID), Birth: i.Birth,
-		Bootstrap: n.config.Bootstrap, Nodes: n.config.nodes(), Address: n.peerAddress(), Advertise: n.config.Advertise}
+		Bootstrap: n.config.Bootstrap, Nodes: n.config.nodes(), Address: n.peerAddress(), Advertise: n.config.Advertise,
+		Report: n.host.Report()}
+	isSeed := n.host.Facts().IsSeed
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.formed {
-		h.Formation = i.Formation
+		h.Formation, h.IsCorrupt = i.Formation, n.fault.isCorrupt()
 		h.Members = n.conf.members.list()
 		for id := range n.conf.members.Removed {
 			h.Removed = append(h.Removed, raftIDText(id))
 		}
 	} else {
 		h.HasData = n.host.HasData()
+		if isSeed {
+			h.IsSeed, h.Bootstrap, h.HasData = true, "new", true
+		}
 	}
 	return h
 }
@@ -134,7 +143,7 @@ func (n *Node) listen() error {
 		listener.Close()
 		return err
 	}
-	n.listener = listener
+	n.listener, n.listensSince = listener, time.Now()
 	n.server = &http.Server{Handler: http.HandlerFunc(n.serve), ErrorLog: newHTTPLog(n.host),
 		ReadHeaderTimeout: 5 * time.Second, MaxHeaderBytes: 64 << 10}
 	if n.config.tls() {
@@ -159,15 +168,18 @@ func (n *Node) listen() error {
 }
 
 func (n *Node) serve(w http.ResponseWriter, r *http.Request) {
+	n.mu.Lock()
+	running := n.raft
+	if running == nil && strings.HasPrefix(r.URL.Path, rafthttp.RaftStreamPrefix) {
+		n.soughtAt = time.Now()
+	}
+	n.mu.Unlock()
 	if why := n.checkCertificate(r); why != "" {
 		n.host.Log(LogWarning, "refused a connection from "+r.RemoteAddr+": "+why)
 		// Not 403: the transport of raft takes that for its removal from the cluster.
 		http.Error(w, why, http.StatusUnauthorized)
 		return
 	}
-	n.mu.Lock()
-	running := n.raft
-	n.mu.Unlock()
 	r.Body = http.MaxBytesReader(w, r.Body, maxPeerBody)
 	switch {
 	case r.URL.Path == helloPath:
@@ -178,6 +190,8 @@ func (n *Node) serve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this node is not in a cluster yet", http.StatusServiceUnavailable)
 	case r.URL.Path == commandPath:
 		n.serveCommand(w, r)
+	case r.URL.Path == rebuildPath:
+		running.snapshots.serveRebuild(w, r)
 	case r.URL.Path == snapshotOfferPath:
 		running.snapshots.serveOffer(w, r)
 	case r.URL.Path == snapshotPath:
@@ -210,7 +224,7 @@ func (n *Node) checkCertificate(r *http.Request) string {
 			return err.Error()
 		}
 		n.mu.Lock()
-		member, known := n.conf.members.Members[from]
+		member, known := n.member(from)
 		n.mu.Unlock()
 		if !known {
 			return fmt.Sprintf("member %016x is unknown to this node", from)
@@ -218,6 +232,11 @@ func (n *Node) checkCertificate(r *http.Request) string {
 		name = member.ID
 	}
 	return misnamed(r.TLS.PeerCertificates[0], name)
+}
+
+// isFrom reports whether a request to one of this package's own paths may speak for a node.
+func (n *Node) isFrom(r *http.Request, node string) bool {
+	return !n.config.tls() || r.Header.Get("X-Kvhost-Node") == node
 }
 
 // misnamed says what is wrong when a certificate does not name a node.
@@ -251,7 +270,7 @@ func (n *Node) post(node, address, path string, what, into interface{}, patience
 	if err != nil {
 		return err
 	}
-	request, err := http.NewRequest("POST", n.config.url(address)+path, bytes.NewReader(text))
+	request, err := http.NewRequestWithContext(n.life, "POST", n.config.url(address)+path, bytes.NewReader(text))
 	if err != nil {
 		return err
 	}
@@ -296,7 +315,15 @@ func (n *Node) serveHello(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, why, http.StatusConflict)
 		return
 	}
-	if caller.Asked != "" {
+	if n.isFrom(r, caller.NodeID) && caller.NodeID != mine.NodeID {
+		n.noteCaller(&caller)
+		n.admitGuest(r.Context(), &mine, &caller)
+		if err := n.takeReport(&caller); err != nil {
+			http.Error(w, err.Error(), http.StatusConflict)
+			return
+		}
+	}
+	if checkAddress(caller.Asked) == nil {
 		n.mu.Lock()
 		n.reachedAt = caller.Asked
 		n.mu.Unlock()
@@ -355,6 +382,9 @@ func (n *Node) targets() map[string]string {
 			all[n.addressOf(member)] = member.ID
 		}
 	}
+	for _, guest := range n.guests {
+		all[n.addressOf(guest)] = guest.ID
+	}
 	return all
 }
 
@@ -372,12 +402,32 @@ func (n *Node) look() {
 	all.Wait()
 }
 
+// lookSoon greets a peer in the background, so that a silent peer does not delay the reports to others.
+func (n *Node) lookSoon(address, node string) {
+	n.mu.Lock()
+	isInFlight := n.looking[address]
+	n.looking[address] = true
+	n.mu.Unlock()
+	if isInFlight {
+		return
+	}
+	n.goRun("peers", func() {
+		n.lookAt(address, node)
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		delete(n.looking, address)
+	})
+}
+
 func (n *Node) lookAt(address, node string) {
 	mine := n.introduce()
 	mine.Asked = address
 	var other hello
 	begun := time.Now()
 	err := n.post(node, address, helloPath, mine, &other, helloPatience)
+	if n.isStopping() {
+		return
+	}
 	view := &peerView{node: node, at: time.Now(), rtt: time.Since(begun)}
 	switch refused := (*refusal)(nil); {
 	case errors.As(err, &refused):
@@ -397,6 +447,8 @@ func (n *Node) lookAt(address, node string) {
 			view.problem = fmt.Sprintf("the node at %s has the id %q, but the peers option lists it as %q: correct the id or "+
 				"the address", address,
 				other.NodeID, node)
+		} else if err := n.takeReport(&other); err != nil {
+			view.problem = fmt.Sprintf("peer %s at %s gets no entries and no snapshot: %v", node, address, err)
 		} else {
 			view.hello = &other
 		}

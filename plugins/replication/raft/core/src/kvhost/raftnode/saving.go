@@ -18,20 +18,28 @@ type savePiece struct {
 }
 
 // savePieces keeps raft's rules for a crash between pieces: the term and the vote are there with the first
-// entry, the commit with the last, since it may name that.
+// entry, the commit with the last, since it may name that. A membership change begins a piece, and the
+// commit index precedes it: a log that holds a change must show that the change before it is committed.
 func savePieces(saved, hard raftpb.HardState, entries []raftpb.Entry) []savePiece {
 	var pieces []savePiece
-	from, bytes := 0, 0
+	from, bytes, commit := 0, 0, saved.Commit
 	for i := range entries {
 		size := entries[i].Size()
-		if i > from && bytes+size > saveBytes {
-			pieces = append(pieces, savePiece{entries: entries[from:i]})
+		commitsFirst := entries[i].Type != raftpb.EntryNormal && hard.Commit > commit && entries[i].Index-1 > commit
+		if commitsFirst {
+			if commit = hard.Commit; commit >= entries[i].Index {
+				commit = entries[i].Index - 1
+			}
+		}
+		if commitsFirst || i > from && bytes+size > saveBytes {
+			piece := savePiece{entries: entries[from:i]}
+			if !raft.IsEmptyHardState(hard) {
+				piece.hard = raftpb.HardState{Term: hard.Term, Vote: hard.Vote, Commit: commit}
+			}
+			pieces = append(pieces, piece)
 			from, bytes = i, 0
 		}
 		bytes += size
-	}
-	if len(pieces) > 0 && !raft.IsEmptyHardState(hard) {
-		pieces[0].hard = raftpb.HardState{Term: hard.Term, Vote: hard.Vote, Commit: saved.Commit}
 	}
 	return append(pieces, savePiece{hard, entries[from:]})
 }

@@ -39,9 +39,9 @@ func (s *snapshots) serveOffer(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.n.mu.Lock()
-	sender, known := s.n.conf.members.Members[what.message.From]
+	sender, known := s.n.member(what.message.From)
 	s.n.mu.Unlock()
-	if !known || s.n.config.tls() && sender.ID != r.Header.Get("X-Kvhost-Node") {
+	if !known || !s.n.isFrom(r, sender.ID) {
 		http.Error(w, "the snapshot offer was not sent by the member that it names", http.StatusUnauthorized)
 		return
 	}
@@ -61,6 +61,10 @@ func (s *snapshots) serveOffer(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "another snapshot is being received", http.StatusConflict)
 		return
 	}
+	if s.backoff.sender == what.message.From && time.Now().Before(s.backoff.until) {
+		http.Error(w, "the last snapshot from this sender was corrupt", http.StatusConflict)
+		return
+	}
 	what.life, what.give = context.WithCancel(s.n.life)
 	s.receiving = what
 	s.n.goRun("snapshot", func() {
@@ -68,6 +72,9 @@ func (s *snapshots) serveOffer(w http.ResponseWriter, r *http.Request) {
 		what.give()
 		s.mu.Lock()
 		s.receiving = nil
+		if err != nil && codeOf(err) == CodeCorruption {
+			s.backoff.extend(what.message.From)
+		}
 		s.mu.Unlock()
 		why := ""
 		if err != nil {
@@ -83,10 +90,13 @@ func (s *snapshots) install(what *incoming) error {
 	if what.Incarnation != s.n.identity.incarnation() {
 		return fmt.Errorf("it belongs to a different incarnation of the cluster")
 	}
-	if s.r.applier.appliedIndex() < what.message.Snapshot.Metadata.Index {
+	if s.r.applier.wants(what.message.Snapshot.Metadata.Index) {
 		if err := s.fetchAndInstall(what); err != nil {
 			return err
 		}
+	}
+	if what.IsRebuild {
+		return nil
 	}
 	what.message.Snapshot.Data = append([]byte(nil), what.Members...)
 	s.n.onLoop(s.n.life, func(r *runningRaft) { r.installed = &what.message })

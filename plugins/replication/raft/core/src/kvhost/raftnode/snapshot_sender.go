@@ -19,6 +19,7 @@ type transfer struct {
 	to         uint64
 	checkpoint uint64
 	index      uint64
+	isRebuild  bool
 	used       time.Time
 	readMu     sync.Mutex
 	isClosed   bool
@@ -31,11 +32,14 @@ type follower struct {
 }
 
 // send is called by the loop with raft's message, whose content is only a mark.
-func (s *snapshots) send(m raftpb.Message) {
+func (s *snapshots) send(m raftpb.Message) { s.start(m, false) }
+
+// start begins a transfer, unless the receiver has one already.
+func (s *snapshots) start(m raftpb.Message, isRebuild bool) {
 	s.mu.Lock()
 	busy := s.transfers[m.To] != nil
 	if !busy {
-		s.transfers[m.To] = &transfer{to: m.To, used: time.Now()}
+		s.transfers[m.To] = &transfer{to: m.To, isRebuild: isRebuild, used: time.Now()}
 	}
 	s.mu.Unlock()
 	if busy {
@@ -49,10 +53,20 @@ func (s *snapshots) send(m raftpb.Message) {
 }
 
 func (s *snapshots) offer(m raftpb.Message) error {
+	if !s.n.confirm(m.To) {
+		return fmt.Errorf("the member does not answer, or is too old for this cluster")
+	}
+	if s.n.stateFault().isCorrupt() {
+		return errCorruptState
+	}
 	if !s.n.host.CanCheckpoint() {
 		return fmt.Errorf("the state machine does not support checkpoints")
 	}
 	id, at, manifest, err := s.n.host.CheckpointOpen()
+	if err != nil && codeOf(err) == CodeCorruption {
+		s.n.noteFault(s.r, stateFault{cause: err.Error()})
+		return errCorruptState
+	}
 	if err != nil {
 		return err
 	}
@@ -68,10 +82,6 @@ func (s *snapshots) offer(m raftpb.Message) error {
 	if at.Incarnation != s.n.identity.incarnation() {
 		return fmt.Errorf("the checkpoint belongs to a different incarnation of the cluster")
 	}
-	term, err := s.r.log.Term(at.Index)
-	if err != nil {
-		return fmt.Errorf("the checkpoint's index %d is not in the log: %v", at.Index, err)
-	}
 	conf, err := s.configurationAt(at.Index)
 	if err != nil {
 		return err
@@ -80,12 +90,13 @@ func (s *snapshots) offer(m raftpb.Message) error {
 	if !known {
 		return fmt.Errorf("the snapshot predates the receiving node's membership")
 	}
-	m.Snapshot = raftpb.Snapshot{Metadata: raftpb.SnapshotMetadata{Index: at.Index, Term: term, ConfState: conf.conf}}
+	m.Snapshot = raftpb.Snapshot{Metadata: raftpb.SnapshotMetadata{Index: at.Index, Term: at.Term, ConfState: conf.conf}}
 	text, err := m.Marshal()
 	if err != nil {
 		return err
 	}
-	what := offer{Message: text, Members: conf.members.encode(), Transfer: id, Incarnation: at.Incarnation, Manifest: manifest}
+	what := offer{Message: text, Members: conf.members.encode(), Transfer: id, Incarnation: at.Incarnation, Manifest: manifest,
+		IsRebuild: t.isRebuild}
 	if err := s.present(m.To, member, at.Index, what); err != nil {
 		return err
 	}
@@ -115,7 +126,7 @@ func (s *snapshots) present(to uint64, member Member, index uint64, what offer) 
 		if err == nil || time.Since(begun) > transferPatience {
 			return err
 		}
-		if !s.isWanted(to) {
+		if !what.IsRebuild && !s.isWanted(to) {
 			return fmt.Errorf("the snapshot is no longer needed")
 		}
 		select {
@@ -143,7 +154,7 @@ func (s *snapshots) remind(t *transfer, member Member, what offer) {
 		if isOver {
 			return
 		}
-		if isSilent && s.isWanted(t.to) {
+		if isSilent && (t.isRebuild || s.isWanted(t.to)) {
 			var taken struct{}
 			if s.n.post(member.ID, s.n.addressOf(member), snapshotOfferPath, what, &taken, helloPatience) == nil {
 				s.markUsed(t)
@@ -220,6 +231,8 @@ func (s *snapshots) finish(to uint64, ok bool, why string) {
 	if t != nil && ok {
 		s.catching[to] = &follower{t.index, time.Now()}
 	}
+	isRepeated := s.failures[to] == why
+	s.failures[to] = why
 	s.mu.Unlock()
 	if t == nil {
 		return
@@ -228,7 +241,9 @@ func (s *snapshots) finish(to uint64, ok bool, why string) {
 	status := raft.SnapshotFinish
 	if !ok {
 		status = raft.SnapshotFailure
-		s.n.host.Log(LogWarning, fmt.Sprintf("sending a snapshot to member %016x failed: %s", to, why))
+		if !isRepeated {
+			s.n.host.Log(LogWarning, fmt.Sprintf("sending a snapshot to member %016x failed: %s", to, why))
+		}
 	} else {
 		s.n.mu.Lock()
 		s.n.sent++

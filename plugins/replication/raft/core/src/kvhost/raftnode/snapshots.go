@@ -39,6 +39,8 @@ type offer struct {
 	Transfer    uint64          `json:"transfer"`
 	Incarnation uint64          `json:"incarnation"`
 	Manifest    json.RawMessage `json:"manifest"`
+	// The receiver has asked for it. The sender need not lead, so raft does not see the message.
+	IsRebuild bool `json:"rebuild,omitempty"`
 }
 
 // snapshots sends checkpoints to nodes that the log cannot bring up to date, and installs those that
@@ -53,12 +55,33 @@ type snapshots struct {
 	catching  map[uint64]*follower // those that go on from a snapshot
 	receiving *incoming            // nil: nothing
 	spoiled   int                  // installs in a row that failed by the disk; of whoever installs
+	backoff   corruptBackoff
+	requests  map[uint64]uint64 // the last attempt to rebuild, by receiver
+	failures  map[uint64]string // why the last transfer failed, by receiver
 	limiter   *rate.Limiter
 	piece     int // bytes
 }
 
+// corruptBackoff delays the next transfer from a member whose last snapshot was corrupt.
+type corruptBackoff struct {
+	sender uint64
+	pause  time.Duration
+	until  time.Time
+}
+
+func (b *corruptBackoff) extend(sender uint64) {
+	if b.sender != sender {
+		*b = corruptBackoff{sender: sender, pause: retryPause}
+	}
+	if b.pause < time.Minute {
+		b.pause *= 2
+	}
+	b.until = time.Now().Add(b.pause)
+}
+
 func newSnapshots(n *Node, r *runningRaft) *snapshots {
-	s := &snapshots{n: n, r: r, transfers: map[uint64]*transfer{}, catching: map[uint64]*follower{}, limiter: rate.NewLimiter(rate.Inf, 0), piece: pieceBytes}
+	s := &snapshots{n: n, r: r, transfers: map[uint64]*transfer{}, catching: map[uint64]*follower{},
+		requests: map[uint64]uint64{}, failures: map[uint64]string{}, limiter: rate.NewLimiter(rate.Inf, 0), piece: pieceBytes}
 	if limit := n.config.SnapshotRate; limit > 0 {
 		// However low the rate, a piece comes before the receiver loses patience.
 		if limit < 4*pieceBytes {

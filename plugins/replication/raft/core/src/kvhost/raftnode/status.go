@@ -48,7 +48,8 @@ type nodeStatus struct {
 	LeaderChanges     uint64       `json:"leader_changes"`
 	SnapshotsSent     uint64       `json:"snapshots_sent"`
 	SnapshotsReceived uint64       `json:"snapshots_received"`
-	Obstacle          string       `json:"obstacle,omitempty"` // why writes are not carried out now
+	Obstacle          string       `json:"obstacle,omitempty"`   // why writes are not carried out now
+	Corruption        string       `json:"corruption,omitempty"` // of this replica's tables
 	Peers             []peerStatus `json:"peers"`
 }
 
@@ -76,15 +77,17 @@ func lastBatch(log *raftlog.Log, applied uint64) uint64 {
 func (n *Node) Status() []byte {
 	s := nodeStatus{Strategy: "raft", ClusterID: n.config.ClusterID, Node: n.config.NodeID, RaftID: raftIDText(n.raftID),
 		PendingProposals: n.moves.count(), Peers: []peerStatus{}}
-	if code, why := n.unfit(); code == CodeNoSpace {
-		s.Obstacle = why
-		n.fillStatus(&s)
-	} else if code != CodeOK {
-		s.Role, s.Obstacle = "starting", why
-		if code == CodeNoQuorum {
-			s.Role = "refused"
-		}
-	} else {
+	n.mu.Lock()
+	isRefused, formed := n.refusal != nil, n.formed
+	_, s.Obstacle = n.unfitLocked()
+	s.Corruption = n.fault.cause
+	n.mu.Unlock()
+	switch {
+	case isRefused:
+		s.Role = "refused"
+	case !formed:
+		s.Role = "starting"
+	default:
 		n.fillStatus(&s)
 	}
 	text, err := json.Marshal(s)

@@ -1,0 +1,86 @@
+package raftnode
+
+import (
+	"time"
+
+	"go.etcd.io/etcd/raft/raftpb"
+)
+
+// etcd limits its queues by the number of messages, and a leader sends one more message for each
+// heartbeat reply. Behind a slow link or disk, gigabytes could pile up. These limits are in bytes.
+const (
+	// The entries that one follower has not acknowledged, and those that wait for its loop.
+	maxAppendBytes = 24 << 20
+	// The forwarded proposals that wait for the leader's loop, and those that raft could not take yet.
+	// The hosts of the followers normally keep them far below this.
+	maxProposalBytes = 128 << 20
+	// A window that has seen no answer for so long describes messages that were lost.
+	windowPatience = 5 * time.Second
+)
+
+func entryBytes(entries []raftpb.Entry) (sum int64) {
+	for i := range entries {
+		sum += int64(len(entries[i].Data))
+	}
+	return sum
+}
+
+// fitsQueue reports whether a message may join a queue that holds so many bytes. The leader repeats
+// entries that were dropped, and a dropped proposal ends at its deadline.
+func fitsQueue(kind raftpb.MessageType, queued int64) bool {
+	if kind == raftpb.MsgProp {
+		return queued < maxProposalBytes
+	}
+	return queued < maxAppendBytes
+}
+
+// sendWindows holds what a leader has sent to each follower without an answer. Only the loop uses it.
+type sendWindows map[uint64]*sendWindow
+
+type sendWindow struct {
+	sent    []sentEntries
+	bytes   int64
+	movedAt time.Time
+}
+
+type sentEntries struct {
+	last  uint64
+	bytes int64
+}
+
+// limit counts an append, or takes its entries out if the follower's window is full. The follower
+// then rejects a later append, and raft sends the entries again.
+func (all sendWindows) limit(m *raftpb.Message, now time.Time) {
+	if len(m.Entries) == 0 {
+		return
+	}
+	w := all[m.To]
+	if w == nil || now.Sub(w.movedAt) > windowPatience {
+		w = &sendWindow{}
+		all[m.To] = w
+	}
+	if w.bytes >= maxAppendBytes {
+		m.Entries = nil
+		return
+	}
+	sent := sentEntries{m.Entries[len(m.Entries)-1].Index, entryBytes(m.Entries)}
+	w.sent, w.bytes, w.movedAt = append(w.sent, sent), w.bytes+sent.bytes, now
+}
+
+// answered takes a follower's reply to an append.
+func (all sendWindows) answered(m raftpb.Message) {
+	w := all[m.From]
+	if w == nil {
+		return
+	}
+	kept := w.sent[:0]
+	for _, sent := range w.sent {
+		// A rejection means that what preceded the rejected append has left the queues too.
+		if sent.last <= m.Index {
+			w.bytes -= sent.bytes
+		} else {
+			kept = append(kept, sent)
+		}
+	}
+	w.sent = kept
+}
