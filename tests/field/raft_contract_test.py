@@ -103,7 +103,7 @@ class RaftMembers(FieldTest):
         founders[0].put("key")
         survivor = self.joiner(founders).start()
         wait_until(survivor.status, "the joiner runs")
-        founders[0].kvctl("cluster", "add", survivor.id, survivor.peer_address)
+        founders[0].kvctl("cluster", "add", survivor.id, "--address", survivor.peer_address)
         self.assertEqual(survivor.get("key"), "v")
         for node in founders:
             node.kill()

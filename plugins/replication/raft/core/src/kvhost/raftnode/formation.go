@@ -203,7 +203,7 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 		if removed[mine.RaftID] {
 			return "refused", &Error{CodeConfigError, "this node was removed from the cluster: empty its data directory and add it again"}
 		}
-		return fmt.Sprintf("cluster %q exists, but this node is not a member; on one of its nodes, run: kvctl cluster add %s %s", mine.ClusterID,
+		return fmt.Sprintf("cluster %q exists, but this node is not a member; on one of its nodes, run: kvctl cluster add %s --address %s", mine.ClusterID,
 			mine.NodeID, mine.Address), nil
 	}
 	if mine.Bootstrap != "new" {
