@@ -81,16 +81,16 @@ class RaftMembers(FieldTest):
         self.start([survivor])
         self.assertEqual(survivor.get("key"), "v")
 
-    def test_a_removed_node_serves_nothing(self):
+    def test_a_removed_node_remembers_its_removal(self):
         first, _, removed = nodes = self.cluster(3)
         self.make_leader(first, nodes)
         first.put("key")
         first.kvctl("cluster", "remove", removed.id)
 
         def refuses():
-            reply = removed.request("GET", "/v1/kv/key?consistency=local")
+            reply = removed.request("GET", "/v1/kv/key")
             return reply.status == 503 and "was removed" in json.dumps(reply.body)
-        wait_until(refuses, "the removed node refuses local reads")
+        wait_until(refuses, "the removed node refuses reads")
         wait_until(lambda: "removed" in (removed.data / "raft/member.json").read_text(),
                    "the removal is recorded")
         for node in nodes:

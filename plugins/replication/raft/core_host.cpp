@@ -99,11 +99,6 @@ void CoreHost::fill_log(kvr_host& host) {
 }
 
 void CoreHost::fill_members(kvr_host& host) {
-  host.stop_serving = [](void* self, const char* text, uint64_t size) {
-    const std::lock_guard lock(of(self).mutex_);
-    of(self).refusal_ = view(text, size);
-    of(self).is_refused_ = true;
-  };
   host.facts = [](void* self, kvr_facts* out) {
     const kvh_state_facts facts = of(self).state_->facts();
     *out = {facts.is_seed, facts.memory_bytes};

@@ -44,8 +44,6 @@ typedef struct kvr_host {
   void (*log)(void* self, uint32_t level, const char* text, uint64_t size);
   /* Does not return. `of_data`: stored data is corrupt or has an unknown format. */
   void (*fatal)(void* self, uint32_t of_data, const char* text, uint64_t size);
-  /* From now on, local reads are refused too, with this message. */
-  void (*stop_serving)(void* self, const char* text, uint64_t size);
 
   /* As the slots of kvh_state_machine with the same names. Each of the `ids` ends in a zero byte. */
   void (*facts)(void* self, kvr_facts* out);

@@ -140,10 +140,8 @@ void RaftStrategy::stop(Deadline /*deadline*/) {
 }
 
 Status RaftStrategy::check_serving() const {
-  if (!is_serving_) return {StatusCode::STARTING, "the raft strategy is not running"};
-  if (!is_refused_) return {};
-  const std::lock_guard lock(mutex_);
-  return {StatusCode::NO_QUORUM, refusal_};
+  if (is_serving_) return {};
+  return {StatusCode::STARTING, "the raft strategy is not running"};
 }
 
 Status RaftStrategy::not_leader() const {

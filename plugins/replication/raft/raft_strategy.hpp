@@ -73,12 +73,10 @@ class RaftStrategy final : public Replication {
   PendingProposals proposals_;
   PendingReads reads_;
   std::atomic<bool> is_serving_{false};
-  std::atomic<bool> is_refused_{false};
   std::atomic<bool> is_woken_{false};
   std::atomic<uint32_t> role_{KVH_ROLE_FOLLOWER};
   mutable std::mutex mutex_;
   std::string leader_advertise_;
-  std::string refusal_;  // set with is_refused_
 };
 
 }  // namespace kvhost::raft

@@ -11,7 +11,6 @@ static void host_log(kvr_host* h, uint32_t level, const char* text, uint64_t siz
 static void host_fatal(kvr_host* h, uint32_t of_data, const char* text, uint64_t size) {
   h->fatal(h->self, of_data, text, size);
 }
-static void host_stop_serving(kvr_host* h, const char* text, uint64_t size) { h->stop_serving(h->self, text, size); }
 static void host_facts(kvr_host* h, kvr_facts* out) { h->facts(h->self, out); }
 static void host_report(kvr_host* h, kvr_buffer* out) { h->report(h->self, out); }
 static int32_t host_peer_report(kvr_host* h, const char* id, uint64_t id_size, const char* report, uint64_t size, kvr_error* e) {
@@ -104,11 +103,6 @@ func (h *cHost) Fatal(text string) {
 func (h *cHost) FatalData(text string) {
 	data, size := lend([]byte(text))
 	C.host_fatal(h.host, 1, data, size)
-}
-
-func (h *cHost) StopServing(text string) {
-	data, size := lend([]byte(text))
-	C.host_stop_serving(h.host, data, size)
 }
 
 func (h *cHost) Facts() raftnode.Facts {

@@ -69,7 +69,6 @@ func (n *Node) refuse(why string) {
 	n.refusal, n.isRefusalFinal = &Error{CodeNoQuorum, why}, true
 	n.mu.Unlock()
 	if isNew {
-		n.host.StopServing(why)
 		n.host.Log(LogError, why)
 	}
 }

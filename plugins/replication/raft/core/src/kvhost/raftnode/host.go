@@ -86,8 +86,6 @@ type Host interface {
 	Fatal(text string)
 	// FatalData is Fatal for stored data that is corrupt or has an unknown format.
 	FatalData(text string)
-	// StopServing makes the host refuse local reads too, with this message.
-	StopServing(text string)
 
 	Facts() Facts
 	// Report returns what the peers' hosts need to know about this one. The bytes are opaque.
