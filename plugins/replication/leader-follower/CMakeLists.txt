@@ -6,7 +6,7 @@ add_library(kvhost_leader_follower_protocol STATIC
   protocol/entry.cpp protocol/hard_state.cpp protocol/log_tail.cpp protocol/members.cpp
   protocol/replica.cpp protocol/replica_follower.cpp protocol/replica_leader.cpp
   protocol/replica_members.cpp protocol/replica_promotion.cpp protocol/replica_requests.cpp
-  protocol/checkpoint_receiver.cpp
+  protocol/checkpoint_receiver.cpp protocol/formation.cpp protocol/replica_corruption.cpp
   wire/checksum.cpp wire/frame.cpp wire/hello.cpp wire/message_codec.cpp)
 kvhost_unity(kvhost_leader_follower_protocol)
 target_include_directories(kvhost_leader_follower_protocol PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
@@ -20,7 +20,7 @@ add_library(kvhost_leader_follower_node STATIC
   node/apply_driver.cpp node/cluster_commands.cpp node/cluster_life.cpp
   node/cluster_node.cpp node/cluster_status.cpp node/journal_driver.cpp node/link.cpp node/mesh.cpp
   node/options.cpp node/plain_stream.cpp node/tls_stream.cpp node/transfers.cpp
-  node/work_thread.cpp)
+  node/stored_log.cpp node/work_thread.cpp)
 kvhost_unity(kvhost_leader_follower_node)
 target_compile_definitions(kvhost_leader_follower_node PUBLIC
   BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)

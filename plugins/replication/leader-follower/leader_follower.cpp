@@ -1,11 +1,19 @@
 #include "leader_follower.hpp"
 
+#include "node/stored_log.hpp"
+
 namespace kvhost::leader_follower {
 
 Result<std::unique_ptr<LeaderFollower>> LeaderFollower::create(Context& context,
                                                                const Config& config) {
   KVHOST_TRY_ASSIGN(auto options, LeaderFollowerOptions::from(config, context.node().node_id));
   return std::make_unique<LeaderFollower>(context, std::move(options));
+}
+
+Status LeaderFollower::replay_log(const std::string& data_dir, const kvh_journal* journals,
+                                  StateMachine machine) {
+  KVHOST_TRY_ASSIGN(const auto journal, Journal::open(journals, kJournalName));
+  return StoredLog(*journal, data_dir, machine.applied()).replay(machine);
 }
 
 uint64_t LeaderFollower::traits() const {

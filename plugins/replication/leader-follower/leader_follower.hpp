@@ -22,6 +22,8 @@ class LeaderFollower final : public Replication {
  public:
   static constexpr auto kOptions = kLeaderFollowerOptions;
   static Result<std::unique_ptr<LeaderFollower>> create(Context& context, const Config& config);
+  static Status replay_log(const std::string& data_dir, const kvh_journal* journals,
+                           StateMachine machine);
   LeaderFollower(const Context& context, LeaderFollowerOptions options)
       : context_(context), options_(std::move(options)) {}
 

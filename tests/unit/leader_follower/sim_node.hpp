@@ -17,11 +17,14 @@
 
 namespace kvhost::leader_follower::testing {
 
+inline const Status kCorruptTable(StatusCode::CORRUPTION, "a block has a wrong checksum");
+
 // A register machine: "k=v" puts, anything else does nothing.
 struct SimData {
   std::map<std::string, std::string> values;
   LogPosition applied;
   uint64_t last_now_ms = 0;
+  uint64_t advanced_at = 0;  // the index at which the versions last jumped ahead
 
   void apply(const Entry& entry);
   std::string digest() const;
@@ -32,6 +35,7 @@ struct SimDisk {
   uint64_t first = 1;
   std::map<uint64_t, Entry> entries;
   SimData flushed;
+  bool is_corrupt = false;  // the tables are, until a checkpoint replaces them
 
   void carry_out(const JournalOp& op);
 };
@@ -56,6 +60,7 @@ struct SimNode {
   uint64_t install_sequence = 0;
   uint64_t life = 0;  // counts starts: what was scheduled for an earlier one is void
   bool is_paused = false;
+  bool has_apply_failed = false;
   int64_t clock_shift_ms = 0;
 
   bool is_alive() const { return replica != nullptr; }

@@ -114,12 +114,11 @@ void Simulation::start(SimNode& node) {
   const bool is_installed = installing && installing->base.position.index != 0 &&
                             node.disk.flushed.applied == installing->base.position;
   node.data = node.disk.flushed;
-  if (!is_installed) {
-    for (const auto& [index, entry] : node.disk.entries) {
-      if (index > recovered.state.base.position.index) recovered.entries.push_back(entry);
-    }
-    recovered.applied = recovered.state.incarnation == 0 ? 0 : node.data.applied.index;
+  for (const auto& [index, entry] : node.disk.entries) {
+    if (index > recovered.state.base.position.index) recovered.entries.push_back(entry);
   }
+  recovered.applied = recovered.state.incarnation == 0 ? 0 : node.data.applied.index;
+  node.has_apply_failed = false;
   ReplicaSettings settings;
   settings.node_id = node.id;
   settings.members = members_;
@@ -199,6 +198,11 @@ void Simulation::wipe(SimNode& node) {
   node.disk = SimDisk{};
 }
 
+void Simulation::corrupt(SimNode& node) {
+  ++counts_.corruptions;
+  node.disk.is_corrupt = true;
+}
+
 void Simulation::tick(SimNode& node) {
   at_node(node, kTick, [this, &node] {
     tick(node);
@@ -267,6 +271,13 @@ void Simulation::perform(SimNode& node, Actions actions) {
       at_node(node, some_time(50, 2000) * 1000, [this, &node] { apply_some(node); });
     }
     node.to_apply.push_back(std::move(entry));
+  }
+  if (const uint64_t index = actions.advance_versions_at; index != 0) {
+    at_node(node, 5 * kMillisecond, [this, &node, index] {
+      node.data.advanced_at = node.data.applied.index;
+      node.disk.flushed = node.data;
+      feed(node, [&](Replica& replica, Actions& out) { replica.versions_advanced(index, out); });
+    });
   }
   for (const auto& read : actions.reads) {
     at_node(node, some_time(100, 2000) * 1000, [this, &node, read] {
@@ -354,11 +365,17 @@ void Simulation::connect_all() {
     for (std::size_t b = a + 1; b < nodes_.size(); ++b) {
       SimNode& first = nodes_[a];
       SimNode& second = nodes_[b];
-      if (link(a, b).is_up || !first.is_alive() || !second.is_alive()) continue;
-      if (first.is_paused || second.is_paused) continue;
-      if (blocked_.contains({a, b}) || blocked_.contains({b, a})) continue;
+      if (link(a, b).is_up || first.is_paused || second.is_paused) continue;
+      if (!first.is_alive() || !second.is_alive() || blocked_.contains({a, b}) ||
+          blocked_.contains({b, a})) {
+        if (first.is_alive()) first.replica->unreachable(second.key, now_);
+        if (second.is_alive()) second.replica->unreachable(first.key, now_);
+        continue;
+      }
       const PeerHello of_first = first.replica->own_hello("http://" + first.id);
       const PeerHello of_second = second.replica->own_hello("http://" + second.id);
+      first.replica->greeted(of_second, now_, first.gathered);
+      second.replica->greeted(of_first, now_, second.gathered);
       const Status there = second.replica->admit(of_first);
       const Status here = first.replica->admit(of_second);
       if (!there || !here) {
@@ -420,7 +437,7 @@ void Simulation::deliver(std::size_t from, std::size_t to, uint64_t session, uin
   }
   if (std::get_if<CheckpointEnd>(&*message) != nullptr) {
     return feed(node, [&](Replica& replica, Actions&) {
-      replica.checkpoint_ended(nodes_[from].key, now_);
+      replica.checkpoint_ended(nodes_[from].key, {}, now_);
     });
   }
   feed(node, [&](Replica& replica, Actions& out) {
@@ -432,9 +449,12 @@ void Simulation::deliver(std::size_t from, std::size_t to, uint64_t session, uin
 
 void Simulation::apply_some(SimNode& node) {
   std::vector<Answer> finished;
+  const bool had_failed = node.has_apply_failed;
   while (!node.to_apply.empty()) {
     const Entry entry = std::move(node.to_apply.front());
     node.to_apply.pop_front();
+    node.has_apply_failed |= node.disk.is_corrupt && entry.body().starts_with("k0=");
+    if (node.has_apply_failed) continue;
     if (entry.index != node.data.applied.index + 1) {
       return violated(node.id + " applies " + to_string(entry.position()) + " after " +
                       to_string(node.data.applied));
@@ -466,6 +486,7 @@ void Simulation::apply_some(SimNode& node) {
   for (const auto& answer : finished) finish(node, answer);
   feed(node, [&](Replica& replica, Actions& out) {
     replica.applied(node.data.applied.index, now_, out);
+    if (node.has_apply_failed && !had_failed) replica.apply_failed(kCorruptTable, out);
   });
   serve_waiting_reads(node);
 }
@@ -519,61 +540,6 @@ void Simulation::serve_waiting_reads(SimNode& node) {
     const auto value = node.data.values.find(op->second.key);
     complete(request, {}, value == node.data.values.end() ? "" : value->second);
   }
-}
-
-// ---- checkpoints: the state in one message; the transfers have tests of their own
-
-void Simulation::offer_checkpoint(SimNode& node, NodeKey to) {
-  auto offer = node.replica->offer_at(node.data.applied.index);
-  if (!offer) {
-    node.replica->checkpoint_ended(to, now_);
-    return;
-  }
-  ++counts_.checkpoints;
-  offer->transfer = ++next_order_;
-  offer->manifest = node.data.digest();
-  node.replica->retain_for_checkpoint(to, offer->position.index);
-  if (!without_copies_.contains(to)) send(node, {to, std::move(*offer)});
-  at_node(node, 300 * kMillisecond,
-          [this, &node, to] { node.replica->checkpoint_ended(to, now_); });
-}
-
-void Simulation::on_offer(SimNode& node, NodeKey from, const CheckpointOffer& offer) {
-  if (node.installing || !node.to_apply.empty() || !node.replica->accepts_checkpoint(offer)) {
-    return send(node, {from, CheckpointEnd{offer.transfer, {}}});
-  }
-  node.installing = offer;
-  node.install_from = from;
-  feed(node, [&](Replica& replica, Actions& out) {
-    node.install_sequence = replica.begin_install(offer, out);
-  });
-}
-
-void Simulation::install(SimNode& node) {
-  at_node(node, some_time(1, 30) * kMillisecond, [this, &node] {
-    if (!node.installing) return;
-    const CheckpointOffer offer = *node.installing;
-    node.installing.reset();
-    SimData data;
-    data.applied = offer.position;
-    std::size_t at = 0;
-    while (at < offer.manifest.size()) {
-      const auto equals = offer.manifest.find('=', at);
-      const auto end = offer.manifest.find(';', at);
-      data.values[offer.manifest.substr(at, equals - at)] =
-          offer.manifest.substr(equals + 1, end - equals - 1);
-      at = end + 1;
-    }
-    node.data = node.disk.flushed = data;
-    if (failpoint_ > 0 && chance(0.3)) {
-      crash(node);
-      return this->at(50 * kMillisecond, [this, &node] {
-        if (!node.is_alive()) start(node);
-      });
-    }
-    feed(node, [&](Replica& replica, Actions& out) { replica.finish_install(now_, out); });
-    serve_waiting_reads(node);
-  });
 }
 
 }  // namespace kvhost::leader_follower::testing

@@ -41,6 +41,7 @@ struct SimCounts {
   uint64_t pauses = 0;
   uint64_t promotions = 0;
   uint64_t checkpoints = 0;
+  uint64_t corruptions = 0;
   uint64_t acknowledged = 0;
   uint64_t unknown = 0;
   uint64_t refused = 0;
@@ -61,6 +62,8 @@ class Simulation {
   void crash(SimNode& node);
   void start(SimNode& node);
   void wipe(SimNode& node);
+  // Until it gets a checkpoint, the node can create none and cannot apply a write of key "k0".
+  void corrupt(SimNode& node);
   void block(std::size_t from, std::size_t to, bool is_blocked);
   // Copies of a state that never get to a node, whose links stay up.
   void hold_copies(std::size_t to, bool is_held);

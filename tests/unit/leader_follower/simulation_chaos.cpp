@@ -111,6 +111,13 @@ void Simulation::cause_trouble() {
   if (!without_copies_.empty() && node.is_alive() && !node.replica->is_fresh() && chance(0.5)) {
     return promote(node);
   }
+  // One disk at a time, and only when another node has the data.
+  const bool is_sound = std::none_of(nodes_.begin(), nodes_.end(), [](const SimNode& one) {
+    return one.disk.is_corrupt || one.disk.flushed.applied.index == 0;
+  });
+  if (options_.seed % 2 == 1 && nodes_.size() > 1 && is_sound && chance(0.15)) {
+    return corrupt(node);
+  }
   switch (random(12)) {
     case 0:
     case 1:

@@ -43,13 +43,15 @@ void run_seeds(const Shape& shape, uint64_t first, uint64_t count) {
     total.partitions += simulation.counts().partitions;
     total.promotions += simulation.counts().promotions;
     total.checkpoints += simulation.counts().checkpoints;
+    total.corruptions += simulation.counts().corruptions;
     total.acknowledged += simulation.counts().acknowledged;
     total.unknown += simulation.counts().unknown;
   }
   std::cout << count << " runs of " << shape.nodes << " nodes: " << total.acknowledged
             << " operations acknowledged, " << total.unknown << " unknown, " << total.crashes
             << " crashes, " << total.partitions << " partitions, " << total.promotions
-            << " promotions, " << total.checkpoints << " checkpoints\n";
+            << " promotions, " << total.checkpoints << " checkpoints, " << total.corruptions
+            << " corruptions\n";
   CHECK(total.crashes > 0);
   CHECK(total.acknowledged > count);
 }

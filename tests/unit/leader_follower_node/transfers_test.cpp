@@ -76,6 +76,7 @@ struct Leader : End {
   Leader() : End("node1") {
     link();  // they form a cluster, and greet each other anew
     link();
+    replica.applied(1, now, actions);
     replica.settle(now, actions);
     REQUIRE(actions.checkpoints == std::vector<NodeKey>{kSecondNode});
     const kvh_position first{replica.state().incarnation, 1, 1};

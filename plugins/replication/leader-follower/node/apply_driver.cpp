@@ -37,39 +37,52 @@ void ApplyDriver::apply(uint64_t incarnation, std::vector<ApplyItem>& items) {
           take_result(items[at + offset], outcome, result);
         });
     if (passes(status) && !thread_.is_stopping()) {
-      at += wait_for_room(incarnation, items, at);
+      if (!is_full_) callbacks_.on_full(is_full_ = true);
+      thread_.pause_for(kFullPause);
+      at += skip_applied(incarnation, items, at, status);
       continue;
     }
     if (is_full_) callbacks_.on_full(is_full_ = false);
     if (!status.is_ok()) {
+      at += skip_applied(incarnation, items, at, status);
       has_failed_ = true;
-      callbacks_.on_failure(status.with_context("state machine"));
+      failure_ = status;
+      callbacks_.on_failure(status);
       break;
     }
     at += batches.size();
     callbacks_.on_applied(items[at - 1].entry.index);
   }
   if (!has_failed_) return;
-  for (; at < items.size(); ++at) {
-    if (!items[at].proposal) continue;
-    take_result(items[at],
-                Status(StatusCode::OUTCOME_UNKNOWN, "the node's state machine has failed"),
-                nullptr);
-  }
+  const Status unknown(
+      StatusCode::OUTCOME_UNKNOWN,
+      "the batch is in the log, but this node cannot apply it: " + failure_.message() +
+          (failure_.code() == StatusCode::CORRUPTION
+               ? "; without a sound peer, stop the node and run `kvctl repair DATA_DIR`"
+               : ""));
+  for (; at < items.size(); ++at) take_result(items[at], unknown, nullptr);
 }
 
-std::size_t ApplyDriver::wait_for_room(uint64_t incarnation, std::vector<ApplyItem>& items,
-                                       std::size_t at) {
-  if (!is_full_) callbacks_.on_full(is_full_ = true);
-  thread_.pause_for(kFullPause);
-  // The state may have taken a part before it refused the rest; the answers of that part are lost.
+void ApplyDriver::advance_versions(std::function<void(Status)> done) {
+  thread_.post([this, done = std::move(done)] {
+    Status status = machine_.advance_versions();
+    while (passes(status) && !thread_.is_stopping()) {
+      thread_.pause_for(kFullPause);
+      status = machine_.advance_versions();
+    }
+    done(status);
+  });
+}
+
+std::size_t ApplyDriver::skip_applied(uint64_t incarnation, std::vector<ApplyItem>& items,
+                                      std::size_t at, const Status& cause) {
   const Position applied = machine_.applied();
   const std::size_t begin = at;
   while (at < items.size() && applied.incarnation == incarnation &&
          items[at].entry.index <= applied.index) {
     take_result(items[at++],
                 Status(StatusCode::OUTCOME_UNKNOWN,
-                       "the batch was applied, but its result was lost because the disk was full"),
+                       "the batch was applied, but its result was lost: " + cause.message()),
                 nullptr);
   }
   if (at != begin) callbacks_.on_applied(items[at - 1].entry.index);

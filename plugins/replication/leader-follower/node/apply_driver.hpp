@@ -3,7 +3,7 @@
 //
 // Threads:   submit() and run() by one thread, the loop's; results and callbacks on the driver's.
 // Lifetime:  stop() applies what was submitted.
-// Errors:    on_failure(status), once: the state machine cannot go on. A full disk is waited for
+// Errors:    on_failure(status): nothing more is applied until resume(). A full disk is waited for
 //            and told by on_full.
 #pragma once
 
@@ -52,18 +52,24 @@ class ApplyDriver {
   void submit(uint64_t incarnation, std::vector<ApplyItem> items);
   // Runs after everything submitted before, and before everything after.
   void run(std::function<void()> work) { thread_.post(std::move(work)); }
+  // Call this from run(), once a checkpoint has replaced a corrupt state.
+  void resume() { has_failed_ = false; }
+  // Runs in order like run(), and waits while the disk is full. `done` runs on the driver's thread.
+  void advance_versions(std::function<void(Status)> done);
   void stop() { thread_.stop(); }
 
  private:
   void apply(uint64_t incarnation, std::vector<ApplyItem>& items);
   void take_result(ApplyItem& item, const Status& status, const kvh_result* result);
-  // Waits a moment; returns how many of the items behind `at` are in the state all the same.
-  std::size_t wait_for_room(uint64_t incarnation, std::vector<ApplyItem>& items, std::size_t at);
+  // A failed call may have applied some items from `at` on. Ends those and returns their number.
+  std::size_t skip_applied(uint64_t incarnation, std::vector<ApplyItem>& items, std::size_t at,
+                           const Status& cause);
 
   const StateMachine machine_;
   const Callbacks callbacks_;
   // The thread's.
   bool has_failed_ = false;
+  Status failure_;
   bool is_full_ = false;
   WorkThread thread_{"kvhost-lf-apply"};
 };

@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 #include <utility>
 
+#include "kvhost/listen.hpp"
 #include "node/cluster_node.hpp"
 
 namespace kvhost::leader_follower {
@@ -121,6 +122,11 @@ void ClusterNode::run_here(const std::string& name, const std::string& arguments
     replica_->transfer(expect_answer(std::move(end), deadline), node_key(target), time, actions_);
   } else if (name == "add") {
     const std::string address = text_of(*parsed, "address");
+    const auto endpoint = Address::parse(address);
+    if (!endpoint) return end(endpoint.error(), "");
+    if (endpoint->port == 0) {
+      return end(Status(StatusCode::INVALID_ARGUMENT, "a peer's port cannot be 0"), "");
+    }
     replica_->add_member(expect_answer(std::move(end), deadline), {target, address}, time,
                          actions_);
   } else if (name == "remove") {

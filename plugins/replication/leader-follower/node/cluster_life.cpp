@@ -8,13 +8,14 @@
 #include <utility>
 
 #include "node/cluster_node.hpp"
+#include "node/stored_log.hpp"
 
 namespace kvhost::leader_follower {
 namespace {
 
-constexpr const char* kJournalName = "leader-follower";
 // A frame holds at least one batch, whatever its size.
 constexpr uint64_t kFrameSlackBytes = uint64_t{4} << 20;
+constexpr uint64_t kSmallestOutputBytes = uint64_t{32} << 20;
 
 uint64_t random_number() {
   std::random_device device;
@@ -44,11 +45,11 @@ Status ClusterNode::start() {
         "TLS");
   }
   KVHOST_TRY_ASSIGN(journal_, Journal::open(context_, kJournalName));
-  KVHOST_TRY_ASSIGN(Recovered recovered, recover());
-  const bool finishes_install = recovered.state.installing.has_value();
-  replica_ = std::make_unique<Replica>(replica_settings(), std::move(recovered));
-  if (finishes_install) replica_->finish_install(now(), actions_);
-  make_parts(tls);
+  KVHOST_TRY(recover());
+  announce_members();
+  is_member_ = replica_->is_member();
+  make_mesh(tls);
+  make_parts();
   KVHOST_TRY(mesh_->listen());
   log_.info("listening for peers on " + mesh_->address());
   const Members& members = replica_->members();
@@ -90,59 +91,24 @@ Status ClusterNode::start() {
 }
 
 // What the journal remembers, set against what the state machine holds.
-Result<Recovered> ClusterNode::recover() {
-  KVHOST_TRY_ASSIGN(auto found, JournalDriver::recover(*journal_));
-  Recovered recovered;
-  const Position applied = machine_.applied();
-  if (!found.state.empty()) {
-    KVHOST_TRY_ASSIGN(recovered.state, HardState::decode(found.state));
+Status ClusterNode::recover() {
+  const StoredLog stored(*journal_, node_.data_dir, machine_.applied());
+  KVHOST_TRY_ASSIGN(HardState state, stored.load_state());
+  if (state.identity == 0) state.identity = random_number();
+  const uint64_t applied = state.incarnation == 0 ? 0 : machine_.applied().index;
+  replica_ = std::make_unique<Replica>(replica_settings(), Recovered{state, {}, applied});
+  KVHOST_TRY(stored.read(state, [this](Entry entry) {
+    replica_->restore(std::move(entry));
+    return Status();
+  }));
+  // This writes only a new identity, or the end of an install that did not complete.
+  KVHOST_TRY(JournalDriver::store_state(*journal_, state));
+  if (state.installing) {
+    replica_->finish_install(now(), actions_);
+  } else if (state.incarnation != 0) {
+    KVHOST_TRY(JournalDriver::begin_after(*journal_, state.base.position.index));
   }
-  KVHOST_TRY(resolve_install(recovered));
-  const uint64_t base = recovered.state.base.position.index;
-  const bool has_joined = recovered.state.incarnation != 0;
-  // What is in the journal of a node that has not joined is left from an earlier life.
-  if (has_joined && !recovered.state.installing) {
-    for (auto& entry : found.entries) {
-      if (entry.index > base) recovered.entries.push_back(std::move(entry));
-    }
-  }
-  const uint64_t last = recovered.entries.empty() ? base : recovered.entries.back().index;
-  if (!recovered.entries.empty() && recovered.entries.front().index != base + 1) {
-    return Status(StatusCode::CORRUPTION, "journal: expected its first entry at index " +
-                                              std::to_string(base + 1) + ", found " +
-                                              std::to_string(recovered.entries.front().index));
-  }
-  // Whoever formed the cluster, and was killed before a flush, has its state of before the first
-  // index: the log tells the rest.
-  const bool is_known = applied.index <= last && (applied.index >= base || base == 1);
-  if (has_joined && !recovered.state.installing && !is_known) {
-    // Another strategy, or another journal, has been at work since: a new life begins.
-    log_.warning("the data is at index " + std::to_string(applied.index) +
-                 ", but the journal covers the entries after " + std::to_string(base) + " up to " +
-                 std::to_string(last) + ", so they do not match. The node starts as a new node");
-    recovered = Recovered{};
-  }
-  if (recovered.state.incarnation != 0 && !recovered.state.installing) {
-    KVHOST_TRY(JournalDriver::begin_after(*journal_, recovered.state.base.position.index));
-  }
-  recovered.applied = recovered.state.incarnation == 0 ? 0 : applied.index;
-  if (recovered.state.identity == 0) {
-    recovered.state.identity = random_number();
-    KVHOST_TRY(JournalDriver::store_state(*journal_, recovered.state));
-  }
-  return recovered;
-}
-
-// A crash during an install: the new state is there, or the old one still is.
-Status ClusterNode::resolve_install(Recovered& recovered) {
-  if (!recovered.state.installing) return {};
-  const auto& position = recovered.state.installing->base.position;
-  const Position applied = machine_.applied();
-  const bool is_there = position.index != 0 && applied.index == position.index &&
-                        applied.term == position.epoch.counter;
-  if (is_there) return {};
-  recovered.state.installing.reset();
-  return JournalDriver::store_state(*journal_, recovered.state);
+  return {};
 }
 
 ReplicaSettings ClusterNode::replica_settings() const {
@@ -156,7 +122,14 @@ ReplicaSettings ClusterNode::replica_settings() const {
   settings.peer_timeout = options_.peer_timeout;
   settings.resume_delay = options_.resume_delay;
   settings.retain_min_bytes = options_.retain_log;
-  settings.retain_max_bytes = std::max(options_.retain_log, options_.retain_log_max);
+  settings.retain_max_bytes = options_.retain_log_max;
+  const kvh_state_facts facts = machine_.facts();
+  settings.is_seed = facts.is_seed != 0;
+  const uint64_t budget = facts.memory_bytes / 4;
+  settings.memory_bytes = std::min(settings.memory_bytes, budget / 4);
+  settings.max_waiting_bytes = std::min(settings.max_waiting_bytes, budget - budget / 4);
+  settings.window_bytes = std::clamp(budget / 4, settings.max_append_bytes, settings.window_bytes);
+  settings.queued_bytes = [this](NodeKey peer) { return mesh_->queued_bytes(peer); };
   settings.now_ms = [machine = machine_] { return machine.now_ms(); };
   settings.applied = [this] {
     const Position applied = machine_.applied();
@@ -166,7 +139,7 @@ ReplicaSettings ClusterNode::replica_settings() const {
   return settings;
 }
 
-void ClusterNode::make_parts(const std::shared_ptr<boost::asio::ssl::context>& tls) {
+void ClusterNode::make_parts() {
   const auto on_loop = [this](auto then) { boost::asio::post(loop_, std::move(then)); };
   journal_driver_ = std::make_unique<JournalDriver>(
       *journal_,
@@ -180,53 +153,26 @@ void ClusterNode::make_parts(const std::shared_ptr<boost::asio::ssl::context>& t
                                  on_loop([this, is_full] { is_journal_full_ = is_full; });
                                }});
   applies_ = std::make_unique<ApplyDriver>(
-      machine_, ApplyDriver::Callbacks{
-                    [this, on_loop](uint64_t index) {
-                      on_loop([this, index] {
-                        replica_->applied(index, now(), actions_);
-                        touch();
-                      });
-                    },
-                    [this, on_loop](std::shared_ptr<Proposal> proposal) {
-                      on_loop([this, proposal = std::move(proposal)] {
-                        ForwardReply reply;
-                        reply.request = proposal->origin.request;
-                        reply.outcomes = std::move(proposal->outcomes);
-                        mesh_->send(proposal->origin.peer, std::move(reply));
-                      });
-                    },
-                    [this, on_loop](const Status& why) { on_loop([this, why] { fail(why); }); },
-                    [this, on_loop](bool is_full) {
-                      on_loop([this, is_full] { is_state_full_ = is_full; });
-                    }});
-  MeshSettings settings;
-  settings.node_id = node_.node_id;
-  settings.listen = options_.listen;
-  settings.link.max_frame_bytes = node_.max_batch_bytes + kFrameSlackBytes;
-  settings.link.max_output_bytes = settings.link.max_frame_bytes * 2;
-  settings.link.silence = std::max<Nanos>(options_.peer_timeout * 2, 2 * kSecond);
-  settings.tls = tls;
-  mesh_ = std::make_unique<Mesh>(
-      loop_, std::move(settings), log_,
-      Mesh::Callbacks{
-          [this] {
-            Hello hello;
-            hello.cluster_id = options_.cluster_id;
-            hello.peer = replica_->own_hello(options_.advertise);
-            return hello;
-          },
-          [this](const PeerHello& hello) { return replica_->admit(hello); },
-          [this](const PeerHello& hello) {
-            log_.info("connected to peer " + hello.id);
-            replica_->peer_up(hello, now(), actions_);
-            touch();
-          },
-          [this](NodeKey peer) {
-            replica_->peer_down(peer, now(), actions_);
-            drop_commands_to(peer);
-            touch();
-          },
-          [this](NodeKey from, Message message) { on_message(from, std::move(message)); }});
+      machine_, ApplyDriver::Callbacks{[this, on_loop](uint64_t index) {
+                                         on_loop([this, index] {
+                                           replica_->applied(index, now(), actions_);
+                                           touch();
+                                         });
+                                       },
+                                       [this, on_loop](std::shared_ptr<Proposal> proposal) {
+                                         on_loop([this, proposal = std::move(proposal)] {
+                                           ForwardReply reply;
+                                           reply.request = proposal->origin.request;
+                                           reply.outcomes = std::move(proposal->outcomes);
+                                           mesh_->send(proposal->origin.peer, std::move(reply));
+                                         });
+                                       },
+                                       [this, on_loop](const Status& why) {
+                                         on_loop([this, why] { apply_failed(why); });
+                                       },
+                                       [this, on_loop](bool is_full) {
+                                         on_loop([this, is_full] { is_state_full_ = is_full; });
+                                       }});
   transfers_ = std::make_unique<Transfers>(
       Transfers::Node{loop_, *replica_, *applies_,
                       [this](NodeKey to, const Message& message) { mesh_->send(to, message); },
@@ -240,6 +186,49 @@ void ClusterNode::make_parts(const std::shared_ptr<boost::asio::ssl::context>& t
                       },
                       &ClusterNode::now},
       machine_, log_, options_.checkpoint_rate);
+}
+
+void ClusterNode::make_mesh(const std::shared_ptr<boost::asio::ssl::context>& tls) {
+  MeshSettings settings;
+  settings.node_id = node_.node_id;
+  settings.listen = options_.listen;
+  // The leader may have larger limits than this node.
+  settings.link.max_frame_bytes = kLargestBatch + kFrameSlackBytes;
+  settings.link.max_output_bytes =
+      std::max(machine_.facts().memory_bytes / 4, kSmallestOutputBytes);
+  settings.link.silence = std::max<Nanos>(options_.peer_timeout * 2, 2 * kSecond);
+  settings.tls = tls;
+  mesh_ = std::make_unique<Mesh>(
+      loop_, std::move(settings), log_,
+      Mesh::Callbacks{
+          [this] {
+            Hello hello;
+            hello.cluster_id = options_.cluster_id;
+            hello.peer = replica_->own_hello(options_.advertise);
+            hello.report = machine_.report();
+            return hello;
+          },
+          [this](const Hello& hello) {
+            // A mistyped cluster_id must not hide the data of a configured peer.
+            const bool is_listed = options_.members.contains(hello.peer.key());
+            if (hello.cluster_id != options_.cluster_id && !is_listed) return;
+            replica_->greeted(hello.peer, now(), actions_);
+            touch();
+          },
+          [this](const Hello& hello) { return admit(hello); },
+          [this](const Hello& hello) { return machine_.peer_report(hello.peer.id, hello.report); },
+          [this](NodeKey peer, Nanos attempted) { replica_->unreachable(peer, attempted); },
+          [this](const PeerHello& hello) {
+            log_.info("connected to peer " + hello.id);
+            replica_->peer_up(hello, now(), actions_);
+            touch();
+          },
+          [this](NodeKey peer) {
+            replica_->peer_down(peer, now(), actions_);
+            drop_commands_to(peer);
+            touch();
+          },
+          [this](NodeKey from, Message message) { on_message(from, std::move(message)); }});
 }
 
 void ClusterNode::journal_reached(uint64_t sequence) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/asio/post.hpp>
 #include <chrono>
+#include <cstdlib>
 #include <utility>
 
 #include "kvhost/replication_wire.hpp"
@@ -13,8 +14,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kTick{10};
 constexpr Nanos kViewAge = 100 * kMillisecond;
-// A journal takes 512 MiB at once; the host's limits may be set higher.
-constexpr std::size_t kLargestBatch = std::size_t{500} << 20;
+constexpr std::chrono::milliseconds kLogDrainTime{200};
+constexpr int kExitDataError = 65;
 
 Status stopping() { return {StatusCode::DRAINING, "the node is shutting down"}; }
 
@@ -57,7 +58,7 @@ void ClusterNode::read(const kvh_call& call, BarrierDone done) {
   if (request.level == KVH_READ_DEFAULT) {
     request.level = is_linearizable_ ? KVH_READ_LINEARIZABLE : KVH_READ_LEADER;
   }
-  if (request.level == KVH_READ_LOCAL)
+  if (request.level == KVH_READ_LOCAL && is_member_)
     return done.grant(machine_.applied().index, machine_.now_ms());
   request.deadline = deadline_of(call);
   request.barrier = done;
@@ -128,6 +129,7 @@ void ClusterNode::touch() {
 void ClusterNode::settle() {
   replica_->settle(now(), actions_);
   last_batch_index_ = replica_->last_batch_index();  // before anybody hears of it
+  is_member_ = replica_->is_member();
   Actions actions = std::move(actions_);
   actions_ = Actions{};
   perform(std::move(actions));
@@ -135,27 +137,86 @@ void ClusterNode::settle() {
 
 void ClusterNode::perform(Actions actions) {
   for (const auto& line : actions.log) log_.info(line);
+  for (const auto& line : actions.warnings) log_.warning(line);
+  if (actions.members_changed) announce_members();
+  if (actions.role_changed) refresh_view();
   for (auto& one : actions.sends) mesh_->send(one.to, one.message);
   if (actions.disown_from) disown(*actions.disown_from);
   for (const auto& accepted : actions.accepted) accept(accepted);
   for (auto& op : actions.journal) journal_driver_->submit(std::move(op));
   if (!actions.applies.empty()) apply(std::move(actions.applies));
-  for (const auto& request : actions.reads) {
-    journal_driver_->read(request, [this, ticket = request.ticket](std::vector<Entry> entries) {
-      boost::asio::post(loop_, [this, ticket, entries = std::move(entries)]() mutable {
-        replica_->log_read(ticket, std::move(entries), now(), actions_);
-        touch();
-      });
-    });
-  }
+  if (actions.advance_versions_at != 0) advance_versions(actions.advance_versions_at);
+  for (const auto& request : actions.reads) read_log(request);
   for (auto& answer : actions.answers) deliver(std::move(answer));
   for (const NodeKey peer : actions.checkpoints) transfers_->offer(peer);
-  if (actions.members_changed) mesh_->set_targets(targets());
+  if (actions.members_changed) {
+    mesh_->set_targets(targets());
+    drop_former_members();
+  }
   if (actions.greet_anew) {
     mesh_->drop_all(Status(StatusCode::CONNECTION_FAILED, "reconnecting to repeat the handshake"));
   }
-  if (actions.role_changed || actions.greet_anew) refresh_view();
+  if (actions.members_changed || actions.greet_anew) refresh_view();
   if (!actions.failure.is_ok()) fail(actions.failure);
+}
+
+void ClusterNode::read_log(const LogRead& request) {
+  journal_driver_->read(request, [this, request](std::vector<Entry> entries, const Status& status) {
+    boost::asio::post(loop_, [this, request, status, entries = std::move(entries)]() mutable {
+      if (!status.is_ok()) replica_->log_unreadable(request, status, actions_);
+      replica_->log_read(request.ticket, std::move(entries), now(), actions_);
+      touch();
+    });
+  });
+}
+
+void ClusterNode::advance_versions(uint64_t index) {
+  applies_->advance_versions([this, index](const Status& status) {
+    boost::asio::post(loop_, [this, index, status] {
+      if (status.code() == StatusCode::NOT_SUPPORTED) {
+        log_.warning("the versions of lost writes may be used again: " + status.message());
+      } else if (!status.is_ok()) {
+        return fail(status.with_context("advancing the versions after a forced promotion"));
+      }
+      replica_->versions_advanced(index, actions_);
+      touch();
+    });
+  });
+}
+
+void ClusterNode::apply_failed(const Status& why) {
+  if (why.code() == StatusCode::CORRUPTION) {
+    replica_->apply_failed(why, actions_);
+    return touch();
+  }
+  fail(why.with_context("state machine"));
+  if (why.code() != StatusCode::FORMAT_UNSUPPORTED) return;
+  // Only an upgrade helps. A plugin cannot ask the host to stop, and the log needs time to drain.
+  std::this_thread::sleep_for(kLogDrainTime);
+  std::_Exit(kExitDataError);
+}
+
+void ClusterNode::announce_members() const {
+  std::vector<std::string> ids;
+  for (const Member& member : replica_->others()) {
+    if (std::find(ids.begin(), ids.end(), member.id) == ids.end()) ids.push_back(member.id);
+  }
+  machine_.set_members(ids);
+}
+
+// A removed node that has missed the change learns of it from the next greeting.
+void ClusterNode::drop_former_members() {
+  for (const auto& [key, peer] : replica_->peers()) {
+    if (!peer.is_up || replica_->is_welcome(peer.hello)) continue;
+    mesh_->drop(key, Status(StatusCode::NOT_SUPPORTED, "the node is not a member of the cluster"));
+  }
+}
+
+Status ClusterNode::admit(const Hello& hello) {
+  KVHOST_TRY(replica_->admit(hello.peer));
+  const Status reported = machine_.peer_report(hello.peer.id, hello.report);
+  if (!reported.is_ok()) replica_->cancel_join(hello.peer.key(), reported, actions_);
+  return reported;
 }
 
 void ClusterNode::accept(const Accepted& accepted) {
@@ -212,7 +273,10 @@ void ClusterNode::apply(std::vector<Entry> entries) {
   items.reserve(entries.size());
   for (auto& entry : entries) {
     ApplyItem item{std::move(entry), nullptr, 0};
-    while (!owners_.empty() && owners_.front().index < item.entry.index) owners_.pop_front();
+    for (; !owners_.empty() && owners_.front().index < item.entry.index; owners_.pop_front()) {
+      finish(owners_.front().proposal,
+             Status(StatusCode::OUTCOME_UNKNOWN, "a checkpoint replaced the batch's entry"));
+    }
     if (!owners_.empty() && owners_.front().index == item.entry.index) {
       Owner& owner = owners_.front();
       // One that was answered at its deadline has no reader any more.

@@ -53,6 +53,9 @@ class ClusterNode {
   bool reads_are_linearizable() const { return is_linearizable_; }
 
  private:
+  // A journal takes 512 MiB at once; the host's limits may be set higher.
+  static constexpr std::size_t kLargestBatch = std::size_t{500} << 20;
+
   struct Request {
     ForwardKind kind = ForwardKind::kPropose;
     uint32_t level = 0;
@@ -74,10 +77,10 @@ class ClusterNode {
     uint64_t offset = 0;
   };
 
-  Result<Recovered> recover();
-  Status resolve_install(Recovered& recovered);
+  Status recover();
+  void make_mesh(const std::shared_ptr<boost::asio::ssl::context>& tls);
   ReplicaSettings replica_settings() const;
-  void make_parts(const std::shared_ptr<boost::asio::ssl::context>& tls);
+  void make_parts();
   void journal_reached(uint64_t sequence);
   std::vector<Member> targets() const;
   Nanos deadline_of(const kvh_call& call) const;
@@ -89,6 +92,12 @@ class ClusterNode {
   void touch();
   void settle();
   void perform(Actions actions);
+  void read_log(const LogRead& request);
+  void advance_versions(uint64_t index);
+  void apply_failed(const Status& why);
+  void announce_members() const;
+  void drop_former_members();
+  Status admit(const Hello& hello);
   void accept(const Accepted& accepted);
   void disown(uint64_t from);
   void apply(std::vector<Entry> entries);
@@ -155,6 +164,7 @@ class ClusterNode {
   Status failure_;
 
   std::atomic<bool> is_linearizable_{true};
+  std::atomic<bool> is_member_{true};
   std::atomic<uint64_t> last_batch_index_{0};  // in the log
   mutable std::mutex view_mutex_;
   std::string status_ = "{}";               // guarded by view_mutex_

@@ -21,6 +21,24 @@ Result<int64_t> stored_offset(const Journal& journal) {
   return offset;
 }
 
+// Appends the entries from the log index `from` on. Those before a corrupt one are kept.
+Status read_entries(const Journal& journal, int64_t offset, uint64_t from, uint64_t max_bytes,
+                    std::vector<Entry>& entries) {
+  Status malformed;
+  const auto first = static_cast<uint64_t>(static_cast<int64_t>(from) + offset);
+  KVHOST_TRY(journal.read(first, max_bytes, [&](const JournalEntryView& view) {
+    if (!malformed.is_ok()) return;
+    if (const Status whole = check_payload(view.payload); !whole) {
+      malformed = Status(StatusCode::CORRUPTION,
+                         "journal entry " + std::to_string(view.index) + ": " + whole.message());
+      return;
+    }
+    entries.push_back({static_cast<uint64_t>(static_cast<int64_t>(view.index) - offset), view.term,
+                       Slice::of(std::string(view.payload))});
+  }));
+  return malformed;
+}
+
 }  // namespace
 
 JournalDriver::JournalDriver(Journal& journal, Callbacks callbacks)
@@ -28,30 +46,24 @@ JournalDriver::JournalDriver(Journal& journal, Callbacks callbacks)
   offset_ = stored_offset(journal_).value_or(int64_t{0});
 }
 
-Result<JournalDriver::Found> JournalDriver::recover(Journal& journal) {
-  Found found;
-  KVHOST_TRY_ASSIGN(auto state, journal.get_meta(kStateName));
-  if (!state) return found;
-  found.state = std::move(*state);
+Result<std::optional<std::string>> JournalDriver::load_state(const Journal& journal) {
+  return journal.get_meta(kStateName);
+}
+
+Status JournalDriver::scan(const Journal& journal, uint64_t after,
+                           const std::function<Status(Entry)>& on_entry) {
   KVHOST_TRY_ASSIGN(const int64_t offset, stored_offset(journal));
-  const Journal::Bounds bounds = journal.opened();
-  Status damage;
-  for (uint64_t next = bounds.first; next <= bounds.last && damage.is_ok();) {
-    const uint64_t before = next;
-    KVHOST_TRY(journal.read(next, kRecoverBytes, [&](const JournalEntryView& view) {
-      next = view.index + 1;
-      if (const Status whole = check_payload(view.payload); !whole && damage.is_ok()) {
-        damage = Status(StatusCode::CORRUPTION,
-                        "journal entry " + std::to_string(view.index) + ": " + whole.message());
-      }
-      if (!damage.is_ok() || static_cast<int64_t>(view.index) <= offset) return;
-      found.entries.push_back({static_cast<uint64_t>(static_cast<int64_t>(view.index) - offset),
-                               view.term, Slice::of(std::string(view.payload))});
-    }));
-    if (next == before) break;
+  auto next = static_cast<uint64_t>(std::max(
+      static_cast<int64_t>(after) + 1, static_cast<int64_t>(journal.opened().first) - offset));
+  for (;;) {
+    std::vector<Entry> entries;
+    const Status status = read_entries(journal, offset, next, kRecoverBytes, entries);
+    for (Entry& entry : entries) {
+      next = entry.index + 1;
+      KVHOST_TRY(on_entry(std::move(entry)));
+    }
+    if (!status.is_ok() || entries.empty()) return status;
   }
-  KVHOST_TRY(damage);
-  return found;
 }
 
 Status JournalDriver::begin_after(Journal& journal, uint64_t index) {
@@ -233,19 +245,19 @@ void JournalDriver::failed(const Status& status) {
   callbacks_.on_failure(status);
 }
 
-void JournalDriver::read(const LogRead& request, std::function<void(std::vector<Entry>)> done) {
+void JournalDriver::read(const LogRead& request,
+                         std::function<void(std::vector<Entry>, Status)> done) {
   reader_.post([this, request, done = std::move(done), offset = offset_.load()] {
     std::vector<Entry> entries;
-    const Status status = journal_.read(
-        static_cast<uint64_t>(static_cast<int64_t>(request.from) + offset), request.max_bytes,
-        [&](const JournalEntryView& view) {
-          const auto index = static_cast<uint64_t>(static_cast<int64_t>(view.index) - offset);
-          if (index > request.to || !check_payload(view.payload).is_ok()) return;
-          entries.push_back({index, view.term, Slice::of(std::string(view.payload))});
-        });
-    // A range that was cut meanwhile is answered with nothing: the reader asks anew.
-    if (!status.is_ok()) entries.clear();
-    done(std::move(entries));
+    const Status status = read_entries(journal_, offset, request.from, request.max_bytes, entries);
+    std::erase_if(entries, [&](const Entry& entry) { return entry.index > request.to; });
+    if (!entries.empty()) return done(std::move(entries), {});
+    const bool is_transient = status.is_ok() || passes(status) ||
+                              status.code() == StatusCode::COMPACTED ||
+                              status.code() == StatusCode::OUT_OF_MEMORY;
+    // The protocol asks again immediately.
+    if (is_transient) reader_.pause_for(kFullPause);
+    done({}, is_transient ? Status() : status);
   });
 }
 

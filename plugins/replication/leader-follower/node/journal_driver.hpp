@@ -15,6 +15,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -35,13 +36,11 @@ class JournalDriver {
   };
   JournalDriver(Journal& journal, Callbacks callbacks);
 
-  // What the journal holds; on the control thread, before anything is submitted. `state` is empty
-  // for a new journal.
-  struct Found {
-    std::string state;
-    std::vector<Entry> entries;
-  };
-  static Result<Found> recover(Journal& journal);
+  // What the journal holds; on the control thread, before anything is submitted.
+  static Result<std::optional<std::string>> load_state(const Journal& journal);
+  // Passes the entries above the index `after` to `on_entry`, until it fails.
+  static Status scan(const Journal& journal, uint64_t after,
+                     const std::function<Status(Entry)>& on_entry);
   // For a log that goes on after `index`, which a checkpoint has brought: a crash, or a full disk,
   // may have kept the journal from being told.
   static Status begin_after(Journal& journal, uint64_t index);
@@ -49,7 +48,8 @@ class JournalDriver {
   static Status store_state(Journal& journal, const HardState& state);
 
   void submit(JournalOp op);
-  void read(const LogRead& request, std::function<void(std::vector<Entry>)> done);
+  // `done` gets no entries if a retry may help, and an error if it cannot.
+  void read(const LogRead& request, std::function<void(std::vector<Entry>, Status)> done);
   // Waits for everything that was submitted.
   void stop();
 

@@ -1,5 +1,6 @@
 #include "node/link.hpp"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -50,7 +51,9 @@ void Link::open() {
   stream_->shake_hands(is_client_, [self = shared_from_this()](const Status& shaken) {
     if (self->is_closed_) return;
     if (!shaken.is_ok()) return self->close(shaken);
-    self->append_frame(kHelloFrame, self->callbacks_.own_hello().encode());
+    const Hello own = self->callbacks_.own_hello();
+    self->append_frame(kHelloFrame, own.encode());
+    self->append_frame(kPingFrame, own.encode_ping());
     self->write();
     self->read();
   });
@@ -64,34 +67,51 @@ void Link::append_frame(uint8_t type, std::string_view payload) {
 
 void Link::send(const Message& message) {
   if (!is_up_ || is_closed_) return;
-  if (outgoing_.size() > settings_.max_output_bytes) {
+  if (queued_bytes() > settings_.max_output_bytes + 2 * largest_slice_bytes_) {
     return close(Status(StatusCode::OVERLOADED, "the peer is not reading the data sent to it"));
   }
   FrameWriter frame(outgoing_, type_of(message));
-  encode(message, outgoing_);
-  frame.finish();
+  std::vector<Splice> splices;
+  encode(message, outgoing_, &splices);
+  frame.finish(splices);
+  if (!splices.empty()) {
+    const Slice own = Slice::of(std::exchange(outgoing_, std::string()));
+    sliced_bytes_ += own.bytes.size();
+    std::size_t at = 0;
+    for (Splice& splice : splices) {
+      sliced_bytes_ += splice.slice.bytes.size();
+      largest_slice_bytes_ = std::max<uint64_t>(largest_slice_bytes_, splice.slice.bytes.size());
+      slices_.push_back({own.owner, own.bytes.substr(at, splice.at - at)});
+      slices_.push_back(std::move(splice.slice));
+      at = splice.at;
+    }
+    if (at < own.bytes.size()) slices_.push_back({own.owner, own.bytes.substr(at)});
+  }
   write();
 }
 
 void Link::write() {
-  if (is_writing_ || is_closed_ || outgoing_.empty()) return;
+  if (is_writing_ || is_closed_ || queued_bytes() == 0) return;
   is_writing_ = true;
-  has_sent_ = true;
-  writing_.swap(outgoing_);
-  stream_->write(boost::asio::buffer(writing_),
-                 [self = shared_from_this()](error_code failure, std::size_t) {
-                   self->is_writing_ = false;
-                   self->writing_.clear();
-                   if (self->writing_.capacity() > kKeptBytes) self->writing_ = {};
-                   if (self->is_closed_) return;
-                   if (failure) {
-                     return self->close({StatusCode::CONNECTION_FAILED, failure.message()});
-                   }
-                   if (self->closes_after_write_ && self->outgoing_.empty()) {
-                     return self->close(self->farewell_);
-                   }
-                   self->write();
-                 });
+  if (slices_.empty()) writing_.swap(outgoing_);
+  const std::string_view bytes = slices_.empty() ? writing_ : slices_.front().bytes;
+  stream_->write(
+      boost::asio::buffer(bytes.data(), bytes.size()),
+      [self = shared_from_this()](error_code failure, std::size_t) { self->written(failure); });
+}
+
+void Link::written(error_code failure) {
+  is_writing_ = false;
+  if (writing_.empty()) {
+    sliced_bytes_ -= slices_.front().bytes.size();
+    slices_.pop_front();
+  }
+  writing_.clear();
+  if (writing_.capacity() > kKeptBytes) writing_.shrink_to_fit();
+  if (is_closed_) return;
+  if (failure) return close({StatusCode::CONNECTION_FAILED, failure.message()});
+  if (closes_after_write_ && outgoing_.empty()) return close(farewell_);
+  write();
 }
 
 void Link::read() {
@@ -128,15 +148,24 @@ void Link::take(const Frame& frame) {
     }
     const auto hello = Hello::decode(*frame.payload);
     if (!hello) return close(hello.error());
-    return greeted(*hello);
+    has_hello_ = true;
+    hello_ = *hello;
+    if (hello_.version != kProtocolVersion) judge();
+    return;
   }
+  if (frame.type == kPingFrame) {
+    if (const Status whole = hello_.decode_ping(*frame.payload); !whole) return close(whole);
+  }
+  // The frame after the greeting is a ping with the details, or a level 1 node's verdict.
+  if (!is_judged_) judge();
+  if (closes_after_write_) return;
   if (frame.type == kVerdictFrame && !has_admission_) {
     const Status verdict = decode_verdict(*frame.payload);
     if (!verdict.is_ok()) return close(verdict.with_context("refused by the peer"));
     has_admission_ = true;
     return maybe_up();
   }
-  if (frame.type == kPingFrame) return;
+  if (frame.type == kPingFrame) return take_report();
   if (!is_up_) {
     return close({StatusCode::PROTOCOL_ERROR, "received a message of type " +
                                                   std::to_string(frame.type) +
@@ -147,10 +176,14 @@ void Link::take(const Frame& frame) {
   callbacks_.on_message(*this, std::move(*message));
 }
 
-void Link::greeted(const Hello& hello) {
-  has_hello_ = true;
-  hello_ = hello;
-  const Status verdict = callbacks_.on_hello(*this, hello);
+void Link::take_report() {
+  if (!is_up_) return;
+  if (const Status accepted = callbacks_.on_report(hello_); !accepted) close(accepted);
+}
+
+void Link::judge() {
+  is_judged_ = true;
+  const Status verdict = callbacks_.on_hello(*this, hello_);
   append_frame(kVerdictFrame, encode_verdict(verdict));
   if (verdict.is_ok()) {
     is_admitted_ = true;
@@ -179,11 +212,13 @@ void Link::watch() {
       return self->close(
           {StatusCode::CONNECTION_FAILED, "timed out waiting for data from the peer"});
     }
-    if (self->is_up_ && !self->has_sent_) {
-      self->append_frame(kPingFrame, {});
+    if (self->is_up_) {
+      self->append_frame(kPingFrame, self->callbacks_.own_hello().encode_ping());
       self->write();
     }
-    self->has_sent_ = false;
+    // A level 1 node sends no reports, and the cluster's level may have risen.
+    if (!self->hello_.peer.details) self->take_report();
+    if (self->is_closed_) return;
     self->watch();
   });
 }

@@ -7,6 +7,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -22,7 +23,7 @@ namespace kvhost::leader_follower {
 
 struct LinkSettings {
   uint64_t max_frame_bytes = 0;
-  // More than this waiting for a peer that does not read: the link is given up.
+  // The link is closed when more than this, plus two batches, waits for a peer that does not read.
   uint64_t max_output_bytes = uint64_t{128} << 20;
   Nanos ping = 500 * kMillisecond;
   Nanos silence = 3 * kSecond;  // a link that hears nothing for so long is given up
@@ -35,6 +36,8 @@ class Link : public std::enable_shared_from_this<Link> {
     // The peer has said who it is: shall it be admitted?
     std::function<Status(Link&, const Hello&)> on_hello;
     std::function<void(Link&)> on_up;
+    // Called regularly while the link is up; a failure closes the link.
+    std::function<Status(const Hello&)> on_report;
     std::function<void(Link&, Message)> on_message;
     std::function<void(Link&, const Status&)> on_closed;
   };
@@ -45,6 +48,8 @@ class Link : public std::enable_shared_from_this<Link> {
   void send(const Message& message);
   void close(Status why);
   bool is_up() const { return is_up_; }
+  bool is_client() const { return is_client_; }
+  uint64_t queued_bytes() const { return sliced_bytes_ + writing_.size() + outgoing_.size(); }
   bool is_closed() const { return is_closed_; }
   const Hello& hello() const { return hello_; }
   NodeKey key() const { return hello_.peer.key(); }
@@ -55,7 +60,9 @@ class Link : public std::enable_shared_from_this<Link> {
   void read();
   void write();
   void take(const Frame& frame);
-  void greeted(const Hello& hello);
+  void judge();
+  void written(boost::system::error_code failure);
+  void take_report();
   void maybe_up();
   void watch();
   void append_frame(uint8_t type, std::string_view payload);
@@ -68,10 +75,15 @@ class Link : public std::enable_shared_from_this<Link> {
   boost::asio::steady_timer timer_;
   FrameReader reader_;
   std::vector<char> room_;
+  // Large batches are shared with the log instead of being copied. They precede `outgoing_`.
+  std::deque<Slice> slices_;
+  uint64_t sliced_bytes_ = 0;
+  uint64_t largest_slice_bytes_ = 0;
   std::string outgoing_;
   std::string writing_;
   Hello hello_;
   bool has_hello_ = false;
+  bool is_judged_ = false;
   bool is_admitted_ = false;    // by us
   bool has_admission_ = false;  // of the peer
   bool is_up_ = false;
@@ -80,7 +92,6 @@ class Link : public std::enable_shared_from_this<Link> {
   bool closes_after_write_ = false;
   Status farewell_;
   std::chrono::steady_clock::time_point heard_;
-  bool has_sent_ = false;  // since the last look
 };
 
 }  // namespace kvhost::leader_follower

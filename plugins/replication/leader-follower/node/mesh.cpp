@@ -59,14 +59,14 @@ void Mesh::accept() {
 void Mesh::set_targets(const std::vector<Member>& targets) {
   std::set<std::string> wanted;
   for (const Member& member : targets) {
-    if (member.id <= settings_.node_id) continue;
+    if (member.id == settings_.node_id) continue;
     wanted.insert(member.id);
     Dialer& dialer = dialers_[member.id];
     dialer.member = member;
     if (dialer.timer) continue;
     dialer.timer = std::make_unique<asio::steady_timer>(loop_);
     dialer.resolver = std::make_unique<tcp::resolver>(loop_);
-    dial(member.id);
+    member.id > settings_.node_id ? dial(member.id) : dial_later(member.id);
   }
   for (auto at = dialers_.begin(); at != dialers_.end();) {
     if (wanted.contains(at->first)) {
@@ -82,7 +82,7 @@ void Mesh::dial_later(const std::string& id) {
   const auto at = dialers_.find(id);
   if (at == dialers_.end() || is_closed_) return;
   Dialer& dialer = at->second;
-  dialer.timer->expires_after(dialer.pause);
+  dialer.timer->expires_after(id > settings_.node_id ? dialer.pause : kLongestPause);
   dialer.pause = std::min(dialer.pause * 2, kLongestPause);
   dialer.timer->async_wait([this, id](error_code stopped) {
     if (!stopped && !is_closed_) dial(id);
@@ -96,17 +96,23 @@ void Mesh::dial(const std::string& id) {
   const std::string text = dialer.member.address;
   const auto address = Address::parse(text);
   if (!address) {
-    say_once(id, address.error().message());
+    say_once(id, "cannot reach " + id, address.error().message());
     return dial_later(id);
   }
   dialer.is_dialing = true;
-  const auto fail = [this, id, text](const std::string& words) {
+  const auto attempted = static_cast<Nanos>(std::chrono::steady_clock::now().time_since_epoch() /
+                                            std::chrono::nanoseconds(1));
+  const auto fail = [this, id, text, attempted](const std::string& words) {
     if (is_closed_) return;
     if (const auto mine = dialers_.find(id); mine != dialers_.end())
       mine->second.is_dialing = false;
-    say_once(id, "cannot reach " + id + " at " + text + ": " + words);
+    say_once(id, "cannot reach " + id + " at " + text, words);
+    callbacks_.on_unreachable(node_key(id), attempted);
     dial_later(id);
   };
+  if (id < settings_.node_id && (address->host == "0.0.0.0" || address->host == "::")) {
+    return fail("the address names no host");
+  }
   dialer.resolver->async_resolve(
       address->host.empty() ? "127.0.0.1" : address->host, std::to_string(address->port),
       [this, id, text, fail](error_code failure, const tcp::resolver::results_type& found) {
@@ -141,6 +147,7 @@ void Mesh::adopt(tcp::socket socket, bool is_client, const std::string& address,
   socket.set_option(tcp::no_delay(true), ignored);
   Link::Callbacks callbacks;
   callbacks.own_hello = callbacks_.own_hello;
+  callbacks.on_report = callbacks_.on_report;
   callbacks.on_hello = [this, expected_id](Link& link, const Hello& hello) {
     return judge(link, hello, expected_id);
   };
@@ -149,6 +156,11 @@ void Mesh::adopt(tcp::socket socket, bool is_client, const std::string& address,
     const auto older = links_.find(key);
     if (older != links_.end()) {
       const auto replaced = older->second;
+      // When both sides dial concurrently, both keep the connection that the smaller id opened.
+      const bool is_smaller = settings_.node_id < link.hello().peer.id;
+      if (replaced->is_client() == is_smaller && link.is_client() != is_smaller) {
+        return link.close({StatusCode::CANCELLED, "the nodes are already connected"});
+      }
       replaced->close({StatusCode::CONNECTION_FAILED, "the peer opened a new connection"});
     }
     links_[key] = link.shared_from_this();
@@ -173,14 +185,16 @@ void Mesh::adopt(tcp::socket socket, bool is_client, const std::string& address,
 }
 
 Status Mesh::judge(Link& link, const Hello& hello, const std::string& expected_id) {
+  const Status identity = link.stream().check_identity(hello.peer.id);
+  if (identity.is_ok() && !hello.peer.id.empty()) callbacks_.on_greeting(hello);
   KVHOST_TRY(hello.check(callbacks_.own_hello()));
   if (!expected_id.empty() && hello.peer.id != expected_id) {
-    if (hello.peer.id == settings_.node_id) return callbacks_.admit(hello.peer);
+    if (hello.peer.id == settings_.node_id) return callbacks_.admit(hello);
     return {StatusCode::CONFLICT, "at " + link.address() + " expected node \"" + expected_id +
                                       "\", found \"" + hello.peer.id + "\""};
   }
-  KVHOST_TRY(link.stream().check_identity(hello.peer.id));
-  return callbacks_.admit(hello.peer);
+  KVHOST_TRY(identity);
+  return callbacks_.admit(hello);
 }
 
 void Mesh::closed(Link& link, const Status& why, const std::string& expected_id) {
@@ -204,6 +218,7 @@ void Mesh::closed(Link& link, const Status& why, const std::string& expected_id)
     if (dialers_.contains(id)) dial_later(id);
     return;
   }
+  if (why.code() == StatusCode::CANCELLED) return;
   // The port of whoever connects is another one each time, and would make the words new.
   const bool is_accepted = expected_id.empty();
   const bool is_stranger = link.hello().peer.id.empty() && is_accepted;
@@ -211,20 +226,26 @@ void Mesh::closed(Link& link, const Status& why, const std::string& expected_id)
       is_accepted ? link.address().substr(0, link.address().rfind(':')) : link.address();
   say_once(is_stranger ? "strangers" : id,
            (is_stranger ? "a connection to the replication port" : "connection to " + id) + " at " +
-               place + ": " + why.message());
+               place,
+           why.message());
   if (dialers_.contains(id)) dial_later(id);
 }
 
-void Mesh::say_once(const std::string& about, const std::string& words) {
-  std::string& last = said_[about];
-  if (last == words) return;
-  last = words;
-  log_.warning(words);
+void Mesh::say_once(const std::string& about, const std::string& where, const std::string& cause) {
+  Problem& last = said_[about];
+  if (last.cause == cause) return;
+  last = {where, cause};
+  log_.warning(problem_of(about));
 }
 
 std::string Mesh::problem_of(const std::string& id) const {
   const auto at = said_.find(id);
-  return at == said_.end() ? "" : at->second;
+  return at == said_.end() ? "" : at->second.where + ": " + at->second.cause;
+}
+
+uint64_t Mesh::queued_bytes(NodeKey peer) const {
+  const auto at = links_.find(peer);
+  return at == links_.end() ? 0 : at->second->queued_bytes();
 }
 
 void Mesh::send(NodeKey to, const Message& message) {

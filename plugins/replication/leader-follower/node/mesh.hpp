@@ -1,5 +1,6 @@
-// The links to all peers: listens, dials (of two nodes the one with the lesser id), tries again
-// with growing pauses, and refuses whom the protocol will not have.
+// The links to all peers: listens, dials, retries with growing pauses, and refuses the peers that
+// the protocol does not admit. Of two nodes, the one with the smaller id dials. The other one dials
+// too, once a second while there is no link, because the first may not know it.
 //
 // Threads:   one, the loop's; listen() on the control thread before the loop runs.
 // Lifetime:  close() before the loop ends.
@@ -31,7 +32,11 @@ class Mesh {
  public:
   struct Callbacks {
     std::function<Hello()> own_hello;
-    std::function<Status(const PeerHello&)> admit;
+    // Gets every authenticated greeting, including those that are then refused.
+    std::function<void(const Hello&)> on_greeting;
+    std::function<Status(const Hello&)> admit;
+    std::function<Status(const Hello&)> on_report;
+    std::function<void(NodeKey, Nanos attempted)> on_unreachable;
     std::function<void(const PeerHello&)> on_up;
     std::function<void(NodeKey)> on_down;
     std::function<void(NodeKey, Message)> on_message;
@@ -43,6 +48,7 @@ class Mesh {
   // Whom to dial, this node not among them.
   void set_targets(const std::vector<Member>& targets);
   void send(NodeKey to, const Message& message);
+  uint64_t queued_bytes(NodeKey peer) const;
   void drop(NodeKey peer, const Status& why);
   // Closes all links; they are made anew.
   void drop_all(const Status& why);
@@ -66,7 +72,7 @@ class Mesh {
              const std::string& expected_id);
   Status judge(Link& link, const Hello& hello, const std::string& expected_id);
   void closed(Link& link, const Status& why, const std::string& expected_id);
-  void say_once(const std::string& about, const std::string& words);
+  void say_once(const std::string& about, const std::string& where, const std::string& cause);
 
   boost::asio::io_context& loop_;
   const MeshSettings settings_;
@@ -78,7 +84,11 @@ class Mesh {
   std::map<std::string, Dialer> dialers_;
   std::map<NodeKey, std::shared_ptr<Link>> links_;  // up
   std::set<std::shared_ptr<Link>> all_;
-  std::map<std::string, std::string> said_;
+  struct Problem {
+    std::string where;
+    std::string cause;
+  };
+  std::map<std::string, Problem> said_;
   bool is_closed_ = false;
 };
 

@@ -11,6 +11,23 @@ Nanos nanoseconds(const Config& config, std::string_view path) {
   return static_cast<Nanos>(config.duration(path).count());
 }
 
+// A value that was left at its default yields to the other one.
+Status read_retention(const Config& config, LeaderFollowerOptions& options) {
+  constexpr uint64_t kDefaultBytes = uint64_t{64} << 20;
+  constexpr uint64_t kDefaultMaxBytes = uint64_t{1} << 30;
+  options.retain_log = config.bytes("retain_log");
+  options.retain_log_max = config.bytes("retain_log_max");
+  if (options.retain_log <= options.retain_log_max) return {};
+  if (config.line("retain_log") == 0 && options.retain_log == kDefaultBytes) {
+    options.retain_log = options.retain_log_max;
+  } else if (config.line("retain_log_max") == 0 && options.retain_log_max == kDefaultMaxBytes) {
+    options.retain_log_max = options.retain_log;
+  } else {
+    return config.fail("retain_log", "must not be larger than retain_log_max");
+  }
+  return {};
+}
+
 Result<Members> members_of(const Config& config, const std::string& node_id,
                            const std::string& listen) {
   Members members;
@@ -20,6 +37,12 @@ Result<Members> members_of(const Config& config, const std::string& node_id,
     Member member{config.string(peer + ".id"), config.string(peer + ".address")};
     const auto address = Address::parse(member.address);
     if (!address) return config.fail(peer + ".address", address.error().message());
+    if (address->port == 0) return config.fail(peer + ".address", "a peer's port cannot be 0");
+    for (const Member& other : members.nodes) {
+      if (other.address != member.address) continue;
+      return config.fail(peer + ".address",
+                         member.address + " is also the address of \"" + other.id + "\"");
+    }
     if (member.id.empty()) member.id = address->host;
     if (member.id == node_id) {
       return config.fail(
@@ -72,8 +95,11 @@ Result<LeaderFollowerOptions> LeaderFollowerOptions::from(const Config& config,
   options.heartbeat = nanoseconds(config, "heartbeat");
   options.peer_timeout = nanoseconds(config, "peer_timeout");
   options.resume_delay = nanoseconds(config, "resume_delay");
-  options.retain_log = config.bytes("retain_log");
-  options.retain_log_max = config.bytes("retain_log_max");
+  if (options.heartbeat >= options.peer_timeout) {
+    return config.fail("heartbeat",
+                       "must be shorter than peer_timeout, or an idle leader appears unreachable");
+  }
+  KVHOST_TRY(read_retention(config, options));
   options.checkpoint_rate = config.bytes("checkpoint_rate");
   options.tls = {config.string("tls_ca"), config.string("tls_cert"), config.string("tls_key")};
   const bool any =
@@ -82,6 +108,7 @@ Result<LeaderFollowerOptions> LeaderFollowerOptions::from(const Config& config,
       (options.tls.ca.empty() || options.tls.certificate.empty() || options.tls.key.empty())) {
     return config.fail("tls_ca", "TLS requires all three of tls_ca, tls_cert and tls_key");
   }
+  if (any) KVHOST_TRY(tls_context(options.tls).status());
   return options;
 }
 

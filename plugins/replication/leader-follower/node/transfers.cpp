@@ -15,6 +15,7 @@ namespace json = boost::json;
 constexpr Nanos kGiveUpAfter = 30 * kSecond;
 constexpr uint32_t kLargestPiece = 1 << 20;
 constexpr std::size_t kMostAsks = 64;
+constexpr std::size_t kMostWrites = 16;
 
 Result<std::vector<WantedFile>> parse_wanted(const std::string& text) {
   boost::system::error_code failure;
@@ -81,7 +82,10 @@ void Transfers::opened(NodeKey peer, uint64_t transfer,
   if (!checkpoint) {
     log_.warning("cannot create a checkpoint for " + node_.replica.name_of(peer) + ": " +
                  checkpoint.error().message());
-    if (is_wanted) end_sending(peer);
+    if (is_wanted) end_sending(peer, checkpoint.error());
+    if (checkpoint.error().code() == StatusCode::CORRUPTION) {
+      node_.replica.state_corrupt(checkpoint.error(), node_.actions());
+    }
     return;
   }
   if (!is_wanted) {
@@ -94,7 +98,7 @@ void Transfers::opened(NodeKey peer, uint64_t transfer,
 
 void Transfers::offer_again(NodeKey peer, Sending& sending) {
   auto offer = node_.replica.offer_at(sending.checkpoint->position.index);
-  if (!offer) return end_sending(peer);
+  if (!offer) return end_sending(peer, {StatusCode::CANCELLED, "the checkpoint is obsolete"});
   offer->transfer = sending.transfer;
   offer->manifest = sending.checkpoint->manifest;
   sending.asks.clear();
@@ -138,7 +142,7 @@ void Transfers::serve_asks(NodeKey peer, Sending& sending) {
         if (failure.is_ok()) return node_.send(peer, std::move(*chunk));
         log_.warning("cannot send a checkpoint to " + node_.replica.name_of(peer) + ": " +
                      failure.message());
-        end_sending(peer);
+        end_sending(peer, failure);
       });
     });
   }
@@ -153,10 +157,10 @@ void Transfers::ended(NodeKey peer, const CheckpointEnd& end) {
     log_.warning("cannot send a checkpoint to " + node_.replica.name_of(peer) + ": " +
                  end.status.message());
   }
-  end_sending(peer);
+  end_sending(peer, end.status);
 }
 
-void Transfers::end_sending(NodeKey peer) {
+void Transfers::end_sending(NodeKey peer, const Status& outcome) {
   const auto at = sending_.find(peer);
   if (at == sending_.end()) return;
   if (at->second.checkpoint) {
@@ -164,7 +168,7 @@ void Transfers::end_sending(NodeKey peer) {
         [this, handle = at->second.checkpoint->handle] { machine_.checkpoint_close(handle); });
   }
   sending_.erase(at);
-  node_.replica.checkpoint_ended(peer, node_.now());
+  node_.replica.checkpoint_ended(peer, outcome, node_.now());
 }
 
 // As long as it is linked, who was offered a checkpoint says when it has it or gives it up, however
@@ -187,13 +191,17 @@ void Transfers::offered(NodeKey from, CheckpointOffer offer) {
     return;
   }
   // A leader that has gone, or was deposed, stands in nobody's way.
-  const bool is_newer = receiving_ && offer.epoch > receiving_->offer.epoch;
+  const bool is_newer = receiving_ && (offer.epoch > receiving_->offer.epoch || is_silent());
   if (receiving_ && (receiving_->from == from || is_newer) && !receiving_->is_committing) {
     if (receiving_->install == 0) {
       receiving_->successor.emplace(from, std::move(offer));
       return;
     }
-    give_up(Status(StatusCode::CANCELLED, "another checkpoint was offered"), false);
+    supersede();
+  }
+  if (node_.now() < backoffs_[from].until) {
+    const Status why(StatusCode::CORRUPTION, "the previous checkpoint from this node was corrupt");
+    return node_.send(from, CheckpointEnd{offer.transfer, why});
   }
   if (receiving_ || !node_.replica.accepts_checkpoint(offer)) {
     return node_.send(
@@ -214,10 +222,10 @@ void Transfers::offered(NodeKey from, CheckpointOffer offer) {
 void Transfers::begun(const Result<uint64_t>& install) {
   if (install) receiving_->install = *install;
   if (auto next = std::move(receiving_->successor)) {
-    give_up(Status(StatusCode::CANCELLED, "another checkpoint was offered"), false);
+    supersede();
     return offered(next->first, std::move(next->second));
   }
-  if (!install) return give_up(install.error(), true);
+  if (!install) return give_up(install.error());
   ask_what_is_wanted();
 }
 
@@ -229,7 +237,7 @@ void Transfers::ask_what_is_wanted() {
         return;
       auto files =
           *wanted ? parse_wanted(**wanted) : Result<std::vector<WantedFile>>(wanted->error());
-      if (!files) return give_up(files.error(), true);
+      if (!files) return give_up(files.error());
       receiving_->pieces.emplace(transfer, std::move(*files));
       ask_more();
       maybe_commit();
@@ -239,6 +247,7 @@ void Transfers::ask_what_is_wanted() {
 
 void Transfers::ask_more() {
   if (!receiving_ || !receiving_->pieces || receiving_->is_committing) return;
+  if (receiving_->writes_under_way >= kMostWrites) return;
   for (auto& ask : receiving_->pieces->asks(node_.now())) {
     node_.send(receiving_->from, std::move(ask));
   }
@@ -254,7 +263,8 @@ void Transfers::chunk(NodeKey from, CheckpointChunk chunk) {
       on_loop([this, transfer, status] {
         if (!receiving_ || receiving_->offer.transfer != transfer) return;
         --receiving_->writes_under_way;
-        if (!status.is_ok()) return give_up(status, true);
+        if (!status.is_ok()) return give_up(status);
+        ask_more();
         maybe_commit();
       });
     });
@@ -268,7 +278,7 @@ void Transfers::maybe_commit() {
     return;
   }
   if (!node_.replica.accepts_checkpoint(receiving_->offer)) {
-    return give_up(Status(StatusCode::CONFLICT, "the checkpoint is no longer needed"), true);
+    return give_up(Status(StatusCode::CONFLICT, "the checkpoint is no longer needed"));
   }
   receiving_->is_committing = true;
   const uint64_t sequence = node_.replica.begin_install(receiving_->offer, node_.actions());
@@ -276,6 +286,7 @@ void Transfers::maybe_commit() {
     // Behind everything that was handed out to be applied.
     node_.applies.run([this, install] {
       const Status status = machine_.install_commit(install);
+      if (status.is_ok()) node_.applies.resume();
       on_loop([this, status] { committed(status); });
     });
   });
@@ -292,19 +303,40 @@ void Transfers::committed(const Status& status) {
   }
   if (!status.is_ok()) {
     log_.error("cannot install a checkpoint: " + status.message());
+    note_failure(done.from, status);
     thread_.post([this, install = done.install] { machine_.install_abort(install); });
     return node_.replica.abandon_install(node_.actions());
   }
   ++received_;
+  backoffs_.clear();
   node_.replica.finish_install(node_.now(), node_.actions());
 }
 
-void Transfers::give_up(const Status& why, bool tells_peer) {
+void Transfers::note_failure(NodeKey sender, const Status& why) {
+  if (why.code() != StatusCode::CORRUPTION) return;
+  Backoff& backoff = backoffs_[sender];
+  backoff.pause = std::clamp(2 * backoff.pause, kSecond, kGiveUpAfter);
+  backoff.until = node_.now() + backoff.pause;
+}
+
+bool Transfers::is_silent() const {
+  return receiving_ && receiving_->pieces && !receiving_->is_committing &&
+         node_.now() - receiving_->pieces->last_progress() > kGiveUpAfter;
+}
+
+void Transfers::supersede() {
+  const uint64_t install = receiving_->install;
+  receiving_.reset();
+  if (install != 0) thread_.post([this, install] { machine_.install_abort(install); });
+}
+
+void Transfers::give_up(const Status& why) {
   const Receiving lost = std::move(*receiving_);
   receiving_.reset();
   log_.warning("stopped receiving the checkpoint from " + node_.replica.name_of(lost.from) + ": " +
                why.message());
-  if (tells_peer) node_.send(lost.from, CheckpointEnd{lost.offer.transfer, why});
+  note_failure(lost.from, why);
+  node_.send(lost.from, CheckpointEnd{lost.offer.transfer, why});
   if (lost.install != 0) {
     thread_.post([this, install = lost.install] { machine_.install_abort(install); });
   }
@@ -324,11 +356,16 @@ void Transfers::tick() {
     if (is_awaited(peer)) sending.last_sign = now;
     if (now - sending.last_sign > kGiveUpAfter) stale.push_back(peer);
   }
-  for (const NodeKey peer : stale) end_sending(peer);
+  for (const NodeKey peer : stale) {
+    end_sending(peer, {StatusCode::DEADLINE_EXCEEDED, "the receiver is gone"});
+  }
   ask_more();
-  const bool is_stuck = receiving_ && receiving_->pieces && !receiving_->is_committing &&
-                        now - receiving_->pieces->last_progress() > kGiveUpAfter;
-  if (is_stuck) give_up(Status(StatusCode::DEADLINE_EXCEEDED, "no data arrived for 30 s"), true);
+  // The files of an interrupted transfer are kept for as long as the node needs a checkpoint.
+  const Replica& replica = node_.replica;
+  if (is_silent() && !replica.is_fresh() && !replica.is_corrupt() &&
+      replica.commit_index() >= receiving_->offer.position.index) {
+    give_up(Status(StatusCode::CONFLICT, "the checkpoint is no longer needed"));
+  }
 }
 
 void Transfers::stop() {

@@ -73,14 +73,18 @@ class Transfers {
   void opened(NodeKey peer, uint64_t transfer, Result<StateMachine::Checkpoint> checkpoint);
   void offer_again(NodeKey peer, Sending& sending);
   void serve_asks(NodeKey peer, Sending& sending);
-  void end_sending(NodeKey peer);
+  void end_sending(NodeKey peer, const Status& outcome);
+  bool is_silent() const;
+  void note_failure(NodeKey sender, const Status& why);
   bool is_awaited(NodeKey peer) const;
   void begun(const Result<uint64_t>& install);
   void ask_what_is_wanted();
   void ask_more();
   void maybe_commit();
   void committed(const Status& status);
-  void give_up(const Status& why, bool tells_peer);
+  void give_up(const Status& why);
+  // Ends the install, and keeps its complete files for the checkpoint that follows.
+  void supersede();
   void on_loop(std::function<void()> then);
 
   Node node_;
@@ -90,6 +94,12 @@ class Transfers {
   uint64_t next_transfer_;
   std::map<NodeKey, Sending> sending_;
   std::optional<Receiving> receiving_;
+  // Offers from the sender of a corrupt checkpoint are refused for a growing time.
+  struct Backoff {
+    Nanos pause = 0;
+    Nanos until = 0;
+  };
+  std::map<NodeKey, Backoff> backoffs_;
   double tokens_ = 0;
   Nanos refilled_ = 0;
   uint64_t sent_ = 0;

@@ -78,6 +78,8 @@ struct Actions {
   std::optional<uint64_t> disown_from;
   // Peers that need a checkpoint.
   std::vector<NodeKey> checkpoints;
+  // Not 0: advance the state's versions, then pass this index to Replica::versions_advanced().
+  uint64_t advance_versions_at = 0;
   bool role_changed = false;
   bool members_changed = false;
   // The incarnation is another one: links must greet each other anew.
@@ -85,12 +87,7 @@ struct Actions {
   // The node cannot go on.
   Status failure;
   std::vector<std::string> log;
-
-  bool empty() const {
-    return journal.empty() && sends.empty() && reads.empty() && applies.empty() &&
-           accepted.empty() && answers.empty() && !disown_from && checkpoints.empty() &&
-           !role_changed && !members_changed && !greet_anew && failure.is_ok() && log.empty();
-  }
+  std::vector<std::string> warnings;
 };
 
 }  // namespace kvhost::leader_follower

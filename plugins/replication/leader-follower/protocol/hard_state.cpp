@@ -8,7 +8,8 @@
 namespace kvhost::leader_follower {
 namespace {
 
-constexpr uint8_t kVersion = 1;
+constexpr uint8_t kFirstVersion = 1;
+constexpr uint8_t kVersion = 2;
 
 void write(ByteWriter& writer, const Epoch& epoch) {
   writer.u64(epoch.counter);
@@ -45,7 +46,8 @@ Result<LogBase> read_base(ByteReader& reader) {
 std::string HardState::encode() const {
   std::string bytes;
   ByteWriter writer(bytes);
-  writer.u8(kVersion);
+  const bool is_extended = removed_at.index != 0 || forced_at != 0 || stalled_at != 0;
+  writer.u8(is_extended ? kVersion : kFirstVersion);
   writer.u64(identity);
   writer.u64(incarnation);
   write(writer, promised);
@@ -62,6 +64,12 @@ std::string HardState::encode() const {
     writer.u64(key);
     writer.u64(peer_identity);
   }
+  if (is_extended) {
+    write(writer, removed_at.epoch);
+    writer.u64(removed_at.index);
+    writer.u64(forced_at);
+    writer.u64(stalled_at);
+  }
   return bytes;
 }
 
@@ -69,8 +77,8 @@ Result<HardState> HardState::decode(std::string_view bytes) {
   ByteReader reader(bytes);
   HardState state;
   const uint8_t version = reader.u8("version");
-  if (reader.ok() && version != kVersion) {
-    return Status(StatusCode::FORMAT_UNSUPPORTED, "journal state: expected version " +
+  if (reader.ok() && version != kFirstVersion && version != kVersion) {
+    return Status(StatusCode::FORMAT_UNSUPPORTED, "journal state: expected version 1 or " +
                                                       std::to_string(kVersion) + ", found " +
                                                       std::to_string(version));
   }
@@ -90,6 +98,12 @@ Result<HardState> HardState::decode(std::string_view bytes) {
   for (uint32_t i = 0; i < count; ++i) {
     const NodeKey key = reader.u64("known node");
     state.known[key] = reader.u64("known identity");
+  }
+  if (version == kVersion) {
+    state.removed_at.epoch = read_epoch(reader);
+    state.removed_at.index = reader.u64("removed at");
+    state.forced_at = reader.u64("forced at");
+    state.stalled_at = reader.u64("stalled at");
   }
   if (const Status whole = reader.finish("journal state"); !whole) {
     return Status(StatusCode::CORRUPTION, whole.message());

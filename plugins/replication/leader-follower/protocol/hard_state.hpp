@@ -43,6 +43,14 @@ struct HardState {
   // Identities of the other nodes; 0: it may have been replaced since.
   std::map<NodeKey, uint64_t> known;
 
+  // The remaining fields need format version 2, which is written only while one of them is set.
+  // A peer has reported that this node was not a member at this committed position.
+  LogPosition removed_at;
+  // A forced promotion has adopted the log up to this index and has not advanced the versions yet.
+  uint64_t forced_at = 0;
+  // The entry that a sole member could not apply. No write from this index on was acknowledged.
+  uint64_t stalled_at = 0;
+
   std::string encode() const;
   static Result<HardState> decode(std::string_view bytes);
 };

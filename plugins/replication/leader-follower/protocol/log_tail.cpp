@@ -9,6 +9,9 @@ namespace {
 // How finely the bytes of the log are counted.
 constexpr uint64_t kMarkBytes = 64 << 10;
 
+// A small entry costs more in bookkeeping than in payload.
+uint64_t footprint(const Entry& entry) { return entry.payload.bytes.size() + 2 * sizeof(Entry); }
+
 }  // namespace
 
 void LogTail::reset(LogPosition base) {
@@ -29,14 +32,14 @@ void LogTail::append(Entry entry) {
   marks_.back().index = entry.index;
   marks_.back().bytes += bytes;
   total_bytes_ += bytes;
-  memory_bytes_ += bytes;
+  memory_bytes_ += footprint(entry);
   last_index_ = entry.index;
   entries_.push_back(std::move(entry));
 }
 
 void LogTail::truncate_after(uint64_t index) {
   while (!entries_.empty() && entries_.back().index > index) {
-    memory_bytes_ -= entries_.back().payload.bytes.size();
+    memory_bytes_ -= footprint(entries_.back());
     entries_.pop_back();
   }
   last_index_ = std::min(last_index_, index);
@@ -53,7 +56,7 @@ void LogTail::cut(uint64_t index) {
   if (!epoch || index <= base_.index) return;
   base_ = {*epoch, index};
   while (!entries_.empty() && entries_.front().index <= index) {
-    memory_bytes_ -= entries_.front().payload.bytes.size();
+    memory_bytes_ -= footprint(entries_.front());
     entries_.pop_front();
   }
   while (runs_.size() > 1 && runs_[1].first <= index + 1) runs_.pop_front();
@@ -65,10 +68,14 @@ void LogTail::cut(uint64_t index) {
 }
 
 void LogTail::forget_below(uint64_t index, uint64_t bytes) {
-  while (!entries_.empty() && memory_bytes_ > bytes && entries_.front().index < index) {
-    memory_bytes_ -= entries_.front().payload.bytes.size();
+  while (!entries_.empty() && memory_bytes_ > bytes && entries_.front().index <= index) {
+    memory_bytes_ -= footprint(entries_.front());
     entries_.pop_front();
   }
+}
+
+bool LogTail::exceeds(uint64_t bytes) const {
+  return !entries_.empty() && memory_bytes_ - footprint(entries_.front()) > bytes;
 }
 
 LogPosition LogTail::last() const {

@@ -34,6 +34,10 @@ class LogTail {
   uint64_t last_index() const { return last_index_; }
   // Nothing for an index below the base or above the last.
   std::optional<Epoch> epoch_at(uint64_t index) const;
+  // Whether the log contains a committed position, or begins after it.
+  bool covers(const LogPosition& position) const {
+    return position.index < base_.index || epoch_at(position.index) == position.epoch;
+  }
   // The first index of the epoch at `index`, which must be in the log.
   uint64_t first_of_epoch_at(uint64_t index) const;
 
@@ -41,6 +45,8 @@ class LogTail {
   uint64_t memory_first() const { return last_index_ + 1 - entries_.size(); }
   const Entry& at(uint64_t index) const { return entries_[index - memory_first()]; }
   uint64_t memory_bytes() const { return memory_bytes_; }
+  // Whether the entries in memory take more than `bytes`. The oldest one may have any size.
+  bool exceeds(uint64_t bytes) const;
   // Bytes of the payloads above the base, in memory or not.
   uint64_t total_bytes() const { return total_bytes_; }
   // The highest index such that at least `bytes` lie above it; the base's when there are fewer.

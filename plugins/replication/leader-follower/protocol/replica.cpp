@@ -29,24 +29,29 @@ Replica::Replica(ReplicaSettings settings, Recovered recovered)
   if (is_fresh()) state_.base.members = settings_.members;
   log_.reset(state_.base.position);
   last_stamp_ms_ = state_.base.now_ms;
-  for (auto& entry : recovered.entries) {
-    last_stamp_ms_ = std::max(last_stamp_ms_, entry.now_ms());
-    if (entry.kind() == EntryKind::kBatch) last_batch_ = entry.index;
-    log_.append(std::move(entry));
-  }
-  rebuild_configs();
+  reset_configs();
   handed_out_ = applied_ = recovered.applied;
   commit_ = std::max(applied_, state_.base.position.index);
   durable_ = log_.last_index();
-  accepted_ = std::max(log_.last().epoch, state_.reign);
-  epoch_ = accepted_;
+  accepted_ = epoch_ = std::max(log_.last().epoch, state_.reign);
+  is_advancing_ = state_.forced_at != 0;
+  for (auto& entry : recovered.entries) restore(std::move(entry));
+}
+
+void Replica::restore(Entry entry) {
+  last_stamp_ms_ = std::max(last_stamp_ms_, entry.now_ms());
+  if (entry.kind() == EntryKind::kBatch) last_batch_ = entry.index;
+  accepted_ = epoch_ = std::max(accepted_, entry.epoch());
+  durable_ = entry.index;
+  note_config(entry);
+  log_.append(std::move(entry));
+  log_.forget_below(durable_, settings_.memory_bytes);
 }
 
 // ---- inputs
 
 void Replica::start(Nanos now, Actions& out) {
   leaderless_since_ = now;
-  if (!is_fresh()) apply_beginning(out);
   maybe_form(now, out);
   settle(now, out);
 }
@@ -56,6 +61,7 @@ void Replica::tick(Nanos now, Actions& out) {
   if (role_ == Role::kLeader) lead_tick(now);
   candidacy_tick(now, out);
   change_tick(now, out);
+  hand_over(now, out);
   transfer_tick(now, out);
   requests_tick(now, out);
   maybe_form(now, out);
@@ -64,7 +70,9 @@ void Replica::tick(Nanos now, Actions& out) {
     leaderless_since_ = now;
     out.role_changed = true;
   }
-  if (now / kCutInterval != (now - std::min(now, settings_.heartbeat)) / kCutInterval) cut_log(out);
+  if (now / kCutInterval != (now - std::min(now, settings_.heartbeat)) / kCutInterval) {
+    cut_log(now, out);
+  }
 }
 
 void Replica::settle(Nanos now, Actions& out) {
@@ -72,6 +80,7 @@ void Replica::settle(Nanos now, Actions& out) {
   begin_held(now, out);
   flush_appends(out);
   if (role_ == Role::kLeader) advance_commit(now, out);
+  finish_force(out);
   emit_applies(out);
   if (role_ == Role::kLeader) {
     for (auto& [key, peer] : peers_) feed(key, peer, now, out);
@@ -81,6 +90,10 @@ void Replica::settle(Nanos now, Actions& out) {
   acknowledge(now, out);
   flush_appends(out);
   log_.forget_below(std::min(applied_, durable_), settings_.memory_bytes);
+  // A follower that cannot apply its backlog yet must still be able to take further entries.
+  if (role_ != Role::kLeader && handed_out_ == applied_ && is_backlog_full()) {
+    log_.forget_below(durable_, settings_.memory_bytes);
+  }
 }
 
 void Replica::peer_up(const PeerHello& hello, Nanos now, Actions& out) {
@@ -94,7 +107,8 @@ void Replica::peer_up(const PeerHello& hello, Nanos now, Actions& out) {
   peer.last_heard = now;
   peer.next = log_.last_index() + 1;
   const bool is_ours = hello.incarnation != 0 && hello.incarnation == state_.incarnation;
-  if (is_ours && remember(peer)) {
+  if (is_fresh()) formation_.greeted(hello, now);
+  if (is_ours && (is_learner || decides(key)) && remember(peer)) {
     after(put_state(out), [this, key, identity = hello.identity](Nanos, Actions&) {
       auto at = peers_.find(key);
       if (at != peers_.end() && at->second.hello.identity == identity) at->second.is_usable = true;
@@ -154,7 +168,7 @@ void Replica::receive(NodeKey from, Message message, Nanos now, Actions& out) {
                  [&](Forward& m) { forwarded(from, std::move(m), now, out); },
                  [&](ForwardReply& m) { on_forward_reply(from, std::move(m), now, out); },
                  [&](TakeOver& m) {
-                   if (m.epoch != epoch_ || role_ != Role::kFollower) return;
+                   if (m.epoch != epoch_ || role_ != Role::kFollower || is_corrupt()) return;
                    Candidacy candidacy;
                    candidacy.deadline = now + settings_.promotion_timeout;
                    seek_office(std::move(candidacy), now, out);
@@ -200,7 +214,12 @@ void Replica::log_read(uint64_t ticket, std::vector<Entry> entries, Nanos now, A
   then(std::move(entries), now, out);
 }
 
-void Replica::applied(uint64_t index, Nanos, Actions&) { applied_ = std::max(applied_, index); }
+void Replica::applied(uint64_t index, Nanos, Actions& out) {
+  applied_ = std::max(applied_, index);
+  if (state_.stalled_at == 0 || applied_ < state_.stalled_at) return;
+  state_.stalled_at = 0;
+  put_state(out);
+}
 
 // ---- what all parts use
 
@@ -291,7 +310,7 @@ void Replica::become_follower(NodeKey leader, Actions& out) {
     for (const auto& accepted : std::exchange(out.accepted, {})) {
       answer(accepted.origin, ForwardKind::kPropose, deposed, out);
     }
-    out.disown_from = commit_ + 1;
+    disown_from(commit_ + 1, out);
     refuse_reads(Status(StatusCode::NO_QUORUM, "this node is no longer the leader"), out);
     end_change(Status(StatusCode::OUTCOME_UNKNOWN, "this node is no longer the leader"), out);
     verified_ = 0;
@@ -308,12 +327,48 @@ void Replica::fail(Status why, Actions& out) {
   if (out.failure.is_ok()) out.failure = std::move(why);
 }
 
+void Replica::disown_from(uint64_t index, Actions& out) {
+  out.disown_from = std::min(index, out.disown_from.value_or(index));
+}
+
+void Replica::reconnect(Actions& out) {
+  for (auto& [key, peer] : peers_) peer.is_usable = peer.is_up = false;
+  out.greet_anew = true;
+}
+
 void Replica::emit_applies(Actions& out) {
-  const uint64_t until = std::min(commit_, durable_);
-  while (handed_out_ < until) {
-    out.applies.push_back(log_.at(++handed_out_));
-    if (out.applies.back().kind() == EntryKind::kMembers) settle_known(out.applies.back(), out);
+  if (is_stalled_ || state_.installing || apply_ticket_ != 0) return;
+  if (handed_out_ == 0) {
+    // A state must never have a position in a cluster that the journal does not know.
+    if (is_fresh() || !is_promise_durable()) return;
+    apply_beginning(out);
   }
+  const uint64_t until = std::min(commit_, durable_);
+  if (handed_out_ < until && handed_out_ + 1 < log_.memory_first()) {
+    return read_for_apply(std::min(until, log_.memory_first() - 1), out);
+  }
+  while (handed_out_ < until) hand_out(log_.at(handed_out_ + 1), out);
+}
+
+// Reads one slice at a time, so that a long backlog never has to fit into memory.
+void Replica::read_for_apply(uint64_t until, Actions& out) {
+  if (handed_out_ > applied_) return;
+  const uint64_t ticket = apply_ticket_ = next_ticket_++;
+  out.reads.push_back({ticket, handed_out_ + 1, until, settings_.max_append_bytes});
+  tickets_[ticket] = [this, ticket](std::vector<Entry> entries, Nanos, Actions& then) {
+    if (apply_ticket_ != ticket) return;
+    apply_ticket_ = 0;
+    if (is_stalled_ || state_.installing) return;
+    for (Entry& entry : entries) {
+      if (entry.index == handed_out_ + 1) hand_out(std::move(entry), then);
+    }
+  };
+}
+
+void Replica::hand_out(Entry entry, Actions& out) {
+  handed_out_ = entry.index;
+  if (entry.kind() == EntryKind::kMembers) settle_known(entry, out);
+  out.applies.push_back(std::move(entry));
 }
 
 // Whoever was removed may come back with another data directory: every node must take it then, or
@@ -342,10 +397,7 @@ bool Replica::remember(const Peer& peer) {
   return std::exchange(state_.known[peer.hello.key()], identity) != identity;
 }
 
-void Replica::rebuild_configs() {
-  configs_.assign(1, {log_.base().index, state_.base.members});
-  for (uint64_t i = log_.memory_first(); i <= log_.last_index(); ++i) note_config(log_.at(i));
-}
+void Replica::reset_configs() { configs_.assign(1, {log_.base().index, state_.base.members}); }
 
 void Replica::note_config(const Entry& entry) {
   if (entry.kind() != EntryKind::kMembers) return;
@@ -379,8 +431,14 @@ bool Replica::decides(NodeKey key) const {
                      [&](const Members* members) { return members->contains(key); });
 }
 
-void Replica::cut_log(Actions& out) {
-  const uint64_t limit = std::min({state_durable_, applied_, durable_});
+const Members& Replica::members_at(uint64_t index) const {
+  const auto found = std::find_if(configs_.rbegin(), configs_.rend(),
+                                  [&](const Config& config) { return config.index <= index; });
+  return found == configs_.rend() ? configs_.front().members : found->members;
+}
+
+void Replica::cut_log(Nanos now, Actions& out) {
+  const uint64_t limit = std::min({state_durable_, applied_, durable_, retention_.limit(now)});
   uint64_t needed = limit;
   if (role_ == Role::kLeader) {
     for (const auto& member : others()) {
@@ -388,17 +446,20 @@ void Replica::cut_log(Actions& out) {
       needed = std::min(needed, at == peers_.end() ? 0 : at->second.match);
     }
   }
-  for (const auto& [key, index] : retained_) needed = std::min(needed, index);
   uint64_t target =
       std::min({limit, needed, log_.index_with_bytes_above(settings_.retain_min_bytes)});
   target =
       std::max(target, std::min(limit, log_.index_with_bytes_above(settings_.retain_max_bytes)));
-  if (target < log_.base().index + kSmallestCut) return;
-  for (const auto& config : configs_) {
-    if (config.index <= target) state_.base.members = config.members;
-  }
-  state_.base.position = {*log_.epoch_at(target), target};
-  state_.base.now_ms = last_stamp_ms_;
+  // Unreadable entries are of no use, and they would stop the next start.
+  const uint64_t corrupt = std::min(limit, unreadable_);
+  if (target < log_.base().index + kSmallestCut && corrupt <= log_.base().index) return;
+  target = std::max(target, corrupt);
+  move_base({{*log_.epoch_at(target), target}, members_at(target), last_stamp_ms_}, out);
+}
+
+void Replica::move_base(LogBase base, Actions& out) {
+  const uint64_t target = base.position.index;
+  state_.base = std::move(base);
   put_state(out);
   JournalOp op;
   op.kind = JournalOp::Kind::kTruncateBefore;

@@ -26,8 +26,10 @@
 #include <vector>
 
 #include "protocol/actions.hpp"
+#include "protocol/formation.hpp"
 #include "protocol/log_tail.hpp"
 #include "protocol/replica_settings.hpp"
+#include "protocol/retention.hpp"
 
 namespace kvhost::leader_follower {
 
@@ -41,6 +43,7 @@ struct Peer {
   Nanos last_heard = 0;
   Nanos round_trip_ns = 0;
   uint64_t applied = 0;
+  bool has_our_ack = false;  // this node has acknowledged entries on the current link
 
   // The leader's.
   enum class Mode : uint8_t { kProbe, kStream, kCheckpoint };
@@ -52,6 +55,7 @@ struct Peer {
   Nanos last_sent = 0;
   Nanos last_progress = 0;
   Nanos not_before = 0;  // another checkpoint
+  uint32_t failed_checkpoints = 0;
   bool is_probing = false;
   uint64_t reading_ticket = 0;                          // entries are being read for it
   std::deque<std::pair<uint64_t, uint64_t>> in_flight;  // last index, bytes
@@ -71,11 +75,19 @@ struct ReplicaCounters {
 class Replica {
  public:
   Replica(ReplicaSettings settings, Recovered recovered);
+  Replica(const Replica&) = delete;
+  Replica& operator=(const Replica&) = delete;
+  // Adds the next entry of the stored log, before start(). Only the newest ones stay in memory.
+  void restore(Entry entry);
 
   // ---- inputs
   void start(Nanos now, Actions& out);
   void tick(Nanos now, Actions& out);
   void settle(Nanos now, Actions& out);
+  // Learns from a greeting, whether or not either side admits the other.
+  void greeted(const PeerHello& hello, Nanos now, Actions& out);
+  // A connection attempt that began at `attempted` found nobody listening.
+  void unreachable(NodeKey peer, Nanos attempted) { formation_.unreachable(peer, attempted); }
   // May a link to this peer be made? NOT_SUPPORTED, CONFLICT, … with words for both sides.
   Status admit(const PeerHello& hello) const;
   void peer_up(const PeerHello& hello, Nanos now, Actions& out);
@@ -85,6 +97,13 @@ class Replica {
   void journal_done(uint64_t sequence, Nanos now, Actions& out);
   void log_read(uint64_t ticket, std::vector<Entry> entries, Nanos now, Actions& out);
   void applied(uint64_t index, Nanos now, Actions& out);
+  void versions_advanced(uint64_t index, Actions& out);
+  // The journal can never return these entries. The caller ends the read with an empty log_read().
+  void log_unreadable(const LogRead& read, const Status& why, Actions& out);
+  // The state's tables are corrupt, but it can still apply entries.
+  void state_corrupt(const Status& why, Actions& out);
+  // Corruption keeps the state from applying the entry after the last one passed to applied().
+  void apply_failed(const Status& why, Actions& out);
   // The state machine would hold this after a crash: the log may be cut up to here.
   void state_durable(uint64_t index) { state_durable_ = std::max(state_durable_, index); }
   void propose(Origin origin, Nanos deadline, std::vector<DraftPayload> batches, Nanos now,
@@ -97,6 +116,8 @@ class Replica {
   void transfer(Origin origin, NodeKey to, Nanos now, Actions& out);
   void add_member(Origin origin, Member member, Nanos now, Actions& out);
   void remove_member(Origin origin, NodeKey member, Nanos now, Actions& out);
+  // Fails the `add` of this node, if one is in progress.
+  void cancel_join(NodeKey member, const Status& why, Actions& out);
 
   // ---- checkpoints
   // The receiving end is about to replace its state: true when `offer` may be followed.
@@ -107,7 +128,7 @@ class Replica {
   void abandon_install(Actions& out);
   // The peer has so many bytes of it.
   void checkpoint_moves(NodeKey peer, uint64_t bytes, Nanos now);
-  void checkpoint_ended(NodeKey peer, Nanos now);
+  void checkpoint_ended(NodeKey peer, const Status& outcome, Nanos now);
   // The offer of a checkpoint of the state at `index`, without transfer number and manifest.
   // Nothing when this node does not lead, or its log does not reach there.
   std::optional<CheckpointOffer> offer_at(uint64_t index) const;
@@ -118,6 +139,12 @@ class Replica {
   Role role() const { return role_; }
   bool is_serving() const { return role_ == Role::kLeader && commit_ >= first_of_epoch_; }
   bool is_fresh() const { return state_.incarnation == 0; }
+  // False for a node that was removed, or that has not finished joining.
+  bool is_member() const { return members().contains(self_) && log_.covers(state_.removed_at); }
+  bool is_corrupt() const { return !corruption_.is_ok(); }
+  const Status& corruption() const { return corruption_; }
+  // Whether a link to this peer has a purpose, according to this node's membership.
+  bool is_welcome(const PeerHello& hello) const;
   const HardState& state() const { return state_; }
   const LogTail& log() const { return log_; }
   const Members& members() const { return configs_.back().members; }
@@ -140,10 +167,7 @@ class Replica {
   std::string obstacle(Nanos now) const;
   bool has_write_quorum(Nanos now) const;
   std::string name_of(NodeKey key) const;
-  PeerHello own_hello(const std::string& advertise) const {
-    return {settings_.node_id, state_.identity, state_.incarnation, advertise,
-            settings_.data_version};
-  }
+  PeerHello own_hello(const std::string& advertise) const;
 
  private:
   struct Config {
@@ -219,9 +243,20 @@ class Replica {
   void become_follower(NodeKey leader, Actions& out);
   void fail(Status why, Actions& out);
   void emit_applies(Actions& out);
+  void read_for_apply(uint64_t until, Actions& out);
+  void hand_out(Entry entry, Actions& out);
+  void disown_from(uint64_t index, Actions& out);
+  // Asks for new greetings. The peers count as disconnected until then.
+  void reconnect(Actions& out);
+  bool is_backlog_full() const {
+    return log_.exceeds(settings_.memory_bytes + settings_.max_waiting_bytes);
+  }
+  bool is_congested(NodeKey peer) const {
+    return settings_.queued_bytes && settings_.queued_bytes(peer) >= settings_.window_bytes;
+  }
   void settle_known(const Entry& change, Actions& out);
   bool remember(const Peer& peer);
-  void rebuild_configs();
+  void reset_configs();
   void note_config(const Entry& entry);
   // Whose quorums decide: the members', and while a change of them is not committed the old ones'
   // too.
@@ -229,7 +264,10 @@ class Replica {
   bool decides(NodeKey key) const;
   // Until the last change, as far as the log tells: it is to hear of that.
   bool was_member(NodeKey key) const;
-  void cut_log(Actions& out);
+  const Members& members_at(uint64_t index) const;
+  void cut_log(Nanos now, Actions& out);
+  // Stores the state with `base`, which the log contains, and discards the entries up to it.
+  void move_base(LogBase base, Actions& out);
   LogPosition durable_position() const;
 
   // replica_follower.cpp
@@ -266,8 +304,8 @@ class Replica {
   void candidacy_tick(Nanos now, Actions& out);
   void force_office(Origin origin, Nanos now, Actions& out);
   void maybe_form(Nanos now, Actions& out);
-  // A node that belongs to no cluster, and would lose its data in one that begins here.
-  const Peer* peer_with_data() const;
+  bool is_to_form() const { return is_fresh() && (settings_.is_first_leader || settings_.is_seed); }
+  void finish_force(Actions& out);
   // The first entry of a cluster stands in no log: it says that the state is of this life.
   void apply_beginning(Actions& out);
 
@@ -298,6 +336,16 @@ class Replica {
   void end_change(const Status& status, Actions& out);
   void transfer_tick(Nanos now, Actions& out);
   void hold_for_transfer(Nanos now);
+  bool is_ahead(const PeerHello& hello) const;
+
+  // replica_corruption.cpp
+  void stall(const Status& why, Actions& out);
+  void hand_over(Nanos now, Actions& out);
+  bool asks_for_rebuild(NodeKey leader, const Append& message, Actions& out);
+  bool has_acknowledged_writes() const;
+  std::string stall_message() const;
+  // Peers cannot get the entries up to this index from this node.
+  uint64_t readable_base() const { return std::max(log_.base().index, unreadable_); }
 
   const ReplicaSettings settings_;
   const NodeKey self_;
@@ -306,6 +354,8 @@ class Replica {
   std::vector<Config> configs_;  // the base's first; the last one governs
   std::map<NodeKey, Peer> peers_;
   ReplicaCounters counters_;
+  Formation formation_{settings_};
+  std::string logged_conflict_;
 
   Role role_ = Role::kFollower;
   Epoch epoch_;     // followed or led
@@ -324,6 +374,16 @@ class Replica {
   uint64_t last_stamp_ms_ = 0;
   uint64_t last_batch_ = 0;
   bool has_failed_ = false;
+  uint64_t apply_ticket_ = 0;  // entries are being read in order to be applied
+
+  Status corruption_;        // not OK: a checkpoint has to replace the state
+  bool is_stalled_ = false;  // nothing can be applied until then
+  uint64_t unreadable_ = 0;
+  Nanos next_handover_ = 0;
+
+  // From a forced promotion until the advanced versions are durably recorded.
+  bool is_advancing_ = false;
+  uint64_t advance_asked_ = 0;
 
   uint64_t next_sequence_ = 1;
   std::vector<Entry> unsent_appends_;
@@ -334,7 +394,7 @@ class Replica {
 
   uint64_t first_of_epoch_ = 0;  // the leader's own first entry
   Nanos last_ordered_ = 0;
-  std::map<NodeKey, uint64_t> retained_;
+  Retention retention_;
   uint64_t next_ticket_ = 1;
   std::map<uint64_t, std::function<void(std::vector<Entry>, Nanos, Actions&)>> tickets_;
 

@@ -38,6 +38,7 @@ void Replica::on_append(NodeKey from, Append message, Nanos now, Actions& out) {
   leader_heard_ = now;
   // What came in now would go with the old log.
   if (state_.installing) return;
+  if (asks_for_rebuild(from, message, out)) return;
 
   if (message.prev.index > log_.last_index()) {
     return reject(from, message, log_.last_index(), out);
@@ -48,8 +49,7 @@ void Replica::on_append(NodeKey from, Append message, Nanos now, Actions& out) {
     return reject(from, message, std::max(hint, std::min(commit_, message.prev.index - 1)), out);
   }
   // What is not applied yet must fit into memory: the leader sends it again later.
-  const bool is_full = handed_out_ - std::min(handed_out_, applied_) > 0 &&
-                       log_.memory_bytes() > settings_.memory_bytes + settings_.max_waiting_bytes;
+  const bool is_full = is_backlog_full();
   const auto matched = merge(from, message.prev.index,
                              is_full ? std::span<Entry>() : std::span<Entry>(message.entries), out);
   if (!matched) return;
@@ -103,6 +103,7 @@ void Replica::acknowledge(Nanos, Actions& out) {
   reply.applied = applied_;
   reply.sent_ns = ack_echo_ns_;
   ack_echo_ns_ = 0;
+  peers_[leader_].has_our_ack = true;
   send(leader_, std::move(reply), out);
 }
 
@@ -145,21 +146,21 @@ void Replica::on_grant_ask(NodeKey from, const GrantAsk& message, Nanos now, Act
         grant.promised = epoch;
         grant.accepted = accepted_;
         grant.last = durable_position();
-        grant.base_index = log_.base().index;
+        grant.base_index = readable_base();
         send(from, std::move(grant), then);
       },
       now, out);
 }
 
 void Replica::on_fetch_ask(NodeKey from, const FetchAsk& message, Actions& out) {
-  if (message.epoch != state_.promised) return;
+  if (message.epoch != state_.promised || is_congested(from)) return;
   FetchReply reply;
   reply.epoch = message.epoch;
   reply.prev = message.prev;
-  reply.base_index = log_.base().index;
+  reply.base_index = readable_base();
   reply.last = log_.last();
   const auto epoch = log_.epoch_at(message.prev.index);
-  if (!epoch || *epoch != message.prev.epoch) {
+  if (!epoch || *epoch != message.prev.epoch || message.prev.index < unreadable_) {
     const uint64_t below = message.prev.index == 0 ? 0 : message.prev.index - 1;
     reply.hint = std::min(below, log_.last_index());
     if (epoch) reply.hint = std::min(reply.hint, log_.first_of_epoch_at(message.prev.index) - 1);

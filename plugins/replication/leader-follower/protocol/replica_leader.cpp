@@ -52,10 +52,14 @@ void Replica::feed(NodeKey key, Peer& peer, Nanos now, Actions& out) {
     if (!is_heard || !is_wanted || now - peer.last_sent < settings_.heartbeat) return;
     return send_entries(key, peer, {}, now, out);
   }
-  const bool is_behind = peer.next <= log_.base().index;
-  if (!peer.is_usable || is_behind) {
-    if (now < peer.not_before || !(peer.is_usable || peer.hello.incarnation == 0)) return;
+  if (!peer.is_usable || peer.next <= readable_base()) {
+    if (!peer.is_usable && !peer.is_newcomer()) return;
+    if (now < peer.not_before || applied_ == 0 || is_advancing_ || is_corrupt()) {
+      if (now - peer.last_sent >= settings_.heartbeat) send_entries(key, peer, {}, now, out);
+      return;
+    }
     peer.mode = Peer::Mode::kCheckpoint;
+    retention_.begin(key, applied_);
     out.checkpoints.push_back(key);
     return;
   }
@@ -66,7 +70,7 @@ void Replica::feed(NodeKey key, Peer& peer, Nanos now, Actions& out) {
   }
   bool has_sent = false;
   while (peer.next <= log_.last_index() && peer.in_flight_bytes < settings_.window_bytes &&
-         peer.reading_ticket == 0) {
+         peer.reading_ticket == 0 && !is_congested(key)) {
     if (peer.next < log_.memory_first()) {
       const uint64_t ticket = peer.reading_ticket = next_ticket_++;
       out.reads.push_back({ticket, peer.next, log_.memory_first() - 1, settings_.max_append_bytes});
@@ -154,6 +158,11 @@ void Replica::on_append_reply(NodeKey from, const AppendReply& message, Nanos no
       peer.next = std::max(peer.match + 1, std::min(peer.next, log_.last_index() + 1));
     }
     peer.next = std::max(peer.next, peer.match + 1);
+    if (retention_.has(from) && peer.match >= readable_base()) {
+      retention_.progress(from, peer.match, log_.last_index() - peer.match, now);
+      const uint64_t near = log_.index_with_bytes_above(settings_.retain_max_bytes / 2);
+      if (peer.match >= near) retention_.release(from);
+    }
     return;
   }
   peer.mode = Peer::Mode::kProbe;
@@ -180,6 +189,7 @@ uint64_t Replica::quorum_index(const Members& members) const {
 }
 
 void Replica::advance_commit(Nanos now, Actions& out) {
+  if (is_advancing_) return;
   uint64_t index = log_.last_index();
   for (const Members* members : deciding()) index = std::min(index, quorum_index(*members));
   if (index <= commit_ || log_.epoch_at(index) != epoch_) return;
@@ -218,7 +228,7 @@ void Replica::lead_tick(Nanos now) {
     peer.next = peer.match + 1;
   }
   // Time goes on in the log of an idle cluster: what has expired can be dropped.
-  if (is_serving() && now - last_ordered_ >= settings_.tick_interval) {
+  if (is_serving() && !is_stalled_ && now - last_ordered_ >= settings_.tick_interval) {
     last_ordered_ = now;
     order(EntryKind::kNothing, draft_payload({}));
   }

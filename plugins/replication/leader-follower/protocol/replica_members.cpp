@@ -10,6 +10,8 @@ namespace {
 
 // Between two attempts to bring a peer up to date by a checkpoint.
 constexpr Nanos kCheckpointPause = 500 * kMillisecond;
+// The pause doubles up to this many times while the attempts fail.
+constexpr uint32_t kMostDoublings = 5;
 // Whoever lacks fewer entries has them all in a moment.
 constexpr uint64_t kNear = 1024;
 // Of a promotion: what a new node has to begin, or to go on, with its copy.
@@ -18,6 +20,53 @@ constexpr uint32_t kMostCopies = 10;
 
 }  // namespace
 
+PeerHello Replica::own_hello(const std::string& advertise) const {
+  PeerDetails details;
+  details.is_seed = is_fresh() && settings_.is_seed;
+  details.is_corrupt = is_corrupt();
+  details.last = log_.last();
+  if (const auto epoch = log_.epoch_at(commit_); epoch && !is_fresh()) {
+    details.committed = {*epoch, commit_};
+    for (const Member& member : members_at(commit_).nodes) details.members.push_back(member.key());
+  }
+  return {settings_.node_id, state_.identity,        state_.incarnation,
+          advertise,         settings_.data_version, std::move(details)};
+}
+
+void Replica::greeted(const PeerHello& hello, Nanos now, Actions& out) {
+  if (hello.key() == self_) return;
+  if (is_fresh()) return formation_.greeted(hello, now);
+  if (hello.incarnation != state_.incarnation || !hello.details || !is_member()) return;
+  const PeerDetails& details = *hello.details;
+  // A log that covers the peer's position knows that membership, and any later one.
+  if (details.members.empty() || log_.covers(details.committed) ||
+      std::find(details.members.begin(), details.members.end(), self_) != details.members.end()) {
+    return;
+  }
+  state_.removed_at = details.committed;
+  put_state(out);
+  end_candidacy(Status(StatusCode::NOT_SUPPORTED, obstacle(now)), out);
+  become_follower(0, out);
+  out.warnings.push_back(hello.id + " reports that " + settings_.node_id +
+                         " was removed from the cluster; this node no longer serves requests");
+}
+
+// Such a peer may have joined, or replaced another node, in entries that this node has not seen.
+bool Replica::is_ahead(const PeerHello& hello) const {
+  return hello.incarnation == state_.incarnation && hello.details &&
+         hello.details->last > log_.last();
+}
+
+bool Replica::is_welcome(const PeerHello& hello) const {
+  const auto peer = peers_.find(hello.key());
+  if (decides(hello.key()) || (peer != peers_.end() && peer->second.is_learner)) return true;
+  if (hello.incarnation == 0) return false;
+  // The configuration file of a node that has not joined may predate the current members.
+  if (is_fresh() || hello.key() == leader_ || is_ahead(hello)) return true;
+  // A level 1 node does not report its position. Only a node without a leader can be out of date.
+  return !hello.details && hello.incarnation == state_.incarnation && leader_ == 0;
+}
+
 Status Replica::admit(const PeerHello& hello) const {
   const NodeKey key = hello.key();
   if (key == self_) {
@@ -25,8 +74,7 @@ Status Replica::admit(const PeerHello& hello) const {
                                       "\": give each node of the cluster its own [node] id"};
   }
   const auto peer = peers_.find(key);
-  const bool is_learner = peer != peers_.end() && peer->second.is_learner;
-  if (!decides(key) && !is_learner) {
+  if (!is_welcome(hello)) {
     return {StatusCode::NOT_SUPPORTED, "\"" + hello.id +
                                            "\" is not a member of the cluster according to " +
                                            settings_.node_id + ": add it with `kvctl cluster add`"};
@@ -49,7 +97,8 @@ Status Replica::admit(const PeerHello& hello) const {
   // Who was replaced while this node was away has joined by a leader's checkpoint; one that has not
   // joined may have lost what it had acknowledged.
   const bool has_joined = hello.incarnation != 0 && hello.incarnation == state_.incarnation;
-  const bool may_differ = known != state_.known.end() && known->second == 0 && has_joined;
+  const bool may_differ =
+      known != state_.known.end() && has_joined && (known->second == 0 || is_ahead(hello));
   if (known != state_.known.end() && known->second != hello.identity && !may_differ) {
     return {StatusCode::CONFLICT,
             "\"" + hello.id +
@@ -100,6 +149,12 @@ void Replica::add_member(Origin origin, Member member, Nanos now, Actions& out) 
   if (member.id.empty() || member.address.empty()) {
     return refuse_change(StatusCode::INVALID_ARGUMENT, "a new member needs an id and an address");
   }
+  if (is_corrupt()) {
+    return refuse_change(StatusCode::CORRUPTION,
+                         "the leader cannot send a checkpoint, because its "
+                         "data is corrupt: " +
+                             corruption_.message());
+  }
   peers_[member.key()].is_learner = true;
   change_ = Change{origin, 0, std::move(member), now + kJoinTimeouts * settings_.promotion_timeout};
   out.members_changed = true;
@@ -142,6 +197,10 @@ void Replica::remove_member(Origin origin, NodeKey member, Nanos now, Actions& o
   }
   change_ = Change{origin, log_.last_index() + 1, *leaving, now + settings_.promotion_timeout};
   order_members(std::move(fewer), out);
+}
+
+void Replica::cancel_join(NodeKey member, const Status& why, Actions& out) {
+  if (change_ && change_->index == 0 && change_->member.key() == member) end_change(why, out);
 }
 
 void Replica::order_members(Members members, Actions& out) {
@@ -239,6 +298,12 @@ void Replica::transfer(Origin origin, NodeKey to, Nanos now, Actions& out) {
                          name_of(to) + " is not a reachable member of the cluster"),
                   out);
   }
+  if (at->second.hello.is_corrupt()) {
+    return answer(origin, ForwardKind::kCommand,
+                  Status(StatusCode::CONFLICT,
+                         name_of(to) + " is replacing its corrupt data: wait until it is done"),
+                  out);
+  }
   if (transfer_) {
     return answer(origin, ForwardKind::kCommand,
                   Status(StatusCode::CONFLICT, "another leadership transfer is in progress"), out);
@@ -308,18 +373,17 @@ std::optional<CheckpointOffer> Replica::offer_at(uint64_t index) const {
   offer.incarnation = state_.incarnation;
   offer.position = {*epoch, index};
   offer.now_ms = last_stamp_ms_;
-  for (const auto& config : configs_) {
-    if (config.index <= index) offer.members = config.members;
-  }
+  offer.members = members_at(index);
   return offer;
 }
 
 bool Replica::accepts_checkpoint(const CheckpointOffer& offer) const {
   if (has_failed_ || offer.incarnation == 0 || state_.installing) return false;
   if (offer.epoch < state_.promised) return false;
-  if (is_fresh()) return true;
+  if (is_fresh()) return !settings_.is_seed;
+  const uint64_t lowest = is_corrupt() ? handed_out_ : commit_ + 1;
   return offer.incarnation == state_.incarnation && role_ == Role::kFollower &&
-         offer.position.index > commit_;
+         offer.position.index >= lowest;
 }
 
 uint64_t Replica::begin_install(const CheckpointOffer& offer, Actions& out) {
@@ -338,20 +402,32 @@ void Replica::finish_install(Nanos now, Actions& out) {
   const bool has_joined = is_fresh();
   state_.incarnation = install.incarnation;
   state_.promised = std::max(state_.promised, install.promised);
-  state_.base = install.base;
   state_.reign = {};  // it came from a later leader
   // Some may have been replaced meanwhile.
   for (auto& [key, identity] : state_.known) identity = 0;
-  JournalOp op;
-  op.kind = JournalOp::Kind::kReset;
-  op.index = install.base.position.index;
-  push(std::move(op), out);
-  promise_sequence_ = put_state(out);
-  unsynced_.clear();
-  unsent_appends_.clear();
-  log_.reset(install.base.position);
-  rebuild_configs();
-  applied_ = handed_out_ = commit_ = durable_ = log_.last_index();
+  const uint64_t index = install.base.position.index;
+  if (!has_joined && log_.covers(install.base.position)) {
+    // The entries above the checkpoint may have counted towards a write quorum.
+    move_base(install.base, out);
+    promise_sequence_ = next_sequence_ - 1;
+  } else {
+    state_.base = install.base;
+    JournalOp op;
+    op.kind = JournalOp::Kind::kReset;
+    op.index = index;
+    push(std::move(op), out);
+    promise_sequence_ = put_state(out);
+    unsynced_.clear();
+    log_.reset(install.base.position);
+    reset_configs();
+    durable_ = index;
+    last_batch_ = std::min(last_batch_, index);
+  }
+  applied_ = handed_out_ = index;
+  commit_ = std::max(commit_, index);
+  corruption_ = {};
+  is_stalled_ = false;
+  apply_ticket_ = unreadable_ = 0;
   state_durable_ = 0;
   verified_ = 0;
   last_stamp_ms_ = std::max(last_stamp_ms_, install.base.now_ms);
@@ -371,7 +447,7 @@ void Replica::abandon_install(Actions& out) {
 }
 
 void Replica::retain_for_checkpoint(NodeKey peer, uint64_t index) {
-  retained_[peer] = index;
+  retention_.transfer(peer, index);
   if (!change_ || change_->member.key() != peer) return;
   change_->copied_bytes = 0;
   ++change_->copies;
@@ -385,13 +461,15 @@ void Replica::checkpoint_moves(NodeKey key, uint64_t bytes, Nanos now) {
   change_->deadline = now + kJoinTimeouts * settings_.promotion_timeout;
 }
 
-void Replica::checkpoint_ended(NodeKey key, Nanos now) {
-  retained_.erase(key);
+void Replica::checkpoint_ended(NodeKey key, const Status& outcome, Nanos now) {
+  retention_.end(key, outcome.is_ok(), now);
   const auto at = peers_.find(key);
   if (at == peers_.end() || at->second.mode != Peer::Mode::kCheckpoint) return;
   at->second.mode = Peer::Mode::kProbe;
   at->second.is_probing = false;
-  at->second.not_before = now + kCheckpointPause;
+  uint32_t& failures = at->second.failed_checkpoints;
+  at->second.not_before = now + (kCheckpointPause << std::min(failures, kMostDoublings));
+  failures = outcome.is_ok() ? 0 : failures + 1;
 }
 
 }  // namespace kvhost::leader_follower

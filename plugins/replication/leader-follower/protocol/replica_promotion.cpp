@@ -12,13 +12,24 @@ void Replica::promote(Origin origin, bool is_forced, Nanos now, Actions& out) {
   if (is_serving() && !(is_forced && !has_write_quorum(now))) {
     return answer(origin, ForwardKind::kCommand, Status::ok(), out);
   }
-  if (is_fresh() || !members().contains(self_)) {
+  if (is_fresh()) {
     return answer(
         origin, ForwardKind::kCommand,
         Status(StatusCode::NOT_SUPPORTED,
                settings_.node_id +
                    " has no data from this cluster: promote a member that has already joined"),
         out);
+  }
+  if (!is_member()) {
+    return answer(origin, ForwardKind::kCommand, Status(StatusCode::NOT_SUPPORTED, obstacle(now)),
+                  out);
+  }
+  if (is_forced && is_corrupt()) {
+    return answer(origin, ForwardKind::kCommand,
+                  Status(StatusCode::CORRUPTION,
+                         "no node could join " + settings_.node_id + ", whose data is corrupt (" +
+                             corruption_.message() + "): stop it and run `kvctl repair DATA_DIR`"),
+                  out);
   }
   // Its log and its data are about to be others: there is nothing yet to lead with.
   if (state_.installing) {
@@ -147,6 +158,8 @@ void Replica::consider_grants(Nanos now, Actions& out) {
     }
   }
   if (best == self_) {
+    // The copied log may have revealed this node's removal.
+    if (!is_member()) return end_candidacy(Status(StatusCode::NOT_SUPPORTED, obstacle(now)), out);
     if (durable_ < log_.last_index()) {
       // What was copied is durable first.
       return after(next_sequence_ - 1,
@@ -250,8 +263,7 @@ void Replica::candidacy_tick(Nanos now, Actions& out) {
     return;
   }
   const bool may_resume = role_ == Role::kFollower && !candidacy_ && !transfer_ && leader_ == 0 &&
-                          state_.reign.counter != 0 && accepted_ <= state_.reign &&
-                          members().contains(self_);
+                          state_.reign.counter != 0 && accepted_ <= state_.reign && is_member();
   if (!may_resume || now - leaderless_since_ < settings_.resume_delay) return;
   Candidacy candidacy;
   candidacy.is_resume = true;
@@ -270,34 +282,54 @@ void Replica::force_office(Origin origin, Nanos now, Actions& out) {
   if (state_.incarnation == 0) state_.incarnation = 1;
   state_.known.clear();
   state_.promised = {std::max(state_.promised.counter, accepted_.counter) + 1, self_};
+  state_.reign = state_.promised;
+  state_.forced_at = log_.last_index();
+  is_advancing_ = true;
   promise_sequence_ = put_state(out);
-  for (auto& [key, peer] : peers_) peer.is_usable = peer.is_up = false;
-  out.greet_anew = true;
+  reconnect(out);
   out.log.push_back(
       "became the leader by forced promotion; writes that only the lost nodes had are lost; this "
       "node's log ends at " +
       to_string(log_.last()));
   epoch_ = state_.promised;
   verified_ = 0;
-  answer(origin, ForwardKind::kCommand, Status::ok(), out);
+  after(promise_sequence_, [this, origin](Nanos, Actions& then) {
+    answer(origin, ForwardKind::kCommand, Status::ok(), then);
+  });
   lead(now, out);
   // A change that waited for the lost ones waits no longer: those of before it are asked no more.
   if (configs_.back().index > commit_) order_members(Members(members()), out);
 }
 
-// A new cluster begins at the node that the file names, once enough others have said that they
-// belong to none: had this node lost its data, one of them would know a cluster.
+// The lost nodes may have handed out versions that this node has never seen, so its versions jump
+// ahead. The adopted log is applied first, because its conditions refer to the old versions. Until
+// the jump is recorded, nothing else is committed and no checkpoint is sent.
+void Replica::finish_force(Actions& out) {
+  if (state_.forced_at == 0 || !is_promise_durable()) return;
+  commit_ = std::max(commit_, state_.forced_at);
+  if (applied_ < state_.forced_at || advance_asked_ == state_.forced_at) return;
+  out.advance_versions_at = advance_asked_ = state_.forced_at;
+}
+
+void Replica::versions_advanced(uint64_t index, Actions& out) {
+  if (state_.forced_at != index) return;
+  state_.forced_at = 0;
+  after(put_state(out), [this](Nanos, Actions&) { is_advancing_ = state_.forced_at != 0; });
+}
+
+// A new cluster begins at a seed, or else at the node that the configuration names.
 void Replica::maybe_form(Nanos now, Actions& out) {
-  if (!is_fresh() || !settings_.is_first_leader || has_failed_ || state_.installing) return;
-  if (peer_with_data() != nullptr) return;
-  const Members& list = settings_.members;
-  uint32_t fresh = 0;
+  if (!is_to_form() || has_failed_ || state_.installing) return;
+  std::set<NodeKey> linked;
   for (const auto& [key, peer] : peers_) {
-    if (!peer.is_up) continue;
-    if (peer.hello.incarnation != 0) return;
-    if (list.contains(key)) ++fresh;
+    if (peer.is_up) linked.insert(key);
   }
-  if (fresh < std::min(list.count() - 1, list.promotion_quorum())) return;
+  if (const std::string conflict = formation_.conflict(); conflict != logged_conflict_) {
+    logged_conflict_ = conflict;
+    if (!conflict.empty()) out.warnings.push_back(conflict);
+  }
+  if (!formation_.is_ready(linked, now)) return;
+  const Members& list = settings_.members;
   state_.incarnation = settings_.seed == 0 ? 1 : settings_.seed;
   state_.promised = state_.reign = {state_.promised.counter + 1, self_};
   // The state as this node has it is index 1: the others begin with a checkpoint of it.
@@ -310,27 +342,17 @@ void Replica::maybe_form(Nanos now, Actions& out) {
   push(std::move(op), out);
   promise_sequence_ = put_state(out);
   log_.reset(state_.base.position);
-  rebuild_configs();
+  reset_configs();
   last_stamp_ms_ = state_.base.now_ms;
   applied_ = handed_out_ = 0;
   commit_ = durable_ = 1;
-  apply_beginning(out);
   epoch_ = state_.promised;
-  for (auto& [key, peer] : peers_) peer.is_usable = peer.is_up = false;
-  out.greet_anew = true;
+  reconnect(out);
   out.log.push_back("formed a new cluster of " + std::to_string(list.count()) + " nodes");
   lead(now, out);
 }
 
-const Peer* Replica::peer_with_data() const {
-  for (const auto& [key, peer] : peers_) {
-    if (peer.is_up && peer.hello.incarnation == 0 && peer.hello.data_version != 0) return &peer;
-  }
-  return nullptr;
-}
-
 void Replica::apply_beginning(Actions& out) {
-  if (handed_out_ != 0 || log_.base().index != 1) return;
   handed_out_ = 1;
   out.applies.push_back(Entry::order(1, log_.base().epoch, EntryKind::kNothing, state_.base.now_ms,
                                      draft_payload({})));

@@ -64,6 +64,7 @@ bool Replica::begin(Held& held, Nanos now, Actions& out) {
       refuse(held, no_leader(), out);
       return true;
     }
+    if (!is_member() || (is_stalled_ && held.kind == ForwardKind::kBarrier)) return false;
     const auto leader = peers_.find(leader_);
     if (leader == peers_.end() || !leader->second.is_usable) return false;
     if (!settings_.forwards) {
@@ -74,6 +75,20 @@ bool Replica::begin(Held& held, Nanos now, Actions& out) {
     return true;
   }
   if (!is_serving() || (transfer_ && transfer_->held_since != 0)) return false;
+  if (held.origin.peer != 0 && !members().contains(held.origin.peer)) {
+    refuse(held,
+           Status(StatusCode::NO_QUORUM,
+                  name_of(held.origin.peer) + " is not a member of the cluster"),
+           out);
+    return true;
+  }
+  if (is_stalled_ && !is_promise_durable()) return false;
+  if (is_stalled_ && (held.kind == ForwardKind::kPropose || !has_acknowledged_writes())) {
+    // Another member may be about to take over.
+    if (members().count() > 1) return false;
+    refuse(held, Status(StatusCode::CORRUPTION, stall_message()), out);
+    return true;
+  }
   if (held.kind == ForwardKind::kBarrier) {
     if (held.level != KVH_READ_LINEARIZABLE) {
       out.answers.push_back({held.origin, held.kind, {}, acknowledged_index(), 0, {}});
@@ -106,7 +121,7 @@ void Replica::order_batches(Held& held, Nanos now, Actions& out) {
     ++counters_.quorum_failures;
     return refuse(held, Status(StatusCode::NO_QUORUM, obstacle(now)), out);
   }
-  if (log_.memory_bytes() > settings_.memory_bytes + settings_.max_waiting_bytes) {
+  if (is_backlog_full()) {
     return refuse(held,
                   Status(StatusCode::OVERLOADED,
                          std::to_string(log_.memory_bytes()) +
@@ -198,17 +213,16 @@ std::string Replica::why_not_serving(Nanos now) const {
 
 std::string Replica::obstacle(Nanos now) const {
   if (has_failed_) return "the node's journal has failed";
-  const bool is_to_form = is_fresh() && settings_.is_first_leader;
-  if (const Peer* const rich = is_to_form ? peer_with_data() : nullptr; rich != nullptr) {
-    return rich->hello.id +
-           " already holds data that a new cluster would not have: set `leader` to its id, or "
-           "start it with an empty data directory";
+  if (is_to_form()) {
+    const std::string conflict = formation_.conflict();
+    return conflict.empty() ? formation_.awaited() : conflict;
   }
-  if (is_fresh()) {
-    return settings_.is_first_leader
-               ? "waiting for the other nodes in order to form a new cluster"
-               : "not in a cluster yet: waiting for a checkpoint from a leader";
+  if (is_fresh()) return "not in a cluster yet: waiting for a checkpoint from a leader";
+  if (!is_member()) {
+    return settings_.node_id +
+           " is not a member of the cluster: it was removed, or has not finished joining";
   }
+  if (is_stalled_) return stall_message();
   if (role_ == Role::kCandidate) return "being promoted: waiting for the other nodes' votes";
   if (role_ == Role::kFollower) {
     return leader_ != 0 ? "" : "no leader is known: promote a node with `kvctl cluster promote`";
@@ -231,7 +245,7 @@ std::string Replica::obstacle(Nanos now) const {
 uint64_t Replica::acknowledged_index() const {
   // Whoever wrote may have heard of it before this thread has.
   const uint64_t applied = settings_.applied ? settings_.applied() : 0;
-  return std::max({applied, applied_, first_of_epoch_ - 1});
+  return std::max({applied, applied_, is_stalled_ ? 0 : first_of_epoch_ - 1});
 }
 
 void Replica::ask_positions(Nanos now, Actions& out) {
@@ -273,6 +287,8 @@ void Replica::on_position_reply(NodeKey from, const PositionReply& message, Nano
     return adopt(message.promised, out);
   }
   if (role_ != Role::kLeader || !round_ || message.round != round_->number) return;
+  // Round numbers start again in each run, so a late reply to an earlier run may carry this one.
+  if (message.promised != epoch_) return;
   round_->answers.insert(from);
 }
 

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,8 @@ struct ReplicaSettings {
   std::string node_id;
   Members members;  // as the file lists them, this node included
   bool is_first_leader = false;
+  // The operator has chosen this node's data as the start of a new cluster.
+  bool is_seed = false;
   bool forwards = true;
   bool can_checkpoint = true;
   uint64_t data_version = 0;  // as in PeerHello
@@ -45,6 +48,8 @@ struct ReplicaSettings {
   std::function<uint64_t()> now_ms;
   // What the state has applied of this life of the cluster, as of now.
   std::function<uint64_t()> applied;
+  // The bytes that are waiting to be written to the connection with a peer.
+  std::function<uint64_t(NodeKey)> queued_bytes;
   uint64_t seed = 1;
 };
 
@@ -52,6 +57,15 @@ struct Recovered {
   HardState state;
   std::vector<Entry> entries;  // from the base on
   uint64_t applied = 0;
+};
+
+// The part of a greeting that a node of feature level 1 neither sends nor reads.
+struct PeerDetails {
+  bool is_seed = false;
+  bool is_corrupt = false;  // its tables are corrupt, so it cannot send a checkpoint
+  LogPosition last;
+  LogPosition committed;
+  std::vector<NodeKey> members;  // as of `committed`; empty if it belongs to no cluster
 };
 
 // What a peer says of itself when a link is made.
@@ -62,6 +76,9 @@ struct PeerHello {
   std::string advertise;     // where clients reach it
   // The newest version in its state; 0: nothing was ever written there.
   uint64_t data_version = 0;
+  std::optional<PeerDetails> details = std::nullopt;
+
+  bool is_corrupt() const { return details && details->is_corrupt; }
   NodeKey key() const { return node_key(id); }
 };
 

@@ -30,11 +30,17 @@ FrameWriter::FrameWriter(std::string& out, uint8_t type) : out_(out), start_(out
   out_[start_ + kTypeAt] = static_cast<char>(type);
 }
 
-void FrameWriter::finish() {
-  const std::string_view all = std::string_view(out_).substr(start_);
-  const auto payload = all.substr(kFrameHeadBytes);
-  const auto length = static_cast<uint32_t>(payload.size());
-  const uint32_t checksum = checksum_of(all.substr(kTypeAt, 4), payload);
+void FrameWriter::finish(std::span<const Splice> splices) {
+  const std::string_view all = out_;
+  std::size_t at = start_ + kTypeAt;
+  auto length = static_cast<uint32_t>(all.size() - start_ - kFrameHeadBytes);
+  uint32_t checksum = 0;
+  for (const Splice& splice : splices) {
+    checksum = crc32c(splice.slice.bytes, crc32c(all.substr(at, splice.at - at), checksum));
+    length += static_cast<uint32_t>(splice.slice.bytes.size());
+    at = splice.at;
+  }
+  checksum = crc32c(all.substr(at), checksum);
   std::memcpy(out_.data() + start_, &length, sizeof(length));
   std::memcpy(out_.data() + start_ + 4, &checksum, sizeof(checksum));
 }
@@ -59,12 +65,13 @@ Result<std::optional<Frame>> FrameReader::next() {
   }
   Frame frame;
   frame.type = static_cast<uint8_t>(whole[kTypeAt]);
-  if (at_ == 0 && buffer_.size() == whole.size() && length > kCompactBytes) {
-    // A large frame alone: its bytes are moved, not copied, but for the head.
-    std::string payload = std::move(buffer_);
-    payload.erase(0, kFrameHeadBytes);
+  if (length > kCompactBytes && whole.size() > buffer_.size() / 2) {
+    // A large frame takes the buffer with it, and only the bytes that follow it are copied.
+    const std::size_t end = at_ + whole.size();
+    std::string payload = std::exchange(buffer_, buffer_.substr(end));
+    payload.resize(end);
+    payload.erase(0, std::exchange(at_, 0) + kFrameHeadBytes);
     frame.payload = std::make_shared<const std::string>(std::move(payload));
-    buffer_.clear();
     return std::optional(std::move(frame));
   }
   frame.payload = std::make_shared<const std::string>(whole.substr(kFrameHeadBytes));

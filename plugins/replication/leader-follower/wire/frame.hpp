@@ -11,10 +11,12 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "kvhost/result.hpp"
+#include "wire/byte_writer.hpp"
 
 namespace kvhost::leader_follower {
 
@@ -34,7 +36,8 @@ struct Frame {
 class FrameWriter {
  public:
   FrameWriter(std::string& out, uint8_t type);
-  void finish();
+  // `splices` are the parts of the payload that are not in the buffer.
+  void finish(std::span<const Splice> splices = {});
 
  private:
   std::string& out_;

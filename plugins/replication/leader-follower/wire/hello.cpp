@@ -42,6 +42,41 @@ Result<Hello> Hello::decode(std::string_view payload) {
   return hello;
 }
 
+std::string Hello::encode_ping() const {
+  std::string bytes;
+  if (!peer.details) return bytes;
+  ByteWriter out(bytes);
+  out.counted(report);
+  out.u8(peer.details->is_seed ? 1 : 0);
+  out.u8(peer.details->is_corrupt ? 1 : 0);
+  for (const LogPosition& position : {peer.details->last, peer.details->committed}) {
+    out.u64(position.epoch.counter);
+    out.u64(position.epoch.node);
+    out.u64(position.index);
+  }
+  out.u32(static_cast<uint32_t>(peer.details->members.size()));
+  for (const NodeKey member : peer.details->members) out.u64(member);
+  return bytes;
+}
+
+Status Hello::decode_ping(std::string_view payload) {
+  if (payload.empty()) return {};
+  ByteReader in(payload);
+  report = in.text("report");
+  PeerDetails& details = peer.details.emplace();
+  details.is_seed = in.flag("is seed");
+  details.is_corrupt = in.flag("is corrupt");
+  for (LogPosition* const position : {&details.last, &details.committed}) {
+    position->epoch.counter = in.u64("epoch");
+    position->epoch.node = in.u64("epoch's node");
+    position->index = in.u64("index");
+  }
+  details.members.resize(in.count("members", sizeof(NodeKey)));
+  for (NodeKey& member : details.members) member = in.u64("member");
+  in.raw("fields of later releases", in.left());
+  return in.finish("ping");
+}
+
 Status Hello::check(const Hello& own) const {
   const auto differs = [](const char* what, const std::string& expected, const std::string& found) {
     return Status(StatusCode::CONFLICT,

@@ -25,10 +25,14 @@ struct Hello {
   std::string strategy{kStrategyName};
   std::string cluster_id;
   PeerHello peer;
+  std::string report;  // the host's; empty from a level 1 node
 
   // The magic comes first, so that garbage is told from a peer of another version.
   std::string encode() const;
   static Result<Hello> decode(std::string_view payload);
+  // The report and peer.details travel in the payload of a ping, which level 1 nodes ignore.
+  std::string encode_ping() const;
+  Status decode_ping(std::string_view payload);
   // May `own` and this node talk at all? What a Replica has to say comes after.
   Status check(const Hello& own) const;
 };

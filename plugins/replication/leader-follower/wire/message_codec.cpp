@@ -23,7 +23,7 @@ void put(ByteWriter& out, const std::vector<Entry>& entries) {
   out.u32(static_cast<uint32_t>(entries.size()));
   for (const Entry& entry : entries) {
     out.u64(entry.counter);
-    out.counted(entry.payload.bytes);
+    out.shared(entry.payload);
   }
 }
 void put(ByteWriter& out, const Status& status) {
@@ -199,7 +199,7 @@ void write(ByteWriter& out, const Forward& m) {
   out.counted(m.name);
   out.u32(static_cast<uint32_t>(m.batches.size()));
   for (const auto& batch : m.batches) {
-    out.counted(std::string_view(*batch).substr(kPayloadHeadBytes));
+    out.shared({batch, std::string_view(*batch).substr(kPayloadHeadBytes)});
   }
 }
 void read(ByteReader& in, Forward& m, const std::shared_ptr<const std::string>&) {
@@ -323,8 +323,8 @@ Result<Message> decode_type(uint8_t type, const std::shared_ptr<const std::strin
 
 uint8_t type_of(const Message& message) { return static_cast<uint8_t>(message.index() + 1); }
 
-void encode(const Message& message, std::string& out) {
-  ByteWriter writer(out);
+void encode(const Message& message, std::string& out, std::vector<Splice>* splices) {
+  ByteWriter writer(out, splices);
   std::visit([&](const auto& m) { write(writer, m); }, message);
 }
 

@@ -13,13 +13,14 @@
 
 #include "kvhost/result.hpp"
 #include "protocol/messages.hpp"
+#include "wire/byte_writer.hpp"
 
 namespace kvhost::leader_follower {
 
 // The number of a message's type on the wire.
 uint8_t type_of(const Message& message);
-// Appends the payload.
-void encode(const Message& message, std::string& out);
+// Appends the payload. With `splices`, large batches are listed there instead of being copied.
+void encode(const Message& message, std::string& out, std::vector<Splice>* splices = nullptr);
 Result<Message> decode(uint8_t type, const std::shared_ptr<const std::string>& frame,
                        std::size_t payload_at);
 

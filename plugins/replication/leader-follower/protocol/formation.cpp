@@ -1,0 +1,72 @@
+#include "protocol/formation.hpp"
+
+#include <algorithm>
+
+namespace kvhost::leader_follower {
+
+void Formation::greeted(const PeerHello& hello, Nanos now) {
+  const bool has_data = hello.data_version != 0 || (hello.details && hello.details->is_seed);
+  const bool is_listed = settings_.members.contains(hello.key());
+  if (hello.incarnation != 0 || (has_data && is_listed)) {
+    holders_[hello.key()] = hello;
+    return;
+  }
+  holders_.erase(hello.key());
+  if (is_listed) cleared_at_[hello.key()] = now;
+}
+
+void Formation::unreachable(NodeKey peer, Nanos attempted) {
+  cleared_at_[peer] = attempted;
+  // The operator has already chosen a seed's data over that of any stopped node.
+  if (settings_.is_seed) holders_.erase(peer);
+}
+
+bool Formation::is_ready(const std::set<NodeKey>& linked, Nanos now) {
+  const Members& members = settings_.members;
+  uint32_t empty = 0;
+  missing_.clear();
+  for (const Member& member : members.nodes) {
+    if (member.id == settings_.node_id) continue;
+    if (linked.contains(member.key())) {
+      ++empty;
+    } else if (quorum_since_ == 0 || cleared_at_[member.key()] < quorum_since_) {
+      missing_ += (missing_.empty() ? "" : ", ") + member.id;
+    }
+  }
+  // If this node had lost its data, one of any P others would still know the cluster.
+  const uint32_t needed = settings_.is_seed
+                              ? members.write_quorum() - 1
+                              : std::min(members.count() - 1, members.promotion_quorum());
+  if (!holders_.empty() || empty < needed) {
+    quorum_since_ = 0;
+    return false;
+  }
+  if (quorum_since_ == 0) quorum_since_ = now;
+  return missing_.empty();
+}
+
+std::string Formation::conflict() const {
+  if (holders_.empty()) return {};
+  const PeerHello& holder = holders_.begin()->second;
+  const std::string discard = "start " + holder.id +
+                              " with an empty data directory, or stop it and restart " +
+                              settings_.node_id;
+  if (holder.incarnation != 0) {
+    return holder.id + " holds the data of an existing cluster, so " + settings_.node_id +
+           " does not form a new one. If most members have lost their data, run `kvctl cluster "
+           "promote " +
+           holder.id + " --force` on " + holder.id + ". To discard its data instead, " + discard;
+  }
+  if (holder.details && holder.details->is_seed && !settings_.is_seed) {
+    return "waiting for " + holder.id + " to form the cluster from its restored data";
+  }
+  return holder.id + " already holds data that a new cluster would not have: " +
+         (settings_.is_seed ? "" : "set `leader` to its id, or ") + discard;
+}
+
+std::string Formation::awaited() const {
+  return "waiting for the other nodes in order to form a new cluster" +
+         (missing_.empty() ? "" : "; not connected to " + missing_);
+}
+
+}  // namespace kvhost::leader_follower

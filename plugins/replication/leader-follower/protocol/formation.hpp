@@ -1,0 +1,43 @@
+// Decides when a node that belongs to no cluster may form a new one.
+//
+// The node must hear from every configured peer, or fail to reach it after all other conditions
+// were met. A peer that holds data prevents the formation even if it refuses the link, and even
+// after it has gone away.
+//
+// Threads:   one.
+// Lifetime:  borrows the settings.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "protocol/replica_settings.hpp"
+
+namespace kvhost::leader_follower {
+
+class Formation {
+ public:
+  explicit Formation(const ReplicaSettings& settings) : settings_(settings) {}
+
+  // Records a greeting, whether or not a link results from it.
+  void greeted(const PeerHello& hello, Nanos now);
+  // Records that a connection attempt, which began at `attempted`, found nobody listening.
+  void unreachable(NodeKey peer, Nanos attempted);
+  // Whether the node may form the cluster now, while it is connected to the peers in `linked`.
+  bool is_ready(const std::set<NodeKey>& linked, Nanos now);
+  // Names a peer whose data prevents the formation, and the remedy. Empty if there is none.
+  std::string conflict() const;
+  // Names the peers that the formation is waiting for.
+  std::string awaited() const;
+
+ private:
+  const ReplicaSettings& settings_;
+  std::map<NodeKey, PeerHello> holders_;
+  // When each peer was last known to be empty or unreachable.
+  std::map<NodeKey, Nanos> cleared_at_;
+  Nanos quorum_since_ = 0;  // 0: too few empty peers are connected
+  std::string missing_;
+};
+
+}  // namespace kvhost::leader_follower
