@@ -63,7 +63,7 @@ class Removal(FieldTest):
     def check_stops_serving(self, node):
         wait_until(lambda: "not a member" in obstacle(node), f"{node.id} knows of its removal")
         self.assertFalse(node.is_ready())
-        self.assertEqual(node.request("GET", "/v1/kv/key?consistency=local").status, 503)
+        self.assertEqual(node.request("GET", "/v1/kv/key").status, 503)
 
     def test_a_running_node_stops_serving(self):
         leader, _, removed = self.cluster(3)
@@ -90,8 +90,8 @@ class Removal(FieldTest):
         other.kill()
         leader.kill()
         self.assertEqual(leader.start().wait_ready().get("key"), "v")
-        refused = leader.kvctl("cluster", "add", other.id, other.host, check=False)
-        self.assertIn("HOST:PORT", refused.stderr)
+        refused = leader.kvctl("cluster", "add", other.id, "--address", other.host, check=False)
+        self.assertIn("expected HOST:PORT", refused.stderr)
 
 
 class UnknownLeader(FieldTest):
@@ -102,7 +102,7 @@ class UnknownLeader(FieldTest):
         self.start(nodes)
         nodes[2].kill()
         joiner = prepare(self.joiner(nodes)).start()
-        nodes[0].kvctl("cluster", "add", joiner.id, joiner.peer_address)
+        nodes[0].kvctl("cluster", "add", joiner.id, "--address", joiner.peer_address)
         self.make_leader(joiner, nodes + [joiner])
         joiner.put_all(VALUES)
         self.assertEqual(nodes[2].start().wait_ready().get_all(), VALUES)
