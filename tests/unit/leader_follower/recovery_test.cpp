@@ -130,3 +130,10 @@ TEST_CASE("recovery: the state has format version 2 only while it needs it") {
   CHECK(state->encode() == fixture);
   CHECK(HardState().encode() == "\x01" + common);
 }
+
+TEST_CASE("recovery: a seed forms the cluster although another node is the first leader") {
+  Cluster cluster(
+      {}, [](ReplicaSettings& settings) { settings.is_seed = settings.node_id == "node3"; });
+  CHECK(cluster.simulation.serving() == &cluster.node(2));
+  CHECK(cluster.put(0, "k", "v").status.is_ok());
+}

@@ -122,3 +122,26 @@ TEST_CASE("node: a leader that refuses writes for want of room says so in its st
   CHECK(waiting->status().is_ok());
   CHECK(eventually([&] { return !says(strategy.status(), "\"obstacle\""); }));
 }
+
+TEST_CASE("node: replay_log applies the entries above the state and reports a missing META") {
+  FakeHost host;
+  const bool has_meta = GENERATE(true, false);
+  {
+    const auto journal = kvhost::Journal::open(host.journal().table(), "leader-follower").value();
+    HardState state;
+    state.identity = 7;
+    state.incarnation = 5;
+    state.base.position = {{1, node_key("node1")}, 1};
+    if (has_meta) REQUIRE(JournalDriver::store_state(*journal, state).is_ok());
+    REQUIRE(journal->truncate_before(2).is_ok());
+    const Entry entry =
+        Entry::order(2, state.base.position.epoch, EntryKind::kBatch, 0, draft_payload("batch"));
+    const std::vector<kvhost::JournalEntryView> views{{2, 1, entry.payload.bytes}};
+    journal->append(views, [](const kvhost::Status&) {});
+  }
+  FakeStateMachine machine;
+  const kvhost::Status replayed = LeaderFollower::replay_log("data", host.journal().table(),
+                                                             kvhost::StateMachine(machine.table()));
+  CHECK(replayed.code() == (has_meta ? StatusCode::OK : StatusCode::CORRUPTION));
+  CHECK(machine.applied().index == 2);
+}
