@@ -8,6 +8,7 @@
 #include "kvhost/engine/backup.hpp"
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/engine/state_directory.hpp"
+#include "kvhost/host/replica_log.hpp"
 #include "real_path.hpp"
 #include "strategy_file.hpp"
 #include "text.hpp"
@@ -182,13 +183,16 @@ Status run_backup_verify(Invocation& call) {
   return show_report(call, report, call.arguments[0]);
 }
 
-Status run_backup_restore(Invocation& call) {
+namespace {
+
+Status restore(Invocation& call, bool as_seed) {
   auto& files = engine::posix_file_system();
   KVHOST_TRY_ASSIGN(const std::string place, real_path(call.arguments[1]));
   KVHOST_TRY_ASSIGN(const bool is_there, files.exists(place));
   std::string target = call.arguments[1];
   while (target.size() > 1 && target.ends_with('/')) target.pop_back();
   KVHOST_TRY_ASSIGN(const auto info, engine::restore_backup(files, call.arguments[0], target));
+  if (as_seed) KVHOST_TRY(host::make_seed(target));
   // Where nothing was, whoever owns the folder above is to own this.
   const std::string like = is_there ? place : std::filesystem::path(place).parent_path().string();
   KVHOST_TRY(give_to_owner_of(like, place)
@@ -196,5 +200,11 @@ Status run_backup_restore(Invocation& call) {
   show_info(call, target, info);
   return {};
 }
+
+}  // namespace
+
+Status run_backup_restore(Invocation& call) { return restore(call, /*as_seed=*/false); }
+
+Status run_cluster_restore(Invocation& call) { return restore(call, /*as_seed=*/true); }
 
 }  // namespace kvhost::kvctl

@@ -11,6 +11,10 @@ constexpr std::string_view kOffline = "offline";
 constexpr std::string_view kPlugins = "plugins";
 constexpr std::string_view kTools = "tools";
 
+constexpr OptionSpec kConfigForPlugin = {
+    "config", "FILE",
+    "the node's configuration file, if its replication plugin is not in the default directories"};
+
 std::vector<CommandSpec> data_commands() {
   return {
       {kData,
@@ -168,6 +172,16 @@ std::vector<CommandSpec> node_commands() {
        {},
        &run_resume},
       {kNode,
+       "clock accept",
+       "",
+       "make the store follow the system clock after a forward jump",
+       0,
+       0,
+       {},
+       &run_clock_accept,
+       "Keys whose expiry time has then passed are deleted. A cluster needs no command: it follows "
+       "the clocks of a majority."},
+      {kNode,
        "scrub",
        "",
        "check every table for corruption while the node is running",
@@ -292,6 +306,25 @@ std::vector<CommandSpec> cluster_commands() {
        1,
        {},
        &run_cluster_remove},
+      {kCluster,
+       "cluster recover",
+       "DATA_DIR",
+       "make a stopped survivor the seed of a new cluster, after the majority is lost",
+       1,
+       1,
+       {kConfigForPlugin},
+       &run_cluster_recover,
+       "Applies the survivor's whole log and then deletes it. Writes that the survivor did not "
+       "receive are lost. Start the other nodes with empty data directories."},
+      {kCluster,
+       "cluster restore",
+       "BACKUP DATA_DIR",
+       "restore a backup as the seed of a new cluster",
+       2,
+       2,
+       {},
+       &run_cluster_restore,
+       "Run this for one node only, and start the others with empty data directories."},
   };
 }
 
@@ -328,10 +361,11 @@ std::vector<CommandSpec> other_commands() {
        "verify all data of a stopped node",
        1,
        1,
-       {},
+       {kConfigForPlugin},
        &run_verify,
-       "Checks checksums, key order, block indexes, filters, table statistics, file references and "
-       "the WAL. Reports every problem, and exits with code 5 if anything is corrupt."},
+       "Checks checksums, key order, block indexes, filters, table statistics, file references, "
+       "the WAL and the replication log. Reports every problem, and exits with code 5 if anything "
+       "is corrupt."},
       {kOffline,
        "repair",
        "DATA_DIR",
@@ -340,9 +374,20 @@ std::vector<CommandSpec> other_commands() {
        1,
        {{"in-place", "",
          "replace DATA_DIR with the result, and keep the original as DATA_DIR.damaged"},
-        {"to", "DIR", "the directory for the new database (default: DATA_DIR.repaired)"}},
+        {"to", "DIR", "the directory for the new database (default: DATA_DIR.repaired)"},
+        kConfigForPlugin},
        &run_repair,
        "Lists exactly what was lost. The files of the corrupt database are not modified."},
+      {kOffline,
+       "clock rewind",
+       "DATA_DIR",
+       "set a stopped node's time back to the system clock",
+       1,
+       1,
+       {},
+       &run_clock_rewind,
+       "Use this after the node has run with a clock that was too far ahead. Keys that have "
+       "expired stay deleted."},
       {kPlugins,
        "plugin list",
        "",

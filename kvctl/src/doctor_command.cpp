@@ -1,4 +1,5 @@
 // doctor: what is wrong with a node, in the order in which one would look, and what to do about it.
+#include <cmath>
 #include <string>
 #include <vector>
 
@@ -54,6 +55,7 @@ class Examination {
     add("connection", "answers", {});
     look_at_readiness(ready);
     look_at_writes(status, stats);
+    look_at_clock(status);
     look_at_data(stats);
     look_at_compaction(status, stats);
     look_at_replication(status);
@@ -111,6 +113,20 @@ class Examination {
             ? "compaction or the disk cannot keep up; see `kvctl stats --watch` and `kvctl lsm`"
             : "");
   }
+  void look_at_clock(const json::value& status) {
+    if (member_of(status, {"node", "clock_skew_ms"}) == nullptr) return;
+    const double skew_ms = number_at(status, {"node", "clock_skew_ms"});
+    if (std::abs(skew_ms) <= number_at(status, {"node", "max_clock_leap_ms"})) {
+      return add("clock", "agrees with the store's time", {});
+    }
+    const std::string by = human_duration(static_cast<uint64_t>(std::abs(skew_ms)));
+    if (skew_ms < 0) {
+      return add("clock", by + " behind the store's time",
+                 "correct the system clock; if it is right, see `kvctl help clock rewind`");
+    }
+    add("clock", by + " ahead of the store's time",
+        "correct the system clock; if it is right, see `kvctl help clock accept`");
+  }
   void look_at_data(const json::value& stats) {
     add_count("damage", number_at(stats, {"engine", "scrub_damaged_tables"}),
               "corrupt tables found by scrubbing",
@@ -133,6 +149,11 @@ class Examination {
   void look_at_replication(const json::value& status) {
     const std::string strategy = text_at(status, {"replication", "strategy"});
     if (strategy.empty() || strategy == "none") return;
+    const std::string others = text_at(status, {"replication", "members_with_other_limits"});
+    if (!others.empty()) {
+      add("limits", "different on " + others,
+          "give all members the same [engine] max_key_size and max_value_size");
+    }
     const json::value* const peers = member_of(status, {"replication", "status", "peers"});
     if (peers == nullptr || !peers->is_array())
       return add("peers", "not reported by " + strategy, {});

@@ -185,6 +185,8 @@ Status run_compaction_use(Invocation& call) {
 
 Status run_resume(Invocation& call) { return order(call, "resume", {}); }
 
+Status run_clock_accept(Invocation& call) { return order(call, "clock-accept", {}); }
+
 Status run_checkpoint(Invocation& call) {
   const std::string& name = call.arguments[0];
   const std::string framed = "/" + name + "/";

@@ -17,8 +17,8 @@
 #include "data_owner.hpp"
 #include "kvhost/engine/repair.hpp"
 #include "kvhost/engine/state_directory.hpp"
+#include "offline_node.hpp"
 #include "real_path.hpp"
-#include "strategy_file.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -98,8 +98,8 @@ Status exchange(engine::RepairReport& report, const std::string& data_dir) {
 }
 
 bool is_of_database(const std::string& name, const std::vector<std::string>& companions) {
-  for (const char* const known :
-       {"CURRENT", "LOCK", "RESERVE", "STATE", "tables", "wal", "lost+found"}) {
+  for (const char* const known : {"CURRENT", "LOCK", "RESERVE", "STATE", "STRATEGY", "SEED",
+                                  "LEVEL", "tables", "wal", "lost+found"}) {
     if (name == known) return true;
   }
   for (const char* const prefix : {"MANIFEST-", "state-", "transfer-"}) {
@@ -124,9 +124,50 @@ Status note_what_stays(engine::RepairReport& report, const std::string& damaged,
   return {};
 }
 
+// A replica whose data differs from its peers' must not rejoin. What its log holds goes to the
+// tables, and the result can start a new cluster.
+Status salvage_log(const host::ReplicaLog& log, const std::string& directory,
+                   engine::RepairReport& report) {
+  const std::string what = "the " + log.strategy() + " log";
+  if (report.has_position) {
+    KVHOST_TRY_ASSIGN(const auto replayed, log.apply_to(directory, /*must_be_whole=*/false));
+    report.log_batches_kept += replayed.last_index - replayed.stored_index;
+    if (!replayed.corruption) {
+      report.lost.push_back(what + " after index " + std::to_string(replayed.last_index) + ": " +
+                            replayed.corruption.message());
+    }
+  } else {
+    report.lost.push_back("writes that were only in " + what +
+                          ", because it is not known which of its entries are in the tables");
+  }
+  report.notes.emplace_back(
+      "the repaired node cannot rejoin its old cluster: it is the seed of a new one. If the other "
+      "members are sound, replace this node instead");
+  return host::make_seed(directory);
+}
+
+Result<engine::RepairOptions> options_for(const OfflineNode& node, std::string& note) {
+  engine::RepairOptions options;
+  if (!node.log) return options;
+  const host::ReplicaLog& log = *node.log;
+  options.companions = log.paths();
+  const auto read = log.check();
+  if (read.status().code() == StatusCode::NOT_SUPPORTED) {
+    note = "the " + log.strategy() + " log was not checked: " + read.error().message();
+    return options;
+  }
+  KVHOST_TRY(read.status());
+  options.drops_companions = !read->corruption;
+  options.salvage_companions = [&log](const std::string& directory, engine::RepairReport& report) {
+    return salvage_log(log, directory, report);
+  };
+  return options;
+}
+
 void show(Invocation& call, const engine::RepairReport& report, const std::string& aside) {
   json::object facts{{"directory", report.directory},
                      {"tables_kept", report.tables_kept},
+                     {"tables_salvaged", report.tables_salvaged},
                      {"tables_lost", report.tables_lost},
                      {"records_kept", report.records_kept},
                      {"log_batches_kept", report.log_batches_kept},
@@ -171,19 +212,18 @@ Status run_repair(Invocation& call) {
   }
   // A data directory is made anew as a whole, whichever state of it is active: what goes on beside
   // the tables must fit them, or not be there at the next start.
-  KVHOST_TRY_ASSIGN(const std::string database, engine::active_state_directory(files, data_dir));
-  // The repair locks the state that it reads; a node begins with the data directory.
-  std::unique_ptr<engine::FileLock> lock;
-  if (database != data_dir) {
-    KVHOST_TRY_ASSIGN(lock, files.lock(data_dir + "/LOCK"));
-  }
-  KVHOST_TRY_ASSIGN(auto strategy, read_strategy_file(files, data_dir));
-  engine::RepairOptions options;
-  if (strategy) options.companions = std::move(strategy->paths);
+  KVHOST_TRY_ASSIGN(auto node, OfflineNode::open(call, data_dir));
+  // The log of a running node would look corrupt.
+  if (node.log && node.lock == nullptr) KVHOST_TRY(files.lock(data_dir + "/LOCK").status());
+  std::string note;
+  KVHOST_TRY_ASSIGN(const auto options, options_for(node, note));
   const auto start = last_start(data_dir);
-  KVHOST_TRY_ASSIGN(auto report, engine::repair_database(files, database, target, options));
-  if (is_in_place && lock == nullptr) {
-    KVHOST_TRY_ASSIGN(lock, lock_again(data_dir, start, target));
+  KVHOST_TRY_ASSIGN(auto report, engine::repair_database(files, node.database, target, options));
+  if (!note.empty()) report.notes.push_back(note);
+  const bool has_log = node.log && report.lost.empty() && !options.drops_companions;
+  if (has_log && !node.log->record_failure()) KVHOST_TRY(node.log->restore_record(target));
+  if (is_in_place && node.lock == nullptr) {
+    KVHOST_TRY_ASSIGN(node.lock, lock_again(data_dir, start, target));
   }
   if (const Status taken = take_over_rights(data_dir, target); !taken) {
     report.notes.push_back(taken.message() +

@@ -13,12 +13,6 @@ constexpr std::string_view kOpen = " open\n";
 constexpr std::string_view kClean = " clean\n";
 constexpr std::size_t kMaxBytes = 4096;
 
-// Never the engine's folders, nor anything beyond the data directory, whatever the file says.
-bool is_strategys_folder(const std::string& name) {
-  return !name.empty() && name.find_first_of("/.") == std::string::npos && name != "tables" &&
-         name != "wal" && name != "journals" && !name.starts_with("state-");
-}
-
 }  // namespace
 
 Result<std::optional<StrategyFile>> read_strategy_file(engine::FileSystem& files,
@@ -43,13 +37,6 @@ Result<std::optional<StrategyFile>> read_strategy_file(engine::FileSystem& files
   StrategyFile found;
   found.strategy = text.substr(kHead.size(), text.size() - kHead.size() - tail);
   found.is_open = is_open;
-  found.paths.push_back(path);
-  std::vector<std::string> folders = {"journals"};
-  if (is_strategys_folder(found.strategy)) folders.push_back(found.strategy);
-  for (const std::string& folder : folders) {
-    KVHOST_TRY_ASSIGN(const bool has_folder, files.exists(data_dir + "/" + folder));
-    if (has_folder) found.paths.push_back(data_dir + "/" + folder);
-  }
   return std::optional(std::move(found));
 }
 

@@ -7,7 +7,6 @@
 
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "kvhost/engine/file_system.hpp"
 
@@ -17,8 +16,6 @@ struct StrategyFile {
   std::string strategy;
   // The node is running, or was killed: its log may hold writes that are in no table.
   bool is_open = false;
-  // The file itself, and the folders with the strategy's log, as far as they are there.
-  std::vector<std::string> paths;
 };
 
 // Nullopt when there is none: the engine's own log has everything, or this is a checkpoint.

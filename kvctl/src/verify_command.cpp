@@ -1,11 +1,29 @@
 // verify: a stopped node's database, checked in full.
 #include "command_table.hpp"
-#include "kvhost/engine/state_directory.hpp"
 #include "kvhost/engine/verify.hpp"
+#include "offline_node.hpp"
 #include "text.hpp"
 #include "verify_report.hpp"
 
 namespace kvhost::kvctl {
+
+namespace {
+
+Status verify_replication_log(const host::ReplicaLog& log, engine::VerifyReport& report) {
+  if (!log.record_failure()) report.damage.push_back({"STRATEGY", log.record_failure().message()});
+  const std::string what = "the " + log.strategy() + " log";
+  const auto read = log.check();
+  if (read.status().code() == StatusCode::NOT_SUPPORTED) {
+    report.notes.push_back(what + " was not checked: " + read.error().message());
+    return {};
+  }
+  KVHOST_TRY(read.status());
+  if (!read->corruption) report.damage.push_back({what, read->corruption.message()});
+  report.log_records += read->last_index - read->stored_index;
+  return {};
+}
+
+}  // namespace
 
 Status run_verify(Invocation& call) {
   engine::VerifyOptions options;
@@ -17,10 +35,11 @@ Status run_verify(Invocation& call) {
     };
   }
   auto& files = engine::posix_file_system();
-  KVHOST_TRY_ASSIGN(const std::string database,
-                    engine::active_state_directory(files, call.arguments[0]));
-  KVHOST_TRY_ASSIGN(const auto report, engine::verify_database(files, database, options));
-  const Status shown = show_report(call, report, database);
+  KVHOST_TRY_ASSIGN(const auto node, OfflineNode::open(call, call.arguments[0]));
+  KVHOST_TRY_ASSIGN(auto report, engine::verify_database(files, node.database, options));
+  if (!node.marker_failure) report.damage.push_back({"STATE", node.marker_failure.message()});
+  if (node.log) KVHOST_TRY(verify_replication_log(*node.log, report));
+  const Status shown = show_report(call, report, node.database);
   if (shown.code() != StatusCode::CORRUPTION) return shown;
   return {shown.code(), shown.message() +
                             "; restore from a backup or another node, or run `kvctl repair " +

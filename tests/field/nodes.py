@@ -9,6 +9,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 import struct
 import subprocess
 import tempfile
@@ -142,6 +143,12 @@ class Node:
         is_json = "json" in reply.getheader("Content-Type", "").replace("ndjson", "")
         return Reply(reply.status, json.loads(content) if content and is_json else content,
                      reply.headers)
+
+    def redis(self, *arguments):
+        """Returns the reply to one command, with spaces between its lines."""
+        with socket.create_connection((self.host, 16380), PATIENCE_S) as connection:
+            connection.sendall(" ".join(map(str, arguments)).encode() + b"\r\nQUIT\r\n")
+            return " ".join(connection.makefile().read().splitlines()[:-1])
 
     def is_ready(self):
         return self.request("GET", "/v1/ready").status == 200

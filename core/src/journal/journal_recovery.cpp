@@ -98,8 +98,8 @@ Result<RecoveredJournal> recover_journal(FileSystem& files, const std::string& d
     const std::vector<uint64_t> segments = segment_numbers(names);
     if (!segments.empty() && segments.front() > 1) {
       journal.meta.start = {segments.front(), kSegmentHeaderSize};
-      KVHOST_TRY(tolerate({StatusCode::CORRUPTION,
-                           directory + ": META or the first segment is missing"}));
+      KVHOST_TRY(
+          tolerate({StatusCode::CORRUPTION, directory + ": META or the first segment is missing"}));
     }
   }
   Replay replay(journal);

@@ -135,9 +135,10 @@ class Repair {
     if (!saved.table) saved.lost = {whole_loss};
     report_.lost.insert(report_.lost.end(), saved.lost.begin(), saved.lost.end());
     if (!saved.lost.empty()) {
-      report_.notes.push_back("lost keys of " + path.substr(path.rfind('/') + 1) +
-                              ": if an older table holds these keys, their older values are visible "
-                              "again, even if they had been deleted");
+      report_.notes.push_back(
+          "lost keys of " + path.substr(path.rfind('/') + 1) +
+          ": if an older table holds these keys, their older values are visible "
+          "again, even if they had been deleted");
     }
     return std::move(saved.table);
   }

@@ -187,7 +187,8 @@ class BlockCopier {
 Result<SalvagedTable> salvage_table(FileSystem& files, const std::string& path,
                                     const FileMetadata* known, VersionSet& target) {
   auto bytes = read_around_errors(files, path);
-  if (!bytes) return is_fatal(bytes.error()) ? Result<SalvagedTable>(bytes.error()) : SalvagedTable{};
+  if (!bytes)
+    return is_fatal(bytes.error()) ? Result<SalvagedTable>(bytes.error()) : SalvagedTable{};
   const CorruptTable corrupt(std::move(*bytes), path, known);
   const uint64_t number = target.new_file_number();
   const std::string new_path = table_path(target.directory(), number);

@@ -29,7 +29,8 @@ Status rewrite_manifest(FileSystem& files, const std::string& directory,
 
 SequenceNumber sequence_after_loss(SequenceNumber last, uint64_t wall_ms) {
   constexpr uint64_t kYear2020Ms = 1'577'836'800'000;
-  // About a million a second. The cap keeps versions exact in a JSON number, whatever the clock says.
+  // About a million a second. The cap keeps versions exact in a JSON number, whatever the clock
+  // says.
   constexpr uint64_t kPerMs = 1024;
   constexpr uint64_t kMostMs = (uint64_t{1} << 52) / kPerMs;
   // This counts if the clock is behind, or if the previous jump was within the hour.

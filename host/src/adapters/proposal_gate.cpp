@@ -29,7 +29,9 @@ void ProposalGate::propose(const kvh_call& call, std::string_view batch,
                            Ordering::ProposalDone done) {
   std::unique_lock lock(mutex_);
   const bool is_urgent = call.deadline_ns != 0 && call.deadline_ns < monotonic_ns() + kUrgentNs;
-  if (count_ == 0 && !is_sending_ && (is_open() || is_urgent)) {
+  // Holding a batch means copying it.
+  const bool is_large = batch.size() > kGroupBytes;
+  if (count_ == 0 && !is_sending_ && (is_open() || is_urgent || is_large)) {
     passes_ -= std::min<uint64_t>(passes_, 1);
     crowd_ = under_way_.fetch_add(1, std::memory_order_relaxed) + 1;
     lock.unlock();

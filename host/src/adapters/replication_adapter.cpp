@@ -219,6 +219,11 @@ void ReplicationAdapter::stopped() {
 uint64_t ReplicationAdapter::traits() const { return table_->traits(self_); }
 
 void ReplicationAdapter::propose(const kvh_call& call, std::string_view batch, ProposalDone done) {
+  if (const Members* const members = state_machine_->members()) {
+    if (Status refusal = members->admit(batch); !refusal) {
+      return done(WriteOutcome::of(std::move(refusal)));
+    }
+  }
   gate_->propose(call, batch, std::move(done));
 }
 

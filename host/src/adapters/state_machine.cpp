@@ -45,11 +45,13 @@ StateMachine::StateMachine(engine::Engine& engine, std::string strategy, StatePl
     : engine_(engine),
       strategy_(std::move(strategy)),
       log_keeper_(log_keeper),
-      transfer_(place, strategy_),
+      place_(std::move(place)),
+      transfer_(place_, strategy_),
       digest_points_(engine) {
   applied_index_ = applied().index;
   fill_table();
-  if (place.engine == nullptr) return;
+  if (place_.members != nullptr) fill_member_slots();
+  if (place_.engine == nullptr) return;
   fill_checkpoint_slots();
   fill_install_slots();
 }
@@ -76,13 +78,27 @@ std::string StateMachine::leader_advertise() const {
 }
 
 uint64_t StateMachine::stamp() {
-  // Under a strategy log time follows the stamps alone, so the wall clock of the node that orders
-  // comes in here. Stamps of batches on their way must not go back.
-  const uint64_t now = std::max(engine_.now_ms(), engine::system_clock().wall_ms());
+  // Log time follows the stamps, so this is where clocks come in. A strategy that exchanges no
+  // reports asks only on the node that orders. Stamps of batches in flight must not go back.
+  Members* const members = place_.members;
+  const uint64_t wall_ms = members == nullptr ? engine::system_clock().wall_ms()
+                                              : members->agreed_time_ms(role() == KVH_ROLE_LEADER ||
+                                                                        !members->has_others());
+  const uint64_t now = std::max(engine_.now_ms(), wall_ms);
   uint64_t last = stamp_ms_.load(std::memory_order_relaxed);
   while (now > last && !stamp_ms_.compare_exchange_weak(last, now)) {
   }
   return std::max(now, last);
+}
+
+void StateMachine::fail(Status cause) {
+  const std::lock_guard lock(mutex_);
+  failure_ = std::move(cause);
+}
+
+Status StateMachine::failure() const {
+  const std::lock_guard lock(mutex_);
+  return failure_;
 }
 
 int32_t StateMachine::apply(const kvh_position& first, const kvh_ordered_batch* batches,
@@ -114,8 +130,18 @@ int32_t StateMachine::apply(const kvh_position& first, const kvh_ordered_batch* 
 Status StateMachine::apply_some(engine::ReplicationPosition position,
                                 std::span<const engine::OrderedBatch> batches, uint64_t first_index,
                                 kvh_results_sink sink) {
+  KVHOST_TRY(failure());
   if (log_keeper_ == LogKeeper::kEngine) return write_some(position, batches, first_index, sink);
-  KVHOST_TRY_ASSIGN(auto results, engine_.apply(position, batches));
+  const bool is_first = place_.members != nullptr && applied_index() == 0;
+  auto outcome = engine_.apply(position, batches);
+  if (!outcome) {
+    wake_waiters(applied().index);
+    return outcome.error();
+  }
+  // With a durable position, a node that has lost its log cannot be mistaken for a new one. A flush
+  // that fails is repeated by the engine.
+  if (is_first) static_cast<void>(engine_.flush());
+  std::vector<engine::WriteResult>& results = *outcome;
   for (std::size_t i = 0; i < results.size(); ++i) {
     if (batches[i].bytes.empty()) results[i].outcome = {};  // an entry of the strategy's own
   }
@@ -131,6 +157,11 @@ Status StateMachine::write_some(engine::ReplicationPosition position,
   if (expected > 1 && position.index != expected) {
     return {StatusCode::INVALID_ARGUMENT, "apply() expects index " + std::to_string(expected) +
                                               ", found " + std::to_string(position.index)};
+  }
+  for (const auto& ordered : batches) {
+    // A newer replica may have applied it, so it must not count as refused.
+    const auto read = engine::WriteBatch::Reader(ordered.bytes).next();
+    if (read.status().code() == StatusCode::FORMAT_UNSUPPORTED) return read.error();
   }
   // Handed over together, so that they share the log's syncs.
   std::vector<std::future<Result<engine::WriteResult>>> written;

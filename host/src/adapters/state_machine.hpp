@@ -18,6 +18,7 @@
 #include <string>
 
 #include "adapters/digest_points.hpp"
+#include "adapters/members.hpp"
 #include "adapters/state_transfer.hpp"
 #include "kvhost/abi/replication.h"
 #include "kvhost/engine/engine.hpp"
@@ -56,6 +57,11 @@ class StateMachine {
   Result<engine::StateDigest> digest(const std::string& start,
                                      const std::optional<std::string>& end, uint64_t index,
                                      uint64_t now_ms);
+  // Makes every further apply() fail with `cause`.
+  void fail(Status cause);
+  Status failure() const;
+  // Null if the host keeps none.
+  const Members* members() const { return place_.members; }
   StateTransfer::Counts transfers() const { return transfer_.counts(); }
 
  private:
@@ -75,6 +81,7 @@ class StateMachine {
   void fill_table();
   void fill_checkpoint_slots();
   void fill_install_slots();
+  void fill_member_slots();
   kvh_position own_position(const engine::ReplicationPosition& position) const;
   // What the next batch is stamped with.
   uint64_t stamp();
@@ -83,6 +90,7 @@ class StateMachine {
   engine::Engine& engine_;
   const std::string strategy_;
   const LogKeeper log_keeper_;
+  const StatePlace place_;
   StateTransfer transfer_;
   DigestPoints digest_points_;
   std::atomic<uint64_t> stamp_ms_{0};
@@ -94,6 +102,7 @@ class StateMachine {
   void* on_durable_ctx_ = nullptr;
   mutable std::mutex mutex_;
   uint64_t applied_index_ = 0;
+  Status failure_;
   kvh_position written_{};  // with the engine's log: where apply() is
   std::string leader_advertise_;
   std::multimap<uint64_t, std::function<void()>> waiters_;

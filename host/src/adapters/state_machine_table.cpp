@@ -68,6 +68,35 @@ void StateMachine::fill_table() {
   };
 }
 
+void StateMachine::fill_member_slots() {
+  table_.facts = [](void* self, kvh_state_facts* out) noexcept {
+    if (!KVH_COVERS(out, kvh_state_facts, memory_bytes)) return;
+    const StatePlace& place = of(self).place_;
+    out->is_seed = place.is_seed && of(self).applied_index() == 0 ? 1 : 0;
+    out->feature_level = place.members->level();
+    out->memory_bytes = place.memory_bytes;
+  };
+  table_.report = [](void* self, kvh_bytes_sink sink) noexcept {
+    detail::swallowed([&] { detail::send(sink, of(self).place_.members->report()); });
+  };
+  table_.peer_report = [](void* self, kvh_bytes id, kvh_bytes report,
+                          kvh_error* error) noexcept -> int32_t {
+    return answered(error, "peer_report", [&] {
+      return of(self).place_.members->take_report(to_view(id), to_view(report));
+    });
+  };
+  table_.set_members = [](void* self, const kvh_bytes* ids, uint64_t count) noexcept {
+    detail::swallowed([&] {
+      std::vector<std::string> others;
+      for (uint64_t i = 0; i < count; ++i) others.emplace_back(to_view(ids[i]));
+      of(self).place_.members->set_others(std::move(others));
+    });
+  };
+  table_.advance_versions = [](void* self, kvh_error* error) noexcept -> int32_t {
+    return answered(error, "advance_versions", [&] { return of(self).engine_.advance_sequence(); });
+  };
+}
+
 void StateMachine::fill_checkpoint_slots() {
   table_.checkpoint_open = [](void* self, uint64_t* checkpoint, kvh_position* position,
                               kvh_bytes_sink manifest, kvh_error* error) noexcept -> int32_t {
@@ -114,6 +143,9 @@ void StateMachine::fill_install_slots() {
   };
   table_.install_abort = [](void* self, uint64_t install) noexcept {
     detail::swallowed([&] { of(self).transfer_.abort_install(install); });
+  };
+  table_.install_suspend = [](void* self, uint64_t install) noexcept {
+    detail::swallowed([&] { of(self).transfer_.abort_install(install, /*keeps_files=*/true); });
   };
   table_.install_wanted = [](void* self, uint64_t install, kvh_bytes_sink sink,
                              kvh_error* error) noexcept -> int32_t {

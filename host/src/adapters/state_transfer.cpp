@@ -169,7 +169,7 @@ Result<engine::ReplicationPosition> StateTransfer::commit_install(uint64_t insta
   return place_.engine->applied_position();
 }
 
-void StateTransfer::abort_install(uint64_t install) {
+void StateTransfer::abort_install(uint64_t install, bool keeps_files) {
   ReceiverPointer receiver;
   {
     const std::lock_guard lock(mutex_);
@@ -177,7 +177,7 @@ void StateTransfer::abort_install(uint64_t install) {
     install_ = 0;
     receiver = std::move(receiver_);
   }
-  static_cast<void>(receiver->abandon());
+  if (!keeps_files) static_cast<void>(receiver->abandon());
 }
 
 StateTransfer::Counts StateTransfer::counts() const {

@@ -20,11 +20,17 @@
 
 namespace kvhost::host {
 
+class Members;
+
 // Where states lie, and what replaces them. Without an engine there are no transfers.
 struct StatePlace {
   engine::ReplaceableEngine* engine = nullptr;
   engine::FileSystem* files = nullptr;
   std::string data_dir;
+  // Null: the node's own clock decides, and the slots for reports are absent.
+  Members* members = nullptr;
+  uint64_t memory_bytes = 0;
+  bool is_seed = false;
 };
 
 class StateTransfer {
@@ -51,7 +57,7 @@ class StateTransfer {
                        std::string_view bytes);
   // The position of the state that is active now.
   Result<engine::ReplicationPosition> commit_install(uint64_t install);
-  void abort_install(uint64_t install);
+  void abort_install(uint64_t install, bool keeps_files = false);
 
   struct Counts {
     uint64_t checkpoints_opened = 0;

@@ -34,6 +34,10 @@ constexpr auto kNodeOptions = kvhost::options(
         .max("1h")
         .reloadable()
         .doc("how long shutdown (SIGTERM) waits for requests in flight"),
+    kvhost::duration("max_clock_leap", "1m")
+        .min("100ms")
+        .doc("the largest forward jump of the system clock that a running node follows on its own; "
+             "a larger difference from the store's time is reported as skew"),
     kvhost::integer("io_threads", 2)
         .min(1)
         .max(256)
@@ -48,7 +52,9 @@ constexpr auto kEngineOptions = kvhost::options(
     kvhost::size("memory", "1GiB")
         .min("16MiB")
         .max("16TiB")
-        .doc("the total memory budget for memtables, the block cache, filters and block indexes"),
+        .doc(
+            "the total memory budget for memtables, the block cache, filters and block indexes. If "
+            "not set, it is capped at a third of the cgroup's memory limit"),
     kvhost::size("memtable_size", "64MiB")
         .min("1MiB")
         .max("4GiB")

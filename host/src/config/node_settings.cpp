@@ -4,6 +4,7 @@
 #include <array>
 #include <filesystem>
 
+#include "config/cgroup_limit.hpp"
 #include "config/config_file.hpp"
 #include "config/did_you_mean.hpp"
 #include "config/embedded_texts.hpp"
@@ -164,6 +165,7 @@ class SettingsReader {
     node.put("plugin_path", std::move(path));
     settings_.request_timeout = node.duration("request_timeout");
     settings_.drain_timeout = node.duration("drain_timeout");
+    settings_.max_clock_leap = node.duration("max_clock_leap");
     settings_.io_threads = static_cast<uint32_t>(node.integer("io_threads"));
     settings_.log_level = log_level_of(node.string("log_level"));
     settings_.log_format =
@@ -178,6 +180,14 @@ class SettingsReader {
     engine.memory = given.bytes("memory");
     engine.memtable_size = given.bytes("memtable_size");
     OptionValue memtable = given.at("memtable_size");
+    if (OptionValue memory = given.at("memory"); !memory.given) {
+      // The process may use twice the budget. A memtable size that was set must still fit.
+      const uint64_t least = memtable.given ? 2 * engine.memtable_size : uint64_t{16} << 20;
+      engine.memory =
+          std::min(engine.memory, std::max(least, cgroup_memory_limit() / 3 >> 20 << 20));
+      memory.integer = static_cast<int64_t>(engine.memory);
+      given.put("memory", memory);
+    }
     if (!memtable.given) {
       engine.memtable_size = std::min(engine.memtable_size, engine.memory / 4);
       memtable.integer = static_cast<int64_t>(engine.memtable_size);

@@ -41,6 +41,7 @@ struct NodeSettings {
   std::vector<std::string> plugin_path;
   std::chrono::nanoseconds request_timeout{};
   std::chrono::nanoseconds drain_timeout{};
+  std::chrono::nanoseconds max_clock_leap{};
   uint32_t io_threads = 1;
   engine::LogLevel log_level = engine::LogLevel::kInfo;
   LogFormat log_format = LogFormat::kText;

@@ -1,7 +1,11 @@
 #include "logging/log.hpp"
 
+#include <poll.h>
+#include <spdlog/async.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
+
+#include <atomic>
 
 #include "logging/line_text.hpp"
 
@@ -25,32 +29,63 @@ spdlog::level::level_enum to_spdlog(LogLevel level) {
 constexpr const char* kTextPattern = "%Y-%m-%dT%H:%M:%S.%eZ %-7l %v";
 constexpr const char* kJsonPattern = R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":"%l",%v})";
 
+constexpr std::size_t kQueuedLines = 2048;
+constexpr std::size_t kLongestText = 16 << 10;
+
 class StderrLog final : public Log {
  public:
   StderrLog(LogLevel level, LogFormat format)
-      : format_(format), logger_("kvhost", std::make_shared<spdlog::sinks::stderr_sink_mt>()) {
-    logger_.set_level(to_spdlog(level));
-    logger_.set_pattern(format == LogFormat::kJson ? kJsonPattern : kTextPattern,
-                        spdlog::pattern_time_type::utc);
-    logger_.flush_on(spdlog::level::debug);
+      : format_(format),
+        queue_(std::make_shared<spdlog::details::thread_pool>(kQueuedLines, 1)),
+        logger_(std::make_shared<spdlog::async_logger>(
+            "kvhost", std::make_shared<spdlog::sinks::stderr_sink_mt>(), queue_,
+            spdlog::async_overflow_policy::overrun_oldest)) {
+    logger_->set_level(to_spdlog(level));
+    logger_->set_pattern(format == LogFormat::kJson ? kJsonPattern : kTextPattern,
+                         spdlog::pattern_time_type::utc);
+  }
+  ~StderrLog() override {
+    if (drain()) return;
+    // Its thread is stuck in a write, and destroying the queue would wait for it.
+    static auto* const kStuck = new std::vector<std::shared_ptr<spdlog::details::thread_pool>>;
+    kStuck->push_back(queue_);
   }
 
-  bool enabled(LogLevel level) const override { return logger_.should_log(to_spdlog(level)); }
-  void set_level(LogLevel level) override { logger_.set_level(to_spdlog(level)); }
-  void flush() override { logger_.flush(); }
+  bool enabled(LogLevel level) const override { return logger_->should_log(to_spdlog(level)); }
+  void set_level(LogLevel level) override { logger_->set_level(to_spdlog(level)); }
+  void flush() override { drain(); }
+  uint64_t dropped_lines() const override { return queue_->overrun_counter(); }
 
   void write(LogLevel level, std::string_view component, std::string_view text) override {
     if (!enabled(level)) return;
+    const uint64_t dropped = dropped_lines();
+    if (dropped > reported_drops_ && queue_->queue_size() < kQueuedLines / 2) {
+      enqueue(LogLevel::kWarning, "node",
+              std::to_string(dropped - reported_drops_.exchange(dropped)) +
+                  " log lines were dropped because stderr was not read fast enough");
+    }
+    enqueue(level, component, text.substr(0, kLongestText));
+  }
+
+ private:
+  void enqueue(LogLevel level, std::string_view component, std::string_view text) {
     const std::string line =
         format_ == LogFormat::kJson
             ? "\"component\":" + json_string(component) + ",\"text\":" + json_string(text)
             : printable(component) + ": " + printable(text);
-    logger_.log(to_spdlog(level), spdlog::string_view_t(line.data(), line.size()));
+    logger_->log(to_spdlog(level), spdlog::string_view_t(line.data(), line.size()));
+  }
+  // Every earlier line is written once the flush request has left the queue.
+  bool drain() {
+    logger_->flush();
+    for (int ms = 0; ms < 1000 && queue_->queue_size() > 0; ++ms) ::poll(nullptr, 0, 1);
+    return queue_->queue_size() == 0;
   }
 
- private:
   const LogFormat format_;
-  spdlog::logger logger_;
+  const std::shared_ptr<spdlog::details::thread_pool> queue_;
+  const std::shared_ptr<spdlog::async_logger> logger_;
+  std::atomic<uint64_t> reported_drops_{0};
 };
 
 }  // namespace

@@ -1,6 +1,7 @@
 // The process's log: lines on stderr, as text or as JSON, each marked with who speaks.
 //
-// Threads:   any, concurrently. Lines never mix.
+// Threads:   any, concurrently. Lines never mix. Writing never waits for stderr: lines pass through
+//            a bounded queue, which drops the oldest when it is full.
 // Lifetime:  outlives everything that logs; made in main.
 #pragma once
 
@@ -25,7 +26,9 @@ class Log {
   virtual void set_level(LogLevel level) = 0;
   // `component`: "node", "engine", "http", …
   virtual void write(LogLevel level, std::string_view component, std::string_view text) = 0;
+  // Waits until the queue is written, but at most a second.
   virtual void flush() = 0;
+  virtual uint64_t dropped_lines() const { return 0; }
 };
 
 // A component's pen: its lines carry its name. Also what the engine logs with.

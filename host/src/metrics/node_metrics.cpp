@@ -77,6 +77,16 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
   out.push_back(std::move(info));
   out.push_back(std::move(faults));
 
+  const NodeFindings found = findings_();
+  family(MetricType::kGauge, "kvhost_clock_skew_seconds",
+         "The system clock minus the store's time, which decides expiry.", {})
+      .add(static_cast<double>(found.clock_skew_ms) / 1000);
+  family(MetricType::kGauge, "kvhost_cluster_feature_level",
+         "The feature level that all members of the cluster have.", {})
+      .add(static_cast<double>(found.feature_level));
+  family(MetricType::kCounter, "kvhost_log_dropped_lines_total",
+         "Log lines that were dropped because stderr was not read fast enough.", {})
+      .add(static_cast<double>(found.dropped_log_lines));
   family(MetricType::kGauge, "kvhost_process_resident_memory_bytes",
          "Resident memory of the process, in bytes.", {})
       .add(static_cast<double>(resident_bytes()));

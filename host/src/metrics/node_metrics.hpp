@@ -14,6 +14,7 @@
 
 #include "metrics/metric_family.hpp"
 #include "services/executor_service.hpp"
+#include "store/node_view.hpp"
 
 namespace kvhost::host {
 
@@ -32,6 +33,8 @@ class NodeMetrics final : public MetricsSource {
 
   // Asked at every collection, on the collecting thread.
   void set_plugins(std::function<std::vector<PluginMetric>()> plugins);
+  // Before the first collection.
+  void set_findings(std::function<NodeFindings()> findings) { findings_ = std::move(findings); }
   void collect(std::vector<MetricFamily>& out) override;
 
  private:
@@ -41,6 +44,7 @@ class NodeMetrics final : public MetricsSource {
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   std::mutex mutex_;
   std::function<std::vector<PluginMetric>()> plugins_;
+  std::function<NodeFindings()> findings_ = [] { return NodeFindings(); };
 };
 
 }  // namespace kvhost::host

@@ -27,6 +27,7 @@
 #include "metrics/replication_metrics.hpp"
 #include "node/control_queue.hpp"
 #include "node/node_plan.hpp"
+#include "node/node_watch.hpp"
 #include "plugin/component_instance.hpp"
 #include "services/host_services.hpp"
 #include "services/journal_service.hpp"
@@ -68,6 +69,9 @@ class Node final : public NodeView {
   std::string plugins_json() const override;
   std::string config_json() const override;
   Status use_compaction(std::string_view name, std::string_view options) override;
+  NodeFindings findings() const override;
+  bool is_expelled() const override { return found_.is_expelled.load(std::memory_order_relaxed); }
+  Status accept_clock() override;
 
  private:
   // A component as it was planned, and its living instance.
@@ -119,6 +123,9 @@ class Node final : public NodeView {
   PluginRegistry registry_;
   std::set<std::string> doubted_files_;  // told of in the log once
 
+  GuardedClock clock_;
+  Members members_;
+  WatchFindings found_;
   HostServices services_;
   JournalService journals_;
   StoreFacade facade_;
@@ -143,6 +150,7 @@ class Node final : public NodeView {
   std::unique_ptr<EngineMetrics> engine_metrics_;
   std::unique_ptr<NodeMetrics> node_metrics_;
   std::unique_ptr<ReplicationMetrics> replication_metrics_;
+  std::unique_ptr<NodeWatch> watch_;
   // Every part runs. The first transports serve a moment earlier.
   std::atomic<bool> is_up_{false};
   bool is_down_ = false;

@@ -5,6 +5,7 @@
 #include <memory>
 #include <mutex>
 
+#include "config/embedded_texts.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "node/node.hpp"
 #include "node/strategy_record.hpp"
@@ -40,6 +41,51 @@ bool wait_for_log(Ordering& ordering, const LogProgress& first,
   return true;
 }
 
+// A replica that has lost one of the files that lead to its data must not pass for a new node.
+Status check_replica_files(const std::string& data_dir, const std::optional<StrategyRecord>& record,
+                           const std::string& strategy) {
+  auto& files = engine::posix_file_system();
+  const auto missing = [&](const std::string& what) {
+    return Status(StatusCode::CORRUPTION, what +
+                                              " is missing; in a cluster replace this node, "
+                                              "otherwise run `kvctl repair " +
+                                              data_dir + "`");
+  };
+  KVHOST_TRY_ASSIGN(const std::string active, engine::active_state_directory(files, data_dir));
+  KVHOST_TRY_ASSIGN(const bool has_current, files.exists(active + "/CURRENT"));
+  if (!has_current && (record || active != data_dir)) {
+    return missing(active + (active == data_dir ? "/CURRENT or STATE" : "/CURRENT"));
+  }
+  if (record || !has_current) return {};
+  KVHOST_TRY_ASSIGN(const auto position, engine::stored_position(files, active));
+  const bool is_its_log = position.strategy.empty() || position.strategy == strategy;
+  if (is_its_log && !log_folders(data_dir, strategy).empty())
+    return missing(data_dir + "/STRATEGY");
+  return {};
+}
+
+// Converting a member to a standalone node deletes its log, so the operator has to ask for it.
+Status check_conversion_is_wanted(const NodeSettings& settings,
+                                  const std::optional<StrategyRecord>& record) {
+  const auto& source = settings.replication.place.source;
+  if (!settings.replication.is_none() || !source || *source != kDefaultConfigName) return {};
+  auto& files = engine::posix_file_system();
+  std::string strategy = record ? record->strategy : kNoStrategy;
+  if (!record) {
+    KVHOST_TRY_ASSIGN(const auto active, engine::active_state_directory(files, settings.data_dir));
+    KVHOST_TRY_ASSIGN(const auto position, engine::stored_position(files, active));
+    if (!position.strategy.empty() && !log_folders(settings.data_dir, position.strategy).empty()) {
+      strategy = position.strategy;
+    }
+  }
+  if (strategy == kNoStrategy) return {};
+  return {StatusCode::CONFIG_ERROR,
+          settings.data_dir + " belongs to a " + strategy +
+              " cluster, but the configuration names no [replication] plugin. To keep the node in "
+              "its cluster, start it with its [replication] section. To make it a standalone node "
+              "and delete its replication log, set [replication] plugin = \"none\"."};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& options,
@@ -51,7 +97,9 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
   const bool has_own_log = replication_ != nullptr && options.wal_sync == engine::WalSync::kOff;
   const std::string strategy = has_own_log ? name : kNoStrategy;
   KVHOST_TRY_ASSIGN(const auto record, read_strategy_record(files, data_dir));
+  KVHOST_TRY(check_conversion_is_wanted(settings_, record));
   KVHOST_TRY(check_strategy_change(record, name));
+  if (has_own_log || record) KVHOST_TRY(check_replica_files(data_dir, record, strategy));
   if (record && record->strategy == name && !has_own_log && !record->is_clean) {
     return Status(
         StatusCode::CONFIG_ERROR,
@@ -61,6 +109,10 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
             "with the previous version, stop it with SIGTERM, then switch versions");
   }
   const bool is_other = record ? record->strategy != strategy : has_own_log;
+  if (is_other && record && record->strategy != kNoStrategy) {
+    node_log_.warning("changing the replication strategy from " + record->strategy + " to " + name +
+                      "; the old log is deleted, and this node cannot rejoin its old cluster");
+  }
   // Nobody will replace the state: reads need not ask which one it is.
   if (!has_own_log) {
     KVHOST_TRY_ASSIGN(auto engine, open_fixed(options, std::move(environment)));
@@ -79,6 +131,14 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
   if (is_other) KVHOST_TRY(begin_strategy(*engine, data_dir, strategy));
   KVHOST_TRY(write_strategy_record(files, data_dir, {strategy, false}));
   if (is_other && record) KVHOST_TRY(remove_strategy_files(data_dir, record->strategy));
+  const uint64_t level = read_feature_level(data_dir);
+  if (level > kFeatureLevel) {
+    return Status(StatusCode::FORMAT_UNSUPPORTED,
+                  data_dir + "/LEVEL: the cluster requires feature level " + std::to_string(level) +
+                      ", but this release has " + std::to_string(kFeatureLevel) +
+                      "; upgrade kvhost");
+  }
+  members_.set_level(level);
   has_to_replay_ = !is_other && !record->is_clean;
   replaceable_ = engine.get();
   return std::unique_ptr<engine::Engine>(std::move(engine));

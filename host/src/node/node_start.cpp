@@ -7,6 +7,7 @@
 #include "kvhost/abi/transport.h"
 #include "kvhost/detail/boundary.hpp"
 #include "node/node.hpp"
+#include "node/strategy_record.hpp"
 #include "plugin/plugin_library.hpp"
 #include "plugin/plugin_words.hpp"
 
@@ -33,6 +34,13 @@ StoreSettings store_settings(const NodeSettings& settings) {
   store.max_batch_bytes = settings.engine.max_batch_size;
   store.request_timeout = settings.request_timeout;
   store.backup_dir = settings.backup_dir;
+  // The defaults are these shares of the default budget. One value always fits.
+  const uint64_t memory = settings.engine.memory;
+  store.max_in_flight_write_bytes = std::min(store.max_in_flight_write_bytes, memory / 4);
+  store.max_answer_bytes =
+      std::max(std::min(store.max_answer_bytes, memory / 4), store.max_value_bytes);
+  store.max_page_bytes = std::min(store.max_page_bytes, memory / 16);
+  store.max_held_key_bytes = memory / 8;
   return store;
 }
 
@@ -74,6 +82,9 @@ Node::Node(NodeParts parts, Log& log, ControlQueue& control)
       node_id_(settings_.id),
       plan_(std::move(parts.plan)),
       registry_(std::move(parts.registry)),
+      clock_(settings_.max_clock_leap),
+      members_(clock_, {settings_.engine.max_key_size, settings_.engine.max_value_size,
+                        settings_.engine.max_batch_size}),
       services_(service_settings(settings_), log),
       journals_(engine::posix_file_system(), settings_.data_dir + "/journals", engine_log_),
       facade_(store_settings(settings_), services_.timer(), services_.executor()) {}
@@ -99,6 +110,8 @@ Status Node::run_up() {
   publish_pages();
   KVHOST_TRY(open_engine());
   KVHOST_TRY(start_replication());
+  watch_ = std::make_unique<NodeWatch>(NodeWatch::Parts{*engine_, clock_, members_, ordering_.get(),
+                                                        settings_.data_dir, node_log_, found_});
   facade_.serve();
   KVHOST_TRY(start_transports());
   KVHOST_TRY(start_exporter());
@@ -165,7 +178,9 @@ Status Node::open_engine() {
     const uint64_t traits = table->traits(replication_->instance->self());
     if ((traits & KVH_TRAIT_OWN_LOG) != 0) options.wal_sync = engine::WalSync::kOff;
   }
+  options.starts_at_wall_clock = false;
   engine::Environment environment;
+  environment.clock = &clock_;
   environment.logger = &engine_log_;
   if (compaction_ != nullptr) {
     KVHOST_TRY(start_part(*compaction_));
@@ -183,6 +198,7 @@ Status Node::open_engine() {
   engine_ = std::move(*engine);
   engine_metrics_ = std::make_unique<EngineMetrics>(*engine_, facade_.counters());
   node_metrics_ = std::make_unique<NodeMetrics>(KVHOST_VERSION, settings_.id, services_.executor());
+  node_metrics_->set_findings([this] { return findings(); });
   node_metrics_->set_plugins([this] {
     const uint64_t faults = engine_->statistics().policy_faults;
     const std::lock_guard lock(pages_mutex_);
@@ -202,9 +218,12 @@ Status Node::open_engine() {
 Status Node::start_replication() {
   if (replication_ != nullptr) {
     auto& instance = *replication_->instance;
+    auto& files = engine::posix_file_system();
+    KVHOST_TRY_ASSIGN(const bool is_seed, files.exists(settings_.data_dir + "/" + kSeedFile));
     ordering_ = std::make_unique<ReplicationAdapter>(
         instance.table<kvh_replication>(), instance.self(), instance.name(), *engine_,
-        StatePlace{replaceable_, &engine::posix_file_system(), settings_.data_dir},
+        StatePlace{replaceable_, &files, settings_.data_dir, &members_, settings_.engine.memory,
+                   is_seed},
         instance.calls(), services_.timer().table());
     begin_replication();
     KVHOST_TRY(start_part(*replication_));

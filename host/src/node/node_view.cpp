@@ -73,8 +73,26 @@ std::vector<ListeningAddress> Node::addresses() const {
 }
 
 std::vector<std::string> Node::not_ready_reasons() const {
-  if (is_up_) return {};
-  return {"some transports are not listening yet"};
+  if (!is_up_) return {"some transports are not listening yet"};
+  const Status failure = ordering_ == nullptr ? Status() : ordering_->state_machine().failure();
+  if (!failure) return {"writes are refused: " + failure.message()};
+  return {};
+}
+
+NodeFindings Node::findings() const {
+  return {found_.clock_skew_ms, clock_.max_leap_ms(), members_.level(),
+          members_.with_other_limits(), log_.dropped_lines()};
+}
+
+Status Node::accept_clock() {
+  if (members_.has_others()) {
+    return {
+        StatusCode::NOT_SUPPORTED,
+        "a cluster follows the clocks of a majority of its members; set the right time on them"};
+  }
+  clock_.accept();
+  node_log_.info("the operator has accepted the system clock");
+  return {};
 }
 
 std::vector<TransportFacts> Node::transports() const {

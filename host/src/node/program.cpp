@@ -107,6 +107,7 @@ int serve(const Console& console, const CommandLine& command) {
   signals.set_stop_limit(parts->settings.drain_timeout + kStopGrace);
 
   auto started = Node::start(std::move(*parts), *log, control);
+  log->flush();
   if (!started) return report(console, started.error());
   node = std::move(*started);
   announce(console, *node, node_log);
@@ -115,6 +116,7 @@ int serve(const Console& console, const CommandLine& command) {
   node_log.info("stopping");
   const Status stopped = node->shut_down(std::chrono::steady_clock::now() + node->drain_timeout());
   node.reset();
+  log->flush();
   if (!stopped) return report(console, stopped);
   node_log.info("stopped");
   return 0;

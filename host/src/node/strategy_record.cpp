@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 #include <filesystem>
+#include <fstream>
 #include <span>
 #include <system_error>
 
@@ -19,11 +20,18 @@ std::string encode(const StrategyRecord& record) {
   return std::string(kHead) + record.strategy + (record.is_clean ? " clean\n" : " open\n");
 }
 
-Status write_new(engine::FileSystem& files, const std::string& path, const std::string& text) {
-  KVHOST_TRY_ASSIGN(const auto file, files.create(path));
+Status replace_file(engine::FileSystem& files, const std::string& data_dir, std::string_view name,
+                    const std::string& text) {
+  const std::string path = data_dir + "/" + std::string(name);
+  const std::string temporary = path + ".tmp";
+  KVHOST_TRY_ASSIGN(const bool leftover, files.exists(temporary));
+  if (leftover) KVHOST_TRY(files.remove(temporary));
+  KVHOST_TRY_ASSIGN(const auto file, files.create(temporary));
   KVHOST_TRY(file->append(text));
   KVHOST_TRY(file->sync());
-  return file->close();
+  KVHOST_TRY(file->close());
+  KVHOST_TRY(files.rename(temporary, path));
+  return files.sync_directory(data_dir);
 }
 
 }  // namespace
@@ -51,13 +59,37 @@ Result<std::optional<StrategyRecord>> read_strategy_record(engine::FileSystem& f
 
 Status write_strategy_record(engine::FileSystem& files, const std::string& data_dir,
                              const StrategyRecord& record) {
-  const std::string path = data_dir + "/" + std::string(kName);
-  const std::string temporary = path + ".tmp";
-  KVHOST_TRY_ASSIGN(const bool leftover, files.exists(temporary));
-  if (leftover) KVHOST_TRY(files.remove(temporary));
-  KVHOST_TRY(write_new(files, temporary, encode(record)));
-  KVHOST_TRY(files.rename(temporary, path));
-  return files.sync_directory(data_dir);
+  return replace_file(files, data_dir, kName, encode(record));
+}
+
+Status write_seed_marker(const std::string& data_dir) {
+  return replace_file(engine::posix_file_system(), data_dir, kSeedFile, "kvhost-seed 1\n");
+}
+
+uint64_t read_feature_level(const std::string& data_dir) {
+  std::ifstream file(data_dir + "/LEVEL");
+  std::string head;
+  uint64_t level = 0;
+  return std::getline(file, head) && head == "kvhost-level 1" && file >> level ? level : 1;
+}
+
+Status write_feature_level(const std::string& data_dir, uint64_t level) {
+  return replace_file(engine::posix_file_system(), data_dir, "LEVEL",
+                      "kvhost-level 1\n" + std::to_string(level) + "\n");
+}
+
+std::vector<std::string> log_folders(const std::string& data_dir, const std::string& strategy) {
+  std::vector<std::string> folders;
+  for (const std::string& name : {std::string("journals"), strategy}) {
+    // Never the engine's folders, nor anything beyond the data directory, whatever the record says.
+    const bool is_plain = !name.empty() && name.find_first_of("/.") == std::string::npos;
+    const bool is_engines = name == "tables" || name == "wal" || name.starts_with("state-");
+    std::error_code failure;
+    if (is_plain && !is_engines && std::filesystem::exists(data_dir + "/" + name, failure)) {
+      folders.push_back(data_dir + "/" + name);
+    }
+  }
+  return folders;
 }
 
 Status check_strategy_change(const std::optional<StrategyRecord>& record,
@@ -90,6 +122,10 @@ LogProgress log_progress(const std::string& status) {
   if (const auto* const role = members->if_contains("role"); role != nullptr && role->is_string()) {
     const auto& name = role->get_string();
     progress.has_begun = name != "starting" && name != "refused";
+    progress.is_expelled = name == "refused";
+  }
+  if (const auto* const member = members->if_contains("member")) {
+    progress.is_expelled |= *member == false && progress.applied_index != 0;
   }
   return progress;
 }
@@ -111,16 +147,12 @@ Status begin_strategy(engine::Engine& engine, const std::string& data_dir,
 }
 
 Status remove_strategy_files(const std::string& data_dir, const std::string& strategy) {
-  for (const std::string& name : {std::string("journals"), strategy}) {
-    // Never the engine's folders, nor anything beyond the data directory, whatever the record says.
-    const bool is_plain = !name.empty() && name.find_first_of("/.") == std::string::npos;
-    const bool is_engines = name == "tables" || name == "wal" || name.starts_with("state-");
-    if (!is_plain || is_engines) continue;
+  std::vector<std::string> paths = log_folders(data_dir, strategy);
+  paths.push_back(data_dir + "/LEVEL");
+  for (const std::string& path : paths) {
     std::error_code failure;
-    std::filesystem::remove_all(data_dir + "/" + name, failure);
-    if (failure) {
-      return {StatusCode::IO_ERROR, data_dir + "/" + name + ": remove: " + failure.message()};
-    }
+    std::filesystem::remove_all(path, failure);
+    if (failure) return {StatusCode::IO_ERROR, path + ": remove: " + failure.message()};
   }
   return {};
 }

@@ -11,6 +11,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/engine/file_system.hpp"
@@ -18,6 +19,9 @@
 namespace kvhost::host {
 
 inline constexpr const char* kNoStrategy = "none";
+
+// This file marks a restored or recovered directory as the seed of a new cluster.
+inline constexpr const char* kSeedFile = "SEED";
 
 struct StrategyRecord {
   std::string strategy;
@@ -30,6 +34,15 @@ Result<std::optional<StrategyRecord>> read_strategy_record(engine::FileSystem& f
 Status write_strategy_record(engine::FileSystem& files, const std::string& data_dir,
                              const StrategyRecord& record);
 
+Status write_seed_marker(const std::string& data_dir);
+// The cluster's feature level in DATA_DIR/LEVEL. Without a readable file it is 1, and the node
+// learns it again from its peers.
+uint64_t read_feature_level(const std::string& data_dir);
+Status write_feature_level(const std::string& data_dir, uint64_t level);
+
+// The folders of the strategy's log that exist.
+std::vector<std::string> log_folders(const std::string& data_dir, const std::string& strategy);
+
 // CONFIG_ERROR when the data was last written under another strategy and not put down in order.
 Status check_strategy_change(const std::optional<StrategyRecord>& record,
                              const std::string& strategy);
@@ -39,6 +52,7 @@ struct LogProgress {
   bool has_begun = true;  // it has taken its log up
   uint64_t last_index = 0;
   uint64_t applied_index = 0;
+  bool is_expelled = false;  // the cluster has removed or rejected the node
 };
 // A strategy that tells nothing of the kind replays before it serves.
 LogProgress log_progress(const std::string& status);

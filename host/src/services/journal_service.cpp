@@ -46,6 +46,8 @@ void JournalService::close_all() {
   for (auto& [handle, open] : left) {
     if (const Status closed = open.journal->close(); !closed) {
       logger_.log(engine::LogLevel::kError, "journal " + open.name + ": " + closed.to_string());
+      const std::unique_lock lock(mutex_);
+      if (close_failure_) close_failure_ = closed;
     }
   }
 }
@@ -85,6 +87,8 @@ void JournalService::close(uint64_t handle) {
   }
   if (const Status closed = closing.journal->close(); !closed) {
     logger_.log(engine::LogLevel::kError, "journal " + closing.name + ": " + closed.to_string());
+    const std::unique_lock lock(mutex_);
+    if (close_failure_) close_failure_ = closed;
   }
 }
 

@@ -35,6 +35,8 @@ class JournalService {
   void unlock();
   // Closes what a strategy left open.
   void close_all();
+  // The first error that closing a journal has returned. Requires that none is open.
+  const Status& close_failure() const { return close_failure_; }
 
  private:
   struct Open {
@@ -60,6 +62,7 @@ class JournalService {
   mutable std::shared_mutex mutex_;
   bool is_unlocked_ = false;
   uint64_t next_handle_ = 1;
+  Status close_failure_;
   std::map<uint64_t, Open> open_;
   kvh_journal table_{};
 };

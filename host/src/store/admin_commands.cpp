@@ -35,6 +35,12 @@ Answer resume(CommandScope scope, std::string_view text) {
   return json::object{};
 }
 
+Answer accept_clock(CommandScope scope, std::string_view text) {
+  KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse("clock-accept", text, {}));
+  if (scope.core.node != nullptr) KVHOST_TRY(scope.core.node->accept_clock());
+  return json::object{};
+}
+
 Answer compact(CommandScope scope, std::string_view text) {
   KVHOST_TRY_ASSIGN(const auto arguments,
                     CommandArguments::parse(
@@ -120,7 +126,8 @@ struct Command {
   std::string_view name;
   Answer (*run)(CommandScope scope, std::string_view arguments);
 };
-constexpr std::array<Command, 7> kCommands = {{{"checkpoint", &checkpoint},
+constexpr std::array<Command, 8> kCommands = {{{"checkpoint", &checkpoint},
+                                               {"clock-accept", &accept_clock},
                                                {"compact", &compact},
                                                {"compaction-use", &use_compaction},
                                                {"flush", &flush},

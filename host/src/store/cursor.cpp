@@ -33,44 +33,44 @@ std::string_view CursorPage::first_key() const {
   return rows_.empty() ? std::string_view() : detail::to_view(rows_.front().key);
 }
 
-Status Cursor::open(engine::Engine& engine, const engine::ReadOptions& options) {
-  KVHOST_TRY_ASSIGN(iterator_, engine.iterator(options, range_));
-  return {};
+void Cursor::open(engine::Engine& engine, std::shared_ptr<const engine::Snapshot> snapshot,
+                  uint64_t now_ms) {
+  snapshot_ = snapshot != nullptr ? std::move(snapshot) : engine.snapshot();
+  opened_ms_ = now_ms != 0 ? now_ms : engine.now_ms();
 }
 
-Result<CursorPage> Cursor::read_page(uint64_t max_rows, uint64_t max_bytes, uint64_t now_ms) {
-  if (!positioned_) {
-    if (reverse_) {
-      iterator_->seek_to_last();
-    } else {
-      iterator_->seek_to_first();
-    }
-    positioned_ = true;
-  }
+Result<CursorPage> Cursor::read_page(engine::Engine& engine, uint64_t max_rows,
+                                     uint64_t max_bytes) {
   CursorPage page;
-  while (iterator_->valid() && page.rows().size() < max_rows) {
-    const std::string_view key = iterator_->key();
-    const std::string_view value = keys_only_ ? std::string_view() : iterator_->value();
-    if (!page.rows().empty() && page.bytes() + key.size() + value.size() > max_bytes) break;
-    page.add(key, value, iterator_->version(), iterator_->expires_at_ms(), now_ms);
-    if (reverse_) {
-      iterator_->prev();
-    } else {
-      iterator_->next();
-    }
+  if (is_used_up_) return page;
+  engine::ReadOptions options;
+  options.snapshot = snapshot_.get();
+  options.now_ms = opened_ms_;
+  KVHOST_TRY_ASSIGN(const auto rows, engine.iterator(options, range_));
+  if (next_key_) {
+    reverse_ ? rows->seek_for_prev(*next_key_) : rows->seek(*next_key_);
+  } else {
+    reverse_ ? rows->seek_to_last() : rows->seek_to_first();
   }
-  KVHOST_TRY(iterator_->status());
+  const uint64_t now_ms = engine.now_ms();
+  while (rows->valid() && page.rows().size() < max_rows) {
+    const std::string_view key = rows->key();
+    const std::string_view value = keys_only_ ? std::string_view() : rows->value();
+    if (!page.rows().empty() && page.bytes() + key.size() + value.size() > max_bytes) break;
+    page.add(key, value, rows->version(), rows->expires_at_ms(), now_ms);
+    reverse_ ? rows->prev() : rows->next();
+  }
+  KVHOST_TRY(rows->status());
+  if (rows->valid()) next_key_ = rows->key();
+  is_used_up_ = !rows->valid();
   page.seal();
   return page;
 }
 
 void Cursor::unread(const CursorPage& page) {
   if (page.rows().empty()) return;
-  if (reverse_) {
-    iterator_->seek_for_prev(page.first_key());
-  } else {
-    iterator_->seek(page.first_key());
-  }
+  next_key_ = page.first_key();
+  is_used_up_ = false;
 }
 
 }  // namespace kvhost::host

@@ -79,12 +79,8 @@ class PendingPage final : public PendingCall {
   }
   Result<CursorPage> read() {
     engine::Engine& engine = *core_.engine.load(std::memory_order_acquire);
-    if (!cursor_->is_open()) {
-      engine::ReadOptions options;
-      options.now_ms = now_ms_;
-      KVHOST_TRY(cursor_->open(engine, options));
-    }
-    return cursor_->read_page(max_rows_, max_bytes_, engine.now_ms());
+    if (!cursor_->is_open()) cursor_->open(engine, nullptr, now_ms_);
+    return cursor_->read_page(engine, max_rows_, max_bytes_);
   }
   void run() noexcept {
     if (is_taken()) return cursor_->end();
@@ -188,17 +184,16 @@ int32_t open_cursor(StoreCore& core, const kvh_call* call, const kvh_range* rang
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY(check_range(core.settings, range));
     KVHOST_TRY_ASSIGN(const uint32_t level, core.resolve_level(call->read_level));
-    auto made = std::make_shared<Cursor>(to_range(call->space, *range),
-                                         (range->flags & KVH_RANGE_REVERSE) != 0,
-                                         (range->flags & KVH_RANGE_KEYS_ONLY) != 0);
+    KVHOST_TRY_ASSIGN(auto key_bytes, core.reserve_keys(2 * (range->start.size + range->end.size)));
+    auto made = std::make_shared<Cursor>(
+        to_range(call->space, *range), (range->flags & KVH_RANGE_REVERSE) != 0,
+        (range->flags & KVH_RANGE_KEYS_ONLY) != 0, std::move(key_bytes));
     engine::Engine& engine = *core.engine.load(std::memory_order_acquire);
     if (call->snapshot != 0) {
       KVHOST_TRY_ASSIGN(const auto pinned, core.sessions.snapshot(call->session, call->snapshot));
-      engine::ReadOptions options;
-      options.snapshot = pinned.get();
-      KVHOST_TRY(made->open(engine, options));
+      made->open(engine, pinned);
     } else if (!core.needs_barrier(level)) {
-      KVHOST_TRY(made->open(engine, {}));
+      made->open(engine);
     }
     KVHOST_TRY_ASSIGN(*cursor, core.sessions.add_cursor(call->session, std::move(made)));
     return {};

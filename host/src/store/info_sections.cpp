@@ -93,6 +93,9 @@ json::object node_json(StoreCore& core) {
   if (core.node != nullptr) {
     out["id"] = core.node->node_id();
     out["version"] = core.node->host_version();
+    const NodeFindings found = core.node->findings();
+    out["clock_skew_ms"] = found.clock_skew_ms;
+    out["max_clock_leap_ms"] = found.max_clock_leap_ms;
   }
   out["state"] = state_name(core.state.load());
   out["uptime_seconds"] = (monotonic_ns() - core.opened_ns) / 1'000'000'000;
@@ -109,6 +112,11 @@ json::object replication_json(StoreCore& core) {
   if (const auto leader = core.ordering->leader_hint()) out["leader"] = foreign_text(*leader);
   out["applied_index"] = facts.applied_index;
   out["durable_index"] = facts.durable_index;
+  if (core.node != nullptr) {
+    const NodeFindings found = core.node->findings();
+    out["feature_level"] = found.feature_level;
+    out["members_with_other_limits"] = foreign_text(found.members_with_other_limits);
+  }
   out["status"] = embedded(core.ordering->status());
   return out;
 }

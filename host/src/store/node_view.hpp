@@ -4,6 +4,7 @@
 // Lifetime:  outlives the facade's last call.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,15 @@ struct TransportFacts {
   std::string name;
   std::vector<std::string> addresses;
   std::string info_json;  // one JSON object; may be empty
+};
+
+struct NodeFindings {
+  // The system clock minus the store's time, and how much of that is tolerated.
+  int64_t clock_skew_ms = 0;
+  int64_t max_clock_leap_ms = 0;
+  uint64_t feature_level = 1;
+  std::string members_with_other_limits;
+  uint64_t dropped_log_lines = 0;
 };
 
 class NodeView {
@@ -33,6 +43,11 @@ class NodeView {
   // table; empty: those of the file where it names this policy, else the defaults. May block (runs
   // on the background lane).
   virtual Status use_compaction(std::string_view name, std::string_view options) = 0;
+  virtual NodeFindings findings() const { return {}; }
+  // The cluster has removed or rejected this node, so its data is not kept up to date.
+  virtual bool is_expelled() const { return false; }
+  // Makes the store follow the system clock after a leap.
+  virtual Status accept_clock() { return {}; }
 };
 
 }  // namespace kvhost::host

@@ -13,22 +13,6 @@
 
 namespace kvhost::host {
 
-// Bytes that count as under way as long as this lives.
-class ByteReservation {
- public:
-  ByteReservation(std::shared_ptr<StoreCounters> counters, uint64_t bytes)
-      : counters_(std::move(counters)), bytes_(bytes) {}
-  ByteReservation(ByteReservation&&) = default;
-  ByteReservation& operator=(ByteReservation&&) = delete;
-  ~ByteReservation() {
-    if (counters_ != nullptr) counters_->in_flight_write_bytes.fetch_sub(bytes_);
-  }
-
- private:
-  std::shared_ptr<StoreCounters> counters_;
-  uint64_t bytes_;
-};
-
 class PendingWrite : public PendingCall, protected OutcomeHandler {
  public:
   PendingWrite(StoreCore& core, const PendingFacts& facts, ByteReservation bytes,

@@ -35,15 +35,13 @@ kvh_entry to_entry(std::string_view key, const GetResult& got, uint64_t now_ms) 
   return entry;
 }
 
-// Of the values that one read may ask for together.
-constexpr uint64_t kMaxAnswerBytes = uint64_t{256} << 20;
-
 // The state that a read looks at.
 struct ReadView {
   engine::Engine* engine = nullptr;
   uint32_t space = 0;
   const engine::Snapshot* snapshot = nullptr;
   uint64_t now_ms = 0;  // 0: log time
+  uint64_t max_bytes = 0;
 
   engine::ReadOptions options(bool memory_only) const {
     return {snapshot, memory_only, true, now_ms};
@@ -72,7 +70,7 @@ Result<Step> read_one(const ReadView& view, std::string_view key, bool memory_on
 Result<Step> read_many(const ReadView& view, std::span<const KeyRef> keys, bool memory_only,
                        kvh_entry_sink sink, PendingCall* call) {
   engine::ReadOptions options = view.options(memory_only);
-  options.max_bytes = kMaxAnswerBytes;
+  options.max_bytes = view.max_bytes;
   KVHOST_TRY_ASSIGN(const std::vector<GetResult> got, view.engine->multi_get(options, keys));
   for (const auto& each : got) {
     if (each.outcome == Lookup::kNeedsDisk) return Step::kNeedsDisk;
@@ -100,8 +98,9 @@ class PendingRead final : public PendingCall {
  public:
   PendingRead(StoreCore& core, const PendingFacts& facts, const kvh_call& call, uint32_t level,
               const kvh_bytes* keys, uint64_t count, SessionTable::SnapshotRef snapshot,
-              kvh_entry_sink sink)
+              kvh_entry_sink sink, ByteReservation key_bytes)
       : PendingCall(core.pending, facts),
+        key_bytes_(std::move(key_bytes)),
         core_(core),
         call_(call),
         snapshot_(std::move(snapshot)),
@@ -109,7 +108,8 @@ class PendingRead final : public PendingCall {
     call_.deadline_ns = facts.deadline_ns;
     call_.read_level = level;
     call_.request_id = {};
-    view_ = {core.engine.load(std::memory_order_acquire), call.space, snapshot_.get(), 0};
+    view_ = {core.engine.load(std::memory_order_acquire), call.space, snapshot_.get(), 0,
+             core.settings.max_answer_bytes};
     copy_keys(keys, count);
   }
 
@@ -183,6 +183,7 @@ class PendingRead final : public PendingCall {
     if (!failure.is_ok() && take()) finish(failure);
   }
 
+  const ByteReservation key_bytes_;
   StoreCore& core_;
   kvh_call call_;
   const SessionTable::SnapshotRef snapshot_;
@@ -215,8 +216,12 @@ int32_t go_pending(StoreCore& core, const PendingFacts& facts, const kvh_call& c
                    const kvh_bytes* keys, uint64_t count, SessionTable::SnapshotRef snapshot,
                    kvh_entry_sink sink, kvh_error* error) {
   const bool barrier = snapshot == nullptr && core.needs_barrier(level);
-  const auto read = CallRef<PendingRead>::adopt(
-      new PendingRead(core, facts, call, level, keys, count, std::move(snapshot), sink));
+  uint64_t bytes = count * sizeof(KeyRef);
+  for (uint64_t i = 0; i < count; ++i) bytes += keys[i].size;
+  auto reserved = core.reserve_keys(bytes);
+  if (!reserved) return core.answer(facts.kind, facts.started_ns, reserved.error(), error);
+  const auto read = CallRef<PendingRead>::adopt(new PendingRead(
+      core, facts, call, level, keys, count, std::move(snapshot), sink, std::move(*reserved)));
   const Status started = start_pending(core, read, barrier);
   return started.is_ok() ? KVH_PENDING : core.answer(facts.kind, facts.started_ns, started, error);
 }
@@ -243,8 +248,8 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
   }
   core.counters->operations(OperationKind::kGet, count);
   if (snapshot != nullptr || !core.needs_barrier(level)) {
-    const ReadView view{core.engine.load(std::memory_order_acquire), call->space, snapshot.get(),
-                        0};
+    const ReadView view{core.engine.load(std::memory_order_acquire), call->space, snapshot.get(), 0,
+                        core.settings.max_answer_bytes};
     const Result<Step> step =
         count == 1 ? read_one(view, to_view(keys[0]), true, sink, nullptr)
                    : read_many(view, to_refs(call->space, keys, count), true, sink, nullptr);

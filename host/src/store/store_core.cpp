@@ -54,6 +54,11 @@ int32_t StoreCore::answer(RequestKind kind, uint64_t started_ns, const Status& s
 
 Result<uint32_t> StoreCore::resolve_level(uint32_t asked) const {
   if (ordering == nullptr) return uint32_t{KVH_READ_LOCAL};
+  // The strategy refuses the other levels itself.
+  if (asked == KVH_READ_LOCAL && node != nullptr && node->is_expelled()) {
+    return Status(StatusCode::NO_QUORUM,
+                  "this node is not a member of the cluster; use another node");
+  }
   const uint64_t traits = ordering->traits();
   const bool linearizable = (traits & KVH_TRAIT_LINEARIZABLE) != 0;
   const bool leader = (traits & KVH_TRAIT_LEADER_READS) != 0;

@@ -14,6 +14,7 @@
 #include "services/executor_service.hpp"
 #include "services/timer_service.hpp"
 #include "store/activity_count.hpp"
+#include "store/byte_reservation.hpp"
 #include "store/node_view.hpp"
 #include "store/ordering.hpp"
 #include "store/pending_table.hpp"
@@ -68,6 +69,11 @@ class StoreCore {
   Result<uint32_t> resolve_level(uint32_t asked) const;
   bool needs_barrier(uint32_t level) const {
     return ordering != nullptr && level != KVH_READ_LOCAL;
+  }
+  Result<ByteReservation> reserve_keys(uint64_t bytes) const {
+    return ByteReservation::take(counters, &StoreCounters::held_key_bytes, bytes,
+                                 settings.max_held_key_bytes,
+                                 "keys are held by waiting reads and open cursors");
   }
   // Runs `task` on a lane, counted by `count`; the task calls its leave() as its last step.
   Status post(uint32_t lane, ActivityCount& count, ExecutorService::Task task, void* ctx);

@@ -52,6 +52,7 @@ class StoreCounters {
   std::atomic<uint64_t> snapshots{0};
   std::atomic<uint64_t> cursors{0};
   std::atomic<uint64_t> in_flight_write_bytes{0};
+  std::atomic<uint64_t> held_key_bytes{0};
   std::atomic<uint64_t> duplicate_requests{0};
 
  private:

@@ -15,6 +15,10 @@ struct StoreSettings {
   uint64_t max_batch_bytes = uint64_t{256} << 20;
   uint64_t max_batch_ops = 1'000'000;  // conditions counted apart, by the same limit
   uint64_t max_read_keys = 10'000;
+  // Of the values that one read may ask for together.
+  uint64_t max_answer_bytes = uint64_t{256} << 20;
+  // Of the keys that waiting reads and open cursors hold.
+  uint64_t max_held_key_bytes = uint64_t{128} << 20;
   // Of one page; its bytes are bounded, too.
   uint64_t max_rows = 131'072;
   uint64_t max_page_bytes = uint64_t{64} << 20;

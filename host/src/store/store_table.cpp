@@ -129,6 +129,10 @@ kvh_store make_store_table(StoreCore& core) {
   table.command = &command;
   table.info = &info;
   table.cancel = &cancel;
+  table.now_ms = [](void* self) noexcept -> uint64_t {
+    engine::Engine* const engine = core_of(self).engine.load(std::memory_order_acquire);
+    return engine == nullptr ? 0 : engine->now_ms();
+  };
   return table;
 }
 

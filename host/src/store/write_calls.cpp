@@ -16,17 +16,7 @@ namespace {
 constexpr uint64_t kGraceNs = 20'000'000;
 // What a write costs beside its bytes.
 constexpr uint64_t kWriteOverheadBytes = 256;
-
-// Counts `bytes` as under way, or refuses.
-Result<ByteReservation> reserve_bytes(StoreCore& core, uint64_t bytes) {
-  const uint64_t before =
-      core.counters->in_flight_write_bytes.fetch_add(bytes, std::memory_order_relaxed);
-  ByteReservation reservation(core.counters, bytes);
-  if (before == 0 || before + bytes <= core.settings.max_in_flight_write_bytes) return reservation;
-  return Status(StatusCode::OVERLOADED,
-                std::to_string(before) + " bytes of writes are in flight; the limit is " +
-                    std::to_string(core.settings.max_in_flight_write_bytes) + " bytes");
-}
+constexpr uint64_t kTriedBytes = uint64_t{1} << 20;
 
 struct WriteRequestFacts {
   const kvh_call& call;
@@ -53,21 +43,25 @@ Status tell(const Result<engine::WriteResult>& result, kvh_result_sink sink) {
 Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
   const bool is_identified = request.call.request_id.size != 0 && request.input.op_count != 0;
   BatchLease batch;
-  if (!is_identified) {
+  // A large write is not copied before it has been admitted.
+  const bool is_tried = !is_identified && core.ordering == nullptr && request.bytes <= kTriedBytes;
+  if (is_tried) {
     encode_write(request.call.space, request.input, *batch);
-    if (core.ordering == nullptr) {
-      const auto done = core.engine.load(std::memory_order_acquire)->try_write(*batch);
-      if (done) return tell(*done, request.sink);
-    }
+    const auto done = core.engine.load(std::memory_order_acquire)->try_write(*batch);
+    if (done) return tell(*done, request.sink);
   }
   is_pending = true;
-  KVHOST_TRY_ASSIGN(ByteReservation reservation, reserve_bytes(core, request.bytes));
+  KVHOST_TRY_ASSIGN(
+      ByteReservation reservation,
+      ByteReservation::take(core.counters, &StoreCounters::in_flight_write_bytes, request.bytes,
+                            core.settings.max_in_flight_write_bytes, "writes are in flight"));
   if (is_identified) {
     return IdentifiedWrite::start(core, request.call, request.input, request.facts,
                                   std::move(reservation), request.sink);
   }
   const auto write = CallRef<PendingWrite>::adopt(
       new PendingWrite(core, request.facts, std::move(reservation), request.sink));
+  if (!is_tried) encode_write(request.call.space, request.input, *batch);
   KVHOST_TRY(core.pending.add(*write));
   write->submit(core, request.call, *batch);
   return {};

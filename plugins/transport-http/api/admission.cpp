@@ -1,18 +1,15 @@
 #include "api/admission.hpp"
 
 #include <algorithm>
+#include <charconv>
+#include <tuple>
 
 #include "api/routes.hpp"
+#include "text/header_list.hpp"
 #include "text/utf8.hpp"
 
 namespace kvhost::http {
 namespace {
-
-std::string_view trimmed(std::string_view text) {
-  while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
-  while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
-  return text;
-}
 
 // Of "name:8080" or "[::1]:8080".
 std::string_view without_port(std::string_view host) {
@@ -89,6 +86,63 @@ Status check_parameters(const Target& target, const Route& route) {
   return {};
 }
 
+// Refuses headers that change what a write means, where ignoring them would store something other
+// than the client asked for.
+std::optional<Response> refuse_ignored_headers(const Request& head, const Route& route) {
+  if (head.is_safe()) return std::nullopt;
+  if (head.has_header("Content-Range")) {
+    return problem({StatusCode::INVALID_ARGUMENT,
+                    "Content-Range is not supported, because a write replaces the whole value"});
+  }
+  const std::string codings = head.header_list("Content-Encoding");
+  for (const std::string_view coding : list_items(codings)) {
+    if (equals_ignoring_case(coding, "identity")) continue;
+    ProblemExtras extras;
+    extras.http_status = 415;
+    Response refusal = problem(
+        {StatusCode::NOT_SUPPORTED, "Content-Encoding is not supported; send the body as it is"},
+        extras);
+    refusal.add("Accept-Encoding", "identity");
+    return refusal;
+  }
+  for (const std::string_view name : {"If-Match", "If-None-Match"}) {
+    const bool is_evaluated = std::any_of(route.parameters.begin(), route.parameters.end(),
+                                          [&](const Parameter& row) { return row.name == name; });
+    if (is_evaluated || !head.has_header(name)) continue;
+    return problem(
+        {StatusCode::INVALID_ARGUMENT, "this route does not support " + std::string(name) +
+                                           "; a batch takes its conditions in the member \"if\""});
+  }
+  return std::nullopt;
+}
+
+// How well an Accept header likes a media type (RFC 9110, 12.5.1).
+struct Preference {
+  double quality = 0;
+  int precision = 0;  // 1 for */*, 2 for type/*, 3 for the type itself
+  std::ptrdiff_t earliness = 0;
+};
+
+Preference preference_for(std::string_view type, const std::vector<std::string_view>& ranges) {
+  Preference found;
+  const std::string family = std::string(type.substr(0, type.find('/'))) + "/*";
+  for (auto range = ranges.begin(); range != ranges.end(); ++range) {
+    const auto parts = list_items(*range, ';');
+    if (parts.empty()) continue;
+    const int precision = equals_ignoring_case(parts[0], type)     ? 3
+                          : equals_ignoring_case(parts[0], family) ? 2
+                          : parts[0] == "*/*"                      ? 1
+                                                                   : 0;
+    if (precision <= found.precision) continue;
+    found = {1, precision, ranges.end() - range};
+    for (const std::string_view part : parts) {
+      if (!equals_ignoring_case(part.substr(0, 2), "q=")) continue;
+      std::from_chars(part.data() + 2, part.data() + part.size(), found.quality);
+    }
+  }
+  return found;
+}
+
 }  // namespace
 
 bool has_content_type(const Request& request, std::string_view type) {
@@ -98,16 +152,19 @@ bool has_content_type(const Request& request, std::string_view type) {
 
 std::optional<std::string_view> accepted_type(const Request& request,
                                               std::initializer_list<std::string_view> offered) {
-  std::string_view rest = request.header("Accept");
-  while (!rest.empty()) {
-    const std::string_view item = rest.substr(0, rest.find(','));
-    rest.remove_prefix(std::min(item.size() + 1, rest.size()));
-    const std::string_view type = trimmed(item.substr(0, item.find(';')));
-    for (const auto candidate : offered) {
-      if (equals_ignoring_case(type, candidate)) return candidate;
+  const std::string accept = request.header_list("Accept");
+  const auto ranges = list_items(accept);
+  std::optional<std::string_view> best;
+  Preference liked;
+  for (const std::string_view type : offered) {
+    const Preference one = preference_for(type, ranges);
+    if (one.quality > 0 && std::tie(one.quality, one.precision, one.earliness) >=
+                               std::tie(liked.quality, liked.precision, liked.earliness)) {
+      best = type;
+      liked = one;
     }
   }
-  return std::nullopt;
+  return best;
 }
 
 Admission admit(const Request& head, const Limits& limits) {
@@ -148,6 +205,8 @@ Admission admit(const Request& head, const Limits& limits) {
   } else if (const Status status = check_parameters(admission.target, *match.route);
              !status.is_ok()) {
     admission.refusal = problem(status);
+  } else {
+    admission.refusal = refuse_ignored_headers(head, *match.route);
   }
   return admission;
 }

@@ -27,7 +27,8 @@ Admission admit(const Request& head, const Limits& limits);
 
 // True when the media type of a Content-Type is `type`.
 bool has_content_type(const Request& request, std::string_view type);
-// The first of `offered` that the Accept header names; none when it names none of them.
+// The one of `offered` that the Accept header prefers, or the last if a wildcard allows several.
+// Empty if it allows none of them.
 std::optional<std::string_view> accepted_type(const Request& request,
                                               std::initializer_list<std::string_view> offered);
 

@@ -119,6 +119,11 @@ void get_key(const ExchangePtr& exchange) {
                if (!entry.found) return done->fail(no_such_key());
                const auto type = accepted_type(done->request(), {kOctetStream, kJson});
                const uint64_t version = entry.version;
+               if (!is_required_version(done->request(), version)) {
+                 return done->fail(
+                     {StatusCode::CONDITION_FAILED, "If-Match does not name the key's version"},
+                     {0, ",\"version\":" + std::to_string(version)});
+               }
                if (is_known_version(done->request(), version)) {
                  Response same;
                  same.status = 304;

@@ -2,18 +2,21 @@
 
 #include <charconv>
 
+#include "text/header_list.hpp"
+
 namespace kvhost::http {
 
 Status add_preconditions(const Request& request, std::string_view key, WriteRequest& write) {
   if (request.has_header("If-None-Match")) {
-    if (request.header("If-None-Match") != "*") {
+    if (request.header_list("If-None-Match") != "*") {
       return {StatusCode::INVALID_ARGUMENT,
               "the header If-None-Match must be *, which means that the key must not exist"};
     }
     write.require_absent(key);
   }
   if (!request.has_header("If-Match")) return {};
-  std::string_view tag = request.header("If-Match");
+  const std::string tags = request.header_list("If-Match");
+  std::string_view tag = tags;
   if (tag == "*") {
     write.require_present(key);
     return {};
@@ -32,10 +35,21 @@ Status add_preconditions(const Request& request, std::string_view key, WriteRequ
 }
 
 bool is_known_version(const Request& request, uint64_t version) {
-  if (!request.has_header("If-None-Match")) return false;
-  const std::string_view tags = request.header("If-None-Match");
-  // A list may have several; the quotes keep one from being found in another.
-  return tags == "*" || tags.find(entity_tag(version)) != std::string_view::npos;
+  const std::string tags = request.header_list("If-None-Match");
+  for (std::string_view tag : list_items(tags)) {
+    if (tag.starts_with("W/")) tag.remove_prefix(2);
+    if (tag == "*" || tag == entity_tag(version)) return true;
+  }
+  return false;
+}
+
+bool is_required_version(const Request& request, uint64_t version) {
+  if (!request.has_header("If-Match")) return true;
+  const std::string tags = request.header_list("If-Match");
+  for (const std::string_view tag : list_items(tags)) {
+    if (tag == "*" || tag == entity_tag(version) || tag == std::to_string(version)) return true;
+  }
+  return false;
 }
 
 std::string entity_tag(uint64_t version) { return '"' + std::to_string(version) + '"'; }

@@ -18,6 +18,9 @@ Status add_preconditions(const Request& request, std::string_view key, WriteRequ
 // Does If-None-Match of a GET name the current version?
 bool is_known_version(const Request& request, uint64_t version);
 
+// Whether the If-Match of a GET, if there is one, names the current version.
+bool is_required_version(const Request& request, uint64_t version);
+
 // "7" with its quotes.
 std::string entity_tag(uint64_t version);
 

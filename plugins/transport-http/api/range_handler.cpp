@@ -122,6 +122,7 @@ class Page : public std::enable_shared_from_this<Page> {
     response.body = "{\"items\":[" + body_ + ']';
     if (more) response.body += ",\"next_cursor\":\"" + next_cursor() + '"';
     response.body += '}';
+    response.add("Vary", "Accept");
     exchange->respond(std::move(response));
   }
   std::string next_cursor() const {
@@ -183,6 +184,7 @@ class RowStream : public std::enable_shared_from_this<RowStream> {
     begun_ = true;
     Response head;
     head.content_type = kNdjson;
+    head.add("Vary", "Accept");
     exchange->begin_stream(std::move(head));
   }
   // Once rows were sent the status cannot change: the last line tells, and the stream breaks off.

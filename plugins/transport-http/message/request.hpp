@@ -32,6 +32,15 @@ struct Request {
     const auto at = message.find(boost::beast::string_view(name.data(), name.size()));
     return at == message.end() ? std::string_view() : view(at->value());
   }
+  // Of a header that is a list: the values of all its lines, joined by commas.
+  std::string header_list(std::string_view name) const {
+    std::string list;
+    const auto [first, end] =
+        message.equal_range(boost::beast::string_view(name.data(), name.size()));
+    for (auto line = first; line != end; ++line)
+      list.append(line == first ? "" : ",").append(view(line->value()));
+    return list;
+  }
   bool has_header(std::string_view name) const {
     return message.find(boost::beast::string_view(name.data(), name.size())) != message.end();
   }

@@ -1,5 +1,7 @@
 #include "text/target.hpp"
 
+#include <algorithm>
+
 namespace kvhost::http {
 namespace {
 
@@ -18,6 +20,13 @@ std::string_view without_authority(std::string_view raw) {
     return path == std::string_view::npos ? std::string_view("/") : raw.substr(path);
   }
   return raw;
+}
+
+// In a query, a plus sign stands for a space.
+Result<std::string> query_decode(std::string_view raw) {
+  std::string spaced(raw);
+  std::replace(spaced.begin(), spaced.end(), '+', ' ');
+  return percent_decode(spaced);
 }
 
 }  // namespace
@@ -66,10 +75,10 @@ Result<Target> Target::parse(std::string_view raw) {
     rest.remove_prefix(pair.size() < rest.size() ? pair.size() + 1 : pair.size());
     if (pair.empty()) continue;
     const auto equals = pair.find('=');
-    KVHOST_TRY_ASSIGN(auto name, percent_decode(pair.substr(0, equals)));
+    KVHOST_TRY_ASSIGN(auto name, query_decode(pair.substr(0, equals)));
     KVHOST_TRY_ASSIGN(auto value,
-                      percent_decode(equals == std::string_view::npos ? std::string_view()
-                                                                      : pair.substr(equals + 1)));
+                      query_decode(equals == std::string_view::npos ? std::string_view()
+                                                                    : pair.substr(equals + 1)));
     if (target.parameter(name)) {
       return Status(StatusCode::INVALID_ARGUMENT,
                     "the query contains the parameter \"" + name + "\" twice");

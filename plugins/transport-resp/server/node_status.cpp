@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <charconv>
 #include <mutex>
 #include <utility>
 
@@ -68,6 +69,23 @@ NodeStatus::Facts NodeStatus::Facts::read(std::string_view status_text,
       !is_forwarding && (role == "follower" || role == "candidate" || role == "learner");
   facts.leader_host = host_of(text_at(status, "/replication/leader"));
   return facts;
+}
+
+std::string_view NodeStatus::sync_policy(const kvh_store& store) {
+  const json::value config = parse(Store(&store).info("config").value_or(std::string()));
+  const std::string_view strategy = text_at(config, "/replication/plugin");
+  // These sync their own log before they acknowledge a write.
+  if (strategy == "raft" || strategy == "leader-follower") return "always";
+  const std::string_view mode = text_at(config, "/engine/wal_sync");
+  if (mode == "always") return "always";
+  const std::string_view interval = text_at(config, "/engine/wal_sync_interval");
+  uint64_t count = 0;
+  const char* const unit =
+      std::from_chars(interval.data(), interval.data() + interval.size(), count).ptr;
+  const bool is_within_second =
+      interval == "1s" ||
+      (std::string_view(unit, interval.data() + interval.size()) == "ms" && count <= 1000);
+  return mode == "interval" && is_within_second ? "everysec" : "no";
 }
 
 // Lives as long as a question that the executor still has.

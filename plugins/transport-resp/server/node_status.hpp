@@ -30,6 +30,9 @@ class NodeStatus {
     static Facts read(std::string_view status, std::string_view config);
   };
 
+  // The node's durability as a value of Redis's appendfsync.
+  static std::string_view sync_policy(const kvh_store& store);
+
   NodeStatus(const kvh_store& store, Executor executor);
   ~NodeStatus() { stop(); }
   NodeStatus(const NodeStatus&) = delete;

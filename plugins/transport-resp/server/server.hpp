@@ -75,6 +75,11 @@ class Server {
   void judge_memory();
   // What is done every second, by each I/O thread.
   void look(uint64_t now_ns);
+  // The time that expiry is judged by. This machine's clock may be wrong.
+  uint64_t now_ms() const {
+    const uint64_t known = Store(&store).now_ms();
+    return known != 0 ? known : unix_ms();
+  }
   // Of what a client may ask at once; settings.max_request_bytes is not above it.
   uint64_t largest_request_bytes() const { return node.max_batch_bytes + (uint64_t{1} << 20); }
 

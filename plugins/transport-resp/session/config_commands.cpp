@@ -82,6 +82,17 @@ std::string set_number(Field& field, std::string_view text, int64_t low, int64_t
   return complaint;
 }
 
+// A weaker policy than the node's is accepted, because its promise is kept.
+std::string check_sync_policy(Server& server, std::string_view text) {
+  const std::string wanted = lower(text);
+  if (wanted != "always" && wanted != "everysec" && wanted != "no") {
+    return "argument(s) must be one of the following: everysec, always, no";
+  }
+  const std::string_view actual = NodeStatus::sync_policy(server.store);
+  if (wanted == "no" || actual == "always" || wanted == actual) return {};
+  return "the node syncs less often; set [engine] wal_sync in its configuration file";
+}
+
 #define KVHOST_FIXED(name, value)                                   \
   {                                                                 \
     name, [](const Server&) { return std::string(value); }, nullptr \
@@ -103,8 +114,15 @@ const Setting kSettings[] = {
     KVHOST_KEPT("activerehashing", "yes"),
     KVHOST_FIXED("aclfile", ""),
     KVHOST_KEPT("aof-use-rdb-preamble", "yes"),
-    KVHOST_KEPT("appendfsync", "everysec"),
-    KVHOST_KEPT("appendonly", "yes"),
+    {"appendfsync",
+     [](const Server& server) { return std::string(NodeStatus::sync_policy(server.store)); },
+     &check_sync_policy},
+    // The log cannot be turned off, and keeping it breaks no promise.
+    {"appendonly", [](const Server&) { return std::string("yes"); },
+     [](Server&, std::string_view text) {
+       return std::string(
+           is_word(text, "yes") || is_word(text, "no") ? "" : "argument must be 'yes' or 'no'");
+     }},
     {"bind", [](const Server& server) { return server.host; }, nullptr},
     {"client-output-buffer-limit",
      [](const Server& server) {
@@ -127,7 +145,7 @@ const Setting kSettings[] = {
     KVHOST_KEPT("hash-max-listpack-entries", "512"),
     KVHOST_KEPT("hash-max-listpack-value", "64"),
     KVHOST_KEPT("hz", "10"),
-    KVHOST_KEPT("latency-tracking", "no"),
+    KVHOST_FIXED("latency-tracking", "no"),
     KVHOST_KEPT("lazyfree-lazy-user-del", "no"),
     KVHOST_KEPT("list-compress-depth", "0"),
     KVHOST_KEPT("list-max-listpack-size", "-2"),
@@ -141,14 +159,12 @@ const Setting kSettings[] = {
        server.judge_memory();
        return complaint;
      }},
-    {"maxmemory-clients",
-     [](const Server& server) { return server.remembered.get("maxmemory-clients", "0"); },
-     [](Server& server, std::string_view text) {
-       std::string complaint = check_memory_or_share(text);
-       if (complaint.empty()) server.remembered.set("maxmemory-clients", text);
-       return complaint;
+    {"maxmemory-clients", [](const Server&) { return std::string("0"); },
+     [](Server&, std::string_view text) {
+       const std::string complaint = check_memory_or_share(text);
+       return complaint.empty() && text != "0" ? "clients are never evicted" : complaint;
      }},
-    KVHOST_KEPT("maxmemory-policy", "noeviction"),
+    KVHOST_FIXED("maxmemory-policy", "noeviction"),
     KVHOST_KEPT("maxmemory-samples", "5"),
     KVHOST_FIXED("notify-keyspace-events", ""),
     {"port", [](const Server& server) { return std::to_string(server.port); },
@@ -166,7 +182,7 @@ const Setting kSettings[] = {
     KVHOST_KEPT("repl-backlog-size", "1048576"),
     KVHOST_FIXED("replicaof", ""),
     KVHOST_FIXED("requirepass", ""),
-    KVHOST_KEPT("save", ""),
+    KVHOST_FIXED("save", ""),
     KVHOST_KEPT("set-max-intset-entries", "512"),
     KVHOST_KEPT("set-max-listpack-entries", "128"),
     KVHOST_KEPT("set-max-listpack-value", "64"),
@@ -181,7 +197,7 @@ const Setting kSettings[] = {
      [](Server& server, std::string_view text) {
        return set_number(server.settings.slowlog_length, text, 0, kMaxLong);
      }},
-    KVHOST_KEPT("tcp-keepalive", "300"),
+    KVHOST_FIXED("tcp-keepalive", "300"),
     {"timeout",
      [](const Server& server) {
        return std::to_string(server.settings.idle_timeout_ns / 1'000'000'000);

@@ -111,7 +111,7 @@ void KeyFlight::want_keys_of(const Command& command, Arguments words, uint32_t s
 }
 
 void KeyFlight::want_keys() {
-  view_.begin(space_, unix_ms(), session_.server().settings.max_bulk_bytes);
+  view_.begin(space_, session_.server().now_ms(), session_.server().settings.max_bulk_bytes);
   std::vector<const Command*> commands;
   if (is_transaction_) {
     uint32_t space = space_;
@@ -421,7 +421,7 @@ void KeyFlight::after_write() {
   session_.server().counters.retries.fetch_add(1, std::memory_order_relaxed);
   // A transaction that only reads has taken no turns.
   if (++conflicts_ == kMaxConflicts && turns_.empty()) want_turns();
-  view_.restart(unix_ms());
+  view_.restart(session_.server().now_ms());
   next_item_ = reads_ = 0;
   spaces_to_list_ = listed_spaces_;
   state_ = State::kTurn;

@@ -52,8 +52,8 @@ struct RepairOptions {
   // Records of the log gathered in memory before they become a table.
   uint64_t memtable_size = uint64_t{32} << 20;
   // Files and folders that go on where the tables end: the log of a node that keeps one of its own.
-  // If nothing is lost, they are copied into the repaired database under their names. Otherwise they
-  // are left out, because a replica must not rejoin with other data than its peers have.
+  // If nothing is lost, they are copied into the repaired database under their names. Otherwise
+  // they are left out, because a replica must not rejoin with other data than its peers have.
   std::vector<std::string> companions = {};
   // If the companions are left out, this may apply their entries to the unfinished database in
   // `directory`, and it reports what it cannot save. Without it, they are reported as lost.

@@ -316,8 +316,6 @@ void ClusterNode::deliver(Answer answer) {
     const BarrierDone done = at->second;
     barriers_.erase(at);
     if (!answer.status.is_ok()) return done.refuse(answer.status);
-    // The host does not wake the readers of entries that a failed apply call has applied.
-    if (replica_->is_corrupt() && machine_.applied().index >= answer.index) answer.index = 0;
     return done.grant(answer.index, answer.now_ms != 0 ? answer.now_ms : machine_.now_ms());
   }
   const auto at = proposals_.find(request);

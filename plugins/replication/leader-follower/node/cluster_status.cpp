@@ -56,6 +56,7 @@ void ClusterNode::refresh_view() {
   const bool has_leader = replica.leader() != 0;
   json::object view;
   view["role"] = failure_.is_ok() ? role_name(role) : "failed";
+  view["member"] = replica.is_member();
   view["serving"] = replica.is_serving();
   view["term"] = replica.epoch().counter;
   view["leader"] = has_leader ? replica.name_of(replica.leader()) : "";

@@ -327,7 +327,7 @@ bool Transfers::is_silent() const {
 void Transfers::supersede() {
   const uint64_t install = receiving_->install;
   receiving_.reset();
-  if (install != 0) thread_.post([this, install] { machine_.install_abort(install); });
+  if (install != 0) thread_.post([this, install] { machine_.install_suspend(install); });
 }
 
 void Transfers::give_up(const Status& why) {

@@ -68,8 +68,9 @@ inline void merge_range(PlanBuilder& plan, std::string_view start, std::string_v
   plan.add(std::move(job), selection);
 }
 
-// Merges the whole tree when writes have almost stopped and most of its records are deleted, because
-// no later flush would start a merge. The result has no tombstones, so this does not repeat.
+// Merges the whole tree when writes have almost stopped and most of its records are deleted,
+// because no later flush would start a merge. The result has no tombstones, so this does not
+// repeat.
 inline void merge_if_mostly_deleted(PlanBuilder& plan, uint64_t split_file_bytes) {
   constexpr uint64_t kQuietBytesPerSecond = 1 << 20;
   const TreeView& tree = plan.tree();

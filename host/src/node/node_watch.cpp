@@ -1,0 +1,97 @@
+#include "node/node_watch.hpp"
+
+#include <pthread.h>
+
+#include <cstdlib>
+#include <filesystem>
+
+#include "kvhost/detail/boundary.hpp"
+#include "node/strategy_record.hpp"
+
+namespace kvhost::host {
+
+NodeWatch::NodeWatch(Parts parts) : with_(std::move(parts)) {
+  knows_time_ = with_.ordering == nullptr;
+  if (with_.ordering != nullptr) {
+    const std::string& name = with_.ordering->name();
+    for (const std::string& folder :
+         {name, name + "/wal", std::string("journals"), "journals/" + name}) {
+      paths_.emplace_back(with_.data_dir + "/" + folder);
+    }
+  }
+  look();
+  thread_ = std::thread([this] {
+    ::pthread_setname_np(::pthread_self(), "kvhost-watch");
+    std::unique_lock lock(mutex_);
+    while (
+        !stopping_.wait_for(lock, std::chrono::milliseconds(200), [&] { return is_stopping_; })) {
+      detail::swallowed([this] { look(); });
+    }
+  });
+}
+
+NodeWatch::~NodeWatch() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+  }
+  stopping_.notify_all();
+  thread_.join();
+}
+
+void NodeWatch::look() {
+  if (with_.ordering != nullptr) {
+    const bool is_leader = with_.ordering->state_machine().role() == KVH_ROLE_LEADER;
+    // Expiry must continue on an idle replica, and count the time for which it was down.
+    const uint64_t now_ms = with_.members.agreed_time_ms(is_leader);
+    with_.engine.advance_time(now_ms);
+    knows_time_ = knows_time_ || now_ms != 0;
+    check_log_directories(*with_.ordering);
+    check_members(*with_.ordering, is_leader);
+  }
+  if (knows_time_) check_clock();
+}
+
+void NodeWatch::check_clock() {
+  const auto store_ms = static_cast<int64_t>(with_.engine.now_ms());
+  const int64_t skew_ms = static_cast<int64_t>(engine::system_clock().wall_ms()) - store_ms;
+  with_.findings.clock_skew_ms = skew_ms;
+  const bool is_skewed = std::abs(skew_ms) > with_.clock.max_leap_ms();
+  if (std::exchange(is_skewed_, is_skewed) == is_skewed) return;
+  if (!is_skewed) return with_.log.info("the system clock agrees with the store's time again");
+  with_.log.warning("clock skew: the system clock is " + std::to_string(std::abs(skew_ms) / 1000) +
+                    (skew_ms > 0 ? " s ahead of" : " s behind") +
+                    " the store's time, which does not follow it; see `kvctl doctor`");
+}
+
+void NodeWatch::check_log_directories(ReplicationAdapter& ordering) {
+  if (!ordering.state_machine().failure()) return;
+  for (engine::PathWatch& path : paths_) {
+    const Status found = path.check();
+    if (found) continue;
+    with_.log.error("writes are refused: " + found.message());
+    return ordering.state_machine().fail(found);
+  }
+}
+
+void NodeWatch::check_members(ReplicationAdapter& ordering, bool is_leader) {
+  with_.findings.is_expelled = log_progress(ordering.status()).is_expelled;
+  if (may_have_seed_marker_ && ordering.state_machine().durable_index() != 0) {
+    std::error_code failure;
+    std::filesystem::remove(with_.data_dir + "/" + kSeedFile, failure);
+    may_have_seed_marker_ = static_cast<bool>(failure);
+  }
+  const uint64_t level = with_.members.reachable_level(is_leader);
+  if (level > with_.members.level() && write_feature_level(with_.data_dir, level)) {
+    with_.members.set_level(level);
+    with_.log.info("the cluster's feature level is now " + std::to_string(level) +
+                   "; older releases cannot join it");
+  }
+  const std::string others = with_.members.with_other_limits();
+  if (std::exchange(with_other_limits_, others) != others && !others.empty()) {
+    with_.log.warning("[engine] max_key_size or max_value_size is different on " + others +
+                      "; the smallest limits apply to the whole cluster");
+  }
+}
+
+}  // namespace kvhost::host

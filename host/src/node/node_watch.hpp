@@ -1,0 +1,66 @@
+// Looks after what no request would notice: a wrong clock, a replication log whose directory has
+// disappeared, a removal from the cluster, and the members' feature levels and limits.
+//
+// Threads:   its own, five times a second; the accessors on any.
+// Lifetime:  borrows its parts, and must be destroyed before the strategy stops.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <list>
+#include <mutex>
+#include <string>
+#include <thread>
+
+#include "adapters/members.hpp"
+#include "adapters/replication_adapter.hpp"
+#include "kvhost/engine/path_watch.hpp"
+#include "logging/log.hpp"
+
+namespace kvhost::host {
+
+// What the watch has found. It outlives the watch, because requests and scrapes read it.
+struct WatchFindings {
+  // This machine's clock minus the store's time.
+  std::atomic<int64_t> clock_skew_ms{0};
+  // The cluster has removed or rejected this node.
+  std::atomic<bool> is_expelled{false};
+};
+
+class NodeWatch {
+ public:
+  struct Parts {
+    engine::Engine& engine;
+    GuardedClock& clock;
+    Members& members;
+    ReplicationAdapter* ordering;  // null on a standalone node
+    std::string data_dir;
+    ComponentLog& log;
+    WatchFindings& findings;
+  };
+
+  explicit NodeWatch(Parts parts);
+  ~NodeWatch();
+  NodeWatch(const NodeWatch&) = delete;
+  NodeWatch& operator=(const NodeWatch&) = delete;
+
+ private:
+  void look();
+  void check_clock();
+  void check_log_directories(ReplicationAdapter& ordering);
+  void check_members(ReplicationAdapter& ordering, bool is_leader);
+
+  const Parts with_;
+  std::list<engine::PathWatch> paths_;
+  bool knows_time_ = false;
+  bool is_skewed_ = false;
+  bool may_have_seed_marker_ = true;
+  std::string with_other_limits_;
+
+  std::mutex mutex_;
+  std::condition_variable stopping_;
+  bool is_stopping_ = false;
+  std::thread thread_;
+};
+
+}  // namespace kvhost::host

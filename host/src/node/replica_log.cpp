@@ -1,0 +1,143 @@
+#include "kvhost/host/replica_log.hpp"
+
+#include <numeric>
+
+#include "adapters/state_machine.hpp"
+#include "config/node_settings.hpp"
+#include "kvhost/detail/boundary.hpp"
+#include "kvhost/engine/state_directory.hpp"
+#include "node/strategy_record.hpp"
+#include "plugin/plugin_registry.hpp"
+#include "plugin/plugin_words.hpp"
+#include "services/journal_service.hpp"
+#include "store/request_checks.hpp"
+
+namespace kvhost::host {
+namespace {
+
+// Passes the log of `data_dir` to `state`. Corruption ends it without an error.
+Status replay_log(const std::string& data_dir, const std::string& strategy,
+                  const std::optional<std::string>& config_file, const kvh_state_machine* state,
+                  Status& corruption) {
+  Diagnostics diagnostics;
+  const auto settings = read_node_settings({config_file, {}}, diagnostics);
+  if (!settings) return diagnostics.to_status();
+  auto registry = PluginRegistry::scan(PluginRegistry::search_path(settings->plugin_path));
+  const auto component = registry.load(KVH_KIND_REPLICATION, strategy);
+  if (!component) {
+    return Status(StatusCode::NOT_SUPPORTED,
+                  "cannot load the plugin " + strategy + "; pass the node's file with --config");
+  }
+  const auto* const table = static_cast<const kvh_replication*>(component->table);
+  if (!KVH_HAS(table, kvh_replication, replay_log)) {
+    return Status(StatusCode::NOT_SUPPORTED,
+                  "the plugin " + strategy + " cannot read its log while the node is stopped");
+  }
+  engine::JournalOptions read_only;
+  read_only.is_read_only = true;
+  JournalService journals(engine::posix_file_system(), data_dir + "/journals",
+                          engine::null_logger(), read_only);
+  journals.unlock();
+  kvh_error error = detail::make_error();
+  const int32_t code =
+      table->replay_log(detail::to_bytes(data_dir), journals.table(), state, &error);
+  journals.close_all();
+  const Status replayed = plugin_words(code, &error);
+  if (!replayed && replayed.code() != StatusCode::CORRUPTION) return replayed;
+  corruption = journals.close_failure() ? replayed : journals.close_failure();
+  return {};
+}
+
+}  // namespace
+
+Result<std::optional<ReplicaLog>> ReplicaLog::find(const std::string& data_dir,
+                                                   const std::string& state,
+                                                   std::optional<std::string> config_file) {
+  auto& files = engine::posix_file_system();
+  ReplicaLog log;
+  const auto record = read_strategy_record(files, data_dir);
+  if (!record && record.error().code() != StatusCode::CORRUPTION) return record.error();
+  if (record && *record) {
+    log.strategy_ = (*record)->strategy;
+    if (log.strategy_ == kNoStrategy) return std::optional<ReplicaLog>();
+    log.paths_ = log_folders(data_dir, log.strategy_);
+    log.paths_.push_back(data_dir + "/STRATEGY");
+  } else {
+    KVHOST_TRY_ASSIGN(const auto position, engine::stored_position(files, state));
+    log.strategy_ = position.strategy;
+    log.paths_ = log_folders(data_dir, log.strategy_);
+    if (log.strategy_.empty() || log.paths_.empty()) return std::optional<ReplicaLog>();
+    log.record_failure_ =
+        record ? Status(StatusCode::CORRUPTION, data_dir + "/STRATEGY is missing") : record.error();
+  }
+  log.data_dir_ = data_dir;
+  log.state_ = state;
+  log.config_file_ = std::move(config_file);
+  return std::optional(std::move(log));
+}
+
+Status ReplicaLog::restore_record(const std::string& data_dir) const {
+  return write_strategy_record(engine::posix_file_system(), data_dir, {strategy_, false});
+}
+
+Result<ReplicaLog::Replayed> ReplicaLog::check() const {
+  KVHOST_TRY_ASSIGN(const auto stored,
+                    engine::stored_position(engine::posix_file_system(), state_));
+  kvh_position position{};
+  if (stored.strategy == strategy_) position = {stored.incarnation, stored.term, stored.index};
+  Replayed replayed;
+  replayed.stored_index = position.index;
+  kvh_state_machine counter{};
+  counter.size = KVH_SIZE_TO(kvh_state_machine, applied);
+  counter.self = &position;
+  counter.applied = [](void* self, kvh_position* out) noexcept {
+    *out = *static_cast<kvh_position*>(self);
+  };
+  counter.apply = [](void* self, const kvh_position* first, const kvh_ordered_batch* /*batches*/,
+                     uint64_t count, uint64_t /*stride*/, kvh_results_sink /*sink*/,
+                     kvh_error* /*error*/) noexcept -> int32_t {
+    *static_cast<kvh_position*>(self) = {first->incarnation, first->term, first->index + count - 1};
+    return KVH_OK;
+  };
+  KVHOST_TRY(replay_log(data_dir_, strategy_, config_file_, &counter, replayed.corruption));
+  replayed.last_index = position.index;
+  return replayed;
+}
+
+Result<ReplicaLog::Replayed> ReplicaLog::apply_to(const std::string& directory,
+                                                  bool must_be_whole) const {
+  engine::Options options;
+  options.memory = uint64_t{256} << 20;
+  options.wal_sync = engine::WalSync::kOff;
+  options.starts_at_wall_clock = false;
+  KVHOST_TRY_ASSIGN(const auto engine, engine::Engine::open(directory, options, {}));
+  Replayed replayed;
+  if (must_be_whole) {
+    KVHOST_TRY_ASSIGN(replayed, check());
+    KVHOST_TRY(replayed.corruption);
+  }
+  const StateMachine state(*engine, strategy_);
+  replayed.stored_index = state.applied().index;
+  KVHOST_TRY(replay_log(data_dir_, strategy_, config_file_, state.table(), replayed.corruption));
+  if (must_be_whole) KVHOST_TRY(replayed.corruption);
+  replayed.last_index = state.applied().index;
+  KVHOST_TRY(engine->advance_sequence());
+  KVHOST_TRY(engine->close());
+  return replayed;
+}
+
+Status make_seed(const std::string& data_dir, const std::string& old_strategy) {
+  KVHOST_TRY(write_seed_marker(data_dir));
+  // From here on, no strategy takes the old log for its own.
+  KVHOST_TRY(write_strategy_record(engine::posix_file_system(), data_dir, {kNoStrategy, true}));
+  return remove_strategy_files(data_dir, old_strategy);
+}
+
+Result<engine::RewindReport> rewind_store_time(const std::string& state) {
+  std::vector<uint32_t> spaces(kClientSpaces);
+  std::iota(spaces.begin(), spaces.end(), 0U);
+  spaces.push_back(kRequestIdSpace);
+  return engine::rewind_log_time(state, spaces);
+}
+
+}  // namespace kvhost::host

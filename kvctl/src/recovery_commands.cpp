@@ -1,0 +1,60 @@
+// cluster recover and clock rewind: they change a stopped node's data directory in place.
+#include "command_table.hpp"
+#include "data_owner.hpp"
+#include "offline_node.hpp"
+#include "text.hpp"
+
+namespace kvhost::kvctl {
+
+Status run_cluster_recover(Invocation& call) {
+  const std::string& data_dir = call.arguments[0];
+  KVHOST_TRY_ASSIGN(const auto node, OfflineNode::open(call, data_dir));
+  if (!node.log) {
+    return {StatusCode::INVALID_ARGUMENT,
+            data_dir + " is not the data directory of a cluster member"};
+  }
+  const auto replayed = node.marker_failure
+                            ? node.log->apply_to(node.database, /*must_be_whole=*/true)
+                            : Result<host::ReplicaLog::Replayed>(node.marker_failure);
+  Status done = replayed.status();
+  if (done) done = host::make_seed(data_dir, node.log->strategy());
+  if (done.code() != StatusCode::LOCKED) KVHOST_TRY(give_to_owner_of(data_dir, data_dir));
+  if (done.code() == StatusCode::CORRUPTION) {
+    return {done.code(), done.message() + "; run `kvctl repair --in-place " + data_dir +
+                             "`, which also makes a seed if data is lost"};
+  }
+  KVHOST_TRY(done);
+  call.print(data_dir + " is now the seed of a new cluster, with the writes up to log index " +
+                 std::to_string(replayed->last_index) +
+                 ". Later writes are lost. Start this node, and the others with empty data "
+                 "directories.",
+             {{"directory", data_dir}, {"last_index", replayed->last_index}});
+  return {};
+}
+
+Status run_clock_rewind(Invocation& call) {
+  const std::string& data_dir = call.arguments[0];
+  KVHOST_TRY_ASSIGN(const auto node, OfflineNode::open(call, data_dir));
+  KVHOST_TRY(node.marker_failure);
+  if (node.log) {
+    return {StatusCode::INVALID_ARGUMENT,
+            data_dir +
+                " belongs to a cluster, whose members share one time; stop all of them and "
+                "run `kvctl cluster recover " +
+                data_dir + "` first"};
+  }
+  KVHOST_TRY_ASSIGN(const auto report, host::rewind_store_time(node.database));
+  KVHOST_TRY(give_to_owner_of(data_dir, data_dir));
+  call.print(report.rewound_ms == 0
+                 ? "The store's time is not ahead of the system clock."
+                 : "The store's time went back by " + human_duration(report.rewound_ms) +
+                       ". Expired keys deleted: " + std::to_string(report.expired_keys) +
+                       ". Keys whose TTL is now longer by that time: " +
+                       std::to_string(report.keys_with_ttl) + ".",
+             {{"rewound_ms", report.rewound_ms},
+              {"expired_keys", report.expired_keys},
+              {"keys_with_ttl", report.keys_with_ttl}});
+  return {};
+}
+
+}  // namespace kvhost::kvctl

@@ -1,0 +1,84 @@
+"""Members with different releases or limits must not diverge or block each other."""
+import json
+import os
+import unittest
+from pathlib import Path
+
+from nodes import BUILD, FieldTest, wait_until
+
+# A build directory of the first release.
+RELEASED = os.environ.get("KVHOST_RELEASED")
+
+
+def level(node):
+    return node.status()["replication"]["feature_level"]
+
+
+class Members:
+    def test_the_smallest_limit_applies(self):
+        nodes = self.members(3, {"engine.max_value_size": "1KiB"})
+        nodes[0].config["engine.max_value_size"] = "1MiB"
+        self.make_leader(self.start(nodes)[0], nodes)
+        wait_until(lambda: "different on node2, node3" in nodes[0].log(), "it is logged")
+        reply = nodes[0].write("PUT", "/large", json.dumps({"value": "x" * 2000}))
+        self.assertEqual(reply.status, 413)
+        self.assertIn("on the member node2", reply.body["detail"])
+        self.assertRegex(nodes[0].kvctl("doctor", check=False).stdout, "!! +limits")
+        nodes[0].put("small")
+        self.check_replicas(nodes)
+
+    def test_a_member_with_a_lowered_limit_catches_up(self):
+        nodes = self.cluster(3)
+        self.make_leader(nodes[0], nodes)
+        nodes[2].stop()
+        nodes[0].put("large", "x" * 6_000_000)
+        nodes[2].config["engine.max_value_size"] = "1KiB"
+        nodes[2].start().wait_ready()
+        self.check_replicas(nodes)
+
+    def test_the_feature_level_rises_and_is_remembered(self):
+        nodes = self.cluster(3)
+        wait_until(lambda: all(level(node) == 2 for node in nodes), "the level is 2")
+        for node in nodes:
+            node.kill()
+        nodes[2].start()
+        self.assertEqual(wait_until(lambda: level(nodes[2]), "it answers"), 2)
+        nodes[2].kill()
+        (nodes[2].data / "LEVEL").write_text("kvhost-level 1\n3\n")
+        self.assertEqual(nodes[2].start().exit_code(), 65)
+
+    @unittest.skipUnless(RELEASED, "KVHOST_RELEASED is not set")
+    def test_rolling_upgrade(self):
+        nodes = self.members(3)
+        for node in nodes:
+            node.build = Path(RELEASED)
+        self.start(nodes)
+        written = {}
+        for upgraded in nodes:
+            self.make_leader(nodes[(nodes.index(upgraded) + 1) % 3], nodes)
+            self.assertTrue(all(level(node) == 1 for node in nodes if node.build == BUILD))
+            upgraded.kill()
+            upgraded.build = BUILD
+            upgraded.start().wait_ready()
+            for leader in nodes:
+                self.make_leader(leader, nodes)
+                written[f"{upgraded.id}-{leader.id}"] = "v"
+                upgraded.put(f"{upgraded.id}-{leader.id}", ttl=3600)
+            self.assertEqual([node.get_all() for node in nodes], [written] * 3)
+        wait_until(lambda: all(level(node) == 2 for node in nodes), "the level is 2")
+
+        old = self.joiner(nodes)
+        old.build = Path(RELEASED)
+        wait_until(old.start().status, "the old node answers")
+        refused = self.leader(nodes).kvctl("cluster", "add", old.id, "--address", old.peer_address,
+                                           check=False)
+        self.assertIn("requires level 2", refused.stderr)
+        self.check_replicas(nodes)
+
+
+class Raft(Members, FieldTest):
+    strategy = "raft"
+
+
+class LeaderFollower(Members, FieldTest):
+    strategy = "leader-follower"

@@ -1,0 +1,49 @@
+"""The peak memory stays within twice the budget, plus two of the largest value."""
+import base64
+import os
+import socket
+import unittest
+
+from nodes import SANITIZED, FieldTest, wait_until
+
+RAW = {"Content-Type": "application/octet-stream", "Request-Timeout": "120"}
+
+
+@unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")
+class SlowReaders(FieldTest):
+    def test_range_streams_keep_no_memtables(self):
+        node = self.node({"engine.memory": "64MiB", "engine.memtable_size": "16MiB"})
+        node.start().wait_ready()
+        value = base64.b64encode(os.urandom(3000)).decode()
+        for stream in range(12):
+            node.put_all({f"key{stream}-{i}": value for i in range(4000)})
+            reader = socket.socket()
+            self.addCleanup(reader.close)
+            reader.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            reader.connect((node.host, 18080))
+            reader.sendall(b"GET /v1/kv HTTP/1.0\r\nAccept: application/x-ndjson\r\n\r\n")
+            self.assertEqual(reader.recv(12), b"HTTP/1.1 200")
+        self.assertLess(node.memory_mib(), 2 * 64)
+
+
+@unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")
+class LargeValues:
+    def test_replication(self):
+        nodes = self.cluster(3, {"engine.memory": "256MiB", "engine.memtable_size": "64MiB"})
+        leader = self.leader(nodes)
+        value = os.urandom(60 << 20)
+        for i in range(6):
+            self.assertEqual(leader.write("PUT", f"/key{i % 2}", value, RAW).status, 200)
+        last = leader.put("last")
+        for node in nodes:
+            wait_until(lambda: node.status()["engine"]["version"] >= last, "it has caught up")
+        peaks = [node.memory_mib() for node in nodes]
+        self.assertLess(max(peaks), 2 * 256 + 2 * 60, peaks)
+
+
+class Raft(LargeValues, FieldTest):
+    strategy = "raft"
+
+
+class LeaderFollower(LargeValues, FieldTest):
+    strategy = "leader-follower"

@@ -1,0 +1,97 @@
+"""With any one file of a replica missing or corrupt, the node has all its data or exits with 65."""
+import shutil
+
+from nodes import FieldTest, flip_bytes, kvctl, wait_until
+
+FLUSHED = {f"flushed{i}": "x" * 100 for i in range(300)}
+LOGGED = {f"logged{i}": "y" * 100 for i in range(300)}
+
+
+def remove(path):
+    shutil.rmtree(path) if path.is_dir() else path.unlink()
+
+
+def truncate(path):
+    path.write_bytes(b"")
+
+
+def corrupt(path):
+    # Logs are mostly preallocated zeros, so aim at the middle of what was written.
+    with open(path, "rb") as file:
+        flip_bytes(path, len(file.read(1 << 20).rstrip(b"\0")) // 2)
+
+
+def copy_tree(source, target):
+    shutil.rmtree(target, ignore_errors=True)
+    shutil.copytree(source, target, ignore=shutil.ignore_patterns("RESERVE", "spare-*", "*.tmp"))
+
+
+class EachFile:
+    def outcome(self, node):
+        """Returns the node's keys once it serves them, or its exit code."""
+        def settled():
+            if not node.is_running():
+                return [node.process.returncode]
+            if not node.is_ready():
+                return None
+            reply = node.request("GET", "/v1/kv?limit=1000")
+            if reply.status == 200:
+                return [{row["key"]: row["value"] for row in reply.body["items"]}]
+            return reply.body["code"] == "corruption" and ["corruption"]
+        return wait_until(settled, f"{node.id} serves or exits")[0]
+
+    def try_each_file(self, node):
+        node.kill()
+        sound = self.folder / "sound"
+        copy_tree(node.data, sound)
+        for name in sorted(path.relative_to(sound) for path in sound.rglob("*")):
+            for fault in [remove] if (sound / name).is_dir() else [remove, truncate, corrupt]:
+                with self.subTest(file=str(name), fault=fault.__name__):
+                    copy_tree(sound, node.data)
+                    fault(node.data / name)
+                    found = self.outcome(node.start())
+                    if node.is_running():
+                        node.kill()
+                    if found == 65:
+                        self.assertEqual(kvctl("verify", node.data, check=False).returncode, 5)
+                    elif found != "corruption" or name.suffix != ".sst":
+                        # A corrupt block gives an error only when it is read.
+                        self.assertTrue(found == FLUSHED | LOGGED, str(found)[:80])
+
+    def fill(self, node):
+        node.put_all(FLUSHED)
+        node.kvctl("flush")
+        node.put_all(LOGGED)
+        node.put_all(LOGGED)
+
+
+class SoleMember(EachFile):
+    def test_each_file(self):
+        node, = self.cluster(1)
+        self.fill(node)
+        self.try_each_file(node)
+
+
+class Follower(EachFile):
+    def test_each_file(self):
+        nodes = self.cluster(3)
+        self.make_leader(nodes[0], nodes)
+        self.fill(nodes[0])
+        self.check_replicas(nodes)
+        self.try_each_file(nodes[2])
+
+
+class RaftSoleMember(SoleMember, FieldTest):
+    strategy = "raft"
+
+
+class RaftFollower(Follower, FieldTest):
+    strategy = "raft"
+
+
+class LeaderFollowerSoleMember(SoleMember, FieldTest):
+    strategy = "leader-follower"
+
+
+class LeaderFollowerFollower(Follower, FieldTest):
+    strategy = "leader-follower"
