@@ -2,9 +2,11 @@
 import base64
 import os
 import socket
+import subprocess
 import unittest
+from pathlib import Path
 
-from nodes import SANITIZED, FieldTest, wait_until
+from nodes import BUILD, SANITIZED, FieldTest, wait_until
 
 RAW = {"Content-Type": "application/octet-stream", "Request-Timeout": "120"}
 
@@ -24,6 +26,23 @@ class SlowReaders(FieldTest):
             reader.sendall(b"GET /v1/kv HTTP/1.0\r\nAccept: application/x-ndjson\r\n\r\n")
             self.assertEqual(reader.recv(12), b"HTTP/1.1 200")
         self.assertLess(node.memory_mib(), 2 * 64)
+
+
+@unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")
+class Cgroup(FieldTest):
+    def test_the_default_budget_respects_the_limit(self):
+        is_v1 = Path("/sys/fs/cgroup/memory").exists()
+        group = Path("/sys/fs/cgroup", "memory" if is_v1 else "", f"kvhost-field-{os.getpid()}")
+        try:
+            group.mkdir()
+            self.addCleanup(group.rmdir)
+            (group / ("memory.limit_in_bytes" if is_v1 else "memory.max")).write_text("300M")
+        except OSError:
+            self.skipTest("this machine does not allow a memory cgroup")
+        script = 'echo $$ > "$0/cgroup.procs" && exec "$1" --print-default-config'
+        page = subprocess.run(["sh", "-c", script, group, BUILD / "bin/kvhost"], check=True,
+                              capture_output=True, text=True, timeout=60).stdout
+        self.assertIn('memory = "100MiB"', page)
 
 
 @unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")

@@ -1,5 +1,5 @@
-# Clusters in network namespaces of their own, with partitions, loss, thin links, pauses, kills, slow disks
-# and clocks that jump. Where the machine does not allow it the tests say SKIPPED. tests/netns/run repeats them for a minute each.
+# Clusters in network namespaces of their own, with partitions, loss, thin links, pauses, kills, slow disks,
+# corrupt tables and clocks that jump. Where the machine does not allow it the tests say SKIPPED. tests/netns/run repeats them for a minute each.
 if(TARGET kvhost AND TARGET kvctl AND TARGET kvhost_client AND TARGET transport-http)
   kvhost_add_test(test_netns FOLDERS . LIBRARIES kvhost_client kvhost_test_support LABELS process
     IN_MEMORY SERIAL)
@@ -9,6 +9,7 @@ if(TARGET kvhost AND TARGET kvctl AND TARGET kvhost_client AND TARGET transport-
   if(NOT KVHOST_SANITIZED)
     add_library(kvhost_shifted_clock MODULE shifted_clock/shifted_clock.c)
     target_link_libraries(kvhost_shifted_clock PRIVATE ${CMAKE_DL_LIBS})
+    set_target_properties(kvhost_shifted_clock PROPERTIES C_VISIBILITY_PRESET default)
     target_compile_definitions(test_netns PRIVATE
       KVHOST_SHIFTED_CLOCK="$<TARGET_FILE:kvhost_shifted_clock>")
     add_dependencies(test_netns kvhost_shifted_clock)

@@ -3,6 +3,8 @@
 #include <signal.h>
 
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 #include <thread>
 #include <vector>
 
@@ -42,7 +44,7 @@ int Faults::other_than(int node) {
 
 void Faults::harm() {
   const int node = leader_or_any();
-  switch (random_() % 20) {
+  switch (random_() % 22) {
     case 0:
       note("isolated");
       isolate(node, true, true);
@@ -112,6 +114,10 @@ void Faults::harm() {
         return;
       }
       break;
+    case 18:
+    case 19:
+      if (!wiped_) corrupt_table(node);
+      return;
     default:
       jump_clock(node);
       return;
@@ -170,6 +176,19 @@ void Faults::kill(int node) {
   if (nodes_.runs(node)) nodes_.kill(node);
 }
 
+// The node continues to run until mend() replaces it, and may be asked for a checkpoint meanwhile.
+void Faults::corrupt_table(int node) {
+  std::error_code changed;
+  for (std::filesystem::recursive_directory_iterator file(nodes_.data_of(node), changed), end;
+       !changed && file != end; file.increment(changed)) {
+    if (file->path().extension() != ".sst") continue;
+    std::fstream table(file->path(), std::ios::in | std::ios::out | std::ios::binary);
+    // This is inside the first data block.
+    if (table.seekp(80) << "XXXX") wiped_ = node;
+  }
+  if (wiped_) note("tables corrupted");
+}
+
 // At most so far that no request id is forgotten while its client still tries.
 void Faults::jump_clock(int node) {
   const std::chrono::minutes to(static_cast<int>(random_() % 31) - 15);
@@ -196,6 +215,7 @@ void Faults::mend() {
   for (int node = 0; node < nodes_.count(); ++node) {
     if (!nodes_.runs(node) && node != wiped_) nodes_.start(node);
   }
+  if (wiped_) kill(*wiped_);
   if (wiped_) problem_ += nodes_.replace(*wiped_);
   wiped_.reset();
 }

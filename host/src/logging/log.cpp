@@ -2,10 +2,14 @@
 
 #include <poll.h>
 #include <spdlog/async.h>
-#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/details/null_mutex.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
+#include <unistd.h>
 
 #include <atomic>
+#include <cerrno>
+#include <vector>
 
 #include "logging/line_text.hpp"
 
@@ -32,14 +36,28 @@ constexpr const char* kJsonPattern = R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":
 constexpr std::size_t kQueuedLines = 2048;
 constexpr std::size_t kLongestText = 16 << 10;
 
+// Bypasses stdio, because exit() would wait for the lock of a stream that is blocked.
+class StderrSink final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    for (std::size_t at = 0; at < line.size();) {
+      const ssize_t written = ::write(STDERR_FILENO, line.data() + at, line.size() - at);
+      if (written < 0 && errno != EINTR) return;
+      if (written > 0) at += static_cast<std::size_t>(written);
+    }
+  }
+  void flush_() override {}
+};
+
 class StderrLog final : public Log {
  public:
   StderrLog(LogLevel level, LogFormat format)
       : format_(format),
         queue_(std::make_shared<spdlog::details::thread_pool>(kQueuedLines, 1)),
-        logger_(std::make_shared<spdlog::async_logger>(
-            "kvhost", std::make_shared<spdlog::sinks::stderr_sink_mt>(), queue_,
-            spdlog::async_overflow_policy::overrun_oldest)) {
+        logger_(
+            std::make_shared<spdlog::async_logger>("kvhost", std::make_shared<StderrSink>(), queue_,
+                                                   spdlog::async_overflow_policy::overrun_oldest)) {
     logger_->set_level(to_spdlog(level));
     logger_->set_pattern(format == LogFormat::kJson ? kJsonPattern : kTextPattern,
                          spdlog::pattern_time_type::utc);

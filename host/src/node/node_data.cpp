@@ -56,12 +56,13 @@ Status check_replica_files(const std::string& data_dir, const std::optional<Stra
   if (!has_current && (record || active != data_dir)) {
     return missing(active + (active == data_dir ? "/CURRENT or STATE" : "/CURRENT"));
   }
-  if (record || !has_current) return {};
+  const bool is_named = record && (record->strategy == strategy || record->strategy == kNoStrategy);
+  if (is_named || !has_current || log_folders(data_dir, strategy).empty()) return {};
+  // Otherwise this would count as a change of strategy, which deletes the log.
   KVHOST_TRY_ASSIGN(const auto position, engine::stored_position(files, active));
-  const bool is_its_log = position.strategy.empty() || position.strategy == strategy;
-  if (is_its_log && !log_folders(data_dir, strategy).empty())
-    return missing(data_dir + "/STRATEGY");
-  return {};
+  const bool is_its_log = position.strategy == strategy || (!record && position.strategy.empty());
+  return is_its_log ? missing("the record of " + strategy + " in " + data_dir + "/STRATEGY")
+                    : Status();
 }
 
 // Converting a member to a standalone node deletes its log, so the operator has to ask for it.
@@ -98,8 +99,8 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
   const std::string strategy = has_own_log ? name : kNoStrategy;
   KVHOST_TRY_ASSIGN(const auto record, read_strategy_record(files, data_dir));
   KVHOST_TRY(check_conversion_is_wanted(settings_, record));
-  KVHOST_TRY(check_strategy_change(record, name));
   if (has_own_log || record) KVHOST_TRY(check_replica_files(data_dir, record, strategy));
+  KVHOST_TRY(check_strategy_change(record, name));
   if (record && record->strategy == name && !has_own_log && !record->is_clean) {
     return Status(
         StatusCode::CONFIG_ERROR,

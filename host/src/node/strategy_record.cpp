@@ -1,5 +1,6 @@
 #include "node/strategy_record.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <filesystem>
 #include <fstream>
@@ -50,7 +51,9 @@ Result<std::optional<StrategyRecord>> read_strategy_record(engine::FileSystem& f
   if (text.starts_with(kHead) && space != std::string::npos) {
     record.strategy = text.substr(kHead.size(), space - kHead.size());
     record.is_clean = text.substr(space) == " clean\n";
-    if (encode(record) == text) return std::optional(record);
+    const bool is_name = std::all_of(record.strategy.begin(), record.strategy.end(),
+                                     [](char c) { return c > ' ' && c <= '~'; });
+    if (is_name && encode(record) == text) return std::optional(record);
   }
   return Status(StatusCode::CORRUPTION,
                 path + ": expected the name of a strategy and \"open\" or \"clean\", found \"" +

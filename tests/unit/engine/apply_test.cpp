@@ -183,6 +183,17 @@ TEST_CASE("apply refuses gaps, and engines with a log of their own") {
   CHECK(logged.engine().apply(at(1), batches).status().code() == StatusCode::INVALID_ARGUMENT);
 }
 
+TEST_CASE("a batch of an unknown version stops the replica instead of being skipped") {
+  Story story(without_log());
+  const WriteBatch known = batch_at(4);
+  std::string newer(known.bytes());
+  newer[0] = 3;
+  const std::vector<OrderedBatch> batches = {
+      {1000, known.bytes()}, {1000, newer}, {1000, known.bytes()}};
+  CHECK(story.engine().apply(at(1), batches).status().code() == StatusCode::FORMAT_UNSUPPORTED);
+  CHECK(story.engine().applied_position().index == 1);
+}
+
 TEST_CASE("an idle follower's time goes on with the monotonic clock, not the wall clock") {
   Story story(without_log());
   WriteBatch batch;

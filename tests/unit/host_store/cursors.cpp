@@ -115,19 +115,21 @@ TEST_CASE("a page that was unread comes again") {
   StoreFixture node;
   for (const char* key : {"a", "b", "c", "d", "e"}) node.put(key, "v");
   for (const bool reverse : {false, true}) {
-    Cursor cursor({0, "", std::nullopt}, reverse, false);
-    REQUIRE(cursor.open(*node.engine, {}).is_ok());
-    REQUIRE(cursor.read_page(1, 100, 0).has_value());
-    const auto lost = cursor.read_page(2, 100, 0);
+    Cursor cursor({0, "", std::nullopt}, reverse, false,
+                  *ByteReservation::take(std::make_shared<StoreCounters>(),
+                                         &StoreCounters::held_key_bytes, 0, 0, ""));
+    cursor.open(*node.engine);
+    REQUIRE(cursor.read_page(*node.engine, 1, 100).has_value());
+    const auto lost = cursor.read_page(*node.engine, 2, 100);
     REQUIRE(lost->rows().size() == 2);
     cursor.unread(*lost);
-    const auto again = cursor.read_page(10, 100, 0);
+    const auto again = cursor.read_page(*node.engine, 10, 100);
     CHECK(again->rows().size() == 4);
     CHECK(again->first_key() == lost->first_key());
     cursor.unread(*again);
-    cursor.unread(*cursor.read_page(10, 100, 0));
-    CHECK(cursor.read_page(10, 100, 0)->rows().size() == 4);
-    CHECK(cursor.read_page(10, 100, 0)->rows().empty());
+    cursor.unread(*cursor.read_page(*node.engine, 10, 100));
+    CHECK(cursor.read_page(*node.engine, 10, 100)->rows().size() == 4);
+    CHECK(cursor.read_page(*node.engine, 10, 100)->rows().empty());
   }
 }
 
