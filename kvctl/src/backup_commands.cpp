@@ -198,6 +198,10 @@ Status restore(Invocation& call, bool as_seed) {
   KVHOST_TRY(give_to_owner_of(like, place)
                  .with_context("the backup was restored, but its files are still owned by root"));
   show_info(call, target, info);
+  if (as_seed && call.format == Format::kText) {
+    call.streams.out << "This is the seed of a new cluster. Start the other nodes with empty data "
+                        "directories.\n";
+  }
   return {};
 }
 

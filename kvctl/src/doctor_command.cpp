@@ -157,6 +157,7 @@ class Examination {
     const json::value* const peers = member_of(status, {"replication", "status", "peers"});
     if (peers == nullptr || !peers->is_array())
       return add("peers", "not reported by " + strategy, {});
+    if (peers->get_array().empty()) return add("peers", "none known", {});
     std::string away;
     for (const auto& peer : peers->get_array()) {
       const json::value* const connected = member_of(peer, {"connected"});

@@ -1,4 +1,6 @@
 // cluster recover and clock rewind: they change a stopped node's data directory in place.
+#include <filesystem>
+
 #include "command_table.hpp"
 #include "data_owner.hpp"
 #include "offline_node.hpp"
@@ -9,6 +11,10 @@ namespace kvhost::kvctl {
 Status run_cluster_recover(Invocation& call) {
   const std::string& data_dir = call.arguments[0];
   KVHOST_TRY_ASSIGN(const auto node, OfflineNode::open(call, data_dir));
+  if (std::error_code failure; !node.log && std::filesystem::exists(data_dir + "/SEED", failure)) {
+    call.print(data_dir + " is already the seed of a new cluster.", {{"directory", data_dir}});
+    return {};
+  }
   if (!node.log) {
     return {StatusCode::INVALID_ARGUMENT,
             data_dir + " is not the data directory of a cluster member"};
@@ -20,8 +26,8 @@ Status run_cluster_recover(Invocation& call) {
   if (done) done = host::make_seed(data_dir, node.log->strategy());
   if (done.code() != StatusCode::LOCKED) KVHOST_TRY(give_to_owner_of(data_dir, data_dir));
   if (done.code() == StatusCode::CORRUPTION) {
-    return {done.code(), done.message() + "; run `kvctl repair --in-place " + data_dir +
-                             "`, which also makes a seed if data is lost"};
+    return {done.code(), "only an intact node can be recovered, but `kvctl repair --in-place " +
+                             data_dir + "` makes a seed of a corrupt one: " + done.message()};
   }
   KVHOST_TRY(done);
   call.print(data_dir + " is now the seed of a new cluster, with the writes up to log index " +

@@ -133,8 +133,11 @@ Status salvage_log(const host::ReplicaLog& log, const std::string& directory,
     KVHOST_TRY_ASSIGN(const auto replayed, log.apply_to(directory, /*must_be_whole=*/false));
     report.log_batches_kept += replayed.last_index - replayed.stored_index;
     if (!replayed.corruption) {
-      report.lost.push_back(what + " after index " + std::to_string(replayed.last_index) + ": " +
-                            replayed.corruption.message());
+      // Further sentences of the message advise the repair that has just been done.
+      const std::string& cause = replayed.corruption.message();
+      report.lost.push_back("every write in " + what + " after index " +
+                            std::to_string(replayed.last_index) + ": " +
+                            cause.substr(0, cause.find(". ")));
     }
   } else {
     report.lost.push_back("writes that were only in " + what +
@@ -234,6 +237,10 @@ Status run_repair(Invocation& call) {
   const bool is_swapped = is_in_place && report.directory == data_dir;
   if (done) done = note_what_stays(report, is_swapped ? aside : data_dir, options.companions);
   show(call, report, is_swapped ? aside : "");
+  if (!is_in_place && call.format == Format::kText) {
+    call.streams.out << "To use the result, move " << target << " to the place of " << data_dir
+                     << ", or point [node] data_dir to it.\n";
+  }
   return done;
 }
 

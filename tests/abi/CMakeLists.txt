@@ -33,7 +33,10 @@ file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/broken/kvhost/abi/transport.h "${text}")
 
 find_program(ABIDIFF abidiff)
 if(ABIDIFF AND NOT KVHOST_SANITIZED AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
-  set(baseline ${CMAKE_CURRENT_SOURCE_DIR}/baseline-1.0.abi)
+  set(baseline ${CMAKE_CURRENT_SOURCE_DIR}/baseline-1.1.abi)
+  add_test(NAME "abi: the tables of 1.0 have only grown at their ends"
+    COMMAND ${ABIDIFF} --no-show-locs --suppressions ${CMAKE_CURRENT_SOURCE_DIR}/appended.abignore
+      ${CMAKE_CURRENT_SOURCE_DIR}/baseline-1.0.abi $<TARGET_FILE:kvhost_abi_probe>)
   add_test(NAME "abi: the tables are those of the baseline"
     COMMAND ${ABIDIFF} --no-show-locs ${baseline} $<TARGET_FILE:kvhost_abi_probe>)
   add_test(NAME "abi: a reordered slot is noticed"

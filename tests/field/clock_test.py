@@ -62,7 +62,12 @@ class Standalone(FieldTest):
         self.assertEqual(node.get_all(), {"plain": "v"})
         node.shift_clock(0)
         wait_for_skew(node, -YEAR)
+        self.assertIn("clock rewind", node.kvctl("clock", "accept", check=False).stderr)
         self.assertNotEqual(kvctl("clock", "rewind", node.data, check=False).returncode, 0)
+        backup = self.folder / "offsite/b"
+        node.kvctl("backup", "create", backup.parent, "--name", backup.name)
+        self.assertIn("is a backup", kvctl("clock", "rewind", backup, check=False).stderr)
+        kvctl("backup", "verify", backup)
         node.stop()
         kvctl("clock", "rewind", node.data)
         node.start().wait_ready()

@@ -2,11 +2,10 @@
 import base64
 import os
 import socket
-import subprocess
 import unittest
 from pathlib import Path
 
-from nodes import BUILD, SANITIZED, FieldTest, wait_until
+from nodes import SANITIZED, FieldTest, wait_until
 
 RAW = {"Content-Type": "application/octet-stream", "Request-Timeout": "120"}
 
@@ -39,16 +38,19 @@ class Cgroup(FieldTest):
             (group / ("memory.limit_in_bytes" if is_v1 else "memory.max")).write_text("300M")
         except OSError:
             self.skipTest("this machine does not allow a memory cgroup")
-        script = 'echo $$ > "$0/cgroup.procs" && exec "$1" --print-default-config'
-        page = subprocess.run(["sh", "-c", script, group, BUILD / "bin/kvhost"], check=True,
-                              capture_output=True, text=True, timeout=60).stdout
-        self.assertIn('memory = "100MiB"', page)
+        node = self.node()
+        del node.config["engine.memory"]
+        node.wrapper = ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', group]
+        stats = node.start().wait_ready().request("GET", "/v1/stats").body
+        self.assertTrue(50 << 20 < stats["engine"]["block_cache_capacity_bytes"] <= 100 << 20)
 
 
 @unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")
 class LargeValues:
     def test_replication(self):
-        nodes = self.cluster(3, {"engine.memory": "256MiB", "engine.memtable_size": "64MiB"})
+        # On a busy machine, one such value takes longer than the default timeouts between peers.
+        nodes = self.cluster(3, {"engine.memory": "256MiB", "engine.memtable_size": "64MiB",
+                                 f"replication.options.{self.timeout_option}": "5s"})
         leader = self.leader(nodes)
         value = os.urandom(60 << 20)
         for i in range(6):
@@ -62,7 +64,9 @@ class LargeValues:
 
 class Raft(LargeValues, FieldTest):
     strategy = "raft"
+    timeout_option = "election_timeout"
 
 
 class LeaderFollower(LargeValues, FieldTest):
     strategy = "leader-follower"
+    timeout_option = "peer_timeout"

@@ -79,6 +79,7 @@ class Node:
         self.data = folder / f"data{number}"
         self.build = BUILD
         self.environment = {}
+        self.wrapper = []  # a command that executes its arguments
         self.process = None
         self.config_file = folder / f"{self.id}.toml"
         self.log_file = folder / f"{self.id}.log"
@@ -101,8 +102,8 @@ class Node:
     def start(self, *arguments, stderr=None):
         command = [self.build / "bin/kvhost", "--config", self.write_config(), *arguments]
         with open(self.log_file, "ab") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=stderr or log,
-                                            env=os.environ | self.environment)
+            self.process = subprocess.Popen(self.wrapper + command, stdout=log,
+                                            stderr=stderr or log, env=os.environ | self.environment)
         return self
 
     def is_running(self):

@@ -105,6 +105,7 @@ class Procedures:
         for node in nodes:
             node.kill()
         kvctl("cluster", "recover", nodes[2].data)
+        self.assertIn("already the seed", kvctl("cluster", "recover", nodes[2].data).stdout)
         self.restart_from(nodes[2], nodes, "only in the log", version)
 
     def test_restore_a_cluster(self):

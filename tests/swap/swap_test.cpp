@@ -23,7 +23,7 @@ std::string solo(const std::string& name) { return "[replication]\nplugin = \"" 
 // The strategies that this build has, in the order that a node goes through.
 std::vector<std::pair<std::string, std::string>> strategies() {
   std::vector<std::pair<std::string, std::string>> list;
-  list.emplace_back("none", "");
+  list.emplace_back("none", solo("none"));
   list.emplace_back("solo", solo("solo"));
 #ifdef KVHOST_HAS_LEADER_FOLLOWER
   list.emplace_back("leader-follower",
@@ -36,7 +36,7 @@ std::vector<std::pair<std::string, std::string>> strategies() {
                     "cluster_id = \"swap\"\nlisten = \"127.0.0.1:0\"\n");
 #endif
   list.emplace_back("solo-too", solo("solo-too"));
-  list.emplace_back("none", "");
+  list.emplace_back("none", solo("none"));
   return list;
 }
 
@@ -187,7 +187,7 @@ TEST_CASE("a strategy is not changed over a log that the tables may lack") {
     put(*node.client, "k", "only in the log");
     node.kill();
   }
-  folder.write("");
+  folder.write(solo("none"));
   {
     NodeProcess refused(folder.directory.path(), {"--config", "node.toml"});
     const auto end = refused.wait();
@@ -201,7 +201,7 @@ TEST_CASE("a strategy is not changed over a log that the tables may lack") {
     CHECK(get(*node.client, "k").value == "only in the log");
     node.stop();
   }
-  folder.write("");
+  folder.write(solo("none"));
   Node node(folder);
   CHECK(get(*node.client, "k").value == "only in the log");
   node.stop();
@@ -221,7 +221,7 @@ TEST_CASE("a replay that was not waited for does not count") {
     node.kill();
   }
   Node(folder).stop();
-  folder.write("");
+  folder.write(solo("none"));
   NodeProcess changed(folder.directory.path(), {"--config", "node.toml"});
   if (!changed.prints("ready\n")) {
     const auto end = changed.wait();
@@ -235,7 +235,7 @@ TEST_CASE("a replay that was not waited for does not count") {
       std::this_thread::sleep_for(50ms);
     }
     node.stop();
-    folder.write("");
+    folder.write(solo("none"));
   } else {
     changed.send(SIGTERM);
     REQUIRE(changed.wait().exit_code == 0);
@@ -295,7 +295,7 @@ TEST_CASE("what was written under none is not lost by a strategy's old journal")
     put(*node.client, "k", "old");
     node.stop();
   }
-  folder.write("");
+  folder.write(solo("none"));
   {
     Node node(folder);
     put(*node.client, "k", "newer");

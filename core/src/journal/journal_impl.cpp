@@ -279,8 +279,9 @@ void JournalImpl::commit(Changes& changes) {
       durable_ = written_last_;
       tail_.trim(options_.tail_bytes, durable_);
       // META also learns of each segment that has entries.
-      const uint64_t newest = log_->durable_position().segment;
-      const bool is_new = std::exchange(noted_segment_, newest) != newest;
+      const LogPosition durable = log_->durable_position();
+      const bool is_new = durable.segment != noted_durable_.segment;
+      if (is_new) noted_durable_ = durable;
       if (is_new || floor_.segment > released_segment_) want_release();
     }
     if (!failure.is_ok() && !is_full) {

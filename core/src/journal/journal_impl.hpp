@@ -97,6 +97,8 @@ class JournalImpl final : public Journal {
   uint64_t durable_ KVHOST_GUARDED_BY(mutex_);
   // Where the log must be read from to find everything that counts.
   LogPosition floor_ KVHOST_GUARDED_BY(mutex_);
+  // The end of the first commit in the newest segment.
+  LogPosition noted_durable_ KVHOST_GUARDED_BY(mutex_);
   Status failure_ KVHOST_GUARDED_BY(mutex_);
   bool is_closing_ KVHOST_GUARDED_BY(mutex_) = false;
 
@@ -117,7 +119,6 @@ class JournalImpl final : public Journal {
 
   // The writer's own.
   uint64_t segment_ = 0;
-  uint64_t noted_segment_ = 0;
   bool must_rotate_ = false;
   // A cut below that a full disk kept out of the log: it goes before the next entry.
   uint64_t owed_start_ = 0;

@@ -129,8 +129,8 @@ void JournalImpl::release_segments() {
     meta = meta_;
     meta.first = written_first_;
     meta.start = floor_;
+    meta.durable = noted_durable_;
   }
-  meta.durable = log_->durable_position();
   Status released = store_meta(meta);
   if (released.is_ok()) {
     {

@@ -41,6 +41,11 @@ Result<RewindReport> rewind_log_time(const std::string& directory, std::span<con
       environment.file_system != nullptr ? *environment.file_system : posix_file_system();
   Clock& clock = environment.clock != nullptr ? *environment.clock : system_clock();
   KVHOST_TRY(check_is_database(files, directory));
+  KVHOST_TRY_ASSIGN(const bool is_backup, files.exists(directory + "/BACKUP"));
+  if (is_backup) {
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  directory + " is a backup, which must not change; restore it first");
+  }
   Options options;
   options.wal_segment_size = uint64_t{4} << 20;
   options.max_key_size = UINT64_MAX;

@@ -72,12 +72,13 @@ Status check_conversion_is_wanted(const NodeSettings& settings,
   if (!settings.replication.is_none() || !source || *source != kDefaultConfigName) return {};
   auto& files = engine::posix_file_system();
   std::string strategy = record ? record->strategy : kNoStrategy;
-  if (!record) {
+  // A node whose strategy never got as far as a first entry is not a member.
+  if (!record || (record->is_clean && strategy != kNoStrategy)) {
     KVHOST_TRY_ASSIGN(const auto active, engine::active_state_directory(files, settings.data_dir));
     KVHOST_TRY_ASSIGN(const auto position, engine::stored_position(files, active));
-    if (!position.strategy.empty() && !log_folders(settings.data_dir, position.strategy).empty()) {
-      strategy = position.strategy;
-    }
+    const bool is_member = !position.strategy.empty() &&
+                           (record || !log_folders(settings.data_dir, position.strategy).empty());
+    strategy = is_member ? position.strategy : kNoStrategy;
   }
   if (strategy == kNoStrategy) return {};
   return {StatusCode::CONFIG_ERROR,

@@ -90,7 +90,15 @@ Status Node::accept_clock() {
         StatusCode::NOT_SUPPORTED,
         "a cluster follows the clocks of a majority of its members; set the right time on them"};
   }
+  if (engine_->now_ms() >
+      engine::system_clock().wall_ms() + static_cast<uint64_t>(clock_.max_leap_ms())) {
+    return {StatusCode::CONFLICT,
+            "the store's time is ahead of the system clock and cannot go back while the node runs; "
+            "see `kvctl help clock rewind`"};
+  }
   clock_.accept();
+  engine_->advance_time(clock_.wall_ms());
+  found_.clock_skew_ms = 0;
   node_log_.info("the operator has accepted the system clock");
   return {};
 }

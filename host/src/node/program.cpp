@@ -1,5 +1,7 @@
 #include "node/program.hpp"
 
+#include <atomic>
+#include <cstdlib>
 #include <ostream>
 
 #include "config/config_pages.hpp"
@@ -78,12 +80,28 @@ void announce(const Console& console, const Node& node, ComponentLog& log) {
   log.info("ready" + (all.empty() ? "" : ": " + all));
 }
 
+// A plugin that cannot continue ends the process with quick_exit(), and its last line must get out.
+class FlushAtQuickExit {
+ public:
+  explicit FlushAtQuickExit(Log& log) {
+    current_ = &log;
+    static_cast<void>(std::at_quick_exit([] {
+      if (Log* const open = current_) open->flush();
+    }));
+  }
+  ~FlushAtQuickExit() { current_ = nullptr; }
+
+ private:
+  static inline std::atomic<Log*> current_{nullptr};
+};
+
 int serve(const Console& console, const CommandLine& command) {
   Diagnostics diagnostics;
   auto parts = prepare_node(command.request, diagnostics);
   if (!parts || !diagnostics.empty()) return report(console, diagnostics);
 
   const auto log = Log::to_stderr(parts->settings.log_level, parts->settings.log_format);
+  const FlushAtQuickExit last_lines(*log);
   ComponentLog node_log(*log, "node");
   ControlQueue control;
   std::unique_ptr<Node> node;

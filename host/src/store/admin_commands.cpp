@@ -37,8 +37,9 @@ Answer resume(CommandScope scope, std::string_view text) {
 
 Answer accept_clock(CommandScope scope, std::string_view text) {
   KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse("clock-accept", text, {}));
+  const uint64_t before_ms = scope.engine.now_ms();
   if (scope.core.node != nullptr) KVHOST_TRY(scope.core.node->accept_clock());
-  return json::object{};
+  return json::object{{"advanced_ms", scope.engine.now_ms() - before_ms}};
 }
 
 Answer compact(CommandScope scope, std::string_view text) {

@@ -6,7 +6,6 @@
 #include <chrono>
 #include <cstdlib>
 #include <cstring>
-#include <thread>
 #include <vector>
 
 #include "kvhost/detail/boundary.hpp"
@@ -18,8 +17,6 @@ namespace {
 // What the host's exit codes call a fault of a plugin.
 constexpr int kExitPluginFault = 70;
 constexpr int kExitBadData = 65;
-// The host writes its log on a thread of its own.
-constexpr std::chrono::milliseconds kLastLinePatience{200};
 
 std::string_view view(const char* data, uint64_t size) {
   return size == 0 ? std::string_view() : std::string_view(data, size);
@@ -91,10 +88,9 @@ void CoreHost::fill_log(kvr_host& host) {
   };
   host.fatal = [](void* self, uint32_t of_data, const char* text, uint64_t size) {
     of(self).log_.error("fatal error, stopping immediately: " + std::string(view(text, size)));
-    std::this_thread::sleep_for(kLastLinePatience);
     // No destructors: other threads still use what they would destroy, and the log is all that
     // counts.
-    _exit(of_data != 0 ? kExitBadData : kExitPluginFault);
+    std::quick_exit(of_data != 0 ? kExitBadData : kExitPluginFault);
   };
 }
 

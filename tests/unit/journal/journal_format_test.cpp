@@ -87,6 +87,9 @@ std::string annotated_journal() {
   dump.field(8, "first");
   dump.field(8, "reading begins: segment");
   dump.field(8, "                offset");
+  dump.field(2, "an empty name, and the length of its value");
+  dump.field(8, "  durable up to: segment");
+  dump.field(8, "                 offset");
   dump.field(1, "length of the name");
   dump.field(5, "  name");
   dump.field(1, "length of the value");

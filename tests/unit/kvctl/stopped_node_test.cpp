@@ -55,8 +55,8 @@ std::string read(const fs::path& path) {
   return text.str();
 }
 
-// What a node under raft leaves, `how` being the record's last word. `state` is the folder of a
-// received state, empty for a node that has its first one.
+// What a node leaves under a strategy whose plugin is not installed, `how` being the record's last
+// word. `state` is the folder of a received state, empty for a node that has its first one.
 std::string make_data(const engine::testing::TemporaryDirectory& folder, const std::string& how,
                       const std::string& state = {}) {
   std::string data = folder.path() + "/data";
@@ -72,17 +72,17 @@ std::string make_data(const engine::testing::TemporaryDirectory& folder, const s
   if (!state.empty()) {
     REQUIRE(engine::activate_state(engine::posix_file_system(), data, database).is_ok());
   }
-  write(data + "/STRATEGY", "kvhost-strategy 1\nraft " + how + "\n");
-  write(data + "/journals/raft/000001.log", "entries");
-  write(data + "/raft/state", "term");
+  write(data + "/STRATEGY", "kvhost-strategy 1\npaxos " + how + "\n");
+  write(data + "/journals/paxos/000001.log", "entries");
+  write(data + "/paxos/state", "term");
   return data;
 }
 
 void check_has_log(const std::string& data) {
   INFO(data);
-  CHECK(read(data + "/STRATEGY") == "kvhost-strategy 1\nraft open\n");
-  CHECK(read(data + "/journals/raft/000001.log") == "entries");
-  CHECK(read(data + "/raft/state") == "term");
+  CHECK(read(data + "/STRATEGY") == "kvhost-strategy 1\npaxos open\n");
+  CHECK(read(data + "/journals/paxos/000001.log") == "entries");
+  CHECK(read(data + "/paxos/state") == "term");
   CHECK(fs::exists(data + "/CURRENT"));
 }
 
@@ -125,7 +125,7 @@ TEST_CASE("kvctl repair: where the log's place is lost with the tree, the log is
   REQUIRE(ran.code == 0);
   CHECK(ran.out.find("lost: " + data + "/journals: ") != std::string::npos);
   CHECK_FALSE(fs::exists(data + "/STRATEGY"));
-  CHECK(fs::exists(data + ".damaged/journals/raft/000001.log"));
+  CHECK(fs::exists(data + ".damaged/journals/paxos/000001.log"));
 }
 
 TEST_CASE("kvctl repair --in-place: a replica that lacks data is not the member that it was") {
@@ -146,8 +146,8 @@ TEST_CASE("kvctl repair --in-place: a replica that lacks data is not the member 
   CHECK_FALSE(fs::exists(data + "/STATE"));
   CHECK_FALSE(fs::exists(data + "/STRATEGY"));
   CHECK_FALSE(fs::exists(data + "/journals"));
-  CHECK_FALSE(fs::exists(data + "/raft"));
-  CHECK(read(data + ".damaged/journals/raft/000001.log") == "entries");
+  CHECK_FALSE(fs::exists(data + "/paxos"));
+  CHECK(read(data + ".damaged/journals/paxos/000001.log") == "entries");
 }
 
 TEST_CASE("kvctl repair: of a mount point nothing is made on the disk beside it") {
@@ -174,7 +174,7 @@ TEST_CASE("kvctl repair, backup restore: the data stays its owner's, and as clos
   REQUIRE(run({"repair", data, "--in-place"}).code == 0);
   REQUIRE(run({"backup", "restore", folder.path() + "/backups/b", restored}).code == 0);
   CHECK(fs::status(data).permissions() == fs::perms::owner_all);
-  for (const std::string& made : {data, data + "/tables", data + "/journals/raft/000001.log",
+  for (const std::string& made : {data, data + "/tables", data + "/journals/paxos/000001.log",
                                   restored + "/CURRENT", restored + "/wal"}) {
     INFO(made);
     struct stat facts {};
@@ -193,12 +193,12 @@ TEST_CASE("kvctl backup create --from: not without the writes that only the stra
   CHECK(refused.err.find("stop it with SIGTERM") != std::string::npos);
   CHECK_FALSE(fs::exists(folder.path() + "/backups/monday"));
 
-  write(data + "/STRATEGY", "kvhost-strategy 1\nraft clean\n");
+  write(data + "/STRATEGY", "kvhost-strategy 1\npaxos clean\n");
   const auto made = run(arguments);
   INFO(made.err);
   CHECK(made.code == 0);
 
-  write(data + "/STRATEGY", "raft");
+  write(data + "/STRATEGY", "paxos");
   CHECK(run({"repair", data}).err.find("expected the name of a strategy") != std::string::npos);
 }
 
@@ -244,7 +244,7 @@ TEST_CASE("kvctl repair --in-place: not over what a node has written since") {
   CHECK(ran.code != 0);
   CHECK(ran.err.find("a node was started on this directory during the repair") !=
         std::string::npos);
-  CHECK(read(data + "/journals/raft/000001.log") == "entries");
+  CHECK(read(data + "/journals/paxos/000001.log") == "entries");
   CHECK_FALSE(fs::exists(data + ".damaged"));
 }
 
@@ -292,5 +292,5 @@ TEST_CASE("kvctl repair: names what else was in the data directory") {
   CHECK(ran.out.find("note: " + where + " is not part of the database") != std::string::npos);
   CHECK(fs::exists(where + "/monday"));
   // Nothing else is named.
-  CHECK(ran.out.find("note: ") == ran.out.rfind("note: "));
+  CHECK(ran.out.find("is not part of") == ran.out.rfind("is not part of"));
 }

@@ -84,20 +84,21 @@ TEST_CASE("repair: without CURRENT or MANIFEST the tables are merged by their nu
   CHECK(engine->last_sequence() > database.last_sequence());
 }
 
-TEST_CASE("repair: a damaged table is left out and told with its keys, the others stay") {
+TEST_CASE("repair: only the corrupt block of a table is lost, and its keys are reported") {
   DamagedDatabase database;
   const std::vector<std::string> tables = database.tables();
   for (const std::string& damaged : tables) {
     DamagedDatabase fresh;
-    fresh.disk.flip_bits(damaged, *fresh.disk.file_size(damaged) / 2, 0x01);
+    fresh.disk.flip_bits(damaged, 100, 0x01);  // in the first data block
     const RepairReport report = repair(fresh);
     INFO(damaged << "\n" << all_lines(report.lost));
-    CHECK(report.tables_lost == 1);
-    CHECK(report.tables_kept == tables.size() - 1);
+    CHECK(report.tables_lost + report.tables_salvaged == 1);
+    CHECK(report.tables_kept == tables.size() - report.tables_lost);
     REQUIRE(report.lost.size() == 1);
-    CHECK(report.lost[0].find(damaged.substr(damaged.rfind('/') + 1)) == 0);
-    CHECK(report.lost[0].find("keys \"") != std::string::npos);
-    CHECK(report.lost[0].find("expected") != std::string::npos);
+    CHECK(report.lost[0].find(damaged.substr(damaged.rfind('/') + 1)) != std::string::npos);
+    // A table with a single block has nothing to salvage.
+    CHECK(report.lost[0].find(report.tables_lost == 1 ? "keys \"" : "start and \"") !=
+          std::string::npos);
     CHECK_FALSE(report.notes.empty());
     // Whatever is there is a value that was written under that key.
     for (const auto& [key, value] : fresh.contents_of("new")) {

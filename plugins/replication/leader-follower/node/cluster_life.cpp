@@ -44,7 +44,13 @@ Status ClusterNode::start() {
         "connections between peers are not encrypted; set tls_ca, tls_cert and tls_key to enable "
         "TLS");
   }
-  KVHOST_TRY_ASSIGN(journal_, Journal::open(context_, kJournalName));
+  auto opened = Journal::open(context_, kJournalName);
+  if (opened.status().code() == StatusCode::CORRUPTION) {
+    return {StatusCode::CORRUPTION, opened.error().message() +
+                                        ". If the other members have a quorum, replace this node. "
+                                        "Otherwise run `kvctl repair`"};
+  }
+  KVHOST_TRY_ASSIGN(journal_, std::move(opened));
   KVHOST_TRY(recover());
   announce_members();
   is_member_ = replica_->is_member();

@@ -14,7 +14,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kTick{10};
 constexpr Nanos kViewAge = 100 * kMillisecond;
-constexpr std::chrono::milliseconds kLogDrainTime{200};
 constexpr int kExitDataError = 65;
 
 Status stopping() { return {StatusCode::DRAINING, "the node is shutting down"}; }
@@ -191,9 +190,8 @@ void ClusterNode::apply_failed(const Status& why) {
   }
   fail(why.with_context("state machine"));
   if (why.code() != StatusCode::FORMAT_UNSUPPORTED) return;
-  // Only an upgrade helps. A plugin cannot ask the host to stop, and the log needs time to drain.
-  std::this_thread::sleep_for(kLogDrainTime);
-  std::_Exit(kExitDataError);
+  // Only an upgrade helps. The host writes out its log on a quick exit.
+  std::quick_exit(kExitDataError);
 }
 
 void ClusterNode::announce_members() const {

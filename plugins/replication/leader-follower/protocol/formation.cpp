@@ -51,6 +51,12 @@ std::string Formation::conflict() const {
   const std::string discard = "start " + holder.id +
                               " with an empty data directory, or stop it and restart " +
                               settings_.node_id;
+  if (holder.incarnation != 0 && settings_.is_seed) {
+    return settings_.node_id + " is the seed of a new cluster, but " + holder.id +
+           " holds the data of an existing cluster. If that cluster still works, replace " +
+           settings_.node_id + ". If it is lost, start " + holder.id +
+           " with an empty data directory";
+  }
   if (holder.incarnation != 0) {
     return holder.id + " holds the data of an existing cluster, so " + settings_.node_id +
            " does not form a new one. If most members have lost their data, run `kvctl cluster "

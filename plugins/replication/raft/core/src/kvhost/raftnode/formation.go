@@ -187,8 +187,8 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 			continue
 		}
 		if mine.IsSeed {
-			return fmt.Sprintf("this node is the seed of a new cluster, but %s still holds the data of cluster %q: stop %s, "+
-				"empty its data directory, and start it again", other.NodeID, mine.ClusterID, other.NodeID), nil
+			return fmt.Sprintf("this node is the seed of a new cluster, but %s still holds the data of cluster %q. "+
+				"If that cluster still works, replace this node. If it is lost, start %s with an empty data directory", other.NodeID, mine.ClusterID, other.NodeID), nil
 		}
 		for _, member := range other.Members {
 			if member.ID != mine.NodeID || removed[member.RaftID] {
