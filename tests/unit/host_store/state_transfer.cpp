@@ -167,6 +167,22 @@ TEST_CASE("an install that is given up leaves the state as it was, and another m
   CHECK(to.face().applied().index == 50);
 }
 
+TEST_CASE("an install that is suspended keeps its files for the next one") {
+  const Node from;
+  const Node to;
+  from.apply(1, 500);
+  const auto checkpoint = from.face().checkpoint_open();
+  REQUIRE(checkpoint.has_value());
+  const auto first = to.face().install_begin(checkpoint->manifest);
+  REQUIRE(first.has_value());
+  REQUIRE(send(from, checkpoint->handle, checkpoint->manifest, to, *first).is_ok());
+  to.face().install_suspend(*first);
+  const auto second = to.face().install_begin(checkpoint->manifest);
+  REQUIRE(second.has_value());
+  CHECK(*to.face().install_wanted(*second) == "[]");
+  CHECK(to.face().install_commit(*second).is_ok());
+}
+
 TEST_CASE("checkpoints are bounded, and read only what their manifest names") {
   const Node node;
   node.apply(1, 20);
