@@ -42,7 +42,7 @@ Status replay_log(const std::string& data_dir, const std::string& strategy,
   const int32_t code =
       table->replay_log(detail::to_bytes(data_dir), journals.table(), state, &error);
   journals.close_all();
-  const Status replayed = plugin_words(code, &error);
+  Status replayed = plugin_words(code, &error);
   if (!replayed && replayed.code() != StatusCode::CORRUPTION) return replayed;
   corruption = journals.close_failure() ? replayed : journals.close_failure();
   return {};
