@@ -258,8 +258,10 @@ void ClusterNode::stop() {
     std::promise<void> closed;
     boost::asio::post(loop_, [this, &closed] {
       take_requests();
+      is_ticking_ = false;
       timer_.cancel();
       mesh_->close();
+      transfers_->close();
       closed.set_value();
     });
     closed.get_future().wait();

@@ -377,7 +377,8 @@ void ClusterNode::on_message(NodeKey from, Message message) {
 void ClusterNode::tick() {
   timer_.expires_after(kTick);
   timer_.async_wait([this](boost::system::error_code stopped) {
-    if (!stopped) tick();
+    // Cancelling does not reach a wait that has already expired.
+    if (!stopped && is_ticking_) tick();
   });
   const Nanos time = now();
   replica_->tick(time, actions_);

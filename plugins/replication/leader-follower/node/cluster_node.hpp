@@ -135,6 +135,7 @@ class ClusterNode {
   boost::asio::io_context loop_{1};
   std::optional<boost::asio::executor_work_guard<boost::asio::io_context::executor_type>> work_;
   boost::asio::steady_timer timer_{loop_};
+  bool is_ticking_ = true;
   std::thread thread_;
   std::unique_ptr<Journal> journal_;
   std::unique_ptr<Replica> replica_;

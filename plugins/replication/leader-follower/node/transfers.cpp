@@ -368,14 +368,15 @@ void Transfers::tick() {
   }
 }
 
-void Transfers::stop() {
+void Transfers::close() {
   for (auto& [peer, sending] : sending_) {
     if (!sending.checkpoint) continue;
     thread_.post(
         [this, handle = sending.checkpoint->handle] { machine_.checkpoint_close(handle); });
   }
   sending_.clear();
-  thread_.stop();
 }
+
+void Transfers::stop() { thread_.stop(); }
 
 }  // namespace kvhost::leader_follower

@@ -47,6 +47,8 @@ class Transfers {
   void chunk(NodeKey from, CheckpointChunk chunk);
 
   void tick();
+  // Ends the transfers to other nodes. On the loop, before stop().
+  void close();
   void stop();
   uint64_t sent() const { return sent_; }
   uint64_t received() const { return received_; }
