@@ -5,6 +5,7 @@ from nodes import FieldTest, flip_bytes, kvctl, wait_until
 
 FLUSHED = {f"flushed{i}": "x" * 100 for i in range(300)}
 LOGGED = {f"logged{i}": "y" * 100 for i in range(300)}
+LATEST = {f"latest{i}": "z" * 100 for i in range(300)}
 
 
 def remove(path):
@@ -40,7 +41,7 @@ class EachFile:
             return reply.body["code"] == "corruption" and ["corruption"]
         return wait_until(settled, f"{node.id} serves or exits")[0]
 
-    def try_each_file(self, node):
+    def try_each_file(self, node, keys):
         node.kill()
         sound = self.folder / "sound"
         copy_tree(node.data, sound)
@@ -56,7 +57,7 @@ class EachFile:
                         self.assertEqual(kvctl("verify", node.data, check=False).returncode, 5)
                     elif found != "corruption" or name.suffix != ".sst":
                         # A corrupt block gives an error only when it is read.
-                        self.assertTrue(found == FLUSHED | LOGGED, str(found)[:80])
+                        self.assertTrue(found == keys, str(found)[:80])
 
     def fill(self, node):
         node.put_all(FLUSHED)
@@ -69,7 +70,15 @@ class SoleMember(EachFile):
     def test_each_file(self):
         node, = self.cluster(1)
         self.fill(node)
-        self.try_each_file(node)
+        # A restart begins a new journal segment, which then holds the only copy of some keys.
+        node.kill()
+        node.start().wait_ready().put_all(LATEST)
+        for meta in node.data.glob("journals/*/META"):
+            newest = int(max(log.stem for log in meta.parent.glob("*.log")
+                             if b"latest" in log.read_bytes()))
+            wait_until(lambda: meta.read_bytes()[42:50] == newest.to_bytes(8, "little"),
+                       "META names the newest segment")
+        self.try_each_file(node, FLUSHED | LOGGED | LATEST)
 
 
 class Follower(EachFile):
@@ -78,7 +87,7 @@ class Follower(EachFile):
         self.make_leader(nodes[0], nodes)
         self.fill(nodes[0])
         self.check_replicas(nodes)
-        self.try_each_file(nodes[2])
+        self.try_each_file(nodes[2], FLUSHED | LOGGED)
 
 
 class RaftSoleMember(SoleMember, FieldTest):
