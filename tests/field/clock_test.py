@@ -54,12 +54,13 @@ class Standalone(FieldTest):
     def test_accepting_a_leap_and_going_back_resurrects_nothing(self):
         node = self.one
         node.put("hidden", "old")
+        version = node.put("plain")
         node.kvctl("flush")
         # No compaction removes a key that has only just expired and lies beside a live one.
-        node.put("hidden", "new", ttl=YEAR - 60)
-        node.put("long", ttl=2 * YEAR)
-        node.request("DELETE", "/lease")
-        version = node.put("plain")
+        # These writes have no request ids, whose records would be long overdue.
+        for key, ttl in (("hidden", YEAR - 60), ("long", 2 * YEAR)):
+            reply = node.request("PUT", f"/{key}", f'{{"value":"v","ttl":{ttl}}}')
+            self.assertEqual(reply.status, 200)
         node.shift_clock(YEAR)
         node.kvctl("clock", "accept")
         self.assertEqual(node.get_all(), {"plain": "v", "long": "v"})
