@@ -183,7 +183,7 @@ void Faults::corrupt_table(int node) {
        !changed && file != end; file.increment(changed)) {
     if (file->path().extension() != ".sst") continue;
     std::fstream table(file->path(), std::ios::in | std::ios::out | std::ios::binary);
-    // This is inside the first data block.
+    // Overwrites four bytes inside the first data block.
     if (table.seekp(80) << "XXXX") wiped_ = node;
   }
   if (wiped_) note("tables corrupted");
