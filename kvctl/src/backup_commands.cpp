@@ -10,7 +10,6 @@
 #include "kvhost/engine/state_directory.hpp"
 #include "kvhost/host/replica_log.hpp"
 #include "real_path.hpp"
-#include "strategy_file.hpp"
 #include "text.hpp"
 #include "verify_report.hpp"
 
@@ -109,12 +108,12 @@ void remove_leftovers(const std::string& folder) {
 
 // A backup has the tables and the engine's log. What only a strategy's log holds would be missing
 // from it without a word.
-Status check_is_put_down(engine::FileSystem& files, const std::string& data_dir) {
-  KVHOST_TRY_ASSIGN(const auto strategy, read_strategy_file(files, data_dir));
-  if (!strategy || !strategy->is_open) return {};
+Status check_is_put_down(const std::string& data_dir) {
+  KVHOST_TRY_ASSIGN(const auto strategy, host::strategy_left_open(data_dir));
+  if (!strategy) return {};
   return {StatusCode::INVALID_ARGUMENT,
           data_dir + ": the node is running, or was not shut down cleanly under " +
-              printable(strategy->strategy) +
+              *strategy +
               ", whose log may hold writes that are not in the tables; start it once and stop it "
               "with SIGTERM, or omit --from to back up the running node"};
 }
@@ -128,7 +127,7 @@ Status run_backup_create(Invocation& call) {
   const std::string name = call.option("name").value_or(utc_text(now_ms, "%Y%m%dT%H%M%SZ"));
   if (const Status fits = engine::check_backup_name(name); !fits) return call.usage(fits.message());
   if (const auto source = call.option("from")) {
-    KVHOST_TRY(check_is_put_down(files, *source));
+    KVHOST_TRY(check_is_put_down(*source));
     KVHOST_TRY_ASSIGN(const std::string database, engine::active_state_directory(files, *source));
     KVHOST_TRY_ASSIGN(const auto info, engine::create_backup(files, database, root, name, now_ms));
     show_info(call, root + "/" + name, info);

@@ -131,6 +131,15 @@ class Examination {
     add_count("damage", number_at(stats, {"engine", "scrub_damaged_tables"}),
               "corrupt tables found by scrubbing",
               "restore from a backup or another node, or stop the node and run `kvctl repair`");
+    double corrupt_requests = 0;
+    if (const auto* requests = member_of(stats, {"store", "requests"});
+        requests != nullptr && requests->is_object()) {
+      for (const auto& kind : requests->get_object()) {
+        corrupt_requests += number_at(kind.value(), {"by_status", "corruption"});
+      }
+    }
+    add_count("requests", corrupt_requests, "requests failed on corrupt data",
+              "run `kvctl scrub` to find the corrupt tables");
     add_count("tables", number_at(stats, {"engine", "compaction_excluded_tables"}),
               "tables excluded from compaction", "see the node's log for what is wrong with them");
     add_count("jobs", number_at(stats, {"engine", "compactions_failed"}), "compactions failed",
@@ -149,6 +158,11 @@ class Examination {
   void look_at_replication(const json::value& status) {
     const std::string strategy = text_at(status, {"replication", "strategy"});
     if (strategy.empty() || strategy == "none") return;
+    const std::string corruption = text_at(status, {"replication", "status", "corruption"});
+    if (!corruption.empty()) {
+      add("replica", "corrupt: " + corruption,
+          "wait for a peer's checkpoint; if no peer is sound, stop the node and run `kvctl repair`");
+    }
     const std::string others = text_at(status, {"replication", "members_with_other_limits"});
     if (!others.empty()) {
       add("limits", "different on " + others,

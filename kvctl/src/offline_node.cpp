@@ -1,7 +1,6 @@
 #include "offline_node.hpp"
 
 #include "kvhost/engine/state_directory.hpp"
-#include "strategy_file.hpp"
 
 namespace kvhost::kvctl {
 
@@ -20,8 +19,6 @@ Result<OfflineNode> OfflineNode::open(const Invocation& call, const std::string&
   }
   KVHOST_TRY_ASSIGN(node.log,
                     host::ReplicaLog::find(data_dir, node.database, call.option("config")));
-  // Nothing else says whose log the directory holds.
-  if (!node.log) KVHOST_TRY(read_strategy_file(files, data_dir).status());
   return node;
 }
 

@@ -62,6 +62,11 @@ class RedisConfig(FieldTest):
                 self.assertEqual(accepted, policies.index(wanted) <= policies.index(actual))
                 self.assertEqual(node.redis("CONFIG GET appendfsync").split()[-1], actual)
 
+    def test_a_strategy_with_its_own_log_always_syncs(self):
+        self.strategy = "leader-follower"
+        node, = self.cluster(1, {"engine.wal_sync": "never"})
+        self.assertEqual(node.redis("CONFIG GET appendfsync").split()[-1], "always")
+
     def test_other_promises_are_refused(self):
         node = self.node().start().wait_ready()
         for setting in ("maxmemory-policy allkeys-lru", 'save "60 1"', "maxmemory-clients 1mb"):

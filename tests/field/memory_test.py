@@ -3,6 +3,7 @@ import base64
 import os
 import socket
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from nodes import SANITIZED, FieldTest, wait_until
@@ -52,10 +53,18 @@ class LargeValues:
         nodes = self.cluster(3, {"engine.memory": "256MiB", "engine.memtable_size": "64MiB",
                                  f"replication.options.{self.timeout_option}": "5s"})
         leader = self.leader(nodes)
+        follower, lagging = (node for node in nodes if node is not leader)
         value = os.urandom(60 << 20)
-        for i in range(6):
-            self.assertEqual(leader.write("PUT", f"/key{i % 2}", value, RAW).status, 200)
+
+        def write(node, key):
+            self.assertEqual(node.write("PUT", key, value, RAW).status, 200)
+        write(leader, "/key0")
+        write(leader, "/key1")
+        lagging.kill()
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(write, [leader, follower] * 2, ["/key0", "/key1", "/key2", "/key3"]))
         last = leader.put("last")
+        lagging.start()
         for node in nodes:
             wait_until(lambda: node.status()["engine"]["version"] >= last, "it has caught up")
         peaks = [node.memory_mib() for node in nodes]

@@ -57,6 +57,15 @@ class Standalone(FieldTest):
                     before, after = int(missing[0][3:]) - 1, int(missing[-1][3:]) + 1
                     self.assertIn(f'between "key{before:04}" and "key{after:04}"', lost[0])
 
+    def test_doctor_reports_corruption_that_a_read_has_met(self):
+        node = self.node().start().wait_ready()
+        node.put_all(KEYS)
+        node.kvctl("flush")
+        node.stop()
+        flip_bytes(node.tables()[0], 100)
+        self.assertEqual(node.start().wait_ready().request("GET", "/key0000").status, 500)
+        self.assertRegex(node.kvctl("doctor", check=False).stdout, "!! +requests +1 requests")
+
     def test_a_restore_never_reuses_a_version(self):
         node = self.node().start().wait_ready()
         node.put("k", "backed up")

@@ -66,7 +66,11 @@ Result<std::optional<ReplicaLog>> ReplicaLog::find(const std::string& data_dir,
     KVHOST_TRY_ASSIGN(const auto position, engine::stored_position(files, state));
     log.strategy_ = position.strategy;
     log.paths_ = log_folders(data_dir, log.strategy_);
-    if (log.strategy_.empty() || log.paths_.empty()) return std::optional<ReplicaLog>();
+    if (log.strategy_.empty() || log.paths_.empty()) {
+      // Nothing else says whose log the directory holds.
+      KVHOST_TRY(record.status());
+      return std::optional<ReplicaLog>();
+    }
     log.record_failure_ =
         record ? Status(StatusCode::CORRUPTION, data_dir + "/STRATEGY is missing") : record.error();
   }
@@ -124,6 +128,11 @@ Result<ReplicaLog::Replayed> ReplicaLog::apply_to(const std::string& directory,
   KVHOST_TRY(engine->advance_sequence());
   KVHOST_TRY(engine->close());
   return replayed;
+}
+
+Result<std::optional<std::string>> strategy_left_open(const std::string& data_dir) {
+  KVHOST_TRY_ASSIGN(const auto record, read_strategy_record(engine::posix_file_system(), data_dir));
+  return record && !record->is_clean ? std::optional(record->strategy) : std::nullopt;
 }
 
 Status make_seed(const std::string& data_dir, const std::string& old_strategy) {

@@ -7,6 +7,8 @@
 #include <span>
 #include <system_error>
 
+#include "logging/line_text.hpp"
+
 #include "kvhost/engine/write_batch.hpp"
 #include "store/request_checks.hpp"
 
@@ -57,7 +59,9 @@ Result<std::optional<StrategyRecord>> read_strategy_record(engine::FileSystem& f
   }
   return Status(StatusCode::CORRUPTION,
                 path + ": expected the name of a strategy and \"open\" or \"clean\", found \"" +
-                    text.substr(0, 100) + "\"");
+                    printable(text.substr(0, 100)) +
+                    "\"; to fix the file, write the two lines \"kvhost-strategy 1\" and \"NAME "
+                    "open\" into it, where NAME is the strategy that the node last used");
 }
 
 Status write_strategy_record(engine::FileSystem& files, const std::string& data_dir,

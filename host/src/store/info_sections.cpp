@@ -110,6 +110,7 @@ json::object replication_json(StoreCore& core) {
                                                       "learner"};
   if (facts.role < kRoles.size()) out["role"] = kRoles[facts.role];
   if (const auto leader = core.ordering->leader_hint()) out["leader"] = foreign_text(*leader);
+  out["own_log"] = (core.ordering->traits() & KVH_TRAIT_OWN_LOG) != 0;
   out["applied_index"] = facts.applied_index;
   out["durable_index"] = facts.durable_index;
   if (core.node != nullptr) {

@@ -257,9 +257,9 @@ void CoreHost::fill_installs(kvr_host& host) {
     const int32_t code = state.install_commit(state.self, id, &words);
     return code == KVH_OK ? KVH_OK : fill(error, code, words);
   };
-  host.install_abort = [](void* self, uint64_t id) {
-    const auto& state = machine(self);
-    state.install_abort(state.self, id);
+  host.install_abort = [](void* self, uint64_t id, uint32_t keeps_files) {
+    const StateMachine& state = *of(self).state_;
+    keeps_files != 0 ? state.install_suspend(id) : state.install_abort(id);
   };
 }
 

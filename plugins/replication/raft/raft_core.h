@@ -91,7 +91,7 @@ typedef struct kvr_host {
   int32_t (*install_write)(void* self, uint64_t id, const char* file, uint64_t file_size,
                            uint64_t offset, const char* bytes, uint64_t size, kvr_error* error);
   int32_t (*install_commit)(void* self, uint64_t id, kvr_error* error);
-  void (*install_abort)(void* self, uint64_t id);
+  void (*install_abort)(void* self, uint64_t id, uint32_t keeps_files);
 } kvr_host;
 
 /* What the core offers, found by name in its library. */

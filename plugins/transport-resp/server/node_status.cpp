@@ -73,9 +73,10 @@ NodeStatus::Facts NodeStatus::Facts::read(std::string_view status_text,
 
 std::string_view NodeStatus::sync_policy(const kvh_store& store) {
   const json::value config = parse(Store(&store).info("config").value_or(std::string()));
-  const std::string_view strategy = text_at(config, "/replication/plugin");
-  // These sync their own log before they acknowledge a write.
-  if (strategy == "raft" || strategy == "leader-follower") return "always";
+  const json::value status = parse(Store(&store).info("status").value_or(std::string()));
+  // Such a strategy syncs its log before it acknowledges a write.
+  const json::value* const own_log = find(status, "/replication/own_log");
+  if (own_log != nullptr && *own_log == true) return "always";
   const std::string_view mode = text_at(config, "/engine/wal_sync");
   if (mode == "always") return "always";
   const std::string_view interval = text_at(config, "/engine/wal_sync_interval");

@@ -51,6 +51,9 @@ class ReplicaLog {
   Status record_failure_;
 };
 
+// The strategy of a node that is running or was killed. Its log may hold writes that no table has.
+Result<std::optional<std::string>> strategy_left_open(const std::string& data_dir);
+
 // Makes `data_dir` the seed of a new cluster, and deletes the log of `old_strategy`, if there is
 // one.
 Status make_seed(const std::string& data_dir, const std::string& old_strategy = {});

@@ -63,7 +63,7 @@ static int32_t host_install_write(kvr_host* h, uint64_t id, const char* file, ui
   return h->install_write(h->self, id, file, file_size, offset, bytes, size, e);
 }
 static int32_t host_install_commit(kvr_host* h, uint64_t id, kvr_error* e) { return h->install_commit(h->self, id, e); }
-static void host_install_abort(kvr_host* h, uint64_t id) { h->install_abort(h->self, id); }
+static void host_install_abort(kvr_host* h, uint64_t id, uint32_t keeps_files) { h->install_abort(h->self, id, keeps_files); }
 */
 import "C"
 
@@ -284,4 +284,10 @@ func (h *cHost) InstallCommit(id uint64) error {
 	return nil
 }
 
-func (h *cHost) InstallAbort(id uint64) { C.host_install_abort(h.host, C.uint64_t(id)) }
+func (h *cHost) InstallAbort(id uint64, keepsFiles bool) {
+	var keeps C.uint32_t
+	if keepsFiles {
+		keeps = 1
+	}
+	C.host_install_abort(h.host, C.uint64_t(id), keeps)
+}

@@ -46,6 +46,7 @@ type fakeHost struct {
 	installing  []byte
 	installs    int
 	begun       int           // installs
+	aborts      []bool        // whether each kept its files
 	beginning   time.Duration // what the begin of an install takes
 	badCommits  int           // installs that the disk still spoils
 	reads       int64         // pieces of checkpoints served
@@ -403,7 +404,11 @@ func (h *fakeHost) InstallCommit(id uint64) error {
 	return nil
 }
 
-func (h *fakeHost) InstallAbort(uint64) {}
+func (h *fakeHost) InstallAbort(_ uint64, keepsFiles bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.aborts = append(h.aborts, keepsFiles)
+}
 
 func (h *fakeHost) batches() []string {
 	h.mu.Lock()

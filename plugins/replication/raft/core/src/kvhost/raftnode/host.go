@@ -129,5 +129,6 @@ type Host interface {
 	InstallWanted(id uint64) ([]byte, error)
 	InstallWrite(id uint64, file string, offset uint64, bytes []byte) error
 	InstallCommit(id uint64) error
-	InstallAbort(id uint64)
+	// InstallAbort ends an install. With keepsFiles, the next one reuses the files that are complete.
+	InstallAbort(id uint64, keepsFiles bool)
 }

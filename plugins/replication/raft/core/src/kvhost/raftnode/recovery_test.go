@@ -144,3 +144,21 @@ func TestAFollowerGetsASnapshotWhenTheLeadersLogIsCorrupt(t *testing.T) {
 		t.Fatal("the corruption is not reported")
 	}
 }
+
+func TestAnInterruptedTransferKeepsItsFiles(t *testing.T) {
+	c := threeNodes(t)
+	c.put("node1", "first")
+	leader, speak := c.joining()
+	receiver := c.hosts["node4"]
+	snapshots := receiver.node.raft.snapshots
+	snapshots.mu.Lock()
+	snapshots.receiving.give()
+	snapshots.mu.Unlock()
+	speak()
+	c.same(1, leader, "node4")
+	receiver.mu.Lock()
+	defer receiver.mu.Unlock()
+	if len(receiver.aborts) == 0 || !receiver.aborts[0] {
+		t.Fatalf("the aborts kept their files: %v", receiver.aborts)
+	}
+}

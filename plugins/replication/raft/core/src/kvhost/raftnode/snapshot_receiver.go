@@ -134,10 +134,9 @@ func (s *snapshots) fetchAndInstall(what *incoming) error {
 		total += end - files[i].Offset
 	}
 	if err != nil {
-		// A node that stops keeps what it has for its next life.
-		if !s.n.isStopping() {
-			s.n.host.InstallAbort(install)
-		}
+		// The files stay after a failure of the network or the sender, but not of this node's disk.
+		var local *Error
+		s.n.host.InstallAbort(install, !errors.As(err, &local))
 		return err
 	}
 	done, err := s.r.applier.install(meta.Index, meta.Term, func() error { return s.n.host.InstallCommit(install) })
@@ -150,7 +149,7 @@ func (s *snapshots) fetchAndInstall(what *incoming) error {
 		}
 	}
 	if err != nil || !done {
-		s.n.host.InstallAbort(install)
+		s.n.host.InstallAbort(install, false)
 		return err
 	}
 	s.spoiled = 0
