@@ -35,15 +35,17 @@ std::vector<Engine> find_engines(const fs::path& programs, std::vector<std::stri
     if (wants_all && !needs_lz4) peers.emplace_back("leveldb-debian");
     std::erase_if(peers,
                   [&](const auto& name) { return !fs::exists(engine(programs, name).worker); });
-    if (peers.empty()) throw std::invalid_argument("no peer was built; scripts/bench builds them");
+    if (peers.empty())
+      throw std::invalid_argument(
+          "no other engine was built for comparison; run scripts/bench to build them");
     if (!wants_all) peers.resize(1);
   }
   std::vector<Engine> found = {engine(programs, "kvhost")};
   for (const std::string& name : peers) {
     found.push_back(engine(programs, name));
     if (fs::exists(found.back().worker)) continue;
-    throw std::invalid_argument("--peers " + name + ": there is no " +
-                                found.back().worker.string() + "; --help names the peers");
+    throw std::invalid_argument("--peers " + name + ": cannot find " +
+                                found.back().worker.string() + "; --help lists the peers");
   }
   return found;
 }

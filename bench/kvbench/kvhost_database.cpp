@@ -41,7 +41,7 @@ engine::Environment environment() {
   } else if (made.policy_name == "time-window") {
     made.policy = std::make_shared<kvhost::TimeWindowPolicy>();
   } else {
-    give_up("KVBENCH_POLICY: there is no policy " + made.policy_name);
+    give_up("KVBENCH_POLICY: unknown policy " + made.policy_name);
   }
   return made;
 }

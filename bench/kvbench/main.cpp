@@ -38,24 +38,25 @@ struct Arguments {
 po::options_description describe(Arguments& to) {
   po::options_description known("kvbench");
   auto add = known.add_options();
-  add("help", po::bool_switch(&to.help), "this text");
-  add("list", po::bool_switch(&to.list), "measure nothing, name the rows");
-  add("only", po::value(&to.only), "rows or workloads, comma separated");
-  add("rounds", po::value(&to.rounds), "interleaved rounds (5)");
-  add("full", po::bool_switch(&to.full), "10 M keys, more values and threads");
-  add("keys", po::value(&to.keys), "keys of every row");
-  add("dir", po::value(&to.directory), "where a directory for the databases is made (.)");
+  add("help", po::bool_switch(&to.help), "show this help");
+  add("list", po::bool_switch(&to.list), "list the benchmarks (rows) without running them");
+  add("only", po::value(&to.only), "run only these rows or workloads (comma-separated)");
+  add("rounds", po::value(&to.rounds), "the number of interleaved rounds (default: 5)");
+  add("full", po::bool_switch(&to.full),
+      "run the full set: 10 M keys, more value sizes and more thread counts");
+  add("keys", po::value(&to.keys), "the number of keys in every row");
+  add("dir", po::value(&to.directory), "create the databases under this directory (default: .)");
   add("peers", po::value(&to.peers),
-      "rocksdb-release (the default), rocksdb-debian, leveldb-debian, or all for these. The first "
-      "in other ways: rocksdb-blob (BlobDB), rocksdb-lru (LRU cache), rocksdb-tuned (huge pages, "
-      "a filter for memtables, a third job). Ours under other policies: kvhost-tiered, "
-      "kvhost-lazy-leveled, "
-      "kvhost-time-window. NAME for any kvbench_worker_NAME beside this program");
-  add("lz4", po::bool_switch(&to.lz4), "compress everywhere");
-  add("json", po::value(&to.json_file), "write the result there");
-  add("svg", po::value(&to.svg_file), "draw ratios and throughput there");
-  add("markdown", po::value(&to.markdown_file), "write a table for a document there");
-  add("merge", po::value(&to.merge), "measure nothing, put together the JSON of earlier runs");
+      "the engines to compare with: rocksdb-release (default), rocksdb-debian, leveldb-debian, or "
+      "all for these three. RocksDB variants: rocksdb-blob (BlobDB), rocksdb-lru (LRU cache), "
+      "rocksdb-tuned (huge pages, a filter for memtables, a third job). kvhost with other "
+      "compaction policies: kvhost-tiered, kvhost-lazy-leveled, kvhost-time-window. Any other NAME "
+      "runs kvbench_worker_NAME from this program's directory");
+  add("lz4", po::bool_switch(&to.lz4), "use LZ4 compression in every engine");
+  add("json", po::value(&to.json_file), "write the results to this JSON file");
+  add("svg", po::value(&to.svg_file), "plot ratios and throughput in this SVG file");
+  add("markdown", po::value(&to.markdown_file), "write a Markdown table to this file");
+  add("merge", po::value(&to.merge), "merge the JSON files of earlier runs instead of measuring");
   return known;
 }
 
@@ -68,7 +69,8 @@ std::vector<std::string> split(const std::string& list) {
 
 void write_file(const std::string& path, const std::string& text) {
   if (path.empty() || std::ofstream(path) << text << std::flush) return;
-  throw std::runtime_error(path + ": cannot be written; check its directory, rights and space");
+  throw std::runtime_error(
+      path + ": cannot be written; check the directory, its permissions and the free space");
 }
 
 void write_files(const Arguments& given, const json::object& result) {
@@ -82,7 +84,7 @@ int merge(const Arguments& given) {
   print_head();
   for (const auto& row : result.at("rows").as_array()) print_row(row.as_object());
   for (const auto& row : result.at("left_out").as_object()) {
-    std::cerr << "kvbench: a run has left out " << row.key() << ": " << row.value() << "\n";
+    std::cerr << "kvbench: an earlier run skipped " << row.key() << ": " << row.value() << "\n";
   }
   write_files(given, result);
   return 0;
@@ -107,7 +109,7 @@ int measure(const Arguments& given, const std::vector<Row>& rows) {
         print_row(results.back().as_object());
       }
     } catch (const std::runtime_error& why) {
-      std::cerr << "kvbench: " << row.name << " is left out: " << why.what() << "\n";
+      std::cerr << "kvbench: " << row.name << " was skipped: " << why.what() << "\n";
       left_out[row.name] = why.what();
       if (dynamic_cast<const NoMemoryLimit*>(&why) == nullptr) has_failed = true;
     }
@@ -123,7 +125,7 @@ int main_of_kvbench(int argc, char** argv) {
   po::store(po::parse_command_line(argc, argv, known), values);
   po::notify(values);
   if (given.help) {
-    std::cout << known << "  kvbench server --help: a load on running servers instead\n";
+    std::cout << known << "  kvbench server --help: benchmark running servers instead\n";
     return 0;
   }
   if (!given.merge.empty()) return merge(given);

@@ -20,7 +20,7 @@ MemoryGroup::MemoryGroup(uint64_t limit_bytes) {
   std::ofstream limit(path_ + (is_version_1 ? "/memory.limit_in_bytes" : "/memory.max"));
   if (failed || !(limit << limit_bytes << std::flush)) {
     rmdir(path_.c_str());
-    throw NoMemoryLimit("no memory limit can be set in " + root + "; that takes root");
+    throw NoMemoryLimit("cannot set a memory limit in " + root + "; this requires root");
   }
 }
 

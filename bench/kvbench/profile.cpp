@@ -152,7 +152,7 @@ std::vector<Row> choose_rows(bool is_full, const std::vector<std::string>& only)
     } else if (std::any_of(rows.begin(), rows.end(), runs_it)) {
       std::copy_if(rows.begin(), rows.end(), std::back_inserter(chosen), runs_it);
     } else {
-      throw std::invalid_argument("--only " + word + ": no such row; --full --list names them");
+      throw std::invalid_argument("--only " + word + ": no such row; --full --list lists the rows");
     }
   }
   return chosen;

@@ -181,7 +181,8 @@ json::object merge_files(const std::vector<std::string>& files) {
     if (!stream) throw std::runtime_error(file + ": cannot be read");
     json::error_code failed;
     const json::value result = json::parse(content.str(), failed);
-    if (failed || !result.is_object()) throw std::runtime_error(file + ": not kvbench's JSON");
+    if (failed || !result.is_object())
+      throw std::runtime_error(file + ": not a JSON result file of kvbench");
     machine = result.at("machine");
     for (const auto& row : result.at("left_out").as_object()) left_out[row.key()] = row.value();
     for (const auto& row : result.at("rows").as_array()) {

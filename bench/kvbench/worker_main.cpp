@@ -142,7 +142,7 @@ int main_of_worker(int argc, char** argv) {
   plan.threads = static_cast<uint32_t>(number(numbers, "threads", 1));
   plan.seed = number(numbers, "seed", 1);
   plan.checks_values = number(numbers, "check", 1) != 0;
-  if (plan.value_bytes < 8) give_up("values have at least 8 bytes");
+  if (plan.value_bytes < 8) give_up("the value size must be at least 8 bytes");
 
   Settings settings;
   settings.directory = argv[3];

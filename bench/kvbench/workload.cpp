@@ -69,7 +69,7 @@ struct Worker {
   // Reads the row of `key` and up to `nexts` after it.
   void read_from(Cursor& cursor, const Key& key, uint64_t nexts) {
     cursor.seek(key.view());
-    if (!cursor.valid() || cursor.key() != key.view()) give_up("seek missed its key");
+    if (!cursor.valid() || cursor.key() != key.view()) give_up("a seek did not find its key");
     read_row(cursor);
     for (; nexts > 0; --nexts) {
       cursor.next();
@@ -142,7 +142,7 @@ void read_missing(Worker& work) {
     const Key key(key_number(chooser.next(), false) ^ 1);
     work.timed(1, [&] { work.database.get(key.view(), checker); });
   }
-  if (checker.seen() != 0) give_up("a key that was never written is there");
+  if (checker.seen() != 0) give_up("found a key that was never written");
 }
 
 void multi_get(Worker& work) {
@@ -172,7 +172,7 @@ void scan_all(Worker& work, bool is_reverse) {
     is_reverse ? cursor->prev() : cursor->next();
   }
   work.done = rows;
-  if (rows != live_keys(work.plan)) give_up("rows are missing or too many");
+  if (rows != live_keys(work.plan)) give_up("a scan returned the wrong number of rows");
 }
 
 void seek_random(Worker& work, uint64_t nexts, bool reuse) {

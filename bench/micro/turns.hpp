@@ -30,7 +30,7 @@ inline void compare_in_turns(const std::string& title, uint64_t operations, cons
     const uint64_t found = way.run();
     const std::chrono::duration<double, std::nano> spent = std::chrono::steady_clock::now() - start;
     if (found == expected) return spent.count() / static_cast<double>(operations);
-    std::fprintf(stderr, "%s: %s has found something else\n", title.c_str(), way.name);
+    std::fprintf(stderr, "%s: %s returned a different result\n", title.c_str(), way.name);
     std::exit(1);
   };
   std::vector<double> usual_ns, our_ns;

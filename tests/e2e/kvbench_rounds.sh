@@ -28,7 +28,7 @@ worker dipping "" 'sed "s/\(windows_100ms\":\)[^]]*/\1[50,$([[ $* == *seed=2* ]]
 worker other_writes seed=77
 
 ends 64 "--only fillrandon: no such row" --only fillrandon
-ends 64 "--peers rocksdv: there is no" --peers rocksdv
+ends 64 "--peers rocksdv: cannot find" --peers rocksdv
 ends 64 "--rounds: expected at least 1" --rounds 0
 ends 0 fillsync-8t --list --only fillsync
 
@@ -47,5 +47,5 @@ same "rounds, and the one that is drawn" "[3, 1.0, [50, 4, 50, 1]]" \
 ends 1 "have read different rows" --peers other-writes --rounds 1 --only overwritezipf,readseq
 same "rows" "(['overwritezipf'], ['readseq'])" "$(result 'list(left_out), [row["workload"] for row in rows]')"
 
-ends 0 "has left out overwritezipf" --merge result.json
+ends 0 "an earlier run skipped overwritezipf" --merge result.json
 ends 1 "nowhere/plot.svg: cannot be written" --merge result.json --svg nowhere/plot.svg

@@ -41,7 +41,7 @@ int connect_to(const Endpoint& endpoint) {
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> addresses(raw, [](addrinfo* list) {
     if (list != nullptr) ::freeaddrinfo(list);
   });
-  std::string why = code != 0 ? ::gai_strerror(code) : "it has no address";
+  std::string why = code != 0 ? ::gai_strerror(code) : "the host name has no address";
   for (const addrinfo* one = addresses.get(); code == 0 && one != nullptr; one = one->ai_next) {
     const int descriptor = ::socket(one->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     const int error = descriptor < 0 ? errno : connect_socket(descriptor, *one);

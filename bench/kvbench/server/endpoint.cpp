@@ -38,7 +38,7 @@ Endpoint parse_endpoint(const std::string& text) {
   const auto wrong = [&] {
     return std::invalid_argument("--endpoint \"" + text +
                                  "\": expected tcp://HOST:PORT, http://HOST:PORT or "
-                                 "resp://HOST:PORT, as tcp://127.0.0.1:9090");
+                                 "resp://HOST:PORT, such as tcp://127.0.0.1:9090");
   };
   for (const Protocol protocol : kProtocols) {
     const std::string scheme = std::string(name_of(protocol)) + "://";

@@ -70,7 +70,7 @@ void Lane::run(TimePoint begun, const std::atomic<bool>& stop) {
     if (now - heard > kPatience) {
       throw std::runtime_error("no answer for " + std::to_string(kPatience.count()) + " s to " +
                                std::to_string(in_flight) +
-                               " requests; the server hangs or is overloaded: see its log");
+                               " requests; the server is hung or is overloaded: see its log");
     }
     for (const auto& answer : answers) finish(answer);
   }
@@ -117,7 +117,8 @@ void Lane::finish(const Answer& answer) {
     return;
   }
   if (pending.request.is_put) {
-    if (answer.kind != Answer::Kind::kDone) throw std::runtime_error("a put found nothing there");
+    if (answer.kind != Answer::Kind::kDone)
+      throw std::runtime_error("the server answered a put with \"not found\"");
     ++outcome_.puts;
   } else {
     check(answer, pending.request.number);
@@ -130,19 +131,19 @@ void Lane::check(const Answer& answer, uint64_t number) {
   const std::string key(Key(number).view());
   const bool is_there = answer.kind == Answer::Kind::kDone;
   if (are_missing_) {
-    if (is_there) throw std::runtime_error("key " + key + " is there and was never written");
+    if (is_there) throw std::runtime_error("key " + key + " exists, but was never written");
     return;
   }
   if (!is_there) {
     throw std::runtime_error("key " + key +
-                             " is missing; without --loaded the keys are written first, and with "
-                             "it --keys must be those of the load");
+                             " is missing; omit --loaded to write the keys first, or use the same "
+                             "--keys as the run that wrote them");
   }
   if (!values_.is_value_of(answer.text, number)) {
-    throw std::runtime_error("the value of key " + key + " is not what was written (" +
-                             shown(answer.text) +
-                             "); if --value was another when it was loaded, or somebody else "
-                             "writes there, run without --loaded; otherwise the server is wrong");
+    throw std::runtime_error(
+        "the value of key " + key + " is not what was written (" + shown(answer.text) +
+        "); if the keys were loaded with a different --value or changed by another client, run "
+        "without --loaded; otherwise the server returned wrong data");
   }
   ++outcome_.checked;
 }

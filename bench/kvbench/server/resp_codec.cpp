@@ -21,7 +21,7 @@ class RespCodec final : public Codec {
   bool decode(std::string_view& in, Answer& answer) override {
     const std::size_t end = in.find("\r\n");
     if (end == std::string_view::npos) return false;
-    if (end == 0) throw std::runtime_error("an empty line is no RESP reply");
+    if (end == 0) throw std::runtime_error("expected a RESP reply, found an empty line");
     const std::string_view line = in.substr(1, end - 1);
     const std::string_view rest = in.substr(end + 2);
     answer.kind = Answer::Kind::kDone;
@@ -36,7 +36,7 @@ class RespCodec final : public Codec {
       case '$':
         return decode_bulk(line, rest, in, answer);
       default:
-        throw std::runtime_error("no RESP reply to GET or SET begins with \"" +
+        throw std::runtime_error("unexpected RESP reply to GET or SET, beginning with \"" +
                                  std::string(in.substr(0, 20)) + "\"");
     }
     in = rest;
@@ -54,7 +54,8 @@ class RespCodec final : public Codec {
     int64_t length = 0;
     const auto parsed = std::from_chars(line.data(), line.data() + line.size(), length);
     if (parsed.ec != std::errc() || parsed.ptr != line.data() + line.size() || length < -1) {
-      throw std::runtime_error("\"" + std::string(line) + "\" is no length of a RESP string");
+      throw std::runtime_error("\"" + std::string(line) +
+                               "\" is not a valid length for a RESP string");
     }
     if (length == -1) {
       answer.kind = Answer::Kind::kAbsent;

@@ -40,7 +40,7 @@ bool tell_refusals(const ServerOptions& options,
     for (const auto& outcome : outcomes[i]) {
       if (outcome.refused == 0) continue;
       std::cerr << "kvbench: " << options.endpoints[i].text << " refused " << outcome.refused
-                << " operations, which no other figure counts; the first with: "
+                << " operations, which are excluded from the results; the first error was: "
                 << outcome.first_refusal << "\n";
       are_none = false;
       break;
@@ -62,7 +62,7 @@ int measure(const ServerOptions& options) {
   add_ratios(rows, outcomes);
   std::cout << plan.workload << ": " << plan.keys << " keys of 16 B, values of " << plan.value_bytes
             << " B, " << plan.connections << " connections, at most " << plan.depth
-            << " unanswered on each, " << options.rounds << " rounds of " << plan.seconds << " s\n"
+            << " in flight on each, " << options.rounds << " rounds of " << plan.seconds << " s\n"
             << loop_words(plan) << "\n\n"
             << server_table(plan, rows);
   if (!options.json_file.empty()) {

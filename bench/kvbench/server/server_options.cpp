@@ -19,23 +19,27 @@ struct Given {
 };
 
 po::options_description description(Given& given) {
-  po::options_description known("kvbench server: a load on running servers");
+  po::options_description known("kvbench server: benchmark running servers");
   auto add = known.add_options();
-  add("help", "this text");
+  add("help", "show this help");
   add("endpoint", po::value(&given.endpoints)->composing(),
-      "tcp://HOST:PORT, http://HOST:PORT or resp://HOST:PORT; several, comma separated or given "
-      "again, run in turns and are compared with the first");
-  add("workload", po::value(&given.workload), (workload_names() + " (mixed)").c_str());
-  add("connections", po::value(&given.connections), "a thread each (8)");
-  add("depth", po::value(&given.depth), "unanswered requests per connection, at most (1)");
+      "tcp://HOST:PORT, http://HOST:PORT or resp://HOST:PORT. Repeat the option or use commas to "
+      "run several in turn and compare them with the first");
+  add("workload", po::value(&given.workload), (workload_names() + " (default: mixed)").c_str());
+  add("connections", po::value(&given.connections),
+      "the number of connections, each with its own thread (default: 8)");
+  add("depth", po::value(&given.depth),
+      "the maximum number of requests in flight per connection (default: 1)");
   add("rate", po::value(&given.rate),
-      "operations per second of all connections: open loop. Without it: closed loop");
-  add("seconds", po::value(&given.seconds), "of each round (5)");
-  add("keys", po::value(&given.keys), "16 bytes each (100000)");
-  add("value", po::value(&given.value), "bytes of a value (100)");
-  add("rounds", po::value(&given.rounds), "interleaved, the order turned each time (1)");
-  add("loaded", "the keys are there from an earlier run: do not write them first");
-  add("json", po::value(&given.json_file), "write the result there");
+      "send this many operations per second in total (open loop); by default, each reply triggers "
+      "the next request (closed loop)");
+  add("seconds", po::value(&given.seconds), "the duration of each round (default: 5)");
+  add("keys", po::value(&given.keys), "the number of 16-byte keys (default: 100000)");
+  add("value", po::value(&given.value), "the size of each value in bytes (default: 100)");
+  add("rounds", po::value(&given.rounds),
+      "the number of rounds; the order of the endpoints changes each round (default: 1)");
+  add("loaded", "reuse the keys of an earlier run instead of writing them first");
+  add("json", po::value(&given.json_file), "write the results to this JSON file");
   return known;
 }
 
@@ -58,7 +62,7 @@ std::vector<Endpoint> endpoints_of(const std::vector<std::string>& lists) {
     for (std::string one; std::getline(stream, one, ',');) endpoints.push_back(parse_endpoint(one));
   }
   if (endpoints.empty()) {
-    throw std::invalid_argument("--endpoint is missing; give one, as tcp://127.0.0.1:9090");
+    throw std::invalid_argument("--endpoint is missing; give one, such as tcp://127.0.0.1:9090");
   }
   return endpoints;
 }

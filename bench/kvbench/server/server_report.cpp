@@ -114,14 +114,13 @@ void add_ratios(json::array& rows, const std::vector<Rounds>& rounds) {
 std::string loop_words(const LoadPlan& plan) {
   if (plan.rate > 0) {
     return text(
-        "open loop, %.0f/s intended: latencies count from the intended time, whatever an operation "
-        "waits for;\nlate: how far behind it operations were sent, by a driver without processor "
-        "or "
-        "with all of --depth unanswered",
+        "open loop, %.0f/s intended: latencies are measured from the scheduled send time;\nlate: "
+        "how long after that time operations were sent, because kvbench lacked CPU time or had "
+        "reached --depth",
         plan.rate);
   }
-  return "closed loop: a connection sends when an answer makes room, so a stall holds back the "
-         "requests that would have met it, and percentiles understate it";
+  return "closed loop: each reply triggers the next request, so fewer requests are sent during a "
+         "stall and the percentiles understate it";
 }
 
 std::string server_table(const LoadPlan& plan, const json::array& rows) {

@@ -13,7 +13,7 @@ namespace kvbench {
 namespace {
 
 std::runtime_error lost(const std::string& why) {
-  return std::runtime_error("the connection is lost: " + why);
+  return std::runtime_error("the connection was lost: " + why);
 }
 
 // Nanoseconds matter: a schedule of 50 000 operations a second is asked every 20 µs.
@@ -84,7 +84,7 @@ void StreamLink::decode_all(std::vector<Answer>& answers) {
   while (!rest.empty()) {
     Answer answer;
     if (!codec_->decode(rest, answer)) break;
-    if (tags_.empty()) throw std::runtime_error("an answer came that nothing had asked for");
+    if (tags_.empty()) throw std::runtime_error("received a reply without a matching request");
     answer.tag = tags_.front();
     answer.at = now;
     tags_.pop_front();

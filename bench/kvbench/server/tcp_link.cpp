@@ -21,7 +21,7 @@ TcpLink::TcpLink(const std::string& host_and_port, uint32_t depth) {
   const auto facts = client_->node();
   if (facts && facts->max_in_flight < depth) {
     throw std::runtime_error("the node allows " + std::to_string(facts->max_in_flight) +
-                             " unanswered requests on a connection; give a smaller --depth");
+                             " requests in flight on a connection; use a smaller --depth");
   }
 }
 
@@ -60,7 +60,7 @@ void TcpLink::arrived(Answer answer, const kvhost::Status& status) {
 void TcpLink::receive(TimePoint deadline, std::vector<Answer>& answers) {
   std::unique_lock lock(mutex_);
   changed_.wait_until(lock, deadline, [this] { return !answers_.empty(); });
-  if (!failure_.empty()) throw std::runtime_error("a request came to nothing: " + failure_);
+  if (!failure_.empty()) throw std::runtime_error("a request failed: " + failure_);
   if (answers.empty()) {
     answers.swap(answers_);
     return;

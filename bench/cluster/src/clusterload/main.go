@@ -76,7 +76,7 @@ func target(name, op string, endpoints []string) operation {
 			}
 			got, err := clients[client%len(clients)].Get(ctx, key)
 			if err == nil && (len(got.Kvs) != 1 || string(got.Kvs[0].Value) != value) {
-				return fmt.Errorf("%s is not there", key)
+				return fmt.Errorf("%s was not found", key)
 			}
 			return err
 		}
