@@ -11,6 +11,7 @@
 #include <system_error>
 #include <utility>
 
+#include "kvhost/size_text.hpp"
 #include "wire/reply.hpp"
 
 namespace kvhost::client {
@@ -125,7 +126,7 @@ Status Channel::check_size(std::size_t frame_bytes) const {
   if (frame_bytes <= most) return {};
   return {StatusCode::TOO_LARGE, endpoint_ + ": the request has " + std::to_string(frame_bytes) +
                                      " bytes, but the node accepts at most " +
-                                     std::to_string(most)};
+                                     exact_size_text(most)};
 }
 
 // The last request, of which nothing has been sent: its frame begins at `begin`.

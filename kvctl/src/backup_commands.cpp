@@ -199,8 +199,8 @@ Status restore(Invocation& call, bool as_seed) {
                  .with_context("the backup was restored, but its files are still owned by root"));
   show_info(call, target, info);
   if (as_seed && call.format == Format::kText) {
-    call.streams.out << "This is the seed of a new cluster. Start the other nodes with empty data "
-                        "directories.\n";
+    call.streams.out << "This node will be the seed (first node) of a new cluster. Start the other "
+                        "nodes with empty data directories.\n";
   }
   return {};
 }

@@ -174,13 +174,14 @@ std::vector<CommandSpec> node_commands() {
       {kNode,
        "clock accept",
        "",
-       "make the store follow the system clock after a forward jump",
+       "accept a large forward jump of the system clock",
        0,
        0,
        {},
        &run_clock_accept,
-       "Keys whose expiry time has then passed are deleted. A cluster needs no command: it follows "
-       "the clocks of a majority."},
+       "Sets the store's clock, which decides when keys expire, to the system clock. Keys that "
+       "have expired by the new time are deleted. A cluster does not need this command, because it "
+       "takes its time from a majority of its members."},
       {kNode,
        "scrub",
        "",
@@ -309,17 +310,18 @@ std::vector<CommandSpec> cluster_commands() {
       {kCluster,
        "cluster recover",
        "DATA_DIR",
-       "make a stopped survivor the seed of a new cluster, after the majority is lost",
+       "start a new cluster from one stopped node after the majority is lost",
        1,
        1,
        {kConfigForPlugin},
        &run_cluster_recover,
-       "Applies the survivor's whole log and then deletes it. Writes that the survivor did not "
-       "receive are lost. Start the other nodes with empty data directories."},
+       "Applies the node's whole replication log, deletes the log, and makes the node the seed "
+       "(first node) of a new cluster. Writes that this node did not receive are lost. Start the "
+       "other nodes with empty data directories."},
       {kCluster,
        "cluster restore",
        "BACKUP DATA_DIR",
-       "restore a backup as the seed of a new cluster",
+       "restore a backup as the seed (first node) of a new cluster",
        2,
        2,
        {},
@@ -381,12 +383,12 @@ std::vector<CommandSpec> other_commands() {
       {kOffline,
        "clock rewind",
        "DATA_DIR",
-       "set a stopped node's time back to the system clock",
+       "set a stopped node's expiry clock back to the system clock",
        1,
        1,
        {},
        &run_clock_rewind,
-       "Use this after the node has run with a clock that was too far ahead. Keys that have "
+       "Use this after the node has run with a system clock that was too far ahead. Keys that have "
        "expired stay deleted."},
       {kPlugins,
        "plugin list",

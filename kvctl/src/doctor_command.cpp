@@ -117,15 +117,16 @@ class Examination {
     if (member_of(status, {"node", "clock_skew_ms"}) == nullptr) return;
     const double skew_ms = number_at(status, {"node", "clock_skew_ms"});
     if (std::abs(skew_ms) <= number_at(status, {"node", "max_clock_leap_ms"})) {
-      return add("clock", "agrees with the store's time", {});
+      return add("clock", "agrees with the store's clock", {});
     }
     const std::string by = human_duration(static_cast<uint64_t>(std::abs(skew_ms)));
     if (skew_ms < 0) {
-      return add("clock", by + " behind the store's time",
-                 "correct the system clock; if it is right, see `kvctl help clock rewind`");
+      return add(
+          "clock", by + " behind the store's clock",
+          "correct the system clock; if it is already correct, see `kvctl help clock rewind`");
     }
-    add("clock", by + " ahead of the store's time",
-        "correct the system clock; if it is right, see `kvctl help clock accept`");
+    add("clock", by + " ahead of the store's clock",
+        "correct the system clock; if it is already correct, see `kvctl help clock accept`");
   }
   void look_at_data(const json::value& stats) {
     add_count("damage", number_at(stats, {"engine", "scrub_damaged_tables"}),
@@ -151,7 +152,7 @@ class Examination {
     if (strategy.empty() || strategy == "none") return;
     const std::string others = text_at(status, {"replication", "members_with_other_limits"});
     if (!others.empty()) {
-      add("limits", "different on " + others,
+      add("limits", "size limits differ on " + others,
           "give all members the same [engine] max_key_size and max_value_size");
     }
     const json::value* const peers = member_of(status, {"replication", "status", "peers"});

@@ -15,8 +15,9 @@ Result<OfflineNode> OfflineNode::open(const Invocation& call, const std::string&
   const auto marked = engine::active_state_directory(files, data_dir);
   node.marker_failure = marked.status();
   if (marked && *marked != node.database) {
-    node.marker_failure = {StatusCode::CORRUPTION,
-                           data_dir + "/STATE is missing, or the state that it names is"};
+    node.marker_failure = {
+        StatusCode::CORRUPTION,
+        data_dir + "/STATE is missing, or names a directory that does not exist"};
   }
   KVHOST_TRY_ASSIGN(node.log,
                     host::ReplicaLog::find(data_dir, node.database, call.option("config")));

@@ -26,15 +26,19 @@ Status run_cluster_recover(Invocation& call) {
   if (done) done = host::make_seed(data_dir, node.log->strategy());
   if (done.code() != StatusCode::LOCKED) KVHOST_TRY(give_to_owner_of(data_dir, data_dir));
   if (done.code() == StatusCode::CORRUPTION) {
-    return {done.code(), "only an intact node can be recovered, but `kvctl repair --in-place " +
-                             data_dir + "` makes a seed of a corrupt one: " + done.message()};
+    return {done.code(),
+            "the node's data is corrupt; to start a new cluster from what is left, run `kvctl "
+            "repair --in-place " +
+                data_dir + "`: " + done.message()};
   }
   KVHOST_TRY(done);
-  call.print(data_dir + " is now the seed of a new cluster, with the writes up to log index " +
-                 std::to_string(replayed->last_index) +
-                 ". Later writes are lost. Start this node, and the others with empty data "
-                 "directories.",
-             {{"directory", data_dir}, {"last_index", replayed->last_index}});
+  call.print(
+      data_dir +
+          " is now the seed (first node) of a new cluster and holds the writes up to log index " +
+          std::to_string(replayed->last_index) +
+          ". Later writes are lost. Start this node, then start the others with empty data "
+          "directories.",
+      {{"directory", data_dir}, {"last_index", replayed->last_index}});
   return {};
 }
 
@@ -45,17 +49,17 @@ Status run_clock_rewind(Invocation& call) {
   if (node.log) {
     return {StatusCode::INVALID_ARGUMENT,
             data_dir +
-                " belongs to a cluster, whose members share one time; stop all of them and "
-                "run `kvctl cluster recover " +
+                " belongs to a cluster, and the clock of a single member cannot be rewound; stop "
+                "all members and run `kvctl cluster recover " +
                 data_dir + "` first"};
   }
   KVHOST_TRY_ASSIGN(const auto report, host::rewind_store_time(node.database));
   KVHOST_TRY(give_to_owner_of(data_dir, data_dir));
   call.print(report.rewound_ms == 0
-                 ? "The store's time is not ahead of the system clock."
-                 : "The store's time went back by " + human_duration(report.rewound_ms) +
+                 ? "The store's clock is not ahead of the system clock, so it was not changed."
+                 : "The store's clock was set back by " + human_duration(report.rewound_ms) +
                        ". Expired keys deleted: " + std::to_string(report.expired_keys) +
-                       ". Keys whose TTL is now longer by that time: " +
+                       ". Keys whose remaining TTL grew by the same amount: " +
                        std::to_string(report.keys_with_ttl) + ".",
              {{"rewound_ms", report.rewound_ms},
               {"expired_keys", report.expired_keys},

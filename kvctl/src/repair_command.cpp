@@ -141,11 +141,11 @@ Status salvage_log(const host::ReplicaLog& log, const std::string& directory,
     }
   } else {
     report.lost.push_back("writes that were only in " + what +
-                          ", because it is not known which of its entries are in the tables");
+                          ", because the record of how much of it had been applied is lost");
   }
   report.notes.emplace_back(
-      "the repaired node cannot rejoin its old cluster: it is the seed of a new one. If the other "
-      "members are sound, replace this node instead");
+      "the repaired node cannot rejoin its old cluster and will start a new one. If the other "
+      "members are healthy, replace this node instead");
   return host::make_seed(directory);
 }
 
@@ -238,7 +238,7 @@ Status run_repair(Invocation& call) {
   if (done) done = note_what_stays(report, is_swapped ? aside : data_dir, options.companions);
   show(call, report, is_swapped ? aside : "");
   if (!is_in_place && call.format == Format::kText) {
-    call.streams.out << "To use the result, move " << target << " to the place of " << data_dir
+    call.streams.out << "To use the result, replace " << data_dir << " with " << target
                      << ", or point [node] data_dir to it.\n";
   }
   return done;

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/size_text.hpp"
 #include "release.hpp"
 
 namespace kvhost::tcp {
@@ -222,8 +223,8 @@ void StoreCall::complete(int32_t code, const kvh_error* error) {
   }
   if (code == KVH_OK && is_too_large_) {
     finish_error({StatusCode::TOO_LARGE, "the reply would exceed the frame limit of " +
-                                             std::to_string(max_frame_bytes_) +
-                                             " bytes; read fewer keys per request"});
+                                             exact_size_text(max_frame_bytes_) +
+                                             "; read fewer keys per request"});
     return;
   }
   if (code != KVH_OK) {
@@ -247,7 +248,7 @@ void StoreCall::finish_text(std::string_view text) {
   if (text.size() + kHeaderBytes > max_frame_bytes_) {
     finish_error({StatusCode::TOO_LARGE, "the reply of " + std::to_string(text.size()) +
                                              " bytes exceeds the frame limit of " +
-                                             std::to_string(max_frame_bytes_)});
+                                             exact_size_text(max_frame_bytes_)});
     return;
   }
   encode_text_reply(frame_, static_cast<Opcode>(opcode_), id_, text);

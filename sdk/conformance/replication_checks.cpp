@@ -179,19 +179,19 @@ void check_barriers(const Subject& subject, Report& report) {
       const auto barrier = node.strategy->read_barrier(level);
       if (!barrier) {
         report.expect(!barrier.error().message().empty(),
-                      "a barrier was refused without an error message");
+                      "read_barrier failed without an error message");
         continue;
       }
       ++granted;
       report.expect(level == KVH_READ_LOCAL || barrier->index >= proposal->indexes[0],
-                    "a barrier at read level " + std::to_string(level) + " returned index " +
+                    "read_barrier at read level " + std::to_string(level) + " returned index " +
                         std::to_string(barrier->index) +
-                        ", which is before the acknowledged batch " +
+                        ", so a read could miss the write that was acknowledged at index " +
                         std::to_string(proposal->indexes[0]));
     }
     if (!report.failures().empty()) break;
   }
-  report.expect(granted > 0, "no barrier was ever granted");
+  report.expect(granted > 0, "read_barrier failed at every read level");
   node.strategy->component().stop();
 }
 

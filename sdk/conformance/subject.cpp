@@ -13,7 +13,7 @@ const kvh_component* load_subject(const Subject& subject, Report& report) {
     return nullptr;
   }
   const kvh_component* const found = testing::find_component(*plugin, subject.name);
-  if (found == nullptr) report.fail("the plugin's table has no component named " + subject.name);
+  if (found == nullptr) report.fail("the plugin has no component named " + subject.name);
   return found;
 }
 

@@ -38,7 +38,7 @@ void check_kind_table(const kvh_component& row, Report& report) {
   if (size == nullptr) return report.fail("the component has no function table for its kind");
   report.expect(*size >= 8 && *size <= kLargestTable, "the function table has an invalid size");
   const auto require = [&](bool there, const char* slot) {
-    report.expect(there, std::string("the required slot ") + slot + " is missing");
+    report.expect(there, std::string("the required function ") + slot + " is missing");
   };
   if (kind == KVH_KIND_COMPACTION) {
     const auto* table = static_cast<const kvh_compaction*>(row.table);
@@ -87,7 +87,8 @@ void check_entry(const Subject& subject, Report& report) {
   const EntryTrial trial = try_entry(entry);
   if (!trial.fault.empty()) report.fail(KVH_ENTRY_SYMBOL "() " + trial.fault);
   if (!trial.is_possible) return report.skip("this kernel cannot filter system calls");
-  report.expect(entry() == entry(), KVH_ENTRY_SYMBOL "() must return the same table every time");
+  report.expect(entry() == entry(),
+                KVH_ENTRY_SYMBOL "() must return the same descriptor every time");
 }
 
 void check_table(const Subject& subject, Report& report) {
@@ -100,9 +101,9 @@ void check_table(const Subject& subject, Report& report) {
     return;
   }
   report.expect(to_view(plugin.id) == subject.id && to_view(plugin.version) == subject.version,
-                "the manifest and the table differ in plugin id or version");
+                "the manifest and the descriptor differ in plugin id or version");
   report.expect(plugin.abi_major == KVH_ABI_MAJOR,
-                "the table declares a different major ABI version");
+                "the descriptor declares a different major ABI version");
   report.expect(plugin.component_stride >= plugin.components->size,
                 "component_stride is smaller than the size of a component");
   std::set<std::string> names;

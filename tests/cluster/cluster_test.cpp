@@ -126,7 +126,7 @@ TEST_CASE("cluster: a follower far behind gets a checkpoint, and what follows fr
   }));
   cluster.start("node3");
   CHECK(cluster.get("node3", "big99") == value + "399");
-  CHECK(cluster.logs("node3", "by a checkpoint"));
+  CHECK(cluster.logs("node3", "by installing a checkpoint"));
   CHECK(cluster.digests_agree());
 }
 

@@ -49,8 +49,10 @@ TEST_CASE("refusal: a node that is to be brought into a cluster forms none, whoe
   ProcessCluster cluster(1);
   cluster.write_config("node1", "bootstrap = \"existing\"\n");
   cluster.start("node1");
-  CHECK_THAT(cluster.status("node1"),
-             Contains("not in a cluster yet: waiting for a checkpoint from a leader"));
+  CHECK_THAT(
+      cluster.status("node1"),
+      Contains(
+          "this node has not joined a cluster yet: it is waiting for a checkpoint from a leader"));
 }
 
 TEST_CASE("refusal: another cluster, two nodes with one id") {

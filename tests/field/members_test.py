@@ -22,7 +22,7 @@ class Members:
         wait_until(lambda: "different on node2, node3" in nodes[0].log(), "it is logged")
         reply = nodes[0].write("PUT", "/large", json.dumps({"value": "x" * 2000}))
         self.assertEqual(reply.status, 413)
-        self.assertIn("on the member node2", reply.body["detail"])
+        self.assertIn("on member node2", reply.body["detail"])
         self.assertRegex(nodes[0].kvctl("doctor", check=False).stdout, "!! +limits")
         nodes[0].put("small")
         self.check_replicas(nodes)

@@ -41,8 +41,8 @@ TEST_CASE("all mistakes of a configuration are told, and nothing is opened") {
                     "idd = \"x\"");
   const auto text = refusal(folder, 78);
   CHECK(says(text, "node.toml:3:1: [node] idd: unknown key. Did you mean id?"));
-  CHECK(
-      says(text, "[compaction.options] (\"tiny\") fanout: expected an integer of files between 2"));
+  CHECK(says(text,
+             "[compaction.options] (\"tiny\") fanout: expected a whole number of files between 2"));
   CHECK(says(text, "fannout: unknown key. Did you mean fanout?"));
   CHECK(says(text, "[transport.options] (\"tiny-line\") listen: expected an address"));
   CHECK(says(text, "[colours]: unknown section"));

@@ -240,7 +240,7 @@ void CompactionDriver::Impl::step_in_where_nothing_happens(
   if (level0_runs < settings_.level0_emergency_runs) return;
   log(LogLevel::kWarning, "level 0 has " + std::to_string(level0_runs) + " runs, but policy \"" +
                               round.policy_name +
-                              "\" planned no job; the built-in policy plans this round");
+                              "\" planned no job; the built-in policy is used for this round");
   bool is_hopeless = false;
   {
     const MutexLock lock(mutex_);

@@ -4,6 +4,7 @@
 
 #include "base/thread_name.hpp"
 #include "compaction/compaction_driver_impl.hpp"
+#include "kvhost/size_text.hpp"
 #include "version/file_names.hpp"
 
 namespace kvhost::engine {
@@ -26,9 +27,9 @@ std::string summary(const Job& job, const JobResult& result) {
            std::to_string(result.files_in) + " tables without rewriting them" + reason;
   }
   return "level " + std::to_string(job.target_level) + ", " + std::to_string(result.files_in) +
-         " tables of " + std::to_string(result.bytes_read) + " bytes merged into " +
-         std::to_string(result.files_out) + " tables of " + std::to_string(result.bytes_written) +
-         " bytes; records: " + std::to_string(result.counts.entries_in) + " in, " +
+         " tables (" + rounded_size_text(result.bytes_read) + ") merged into " +
+         std::to_string(result.files_out) + " tables (" + rounded_size_text(result.bytes_written) +
+         "); records: " + std::to_string(result.counts.entries_in) + " in, " +
          std::to_string(result.counts.entries_out) + " out, " +
          std::to_string(result.counts.dropped_shadowed) + " shadowed, " +
          std::to_string(result.counts.dropped_deleted) + " deleted, " +
@@ -160,10 +161,10 @@ void CompactionDriver::Impl::judge_progress(const ActiveJob& active,
     progress_.pay(bytes_in, bytes_out);
     progress_.look(shape_of(*version));
     if (!progress_.is_overdrawn()) return;
-    figures = std::to_string(progress_.written()) + " bytes for " +
-              std::to_string(progress_.arrived()) + " bytes of new data, and the tree still has " +
+    figures = rounded_size_text(progress_.written()) + " for " +
+              rounded_size_text(progress_.arrived()) + " of new data, and the tree still has " +
               std::to_string(version->runs().size()) + " runs totalling " +
-              std::to_string(version->bytes()) + " bytes";
+              rounded_size_text(version->bytes());
   }
   quarantine(active.runner, {StatusCode::PLUGIN_ERROR,
                              "the policy's jobs make no progress: they wrote " + figures});

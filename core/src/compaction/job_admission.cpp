@@ -103,8 +103,8 @@ class Placer {
                         (job_.clip_end.empty() || place_.hull.ends_before(job_.clip_end));
     if (covers) return {};
     return {StatusCode::NOT_SUPPORTED,
-            "a job's clip range covers only part of its inputs; this version can only merge whole "
-            "tables"};
+            "a job's key range (clip) covers only part of its inputs; this version can only merge "
+            "whole tables"};
   }
 
   Status check_drop() const {

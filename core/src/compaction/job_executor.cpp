@@ -7,6 +7,7 @@
 #include "compaction/cache_warmth.hpp"
 #include "compaction/merge_part.hpp"
 #include "format/merging_iterator.hpp"
+#include "kvhost/size_text.hpp"
 #include "version/run_iterator.hpp"
 
 namespace kvhost::engine {
@@ -252,8 +253,8 @@ Status JobExecutor::check_space() const {
   if (free >= reserved) return {};
   return {StatusCode::NO_SPACE,
           dependencies_.versions.directory() + ": the running compactions need " +
-              std::to_string(reserved) + " bytes, but only " + std::to_string(free) +
-              " are free; the compaction will be retried when there is more space"};
+              rounded_size_text(reserved) + ", but only " + rounded_size_text(free) +
+              " is free; the compaction will be retried when there is more space"};
 }
 
 Result<std::unique_ptr<RecordIterator>> JobExecutor::open_inputs(const JobPlacement& placement) {

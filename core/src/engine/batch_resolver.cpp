@@ -8,6 +8,7 @@
 #include "base/assert.hpp"
 #include "format/space_key.hpp"
 #include "format/write_batch_format.hpp"
+#include "kvhost/size_text.hpp"
 
 namespace kvhost::engine {
 
@@ -83,8 +84,7 @@ void BatchResolver::expect(std::string_view batch) {
 Status BatchResolver::check_size(std::string_view what, uint64_t size, uint64_t limit) const {
   if (size <= limit) return Status::ok();
   return {StatusCode::TOO_LARGE, std::string(what) + " of " + std::to_string(size) +
-                                     " bytes exceeds the limit of " + std::to_string(limit) +
-                                     " bytes"};
+                                     " bytes exceeds the limit of " + exact_size_text(limit)};
 }
 
 Status BatchResolver::check_op(const BatchOp& op) const {

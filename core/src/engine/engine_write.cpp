@@ -28,8 +28,9 @@ Status EngineImpl::check_write() const {
   if (has_log()) return Status::ok();
   MutexLock lock(position_mutex_);
   if (applied_.strategy.empty()) return Status::ok();
-  return {StatusCode::INVALID_ARGUMENT, "the replication strategy " + applied_.strategy +
-                                            " orders the writes to this engine: use apply()"};
+  return {StatusCode::INVALID_ARGUMENT,
+          "the replication strategy " + applied_.strategy +
+              " controls the writes to this engine, so direct writes are refused; use apply()"};
 }
 
 Result<WriteResult> EngineImpl::write(const WriteOptions& options, const WriteBatch& batch) {

@@ -5,6 +5,7 @@
 
 #include "engine/engine_key.hpp"
 #include "engine/key_lookup.hpp"
+#include "kvhost/size_text.hpp"
 
 namespace kvhost::engine {
 
@@ -93,8 +94,8 @@ class ByteLimit {
       left_ -= bytes;
       return Status::ok();
     }
-    return {StatusCode::TOO_LARGE, "the values of these keys exceed " + std::to_string(most_) +
-                                       " bytes in total; read fewer keys per request"};
+    return {StatusCode::TOO_LARGE, "the values of these keys exceed " + exact_size_text(most_) +
+                                       " in total; read fewer keys per request"};
   }
 
  private:

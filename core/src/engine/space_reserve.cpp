@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kvhost/size_text.hpp"
 #include "version/file_names.hpp"
 
 namespace kvhost::engine {
@@ -37,9 +38,9 @@ void SpaceReserve::keep() {
   if (std::exchange(has_told_, true)) return;
   logger_.log(
       LogLevel::kWarning,
-      directory_ + ": " + std::to_string(*free) + " bytes are free; " +
+      directory_ + ": only " + rounded_size_text(*free) + " is free; " +
           (made.is_ok()
-               ? std::to_string(bytes_) + " of them are reserved for flushes and compactions"
+               ? rounded_size_text(bytes_) + " of it is reserved for flushes and compactions"
                : "could not reserve space for flushes and compactions: " + made.to_string()));
 }
 
@@ -52,8 +53,8 @@ void SpaceReserve::release() {
   }
   is_held_ = false;
   was_released_ = true;
-  logger_.log(LogLevel::kWarning, "the disk is full: releasing the " + std::to_string(bytes_) +
-                                      " bytes reserved for flushes and compactions");
+  logger_.log(LogLevel::kWarning, "the disk is full: releasing the " + rounded_size_text(bytes_) +
+                                      " reserved for flushes and compactions");
 }
 
 Status SpaceReserve::restore() { return was_released_ ? make() : Status::ok(); }

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "base/assert.hpp"
+#include "kvhost/size_text.hpp"
 
 namespace kvhost::engine {
 
@@ -145,8 +146,8 @@ Status WriteQueue::submit(std::unique_ptr<WriteRequest>& request) {
   if (is_closed_) return closed();
   if (waiting_ >= kMaxWaiting || async_bytes_ + request->batch.size() > kMaxWaitingBytes) {
     return {StatusCode::OVERLOADED, "the write queue is full: " + std::to_string(waiting_) +
-                                        " requests and " + std::to_string(async_bytes_) +
-                                        " bytes are waiting"};
+                                        " requests (" + rounded_size_text(async_bytes_) +
+                                        ") are waiting"};
   }
   async_bytes_ += request->batch.size();
   push(request.release());

@@ -6,6 +6,7 @@
 #include "base/thread_name.hpp"
 #include "file/passing_error.hpp"
 #include "journal/journal_reader.hpp"
+#include "kvhost/size_text.hpp"
 #include "log/log_format.hpp"
 
 namespace kvhost::engine {
@@ -122,8 +123,8 @@ Status JournalImpl::check_entries(std::span<const JournalEntry> entries, uint64_
     bytes += entry.payload.size() + kJournalEntryHead;
     if (entry.payload.size() > kMaxJournalPayload || bytes > kMaxAppendBytes) {
       return {StatusCode::TOO_LARGE, directory_ + ": append: expected at most " +
-                                         std::to_string(kMaxAppendBytes) +
-                                         " bytes in one call, found more; split the append"};
+                                         exact_size_text(kMaxAppendBytes) +
+                                         " in one call, found more; split the append"};
     }
   }
   if (pending_bytes_ == 0 || pending_bytes_ + bytes <= options_.max_pending_bytes) {
@@ -131,7 +132,7 @@ Status JournalImpl::check_entries(std::span<const JournalEntry> entries, uint64_
   }
   return {StatusCode::OVERLOADED, directory_ + ": append: " + std::to_string(pending_bytes_) +
                                       " bytes are waiting to be written; the limit is " +
-                                      std::to_string(options_.max_pending_bytes)};
+                                      exact_size_text(options_.max_pending_bytes)};
 }
 
 void JournalImpl::queue(Change change) {

@@ -5,6 +5,7 @@
 
 #include "base/assert.hpp"
 #include "file/passing_error.hpp"
+#include "kvhost/size_text.hpp"
 #include "log/segment_chain.hpp"
 
 namespace kvhost::engine {
@@ -289,8 +290,8 @@ Result<LogPosition> PwriteLogWriter::append_group(std::span<const std::string_vi
     bytes += record_size(payload.size());
     if (payload.size() > kMaxLogRecord || bytes > record_size(kMaxLogRecord)) {
       return Status(StatusCode::TOO_LARGE, directory_ + ": log record: expected at most " +
-                                               std::to_string(kMaxLogRecord) +
-                                               " bytes in a group, found more; split the batch");
+                                               exact_size_text(kMaxLogRecord) +
+                                               " in a group, found more; split the batch");
     }
   }
   KVHOST_TRY_ASSIGN(Tip start, tip());

@@ -136,7 +136,7 @@ class Repair {
     report_.lost.insert(report_.lost.end(), saved.lost.begin(), saved.lost.end());
     if (!saved.lost.empty()) {
       report_.notes.push_back(
-          "lost keys of " + path.substr(path.rfind('/') + 1) +
+          "some keys were lost from " + path.substr(path.rfind('/') + 1) +
           ": if an older table holds these keys, their older values are visible "
           "again, even if they had been deleted");
     }
@@ -311,8 +311,8 @@ Status add_companions(FileSystem& files, const RepairOptions& options, const std
   } else {
     for (const std::string& path : options.companions) {
       report.lost.push_back(path +
-                            ": not copied, because it does not continue the repaired tables; "
-                            "writes that were only in this log are lost");
+                            ": not copied, because its entries do not follow on from the repaired "
+                            "tables; writes that were only in this log are lost");
     }
   }
   Clock& clock = options.clock != nullptr ? *options.clock : system_clock();

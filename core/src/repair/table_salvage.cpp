@@ -148,7 +148,7 @@ class BlockCopier {
         return !(*all)->empty();
       }
     }
-    lost_.push_back(path_ + ": its range deletes");
+    lost_.push_back(path_ + ": all range deletes in this table");
     return false;
   }
 
@@ -159,7 +159,8 @@ class BlockCopier {
     std::string key = block.key(entry);
     const SequenceNumber sequence = block.sequence(entry);
     if (to_.entries() > 0 && compare_internal(last_key_, last_sequence_, key, sequence) >= 0) {
-      lost_.push_back(path_ + ": a record of " + shown_key(key) + ", which is out of order");
+      lost_.push_back(path_ + ": a record of the key " + shown_key(key) +
+                      ", which is out of order");
       return Status::ok();
     }
     last_key_ = std::move(key);

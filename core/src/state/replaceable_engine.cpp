@@ -214,7 +214,7 @@ Status Replaceable::replace(const std::string& directory) {
   auto next = verified ? open_state(directory, environment) : Result<HeldStatePointer>(verified);
   if (!next) {
     static_cast<void>(remove_file_tree(files_, directory));
-    return next.error().with_context("opening the received state");
+    return next.error().with_context("opening the data received from another node");
   }
   (*next)->engine->advance_time(now_ms());
   watch_durable(*next);
@@ -233,9 +233,9 @@ Status Replaceable::switch_to(const HeldStatePointer& next) {
     }
     MutexLock lock(mutex_);
     // Nothing that passes, whatever it was: callers would wait.
-    failure_ =
-        Status(StatusCode::IO_ERROR, flipped.message())
-            .with_context("cannot sync the file that marks the active state; restart the node");
+    failure_ = Status(StatusCode::IO_ERROR, flipped.message())
+                   .with_context(
+                       "cannot sync the file STATE, which names the active data; restart the node");
     return failure_;
   }
   MutexLock lock(mutex_);
@@ -280,10 +280,10 @@ void Replaceable::remove_retired(const HeldStatePointer& state) {
   const Status removed =
       is_first ? remove_first_state(files_, data_dir_) : remove_file_tree(files_, state->directory);
   if (!removed.is_ok()) {
-    logger_.log(LogLevel::kWarning,
-                state->directory +
-                    ": cannot remove the replaced state; the next start will remove it: " +
-                    removed.to_string());
+    logger_.log(LogLevel::kWarning, state->directory +
+                                        ": cannot remove the old data that a checkpoint replaced; "
+                                        "the next start will remove it: " +
+                                        removed.to_string());
   }
 }
 

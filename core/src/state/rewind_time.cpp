@@ -43,8 +43,9 @@ Result<RewindReport> rewind_log_time(const std::string& directory, std::span<con
   KVHOST_TRY(check_is_database(files, directory));
   KVHOST_TRY_ASSIGN(const bool is_backup, files.exists(directory + "/BACKUP"));
   if (is_backup) {
-    return Status(StatusCode::INVALID_ARGUMENT,
-                  directory + " is a backup, which must not change; restore it first");
+    return Status(
+        StatusCode::INVALID_ARGUMENT,
+        directory + " is a backup and must not be modified; restore it to a data directory first");
   }
   Options options;
   options.wal_segment_size = uint64_t{4} << 20;

@@ -6,6 +6,7 @@
 #include "base/checksum_stream.hpp"
 #include "file/file_tree.hpp"
 #include "kvhost/engine/state_directory.hpp"
+#include "kvhost/size_text.hpp"
 #include "state/file_checksum.hpp"
 #include "state/state_names.hpp"
 #include "version/file_names.hpp"
@@ -36,8 +37,8 @@ class Receiver final : public StateReceiver {
     KVHOST_TRY_ASSIGN(const uint64_t free, files_.free_bytes(data_dir_));
     if (missing <= free) return Status::ok();
     return {StatusCode::NO_SPACE, data_dir_ + ": receiving the checkpoint needs " +
-                                      std::to_string(missing) + " bytes, but only " +
-                                      std::to_string(free) + " bytes are free"};
+                                      rounded_size_text(missing) + ", but only " +
+                                      rounded_size_text(free) + " is free"};
   }
 
   std::vector<Wanted> wanted() const override {

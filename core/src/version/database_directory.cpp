@@ -61,7 +61,7 @@ Status check_fit_for_creation(FileSystem& files, const std::string& directory) {
                   name +
                   "\" and no CURRENT; choose an empty directory for a new database, or run "
                   "`kvctl repair " +
-                  directory + "` if this one has lost its CURRENT"};
+                  directory + "` if the file CURRENT was lost"};
     }
   }
   return {};

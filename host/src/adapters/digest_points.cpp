@@ -22,7 +22,7 @@ Result<std::unique_ptr<engine::Snapshot>> DigestPoints::snapshot_at(
   if (wish.snapshot != nullptr) return std::move(wish.snapshot);
   const uint64_t now = engine_.applied_position().index;
   const std::string words =
-      "digest at index " + std::to_string(index) + ": the state is at index " + std::to_string(now);
+      "digest at index " + std::to_string(index) + ": this node is at index " + std::to_string(now);
   if (wish.is_past || now > index) {
     return Status(StatusCode::COMPACTED, words + " already; request a later index");
   }

@@ -4,8 +4,8 @@
 #include <boost/json.hpp>
 #include <functional>
 
-#include "config/units.hpp"
 #include "kvhost/engine/write_batch.hpp"
+#include "kvhost/size_text.hpp"
 #include "store/request_checks.hpp"
 
 namespace kvhost::host {
@@ -23,9 +23,9 @@ uint64_t level_of_batch(std::string_view batch) {
 Status check_member_limit(const std::string& id, const char* what, uint64_t size, uint64_t limit) {
   if (size <= limit) return {};
   return {StatusCode::TOO_LARGE, std::string("a ") + what + " of " + std::to_string(size) +
-                                     " bytes exceeds the limit of " +
-                                     format_size(static_cast<int64_t>(limit)) + " on the member " +
-                                     id + "; give all members the same [engine] size limits"};
+                                     " bytes exceeds the limit of " + exact_size_text(limit) +
+                                     " on member " + id +
+                                     "; give all members the same [engine] size limits"};
 }
 
 Status check_member_limits(const std::string& id, const MemberLimits& limits,
@@ -71,7 +71,8 @@ Status Members::take_report(std::string_view id, std::string_view report) {
     peer.offset_ms = static_cast<int64_t>(number("wall_ms")) - peer.heard_ms;
     peer.limits = {number("max_key"), number("max_value"), number("max_batch")};
     if (!is_valid) {
-      return {StatusCode::PROTOCOL_ERROR, "the report of " + std::string(id) + " is malformed"};
+      return {StatusCode::PROTOCOL_ERROR,
+              "the version and limits reported by " + std::string(id) + " cannot be decoded"};
     }
   }
   if (peer.level < level()) {
@@ -164,8 +165,9 @@ uint64_t Members::reachable_level(bool is_leader) const {
 
 Status Members::admit(std::string_view batch) const {
   if (const uint64_t needed = level_of_batch(batch); needed > level()) {
-    return {StatusCode::NOT_SUPPORTED, "this write requires feature level " +
-                                           std::to_string(needed) + "; upgrade all members first"};
+    return {StatusCode::NOT_SUPPORTED,
+            "this write requires feature level " + std::to_string(needed) +
+                ", which some members do not support; upgrade kvhost on all members first"};
   }
   if (!have_other_limits_.load(std::memory_order_relaxed)) return {};
   const std::lock_guard lock(mutex_);

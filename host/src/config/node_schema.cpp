@@ -36,8 +36,8 @@ constexpr auto kNodeOptions = kvhost::options(
         .doc("how long shutdown (SIGTERM) waits for requests in flight"),
     kvhost::duration("max_clock_leap", "1m")
         .min("100ms")
-        .doc("the largest forward jump of the system clock that a running node follows on its own; "
-             "a larger difference from the store's time is reported as skew"),
+        .doc("the largest forward jump of the system clock that a running node accepts. After a "
+             "larger jump, the node keeps its own time for key expiry and reports clock skew"),
     kvhost::integer("io_threads", 2)
         .min(1)
         .max(256)
@@ -52,14 +52,13 @@ constexpr auto kEngineOptions = kvhost::options(
     kvhost::size("memory", "1GiB")
         .min("16MiB")
         .max("16TiB")
-        .doc(
-            "the total memory budget for memtables, the block cache, filters and block indexes. If "
-            "not set, it is capped at a third of the cgroup's memory limit"),
+        .doc("the total memory budget for memtables, the block cache, filters and block indexes. "
+             "The default is capped at a third of the cgroup's memory limit"),
     kvhost::size("memtable_size", "64MiB")
         .min("1MiB")
         .max("4GiB")
-        .doc("the size at which a memtable is flushed to a table; at most half of `memory`. If not "
-             "set, it is capped at a quarter of `memory`"),
+        .doc("the size at which a memtable is flushed to a table; at most half of `memory`. The "
+             "default is capped at a quarter of `memory`"),
     kvhost::choice("wal_sync", "always", "always", "interval", "never")
         .doc("when the WAL is synced to disk: before a write is acknowledged (always), within "
              "wal_sync_interval (interval), or whenever the kernel decides (never). Ignored if the "

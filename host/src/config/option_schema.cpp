@@ -162,14 +162,15 @@ std::string_view OptionSchema::name() const {
 }
 
 std::string OptionSchema::expected() const {
-  const std::string of_unit = unit.empty() ? "" : " of " + unit;
+  std::string number = unit.empty() ? "number" : "number of " + unit;
+  if (unit == "percent") number = "percentage";
   switch (type) {
     case OptionType::kBoolean:
       return "true or false";
     case OptionType::kInteger:
-      return with_bounds(*this, "an integer" + of_unit);
+      return with_bounds(*this, unit.empty() ? "an integer" : "a whole " + number);
     case OptionType::kNumber:
-      return with_bounds(*this, "a number" + of_unit);
+      return with_bounds(*this, "a " + number);
     case OptionType::kString:
       return "a string";
     case OptionType::kSize:

@@ -45,7 +45,7 @@ struct OptionSchema {
   // The last part of the path.
   std::string_view name() const;
   bool has_bounds() const { return !min_text.empty() || !max_text.empty(); }
-  // `an integer of files between 2 and 64`, `one of "none", "lz4", "zstd"`.
+  // `a whole number of files between 2 and 64`, `one of "none", "lz4", "zstd"`.
   std::string expected() const;
   // The value as TOML: quoted where its type is written as a string.
   std::string to_toml(std::string_view value) const;

@@ -79,10 +79,12 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
 
   const NodeFindings found = findings_();
   family(MetricType::kGauge, "kvhost_clock_skew_seconds",
-         "The system clock minus the store's time, which decides expiry.", {})
+         "How far the system clock is ahead of the clock that the store uses for key expiry; "
+         "negative if it is behind.",
+         {})
       .add(static_cast<double>(found.clock_skew_ms) / 1000);
   family(MetricType::kGauge, "kvhost_cluster_feature_level",
-         "The feature level that all members of the cluster have.", {})
+         "The highest feature level that every member of the cluster supports.", {})
       .add(static_cast<double>(found.feature_level));
   family(MetricType::kCounter, "kvhost_log_dropped_lines_total",
          "Log lines that were dropped because stderr was not read fast enough.", {})
@@ -96,7 +98,7 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
   family(MetricType::kGauge, "kvhost_process_uptime_seconds", "Time since the process started.", {})
       .add(uptime.count());
   family(MetricType::kGauge, "kvhost_executor_queued_tasks",
-         "Tasks waiting for a thread, by thread pool (lane).", {"lane"})
+         "Tasks waiting for a thread, by thread pool.", {"lane"})
       .add(static_cast<double>(executor_.queued(KVH_LANE_READ)), {"read"})
       .add(static_cast<double>(executor_.queued(KVH_LANE_BACKGROUND)), {"background"});
 }

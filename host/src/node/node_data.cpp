@@ -47,8 +47,8 @@ Status check_replica_files(const std::string& data_dir, const std::optional<Stra
   auto& files = engine::posix_file_system();
   const auto missing = [&](const std::string& what) {
     return Status(StatusCode::CORRUPTION, what +
-                                              " is missing; in a cluster replace this node, "
-                                              "otherwise run `kvctl repair " +
+                                              " is missing; replace this node if its cluster still "
+                                              "works, or else run `kvctl repair " +
                                               data_dir + "`");
   };
   KVHOST_TRY_ASSIGN(const std::string active, engine::active_state_directory(files, data_dir));
@@ -61,7 +61,7 @@ Status check_replica_files(const std::string& data_dir, const std::optional<Stra
   // Otherwise this would count as a change of strategy, which deletes the log.
   KVHOST_TRY_ASSIGN(const auto position, engine::stored_position(files, active));
   const bool is_its_log = position.strategy == strategy || (!record && position.strategy.empty());
-  return is_its_log ? missing("the record of " + strategy + " in " + data_dir + "/STRATEGY")
+  return is_its_log ? missing("the line that names " + strategy + " in " + data_dir + "/STRATEGY")
                     : Status();
 }
 
@@ -137,8 +137,8 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
   if (level > kFeatureLevel) {
     return Status(StatusCode::FORMAT_UNSUPPORTED,
                   data_dir + "/LEVEL: the cluster requires feature level " + std::to_string(level) +
-                      ", but this release has " + std::to_string(kFeatureLevel) +
-                      "; upgrade kvhost");
+                      ", but this version of kvhost supports only level " +
+                      std::to_string(kFeatureLevel) + "; upgrade kvhost");
   }
   members_.set_level(level);
   has_to_replay_ = !is_other && !record->is_clean;
@@ -179,8 +179,8 @@ void Node::judge_log(TimePoint deadline) {
   if (is_log_done_) return;
   node_log_.warning(
       "the log of " + replication_->instance->name() +
-      " holds entries that may have been acknowledged but that no leader has confirmed to this "
-      "node; the strategy cannot be changed until they are applied");
+      " holds writes that may have been acknowledged, but that this node has not applied because "
+      "no leader has confirmed them; the strategy cannot be changed until they are applied");
 }
 
 // Everything that was applied is in the tables: another strategy may take over. But not where the

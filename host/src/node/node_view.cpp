@@ -86,20 +86,20 @@ NodeFindings Node::findings() const {
 
 Status Node::accept_clock() {
   if (members_.has_others()) {
-    return {
-        StatusCode::NOT_SUPPORTED,
-        "a cluster follows the clocks of a majority of its members; set the right time on them"};
+    return {StatusCode::NOT_SUPPORTED,
+            "this command does not apply to a cluster, which takes its time from a majority of its "
+            "members; correct the system clocks of the members instead"};
   }
   if (engine_->now_ms() >
       engine::system_clock().wall_ms() + static_cast<uint64_t>(clock_.max_leap_ms())) {
     return {StatusCode::CONFLICT,
-            "the store's time is ahead of the system clock and cannot go back while the node runs; "
-            "see `kvctl help clock rewind`"};
+            "the store's clock is ahead of the system clock and cannot be set back while the node "
+            "runs; see `kvctl help clock rewind`"};
   }
   clock_.accept();
   engine_->advance_time(clock_.wall_ms());
   found_.clock_skew_ms = 0;
-  node_log_.info("the operator has accepted the system clock");
+  node_log_.info("the store's clock was set to the system clock by `kvctl clock accept`");
   return {};
 }
 

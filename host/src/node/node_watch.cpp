@@ -58,10 +58,12 @@ void NodeWatch::check_clock() {
   with_.findings.clock_skew_ms = skew_ms;
   const bool is_skewed = std::abs(skew_ms) > with_.clock.max_leap_ms();
   if (std::exchange(is_skewed_, is_skewed) == is_skewed) return;
-  if (!is_skewed) return with_.log.info("the system clock agrees with the store's time again");
+  if (!is_skewed)
+    return with_.log.info(
+        "the clock skew has ended: the system clock agrees with the store's clock again");
   with_.log.warning("clock skew: the system clock is " + std::to_string(std::abs(skew_ms) / 1000) +
                     (skew_ms > 0 ? " s ahead of" : " s behind") +
-                    " the store's time, which does not follow it; see `kvctl doctor`");
+                    " the store's clock, which decides when keys expire; see `kvctl doctor`");
 }
 
 void NodeWatch::check_log_directories(ReplicationAdapter& ordering) {
@@ -85,7 +87,7 @@ void NodeWatch::check_members(ReplicationAdapter& ordering, bool is_leader) {
   if (level > with_.members.level() && write_feature_level(with_.data_dir, level)) {
     with_.members.set_level(level);
     with_.log.info("the cluster's feature level is now " + std::to_string(level) +
-                   "; older releases cannot join it");
+                   "; versions of kvhost that lack this level can no longer join");
   }
   const std::string others = with_.members.with_other_limits();
   if (std::exchange(with_other_limits_, others) != others && !others.empty()) {

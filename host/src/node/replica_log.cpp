@@ -26,12 +26,13 @@ Status replay_log(const std::string& data_dir, const std::string& strategy,
   const auto component = registry.load(KVH_KIND_REPLICATION, strategy);
   if (!component) {
     return Status(StatusCode::NOT_SUPPORTED,
-                  "cannot load the plugin " + strategy + "; pass the node's file with --config");
+                  "cannot load the plugin " + strategy +
+                      "; pass the node's configuration file with --config");
   }
   const auto* const table = static_cast<const kvh_replication*>(component->table);
   if (!KVH_HAS(table, kvh_replication, replay_log)) {
     return Status(StatusCode::NOT_SUPPORTED,
-                  "the plugin " + strategy + " cannot read its log while the node is stopped");
+                  "the plugin " + strategy + " does not support reading its log offline");
   }
   engine::JournalOptions read_only;
   read_only.is_read_only = true;

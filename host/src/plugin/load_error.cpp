@@ -56,7 +56,7 @@ const std::vector<LoadErrorInfo>& load_errors() {
       {LoadCause::kNoTable, "plugin-no-table", PLUGIN_INCOMPATIBLE,
        "The entry function returned NULL.", "This is a bug in the plugin; report it to the author"},
       {LoadCause::kContradiction, "plugin-contradiction", PLUGIN_ERROR,
-       "The plugin's table does not match its manifest, or cannot be read.",
+       "The plugin's descriptor (kvh_plugin) does not match its manifest, or cannot be read.",
        "This is a bug in the plugin; report it to the author"},
       {LoadCause::kMissingSlot, "plugin-missing-slot", PLUGIN_ERROR,
        "A function that this kind of component requires is missing.",

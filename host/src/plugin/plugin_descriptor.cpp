@@ -28,7 +28,7 @@ Status check_texts(std::initializer_list<kvh_bytes> texts, const std::string& ow
 
 Status check_plugin(const kvh_plugin& plugin, const PluginManifest& manifest) {
   if (!KVH_COVERS(&plugin, kvh_plugin, component_stride)) {
-    return bug("its table has " + std::to_string(plugin.size) +
+    return bug("its descriptor has " + std::to_string(plugin.size) +
                " bytes, fewer than ABI version 1 requires");
   }
   // The manifest may have been written by hand; the table is what the code was built with.
@@ -38,7 +38,7 @@ Status check_plugin(const kvh_plugin& plugin, const PluginManifest& manifest) {
   KVHOST_TRY(check_plugin_abi(built));
   KVHOST_TRY(check_texts({plugin.id, plugin.version}, "its table"));
   if (to_view(plugin.id) != manifest.id || to_view(plugin.version) != manifest.version) {
-    return bug("its manifest says " + manifest.name_and_version() + ", but its table says " +
+    return bug("its manifest says " + manifest.name_and_version() + ", but its descriptor says " +
                std::string(to_view(plugin.id)) + " " + std::string(to_view(plugin.version)));
   }
   if (plugin.component_count != 0 &&
@@ -54,7 +54,7 @@ Status check_plugin(const kvh_plugin& plugin, const PluginManifest& manifest) {
 Status check_table(const LoadedComponent& component) {
   const auto missing = [&](const char* slot) {
     return load_error(LoadCause::kMissingSlot,
-                      "the table of " + component.kind + " lacks the required slot " + slot);
+                      "the table of " + component.kind + " lacks the required function " + slot);
   };
   if (component.table == nullptr) return bug("component " + component.name + " has no table");
   if (component.kind == KVH_KIND_COMPACTION) {
@@ -115,7 +115,7 @@ Result<LoadedComponent> read_component(const kvh_plugin& plugin, const PluginMan
     return component;
   }
   return bug("its manifest declares " + wanted.kind + " " + wanted.name +
-             ", but its table does not");
+             ", but its descriptor does not");
 }
 
 }  // namespace kvhost::host

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "kvhost/result.hpp"
+#include "kvhost/size_text.hpp"
 #include "store/store_counters.hpp"
 
 namespace kvhost::host {
@@ -26,7 +27,7 @@ class ByteReservation {
     ByteReservation reservation(std::move(counters), counter, bytes);
     if (before == 0 || before + bytes <= limit) return reservation;
     return Status(StatusCode::OVERLOADED, std::to_string(before) + " bytes of " + what +
-                                              "; the limit is " + std::to_string(limit) + " bytes");
+                                              "; the limit is " + exact_size_text(limit));
   }
   ByteReservation(ByteReservation&&) = default;
   ByteReservation& operator=(ByteReservation&&) = delete;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/size_text.hpp"
 #include "store/admin_commands.hpp"
 #include "store/digest_command.hpp"
 #include "store/store_core.hpp"
@@ -120,8 +121,8 @@ int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh
     constexpr uint64_t kMaxArgumentBytes = 1 << 20;
     if (arguments.size <= kMaxArgumentBytes) return {};
     return {StatusCode::TOO_LARGE, "the arguments are " + std::to_string(arguments.size) +
-                                       " bytes; the limit is " + std::to_string(kMaxArgumentBytes) +
-                                       " bytes"};
+                                       " bytes; the limit is " +
+                                       exact_size_text(kMaxArgumentBytes)};
   };
   Status status = admitted();
   if (status.is_ok()) {

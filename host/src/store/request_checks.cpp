@@ -3,6 +3,7 @@
 #include <string>
 
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/size_text.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -18,7 +19,7 @@ Status invalid(std::string text) { return {StatusCode::INVALID_ARGUMENT, std::mo
 
 Status too_large(const std::string& what, uint64_t found, uint64_t limit, const char* setting) {
   return {StatusCode::TOO_LARGE, what + " is too large: " + std::to_string(found) +
-                                     " bytes; the limit is " + std::to_string(limit) + " bytes (" +
+                                     " bytes; the limit is " + exact_size_text(limit) + " (" +
                                      setting + ")"};
 }
 

@@ -35,9 +35,9 @@ class Leveled final : public kvhost::LeveledPolicy {
                       kvhost::duration("burst", "30s")
                           .min("0s")
                           .max("1h")
-                          .doc("during a write burst, let level 0 grow by this much time's worth "
-                               "of writes (at most the size of the lower levels) before merging it "
-                               "down; 0s always merges at level0_trigger"));
+                          .doc("during a write burst, level 0 can collect writes for this long "
+                               "before it is merged down, but never grows larger than the lower "
+                               "levels; 0s always merges at level0_trigger"));
 
   using LeveledPolicy::LeveledPolicy;
 

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstring>
 
+#include "kvhost/size_text.hpp"
 #include "monotonic.hpp"
 
 namespace kvhost::raft {
@@ -35,7 +36,7 @@ Status PendingProposals::add(std::span<const std::string_view> batches, uint64_t
       (waiting_bytes_ != 0 && waiting_bytes_ + bytes > kMaxWaitingBytes)) {
     return {StatusCode::OVERLOADED, "too many writes are waiting for replication (" +
                                         std::to_string(pending_.size()) + " writes, " +
-                                        std::to_string(waiting_bytes_) + " bytes unsent)"};
+                                        rounded_size_text(waiting_bytes_) + " unsent)"};
   }
   for (std::size_t i = 0; i < batches.size(); ++i) {
     pending_.emplace(next_number_, Entry{group, i});

@@ -104,8 +104,8 @@ std::vector<uint64_t> PendingReads::expire(uint64_t now_ns) {
   }
   quorum_failures_ += unanswered.size();
   for (const Read& read : unanswered) {
-    read.done.refuse(
-        {StatusCode::NO_QUORUM, "no leader backed by a majority responded before the deadline"});
+    read.done.refuse({StatusCode::NO_QUORUM,
+                      "no leader could confirm the read with a majority before the deadline"});
   }
   for (const Read& read : behind) {
     read.done.refuse({StatusCode::DEADLINE_EXCEEDED,

@@ -99,9 +99,10 @@ std::optional<Response> refuse_ignored_headers(const Request& head, const Route&
     if (equals_ignoring_case(coding, "identity")) continue;
     ProblemExtras extras;
     extras.http_status = 415;
-    Response refusal = problem(
-        {StatusCode::NOT_SUPPORTED, "Content-Encoding is not supported; send the body as it is"},
-        extras);
+    Response refusal =
+        problem({StatusCode::NOT_SUPPORTED,
+                 "Content-Encoding is not supported; send the body without compression"},
+                extras);
     refusal.add("Accept-Encoding", "identity");
     return refusal;
   }
@@ -109,9 +110,9 @@ std::optional<Response> refuse_ignored_headers(const Request& head, const Route&
     const bool is_evaluated = std::any_of(route.parameters.begin(), route.parameters.end(),
                                           [&](const Parameter& row) { return row.name == name; });
     if (is_evaluated || !head.has_header(name)) continue;
-    return problem(
-        {StatusCode::INVALID_ARGUMENT, "this route does not support " + std::string(name) +
-                                           "; a batch takes its conditions in the member \"if\""});
+    return problem({StatusCode::INVALID_ARGUMENT,
+                    "this route does not support " + std::string(name) +
+                        "; for a conditional write, use POST /v1/batch with \"if\" in the body"});
   }
   return std::nullopt;
 }

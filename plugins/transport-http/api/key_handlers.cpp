@@ -121,7 +121,7 @@ void get_key(const ExchangePtr& exchange) {
                const uint64_t version = entry.version;
                if (!is_required_version(done->request(), version)) {
                  return done->fail(
-                     {StatusCode::CONDITION_FAILED, "If-Match does not name the key's version"},
+                     {StatusCode::CONDITION_FAILED, "the key's version does not match If-Match"},
                      {0, ",\"version\":" + std::to_string(version)});
                }
                if (is_known_version(done->request(), version)) {

@@ -4,6 +4,8 @@
 #include <limits>
 #include <string>
 
+#include "kvhost/size_text.hpp"
+
 namespace kvhost::http {
 namespace {
 
@@ -73,9 +75,8 @@ RequestReader::Progress RequestReader::scan_lines(std::string_view bytes) {
                     " bytes, which is enough for the longest key when percent-encoded");
   }
   if (first_line_ != 0 && scanned_ - first_line_ > limits_.max_headers_bytes) {
-    return fail(
-        StatusCode::HEADERS_TOO_LARGE,
-        "the headers are longer than " + std::to_string(limits_.max_headers_bytes) + " bytes");
+    return fail(StatusCode::HEADERS_TOO_LARGE,
+                "the headers are longer than " + exact_size_text(limits_.max_headers_bytes));
   }
   return Progress::kNeedMore;
 }
@@ -100,9 +101,8 @@ RequestReader::Progress RequestReader::end_line(std::string_view bytes, std::siz
                 "invalid request line: expected METHOD TARGET HTTP/1.1");
   }
   if (line_start_ - first_line_ > limits_.max_headers_bytes) {
-    return fail(
-        StatusCode::HEADERS_TOO_LARGE,
-        "the headers are longer than " + std::to_string(limits_.max_headers_bytes) + " bytes");
+    return fail(StatusCode::HEADERS_TOO_LARGE,
+                "the headers are longer than " + exact_size_text(limits_.max_headers_bytes));
   }
   if (line.front() == ' ' || line.front() == '\t') {
     return fail(StatusCode::PROTOCOL_ERROR, "a header line is folded; write it as one line");
@@ -179,7 +179,7 @@ RequestReader::Progress RequestReader::read_body(InputBuffer& input) {
   if (content_length_.value_or(0) > body_limit_) {
     return fail(StatusCode::TOO_LARGE, "the body has " + std::to_string(*content_length_) +
                                            " bytes; the limit for this request is " +
-                                           std::to_string(body_limit_));
+                                           exact_size_text(body_limit_));
   }
   while (!parser_->is_done()) {
     const std::string_view bytes = input.view();
@@ -190,12 +190,11 @@ RequestReader::Progress RequestReader::read_body(InputBuffer& input) {
     if (ec == beast_http::error::need_more) {
       if (bytes.size() - used <= kMaxChunkHeadBytes) return Progress::kNeedMore;
       return fail(StatusCode::PROTOCOL_ERROR, "a chunk header or the trailer is longer than " +
-                                                  std::to_string(kMaxChunkHeadBytes) + " bytes");
+                                                  exact_size_text(kMaxChunkHeadBytes));
     }
     if (ec == beast_http::error::body_limit) {
       return fail(StatusCode::TOO_LARGE, "the chunked body exceeds the limit of " +
-                                             std::to_string(body_limit_) +
-                                             " bytes for this request");
+                                             exact_size_text(body_limit_) + " for this request");
     }
     if (ec == boost::system::errc::no_buffer_space) {
       return fail(StatusCode::OVERLOADED,

@@ -4,6 +4,7 @@
 
 #include "api/admission.hpp"
 #include "api/routes.hpp"
+#include "kvhost/size_text.hpp"
 
 namespace kvhost::http {
 namespace {
@@ -226,7 +227,7 @@ void HttpSession::take_head() {
     incoming_.refusal =
         problem({StatusCode::TOO_LARGE, "the body has " + std::to_string(length) +
                                             " bytes; the limit for this request is " +
-                                            std::to_string(limit)});
+                                            exact_size_text(limit)});
   }
   continue_owed_ = false;
   input_over_ = true;

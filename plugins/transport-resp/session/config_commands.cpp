@@ -90,7 +90,8 @@ std::string check_sync_policy(Server& server, std::string_view text) {
   }
   const std::string_view actual = NodeStatus::sync_policy(server.store);
   if (wanted == "no" || actual == "always" || wanted == actual) return {};
-  return "the node syncs less often; set [engine] wal_sync in its configuration file";
+  return "the node syncs its WAL less often than that; set [engine] wal_sync in its configuration "
+         "file";
 }
 
 #define KVHOST_FIXED(name, value)                                   \

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "kvhost/size_text.hpp"
 #include "session/key_flight.hpp"
 #include "session/session.hpp"
 #include "session/session_handlers.hpp"
@@ -36,7 +37,7 @@ void Session::queue(const Command& command, Arguments words) {
   const std::size_t bytes = bytes_of(words);
   if (queued_bytes_ + bytes > server().settings.max_request_bytes) {
     return refuse_command("ERR the transaction's commands exceed " +
-                              std::to_string(server().settings.max_request_bytes) + " bytes",
+                              exact_size_text(server().settings.max_request_bytes),
                           &command);
   }
   queued_bytes_ += bytes;
@@ -87,7 +88,7 @@ bool Session::run_transaction(const Command& command, Arguments words) {
     } else if (const uint64_t most = server().settings.max_request_bytes;
                queued_bytes_ + bytes_of(words) > most) {
       tell([&](ReplyWriter& reply) {
-        reply.error("ERR the watched keys exceed " + std::to_string(most) + " bytes");
+        reply.error("ERR the watched keys exceed " + exact_size_text(most));
       });
     } else {
       start_watch(*this, command, words);

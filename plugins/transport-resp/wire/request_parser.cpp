@@ -5,6 +5,7 @@
 #include <limits>
 #include <utility>
 
+#include "kvhost/size_text.hpp"
 #include "wire/numbers.hpp"
 #include "wire/quoting.hpp"
 #include "wire/release.hpp"
@@ -182,7 +183,7 @@ RequestParser::Step RequestParser::read_bulk() {
   }
   const auto size = static_cast<std::size_t>(bulk_bytes_);
   if (at_ + size + 2 > limits_.max_request_bytes) {
-    return fail("the command exceeds " + std::to_string(limits_.max_request_bytes) + " bytes");
+    return fail("the command exceeds " + exact_size_text(limits_.max_request_bytes));
   }
   if (unread().size() < at_ + size + 2) {
     wanted_ = at_ + size + 2;

@@ -212,7 +212,7 @@ TEST_CASE("driver: where level 0 piles up and the policy does nothing, the built
   CHECK(story.level0_runs() < 6);
   CHECK(story.driver.statistics().built_in_rounds > 0);
   CHECK(story.driver.statistics().policy_name == "under test");
-  CHECK_THAT(story.logger.text(), Contains("the built-in policy plans this round"));
+  CHECK_THAT(story.logger.text(), Contains("the built-in policy is used for this round"));
   story.database.check_visible(kKeys);
 }
 

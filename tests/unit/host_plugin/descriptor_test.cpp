@@ -104,7 +104,7 @@ TEST_CASE("structs that are too short for their first version are refused") {
   for (const uint32_t size : {0u, 8u}) {
     Policy policy;
     policy.slots.size = size;
-    CHECK(says(policy.table.refusal(), "lacks the required slot plan"));
+    CHECK(says(policy.table.refusal(), "lacks the required function plan"));
   }
 }
 
@@ -117,7 +117,7 @@ TEST_CASE("components that overlap, or that are not there, are refused") {
   policy.table.plugin.components = nullptr;
   CHECK(says(policy.table.refusal(), "its list of components cannot be read"));
   policy.table.plugin.component_count = 0;
-  CHECK(says(policy.table.refusal(), "its table does not"));
+  CHECK(says(policy.table.refusal(), "its descriptor does not"));
 }
 
 TEST_CASE("a length without bytes is refused, not read") {
@@ -178,31 +178,31 @@ TEST_CASE("options whose rows are too short or overlap are refused") {
 TEST_CASE("every kind names the required slot that it misses") {
   kvh_transport transport{};
   transport.size = sizeof(transport);
-  CHECK(says(Table(KVH_KIND_TRANSPORT, &transport).refusal(), "required slot addresses"));
+  CHECK(says(Table(KVH_KIND_TRANSPORT, &transport).refusal(), "required function addresses"));
   kvh_exporter exporter{};
   exporter.size = sizeof(exporter);
-  CHECK(says(Table(KVH_KIND_EXPORTER, &exporter).refusal(), "required slot attach"));
+  CHECK(says(Table(KVH_KIND_EXPORTER, &exporter).refusal(), "required function attach"));
   CHECK(says(Table(KVH_KIND_EXPORTER, nullptr).refusal(), "has no table"));
 
   kvh_replication strategy{};
   strategy.size = sizeof(strategy);
   const Table table(KVH_KIND_REPLICATION, &strategy);
-  CHECK(says(table.refusal(), "required slot traits"));
+  CHECK(says(table.refusal(), "required function traits"));
   strategy.traits = [](void*) noexcept -> uint64_t { return 0; };
-  CHECK(says(table.refusal(), "required slot attach"));
+  CHECK(says(table.refusal(), "required function attach"));
   strategy.attach = [](void*, const kvh_state_machine*, kvh_error*) noexcept -> int32_t {
     return KVH_OK;
   };
-  CHECK(says(table.refusal(), "required slot propose"));
+  CHECK(says(table.refusal(), "required function propose"));
   strategy.propose = [](void*, const kvh_call*, const kvh_bytes*, uint64_t, kvh_results_sink,
                         kvh_done, kvh_error*) noexcept -> int32_t { return KVH_OK; };
-  CHECK(says(table.refusal(), "required slot read_barrier"));
+  CHECK(says(table.refusal(), "required function read_barrier"));
   strategy.read_barrier = [](void*, const kvh_call*, kvh_barrier_sink, kvh_done,
                              kvh_error*) noexcept -> int32_t { return KVH_OK; };
   CHECK(table.refusal().empty());
   // One that ends before a slot it needs.
   strategy.size = offsetof(kvh_replication, read_barrier);
-  CHECK(says(table.refusal(), "required slot read_barrier"));
+  CHECK(says(table.refusal(), "required function read_barrier"));
 }
 
 // Tables written by hand in C++: the compiler refuses what could throw into the host.

@@ -225,7 +225,7 @@ TEST_CASE("a digest is of exactly the index asked for, in the middle of a long a
   }
   const auto late = behind.face().digest("", "", 60, 5'000);
   CHECK(late.error().code() == StatusCode::COMPACTED);
-  CHECK_THAT(late.error().message(), Contains("the state is at index 90 already"));
+  CHECK_THAT(late.error().message(), Contains("this node is at index 90 already"));
   CHECK(behind.face().digest("", "", 0, 5'000).has_value());
 }
 

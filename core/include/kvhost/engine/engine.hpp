@@ -186,7 +186,7 @@ class Engine {
   virtual uint64_t last_sequence() = 0;
   // Durably moves the sequence numbers beyond any that a lost copy of this data may have used.
   virtual Status advance_sequence() {
-    return {StatusCode::NOT_SUPPORTED, "this engine cannot advance its sequence numbers"};
+    return {StatusCode::NOT_SUPPORTED, "this engine does not support skipping sequence numbers"};
   }
 
   // Writes the memtables to tables and returns when they are durable.

@@ -58,7 +58,7 @@ void ApplyDriver::apply(uint64_t incarnation, std::vector<ApplyItem>& items) {
       StatusCode::OUTCOME_UNKNOWN,
       "the batch is in the log, but this node cannot apply it: " + failure_.message() +
           (failure_.code() == StatusCode::CORRUPTION
-               ? "; without a sound peer, stop the node and run `kvctl repair DATA_DIR`"
+               ? "; if no other member is healthy, stop the node and run `kvctl repair DATA_DIR`"
                : ""));
   for (; at < items.size(); ++at) take_result(items[at], unknown, nullptr);
 }

@@ -48,7 +48,7 @@ Status ClusterNode::start() {
   if (opened.status().code() == StatusCode::CORRUPTION) {
     return {StatusCode::CORRUPTION, opened.error().message() +
                                         ". If the other members have a quorum, replace this node. "
-                                        "Otherwise run `kvctl repair`"};
+                                        "Otherwise run `kvctl repair DATA_DIR`"};
   }
   KVHOST_TRY_ASSIGN(journal_, std::move(opened));
   KVHOST_TRY(recover());

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "kvhost/replication_wire.hpp"
+#include "kvhost/size_text.hpp"
 
 namespace kvhost::leader_follower {
 
@@ -40,7 +41,7 @@ void ClusterNode::propose(const kvh_call& call, std::span<const std::string_view
     return done.finish(
         Status(StatusCode::TOO_LARGE, "a batch of " + std::to_string(batch.size()) +
                                           " bytes exceeds the leader-follower limit of " +
-                                          std::to_string(kLargestBatch)));
+                                          exact_size_text(kLargestBatch)));
   }
   Request request;
   request.deadline = deadline_of(call);
@@ -173,7 +174,9 @@ void ClusterNode::advance_versions(uint64_t index) {
   applies_->advance_versions([this, index](const Status& status) {
     boost::asio::post(loop_, [this, index, status] {
       if (status.code() == StatusCode::NOT_SUPPORTED) {
-        log_.warning("the versions of lost writes may be used again: " + status.message());
+        log_.warning(
+            "new writes may reuse the version numbers of writes lost in the forced promotion: " +
+            status.message());
       } else if (!status.is_ok()) {
         return fail(status.with_context("advancing the versions after a forced promotion"));
       }
@@ -272,8 +275,9 @@ void ClusterNode::apply(std::vector<Entry> entries) {
   for (auto& entry : entries) {
     ApplyItem item{std::move(entry), nullptr, 0};
     for (; !owners_.empty() && owners_.front().index < item.entry.index; owners_.pop_front()) {
-      finish(owners_.front().proposal,
-             Status(StatusCode::OUTCOME_UNKNOWN, "a checkpoint replaced the batch's entry"));
+      finish(owners_.front().proposal, Status(StatusCode::OUTCOME_UNKNOWN,
+                                              "the node installed a checkpoint while the write was "
+                                              "in flight; it may or may not have taken effect"));
     }
     if (!owners_.empty() && owners_.front().index == item.entry.index) {
       Owner& owner = owners_.front();

@@ -111,7 +111,7 @@ void Mesh::dial(const std::string& id) {
     dial_later(id);
   };
   if (id < settings_.node_id && (address->host == "0.0.0.0" || address->host == "::")) {
-    return fail("the address names no host");
+    return fail("the address has no host");
   }
   dialer.resolver->async_resolve(
       address->host.empty() ? "127.0.0.1" : address->host, std::to_string(address->port),

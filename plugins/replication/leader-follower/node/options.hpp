@@ -58,8 +58,8 @@ inline constexpr auto kLeaderFollowerOptions = kvhost::options(
     kvhost::duration("resume_delay", "500ms")
         .min("10ms")
         .max("10m")
-        .doc("how long a restarted leader waits to hear of a newer leader before it resumes "
-             "leading"),
+        .doc("how long a restarted leader waits before it resumes leading, in case another node "
+             "has been promoted"),
     kvhost::size("retain_log", "64MiB")
         .min("0B")
         .doc("how much log to keep so that a returning follower can catch up"),

@@ -29,8 +29,9 @@ Result<HardState> StoredLog::load_state() const {
     }
   }
   if (state->incarnation == 0 && !state->installing && applied_.index != 0) {
-    return corrupt("the file META names no cluster, but the data is at index " +
-                   std::to_string(applied_.index) + " of one");
+    return corrupt(
+        "the file META does not record a cluster, but the tables hold writes up to log index " +
+        std::to_string(applied_.index) + " of one");
   }
   return state;
 }
@@ -41,7 +42,8 @@ Status StoredLog::read(const HardState& state, const std::function<Status(Entry)
   // Index 1 is in no log, and the bootstrap node applies it to the data that it started with.
   if (applied_.index < base && base != 1) {
     return corrupt("the log begins after index " + std::to_string(base) +
-                   ", but the data ends at index " + std::to_string(applied_.index));
+                   ", but the tables hold writes only up to index " +
+                   std::to_string(applied_.index));
   }
   uint64_t last = base;
   bool is_obsolete = false;
@@ -60,8 +62,8 @@ Status StoredLog::read(const HardState& state, const std::function<Status(Entry)
     return on_entry(std::move(entry));
   }));
   if (applied_.index <= last || state.installing) return {};
-  return corrupt("the log ends at index " + std::to_string(last) + ", but the data is at index " +
-                 std::to_string(applied_.index));
+  return corrupt("the log ends at index " + std::to_string(last) +
+                 ", but the tables hold writes up to index " + std::to_string(applied_.index));
 }
 
 Status StoredLog::replay(StateMachine machine) const {

@@ -98,7 +98,8 @@ void Transfers::opened(NodeKey peer, uint64_t transfer,
 
 void Transfers::offer_again(NodeKey peer, Sending& sending) {
   auto offer = node_.replica.offer_at(sending.checkpoint->position.index);
-  if (!offer) return end_sending(peer, {StatusCode::CANCELLED, "the checkpoint is obsolete"});
+  if (!offer)
+    return end_sending(peer, {StatusCode::CANCELLED, "the checkpoint is too old to send"});
   offer->transfer = sending.transfer;
   offer->manifest = sending.checkpoint->manifest;
   sending.asks.clear();
@@ -200,7 +201,8 @@ void Transfers::offered(NodeKey from, CheckpointOffer offer) {
     supersede();
   }
   if (node_.now() < backoffs_[from].until) {
-    const Status why(StatusCode::CORRUPTION, "the previous checkpoint from this node was corrupt");
+    const Status why(StatusCode::CORRUPTION,
+                     "the previous checkpoint from this sender was corrupt");
     return node_.send(from, CheckpointEnd{offer.transfer, why});
   }
   if (receiving_ || !node_.replica.accepts_checkpoint(offer)) {
@@ -357,7 +359,7 @@ void Transfers::tick() {
     if (now - sending.last_sign > kGiveUpAfter) stale.push_back(peer);
   }
   for (const NodeKey peer : stale) {
-    end_sending(peer, {StatusCode::DEADLINE_EXCEEDED, "the receiver is gone"});
+    end_sending(peer, {StatusCode::DEADLINE_EXCEEDED, "the receiving node is no longer connected"});
   }
   ask_more();
   // The files of an interrupted transfer are kept for as long as the node needs a checkpoint.

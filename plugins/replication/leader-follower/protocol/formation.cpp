@@ -52,9 +52,10 @@ std::string Formation::conflict() const {
                               " with an empty data directory, or stop it and restart " +
                               settings_.node_id;
   if (holder.incarnation != 0 && settings_.is_seed) {
-    return settings_.node_id + " is the seed of a new cluster, but " + holder.id +
+    return settings_.node_id + " was restored or recovered to start a new cluster, but " +
+           holder.id +
            " holds the data of an existing cluster. If that cluster still works, replace " +
-           settings_.node_id + ". If it is lost, start " + holder.id +
+           settings_.node_id + ". If that cluster is lost, start " + holder.id +
            " with an empty data directory";
   }
   if (holder.incarnation != 0) {
@@ -66,12 +67,13 @@ std::string Formation::conflict() const {
   if (holder.details && holder.details->is_seed && !settings_.is_seed) {
     return "waiting for " + holder.id + " to form the cluster from its restored data";
   }
-  return holder.id + " already holds data that a new cluster would not have: " +
+  return holder.id +
+         " already holds data, which forming the cluster from this node would discard: " +
          (settings_.is_seed ? "" : "set `leader` to its id, or ") + discard;
 }
 
 std::string Formation::awaited() const {
-  return "waiting for the other nodes in order to form a new cluster" +
+  return "waiting for the other nodes to form a new cluster" +
          (missing_.empty() ? "" : "; not connected to " + missing_);
 }
 

@@ -17,7 +17,7 @@ void Replica::log_unreadable(const LogRead& read, const Status& why, Actions& ou
     return;
   }
   unreadable_ = std::min(read.to, handed_out_);
-  out.warnings.push_back("cannot read the journal: " + why.message() +
+  out.warnings.push_back("cannot read the replication log: " + why.message() +
                          "; followers that need entries up to index " +
                          std::to_string(unreadable_) + " receive a checkpoint instead");
 }
@@ -66,10 +66,9 @@ bool Replica::has_acknowledged_writes() const {
 std::string Replica::stall_message() const {
   return settings_.node_id +
          " cannot apply writes, because its data is corrupt: " + corruption_.message() +
-         (members().count() > 1
-              ? "; it is waiting for a checkpoint from a sound member. If there is none, stop the "
-                "node and run `kvctl repair DATA_DIR`"
-              : "; stop the node and run `kvctl repair DATA_DIR`");
+         (members().count() > 1 ? "; it is waiting for a checkpoint from a healthy member. If "
+                                  "there is none, stop the node and run `kvctl repair DATA_DIR`"
+                                : "; stop the node and run `kvctl repair DATA_DIR`");
 }
 
 void Replica::hand_over(Nanos now, Actions& out) {
@@ -86,7 +85,7 @@ void Replica::hand_over(Nanos now, Actions& out) {
   }
   if (best == nullptr) return;
   next_handover_ = now + 2 * settings_.promotion_timeout;
-  out.log.push_back("transferring the leadership to " + best->hello.id +
+  out.log.push_back("transferring leadership to " + best->hello.id +
                     ", because this node's data is corrupt");
   transfer(Origin{}, best->hello.key(), now, out);
 }

@@ -124,7 +124,7 @@ void Replica::on_grant_ask(NodeKey from, const GrantAsk& message, Nanos now, Act
   }
   if (state_.installing) return refuse_grant(settings_.node_id + " is installing a checkpoint");
   if (message.epoch < state_.promised) {
-    return refuse_grant(settings_.node_id + " has already promised the later epoch " +
+    return refuse_grant(settings_.node_id + " has already given its vote in the later epoch " +
                         std::to_string(state_.promised.counter) + " to " +
                         name_of(state_.promised.node));
   }

@@ -103,8 +103,8 @@ Status Replica::admit(const PeerHello& hello) const {
     return {StatusCode::CONFLICT,
             "\"" + hello.id +
                 "\" has a different data directory than before: either it lost its data, or two "
-                "nodes share its id. To replace a lost node, run kvctl cluster remove " +
-                hello.id + ", then kvctl cluster add"};
+                "nodes share its id. To replace a lost node, run `kvctl cluster remove " +
+                hello.id + "`, then add an empty node with a new id"};
   }
   if (peer != peers_.end() && peer->second.is_up && peer->second.hello.identity != hello.identity) {
     return {StatusCode::CONFLICT, "two nodes have the id \"" + hello.id + "\""};
@@ -299,10 +299,12 @@ void Replica::transfer(Origin origin, NodeKey to, Nanos now, Actions& out) {
                   out);
   }
   if (at->second.hello.is_corrupt()) {
-    return answer(origin, ForwardKind::kCommand,
-                  Status(StatusCode::CONFLICT,
-                         name_of(to) + " is replacing its corrupt data: wait until it is done"),
-                  out);
+    return answer(
+        origin, ForwardKind::kCommand,
+        Status(StatusCode::CONFLICT,
+               name_of(to) +
+                   " is rebuilding its corrupt data from a peer: try again when it has finished"),
+        out);
   }
   if (transfer_) {
     return answer(origin, ForwardKind::kCommand,
@@ -437,7 +439,7 @@ void Replica::finish_install(Nanos now, Actions& out) {
   out.greet_anew = true;
   out.role_changed = out.members_changed = true;
   out.log.push_back(std::string(has_joined ? "joined the cluster" : "caught up") +
-                    " by a checkpoint at " + to_string(install.base.position));
+                    " by installing a checkpoint at " + to_string(install.base.position));
 }
 
 void Replica::abandon_install(Actions& out) {

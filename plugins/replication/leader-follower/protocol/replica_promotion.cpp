@@ -27,7 +27,7 @@ void Replica::promote(Origin origin, bool is_forced, Nanos now, Actions& out) {
   if (is_forced && is_corrupt()) {
     return answer(origin, ForwardKind::kCommand,
                   Status(StatusCode::CORRUPTION,
-                         "no node could join " + settings_.node_id + ", whose data is corrupt (" +
+                         "cannot promote " + settings_.node_id + ", whose data is corrupt (" +
                              corruption_.message() + "): stop it and run `kvctl repair DATA_DIR`"),
                   out);
   }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "kvhost/abi/replication.h"
+#include "kvhost/size_text.hpp"
 #include "protocol/replica.hpp"
 
 namespace kvhost::leader_follower {
@@ -122,11 +123,11 @@ void Replica::order_batches(Held& held, Nanos now, Actions& out) {
     return refuse(held, Status(StatusCode::NO_QUORUM, obstacle(now)), out);
   }
   if (is_backlog_full()) {
-    return refuse(held,
-                  Status(StatusCode::OVERLOADED,
-                         std::to_string(log_.memory_bytes()) +
-                             " bytes of writes are waiting to be replicated or applied"),
-                  out);
+    return refuse(
+        held,
+        Status(StatusCode::OVERLOADED, rounded_size_text(log_.memory_bytes()) +
+                                           " of writes are waiting to be replicated or applied"),
+        out);
   }
   out.accepted.push_back({held.origin, log_.last_index() + 1, held.batches.size()});
   for (auto& batch : held.batches) order(EntryKind::kBatch, std::move(batch));
@@ -217,13 +218,15 @@ std::string Replica::obstacle(Nanos now) const {
     const std::string conflict = formation_.conflict();
     return conflict.empty() ? formation_.awaited() : conflict;
   }
-  if (is_fresh()) return "not in a cluster yet: waiting for a checkpoint from a leader";
+  if (is_fresh())
+    return "this node has not joined a cluster yet: it is waiting for a checkpoint from a leader";
   if (!is_member()) {
     return settings_.node_id +
            " is not a member of the cluster: it was removed, or has not finished joining";
   }
   if (is_stalled_) return stall_message();
-  if (role_ == Role::kCandidate) return "being promoted: waiting for the other nodes' votes";
+  if (role_ == Role::kCandidate)
+    return "this node is being promoted and is waiting for the other nodes' votes";
   if (role_ == Role::kFollower) {
     return leader_ != 0 ? "" : "no leader is known: promote a node with `kvctl cluster promote`";
   }

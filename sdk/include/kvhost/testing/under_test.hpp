@@ -222,7 +222,8 @@ inline Result<kvh_barrier> ReplicationUnderTest::read_barrier(uint32_t level,
       component_.self(), &call, sink, waiting->done(), &error);
   if (code != KVH_PENDING) waiting->finish(code, &error);
   if (!waiting->wait(limit + std::chrono::seconds(5))) {
-    return Status(StatusCode::DEADLINE_EXCEEDED, "the barrier was never answered");
+    return Status(StatusCode::DEADLINE_EXCEEDED,
+                  "the strategy did not complete read_barrier in time");
   }
   if (!waiting->status().is_ok()) return waiting->status();
   return waiting->barrier;

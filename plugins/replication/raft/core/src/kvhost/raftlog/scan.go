@@ -88,7 +88,7 @@ func (s *scan) readSegment(path string, isLast bool) error {
 		case err == io.EOF:
 			return nil // the next segment's first checksum shows whether records are missing
 		case count == 0 && !isFirst:
-			return fmt.Errorf("the segment does not continue the one before it: %w", err)
+			return fmt.Errorf("the segment does not follow on from the previous segment: %w", err)
 		default:
 			return err
 		}
@@ -200,7 +200,8 @@ func (s *scan) chooseMarks() error {
 		usable = usable[1:]
 	}
 	if len(usable) == 0 {
-		return fmt.Errorf("its beginning is missing: no snapshot marker from entry %d on has a file in %s", s.first-1, snapDir(s.dir))
+		return fmt.Errorf("the start of the log is missing: no snapshot at or after entry %d has a marker file in "+
+			"%s", s.first-1, snapDir(s.dir))
 	}
 	if newest := usable[len(usable)-1]; newest.index > 0 {
 		// The snapshotter would rename a file that it cannot open right now.

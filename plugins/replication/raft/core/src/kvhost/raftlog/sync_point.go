@@ -58,10 +58,12 @@ func readSyncPoint(dir string, metadata []byte) (syncPoint, error) {
 // check fails if a log that was read back has less than the point.
 func (p syncPoint) check(hard raftpb.HardState, last uint64, terms *termRuns) error {
 	if term := terms.at(p.commit); p.commit > last || term != 0 && p.commitTerm != 0 && term != p.commitTerm {
-		return fmt.Errorf("the log ends at entry %d, but entry %d of term %d had been synced", last, p.commit, p.commitTerm)
+		return fmt.Errorf("the log ends at entry %d, but entry %d of term %d had been synced to disk",
+			last, p.commit, p.commitTerm)
 	}
 	if p.term > hard.Term || p.term == hard.Term && p.vote != 0 && p.vote != hard.Vote {
-		return fmt.Errorf("the log ends in term %d, but a later vote or term (%d) had been synced", hard.Term, p.term)
+		return fmt.Errorf("the log ends in term %d, but a later vote or term (%d) had been synced to disk",
+			hard.Term, p.term)
 	}
 	return nil
 }

@@ -22,7 +22,8 @@ import (
 
 const sectorBytes = 512
 
-var errSyncedBeyond = errors.New("the record is missing or corrupt, and later records prove that it had been synced")
+var errSyncedBeyond = errors.New("the record is missing or corrupt, although later records show that it had been " +
+	"synced to disk")
 
 // tail is what follows the last valid record of the last segment.
 type tail struct {

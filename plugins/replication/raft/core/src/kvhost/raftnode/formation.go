@@ -187,8 +187,9 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 			continue
 		}
 		if mine.IsSeed {
-			return fmt.Sprintf("this node is the seed of a new cluster, but %s still holds the data of cluster %q. "+
-				"If that cluster still works, replace this node. If it is lost, start %s with an empty data directory", other.NodeID, mine.ClusterID, other.NodeID), nil
+			return fmt.Sprintf("this node was restored or recovered to start a new cluster, but %s still holds the "+
+				"data of cluster %q. If that cluster still works, replace this node. If that cluster is lost, "+
+				"start %s with an empty data directory", other.NodeID, mine.ClusterID, other.NodeID), nil
 		}
 		for _, member := range other.Members {
 			if member.ID != mine.NodeID || removed[member.RaftID] {
@@ -211,7 +212,7 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 	if len(missing) > 0 {
 		sort.Strings(missing)
 		if mine.IsSeed {
-			missing = append(missing, "start each peer with an empty data directory, or take it out of the peers option")
+			missing = append(missing, "start each peer with an empty data directory, or remove it from the peers option")
 		}
 		return strings.Join(missing, "; "), nil
 	}
@@ -232,17 +233,18 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 		return "waiting for the bootstrap node " + founder + " to form it", nil
 	}
 	if n.isSought() {
-		return "members of an existing cluster are contacting this node", nil
+		return "members of an existing cluster are contacting this node, so it will not form a new one", nil
 	}
 	return "", n.found(all)
 }
 
 func lostData(mine *hello, known string) error {
-	return &Error{CodeConfigError, fmt.Sprintf("cluster %q knows %s as member %s, but this data directory belongs to member "+
-		"%s: the data of %s was lost or replaced, including its votes and acknowledged writes. On a running node, run: "+
-		"kvctl cluster remove %s, then start this node with an empty data directory and bootstrap = \"existing\" and run: "+
-		"kvctl cluster add %s. If a majority has lost its data, run `kvctl cluster recover` on a survivor instead", mine.ClusterID, mine.NodeID,
-		known, mine.RaftID, mine.NodeID, mine.NodeID, mine.NodeID)}
+	return &Error{CodeConfigError, fmt.Sprintf("the data of %s was lost or replaced, including its votes and "+
+		"acknowledged writes (cluster %q knows it as member %s, but this data directory belongs to member %s). "+
+		"Replace the node: run `kvctl cluster remove %s` on a running node, start this one with a new [node] id, "+
+		"an empty data directory and bootstrap = \"existing\", then add it with `kvctl cluster add`. If a majority "+
+		"of the nodes has lost its data, run `kvctl cluster recover` on a remaining node instead",
+		mine.NodeID, mine.ClusterID, known, mine.RaftID, mine.NodeID)}
 }
 
 // refuseSecondCluster ends what a node has begun that lost its data, had nobody to ask and formed a cluster

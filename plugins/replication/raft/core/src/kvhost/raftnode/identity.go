@@ -89,7 +89,7 @@ func readIdentity(dir string, applied Position) (*identity, error) {
 	case i.Format != identityFormat || i.Birth == "":
 		err = errors.New("a required field is missing")
 	case hasHistory && i.Formation == "", !i.HasLog && applied.Index != 0 && applied.Incarnation == i.incarnation():
-		err = errors.New("it is older than the data beside it")
+		err = errors.New("it is older than the rest of the data directory")
 	}
 	if err != nil {
 		return nil, &Error{CodeCorruption, fmt.Sprintf("%s is corrupt: %v. %s", path, err, corruptLogAdvice)}

@@ -72,7 +72,7 @@ func (l *links) open(key uint64, name string) (*link, error) {
 	for _, field := range []string{"streamRt", "pipelineRt"} {
 		client := reflect.ValueOf(t).Elem().FieldByName(field).Elem()
 		if client.Type() != reflect.TypeOf(&http.Transport{}) {
-			return nil, &Error{CodeInternal, "etcd's transport has an unexpected type of client"}
+			return nil, &Error{CodeInternal, "internal error: etcd's transport uses an unexpected HTTP client type"}
 		}
 		(*http.Transport)(client.UnsafePointer()).Proxy = nil
 	}

@@ -32,8 +32,8 @@ const (
 	receiveQueue        = 4096
 )
 
-const corruptLogAdvice = "If the other members have a majority, remove this node (kvctl cluster remove), empty its data " +
-	"directory, and add it again. Otherwise run `kvctl repair`"
+const corruptLogAdvice = "If the other members have a majority, replace this node: run `kvctl cluster remove`, then " +
+	"add an empty node with a new id. Otherwise run `kvctl repair`"
 
 // Node is one member. Made by New, set going by Start, ended by Stop.
 type Node struct {
@@ -423,8 +423,9 @@ func firstApplied(dir string, at Position, i *identity, log *raftlog.Log) (index
 	case begin == 1 && i.Founder:
 		return begin, true, nil
 	}
-	return 0, false, &Error{CodeCorruption, fmt.Sprintf("the data is at index %d of incarnation %x, but the raft log in %s "+
-		"begins after index %d of incarnation %x: a part of the log is missing, or the data was replaced. %s",
+	return 0, false, &Error{CodeCorruption, fmt.Sprintf("the tables hold writes up to index %d (cluster incarnation "+
+		"%x), but the raft log in %s begins after index %d (incarnation %x): part of the log is missing, or the "+
+		"data was replaced. %s",
 		at.Index, at.Incarnation, dir, begin, i.incarnation(), corruptLogAdvice)}
 }
 

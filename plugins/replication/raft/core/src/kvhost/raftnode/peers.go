@@ -448,7 +448,7 @@ func (n *Node) lookAt(address, node string) {
 				"the address", address,
 				other.NodeID, node)
 		} else if err := n.takeReport(&other); err != nil {
-			view.problem = fmt.Sprintf("peer %s at %s gets no entries and no snapshot: %v", node, address, err)
+			view.problem = fmt.Sprintf("not replicating to peer %s at %s: %v", node, address, err)
 		} else {
 			view.hello = &other
 		}

@@ -71,7 +71,7 @@ func (n *Node) giveUpLead() {
 		ctx, cancel := context.WithTimeout(n.life, 5*n.config.ElectionTimeout)
 		defer cancel()
 		if _, _, err := n.transferLeader(ctx, ""); err != nil {
-			n.host.Log(LogDebug, "this node keeps the leadership for now: "+err.Error())
+			n.host.Log(LogDebug, "could not transfer leadership yet: "+err.Error())
 		}
 	}
 }
@@ -85,7 +85,7 @@ func (n *Node) rebuildFrom(r *runningRaft, source Member) {
 		}
 		err := n.post(source.ID, n.addressOf(source), rebuildPath, request, &struct{}{}, helloPatience)
 		if err != nil {
-			n.host.Log(LogDebug, fmt.Sprintf("no checkpoint from %s: %v", source.ID, err))
+			n.host.Log(LogDebug, fmt.Sprintf("cannot get a checkpoint from %s: %v", source.ID, err))
 		}
 		return err == nil
 	}

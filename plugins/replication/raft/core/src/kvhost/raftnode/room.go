@@ -60,7 +60,7 @@ func (n *Node) mayNotWrite(r *runningRaft) string {
 	}
 	err := r.log.Provide()
 	if errors.Is(err, raftlog.ErrNoSegment) {
-		return err.Error() + "; this node will not participate in the cluster until they are available"
+		return err.Error() + "; this node will not participate in the cluster until it can create one"
 	}
 	if err != nil {
 		n.host.Fatal(err.Error())

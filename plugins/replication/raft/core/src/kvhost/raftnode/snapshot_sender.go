@@ -54,7 +54,7 @@ func (s *snapshots) start(m raftpb.Message, isRebuild bool) {
 
 func (s *snapshots) offer(m raftpb.Message) error {
 	if !s.n.confirm(m.To) {
-		return fmt.Errorf("the member does not answer, or is too old for this cluster")
+		return fmt.Errorf("the member does not answer, or runs a version of kvhost that is too old for this cluster")
 	}
 	if s.n.stateFault().isCorrupt() {
 		return errCorruptState

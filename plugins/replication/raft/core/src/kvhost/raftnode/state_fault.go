@@ -31,7 +31,7 @@ func (f stateFault) refusal() (int, string) {
 	}
 	refused := "writes are refused"
 	if f.isBehind {
-		refused = "acknowledged writes are missing from them, so only local reads are served"
+		refused = "they may lack acknowledged writes, so only local reads are served"
 	}
 	return CodeCorruption, fmt.Sprintf("this node's tables are corrupt, and %s; stop the node and run `kvctl repair`: %s", refused, f.cause)
 }
@@ -45,7 +45,7 @@ func (f stateFault) inFlightOutcome() (int, string) {
 		return CodeCorruption, "this node's tables are corrupt; the write is in the log and may take effect after you stop the " +
 			"node and run `kvctl repair`: " + f.cause
 	}
-	return CodeOutcomeUnknown, "this node's tables are corrupt, so it cannot learn the write's result; the write may or may " +
+	return CodeOutcomeUnknown, "this node's tables are corrupt, so it cannot apply the write; the write may or may " +
 		"not take effect: " + f.cause
 }
 
@@ -87,8 +87,8 @@ func (n *Node) noteFault(r *runningRaft, fault stateFault) {
 		_, why := fault.refusal()
 		n.host.Log(LogError, why)
 	case isNew:
-		n.host.Log(LogError, "this node's tables are corrupt. It will rebuild them from a sound peer; if there is none, stop "+
-			"the node and run `kvctl repair`: "+fault.cause)
+		n.host.Log(LogError, "this node's tables are corrupt. It will rebuild them from a healthy peer; if there is "+
+			"none, stop the node and run `kvctl repair`: "+fault.cause)
 	}
 	if startsRebuild {
 		n.goRun("rebuild", func() { n.rebuild(r) })

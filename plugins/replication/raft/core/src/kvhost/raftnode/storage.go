@@ -31,8 +31,8 @@ func (s *storage) Entries(lo, hi, maxBytes uint64) ([]raftpb.Entry, error) {
 	if lo > s.r.commit { // this node still needs them itself
 		s.n.host.FatalData(fmt.Sprintf("%v. %s", err, corruptLogAdvice))
 	}
-	s.n.host.Log(LogError, fmt.Sprintf("%v. Followers that need these entries get a snapshot. This node cannot restart "+
-		"until the corrupt segment has left its log", err))
+	s.n.host.Log(LogError, fmt.Sprintf("%v. Followers that need these entries will receive a snapshot instead. Do "+
+		"not restart this node until log truncation has removed the corrupt segment, or it will fail to start", err))
 	s.unreadable = lo
 	return nil, raft.ErrCompacted
 }
