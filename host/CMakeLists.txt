@@ -20,7 +20,7 @@ kvhost_embed_text(${CMAKE_CURRENT_SOURCE_DIR}/src/config/command_aliases.toml
 file(GLOB_RECURSE KVHOST_HOST_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)
 add_library(kvhost_host STATIC ${KVHOST_HOST_SOURCES}
   ${generated}/default_config.cpp ${generated}/command_aliases.cpp)
-kvhost_unity(kvhost_host BY_FOLDER APART src/adapters/state_machine_table.cpp
+kvhost_unity(kvhost_host BY_FOLDER APART
   src/config/address.cpp src/config/config_file.cpp src/metrics/replication_metrics.cpp)
 add_library(kvhost::host ALIAS kvhost_host)
 target_include_directories(kvhost_host
@@ -28,7 +28,7 @@ target_include_directories(kvhost_host
   PRIVATE src ${TOMLPLUSPLUS_INCLUDE_DIR})
 target_compile_definitions(kvhost_host PRIVATE KVHOST_VERSION="${PROJECT_VERSION}")
 target_link_libraries(kvhost_host
-  PUBLIC kvhost::core kvhost::sdk
+  PUBLIC kvhost::core kvhost::sdk kvhost::store
   PRIVATE kvhost_warnings Boost::filesystem Boost::program_options Boost::json
     spdlog::spdlog Threads::Threads ${CMAKE_DL_LIBS})
 

@@ -21,7 +21,7 @@ struct SourceFile {
 inline std::vector<SourceFile> read_sources() {
   namespace fs = std::filesystem;
   static const char* const kRooms[] = {"sdk",     "core",  "host",     "kvctl", "client",
-                                       "plugins", "bench", "examples", "tests"};
+                                       "support", "store", "net", "plugins", "bench", "examples", "tests"};
   std::vector<SourceFile> files;
   for (const char* room : kRooms) {
     const fs::path folder = fs::path(kvhost::testing::source_dir()) / room;

@@ -11,12 +11,12 @@
 #include <memory>
 #include <string>
 
-#include "adapters/proposal_gate.hpp"
-#include "adapters/state_machine.hpp"
+#include "replica/proposal_gate.hpp"
+#include "replica/state_machine.hpp"
 #include "kvhost/abi/replication.h"
 #include "kvhost/engine/engine.hpp"
 #include "plugin/call_owner.hpp"
-#include "store/ordering.hpp"
+#include "request/ordering.hpp"
 
 namespace kvhost::host {
 

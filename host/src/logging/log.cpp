@@ -11,7 +11,7 @@
 #include <cerrno>
 #include <vector>
 
-#include "logging/line_text.hpp"
+#include "support/line_text.hpp"
 
 namespace kvhost::host {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "kvhost/engine/engine.hpp"
 #include "metrics/metric_family.hpp"
-#include "store/store_counters.hpp"
+#include "request/store_counters.hpp"
 
 namespace kvhost::host {
 

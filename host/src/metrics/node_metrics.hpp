@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "metrics/metric_family.hpp"
-#include "services/executor_service.hpp"
-#include "store/node_view.hpp"
+#include "runtime/executor_service.hpp"
+#include "request/node_view.hpp"
 
 namespace kvhost::host {
 

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "metrics/metric_family.hpp"
-#include "store/ordering.hpp"
+#include "request/ordering.hpp"
 
 namespace kvhost::host {
 

@@ -31,8 +31,8 @@
 #include "plugin/component_instance.hpp"
 #include "services/host_services.hpp"
 #include "services/journal_service.hpp"
-#include "store/node_view.hpp"
-#include "store/store_facade.hpp"
+#include "request/node_view.hpp"
+#include "request/store_facade.hpp"
 
 namespace kvhost::host {
 

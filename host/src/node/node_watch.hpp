@@ -12,7 +12,7 @@
 #include <string>
 #include <thread>
 
-#include "adapters/members.hpp"
+#include "replica/members.hpp"
 #include "adapters/replication_adapter.hpp"
 #include "kvhost/engine/path_watch.hpp"
 #include "logging/log.hpp"

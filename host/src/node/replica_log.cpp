@@ -2,7 +2,7 @@
 
 #include <numeric>
 
-#include "adapters/state_machine.hpp"
+#include "replica/state_machine.hpp"
 #include "config/node_settings.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/engine/state_directory.hpp"
@@ -10,7 +10,7 @@
 #include "plugin/plugin_registry.hpp"
 #include "plugin/plugin_words.hpp"
 #include "services/journal_service.hpp"
-#include "store/request_checks.hpp"
+#include "request/request_checks.hpp"
 
 namespace kvhost::host {
 namespace {

@@ -7,10 +7,10 @@
 #include <span>
 #include <system_error>
 
-#include "logging/line_text.hpp"
+#include "support/line_text.hpp"
 
 #include "kvhost/engine/write_batch.hpp"
-#include "store/request_checks.hpp"
+#include "request/request_checks.hpp"
 
 namespace kvhost::host {
 namespace {

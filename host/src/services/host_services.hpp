@@ -18,8 +18,8 @@
 #include "kvhost/abi/store.h"
 #include "logging/log.hpp"
 #include "metrics/metrics_registry.hpp"
-#include "services/executor_service.hpp"
-#include "services/timer_service.hpp"
+#include "runtime/executor_service.hpp"
+#include "runtime/timer_service.hpp"
 
 namespace kvhost::host {
 

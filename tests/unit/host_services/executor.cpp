@@ -4,8 +4,8 @@
 #include <thread>
 #include <vector>
 
-#include "services/executor_service.hpp"
-#include "unit/host_store/store_fixture.hpp"
+#include "runtime/executor_service.hpp"
+#include "unit/store/store_fixture.hpp"
 
 namespace kvhost::host::testing {
 

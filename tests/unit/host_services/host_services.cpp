@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "kvhost/context.hpp"
-#include "unit/host_store/store_fixture.hpp"
+#include "unit/store/store_fixture.hpp"
 
 namespace kvhost::host::testing {
 namespace {

@@ -4,9 +4,9 @@
 #include <thread>
 #include <vector>
 
-#include "services/timer_service.hpp"
-#include "store/pending_call.hpp"
-#include "unit/host_store/store_fixture.hpp"
+#include "runtime/timer_service.hpp"
+#include "request/pending_call.hpp"
+#include "unit/store/store_fixture.hpp"
 
 namespace kvhost::host::testing {
 namespace {

@@ -1,0 +1,193 @@
+#include "replica/members.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <functional>
+
+#include "kvhost/engine/write_batch.hpp"
+#include "kvhost/size_text.hpp"
+#include "request/request_checks.hpp"
+
+namespace kvhost::host {
+namespace {
+
+constexpr int64_t kReportLifetimeMs = 10'000;
+// Nodes that are not members report too, for example before they are added.
+constexpr std::size_t kMostStrangers = 256;
+
+// A batch version that is not listed here needs the newest level.
+uint64_t level_of_batch(std::string_view batch) {
+  return batch.empty() || batch[0] == 1 || batch[0] == 2 ? 1 : kFeatureLevel;
+}
+
+Status check_member_limit(const std::string& id, const char* what, uint64_t size, uint64_t limit) {
+  if (size <= limit) return {};
+  return {StatusCode::TOO_LARGE, std::string("a ") + what + " of " + std::to_string(size) +
+                                     " bytes exceeds the limit of " + exact_size_text(limit) +
+                                     " on member " + id +
+                                     "; give all members the same [engine] size limits"};
+}
+
+Status check_member_limits(const std::string& id, const MemberLimits& limits,
+                           std::string_view batch) {
+  KVHOST_TRY(check_member_limit(id, "batch", batch.size(), limits.batch));
+  engine::WriteBatch::Reader reader(batch);
+  for (auto more = reader.next(); more && *more; more = reader.next()) {
+    const auto& op = reader.op();
+    // The records of request ids are not the client's data.
+    if (!op || op->space >= kClientSpaces) continue;
+    KVHOST_TRY(check_member_limit(id, "key", op->key.size(), limits.key));
+    if (op->type != engine::OpType::kPut) continue;
+    KVHOST_TRY(check_member_limit(id, "value", op->value.size(), limits.value));
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string Members::report() const {
+  return boost::json::serialize(boost::json::object{{"level", kFeatureLevel},
+                                                    {"cluster_level", level()},
+                                                    {"wall_ms", engine::system_clock().wall_ms()},
+                                                    {"max_key", limits_.key},
+                                                    {"max_value", limits_.value},
+                                                    {"max_batch", limits_.batch}});
+}
+
+Status Members::take_report(std::string_view id, std::string_view report) {
+  Peer peer;
+  peer.heard_ms = boot_ms();
+  if (!report.empty()) {
+    boost::system::error_code failure;
+    const boost::json::value fields = boost::json::parse({report.data(), report.size()}, failure);
+    bool is_valid = fields.is_object();
+    const auto number = [&](const char* name) -> uint64_t {
+      const auto* const found = is_valid ? fields.get_object().if_contains(name) : nullptr;
+      is_valid = found != nullptr && found->is_int64() && found->get_int64() >= 0;
+      return is_valid ? static_cast<uint64_t>(found->get_int64()) : 0;
+    };
+    peer.level = number("level");
+    peer.cluster_level = number("cluster_level");
+    peer.offset_ms = static_cast<int64_t>(number("wall_ms")) - peer.heard_ms;
+    peer.limits = {number("max_key"), number("max_value"), number("max_batch")};
+    if (!is_valid) {
+      return {StatusCode::PROTOCOL_ERROR,
+              "the version and limits reported by " + std::string(id) + " cannot be decoded"};
+    }
+  }
+  if (peer.level < level()) {
+    return {StatusCode::FORMAT_UNSUPPORTED,
+            std::string(id) + " has feature level " + std::to_string(peer.level) +
+                ", but this cluster requires level " + std::to_string(level()) +
+                "; upgrade kvhost on that node"};
+  }
+  const std::lock_guard lock(mutex_);
+  if (peers_.size() > kMostStrangers + (others_ ? others_->size() : 0)) {
+    std::erase_if(peers_, [&](const auto& one) {
+      return !others_ || std::find(others_->begin(), others_->end(), one.first) == others_->end();
+    });
+  }
+  peers_.insert_or_assign(std::string(id), peer);
+  compare_limits();
+  return {};
+}
+
+void Members::set_others(std::vector<std::string> ids) {
+  const std::lock_guard lock(mutex_);
+  others_ = std::move(ids);
+  compare_limits();
+}
+
+void Members::compare_limits() {
+  have_other_limits_ =
+      others_ && std::any_of(others_->begin(), others_->end(), [&](const auto& id) {
+        const auto peer = peers_.find(id);
+        return peer != peers_.end() && peer->second.limits.value_or(limits_) != limits_;
+      });
+}
+
+bool Members::are_known() const {
+  const std::lock_guard lock(mutex_);
+  return others_.has_value();
+}
+
+bool Members::has_others() const {
+  const std::lock_guard lock(mutex_);
+  return others_ && !others_->empty();
+}
+
+const Members::Peer* Members::recent(const std::string& id, int64_t now_ms) const {
+  const auto peer = peers_.find(id);
+  const bool is_recent = peer != peers_.end() && now_ms - peer->second.heard_ms < kReportLifetimeMs;
+  return is_recent ? &peer->second : nullptr;
+}
+
+// The result is the latest time that a majority of the clocks have reached, so no minority can move
+// it forwards.
+uint64_t Members::agreed_time_ms(bool is_leader) {
+  const uint64_t own = clock_.wall_ms();
+  const std::lock_guard lock(mutex_);
+  if (!others_ || others_->empty()) return is_leader ? own : 0;
+  const int64_t now = boot_ms();
+  std::vector<uint64_t> clocks = {engine::system_clock().wall_ms()};
+  for (const std::string& id : *others_) {
+    const Peer* const peer = recent(id, now);
+    if (peer == nullptr) continue;
+    if (peer->offset_ms) {
+      clocks.push_back(static_cast<uint64_t>(std::max<int64_t>(0, now + *peer->offset_ms)));
+    } else if (is_leader) {
+      clocks.push_back(own);
+    }
+  }
+  const std::size_t majority = (others_->size() + 1) / 2 + 1;
+  std::sort(clocks.begin(), clocks.end(), std::greater<>());
+  if (clocks.size() >= majority) {
+    has_had_majority_ = true;
+    return clocks[majority - 1];
+  }
+  // A strategy with small quorums can lead without a majority, and its downtime must count.
+  return is_leader && !has_had_majority_ ? std::min(own, clocks.back()) : 0;
+}
+
+uint64_t Members::reachable_level(bool is_leader) const {
+  const std::lock_guard lock(mutex_);
+  if (!others_) return level();
+  const int64_t now = boot_ms();
+  uint64_t lowest = is_leader ? kFeatureLevel : 1;
+  uint64_t in_force = level();
+  for (const std::string& id : *others_) {
+    const Peer* const peer = recent(id, now);
+    lowest = std::min(lowest, peer != nullptr ? peer->level : 1);
+    if (peer != nullptr) in_force = std::max(in_force, peer->cluster_level);
+  }
+  return std::min(kFeatureLevel, std::max(lowest, in_force));
+}
+
+Status Members::admit(std::string_view batch) const {
+  if (const uint64_t needed = level_of_batch(batch); needed > level()) {
+    return {StatusCode::NOT_SUPPORTED,
+            "this write requires feature level " + std::to_string(needed) +
+                ", which some members do not support; upgrade kvhost on all members first"};
+  }
+  if (!have_other_limits_.load(std::memory_order_relaxed)) return {};
+  const std::lock_guard lock(mutex_);
+  for (const std::string& id : others_.value_or(std::vector<std::string>())) {
+    const auto peer = peers_.find(id);
+    if (peer == peers_.end()) continue;
+    KVHOST_TRY(check_member_limits(id, peer->second.limits.value_or(limits_), batch));
+  }
+  return {};
+}
+
+std::string Members::with_other_limits() const {
+  const std::lock_guard lock(mutex_);
+  std::string ids;
+  for (const std::string& id : others_.value_or(std::vector<std::string>())) {
+    const auto peer = peers_.find(id);
+    if (peer == peers_.end() || peer->second.limits.value_or(limits_) == limits_) continue;
+    ids += (ids.empty() ? "" : ", ") + id;
+  }
+  return ids;
+}
+
+}  // namespace kvhost::host

@@ -1,0 +1,84 @@
+// What the members of a cluster report about themselves, and what follows from it: the time that
+// a majority shares, the feature level that all have, and the smallest size limits.
+//
+// Threads:   any.
+// Lifetime:  borrows the clock.
+// Format:    docs/protocols/member-reports.md
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replica/guarded_clock.hpp"
+#include "kvhost/status.hpp"
+
+namespace kvhost::host {
+
+// Raise this with every new operation or format that members send to each other.
+inline constexpr uint64_t kFeatureLevel = 2;
+
+struct MemberLimits {
+  uint64_t key = UINT64_MAX;
+  uint64_t value = UINT64_MAX;
+  uint64_t batch = UINT64_MAX;
+
+  friend bool operator==(const MemberLimits&, const MemberLimits&) = default;
+};
+
+class Members {
+ public:
+  Members(GuardedClock& clock, MemberLimits limits) : clock_(clock), limits_(limits) {}
+
+  // As the slots of kvh_state_machine.
+  std::string report() const;
+  Status take_report(std::string_view id, std::string_view report);
+  void set_others(std::vector<std::string> ids);
+
+  // The time to stamp batches and judge reads with, or 0 if this node cannot know it.
+  uint64_t agreed_time_ms(bool is_leader);
+  // Whether the strategy exchanges reports at all.
+  bool are_known() const;
+  bool has_others() const;
+
+  // The level that is in force. It starts at 1.
+  uint64_t level() const { return level_.load(); }
+  // The level that may be put in force: store it durably, then call set_level().
+  uint64_t reachable_level(bool is_leader) const;
+  void set_level(uint64_t level) { level_.store(level); }
+
+  // NOT_SUPPORTED if the batch needs a higher level, TOO_LARGE if it exceeds a member's limits.
+  Status admit(std::string_view batch) const;
+  // The members whose limits differ from this node's, separated by commas.
+  std::string with_other_limits() const;
+
+ private:
+  struct Peer {
+    int64_t heard_ms = 0;  // boot time
+    uint64_t level = 1;
+    uint64_t cluster_level = 1;
+    // Its wall time minus our boot time. Empty for a release that reports nothing.
+    std::optional<int64_t> offset_ms;
+    std::optional<MemberLimits> limits;
+  };
+  // Null unless the member has reported recently. Requires the mutex.
+  const Peer* recent(const std::string& id, int64_t now_ms) const;
+  void compare_limits();
+
+  GuardedClock& clock_;
+  const MemberLimits limits_;
+  std::atomic<uint64_t> level_{1};
+  std::atomic<bool> have_other_limits_{false};
+
+  mutable std::mutex mutex_;
+  std::optional<std::vector<std::string>> others_;
+  std::map<std::string, Peer, std::less<>> peers_;
+  bool has_had_majority_ = false;
+};
+
+}  // namespace kvhost::host

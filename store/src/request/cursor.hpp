@@ -1,0 +1,76 @@
+// A place in a range that a client walks page by page, over one state of the engine.
+//
+// Threads:   one page at a time; try_begin() and end() guard that. The rest by the page's owner.
+// Lifetime:  holds a snapshot, from the first page on or from the start. It has an iterator only
+//            while it reads a page, so a slow client keeps no memtable or table alive.
+// Errors:    those of the iterator.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kvhost/abi/store.h"
+#include "kvhost/engine/engine.hpp"
+#include "kvhost/result.hpp"
+#include "request/byte_reservation.hpp"
+
+namespace kvhost::host {
+
+// Rows with the bytes that they point to.
+class CursorPage {
+ public:
+  void add(std::string_view key, std::string_view value, uint64_t version, uint64_t expires_at_ms,
+           uint64_t now_ms);
+  // Points the rows at the bytes; after the last add().
+  void seal();
+  const std::vector<kvh_entry>& rows() const { return rows_; }
+  std::string_view first_key() const;
+  uint64_t bytes() const { return bytes_.size(); }
+
+ private:
+  // Not a string: a short one keeps its bytes inside, and they would move with the page.
+  std::vector<char> bytes_;
+  std::vector<kvh_entry> rows_;
+};
+
+class Cursor {
+ public:
+  Cursor(engine::Range range, bool reverse, bool keys_only, ByteReservation key_bytes)
+      : range_(std::move(range)),
+        reverse_(reverse),
+        keys_only_(keys_only),
+        key_bytes_(std::move(key_bytes)) {}
+
+  // Fixes what the pages show: `snapshot`, or else the newest state, at `now_ms`, or else now.
+  void open(engine::Engine& engine, std::shared_ptr<const engine::Snapshot> snapshot = nullptr,
+            uint64_t now_ms = 0);
+  bool is_open() const { return snapshot_ != nullptr; }
+
+  // False while another page is being read.
+  bool try_begin() { return !busy_.exchange(true, std::memory_order_acquire); }
+  void end() { busy_.store(false, std::memory_order_release); }
+
+  // The next rows: at least one unless the range is used up.
+  Result<CursorPage> read_page(engine::Engine& engine, uint64_t max_rows, uint64_t max_bytes);
+  // Puts the cursor back to before `page`, which nobody got.
+  void unread(const CursorPage& page);
+
+ private:
+  const engine::Range range_;
+  const bool reverse_;
+  const bool keys_only_;
+  const ByteReservation key_bytes_;
+  std::atomic<bool> busy_{false};
+  std::shared_ptr<const engine::Snapshot> snapshot_;
+  uint64_t opened_ms_ = 0;
+  // Where the next page begins; empty before the first.
+  std::optional<std::string> next_key_;
+  bool is_used_up_ = false;
+};
+
+}  // namespace kvhost::host

@@ -1,5 +1,0 @@
-if(TARGET kvhost_host)
-  find_package(Boost 1.81 REQUIRED COMPONENTS json)
-  kvhost_add_test(test_host_store FOLDERS . LIBRARIES kvhost::host kvhost_test_support Boost::json)
-  target_include_directories(test_host_store PRIVATE ${PROJECT_SOURCE_DIR}/host/src)
-endif()

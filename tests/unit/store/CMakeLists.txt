@@ -1,0 +1,5 @@
+if(TARGET kvhost_host)
+  find_package(Boost 1.81 REQUIRED COMPONENTS json)
+  kvhost_add_test(test_store FOLDERS . LIBRARIES kvhost::host kvhost_test_support Boost::json)
+  target_include_directories(test_store PRIVATE ${PROJECT_SOURCE_DIR}/host/src)
+endif()
