@@ -58,7 +58,9 @@ function(kvhost_add_test name)
 endfunction()
 
 # Each area lists its programs in its own file.
-file(GLOB areas CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt ${CMAKE_CURRENT_SOURCE_DIR}/unit/*/CMakeLists.txt)
+file(GLOB areas CONFIGURE_DEPENDS */CMakeLists.txt support/*/CMakeLists.txt unit/*/CMakeLists.txt
+  checks/*/CMakeLists.txt system/*/CMakeLists.txt system/crash/*/CMakeLists.txt
+  system/cluster/*/CMakeLists.txt system/node/*/CMakeLists.txt)
 foreach(area IN LISTS areas)
   cmake_path(GET area PARENT_PATH folder)
   add_subdirectory(${folder})

@@ -9,3 +9,11 @@ kvhost_unity(kvhost_test_support)
 target_include_directories(kvhost_test_support
   PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/core/src)
 target_link_libraries(kvhost_test_support PUBLIC kvhost::core PRIVATE kvhost_warnings)
+
+# Nodes and clusters as processes.
+if(TARGET kvhost AND TARGET kvhost_client)
+  add_library(kvhost_test_nodes STATIC node_process.cpp process_cluster.cpp)
+  kvhost_optimize(kvhost_test_nodes RELEASE -Og DEV -Og)
+  target_link_libraries(kvhost_test_nodes
+    PUBLIC kvhost_test_support kvhost::client PRIVATE Catch2::Catch2 kvhost_warnings)
+endif()

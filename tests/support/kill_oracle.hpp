@@ -1,4 +1,4 @@
-// The victim of kill and power-cut loops (tests/crash/kill_loop_child) seen from outside: starting
+// The victim of kill and power-cut loops (tests/system/crash/kill_loop_child) seen from outside: starting
 // it, listening to what it says was acknowledged, and checking that all of it is there afterwards.
 //
 // Threads:   one.

@@ -1,4 +1,4 @@
-// Where the tiny plugins of tests/plugins were built.
+// Where the tiny plugins of tests/support/plugins were built.
 #pragma once
 
 #include <filesystem>

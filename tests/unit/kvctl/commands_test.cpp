@@ -308,7 +308,7 @@ TEST_CASE("kvctl: a second endpoint serves when the first does not") {
   CHECK(server.store.get("k") == "v");
 }
 
-// That the projects build and pass their own tests is for tests/package to say.
+// That the projects build and pass their own tests is for tests/system/package to say.
 TEST_CASE("kvctl plugin new: a project for every kind, nothing left to fill in") {
   for (const char* kind : {"compaction", "transport", "replication", "metrics"}) {
     INFO(kind);

@@ -1,7 +1,0 @@
-# Nodes as processes, replicated by leader-follower.
-if(TARGET leader-follower AND TARGET kvhost AND TARGET kvctl AND TARGET kvhost_client)
-  kvhost_add_test(test_cluster FOLDERS . LIBRARIES kvhost_client kvhost_test_support LABELS process
-    IN_MEMORY)
-  target_sources(test_cluster PRIVATE ${PROJECT_SOURCE_DIR}/tests/host/node_process.cpp)
-  add_dependencies(test_cluster kvhost kvctl leader-follower transport-tcp leveled)
-endif()

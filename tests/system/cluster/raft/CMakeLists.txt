@@ -1,0 +1,18 @@
+# Nodes as processes, replicated by raft. KVHOST_RAFT_SECONDS makes the linearizability run longer.
+if(TARGET replication-raft AND TARGET kvhost AND TARGET kvhost_client)
+  kvhost_add_test(test_raft FOLDERS . LIBRARIES kvhost_client kvhost_test_support LABELS process
+    IN_MEMORY)
+  target_link_libraries(test_raft PRIVATE kvhost_test_nodes)
+  add_dependencies(test_raft kvhost replication-raft transport-tcp leveled)
+  if(TARGET leader-follower)
+    target_compile_definitions(test_raft PRIVATE KVHOST_HAS_LEADER_FOLLOWER)
+    add_dependencies(test_raft leader-follower)
+  endif()
+  # With -trimpath and position-independent code, the packages that the plugin's build left in Go's
+  # cache serve the tests too.
+  add_test(NAME "raft core: go test"
+    COMMAND ${KVHOST_GO_ENVIRONMENT} go test -trimpath -buildmode=pie -count=1 -timeout 560s
+      kvhost/raftlog kvhost/raftnode)
+  set_tests_properties("raft core: go test" PROPERTIES TIMEOUT 600
+    ENVIRONMENT "${KVHOST_MEMORY_FOLDER}")
+endif()

@@ -1,0 +1,15 @@
+# One data directory under one replication strategy after the other: processes, and a client.
+if(TARGET kvhost AND TARGET kvhost_client AND TARGET transport-tcp)
+  kvhost_add_test(test_swap FOLDERS . LIBRARIES kvhost::host kvhost::client kvhost_test_support
+    LABELS process IN_MEMORY)
+  target_link_libraries(test_swap PRIVATE kvhost_test_nodes)
+  add_dependencies(test_swap kvhost transport-tcp leveled kvhost_test_plugins)
+  if(TARGET leader-follower)
+    target_compile_definitions(test_swap PRIVATE KVHOST_HAS_LEADER_FOLLOWER)
+    add_dependencies(test_swap leader-follower)
+  endif()
+  if(TARGET replication-raft)
+    target_compile_definitions(test_swap PRIVATE KVHOST_HAS_RAFT)
+    add_dependencies(test_swap replication-raft)
+  endif()
+endif()
