@@ -34,62 +34,61 @@ std::string member_of(const std::string& json, const std::string& key) {
   return json.substr(at, json.find_first_of(",}]", at) - at);
 }
 
-RaftCluster::RaftCluster(int nodes, std::string options, std::string sections)
-    : options_(std::move(options)), sections_(std::move(sections)) {
+ProcessCluster::ProcessCluster(Strategy strategy, int nodes, std::string options)
+    : strategy_(strategy), options_(std::move(options)) {
   // A corner of 127.0.0.0/8 for each cluster of each process.
   static std::atomic<int> counter{0};
   const auto pid = static_cast<unsigned>(getpid());
   network_ = "127." + std::to_string(16 + (pid >> 8) % 64) + "." + std::to_string(pid & 0xff) + ".";
   first_host_ = 1 + 10 * (counter.fetch_add(1) % 25);
   for (int i = 1; i <= nodes; ++i) names_.push_back("node" + std::to_string(i));
-  for (const auto& name : names_) write_config(name, "new");
+  for (const auto& name : names_) write_config(name);
 }
 
-RaftCluster::~RaftCluster() { processes_.clear(); }
+ProcessCluster::~ProcessCluster() { processes_.clear(); }
 
-std::string RaftCluster::add_node(const std::string& bootstrap) {
+std::string ProcessCluster::add_node(const std::string& more) {
   names_.push_back("node" + std::to_string(names_.size() + 1));
-  write_config(names_.back(), bootstrap);
+  write_config(names_.back(), more);
   return names_.back();
 }
 
-std::string RaftCluster::directory_of(const std::string& name) const {
+std::string ProcessCluster::directory_of(const std::string& name) const {
   return directory_.path() + "/" + name;
 }
-std::string RaftCluster::data_dir(const std::string& name) const {
+std::string ProcessCluster::data_dir(const std::string& name) const {
   return directory_of(name) + "/data";
 }
-std::string RaftCluster::config_path(const std::string& name) const {
+std::string ProcessCluster::config_path(const std::string& name) const {
   return directory_of(name) + "/node.toml";
 }
-std::string RaftCluster::peer_address(const std::string& name) const {
-  return network_ + std::to_string(first_host_ + std::stoi(name.substr(4))) + ":7400";
-}
-std::string RaftCluster::tcp_address(const std::string& name) const {
-  return network_ + std::to_string(first_host_ + std::stoi(name.substr(4))) + ":7401";
+std::string ProcessCluster::address(const std::string& name) const {
+  return network_ + std::to_string(first_host_ + std::stoi(name.substr(4)));
 }
 
-void RaftCluster::write_config(const std::string& name, const std::string& bootstrap,
-                               const std::string& cluster_id) {
+void ProcessCluster::write_config(const std::string& name, const std::string& more,
+                                  const std::string& cluster_id, const std::string& node_id) {
   std::filesystem::create_directories(directory_of(name));
   std::string peers;
   for (const auto& other : names_) {
-    if (other == name) continue;
+    if (other == name || other == node_id) continue;
     peers += (peers.empty() ? "" : ", ") + ("{ id = \"" + other) + "\", address = \"" +
              peer_address(other) + "\" }";
   }
+  const bool is_raft = strategy_ == Strategy::kRaft;
   std::ofstream(config_path(name))
-      << "[node]\nid = \"" << name << "\"\ndata_dir = \"./data\"\nlog_level = \"debug\"\n"
-      << "[engine]\nmemory = \"32MiB\"\nmemtable_size = \"1MiB\"\n"
-      << "[replication]\nplugin = \"raft\"\n[replication.options]\ncluster_id = \"" << cluster_id
-      << "\"\nlisten = \"" << peer_address(name) << "\"\nadvertise = \"http://" << name
-      << ".example\"\npeers = [ " << peers << " ]\nbootstrap = \"" << bootstrap << "\"\n"
-      << options_ << "[[transport]]\nplugin = \"tcp\"\n[transport.options]\nlisten = \""
-      << tcp_address(name) << "\"\n[metrics]\nplugin = \"none\"\n"
-      << sections_;
+      << "[node]\nid = \"" << (node_id.empty() ? name : node_id) << "\"\ndata_dir = \"./data\"\n"
+      << (is_raft ? "log_level = \"debug\"\n" : "")
+      << "[engine]\nmemory = \"32MiB\"\nmemtable_size = \"1MiB\"\n[replication]\nplugin = \""
+      << (is_raft ? "raft" : "leader-follower") << "\"\n[replication.options]\ncluster_id = \""
+      << cluster_id << "\"\nlisten = \"" << peer_address(name) << "\"\nadvertise = \"http://"
+      << name << ".example\"\npeers = [ " << peers << " ]\n"
+      << (is_raft ? "" : "leader = \"node1\"\n") << options_ << more
+      << "[[transport]]\nplugin = \"tcp\"\n[transport.options]\nlisten = \"" << tcp_address(name)
+      << "\"\n[metrics]\nplugin = \"none\"\n";
 }
 
-void RaftCluster::start(const std::string& name) {
+void ProcessCluster::start(const std::string& name) {
   auto process = std::make_unique<host::testing::NodeProcess>(
       directory_of(name), std::vector<std::string>{"--config", "node.toml"});
   const bool is_ready = process->prints("ready\n") || process->prints("ready\n");
@@ -98,20 +97,22 @@ void RaftCluster::start(const std::string& name) {
   processes_[name] = std::move(process);
 }
 
-void RaftCluster::start_all() {
+void ProcessCluster::start_all() {
   for (const auto& name : names_) start(name);
   for (const auto& name : names_) REQUIRE(takes_writes(name));
 }
 
-void RaftCluster::kill(const std::string& name) {
+void ProcessCluster::kill(const std::string& name) {
   signal(name, SIGKILL);
   (void)processes_.at(name)->wait();
   processes_.erase(name);
 }
 
-void RaftCluster::signal(const std::string& name, int number) { processes_.at(name)->send(number); }
+void ProcessCluster::signal(const std::string& name, int number) {
+  processes_.at(name)->send(number);
+}
 
-int RaftCluster::stop(const std::string& name) {
+int ProcessCluster::stop(const std::string& name) {
   signal(name, SIGTERM);
   const auto finished = processes_.at(name)->wait();
   processes_.erase(name);
@@ -120,19 +121,25 @@ int RaftCluster::stop(const std::string& name) {
   return finished.exit_code;
 }
 
-host::testing::Finished RaftCluster::run(const std::string& name) {
+host::testing::Finished ProcessCluster::run(const std::string& name) {
   return host::testing::run_kvhost(directory_of(name), {"--config", "node.toml"});
 }
 
-void RaftCluster::wipe(const std::string& name) { std::filesystem::remove_all(data_dir(name)); }
+void ProcessCluster::wipe(const std::string& name) { std::filesystem::remove_all(data_dir(name)); }
 
-std::string RaftCluster::log(const std::string& name) const {
+std::string ProcessCluster::log(const std::string& name) const {
   const auto found = processes_.find(name);
   return found == processes_.end() ? "" : found->second->err();
 }
 
-std::optional<client::Client> RaftCluster::connect(const std::string& name,
-                                                   milliseconds patience) const {
+bool ProcessCluster::logs(const std::string& name, const std::string& text) const {
+  const bool does = eventually([&] { return log(name).find(text) != std::string::npos; });
+  if (!does) UNSCOPED_INFO(log(name));
+  return does;
+}
+
+std::optional<client::Client> ProcessCluster::connect(const std::string& name,
+                                                      milliseconds patience) const {
   client::ClientOptions options;
   options.endpoints = {tcp_address(name)};
   options.request_timeout = patience;
@@ -141,7 +148,8 @@ std::optional<client::Client> RaftCluster::connect(const std::string& name,
   return std::move(*client);
 }
 
-void RaftCluster::put(const std::string& name, const std::string& key, const std::string& value) {
+void ProcessCluster::put(const std::string& name, const std::string& key,
+                         const std::string& value) {
   std::string last = "no connection";
   const bool is_done = eventually([&] {
     auto client = connect(name);
@@ -154,7 +162,7 @@ void RaftCluster::put(const std::string& name, const std::string& key, const std
   REQUIRE(is_done);
 }
 
-std::string RaftCluster::get(const std::string& name, const std::string& key) {
+std::string ProcessCluster::get(const std::string& name, const std::string& key) {
   std::string value = "(no answer)";
   const bool is_done = eventually([&] {
     auto client = connect(name);
@@ -169,7 +177,7 @@ std::string RaftCluster::get(const std::string& name, const std::string& key) {
   return value;
 }
 
-bool RaftCluster::takes_writes(const std::string& name) {
+bool ProcessCluster::takes_writes(const std::string& name) {
   const bool does = eventually([&] {
     auto client = connect(name);
     return client && client->put("probe", name);
@@ -178,15 +186,15 @@ bool RaftCluster::takes_writes(const std::string& name) {
   return does;
 }
 
-std::string RaftCluster::command(const std::string& name, const std::string& command,
-                                 const std::string& arguments) {
+std::string ProcessCluster::command(const std::string& name, const std::string& command,
+                                    const std::string& arguments) {
   auto client = connect(name, seconds(30));
   if (!client) return "no connection";
   const auto answer = client->command("cluster-" + command, arguments);
   return answer ? *answer : answer.error().to_string();
 }
 
-std::string RaftCluster::status(const std::string& name) {
+std::string ProcessCluster::status(const std::string& name) {
   auto client = connect(name);
   if (!client) return {};
   const auto text = client->info("status");
@@ -195,7 +203,7 @@ std::string RaftCluster::status(const std::string& name) {
   return at == std::string::npos ? std::string() : text->substr(at);
 }
 
-std::string RaftCluster::leader() {
+std::string ProcessCluster::leader() {
   std::string leader;
   const bool is_found = eventually([&] {
     for (const auto& [name, process] : processes_) {
@@ -211,7 +219,7 @@ std::string RaftCluster::leader() {
   return leader;
 }
 
-std::string RaftCluster::follower() {
+std::string ProcessCluster::follower() {
   const std::string leading = leader();
   const auto found = std::find_if(names_.begin(), names_.end(), [&](const std::string& name) {
     return name != leading && runs(name);
@@ -220,15 +228,15 @@ std::string RaftCluster::follower() {
   return *found;
 }
 
-bool RaftCluster::digests_agree(const std::vector<std::string>& names) {
+bool ProcessCluster::digests_agree() {
   std::string last;
   const bool agree = eventually([&] {
     last.clear();
     // The same index everywhere: the newest that the first one has.
-    const std::string index = member_of(status(names.front()), "applied_index");
+    const std::string index = member_of(status(processes_.begin()->first), "applied_index");
     if (index.empty()) return false;
     std::vector<std::string> digests;
-    for (const auto& name : names) {
+    for (const auto& [name, process] : processes_) {
       const std::string answer = command(name, "digest", "{\"index\":" + index + ",\"now_ms\":1}");
       last += name + ": " + answer + "\n";
       digests.push_back(member_of(answer, "digest"));

@@ -1,5 +1,5 @@
-// Nodes of kvhost with the strategy raft, as processes on loopback addresses of their own, so that
-// several tests run beside each other.
+// Nodes of kvhost under either strategy, as processes on loopback addresses of their own, so that
+// several tests can run concurrently.
 //
 // Threads:   one; clients may be used by others.
 // Lifetime:  the destructor kills what still runs and removes the data.
@@ -22,21 +22,20 @@ namespace kvhost::testing {
 // Waits until `is` holds, for a minute at most.
 bool eventually(const std::function<bool()>& is);
 
-class RaftCluster {
- public:
-  // node1 … nodeN, written but not started. `options` are lines of [replication.options],
-  // `sections` more of the file.
-  explicit RaftCluster(int nodes, std::string options = "", std::string sections = "");
-  ~RaftCluster();
-  RaftCluster(const RaftCluster&) = delete;
-  RaftCluster& operator=(const RaftCluster&) = delete;
+enum class Strategy { kRaft, kLeaderFollower };
 
-  // Another node, which knows the others.
-  std::string add_node(const std::string& bootstrap);
-  // For files written from now on.
-  void set_options(std::string options) { options_ = std::move(options); }
-  void write_config(const std::string& name, const std::string& bootstrap,
-                    const std::string& cluster_id = "test");
+class ProcessCluster {
+ public:
+  // node1 … nodeN, written but not started. `options` are lines of [replication.options].
+  ProcessCluster(Strategy strategy, int nodes, std::string options = "");
+  ~ProcessCluster();
+  ProcessCluster(const ProcessCluster&) = delete;
+  ProcessCluster& operator=(const ProcessCluster&) = delete;
+
+  // Another node, which knows the others. `more` are further lines of [replication.options].
+  std::string add_node(const std::string& more = "");
+  void write_config(const std::string& name, const std::string& more = "",
+                    const std::string& cluster_id = "test", const std::string& node_id = "");
   void start(const std::string& name);
   void start_all();
   void kill(const std::string& name);
@@ -49,11 +48,15 @@ class RaftCluster {
   void wipe(const std::string& name);
   std::string data_dir(const std::string& name) const;
   std::string config_path(const std::string& name) const;
+  std::string directory_of(const std::string& name) const;
   std::string log(const std::string& name) const;
+  // Waits until the node has logged `text`.
+  bool logs(const std::string& name, const std::string& text) const;
 
   const std::vector<std::string>& names() const { return names_; }
-  std::string peer_address(const std::string& name) const;
-  std::string tcp_address(const std::string& name) const;
+  std::string address(const std::string& name) const;
+  std::string peer_address(const std::string& name) const { return address(name) + ":7400"; }
+  std::string tcp_address(const std::string& name) const { return address(name) + ":7401"; }
 
   // A new connection to one node; none when it does not answer.
   std::optional<client::Client> connect(
@@ -69,15 +72,13 @@ class RaftCluster {
   // One that all reachable nodes would name; waits for it.
   std::string leader();
   std::string follower();
-  // All these nodes give the same digest of their state.
-  bool digests_agree(const std::vector<std::string>& names);
+  // Waits until all running nodes have the same digest of their state.
+  bool digests_agree();
 
  private:
-  std::string directory_of(const std::string& name) const;
-
   engine::testing::TemporaryDirectory directory_;
-  std::string options_;
-  std::string sections_;
+  const Strategy strategy_;
+  const std::string options_;
   std::string network_;
   int first_host_ = 0;
   std::vector<std::string> names_;

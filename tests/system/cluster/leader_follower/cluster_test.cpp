@@ -3,13 +3,13 @@
 
 #include <catch2/catch.hpp>
 
-#include "process_cluster.hpp"
+#include "support/process_cluster.hpp"
 
 using namespace kvhost::testing;
 using Catch::Matchers::Contains;
 
 TEST_CASE("cluster: any node takes writes, any node reads them") {
-  ProcessCluster cluster(3);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
   cluster.start_all();
   int number = 0;
   for (const auto& writer : cluster.names()) {
@@ -24,7 +24,7 @@ TEST_CASE("cluster: any node takes writes, any node reads them") {
 }
 
 TEST_CASE("cluster: a killed follower comes back and catches up") {
-  ProcessCluster cluster(3);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
   cluster.start_all();
   cluster.kill("node3");
   for (int i = 0; i < 50; ++i) cluster.put("node2", "k" + std::to_string(i), "v");
@@ -34,7 +34,7 @@ TEST_CASE("cluster: a killed follower comes back and catches up") {
 }
 
 TEST_CASE("cluster: a killed leader is replaced by promotion, nothing acknowledged is lost") {
-  ProcessCluster cluster(3);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
   cluster.start_all();
   for (int i = 0; i < 50; ++i) cluster.put("node1", "k" + std::to_string(i), "v");
   // Writes need two nodes of the three: this one may still be about to join.
@@ -52,7 +52,7 @@ TEST_CASE("cluster: a killed leader is replaced by promotion, nothing acknowledg
 }
 
 TEST_CASE("cluster: a restarted leader resumes by itself") {
-  ProcessCluster cluster(3);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
   cluster.start_all();
   cluster.put("node2", "k", "before");
   cluster.kill("node1");
@@ -63,7 +63,7 @@ TEST_CASE("cluster: a restarted leader resumes by itself") {
 }
 
 TEST_CASE("cluster: the first node alone keeps what it acknowledged, however often it is killed") {
-  ProcessCluster cluster(1);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 1);
   for (int life = 0; life < 4; ++life) {
     cluster.start("node1");
     for (int i = 0; i < life; ++i) CHECK(cluster.get("node1", "life" + std::to_string(i)) == "v");
@@ -73,7 +73,7 @@ TEST_CASE("cluster: the first node alone keeps what it acknowledged, however oft
 }
 
 TEST_CASE("cluster: without a quorum writes are refused and reads are not served stale") {
-  ProcessCluster cluster(3);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
   cluster.start_all();
   cluster.put("node1", "k", "v");
   cluster.kill("node2");
@@ -92,7 +92,7 @@ TEST_CASE("cluster: without a quorum writes are refused and reads are not served
 }
 
 TEST_CASE("cluster: a node that lost its data is refused until it is replaced") {
-  ProcessCluster cluster(3);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
   cluster.start_all();
   cluster.put("node1", "k", "v");
   cluster.kill("node3");
@@ -108,7 +108,8 @@ TEST_CASE("cluster: a node that lost its data is refused until it is replaced") 
 }
 
 TEST_CASE("cluster: a follower far behind gets a checkpoint, and what follows from the log") {
-  ProcessCluster cluster(3, "retain_log = \"1KiB\"\nretain_log_max = \"1MiB\"\n");
+  ProcessCluster cluster(Strategy::kLeaderFollower, 3,
+                         "retain_log = \"1KiB\"\nretain_log_max = \"1MiB\"\n");
   cluster.start_all();
   cluster.kill("node3");
   const std::string value(20'000, 'x');
@@ -131,7 +132,7 @@ TEST_CASE("cluster: a follower far behind gets a checkpoint, and what follows fr
 }
 
 TEST_CASE("cluster: members come and go while it serves") {
-  ProcessCluster cluster(3);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
   cluster.start_all();
   const std::string added = cluster.add_node();
   cluster.start(added);
@@ -146,7 +147,7 @@ TEST_CASE("cluster: members come and go while it serves") {
 }
 
 TEST_CASE("cluster: the last one is promoted by force") {
-  ProcessCluster cluster(3);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
   cluster.start_all();
   cluster.put("node1", "k", "v");
   CHECK(cluster.get("node2", "k") == "v");
@@ -164,7 +165,7 @@ TEST_CASE("cluster: the last one is promoted by force") {
 }
 
 TEST_CASE("cluster: a paused leader serves nothing stale after a promotion") {
-  ProcessCluster cluster(3);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
   cluster.start_all();
   cluster.put("node1", "k", "old");
   cluster.signal("node1", SIGSTOP);
@@ -178,7 +179,7 @@ TEST_CASE("cluster: a paused leader serves nothing stale after a promotion") {
 }
 
 TEST_CASE("cluster: the first two-node example, by a quorum of both") {
-  ProcessCluster cluster(2, "write_quorum = 2\n");
+  ProcessCluster cluster(Strategy::kLeaderFollower, 2, "write_quorum = 2\n");
   cluster.start_all();
   cluster.put("node1", "k", "v");
   CHECK(cluster.get("node2", "k") == "v");

@@ -5,8 +5,8 @@
 #include <catch2/catch.hpp>
 #include <fstream>
 
+#include "support/process_cluster.hpp"
 #include "system/crash/process/cases/machine.hpp"
-#include "process_cluster.hpp"
 
 using namespace kvhost::testing;
 using kvhost::host::testing::NodeProcess;

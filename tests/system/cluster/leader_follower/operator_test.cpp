@@ -1,13 +1,13 @@
 // What a leader-follower cluster tells its operator.
 #include <catch2/catch.hpp>
 
-#include "process_cluster.hpp"
+#include "support/process_cluster.hpp"
 
 using namespace kvhost::testing;
 using Catch::Matchers::Contains;
 
 TEST_CASE("cluster: a learner is refused, not made a member that counts") {
-  ProcessCluster cluster(1);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 1);
   cluster.start_all();
   cluster.start(cluster.add_node());
   const std::string node =
@@ -17,7 +17,7 @@ TEST_CASE("cluster: a learner is refused, not made a member that counts") {
 }
 
 TEST_CASE("cluster: a follower that does not forward says that it is not the leader") {
-  ProcessCluster cluster(2, "forward = false\n");
+  ProcessCluster cluster(Strategy::kLeaderFollower, 2, "forward = false\n");
   for (const auto& name : cluster.names()) cluster.start(name);
   cluster.put("node1", "k", "by the leader");
   auto client = cluster.connect("node2");
@@ -27,7 +27,7 @@ TEST_CASE("cluster: a follower that does not forward says that it is not the lea
 }
 
 TEST_CASE("cluster: an unreachable peer is named, and failed quorums are counted") {
-  ProcessCluster cluster(2);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 2);
   cluster.start_all();
   const std::string before = member_of(cluster.status("node1"), "quorum_failures");
   cluster.kill("node2");
@@ -42,8 +42,8 @@ TEST_CASE("cluster: an unreachable peer is named, and failed quorums are counted
 
 TEST_CASE("cluster: kvctl finds replicas that differ") {
   // Two clusters of one node stand for them: the same index, other values.
-  ProcessCluster one(1);
-  ProcessCluster other(1);
+  ProcessCluster one(Strategy::kLeaderFollower, 1);
+  ProcessCluster other(Strategy::kLeaderFollower, 1);
   for (ProcessCluster* const cluster : {&one, &other}) {
     cluster->start("node1");
     cluster->put("node1", "k", cluster == &one ? "this" : "that");

@@ -6,7 +6,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "process_cluster.hpp"
+#include "support/process_cluster.hpp"
 
 using namespace kvhost::testing;
 using Catch::Matchers::Contains;
@@ -35,7 +35,7 @@ bool is_closed_after(const std::string& address, const std::string& bytes) {
 }  // namespace
 
 TEST_CASE("refusal: garbage and oversize frames end their connection alone") {
-  ProcessCluster cluster(2);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 2);
   cluster.start_all();
   CHECK(is_closed_after(cluster.address("node1"), std::string(100, 'x')));
   CHECK(is_closed_after(cluster.address("node1"), "GET / HTTP/1.1\r\nHost: x\r\n\r\n"));
@@ -46,7 +46,7 @@ TEST_CASE("refusal: garbage and oversize frames end their connection alone") {
 }
 
 TEST_CASE("refusal: a node that is to be brought into a cluster forms none, whoever leads") {
-  ProcessCluster cluster(1);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 1);
   cluster.write_config("node1", "bootstrap = \"existing\"\n");
   cluster.start("node1");
   CHECK_THAT(
@@ -56,7 +56,7 @@ TEST_CASE("refusal: a node that is to be brought into a cluster forms none, whoe
 }
 
 TEST_CASE("refusal: another cluster, two nodes with one id") {
-  ProcessCluster cluster(3);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
   cluster.write_config("node3", "", "elsewhere");
   cluster.start("node1");
   cluster.start("node2");
@@ -70,7 +70,7 @@ TEST_CASE("refusal: another cluster, two nodes with one id") {
 }
 
 TEST_CASE("refusal: quorums that the cluster cannot have") {
-  ProcessCluster cluster(2);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 2);
   cluster.write_config("node1", "write_quorum = 3\n");
   const auto finished = cluster.run("node1");
   CHECK(finished.exit_code == 78);

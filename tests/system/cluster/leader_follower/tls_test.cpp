@@ -1,8 +1,8 @@
 // Links under TLS: who may take part, and what is said to whoever may not.
 #include <catch2/catch.hpp>
 
-#include "process_cluster.hpp"
 #include "support/certificates.hpp"
+#include "support/process_cluster.hpp"
 
 using namespace kvhost::testing;
 
@@ -11,7 +11,7 @@ namespace {
 // Three nodes that have formed a cluster with certificates of one authority.
 struct TlsCluster {
   CertificateAuthority authority;
-  ProcessCluster cluster{3};
+  ProcessCluster cluster{Strategy::kLeaderFollower, 3};
   TlsCluster() {
     for (const auto& name : cluster.names()) {
       authority.issue(cluster.directory_of(name), name, cluster.address(name));
@@ -79,7 +79,7 @@ TEST_CASE("tls: a node without TLS and nodes with it tell each other") {
 
 TEST_CASE("tls: files that are no certificates are named") {
   const CertificateAuthority authority;
-  ProcessCluster cluster(2);
+  ProcessCluster cluster(Strategy::kLeaderFollower, 2);
   for (const auto& name : cluster.names()) {
     authority.issue(cluster.directory_of(name), name, cluster.address(name));
   }

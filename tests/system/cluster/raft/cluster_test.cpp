@@ -17,7 +17,7 @@ using std::chrono::seconds;
 // acknowledged.
 class Writer {
  public:
-  Writer(RaftCluster& cluster, std::vector<std::string> nodes, std::string prefix)
+  Writer(ProcessCluster& cluster, std::vector<std::string> nodes, std::string prefix)
       : cluster_(cluster), nodes_(std::move(nodes)), prefix_(std::move(prefix)) {
     thread_ = std::thread([this] { run(); });
   }
@@ -51,7 +51,7 @@ class Writer {
     }
   }
 
-  RaftCluster& cluster_;
+  ProcessCluster& cluster_;
   const std::vector<std::string> nodes_;
   const std::string prefix_;
   std::atomic<bool> is_stopping_{false};
@@ -60,7 +60,7 @@ class Writer {
   std::thread thread_;
 };
 
-bool holds_all(RaftCluster& cluster, const std::string& node,
+bool holds_all(ProcessCluster& cluster, const std::string& node,
                const std::vector<std::string>& keys) {
   std::string missing;
   const bool holds = eventually([&] {
@@ -84,7 +84,7 @@ bool holds_all(RaftCluster& cluster, const std::string& node,
 }  // namespace
 
 TEST_CASE("raft: any node takes writes, any node reads them") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   int number = 0;
   for (const auto& writer : cluster.names()) {
@@ -107,11 +107,11 @@ TEST_CASE("raft: any node takes writes, any node reads them") {
   REQUIRE(refused);
   CHECK_FALSE(refused->applied);
   CHECK(cluster.get("node1", "other") == "(absent)");
-  CHECK(cluster.digests_agree(cluster.names()));
+  CHECK(cluster.digests_agree());
 }
 
 TEST_CASE("raft: the leader is killed, nothing acknowledged is lost") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   for (int round = 0; round < 2; ++round) {
     const std::string old = cluster.leader();
@@ -130,12 +130,12 @@ TEST_CASE("raft: the leader is killed, nothing acknowledged is lost") {
     for (const auto& name : cluster.names()) {
       CHECK(holds_all(cluster, name, writer.acknowledged()));
     }
-    CHECK(cluster.digests_agree(cluster.names()));
+    CHECK(cluster.digests_agree());
   }
 }
 
 TEST_CASE("raft: all nodes are killed at once, and come back with everything") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   std::vector<std::string> keys;
   {
@@ -147,11 +147,11 @@ TEST_CASE("raft: all nodes are killed at once, and come back with everything") {
   }
   cluster.start_all();
   for (const auto& name : cluster.names()) CHECK(holds_all(cluster, name, keys));
-  CHECK(cluster.digests_agree(cluster.names()));
+  CHECK(cluster.digests_agree());
 }
 
 TEST_CASE("raft: a rolling restart loses nothing, and SIGTERM ends each node with 0") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   std::vector<std::string> keys;
   for (const auto& name : cluster.names()) {
@@ -171,11 +171,11 @@ TEST_CASE("raft: a rolling restart loses nothing, and SIGTERM ends each node wit
     keys.insert(keys.end(), more.begin(), more.end());
   }
   for (const auto& name : cluster.names()) CHECK(holds_all(cluster, name, keys));
-  CHECK(cluster.digests_agree(cluster.names()));
+  CHECK(cluster.digests_agree());
 }
 
 TEST_CASE("raft: signals reach the host beside the Go runtime") {
-  RaftCluster cluster(1);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 1);
   cluster.start_all();
   cluster.put("node1", "key", "value");
   cluster.signal("node1", SIGHUP);
@@ -187,7 +187,7 @@ TEST_CASE("raft: signals reach the host beside the Go runtime") {
 }
 
 TEST_CASE("raft: without a majority writes are refused, local reads are served") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   cluster.put("node1", "key", "value");
   const std::string left = cluster.leader();
@@ -214,7 +214,7 @@ TEST_CASE("raft: without a majority writes are refused, local reads are served")
 }
 
 TEST_CASE("raft: the status tells what the metrics are made of") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   const std::string leader = cluster.leader();
   const auto shows = [&](const std::string& words) {
@@ -240,7 +240,7 @@ TEST_CASE("raft: the status tells what the metrics are made of") {
 }
 
 TEST_CASE("raft: a paused leader neither serves nor orders when it wakes") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   cluster.put("node1", "key", "old");
   const std::string old = cluster.leader();
@@ -261,7 +261,7 @@ TEST_CASE("raft: a paused leader neither serves nor orders when it wakes") {
     CHECK((*entry)->value == "new");
   }
   CHECK(cluster.get(old, "key") == "new");
-  CHECK(cluster.digests_agree(cluster.names()));
+  CHECK(cluster.digests_agree());
 }
 
 }  // namespace kvhost::testing

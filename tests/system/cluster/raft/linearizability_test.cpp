@@ -27,7 +27,7 @@ uint64_t from_environment(const char* name, uint64_t otherwise) {
 }
 
 struct Shared {
-  RaftCluster& cluster;
+  ProcessCluster& cluster;
   std::atomic<bool> is_over{false};
   std::mutex mutex;
   History history;
@@ -108,7 +108,7 @@ TEST_CASE("raft: linearizable while nodes are killed and paused") {
   const uint64_t seed = from_environment("KVHOST_RAFT_SEED", 1);
   const auto length = seconds(from_environment("KVHOST_RAFT_SECONDS", 8));
   INFO("seed " << seed);
-  RaftCluster cluster(3, "log_retention = \"1MiB\"\n");
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3, "log_retention = \"1MiB\"\n");
   cluster.start_all();
   Shared shared{.cluster = cluster, .mutex = {}, .history = {}};
   std::vector<std::thread> clients;
@@ -142,7 +142,7 @@ TEST_CASE("raft: linearizable while nodes are killed and paused") {
   INFO(kills << " kills, " << pauses << " pauses, " << shared.answered << " answers");
   CHECK(verdict == "");
   CHECK(shared.answered > 20);
-  CHECK(cluster.digests_agree(cluster.names()));
+  CHECK(cluster.digests_agree());
   WARN("seed " << seed << ": " << kills << " kills, " << pauses << " pauses, " << shared.answered
                << " answers, linearizable: " << (verdict.empty() ? "yes" : "no"));
 }

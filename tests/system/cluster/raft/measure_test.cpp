@@ -14,7 +14,7 @@ using std::chrono::seconds;
 using Clock = std::chrono::steady_clock;
 
 // Puts of 100 bytes by clients that each wait for their answer; a second.
-double puts_a_second(RaftCluster& cluster, const std::string& node, int clients) {
+double puts_a_second(ProcessCluster& cluster, const std::string& node, int clients) {
   auto connection = cluster.connect(node, seconds(10));
   REQUIRE(connection);
   std::atomic<uint64_t> done{0};
@@ -45,7 +45,7 @@ double puts_a_second(RaftCluster& cluster, const std::string& node, int clients)
 }  // namespace
 
 TEST_CASE("raft: what three nodes on this machine do", "[.measure]") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   const std::string leader = cluster.leader();
   const std::string follower = cluster.follower();

@@ -11,7 +11,7 @@ bool says(const std::string& text, const std::string& words) {
   return text.find(words) != std::string::npos;
 }
 
-void fill(RaftCluster& cluster, const std::string& node, int from, int to) {
+void fill(ProcessCluster& cluster, const std::string& node, int from, int to) {
   auto client = cluster.connect(node);
   REQUIRE(client);
   for (int i = from; i < to; ++i) {
@@ -22,7 +22,7 @@ void fill(RaftCluster& cluster, const std::string& node, int from, int to) {
 }  // namespace
 
 TEST_CASE("raft: a node that lags beyond the log takes a snapshot") {
-  RaftCluster cluster(3, "log_retention = \"1MiB\"\n");
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3, "log_retention = \"1MiB\"\n");
   cluster.start_all();
   const std::string lagging = cluster.follower();
   cluster.put(lagging, "early", "value");
@@ -37,17 +37,17 @@ TEST_CASE("raft: a node that lags beyond the log takes a snapshot") {
   CHECK(cluster.get(lagging, "early") == "value");
   CHECK(
       eventually([&] { return member_of(cluster.status(lagging), "snapshots_received") == "1"; }));
-  CHECK(cluster.digests_agree(cluster.names()));
+  CHECK(cluster.digests_agree());
   cluster.kill(lagging);
   cluster.start(lagging);
-  CHECK(cluster.digests_agree(cluster.names()));
+  CHECK(cluster.digests_agree());
 }
 
 TEST_CASE("raft: nodes are added and removed, the leader too") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   cluster.put("node1", "key", "value");
-  const std::string added = cluster.add_node("existing");
+  const std::string added = cluster.add_node("bootstrap = \"existing\"\n");
   const std::string arguments =
       "{\"id\":\"" + added + "\",\"address\":\"" + cluster.peer_address(added) + "\"}";
   CHECK(says(cluster.command("node1", "add", arguments), "does not answer"));
@@ -62,18 +62,18 @@ TEST_CASE("raft: nodes are added and removed, the leader too") {
   REQUIRE(cluster.takes_writes(added));
   cluster.kill(leader);
   cluster.wipe(leader);
-  cluster.write_config(leader, "existing");
+  cluster.write_config(leader, "bootstrap = \"existing\"\n");
   cluster.start(leader);
   CHECK(says(cluster.command(added, "add",
                              "{\"id\":\"" + leader + "\",\"address\":\"" +
                                  cluster.peer_address(leader) + "\"}"),
              "learner"));
   REQUIRE(cluster.takes_writes(leader));
-  CHECK(cluster.digests_agree(cluster.names()));
+  CHECK(cluster.digests_agree());
 }
 
 TEST_CASE("raft: the leadership moves on request") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   for (const auto& name : {"node3", "node1", "node2"}) {
     const std::string answer =
@@ -90,7 +90,7 @@ TEST_CASE("raft: the leadership moves on request") {
 }
 
 TEST_CASE("raft: without forwarding a follower names the leader") {
-  RaftCluster cluster(3, "forward = false\n");
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3, "forward = false\n");
   for (const auto& name : cluster.names()) cluster.start(name);
   const std::string leader = cluster.leader();
   REQUIRE(cluster.takes_writes(leader));
@@ -109,7 +109,7 @@ TEST_CASE("raft: without forwarding a follower names the leader") {
 }
 
 TEST_CASE("raft: a wiped node under its old id is refused") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   cluster.kill("node3");
   cluster.wipe("node3");
@@ -122,19 +122,19 @@ TEST_CASE("raft: a wiped node under its old id is refused") {
 }
 
 TEST_CASE("raft: mistakes are told before anything is harmed") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   SECTION("another cluster's id on the data of this one") {
     cluster.kill("node2");
-    cluster.write_config("node2", "new", "another");
+    cluster.write_config("node2", "", "another");
     const auto refused = cluster.run("node2");
     INFO(refused.err);
     CHECK(refused.exit_code == 78);
     CHECK(says(refused.err, "belongs to cluster \"test\""));
   }
   SECTION("a stranger of another cluster") {
-    const std::string stranger = cluster.add_node("new");
-    cluster.write_config(stranger, "new", "another");
+    const std::string stranger = cluster.add_node();
+    cluster.write_config(stranger, "", "another");
     cluster.start(stranger);
     CHECK(eventually([&] {
       return says(cluster.log(stranger), "belongs to cluster \"another\"") ||
@@ -147,7 +147,7 @@ TEST_CASE("raft: mistakes are told before anything is harmed") {
     CHECK(put.error().code() == StatusCode::STARTING);
   }
   SECTION("the address of the peers is taken") {
-    const std::string second = cluster.add_node("existing");
+    const std::string second = cluster.add_node("bootstrap = \"existing\"\n");
     std::ifstream in(cluster.config_path("node1"));
     std::string text((std::istreambuf_iterator<char>(in)), {});
     const auto tcp = cluster.tcp_address("node1");

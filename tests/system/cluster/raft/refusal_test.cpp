@@ -46,7 +46,7 @@ std::string hello(int protocol, const std::string& cluster, const std::string& n
                                    "\",\"raft_id\":\"1\",\"birth\":\"1\",\"address\":\"x\"}");
 }
 
-bool logs(RaftCluster& cluster, const std::string& node, const std::string& words) {
+bool logs(ProcessCluster& cluster, const std::string& node, const std::string& words) {
   const bool does = eventually([&] { return cluster.log(node).find(words) != std::string::npos; });
   if (!does) UNSCOPED_INFO(node << " does not say \"" << words << "\":\n" << cluster.log(node));
   return does;
@@ -55,7 +55,7 @@ bool logs(RaftCluster& cluster, const std::string& node, const std::string& word
 }  // namespace
 
 TEST_CASE("raft refusal: what is no peer gets an answer in words and harms nobody") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
   const std::string port = cluster.peer_address("node1");
   CHECK_THAT(talk(port, std::string(300, 'x') + "\r\n\r\n"), Contains("400 Bad Request"));
@@ -76,7 +76,7 @@ TEST_CASE("raft refusal: what is no peer gets an answer in words and harms nobod
 }
 
 TEST_CASE("raft refusal: two nodes with one id") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start("node1");
   cluster.start("node2");
   std::ifstream in(cluster.config_path("node3"));
@@ -88,7 +88,7 @@ TEST_CASE("raft refusal: two nodes with one id") {
 }
 
 TEST_CASE("raft refusal: a peer that is not there is named with what was tried") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start("node1");
   CHECK(logs(cluster, "node1",
              "peer node2 at " + cluster.peer_address("node2") + " cannot be reached"));
@@ -102,7 +102,7 @@ TEST_CASE("raft refusal: a peer that is not there is named with what was tried")
 
 #ifdef KVHOST_HAS_LEADER_FOLLOWER
 TEST_CASE("raft refusal: nodes of another strategy are told apart, on both sides") {
-  RaftCluster cluster(3);
+  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   std::ifstream in(cluster.config_path("node3"));
   std::string text((std::istreambuf_iterator<char>(in)), {});
   text.replace(text.find("plugin = \"raft\""), 15, "plugin = \"leader-follower\"");

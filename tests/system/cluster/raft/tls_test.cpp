@@ -11,7 +11,7 @@ namespace {
 // Three nodes that have formed a cluster with certificates of one authority.
 struct TlsCluster {
   CertificateAuthority authority;
-  RaftCluster cluster{3, authority.options()};
+  ProcessCluster cluster{kvhost::testing::Strategy::kRaft, 3, authority.options()};
   TlsCluster() {
     for (const auto& name : cluster.names()) issue(authority, name, name);
     cluster.start_all();
@@ -40,7 +40,7 @@ struct TlsCluster {
 
 TEST_CASE("raft tls: nodes with certificates of one authority make a cluster") {
   TlsCluster tls;
-  RaftCluster& cluster = tls.cluster;
+  ProcessCluster& cluster = tls.cluster;
   cluster.put("node3", "k", std::string(1'000'000, 'x'));
   CHECK(cluster.get("node2", "k").size() == 1'000'000);
   const std::string old = cluster.leader();
@@ -49,7 +49,7 @@ TEST_CASE("raft tls: nodes with certificates of one authority make a cluster") {
   cluster.put(other, "k", "after");
   cluster.start(old);
   CHECK(cluster.get(old, "k") == "after");
-  CHECK(cluster.digests_agree(cluster.names()));
+  CHECK(cluster.digests_agree());
 }
 
 TEST_CASE("raft tls: a certificate of another authority is refused, and both sides are told") {
