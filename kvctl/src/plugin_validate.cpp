@@ -7,6 +7,7 @@
 #include "isolated_check.hpp"
 #include "kvhost/host/option_file.hpp"
 #include "kvhost/host/plugin_file.hpp"
+#include "kvhost/net/net_service.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -83,6 +84,10 @@ Status run_plugin_validate(Invocation& call) {
   subject.id = file->manifest.id;
   subject.version = file->manifest.version;
   subject.seed = static_cast<uint64_t>(seed.value_or(1));
+  subject.make_net = [&subject](const kvh_host* host) {
+    const auto service = std::make_shared<net::NetService>(uint64_t{256} << 20);
+    return std::shared_ptr<const kvh_net>(service, service->table_for(subject.name, Context(host)));
+  };
   if (call.has("options")) {
     KVHOST_TRY_ASSIGN(subject.options, host::read_option_file(*call.option("options")));
   }

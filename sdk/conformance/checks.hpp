@@ -7,10 +7,13 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "kvhost/abi/net.h"
 #include "kvhost/testing/fake_config.hpp"
 
 namespace kvhost::conformance {
@@ -24,6 +27,9 @@ struct Subject {
   std::string name;
   uint64_t seed = 1;
   testing::Values options;  // what its author gave, over the defaults
+  // Makes a network service with real sockets for the component's host. The checks of a transport
+  // need it, unless the transport opens its own sockets.
+  std::function<std::shared_ptr<const kvh_net>(const kvh_host*)> make_net;
 };
 
 class Report {

@@ -73,6 +73,8 @@ class Service {
     std::unique_ptr<Service> service(new Service(completion));
     const kvh_component* const descriptor = load_subject(subject, report);
     if (descriptor == nullptr) return nullptr;
+    if (subject.make_net) service->net = subject.make_net(service->host.table());
+    service->host.offer(KVH_SERVICE_NET, service->net.get());
     auto component = create_subject(subject, *descriptor, service->host, report);
     if (!component) return nullptr;
     service->transport.emplace(std::move(*component));
@@ -103,6 +105,7 @@ class Service {
   FakeStore store;
   testing::FakeHost host{store.table()};
   HostPump pump{host};
+  std::shared_ptr<const kvh_net> net;
   std::optional<TransportUnderTest> transport;
   std::string address;
 

@@ -23,6 +23,7 @@ ServiceSettings service_settings(const NodeSettings& settings) {
   services.max_value_bytes = settings.engine.max_value_size;
   services.max_batch_bytes = settings.engine.max_batch_size;
   services.request_timeout = settings.request_timeout;
+  services.network_memory_bytes = std::max(settings.engine.memory / 4, uint64_t{16} << 20);
   services.allow_insecure = settings.allow_insecure;
   return services;
 }

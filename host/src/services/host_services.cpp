@@ -37,6 +37,7 @@ struct HostServices::ComponentTables {
   const kvh_metrics* metrics = nullptr;
   const kvh_store* store = nullptr;
   const kvh_journal* journal = nullptr;
+  const kvh_net* net = nullptr;
   kvh_host host{};
 
   const void* service(std::string_view id) const {
@@ -47,6 +48,7 @@ struct HostServices::ComponentTables {
     if (id == KVH_SERVICE_METRICS) return metrics;
     if (id == KVH_SERVICE_STORE) return store;
     if (id == KVH_SERVICE_JOURNAL) return journal;
+    if (id == KVH_SERVICE_NET) return net;
     return nullptr;
   }
   void fill_log() {
@@ -68,7 +70,10 @@ struct HostServices::ComponentTables {
 };
 
 HostServices::HostServices(ServiceSettings settings, Log& log)
-    : settings_(std::move(settings)), log_(log), executor_(settings_.executor) {}
+    : settings_(std::move(settings)),
+      log_(log),
+      executor_(settings_.executor),
+      net_(settings_.network_memory_bytes) {}
 
 HostServices::~HostServices() { stop(); }
 
@@ -101,6 +106,7 @@ const kvh_host& HostServices::host_for(std::string name, const ServiceOffer& off
                    if (id == nullptr) return nullptr;
                    return static_cast<const ComponentTables*>(self)->service(id);
                  }};
+  if (offer.store != nullptr) tables.net = net_.table_for(tables.name, Context(&tables.host));
   return tables.host;
 }
 

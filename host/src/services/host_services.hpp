@@ -16,6 +16,7 @@
 #include "kvhost/abi/host.h"
 #include "kvhost/abi/journal.h"
 #include "kvhost/abi/store.h"
+#include "kvhost/net/net_service.hpp"
 #include "logging/log.hpp"
 #include "metrics/metrics_registry.hpp"
 #include "runtime/executor_service.hpp"
@@ -31,6 +32,7 @@ struct ServiceSettings {
   uint64_t max_value_bytes = uint64_t{64} << 20;
   uint64_t max_batch_bytes = uint64_t{256} << 20;
   std::chrono::nanoseconds request_timeout = std::chrono::seconds(5);
+  uint64_t network_memory_bytes = uint64_t{256} << 20;
   bool allow_insecure = false;
   ExecutorSettings executor;
 };
@@ -38,7 +40,7 @@ struct ServiceSettings {
 // What one component gets beyond log, node, timer, executor and metrics.
 struct ServiceOffer {
   uint32_t io_threads = 1;               // its share of [node] io_threads
-  const kvh_store* store = nullptr;      // for transports
+  const kvh_store* store = nullptr;      // for transports, which also get the network
   const kvh_journal* journal = nullptr;  // for replication strategies
 };
 
@@ -70,6 +72,7 @@ class HostServices {
   MetricsRegistry metrics_;
   TimerService timer_;
   ExecutorService executor_;
+  net::NetService net_;
   std::vector<std::unique_ptr<ComponentTables>> tables_;
 };
 

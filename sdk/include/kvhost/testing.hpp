@@ -4,6 +4,7 @@
 //
 //   FakeHost            log lines and metrics are kept; time and work go on when the test says so
 //   FakeStore           a store in memory, for transports
+//   FakeNet             the network service in memory, where the test plays the clients
 //   FakeStateMachine    what a replication strategy applies to
 //   FakeMetrics         what an exporter shows
 //   TestTree            what a compaction policy decides on, with the engine's rules

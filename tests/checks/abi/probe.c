@@ -3,6 +3,7 @@
 #include "kvhost/abi/host.h"
 #include "kvhost/abi/journal.h"
 #include "kvhost/abi/metrics.h"
+#include "kvhost/abi/net.h"
 #include "kvhost/abi/plugin.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/store.h"
@@ -28,6 +29,7 @@ PROBE(kvh_timer)
 PROBE(kvh_executor)
 PROBE(kvh_metrics)
 PROBE(kvh_store)
+PROBE(kvh_net)
 PROBE(kvh_entry)
 PROBE(kvh_op)
 PROBE(kvh_condition)

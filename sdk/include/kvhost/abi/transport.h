@@ -1,5 +1,6 @@
 /* kvhost.transport/1: serves the store to clients over some protocol. It asks the host for
- * kvhost.store/1 in create, listens in start, and runs its own I/O threads, which never block. */
+ * kvhost.store/1 in create, and listens in start. It uses kvhost.net/1 (net.h) for its sockets, or
+ * runs I/O threads of its own, which never block. */
 #ifndef KVHOST_ABI_TRANSPORT_H
 #define KVHOST_ABI_TRANSPORT_H
 

@@ -27,6 +27,7 @@
 #include "kvhost/testing/fake_executor.hpp"
 #include "kvhost/testing/fake_journal.hpp"
 #include "kvhost/testing/fake_metrics.hpp"
+#include "kvhost/testing/fake_net.hpp"
 #include "kvhost/testing/fake_time.hpp"
 #include "kvhost/testing/temporary_folder.hpp"
 
@@ -53,6 +54,7 @@ class FakeHost {
     offer(KVH_SERVICE_EXECUTOR, executor_.table());
     offer(KVH_SERVICE_JOURNAL, journal_.table());
     offer(KVH_SERVICE_STORE, store);
+    offer(KVH_SERVICE_NET, net_.table());
     host_ = {sizeof(kvh_host), KVH_ABI_MAJOR, KVH_ABI_MINOR, 0, this, &FakeHost::service};
   }
   FakeHost(const FakeHost&) = delete;
@@ -67,6 +69,7 @@ class FakeHost {
   FakeExecutor& executor() { return executor_; }
   FakeMetrics& metrics() { return metrics_; }
   FakeJournal& journal() { return journal_; }
+  FakeNet& net() { return net_; }
 
   // What was logged, as written. With KVHOST_TEST_LOG in the environment it goes to stderr, too.
   std::vector<std::string> lines() const {
@@ -105,6 +108,7 @@ class FakeHost {
   FakeTime time_;
   FakeExecutor executor_;
   FakeJournal journal_;
+  FakeNet net_;
   std::map<std::string, const void*, std::less<>> services_;
   kvh_log log_{};
   kvh_node node_{};

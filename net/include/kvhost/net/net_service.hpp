@@ -1,0 +1,37 @@
+// The host service kvhost.net/1, for all transports of a node. kvhost/abi/net.h is its contract.
+//
+// Threads:   table_for() on the control thread; the tables as abi/net.h says.
+// Lifetime:  outlives every listener.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "kvhost/abi/net.h"
+#include "kvhost/context.hpp"
+
+namespace kvhost::net {
+
+class MemoryBudget;
+struct Tenant;
+
+class NetService {
+ public:
+  // `memory_bytes` bounds the buffered input and output of all connections together.
+  explicit NetService(uint64_t memory_bytes);
+  ~NetService();
+  NetService(const NetService&) = delete;
+  NetService& operator=(const NetService&) = delete;
+
+  // The table for the transport `name`. It takes the log, the metrics and the number of I/O threads
+  // from `context`, which must outlive the transport's listeners.
+  const kvh_net* table_for(const std::string& name, const Context& context);
+
+ private:
+  const std::unique_ptr<MemoryBudget> budget_;
+  std::vector<std::unique_ptr<Tenant>> tenants_;
+};
+
+}  // namespace kvhost::net

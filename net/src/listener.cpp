@@ -1,0 +1,122 @@
+#include "listener.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "kvhost/listen.hpp"
+
+namespace kvhost::net {
+namespace {
+
+constexpr uint64_t kAcceptPauseNs = 100'000'000;
+
+// The transport may have been built when the struct had fewer members.
+template <typename Struct>
+Struct sized_copy(const Struct* given) {
+  return given == nullptr ? Struct{} : detail::strided(given, given->size, 0);
+}
+
+std::vector<std::unique_ptr<Loop>> make_loops(Endpoint& endpoint, const kvh_net_listen& request) {
+  const uint32_t share = std::max(endpoint.tenant.threads, 1U);
+  std::vector<std::unique_ptr<Loop>> loops(
+      request.max_threads == 0 ? share : std::min(share, request.max_threads));
+  for (auto& loop : loops) loop = std::make_unique<Loop>(endpoint, sized_copy(request.limits));
+  return loops;
+}
+
+}  // namespace
+
+Listener::Listener(const Tenant& tenant, const kvh_net_listen& request)
+    : endpoint_{tenant, sized_copy(request.handler), request.self,
+                sized_copy(request.limits).max_connections},
+      loops_(make_loops(endpoint_, request)),
+      acceptor_(loops_[0]->context()),
+      pause_(loops_[0]->context()),
+      drain_deadline_(loops_[0]->context()) {}
+
+Result<std::string> Listener::listen(const std::string& address) {
+  const kvh_net_handler& handler = endpoint_.handler;
+  if (handler.opened == nullptr || handler.received == nullptr || handler.closed == nullptr) {
+    return Status(StatusCode::PLUGIN_ERROR,
+                  "a network handler must implement opened, received and closed");
+  }
+  KVHOST_TRY_ASSIGN(ListeningSocket listening, listen_on(address));
+  acceptor_.assign(listening.is_v6 ? boost::asio::ip::tcp::v6() : boost::asio::ip::tcp::v4(),
+                   listening.fd.get());
+  listening.fd.release();
+  for (const auto& loop : loops_) KVHOST_TRY(loop->create_state());
+  address_ = listening.address;
+  return address_;
+}
+
+void Listener::start() {
+  accept();
+  for (; started_ < loops_.size(); ++started_) loops_[started_]->start(started_);
+  endpoint_.tenant.log.info("listening on " + address_);
+}
+
+void Listener::accept() {
+  if (!acceptor_.is_open()) return;
+  Loop& loop = *loops_[next_loop_++ % loops_.size()];
+  acceptor_.async_accept(loop.context(), [this, &loop](error_code failure, Socket socket) {
+    if (!acceptor_.is_open()) return;
+    if (!failure) {
+      is_failing_ = false;
+      accept();
+      return loop.run(
+          [&loop, socket = std::move(socket)]() mutable { loop.adopt(std::move(socket)); });
+    }
+    // The process is probably out of descriptors, and other connections must close first.
+    pause_.set(steady_ns() + kAcceptPauseNs, [this] { accept(); });
+    if (std::exchange(is_failing_, true)) return;
+    endpoint_.tenant.log.warning("cannot accept a connection on " + address_ + ": " +
+                                 failure.message() + "; retrying every 100 ms");
+  });
+}
+
+void Listener::set_limits(const kvh_net_limits& given) {
+  const kvh_net_limits limits = sized_copy(&given);
+  endpoint_.max_connections = limits.max_connections;
+  for (const auto& loop : loops_) loop->run([&loop, limits] { loop->set_limits(limits); });
+}
+
+void Listener::close_acceptor() {
+  error_code ignored;
+  acceptor_.close(ignored);
+}
+
+void Listener::drain(uint64_t deadline_ns, kvh_done done) {
+  drained_ = done;
+  is_drain_open_ = true;
+  if (started_ == 0) return finish_drain();
+  draining_loops_ = loops_.size();
+  loops_[0]->run([this, deadline_ns] {
+    close_acceptor();
+    if (deadline_ns != 0) drain_deadline_.set(deadline_ns, [this] { finish_drain(); });
+    for (const auto& loop : loops_) {
+      loop->run([this, &loop] {
+        loop->drain([this] {
+          if (draining_loops_.fetch_sub(1) == 1) finish_drain();
+        });
+      });
+    }
+  });
+}
+
+void Listener::finish_drain() {
+  if (is_drain_open_.exchange(false)) drained_.fn(drained_.ctx, KVH_OK, nullptr);
+}
+
+void Listener::stop() {
+  if (std::exchange(started_, 0) != 0) {
+    loops_[0]->run([this] {
+      close_acceptor();
+      for (const auto& loop : loops_) loop->run([&loop] { loop->stop(); });
+    });
+    for (const auto& loop : loops_) loop->join();
+  }
+  close_acceptor();
+  finish_drain();
+}
+
+}  // namespace kvhost::net

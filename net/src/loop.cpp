@@ -1,0 +1,145 @@
+#include "loop.hpp"
+
+#include <pthread.h>
+
+#include <boost/asio/bind_allocator.hpp>
+#include <boost/asio/executor_work_guard.hpp>
+#include <new>
+#include <utility>
+
+#include "connection.hpp"
+
+namespace kvhost::net {
+
+template <typename T>
+struct Loop::SlotAllocator {
+  using value_type = T;
+  explicit SlotAllocator(HandlerSlot* memory) : slot(memory) {}
+  template <typename Other>
+  explicit(false) SlotAllocator(const SlotAllocator<Other>& other) : slot(other.slot) {}
+  T* allocate(std::size_t /*count*/) const {
+    static_assert(sizeof(T) <= sizeof(HandlerSlot));
+    return reinterpret_cast<T*>(slot);
+  }
+  void deallocate(T* /*memory*/, std::size_t /*count*/) const {}
+  bool operator==(const SlotAllocator&) const = default;
+
+  HandlerSlot* slot;
+};
+
+Status Loop::create_state() {
+  const auto create = endpoint_.handler.loop_created;
+  if (create == nullptr) return {};
+  kvh_error error = detail::make_error();
+  return detail::read_status(create(endpoint_.self, this, &state_, &error), &error);
+}
+
+void Loop::start(std::size_t number) {
+  const std::string name =
+      "kvh-" + endpoint_.tenant.name.substr(0, 7) + "-" + std::to_string(number);
+  begin_turn();
+  thread_ = std::thread([this, name] {
+    ::pthread_setname_np(::pthread_self(), name.c_str());
+    const auto work = boost::asio::make_work_guard(context_);
+    while (!context_.stopped()) {
+      try {
+        context_.run();
+      } catch (const std::bad_alloc&) {
+        // Connections contain their own failures, so this one has cost a new client at most.
+        endpoint_.tenant.log.warning("closed a new connection: out of memory");
+      }
+    }
+  });
+}
+
+void Loop::join() {
+  if (thread_.joinable()) thread_.join();
+}
+
+void Loop::post(kvh_net_task& task) noexcept {
+  task.next = nullptr;
+  // The lock covers the wake-up too, because the loop may end as soon as it has the task.
+  const std::lock_guard lock(mutex_);
+  (first_task_ == nullptr ? first_task_ : last_task_->next) = &task;
+  last_task_ = &task;
+  if (first_task_ != &task) return;
+  run(boost::asio::bind_allocator(SlotAllocator<char>(&task_slot_), [this] { run_tasks(); }));
+}
+
+void Loop::run_tasks() {
+  begin_turn();
+  kvh_net_task* task = nullptr;
+  {
+    const std::lock_guard lock(mutex_);
+    task = std::exchange(first_task_, nullptr);
+  }
+  while (task != nullptr) {
+    kvh_net_task* const current = std::exchange(task, task->next);
+    current->run(current);
+  }
+}
+
+void Loop::queue_turn_end() noexcept {
+  is_in_turn_ = true;
+  now_ns_ = steady_ns();
+  run(boost::asio::bind_allocator(SlotAllocator<char>(&turn_slot_), [this] { end_turn(); }));
+}
+
+void Loop::end_turn() {
+  const kvh_net_handler& handler = endpoint_.handler;
+  const uint64_t next_ns = handler.turn_ended == nullptr ? 0 : handler.turn_ended(state_);
+  is_in_turn_ = false;
+  settling_.swap(touched_);
+  for (Connection* const connection : settling_) connection->settle();
+  settling_.clear();
+
+  const NetMetrics& metrics = endpoint_.tenant.metrics;
+  if (received_bytes != 0) metrics.received_bytes.add(static_cast<double>(received_bytes));
+  if (sent_bytes != 0) metrics.sent_bytes.add(static_cast<double>(sent_bytes));
+  received_bytes = sent_bytes = 0;
+
+  if (drained_ && sockets_ == 0) std::exchange(drained_, nullptr)();
+  if (is_stopping_ && connections_.empty() &&
+      (handler.is_busy == nullptr || handler.is_busy(state_) == 0)) {
+    return context_.stop();
+  }
+  if (next_ns > now_ns_) {
+    next_turn_.set(next_ns, [this] { begin_turn(); });
+  } else if (next_ns != 0) {
+    begin_turn();
+  }
+}
+
+void Loop::adopt(Socket socket) {
+  if (is_stopping_) return;
+  begin_turn();
+  if (touched_.capacity() <= connections_.size() || settling_.capacity() <= connections_.size()) {
+    touched_.reserve(2 * connections_.size() + 8);
+    settling_.reserve(touched_.capacity());
+  }
+  const auto connection = std::make_shared<Connection>(*this, std::move(socket));
+  connections_.emplace(connection.get(), connection);
+  ++sockets_;
+  connection->open();
+  if (is_draining_) connection->drain();
+}
+
+void Loop::set_limits(const kvh_net_limits& limits) {
+  limits_ = limits;
+  for (const auto& [connection, owner] : connections_) connection->touch();
+}
+
+void Loop::drain(std::function<void()> drained) {
+  begin_turn();
+  is_draining_ = true;
+  drained_ = std::move(drained);
+  for (const auto& [connection, owner] : connections_) connection->drain();
+}
+
+void Loop::stop() {
+  begin_turn();
+  is_stopping_ = true;
+  for (const auto& [connection, owner] : connections_) connection->abort();
+}
+
+}  // namespace kvhost::net

@@ -1,0 +1,115 @@
+// One I/O thread and its connections. The first event after a pause begins a turn, by queueing the
+// turn's end behind all other events that are ready. The end calls the transport's turn_ended, and
+// then lets each connection that was touched act on what the transport has asked of it.
+//
+// Threads:   start(), join(), post() and run() on any; the rest on its own.
+// Lifetime:  after stop(), the thread ends when the transport has released every connection.
+#pragma once
+
+#include <array>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <thread>
+#include <unordered_map>
+#include <vector>
+
+#include "alarm.hpp"
+#include "kvhost/status.hpp"
+#include "stream.hpp"
+#include "tenant.hpp"
+
+namespace kvhost::net {
+
+class Connection;
+
+class Loop final : public kvh_net_loop {
+ public:
+  Loop(Endpoint& endpoint, const kvh_net_limits& limits) : endpoint_(endpoint), limits_(limits) {}
+  Loop(const Loop&) = delete;
+  Loop& operator=(const Loop&) = delete;
+
+  // Lets the transport create its state for this loop.
+  Status create_state();
+  void start(std::size_t number);
+  void join();
+  void post(kvh_net_task& task) noexcept;
+  template <typename Work>
+  void run(Work work) {
+    boost::asio::post(context_, std::move(work));
+  }
+
+  void adopt(Socket socket);
+  void set_limits(const kvh_net_limits& limits);
+  // Calls `drained` once, when no socket is open.
+  void drain(std::function<void()> drained);
+  void stop();
+
+  boost::asio::io_context& context() { return context_; }
+  Endpoint& endpoint() const { return endpoint_; }
+  const kvh_net_limits& limits() const { return limits_; }
+  void* state() const { return state_; }
+  uint64_t now_ns() const { return now_ns_; }
+  bool is_draining() const { return is_draining_; }
+
+  void begin_turn() noexcept {
+    if (!is_in_turn_) queue_turn_end();
+  }
+  // Calls settle() of the connection at the end of the turn. Once for each turn.
+  void touch(Connection& connection) noexcept {
+    touched_.push_back(&connection);
+    begin_turn();
+  }
+  // Connections that only wait for their client to read the last bytes are limited in number.
+  bool may_linger() const { return sockets_ - served_ <= kMostLingering; }
+  void note_served(int change) { served_ += static_cast<std::size_t>(change); }
+  void note_socket_closed() { --sockets_; }
+  // Only from the connection's settle().
+  void forget(Connection& connection) { connections_.erase(&connection); }
+
+  // Added to the metrics at the end of each turn.
+  uint64_t received_bytes = 0;
+  uint64_t sent_bytes = 0;
+
+ private:
+  static constexpr std::size_t kMostLingering = 256;
+  // Memory for one handler that is queued at most once at a time, so that queueing cannot fail.
+  struct alignas(std::max_align_t) HandlerSlot {
+    std::array<char, 128> bytes;
+  };
+  template <typename T>
+  struct SlotAllocator;
+
+  void queue_turn_end() noexcept;
+  void end_turn();
+  void run_tasks();
+
+  Endpoint& endpoint_;
+  kvh_net_limits limits_;
+  void* state_ = nullptr;
+  HandlerSlot turn_slot_{};
+  HandlerSlot task_slot_{};
+  boost::asio::io_context context_{1};
+  Alarm next_turn_{context_};
+  std::unordered_map<Connection*, std::shared_ptr<Connection>> connections_;
+  // Both have capacity for all connections.
+  std::vector<Connection*> touched_;
+  std::vector<Connection*> settling_;
+  std::size_t sockets_ = 0;
+  std::size_t served_ = 0;
+  uint64_t now_ns_ = steady_ns();
+  bool is_in_turn_ = false;
+  bool is_draining_ = false;
+  bool is_stopping_ = false;
+  std::function<void()> drained_;
+  std::thread thread_;
+
+  std::mutex mutex_;
+  kvh_net_task* first_task_ = nullptr;
+  kvh_net_task* last_task_ = nullptr;
+};
+
+}  // namespace kvhost::net

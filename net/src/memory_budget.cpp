@@ -1,0 +1,65 @@
+#include "memory_budget.hpp"
+
+namespace kvhost::net {
+namespace {
+
+constexpr uint64_t kReaderPatienceNs = 1'000'000'000;
+constexpr uint64_t kSenderPatienceNs = 5'000'000'000;
+constexpr uint64_t kClogPatienceNs = 5'000'000'000;
+
+}  // namespace
+
+void MemoryBudget::report_to(Series gauge) {
+  const std::lock_guard lock(mutex_);
+  gauge_ = gauge;
+}
+
+void MemoryBudget::set(Share& share, uint64_t input_bytes, uint64_t output_bytes, uint64_t now_ns) {
+  const uint64_t input = input_bytes > kFreeBytes ? input_bytes : 0;
+  const uint64_t output = output_bytes > kFreeBytes ? output_bytes : 0;
+  if (input == share.input_ && output == share.output_) return;
+
+  const std::lock_guard lock(mutex_);
+  if (output != 0) outputs_.insert(output);
+  if (share.output_ != 0) outputs_.erase(outputs_.find(share.output_));
+  output_ += output - share.output_;
+  share.output_ = output;
+  if (input != 0 && share.input_ == 0) share.place_ = line_.insert(line_.end(), &share);
+  if (input == 0 && share.input_ != 0) line_.erase(share.place_);
+  input_ += input - share.input_;
+  share.input_ = input;
+
+  first_ = line_.empty() ? nullptr : line_.front();
+  is_exceeded_ = input_ + output_ > limit_;
+  if (!is_exceeded_ || outputs_.empty() || output_ - *outputs_.rbegin() <= limit_ / 2) {
+    clogged_since_ns_ = 0;
+  } else if (clogged_since_ns_ == 0) {
+    clogged_since_ns_ = now_ns;
+  }
+  gauge_.set(static_cast<double>(input_ + output_));
+}
+
+void MemoryBudget::note_reply(Share& share) {
+  if (share.input_ == 0 || first_ != &share) return;
+  const std::lock_guard lock(mutex_);
+  line_.splice(line_.end(), line_, share.place_);
+  first_ = line_.front();
+}
+
+bool MemoryBudget::may_read(const Share& share) const {
+  if (!is_exceeded_.load(std::memory_order_relaxed)) return true;
+  return clogged_since_ns_ == 0 && (share.input_ == 0 || first_ == &share);
+}
+
+bool MemoryBudget::must_close(const Share& share, Stall stall, uint64_t now_ns) {
+  if (!is_exceeded_) return false;
+  const std::lock_guard lock(mutex_);
+  if (clogged_since_ns_ == 0) {
+    return first_ == &share && line_.size() > 1 && stall.sending_ns >= kSenderPatienceNs;
+  }
+  if (share.output_ == 0) return false;
+  return stall.reading_ns >= kReaderPatienceNs ||
+         (now_ns >= clogged_since_ns_ + kClogPatienceNs && share.output_ == *outputs_.rbegin());
+}
+
+}  // namespace kvhost::net

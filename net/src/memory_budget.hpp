@@ -1,0 +1,69 @@
+// One limit on the bytes that all connections of a node buffer. While it is exceeded:
+//
+//   1. Of the connections that hold a large incomplete request, only the first in line is read. It
+//      goes to the back when it sends a reply, and it is closed if its client stalls.
+//   2. If unread replies are the cause, no connection is read, because any small request can have a
+//      large reply. A client that takes none of its replies is closed. If the condition lasts, the
+//      client with the most unread bytes is closed too.
+//
+// The first in line and the largest reply are exempt, so a request or reply of any size can finish.
+//
+// Threads:   any; a Share belongs to one thread. A connection that holds little takes no lock.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <list>
+#include <mutex>
+#include <set>
+
+#include "kvhost/context.hpp"
+
+namespace kvhost::net {
+
+class MemoryBudget {
+ public:
+  // Input or output up to this size is not counted. The connection limits bound it.
+  static constexpr uint64_t kFreeBytes = 64 << 10;
+
+  // One connection's part. Set it to zero before it is destroyed.
+  class Share {
+   public:
+    bool is_large() const { return input_ + output_ != 0; }
+
+   private:
+    friend class MemoryBudget;
+    uint64_t input_ = 0;
+    uint64_t output_ = 0;
+    std::list<const Share*>::iterator place_;  // in the line, while input_ is not 0
+  };
+  // How long a client has been making no progress; 0 if the node is not waiting for it.
+  struct Stall {
+    uint64_t sending_ns = 0;
+    uint64_t reading_ns = 0;
+  };
+
+  explicit MemoryBudget(uint64_t limit_bytes) : limit_(limit_bytes) {}
+  uint64_t limit() const { return limit_; }
+  void report_to(Series gauge);
+
+  void set(Share& share, uint64_t input_bytes, uint64_t output_bytes, uint64_t now_ns);
+  void note_reply(Share& share);
+  bool may_read(const Share& share) const;
+  bool must_close(const Share& share, Stall stall, uint64_t now_ns);
+
+ private:
+  const uint64_t limit_;
+  std::atomic<bool> is_exceeded_{false};
+  std::atomic<uint64_t> clogged_since_ns_{0};  // 0: rule 2 does not apply
+  std::atomic<const Share*> first_{nullptr};
+
+  std::mutex mutex_;
+  uint64_t input_ = 0;
+  uint64_t output_ = 0;
+  std::list<const Share*> line_;
+  std::multiset<uint64_t> outputs_;
+  Series gauge_;
+};
+
+}  // namespace kvhost::net

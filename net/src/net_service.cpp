@@ -1,0 +1,125 @@
+#include "kvhost/net/net_service.hpp"
+
+#include <exception>
+
+#include "connection.hpp"
+#include "listener.hpp"
+
+namespace kvhost::net {
+namespace {
+
+Listener& of(kvh_net_listener* handle) { return static_cast<Listener&>(*handle); }
+Loop& of(kvh_net_loop* handle) { return static_cast<Loop&>(*handle); }
+Connection& of(kvh_net_connection* handle) { return static_cast<Connection&>(*handle); }
+
+// Asio throws when the process is out of descriptors or threads.
+template <typename Body>
+int32_t reported(kvh_error* error, Body body) noexcept {
+  try {
+    return detail::write_status(error, body());
+  } catch (const std::bad_alloc&) {
+    return detail::write_error(error, KVH_OUT_OF_MEMORY, "out of memory");
+  } catch (const std::exception& thrown) {
+    return detail::write_error(error, KVH_IO_ERROR, thrown.what());
+  }
+}
+
+void fill_listener_slots(kvh_net& table) {
+  table.listen = [](void* self, const kvh_net_listen* given, kvh_net_listener** out,
+                    kvh_bytes_sink address, kvh_error* error) noexcept {
+    return reported(error, [&]() -> Status {
+      const kvh_net_listen request = detail::strided(given, given->size, 0);
+      auto listener = std::make_unique<Listener>(*static_cast<Tenant*>(self), request);
+      KVHOST_TRY_ASSIGN(const std::string bound,
+                        listener->listen(std::string(detail::to_view(request.address))));
+      detail::send(address, bound);
+      *out = listener.release();
+      return {};
+    });
+  };
+  table.accept = [](kvh_net_listener* listener, kvh_error* error) noexcept {
+    return reported(error, [&] {
+      of(listener).start();
+      return Status();
+    });
+  };
+  table.set_limits = [](kvh_net_listener* listener, const kvh_net_limits* limits) noexcept {
+    detail::swallowed([&] { of(listener).set_limits(*limits); });
+  };
+  table.connections = [](kvh_net_listener* listener) noexcept {
+    return of(listener).connections();
+  };
+  table.drain = [](kvh_net_listener* listener, uint64_t deadline_ns, kvh_done done) noexcept {
+    detail::swallowed([&] { of(listener).drain(deadline_ns, done); });
+  };
+  table.stop = [](kvh_net_listener* listener) noexcept { of(listener).stop(); };
+  table.destroy = [](kvh_net_listener* listener) noexcept { delete &of(listener); };
+  table.post = [](kvh_net_loop* loop, kvh_net_task* task) noexcept { of(loop).post(*task); };
+  table.now_ns = [](kvh_net_loop* loop) noexcept { return of(loop).now_ns(); };
+}
+
+void fill_connection_slots(kvh_net& table) {
+  using Handle = kvh_net_connection*;
+  table.loop_of = [](Handle handle) noexcept -> kvh_net_loop* { return &of(handle).loop(); };
+  table.send = [](Handle handle, const kvh_bytes* pieces, uint64_t count) noexcept {
+    of(handle).send({pieces, count});
+  };
+  table.queued_bytes = [](Handle handle) noexcept { return of(handle).queued_bytes(); };
+  table.set_paused = [](Handle handle, int32_t is_paused) noexcept {
+    of(handle).set_paused(is_paused != 0);
+  };
+  table.set_deadline = [](Handle handle, uint64_t at_ns) noexcept {
+    of(handle).set_deadline(at_ns);
+  };
+  table.set_held = [](Handle handle, uint64_t input_bytes, uint64_t output_bytes) noexcept {
+    of(handle).set_held(input_bytes, output_bytes);
+  };
+  table.close = [](Handle handle) noexcept { of(handle).close(); };
+  table.abort = [](Handle handle) noexcept { of(handle).abort(); };
+  table.release = [](Handle handle) noexcept { of(handle).release(); };
+}
+
+NetMetrics metrics_of(const Metrics& metrics, std::string_view transport) {
+  const auto counter = [&](std::string_view name, std::string_view help) {
+    return metrics.counter(name, help, {"transport"}).series({transport});
+  };
+  return {
+      metrics.gauge("kvhost_net_connections", "Open client connections.", {"transport"})
+          .series({transport}),
+      counter("kvhost_net_connections_accepted_total", "Client connections accepted."),
+      counter("kvhost_net_connections_refused_total",
+              "Client connections refused because max_connections was reached."),
+      counter("kvhost_net_connections_evicted_total",
+              "Slow clients disconnected because the connections exceeded their memory budget."),
+      counter("kvhost_net_received_bytes_total", "Bytes received from clients."),
+      counter("kvhost_net_sent_bytes_total", "Bytes sent to clients.")};
+}
+
+}  // namespace
+
+NetService::NetService(uint64_t memory_bytes)
+    : budget_(std::make_unique<MemoryBudget>(memory_bytes)) {}
+
+NetService::~NetService() = default;
+
+const kvh_net* NetService::table_for(const std::string& name, const Context& context) {
+  Tenant& tenant =
+      *tenants_.emplace_back(std::make_unique<Tenant>(Tenant{name,
+                                                             context.node().io_threads,
+                                                             context.log(),
+                                                             metrics_of(context.metrics(), name),
+                                                             *budget_,
+                                                             {}}));
+  budget_->report_to(context.metrics()
+                         .gauge("kvhost_net_buffered_bytes",
+                                "Requests and replies that count against the memory budget of the "
+                                "client connections, in bytes.")
+                         .series());
+  tenant.table.size = sizeof(kvh_net);
+  tenant.table.self = &tenant;
+  fill_listener_slots(tenant.table);
+  fill_connection_slots(tenant.table);
+  return &tenant.table;
+}
+
+}  // namespace kvhost::net

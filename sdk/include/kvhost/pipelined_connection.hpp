@@ -1,0 +1,231 @@
+// A connection for a protocol of requests and replies. The store calls of pipelined requests run
+// concurrently, and the replies leave in the order of the requests. A request sees the effects of
+// the earlier ones on its key. The connection stops reading while too many requests are in flight
+// or too many replies are unread, and it closes after its last reply on a drain or at the input's
+// end.
+//
+//   std::size_t on_request(std::string_view input) override {
+//     const std::size_t end = input.find('\n');
+//     if (end == std::string_view::npos) return 0;
+//     const auto reply = start(Access::kRead, key);
+//     if (!reply) return 0;
+//     store().read(call(), ..., [reply = *reply](const Status& status) { reply("...\n"); });
+//     return end + 1;
+//   }
+//
+// Threads:   the connection's loop, but a Reply may be called on any thread.
+// Lifetime:  owns a store session, which closes when the last Reply is gone.
+// Errors:    a refused client, an oversized request or a timeout gets error_reply(), then the end.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "kvhost/net.hpp"
+#include "kvhost/size_text.hpp"
+
+namespace kvhost {
+
+class PipelinedConnection : public NetConnection {
+ public:
+  // What a request does. kExclusive runs alone, which suits a request for several keys or a range.
+  enum class Access : uint8_t { kNone, kRead, kWrite, kExclusive };
+
+  // The place of one reply. Call it exactly once; an empty text sends nothing.
+  class Reply {
+   public:
+    void operator()(std::string text) const { connection_->finish(number_, std::move(text)); }
+
+   private:
+    friend class PipelinedConnection;
+    Reply(std::shared_ptr<PipelinedConnection> connection, uint64_t number)
+        : connection_(std::move(connection)), number_(number) {}
+    std::shared_ptr<PipelinedConnection> connection_;
+    uint64_t number_;
+  };
+
+  // `transport` names the store session. NetLimits::max_input_bytes must be at least
+  // `max_request_bytes`.
+  PipelinedConnection(Store store, std::string transport, std::size_t max_request_bytes)
+      : store_(store), transport_(std::move(transport)), max_request_bytes_(max_request_bytes) {}
+  ~PipelinedConnection() override {
+    if (call_.session != 0) store_.close_session(call_.session);
+  }
+
+ protected:
+  const Store& store() const { return store_; }
+  // A call in this connection's session.
+  const Call& call() const { return call_; }
+  // Takes the next place in the order of replies. If it returns nothing, the request has to wait:
+  // return 0 from on_request(), which will get the same input again.
+  std::optional<Reply> start(Access access, std::string_view key = {}) {
+    const std::size_t hash = std::hash<std::string_view>()(key);
+    if (next_ != first_ || queued_bytes() >= kMostOutputBytes) {
+      send_ready();
+      is_waiting_ = must_wait(access, hash);
+      if (is_waiting_) return std::nullopt;
+    }
+    const std::lock_guard lock(mutex_);
+    if (next_ - first_ == slots_.size()) grow();
+    slot(next_) = {access, hash, false, {}};
+    count(slot(next_), 1);
+    return Reply(std::static_pointer_cast<PipelinedConnection>(shared_from_this()), next_++);
+  }
+  // Takes no more requests, and closes after the replies to those that have started.
+  void close_after_replies() { is_ending_ = true; }
+
+ private:
+  static constexpr std::size_t kMostRequests = 1024;
+  // A reply to a read can be as large as the largest value.
+  static constexpr std::size_t kMostReads = 16;
+  static constexpr uint64_t kMostOutputBytes = 256 << 10;
+
+  struct Slot {
+    Access access = Access::kNone;
+    std::size_t hash = 0;
+    bool is_ready = false;
+    std::string text;
+  };
+
+  // Starts the first request in `input`, and returns its length, or 0 if it is incomplete.
+  virtual std::size_t on_request(std::string_view input) = 0;
+  // The bytes that report `status` to the client.
+  virtual std::string error_reply(const Status& status) = 0;
+
+  void on_open(const NetPeer& peer) override {
+    if (peer.is_over_limit) {
+      return refuse({StatusCode::OVERLOADED, "the node has reached its connection limit"});
+    }
+    const auto session = store_.open_session(transport_, peer.address);
+    if (!session) return refuse(session.error());
+    call_.session = *session;
+  }
+  std::size_t on_receive(std::string_view bytes) override {
+    set_receiving(true);
+    std::size_t consumed = 0;
+    is_waiting_ = false;
+    while (consumed < bytes.size() && !is_ending_) {
+      const std::string_view input = bytes.substr(consumed, max_request_bytes_);
+      const std::size_t length = on_request(input);
+      consumed += length;
+      if (length != 0) continue;
+      if (!is_waiting_ && input.size() == max_request_bytes_) on_limit(NetLimit::kInputTooLong);
+      break;
+    }
+    set_receiving(false);
+    // A reply may have come since start() refused, and no wake-up would follow.
+    if (advance() && is_waiting_) wake();
+    return consumed;
+  }
+  void on_wake() override {
+    is_waiting_ = false;
+    advance();
+  }
+  void on_writable(uint64_t /*sent_bytes*/) override { on_wake(); }
+  void on_input_end() override { on_drain(); }
+  void on_drain() override {
+    is_ending_ = true;
+    advance();
+  }
+  void on_limit(NetLimit limit) override {
+    if (limit == NetLimit::kIdle) return on_drain();
+    refuse(limit == NetLimit::kReadTimeout
+               ? Status(StatusCode::REQUEST_TIMEOUT, "the rest of the request did not arrive")
+               : Status(StatusCode::TOO_LARGE,
+                        "a request can have at most " + exact_size_text(max_request_bytes_)));
+  }
+
+  void refuse(const Status& why) {
+    last_reply_ = error_reply(why);
+    on_drain();
+  }
+  void set_receiving(bool is_receiving) {
+    const std::lock_guard lock(mutex_);
+    is_receiving_ = is_receiving;
+  }
+  // Returns whether any reply was ready.
+  bool advance() {
+    const bool has_sent = send_ready();
+    set_paused(is_waiting_ || is_ending_);
+    if (is_ending_ && first_ == next_) {
+      send(std::exchange(last_reply_, {}));
+      close();
+    }
+    return has_sent;
+  }
+  bool send_ready() {
+    const std::lock_guard lock(mutex_);
+    const uint64_t before = first_;
+    for (; first_ != next_ && slot(first_).is_ready; ++first_) {
+      const std::string text = std::move(slot(first_).text);
+      send(text);
+      held_bytes_ -= text.size();
+      count(slot(first_), -1);
+    }
+    set_held(0, held_bytes_);
+    return first_ != before;
+  }
+  void finish(uint64_t number, std::string text) {
+    const std::lock_guard lock(mutex_);
+    held_bytes_ += text.size();
+    slot(number).text = std::move(text);
+    slot(number).is_ready = true;
+    if (number == first_ && !is_receiving_) wake();
+  }
+
+  // The store applies the writes of one session in the order of their calls.
+  bool must_wait(Access access, std::size_t hash) {
+    if (next_ - first_ >= kMostRequests || queued_bytes() >= kMostOutputBytes) return true;
+    if (next_ == first_ || access == Access::kNone) return false;
+    if (access == Access::kExclusive || exclusives_ != 0) return true;
+    if (access == Access::kRead && reads_ >= static_cast<int>(kMostReads)) return true;
+    if (access == Access::kRead ? writes_ == 0 : reads_ == 0) return false;
+    const Access other = access == Access::kRead ? Access::kWrite : Access::kRead;
+    for (uint64_t number = first_; number != next_; ++number) {
+      if (slot(number).hash == hash && slot(number).access == other) return true;
+    }
+    return false;
+  }
+  void count(const Slot& one, int change) {
+    if (one.access == Access::kRead) reads_ += change;
+    if (one.access == Access::kWrite) writes_ += change;
+    if (one.access == Access::kExclusive) exclusives_ += change;
+  }
+  Slot& slot(uint64_t number) { return slots_[number & (slots_.size() - 1)]; }
+  void grow() {
+    std::vector<Slot> larger(slots_.empty() ? 4 : 2 * slots_.size());
+    for (uint64_t number = first_; number != next_; ++number) {
+      larger[number & (larger.size() - 1)] = std::move(slot(number));
+    }
+    slots_ = std::move(larger);
+  }
+
+  const Store store_;
+  const std::string transport_;
+  const std::size_t max_request_bytes_;
+  Call call_;
+  std::string last_reply_;
+  int reads_ = 0;
+  int writes_ = 0;
+  int exclusives_ = 0;
+  bool is_waiting_ = false;
+  bool is_ending_ = false;
+
+  // Guards what finish() uses. Only the loop changes the ring's bounds, so it reads them unlocked.
+  std::mutex mutex_;
+  std::vector<Slot> slots_;  // a ring, whose size is a power of two
+  uint64_t first_ = 0;
+  uint64_t next_ = 0;
+  uint64_t held_bytes_ = 0;
+  bool is_receiving_ = false;
+};
+
+}  // namespace kvhost

@@ -1,0 +1,3 @@
+if(TARGET kvhost_net)
+  kvhost_add_test(test_net FOLDERS . LIBRARIES kvhost::net Threads::Threads)
+endif()
