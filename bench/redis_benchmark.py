@@ -25,7 +25,7 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "resp"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../tests/system/resp"))
 from resp_pair import Node, RedisServer, WorkFolder, free_port, wait_for  # noqa: E402
 
 NAMES = ("redis", "kvhost")

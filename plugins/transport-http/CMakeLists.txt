@@ -6,7 +6,7 @@ add_library(transport_http STATIC ${sources})
 kvhost_unity(transport_http APART api/json_body.cpp api/range_query.cpp session/leader_redirect.cpp)
 target_include_directories(transport_http PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(transport_http PUBLIC
-  BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
+  BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
 target_link_libraries(transport_http
   PUBLIC kvhost::sdk Boost::headers Boost::json Threads::Threads PRIVATE kvhost_warnings)
 target_compile_options(transport_http PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)

@@ -1,17 +1,14 @@
-find_package(Boost 1.81 REQUIRED)
 add_subdirectory(wire)
 
 # Everything but the entry function, so that tests serve in process.
 add_library(kvhost_tcp_server STATIC
-  asio.cpp connection.cpp request_runner.cpp session.cpp store_call.cpp tcp_metrics.cpp
+  connection.cpp request_runner.cpp session.cpp store_call.cpp tcp_metrics.cpp
   tcp_transport.cpp)
 kvhost_unity(kvhost_tcp_server)
 target_include_directories(kvhost_tcp_server PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_compile_definitions(kvhost_tcp_server PUBLIC
-  BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
 # One library's unique symbols must not tie it to another's (see kvhost_add_plugin).
 target_compile_options(kvhost_tcp_server PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)
 target_link_libraries(kvhost_tcp_server
-  PUBLIC kvhost::sdk kvhost_tcp_wire Boost::headers Threads::Threads PRIVATE kvhost_warnings)
+  PUBLIC kvhost::sdk kvhost_tcp_wire Threads::Threads PRIVATE kvhost_warnings)
 
 kvhost_add_plugin(transport-tcp SOURCES plugin.cpp LIBRARIES kvhost_tcp_server kvhost_warnings)

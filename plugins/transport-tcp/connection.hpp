@@ -1,22 +1,18 @@
-// One client's socket: moves bytes between it, its Session and the RequestRunner.
+// Connects one client's Session and RequestRunner to the host's network service.
 //
-// Threads:   one, its io_context's; open(), reconfigure(), drain() and close() may be called from
-//            any.
-// Lifetime:  by shared_ptr; it lives until its socket is closed and its last handler ran.
-// Errors:    a failing socket, or memory that cannot be had, ends the connection and no other; what
-//            was in flight completes in the store.
+// Threads:   its loop's.
+// Lifetime:  the ReplyBox holds it, so stop() waits for its last store call.
+// Errors:    a failed allocation ends this connection and no other.
 #pragma once
 
 #include <atomic>
-#include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <chrono>
-#include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 
 #include "kvhost/context.hpp"
+#include "kvhost/net_connection.hpp"
 #include "reply_box.hpp"
 #include "request_runner.hpp"
 #include "session.hpp"
@@ -25,83 +21,72 @@
 
 namespace kvhost::tcp {
 
-// What all connections share.
-struct ConnectionEnvironment {
-  const kvh_store& store;
-  NodeInfo node;
-  TcpMetrics& metrics;
-  Log log;
-  BoxCount& boxes;
-  std::atomic<uint64_t>& large_input;  // bytes, of all connections
-
-  uint64_t max_frame_bytes() const;
-};
-
-class Connection : public std::enable_shared_from_this<Connection> {
+// What all connections share. Any thread.
+class ConnectionEnvironment {
  public:
-  // `closed` runs once, on the connection's thread.
-  Connection(boost::asio::ip::tcp::socket socket, const ConnectionEnvironment& environment,
-             const TcpOptions& options, std::function<void(Connection&)> closed);
-  ~Connection();
+  ConnectionEnvironment(const Context& context, const kvh_store& table, TcpOptions options)
+      : store(table),
+        node(context.node()),
+        log(context.log()),
+        metrics(context.metrics()),
+        options_(std::move(options)) {}
 
-  // Begins to serve; or, when `refusal` is a failure, says so and closes.
-  void open(Status refusal);
-  // What the handshake has told the client stays as it was told.
-  void reconfigure(const TcpOptions& options);
-  // Tells the client to go elsewhere; `gone` runs once when all that it asked for is answered and
-  // it has left, or had its time for that.
-  void drain(Status why, std::function<void()> gone);
-  void close();
+  void set_options(TcpOptions options);
+  // Updates `options` unless `generation` is the current one, and returns whether it did.
+  bool refresh(TcpOptions& options, uint64_t& generation) const;
+  uint64_t max_frame_bytes() const;
+
+  const kvh_store& store;
+  const NodeInfo node;
+  const Log log;
+  TcpMetrics metrics;
+  std::atomic<uint64_t> large_input{0};  // bytes, of all connections
 
  private:
-  using Clock = std::chrono::steady_clock;
+  mutable std::mutex mutex_;
+  TcpOptions options_;
+  std::atomic<uint64_t> generation_{1};
+};
 
-  template <typename Event>
-  void post(Event event);
-  template <typename Event>
-  void contain(Event event);
+class Connection final : public NetConnection {
+ public:
+  explicit Connection(ConnectionEnvironment& environment);
+
+ private:
+  void on_open(const NetPeer& peer) override;
+  std::size_t on_receive(std::string_view bytes) override;
+  void on_input_end() override;
+  void on_writable(uint64_t sent_bytes) override;
+  void on_wake() override;
+  void on_deadline() override;
+  void on_limit(NetLimit limit) override;
+  void on_drain() override;
+  void on_close() override;
 
   SessionLimits limits() const;
-  Session make_session() const;
-  void serve(const Status& refusal);
-  Status open_box(const std::string& peer);
+  Session make_session();
+  Status open_box(std::string_view peer);
   void work();
-  void read();
-  void take_input(const boost::system::error_code& failure, std::size_t bytes);
-  bool has_room_for_input();
-  void fail(const Status& why);
-  void write();
-  void take_replies();
-  void finish_output();
-  void watch_time();
-  void on_time();
-  // When the client has been silent for too long; nothing when it may be.
-  std::optional<Clock::time_point> patience_ends() const;
-  void shut();
+  void run_requests();
+  bool count_input();
+  // 0 if the client may be silent.
+  uint64_t deadline_ns() const;
 
-  boost::asio::ip::tcp::socket socket_;
-  const ConnectionEnvironment& environment_;
+  ConnectionEnvironment& environment_;
   TcpOptions options_;
-  std::function<void(Connection&)> closed_;
-  std::function<void()> gone_;
+  uint64_t generation_ = 0;
   Session session_;
+  std::string peer_;
   std::shared_ptr<ReplyBox> box_;
   std::optional<RequestRunner> runner_;
-  boost::asio::steady_timer timer_;
 
-  std::string sending_;
   std::string spare_;
   std::string ready_spare_;
   uint64_t counted_input_ = 0;
-  bool is_served_ = false;
-  bool is_reading_ = false;
-  bool is_writing_ = false;
-  bool is_shut_ = false;
-  bool is_output_ended_ = false;
-  const Clock::time_point opened_;
-  Clock::time_point reading_since_;  // when the socket was last asked for input
-  Clock::time_point last_output_;
-  std::optional<Clock::time_point> leaves_;  // nothing is under way, and it was told to go
+  bool is_draining_ = false;
+  uint64_t opened_ns_ = 0;
+  uint64_t reading_since_ns_ = 0;  // since when the session has been waiting for more input
+  uint64_t leaves_ns_ = 0;         // not 0: the client was asked to leave, and has until then
 };
 
 }  // namespace kvhost::tcp

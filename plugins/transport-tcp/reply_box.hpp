@@ -7,7 +7,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -21,30 +20,6 @@
 
 namespace kvhost::tcp {
 
-// Counts the reply boxes that exist, so that stop() can wait for the last.
-class BoxCount {
- public:
-  void add() {
-    const std::lock_guard lock(mutex_);
-    ++count_;
-  }
-  void remove() {
-    // Notified under the lock: the waiter may destroy this as soon as it has it.
-    const std::lock_guard lock(mutex_);
-    --count_;
-    changed_.notify_all();
-  }
-  void wait_for_none() {
-    std::unique_lock lock(mutex_);
-    changed_.wait(lock, [this] { return count_ == 0; });
-  }
-
- private:
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  uint64_t count_ = 0;
-};
-
 class ReplyBox {
  public:
   struct Ready {
@@ -53,15 +28,9 @@ class ReplyBox {
   };
 
   // `session` is open in `store`; `wake` asks the connection's thread to take().
-  ReplyBox(const kvh_store& store, uint64_t session, std::function<void()> wake, BoxCount& boxes)
-      : store_(store), session_(session), wake_(std::move(wake)), boxes_(boxes) {
-    boxes_.add();
-  }
-  ~ReplyBox() {
-    store_.session_close(store_.self, session_);
-    wake_ = nullptr;
-    boxes_.remove();
-  }
+  ReplyBox(const kvh_store& store, uint64_t session, std::function<void()> wake)
+      : store_(store), session_(session), wake_(std::move(wake)) {}
+  ~ReplyBox() { store_.session_close(store_.self, session_); }
   ReplyBox(const ReplyBox&) = delete;
   ReplyBox& operator=(const ReplyBox&) = delete;
 
@@ -78,7 +47,7 @@ class ReplyBox {
     wake_();
   }
   // Memory for a reply could not be had: its request would stay unanswered, so the connection has
-  // to end. Its thread is woken if that can be done; it looks by itself, too, from time to time.
+  // to end.
   void lose_reply() noexcept {
     has_lost_reply_ = true;
     detail::swallowed(wake_);
@@ -100,7 +69,6 @@ class ReplyBox {
   const kvh_store& store_;
   const uint64_t session_;
   std::function<void()> wake_;
-  BoxCount& boxes_;
   std::mutex mutex_;
   Ready ready_;
   bool is_disconnected_ = false;

@@ -41,10 +41,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   testing::FakeHost host(store.table());
   store.put("k", "value", 5000);
   TcpMetrics metrics(Context(host.table()).metrics());
-  BoxCount boxes;
   const uint64_t id = *Store(store.table()).open_session("tcp", "fuzz");
-  auto box = std::make_shared<ReplyBox>(
-      *store.table(), id, [] {}, boxes);
+  auto box = std::make_shared<ReplyBox>(*store.table(), id, [] {});
   RequestRunner runner(box, metrics, 1 << 20);
   Session session({}, {1 << 20, 16, 1 << 20});
   while (!bytes.empty() && session.wants_input()) {

@@ -9,10 +9,10 @@ endif()
 find_package(kvhost REQUIRED)
 
 # Makes @NAME@.so.
-kvhost_add_plugin(@NAME@ SOURCES src/plugin.cpp src/@IDENTIFIER@.cpp src/connection.cpp)
+kvhost_add_plugin(@NAME@ SOURCES src/@IDENTIFIER@.cpp)
 
 enable_testing()
-add_executable(@NAME@_test test/@IDENTIFIER@_test.cpp src/plugin.cpp src/@IDENTIFIER@.cpp src/connection.cpp)
+add_executable(@NAME@_test test/@IDENTIFIER@_test.cpp src/@IDENTIFIER@.cpp)
 target_link_libraries(@NAME@_test PRIVATE kvhost::sdk)
 add_test(NAME @NAME@ COMMAND @NAME@_test)
 # What every plugin of its kind has to stand: `kvctl plugin validate @NAME@.so`.

@@ -1,58 +1,50 @@
-// A socket that serves an HttpSession: moves bytes both ways and keeps its deadlines.
+// Connects an HttpSession, and the Service that sessions share, to the host's network service.
 //
-// Threads:   its loop's.
-// Lifetime:  until close(), as its loop has it; then until its last socket operation has ended.
+// Threads:   the loop's.
+// Lifetime:  a session holds its connection, so stop() waits for the session's last store call.
 #pragma once
 
-#include <array>
-#include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/steady_timer.hpp>
+#include <ctime>
 #include <memory>
-#include <optional>
-#include <string>
 #include <vector>
 
-#include "net/event_loop.hpp"
+#include "kvhost/net_connection.hpp"
 #include "session/session.hpp"
 
 namespace kvhost::http {
 
-class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
+class HttpLoop final : public NetLoop, private Loop {
  public:
-  HttpConnection(EventLoop& loop, boost::asio::ip::tcp::socket socket,
-                 std::shared_ptr<HttpSession> session);
+  HttpLoop(Store store, const Limits& limits, BodyBudget& bodies, const Metrics& metrics)
+      : service(store, *this, limits, bodies, metrics) {}
 
-  void start(bool refused);
-  void drain();
-  void close();
+  Service service;
+  std::vector<kvh_bytes> pieces;  // reused by each send
 
  private:
-  using Error = boost::system::error_code;
+  void post(std::unique_ptr<Task> task) override { NetLoop::post(*task.release()); }
+  TimePoint now() const override { return std::chrono::steady_clock::now(); }
+  int64_t wall_seconds() const override { return ::time(nullptr); }
+};
 
-  template <typename Event>
-  void go_on(Event event);
+class HttpConnection final : public NetConnection {
+ public:
+  explicit HttpConnection(HttpLoop& loop) : loop_(loop) {}
+
+ private:
+  void on_open(const NetPeer& peer) override;
+  std::size_t on_receive(std::string_view bytes) override;
+  void on_input_end() override;
+  void on_writable(uint64_t sent_bytes) override;
+  void on_deadline() override;
+  void on_drain() override;
+  void on_close() override;
+  // Does what the session wants now.
   void step();
-  void read();
-  void on_read(Error error, std::size_t bytes);
-  void write();
-  void on_written(Error error, std::size_t bytes);
-  void arm_timer();
-  void on_timer(Error error);
-  void linger();
-  void discard();
 
-  EventLoop& loop_;
-  boost::asio::ip::tcp::socket socket_;
+  HttpLoop& loop_;
   std::shared_ptr<HttpSession> session_;
-  boost::asio::steady_timer timer_;
-  std::optional<TimePoint> armed_;
-  std::array<char, 16 << 10> buffer_;
-  std::vector<std::string> writing_;  // what the pending write sends
-  std::size_t reported_ = 0;          // of it, bytes that the session was told of
-  bool reading_ = false;
-  bool lingering_ = false;
-  bool closed_ = false;
-  bool refused_ = false;
+  bool is_counted_ = false;
 };
 
 }  // namespace kvhost::http

@@ -1,20 +1,19 @@
 // The component `http`: options, life cycle and the parts put together.
 //
-// Threads:   the control thread, but for addresses and info; runs NodeInfo::io_threads event loops.
+// Threads:   as NetTransport.
 // Lifetime:  create → start → (reconfigure)* → drain → stop → destruction.
 #pragma once
 
 #include <memory>
 #include <string>
-#include <vector>
 
+#include "kvhost/net.hpp"
 #include "kvhost/options.hpp"
-#include "kvhost/transport.hpp"
-#include "net/listener.hpp"
+#include "session/service.hpp"
 
 namespace kvhost::http {
 
-class HttpTransport final : public Transport {
+class HttpTransport final : public NetTransport {
  public:
   static constexpr auto kOptions = kvhost::options(
       kvhost::address("listen", "127.0.0.1:8080")
@@ -58,32 +57,26 @@ class HttpTransport final : public Transport {
                "response. An empty list allows any host"));
 
   static Result<std::unique_ptr<HttpTransport>> create(Context& context, const Config& config);
-  ~HttpTransport() override;
+  ~HttpTransport() override { stop(Deadline::max()); }
 
-  Status start() override;
-  void drain(Deadline deadline, std::function<void()> drained) override;
-  void stop(Deadline deadline) override;
-  std::vector<std::string> addresses() const override;
   std::string info() const override;
 
  private:
   struct Settings {
     std::string listen;
     std::size_t max_connections = 0;
-    std::size_t threads = 1;
     Limits limits;
     uint64_t max_body_memory = 0;
   };
   HttpTransport(const Context& context, Store store, Settings settings);
 
+  Result<std::unique_ptr<NetLoop>> make_loop() override;
+  std::shared_ptr<NetConnection> make_connection(NetLoop& loop, const NetPeer& peer) override;
+
+  const Store store_;
+  const Metrics metrics_;
   const Settings settings_;
   BodyBudget bodies_;
-  const std::shared_ptr<ConnectionCount> count_;
-  std::vector<std::unique_ptr<EventLoop>> loops_;
-  std::shared_ptr<Listener> listener_;
-  std::unique_ptr<boost::asio::steady_timer> drain_timer_;
-  std::string address_;  // set by start, before anyone asks
-  bool running_ = false;
 };
 
 }  // namespace kvhost::http

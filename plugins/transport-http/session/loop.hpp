@@ -7,14 +7,22 @@
 #include <cstdint>
 #include <memory>
 
+#include "kvhost/net_connection.hpp"
+
 namespace kvhost::http {
 
 using TimePoint = std::chrono::steady_clock::time_point;
 
-class Task {
+class Task : public NetTask {
  public:
   virtual ~Task() = default;
   virtual void run() = 0;
+
+ private:
+  void on_loop() noexcept final {
+    const std::unique_ptr<Task> owned(this);
+    detail::swallowed([this] { run(); });
+  }
 };
 
 class Loop {

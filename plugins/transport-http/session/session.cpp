@@ -116,6 +116,15 @@ bool HttpSession::wants_input() const {
   return !input_over_ && !input_ended_ && !finished_ && (reader_.in_body() || may_begin_request());
 }
 
+HttpSession::Held HttpSession::held() const {
+  Held bytes{input_.view().size() + (reader_.in_body() ? reader_.body_bytes() : 0), 0};
+  for (const auto& exchange : exchanges_) {
+    if (!exchange->started_) bytes.input += exchange->request_.body().size();
+    if (!exchange->head_sent_) bytes.output += exchange->response_.body.size();
+  }
+  return bytes;
+}
+
 std::optional<TimePoint> HttpSession::deadline() const {
   if (closed_ || aborted_) return std::nullopt;
   std::optional<TimePoint> due;

@@ -49,6 +49,12 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   bool has_output() const { return !output_.empty(); }
   std::vector<std::string> take_output();
   bool wants_input() const;
+  // The bytes of requests that have not started, and of responses that wait for earlier ones.
+  struct Held {
+    uint64_t input = 0;
+    uint64_t output = 0;
+  };
+  Held held() const;
   // True: close once the output is written.
   bool finished() const { return finished_; }
   // With finished(): the peer may still be sending; closing at once could lose it the last answer.

@@ -1,7 +1,6 @@
-// The component `resp`: listens, spreads connections over its I/O threads, and ends them in order.
+// The component `resp`, on the host's network service.
 //
-// Threads:   start, drain, stop and reconfigure on the host's control thread; addresses and info on
-//            any. It runs up to NodeInfo::io_threads threads of its own; a connection stays on one.
+// Threads:   as NetTransport.
 // Lifetime:  create → start → drain → stop → destruction.
 // Errors:    ADDRESS_IN_USE when the port is taken.
 #pragma once
@@ -10,40 +9,34 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <vector>
 
-#include "kvhost/transport.hpp"
-#include "net/loop.hpp"
+#include "kvhost/net.hpp"
 #include "server/resp_options.hpp"
+#include "server/server.hpp"
 
 namespace kvhost::resp {
 
-class Acceptor;
-
-class RespTransport final : public Transport {
+class RespTransport final : public NetTransport {
  public:
   static constexpr auto kOptions = kRespOptions;
   static Result<std::unique_ptr<RespTransport>> create(Context& context, const Config& config);
-  RespTransport(const Context& context, const kvh_store& store, RespOptions options);
-  ~RespTransport() override;
+  RespTransport(const Context& context, const kvh_store& store, const RespOptions& options);
+  ~RespTransport() override { stop(Deadline::max()); }
 
-  Status start() override;
-  void drain(Deadline deadline, std::function<void()> drained) override;
   void stop(Deadline deadline) override;
   Status reconfigure(const Config& config) override;
-  std::vector<std::string> addresses() const override;
   std::string info() const override;
 
   // What SHUTDOWN does instead of ending the process; before start().
   void on_shutdown(std::function<void()> shut_down) { server_.shut_down = std::move(shut_down); }
 
  private:
+  void on_listening(const std::string& address) override;
+  Result<std::unique_ptr<NetLoop>> make_loop() override;
+  std::shared_ptr<NetConnection> make_connection(NetLoop& loop, const NetPeer& peer) override;
+
   Server server_;
-  const RespOptions options_;
-  std::string address_;  // set by start
-  std::vector<std::unique_ptr<Loop>> loops_;
-  std::unique_ptr<Acceptor> acceptor_;  // used on the first loop
-  std::function<void()> cancel_deadline_;
+  std::mutex limits_mutex_;  // keeps the newest settings last
 };
 
 }  // namespace kvhost::resp

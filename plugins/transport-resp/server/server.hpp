@@ -118,6 +118,8 @@ class Server {
   std::atomic<bool> has_save_failed{false};  // the last one
   std::atomic<uint16_t> port{0};
   std::string host;  // that it listens on; set before there are connections
+  // Passes settings.max_clients and settings.idle_timeout_ns to the listener.
+  std::function<void()> apply_limits = [] {};
   // What SHUTDOWN does.
   std::function<void()> shut_down;
 };

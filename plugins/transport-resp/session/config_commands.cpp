@@ -152,7 +152,9 @@ const Setting kSettings[] = {
     KVHOST_KEPT("list-max-listpack-size", "-2"),
     {"maxclients", [](const Server& server) { return std::to_string(server.settings.max_clients); },
      [](Server& server, std::string_view text) {
-       return set_number(server.settings.max_clients, text, 1, 1'000'000);
+       std::string complaint = set_number(server.settings.max_clients, text, 1, 1'000'000);
+       server.apply_limits();
+       return complaint;
      }},
     {"maxmemory", [](const Server& server) { return std::to_string(server.settings.max_memory); },
      [](Server& server, std::string_view text) {
@@ -163,7 +165,9 @@ const Setting kSettings[] = {
     {"maxmemory-clients", [](const Server&) { return std::string("0"); },
      [](Server&, std::string_view text) {
        const std::string complaint = check_memory_or_share(text);
-       return complaint.empty() && text != "0" ? "clients are never evicted" : complaint;
+       return complaint.empty() && text != "0"
+                  ? "this limit follows [engine] memory and cannot be set"
+                  : complaint;
      }},
     KVHOST_FIXED("maxmemory-policy", "noeviction"),
     KVHOST_KEPT("maxmemory-samples", "5"),
@@ -204,7 +208,10 @@ const Setting kSettings[] = {
        return std::to_string(server.settings.idle_timeout_ns / 1'000'000'000);
      },
      [](Server& server, std::string_view text) {
-       return set_number(server.settings.idle_timeout_ns, text, 0, kMaxInt, 1'000'000'000);
+       std::string complaint =
+           set_number(server.settings.idle_timeout_ns, text, 0, kMaxInt, 1'000'000'000);
+       server.apply_limits();
+       return complaint;
      }},
     KVHOST_KEPT("zset-max-listpack-entries", "128"),
     KVHOST_KEPT("zset-max-listpack-value", "64"),

@@ -68,6 +68,9 @@ class Session {
   bool is_over() const;
   // Replies that cannot be sent: the client is too slow.
   bool is_over_output_limit() const;
+  // What counts against the node's memory budget.
+  uint64_t held_input_bytes() const { return counted_input_; }
+  uint64_t held_output_bytes() const { return waiting_bytes_; }
   // Gives memory back while the client is quiet.
   void trim();
   // What CLIENT LIST shows of the input; the command at work counts while it is.
@@ -122,8 +125,6 @@ class Session {
   Conflicts& conflicts() { return conflicts_; }
   // What ends a command that nobody but a timer would; empty for none.
   void on_abandon(std::function<void()> abandon) { abandon_ = std::move(abandon); }
-  // A command waits that is ended so.
-  bool is_waiting() const { return abandon_ != nullptr; }
   void end_wait() {
     if (abandon_) std::exchange(abandon_, nullptr)();
   }

@@ -6,7 +6,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from nodes import SANITIZED, FieldTest, wait_until
+from nodes import PATIENCE_S, SANITIZED, FieldTest, wait_until
 
 RAW = {"Content-Type": "application/octet-stream", "Request-Timeout": "120"}
 
@@ -26,6 +26,50 @@ class SlowReaders(FieldTest):
             reader.sendall(b"GET /v1/kv HTTP/1.0\r\nAccept: application/x-ndjson\r\n\r\n")
             self.assertEqual(reader.recv(12), b"HTTP/1.1 200")
         self.assertLess(node.memory_mib(), 2 * 64)
+
+
+@unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")
+class SocketBuffers(FieldTest):
+    """Forty clients each make the node buffer a value of 8 MiB."""
+
+    VALUE = os.urandom(8 << 20)
+
+    def setUp(self):
+        super().setUp()
+        self.one = self.node({"engine.memory": "64MiB", "engine.max_value_size": "8MiB"})
+        self.one.start().wait_ready()
+
+    def tearDown(self):
+        peak = self.one.memory_mib()
+        super().tearDown()
+        self.assertLess(peak, 2 * 64 + 2 * 8)
+
+    def connect(self, port):
+        client = socket.create_connection((self.one.host, port), PATIENCE_S)
+        self.addCleanup(client.close)
+        return client
+
+    def test_replies_that_nobody_reads(self):
+        self.one.write("PUT", "/k", self.VALUE, RAW)
+        for _ in range(20):
+            self.connect(16380).sendall(b"GET k\r\n")
+            self.connect(18080).sendall(
+                b"GET /k HTTP/1.1\r\nHost: x\r\nAccept: application/octet-stream\r\n\r\n")
+        wait_until(lambda: "disconnected the slow client" in self.one.log(), "one is closed")
+        self.assertEqual(self.one.redis("STRLEN k"), f":{8 << 20}")
+
+    def test_concurrent_uploads(self):
+        head = f"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n${len(self.VALUE)}\r\n".encode()
+
+        def upload(number):
+            if number % 2:
+                return self.one.write("PUT", "/k", self.VALUE, RAW).status == 200
+            client = self.connect(16380)
+            client.sendall(head + self.VALUE + b"\r\n")
+            # A write may be refused as overloaded, but it is always answered.
+            return client.recv(1) in (b"+", b"-")
+        with ThreadPoolExecutor(40) as pool:
+            self.assertTrue(all(pool.map(upload, range(40))))
 
 
 @unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")

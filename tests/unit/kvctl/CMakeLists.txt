@@ -1,5 +1,5 @@
 if(TARGET kvhost_kvctl AND TARGET kvhost_tcp_server)
-  kvhost_add_test(kvctl_test FOLDERS . LIBRARIES kvhost_kvctl kvhost::conformance kvhost_tcp_server kvhost::core
+  kvhost_add_test(kvctl_test FOLDERS . LIBRARIES kvhost_kvctl kvhost::conformance kvhost_tcp_server kvhost::net kvhost::core
     kvhost_test_support
     APART stopped_node_test.cpp)
 endif()

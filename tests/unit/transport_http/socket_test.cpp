@@ -7,16 +7,16 @@
 #include "answers.hpp"
 #include "net/http_transport.hpp"
 #include "socket_client.hpp"
-#include "support/fake_host.hpp"
 #include "support/fake_store.hpp"
+#include "support/socket_host.hpp"
 
 using namespace kvhost;
 using namespace kvhost::http;
 using namespace kvhost::http::testing;
 using kvhost::testing::Completion;
 using kvhost::testing::FakeConfig;
-using kvhost::testing::FakeHost;
 using kvhost::testing::FakeStore;
+using kvhost::testing::SocketHost;
 
 namespace {
 
@@ -41,7 +41,7 @@ class RunningTransport {
   std::string address() const { return transport->addresses().at(0); }
 
   FakeStore store;
-  FakeHost host;
+  SocketHost host;
   std::unique_ptr<HttpTransport> transport;
 };
 
@@ -251,7 +251,7 @@ TEST_CASE("a drain ends at its deadline, and stop waits for the store's last ans
 TEST_CASE("a taken port is ADDRESS_IN_USE, a wrong address says what is expected") {
   RunningTransport http;
   FakeStore store;
-  FakeHost host(store.table());
+  SocketHost host(store.table());
   Context context(host.table());
   const auto start = [&](const std::string& listen) {
     FakeConfig config(HttpTransport::kOptions, {{"listen", listen}});

@@ -15,8 +15,8 @@
 
 #include "kvhost/listen.hpp"
 #include "net/resp_transport.hpp"
-#include "support/fake_host.hpp"
 #include "support/fake_store.hpp"
+#include "support/socket_host.hpp"
 
 namespace kvhost::testing {
 
@@ -40,7 +40,7 @@ class RespServer {
   FakeStore store;
 
  private:
-  FakeHost host_;
+  SocketHost host_;
   std::unique_ptr<resp::RespTransport> transport_;
 };
 

@@ -11,8 +11,8 @@
 #include <string>
 #include <utility>
 
-#include "support/fake_host.hpp"
 #include "support/fake_store.hpp"
+#include "support/socket_host.hpp"
 #include "tcp_transport.hpp"
 
 namespace kvhost::testing {
@@ -44,7 +44,7 @@ class TcpServer {
   void restart() { start({{"listen", last_endpoint_}}); }
 
   FakeStore store;
-  FakeHost host;
+  SocketHost host;
   std::unique_ptr<tcp::TcpTransport> component;
 
  private:

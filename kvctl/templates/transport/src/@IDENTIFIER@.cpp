@@ -1,155 +1,96 @@
-#include "@IDENTIFIER@.hpp"
+// A line protocol. The host owns the sockets, and keeps pipelined replies in order.
+//   GET key -> VALUE value | ABSENT      SET key value -> STORED version
+//   DEL key -> DELETED | ABSENT          a failure -> ERROR message
+#include <kvhost/pipelined_connection.hpp>
+#include <kvhost/plugin.hpp>
 
-#include <poll.h>
-#include <sys/eventfd.h>
-#include <sys/socket.h>
-#include <unistd.h>
+namespace {
 
-#include <algorithm>
-#include <cerrno>
-#include <utility>
+using kvhost::Status;
 
-kvhost::Result<std::unique_ptr<@CLASS@>> @CLASS@::create(kvhost::Context& context,
-                                                        const kvhost::Config& config) {
-  KVHOST_TRY_ASSIGN(const auto store, kvhost::Store::from(context));
-  return std::unique_ptr<@CLASS@>(new @CLASS@(store, config));
+std::string error_line(const Status& status) { return "ERROR " + status.to_string() + "\n"; }
+
+// Removes the first word, and the space after it, from `text`.
+std::string_view take_word(std::string_view& text) {
+  const std::string_view word = text.substr(0, text.find(' '));
+  text.remove_prefix(std::min(text.size(), word.size() + 1));
+  return word;
 }
 
-@CLASS@::@CLASS@(kvhost::Store store, const kvhost::Config& config)
-    : store_(store),
-      listen_(config.string("listen")),
-      max_connections_(static_cast<std::size_t>(config.integer("max_connections"))),
-      max_line_(config.bytes("max_line")) {}
+class LineConnection final : public kvhost::PipelinedConnection {
+  using PipelinedConnection::PipelinedConnection;
 
-@CLASS@::~@CLASS@() { stop({}); }
+  std::string error_reply(const Status& status) override { return error_line(status); }
 
-kvhost::Status @CLASS@::start() {
-  KVHOST_TRY_ASSIGN(kvhost::ListeningSocket listening, kvhost::listen_on(listen_));
-  address_ = listening.address;
-  listener_ = std::move(listening.fd);
-  wake_event_.reset(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-  thread_ = std::thread([this] { run(); });
-  return {};
-}
-
-void @CLASS@::drain(kvhost::Deadline deadline, std::function<void()> drained) {
-  {
-    const std::lock_guard lock(drain_mutex_);
-    drain_deadline_ = deadline;
-    drained_ = std::move(drained);
-  }
-  wake();
-}
-
-void @CLASS@::stop(kvhost::Deadline) {
-  is_stopping_ = true;
-  if (thread_.joinable()) {
-    wake();
-    thread_.join();
-  }
-  listener_.reset();
-  wake_event_.reset();
-}
-
-void @CLASS@::wake() const {
-  const uint64_t one = 1;
-  (void)!::write(wake_event_.get(), &one, sizeof(one));
-}
-
-bool @CLASS@::is_draining() const {
-  const std::lock_guard lock(drain_mutex_);
-  return drained_ != nullptr;
-}
-
-// Until it is stopping and no call is under way.
-void @CLASS@::run() {
-  for (;;) {
-    const int events = wait_for_events();
-    if (is_draining() || is_stopping_) listener_.reset();
-    std::size_t index = 0;
-    for (auto& peer : peers_) serve(peer, (readiness_[index++] & (POLLIN | POLLHUP | POLLERR)) != 0);
-    forget_peers();
-    if (is_draining()) end_drain();
-    if (is_stopping_ && peers_.empty()) return;
-    if (events != 0 && listener_.is_open()) accept_all();
-  }
-}
-
-// Waits, and returns whether there is a new client.
-int @CLASS@::wait_for_events() {
-  std::vector<pollfd> files = {{wake_event_.get(), POLLIN, 0}, {listener_.get(), POLLIN, 0}};
-  for (const auto& peer : peers_) {
-    short wanted = 0;
-    if (!peer.is_at_end && peer.connection->wants_input()) wanted |= POLLIN;
-    if (!peer.connection->output().empty()) wanted |= POLLOUT;
-    files.push_back({peer.socket.get(), wanted, 0});
-  }
-  constexpr int kDrainTickMs = 50;  // the drain's deadline is looked at this often
-  ::poll(files.data(), files.size(), is_draining() ? kDrainTickMs : -1);
-  uint64_t count = 0;
-  (void)!::read(wake_event_.get(), &count, sizeof(count));
-  readiness_.clear();
-  for (std::size_t i = 2; i < files.size(); ++i) readiness_.push_back(files[i].revents);
-  return files[1].revents;
-}
-
-void @CLASS@::accept_all() {
-  for (;;) {
-    Peer peer;
-    peer.socket.reset(::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
-    if (!peer.socket.is_open()) return;
-    const auto session = store_.open_session("@NAME@", kvhost::peer_address(peer.socket.get()));
-    if (!session || peers_.size() >= max_connections_) {
-      if (session) store_.close_session(*session);
-      continue;
+  std::size_t on_request(std::string_view input) override {
+    const std::size_t end = input.find('\n');
+    if (end == std::string_view::npos) return 0;
+    std::string_view line = input.substr(0, end);
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    const std::string_view command = take_word(line);
+    const std::string_view key = take_word(line);
+    const auto reply = start(command == "GET" ? Access::kRead : Access::kWrite, key);
+    if (!reply) return 0;  // The request has to wait, and comes again.
+    if (key.empty() || (command != "GET" && command != "SET" && command != "DEL")) {
+      (*reply)("ERROR expected GET key, SET key value or DEL key\n");
+    } else {
+      command == "GET" ? get(key, *reply) : write(command == "SET", key, line, *reply);
     }
-    peer.connection =
-        std::make_shared<Connection>(store_, *session, max_line_, [this] { wake(); });
-    peers_.push_back(std::move(peer));
+    return end + 1;
   }
-}
 
-void @CLASS@::serve(Peer& peer, bool is_readable) {
-  if (!peer.socket.is_open()) return;
-  char bytes[16384];
-  if (is_readable && !peer.is_at_end) {
-    const ssize_t count = ::recv(peer.socket.get(), bytes, sizeof(bytes), 0);
-    if (count > 0) peer.connection->receive({bytes, static_cast<std::size_t>(count)});
-    if (count == 0) peer.is_at_end = true;
-    if (count < 0 && errno != EAGAIN && errno != EINTR) peer.socket.reset();
+  // The store calls back inline or on another thread.
+  void get(std::string_view key, const Reply& reply) {
+    const auto text = std::make_shared<std::string>("ABSENT\n");
+    const auto on_entry = [text](const kvhost::EntryView& entry) {
+      if (entry.found) text->assign("VALUE ").append(entry.value).append("\n");
+      if (entry.value.find('\n') != std::string_view::npos) *text = "ERROR multi-line value\n";
+    };
+    store().read(call(), {&key, 1}, on_entry, [text, reply](const Status& status) {
+      reply(status.is_ok() ? std::move(*text) : error_line(status));
+    });
   }
-  peer.connection->advance();
-  send_output(peer);
-}
-
-void @CLASS@::send_output(Peer& peer) {
-  const std::string output = peer.connection->output();
-  if (!peer.socket.is_open() || output.empty()) return;
-  const ssize_t count = ::send(peer.socket.get(), output.data(), output.size(), MSG_NOSIGNAL);
-  if (count > 0) peer.connection->drop_output(static_cast<std::size_t>(count));
-  if (count < 0 && errno != EAGAIN && errno != EINTR) peer.socket.reset();
-}
-
-// Closes who is done: at the end of its input, broken, or idle while the server drains.
-void @CLASS@::forget_peers() {
-  const bool is_ending = is_draining();
-  for (auto& peer : peers_) {
-    const bool is_idle = !peer.connection->is_busy() && peer.connection->output().empty();
-    const bool is_done = peer.is_at_end || peer.connection->is_broken() || is_ending;
-    if (is_stopping_ || (is_idle && is_done)) peer.socket.reset();
+  void write(bool is_set, std::string_view key, std::string_view value, const Reply& reply) {
+    kvhost::WriteRequest request;
+    is_set ? request.put(key, value) : request.erase(key, KVH_OP_WANT_EXISTED);
+    store().write(call(), request, [=](const Status& status, const kvhost::WriteReply& done) {
+      if (!status.is_ok()) return reply(error_line(status));
+      if (is_set) return reply("STORED " + std::to_string(done.version) + "\n");
+      reply(done.items.at(0).existed != 0 ? "DELETED\n" : "ABSENT\n");
+    });
   }
-  peers_.remove_if([](const Peer& peer) {
-    if (peer.socket.is_open() || peer.connection->is_busy()) return false;
-    peer.connection->close();
-    return true;
-  });
-}
+};
 
-void @CLASS@::end_drain() {
-  if (listener_.is_open()) return;  // the drain began in the middle of this round
-  std::unique_lock lock(drain_mutex_);
-  if (!peers_.empty() && std::chrono::steady_clock::now() < drain_deadline_) return;
-  const auto drained = std::exchange(drained_, nullptr);
-  lock.unlock();
-  drained();
-}
+}  // namespace
+
+class @CLASS@ final : public kvhost::NetTransport {
+ public:
+  static constexpr auto kOptions = kvhost::options(
+      kvhost::address("listen", "127.0.0.1:7070").doc("the address to listen on"),
+      kvhost::integer("max_connections", 1000).min(1).max(10000).doc("the connection limit"),
+      kvhost::size("max_line", "64KiB").min("64B").max("16MiB").doc("the longest request line"));
+
+  static kvhost::Result<std::unique_ptr<@CLASS@>> create(kvhost::Context& context,
+                                                         const kvhost::Config& config) {
+    KVHOST_TRY_ASSIGN(const auto store, kvhost::Store::from(context));
+    return std::make_unique<@CLASS@>(context, config, store, config.bytes("max_line"));
+  }
+  @CLASS@(const kvhost::Context& context, const kvhost::Config& config, kvhost::Store store,
+          uint64_t max_line)
+      : NetTransport(context, config.string("listen"),
+                     {static_cast<uint64_t>(config.integer("max_connections")), max_line}),
+        store_(store),
+        max_line_(max_line) {}
+
+ private:
+  std::shared_ptr<kvhost::NetConnection> make_connection(kvhost::NetLoop&,
+                                                         const kvhost::NetPeer&) override {
+    return std::make_shared<LineConnection>(store_, "@NAME@", max_line_);
+  }
+
+  const kvhost::Store store_;
+  const std::size_t max_line_;
+};
+
+KVHOST_PLUGIN("org.example.@NAME@", "0.1.0",
+              kvhost::transport<@CLASS@>("@NAME@", "a line-based protocol with GET, SET and DEL"));

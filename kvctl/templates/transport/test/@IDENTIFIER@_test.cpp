@@ -1,4 +1,4 @@
-// @NAME@ over its real port, on a store in memory.
+// @NAME@ with a store and a network in memory.
 #include <kvhost/testing.hpp>
 
 using namespace kvhost::testing;
@@ -9,7 +9,7 @@ struct Trial {
   explicit Trial(Completion completion = Completion::kAtOnce) : store(completion) {
     KVHOST_CHECK(transport.component().start().is_ok());
   }
-  TestClient connect() { return std::move(TestClient::connect(transport.addresses()[0]).value()); }
+  FakeNet::Client connect() { return host.net().connect(); }
 
   FakeStore store;
   FakeHost host{store.table()};
@@ -49,7 +49,7 @@ KVHOST_TEST(what_is_no_request_is_refused) {
   client.send("HELLO\n\nGET\n");
   for (int i = 0; i < 3; ++i) KVHOST_CHECK(client.read_line().starts_with("ERROR expected"));
   client.send(std::string(1000, 'x'));
-  KVHOST_CHECK(client.read_line() == "ERROR a line can have at most 64 bytes");
+  KVHOST_CHECK(client.read_line() == "ERROR too-large: a request can have at most 64 bytes");
   KVHOST_CHECK(client.is_closed_by_peer());
 }
 
@@ -61,14 +61,24 @@ KVHOST_TEST(a_failure_of_the_store_is_told) {
   KVHOST_CHECK(client.read_line() == "ERROR no-space: the disk is full");
 }
 
+KVHOST_TEST(a_client_that_never_reads_is_not_read_from) {
+  Trial trial;
+  trial.store.put("large", std::string(100'000, 'v'));
+  auto client = trial.connect();
+  for (int i = 0; i < 1000; ++i) client.send("GET large\n");
+  KVHOST_CHECK(client.waiting_output() < 1'000'000);
+  for (int i = 0; i < 1000; ++i) KVHOST_CHECK(client.read_line().size() == 100'006);
+}
+
 KVHOST_TEST(a_drain_answers_what_was_asked) {
   Trial trial(Completion::kThread);
   auto client = trial.connect();
   client.send("SET a b\n");
-  KVHOST_CHECK(client.read_line() == "STORED 1");
   KVHOST_CHECK(trial.transport.component().drain(std::chrono::seconds(10)).is_ok());
+  KVHOST_CHECK(client.read_line() == "STORED 1");
   KVHOST_CHECK(client.is_closed_by_peer());
-  KVHOST_CHECK(!TestClient::connect(trial.transport.addresses()[0]));
+  KVHOST_CHECK(trial.connect().is_closed_by_peer());
+  trial.transport.component().stop();
   KVHOST_CHECK(trial.store.open_sessions() == 0);
 }
 

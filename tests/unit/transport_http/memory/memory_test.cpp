@@ -2,8 +2,8 @@
 #include <catch2/catch.hpp>
 
 #include "net/http_transport.hpp"
-#include "support/fake_host.hpp"
 #include "support/fake_store.hpp"
+#include "support/socket_host.hpp"
 #include "unit/transport_http/socket_client.hpp"
 #include "unit/transport_tcp/memory/refused_memory.hpp"
 
@@ -13,7 +13,7 @@ using kvhost::http::testing::SocketClient;
 
 TEST_CASE("memory: a connection that finds no room is closed, others are served") {
   kvhost::testing::FakeStore store;
-  kvhost::testing::FakeHost host(store.table());
+  kvhost::testing::SocketHost host(store.table());
   const kvhost::testing::FakeConfig config(HttpTransport::kOptions, {{"listen", "127.0.0.1:0"}});
   Context context(host.table());
   const auto made = HttpTransport::create(context, Config(config.table()));

@@ -1,2 +1,0 @@
-// Asio's own functions, compiled once here (BOOST_ASIO_SEPARATE_COMPILATION).
-#include <boost/asio/impl/src.hpp>
