@@ -3,10 +3,12 @@ find_package(OpenSSL REQUIRED)
 
 # The protocol and its bytes, without sockets, disk, clock or threads: what the simulation drives.
 add_library(kvhost_leader_follower_protocol STATIC
-  protocol/entry.cpp protocol/hard_state.cpp protocol/log_tail.cpp protocol/members.cpp
-  protocol/replica.cpp protocol/replica_follower.cpp protocol/replica_leader.cpp
-  protocol/replica_members.cpp protocol/replica_promotion.cpp protocol/replica_requests.cpp
-  protocol/checkpoint_receiver.cpp protocol/formation.cpp protocol/replica_corruption.cpp
+  protocol/applier.cpp protocol/candidate.cpp protocol/checkpoint_receiver.cpp protocol/entry.cpp
+  protocol/follower.cpp protocol/formation.cpp protocol/handover.cpp protocol/hard_state.cpp
+  protocol/leader.cpp protocol/log_tail.cpp protocol/member_changes.cpp protocol/members.cpp
+  protocol/peers.cpp protocol/read_rounds.cpp protocol/replica.cpp protocol/replica_log.cpp
+  protocol/replicator.cpp protocol/requests.cpp protocol/roles.cpp protocol/storage.cpp
+  protocol/voter.cpp
   wire/checksum.cpp wire/frame.cpp wire/hello.cpp wire/message_codec.cpp)
 kvhost_unity(kvhost_leader_follower_protocol)
 target_include_directories(kvhost_leader_follower_protocol PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})

@@ -72,8 +72,8 @@ struct End {
 };
 
 // A leader whose only other node has just come, and gets a checkpoint.
-struct Leader : End {
-  Leader() : End("node1") {
+struct LeaderEnd : End {
+  LeaderEnd() : End("node1") {
     link();  // they form a cluster, and greet each other anew
     link();
     replica.applied(1, now, actions);
@@ -91,7 +91,7 @@ struct Leader : End {
 }  // namespace
 
 TEST_CASE("transfers: a checkpoint is kept for a receiver that is linked, and for a while after") {
-  Leader leader;
+  LeaderEnd leader;
   const uint64_t transfer = leader.last<CheckpointOffer>()->transfer;
   const auto is_kept = [&] {
     leader.transfers.tick();
@@ -109,7 +109,7 @@ TEST_CASE("transfers: a checkpoint is kept for a receiver that is linked, and fo
 }
 
 TEST_CASE("transfers: an offer that is repeated while its install begins changes nothing") {
-  Leader leader;
+  LeaderEnd leader;
   const CheckpointOffer offer = *leader.last<CheckpointOffer>();
   End receiver("node2");
   receiver.transfers.offered(kFirstNode, offer);
@@ -120,7 +120,7 @@ TEST_CASE("transfers: an offer that is repeated while its install begins changes
 }
 
 TEST_CASE("transfers: the offer that follows another takes its place, however slowly that begins") {
-  Leader leader;
+  LeaderEnd leader;
   const CheckpointOffer first = *leader.last<CheckpointOffer>();
   CheckpointOffer second = first;
   ++second.transfer;

@@ -35,11 +35,12 @@ json::object peer_json(const Replica& replica, const Member& member, const Mesh&
   if (replica.role() == Role::kLeader && at != replica.peers().end()) {
     const Peer& peer = at->second;
     const uint64_t last = replica.log().last_index();
-    one["match_index"] = peer.match;
+    const uint64_t match = replica.match_index(member.key());
+    one["match_index"] = match;
     one["applied_index"] = peer.applied;
-    one["lag"] = last - std::min(last, peer.match);
+    one["lag"] = last - std::min(last, match);
     one["rtt_seconds"] = static_cast<double>(peer.round_trip_ns) / 1e9;
-    if (peer.mode == Peer::Mode::kCheckpoint) one["state"] = "checkpoint";
+    if (peer.awaits_checkpoint) one["state"] = "checkpoint";
     if (peer.is_learner) one["state"] = "joining";
   }
   if (!is_connected) one["problem"] = mesh.problem_of(member.id);

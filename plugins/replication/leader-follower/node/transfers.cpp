@@ -177,7 +177,7 @@ void Transfers::end_sending(NodeKey peer, const Status& outcome) {
 bool Transfers::is_awaited(NodeKey peer) const {
   const auto at = node_.replica.peers().find(peer);
   return node_.replica.role() == Role::kLeader && at != node_.replica.peers().end() &&
-         at->second.is_up && at->second.mode == Peer::Mode::kCheckpoint;
+         at->second.is_up && at->second.awaits_checkpoint;
 }
 
 // ---- receiving

@@ -4,9 +4,11 @@
 // Order:     journal operations are carried out in order of their sequence; sends in order.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "kvhost/result.hpp"
@@ -88,6 +90,15 @@ struct Actions {
   Status failure;
   std::vector<std::string> log;
   std::vector<std::string> warnings;
+
+  void send(NodeKey to, Message message) { sends.push_back({to, std::move(message)}); }
+  void answer(Origin origin, ForwardKind kind, Status status) {
+    answers.push_back({origin, kind, std::move(status), 0, 0, {}});
+  }
+  void end_command(Origin origin, Status status) {
+    answer(origin, ForwardKind::kCommand, std::move(status));
+  }
+  void disown(uint64_t index) { disown_from = std::min(index, disown_from.value_or(index)); }
 };
 
 }  // namespace kvhost::leader_follower

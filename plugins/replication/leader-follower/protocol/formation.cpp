@@ -72,6 +72,13 @@ std::string Formation::conflict() const {
          (settings_.is_seed ? "" : "set `leader` to its id, or ") + discard;
 }
 
+void Formation::warn_of_conflict(std::vector<std::string>& warnings) {
+  if (const std::string current = conflict(); current != logged_conflict_) {
+    logged_conflict_ = current;
+    if (!current.empty()) warnings.push_back(current);
+  }
+}
+
 std::string Formation::awaited() const {
   return "waiting for the other nodes to form a new cluster" +
          (missing_.empty() ? "" : "; not connected to " + missing_);

@@ -11,6 +11,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "protocol/replica_settings.hpp"
 
@@ -28,6 +29,8 @@ class Formation {
   bool is_ready(const std::set<NodeKey>& linked, Nanos now);
   // Names a peer whose data prevents the formation, and the remedy. Empty if there is none.
   std::string conflict() const;
+  // Adds conflict() to `warnings` if it is new.
+  void warn_of_conflict(std::vector<std::string>& warnings);
   // Names the peers that the formation is waiting for.
   std::string awaited() const;
 
@@ -38,6 +41,7 @@ class Formation {
   std::map<NodeKey, Nanos> cleared_at_;
   Nanos quorum_since_ = 0;  // 0: too few empty peers are connected
   std::string missing_;
+  std::string logged_conflict_;
 };
 
 }  // namespace kvhost::leader_follower

@@ -1,486 +1,385 @@
 #include "protocol/replica.hpp"
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 namespace kvhost::leader_follower {
 namespace {
 
 constexpr Nanos kCutInterval = 1 * kSecond;
-// A cut costs two syncs: it must be worth them.
-constexpr uint64_t kSmallestCut = 16;
-// Entries go to the journal together while they have no more bytes than this.
-constexpr uint64_t kAppendBytes = uint64_t{64} << 20;
 
-template <typename... Handlers>
-struct Overloaded : Handlers... {
-  using Handlers::operator()...;
-};
-template <typename... Handlers>
-Overloaded(Handlers...) -> Overloaded<Handlers...>;
+template <typename Type, typename... Others>
+constexpr bool kIsOneOf = (std::is_same_v<Type, Others> || ...);
 
 }  // namespace
 
 Replica::Replica(ReplicaSettings settings, Recovered recovered)
     : settings_(std::move(settings)),
-      self_(node_key(settings_.node_id)),
-      state_(std::move(recovered.state)),
-      next_request_(settings_.seed | 1) {
-  if (is_fresh()) state_.base.members = settings_.members;
-  log_.reset(state_.base.position);
-  last_stamp_ms_ = state_.base.now_ms;
-  reset_configs();
-  handed_out_ = applied_ = recovered.applied;
-  commit_ = std::max(applied_, state_.base.position.index);
-  durable_ = log_.last_index();
-  accepted_ = epoch_ = std::max(log_.last().epoch, state_.reign);
-  is_advancing_ = state_.forced_at != 0;
+      storage_(std::move(recovered.state)),
+      log_(settings_, storage_, recovered.applied),
+      applier_(settings_, storage_, log_, peers_, recovered.applied) {
+  leadership_.accepted = leadership_.epoch = std::max(log_.last().epoch, state().reign);
   for (auto& entry : recovered.entries) restore(std::move(entry));
 }
 
 void Replica::restore(Entry entry) {
-  last_stamp_ms_ = std::max(last_stamp_ms_, entry.now_ms());
-  if (entry.kind() == EntryKind::kBatch) last_batch_ = entry.index;
-  accepted_ = epoch_ = std::max(accepted_, entry.epoch());
-  durable_ = entry.index;
-  note_config(entry);
-  log_.append(std::move(entry));
-  log_.forget_below(durable_, settings_.memory_bytes);
+  leadership_.accepted = leadership_.epoch = std::max(leadership_.accepted, entry.epoch());
+  log_.restore(std::move(entry));
 }
 
 // ---- inputs
 
 void Replica::start(Nanos now, Actions& out) {
-  leaderless_since_ = now;
-  maybe_form(now, out);
+  leadership_.leaderless_since = now;
+  roles_.maybe_form(now, out);
   settle(now, out);
 }
 
 void Replica::tick(Nanos now, Actions& out) {
-  if (has_failed_) return;
-  if (role_ == Role::kLeader) lead_tick(now);
-  candidacy_tick(now, out);
-  change_tick(now, out);
-  hand_over(now, out);
-  transfer_tick(now, out);
-  requests_tick(now, out);
-  maybe_form(now, out);
-  if (role_ == Role::kFollower && leader_ != 0 && now - leader_heard_ > settings_.peer_timeout) {
-    leader_ = 0;
-    leaderless_since_ = now;
-    out.role_changed = true;
+  if (roles_.has_failed()) return;
+  roles_.tick(/*may_resume=*/!handover_.is_active(), now, out);
+  if (Leader* const own = roles_.as_leader()) {
+    own->tick(now, out);
+    handover_.start_if_corrupt(*own, now, out);
+    handover_.tick_as_leader(*own, now, out);
+  } else {
+    handover_.tick_deposed(leader(), now, out);
   }
+  expire_held(now, out);
+  if (Leader* const own = roles_.as_leader()) own->reads().tick(now, out);
+  requests_.expire_forwarded(now, out);
+  roles_.maybe_form(now, out);
+  if (Follower* const follower = roles_.as_follower()) follower->tick(now, out);
   if (now / kCutInterval != (now - std::min(now, settings_.heartbeat)) / kCutInterval) {
     cut_log(now, out);
   }
 }
 
 void Replica::settle(Nanos now, Actions& out) {
-  if (has_failed_) return;
-  begin_held(now, out);
-  flush_appends(out);
-  if (role_ == Role::kLeader) advance_commit(now, out);
-  finish_force(out);
-  emit_applies(out);
-  if (role_ == Role::kLeader) {
-    for (auto& [key, peer] : peers_) feed(key, peer, now, out);
-    ask_positions(now, out);
+  if (roles_.has_failed()) return;
+  Leader* const own = roles_.as_leader();
+  requests_.begin_held(now, [&](Held& held) { return begin(held, now, out); });
+  storage_.flush_appends(out);
+  if (own != nullptr && own->advance_commit(out)) roles_.end_promotion(Status::ok(), out);
+  applier_.finish_force(out);
+  applier_.emit_applies(out);
+  requests_.serve_reads(now, out);
+  if (own != nullptr) {
+    own->replicator().feed_all(now, out);
+    own->reads().ask_positions(now, out);
+    own->reads().serve_reads(out);
   }
-  serve_reads(now, out);
-  acknowledge(now, out);
-  flush_appends(out);
-  log_.forget_below(std::min(applied_, durable_), settings_.memory_bytes);
+  if (Follower* const follower = roles_.as_follower()) follower->acknowledge(out);
+  storage_.flush_appends(out);
+  log_.forget(std::min(applied_index(), durable_index()));
   // A follower that cannot apply its backlog yet must still be able to take further entries.
-  if (role_ != Role::kLeader && handed_out_ == applied_ && is_backlog_full()) {
-    log_.forget_below(durable_, settings_.memory_bytes);
+  if (own == nullptr && applier_.handed_out_index() == applied_index() && log_.is_backlog_full()) {
+    log_.forget(durable_index());
   }
+}
+
+void Replica::greeted(const PeerHello& hello, Nanos now, Actions& out) {
+  if (hello.key() == self()) return;
+  if (is_fresh()) return roles_.formation().greeted(hello, now);
+  if (!peers_.learns_of_removal(hello, out)) return;
+  roles_.end_promotion(Status(StatusCode::NOT_SUPPORTED, obstacle(now)), out);
+  roles_.become_follower(out);
 }
 
 void Replica::peer_up(const PeerHello& hello, Nanos now, Actions& out) {
-  const NodeKey key = hello.key();
-  Peer& peer = peers_[key];
-  const bool is_learner = peer.is_learner;
-  peer = Peer{};
-  peer.is_learner = is_learner;
-  peer.hello = hello;
-  peer.is_up = true;
-  peer.last_heard = now;
-  peer.next = log_.last_index() + 1;
-  const bool is_ours = hello.incarnation != 0 && hello.incarnation == state_.incarnation;
-  if (is_fresh()) formation_.greeted(hello, now);
-  if (is_ours && (is_learner || decides(key)) && remember(peer)) {
-    after(put_state(out), [this, key, identity = hello.identity](Nanos, Actions&) {
-      auto at = peers_.find(key);
-      if (at != peers_.end() && at->second.hello.identity == identity) at->second.is_usable = true;
-    });
-  } else {
-    peer.is_usable = is_ours;
-  }
-  if (candidacy_) candidacy_->asked = 0;
-  maybe_form(now, out);
+  peers_.up(hello, now, out);
+  if (is_fresh()) roles_.formation().greeted(hello, now);
+  if (Leader* const own = roles_.as_leader()) own->replicator().peer_up(hello.key());
+  if (Candidate* const candidate = roles_.as_candidate()) candidate->peer_up();
+  roles_.maybe_form(now, out);
 }
 
-void Replica::peer_down(NodeKey key, Nanos now, Actions& out) {
-  const auto at = peers_.find(key);
-  if (at == peers_.end()) return;
-  at->second.is_up = at->second.is_usable = false;
-  at->second.reading_ticket = 0;
-  // Whether the leader carried out what was forwarded to it cannot be known any more.
-  for (auto sent = forwarded_to_.begin(); sent != forwarded_to_.end();) {
-    if (sent->second != key) {
-      ++sent;
-      continue;
-    }
-    Held held = std::move(forwarded_.at(sent->first));
-    forwarded_.erase(sent->first);
-    sent = forwarded_to_.erase(sent);
-    if (held.kind == ForwardKind::kBarrier) {
-      held.until = std::min(held.deadline, now + settings_.hold_limit);
-      held_.push_back(std::move(held));
-    } else {
-      refuse(
-          held,
-          Status(StatusCode::OUTCOME_UNKNOWN, "the connection to " + name_of(key) +
-                                                  " was lost while it was executing the request"),
-          out);
-    }
-  }
-  if (leader_ == key && role_ == Role::kFollower) {
-    leader_ = 0;
-    leaderless_since_ = now;
-    out.role_changed = true;
-  }
-}
-
-void Replica::receive(NodeKey from, Message message, Nanos now, Actions& out) {
-  const auto at = peers_.find(from);
-  if (has_failed_ || at == peers_.end() || !counts(at->second, message)) return;
-  at->second.last_heard = now;
-  std::visit(Overloaded{
-                 [&](Append& m) { on_append(from, std::move(m), now, out); },
-                 [&](AppendReply& m) { on_append_reply(from, m, now, out); },
-                 [&](GrantAsk& m) { on_grant_ask(from, m, now, out); },
-                 [&](GrantReply& m) { on_grant_reply(from, m, now, out); },
-                 [&](FetchAsk& m) { on_fetch_ask(from, m, out); },
-                 [&](FetchReply& m) { on_fetch_reply(from, std::move(m), now, out); },
-                 [&](PositionAsk& m) { on_position_ask(from, m, now, out); },
-                 [&](PositionReply& m) { on_position_reply(from, m, now, out); },
-                 [&](Forward& m) { forwarded(from, std::move(m), now, out); },
-                 [&](ForwardReply& m) { on_forward_reply(from, std::move(m), now, out); },
-                 [&](TakeOver& m) {
-                   if (m.epoch != epoch_ || role_ != Role::kFollower || is_corrupt()) return;
-                   Candidacy candidacy;
-                   candidacy.deadline = now + settings_.promotion_timeout;
-                   seek_office(std::move(candidacy), now, out);
-                 },
-                 // Checkpoints are the transfers' business.
-                 [&](CheckpointOffer&) {},
-                 [&](CheckpointAsk&) {},
-                 [&](CheckpointChunk&) {},
-                 [&](CheckpointEnd&) {},
-             },
-             message);
-}
-
-// Between a member and a node that has not joined yet promises count, and nothing else.
-bool Replica::counts(const Peer& peer, const Message& message) const {
-  if (peer.is_usable) return true;
-  if (is_fresh() == peer.is_newcomer()) return false;
-  return is_fresh()
-             ? std::holds_alternative<Append>(message) || std::holds_alternative<GrantAsk>(message)
-             : std::holds_alternative<AppendReply>(message) ||
-                   std::holds_alternative<GrantReply>(message);
+void Replica::peer_down(NodeKey peer, Nanos now, Actions& out) {
+  peers_.down(peer);
+  requests_.peer_down(peer, now, out);
+  if (Leader* const own = roles_.as_leader()) own->replicator().peer_down(peer);
+  if (role() == Role::kFollower && leader() == peer) roles_.as_follower()->lose_leader(now, out);
 }
 
 void Replica::journal_done(uint64_t sequence, Nanos now, Actions& out) {
-  while (!unsynced_.empty() && unsynced_.front().first <= sequence) {
-    durable_ = std::max(durable_, unsynced_.front().second);
-    owes_ack_ = owes_ack_ || role_ != Role::kLeader;
-    unsynced_.pop_front();
-  }
-  done_sequence_ = std::max(done_sequence_, sequence);
-  while (!continuations_.empty() && continuations_.begin()->first <= sequence) {
-    const Then then = std::move(continuations_.begin()->second);
-    continuations_.erase(continuations_.begin());
-    then(now, out);
-  }
+  if (storage_.done(sequence) && role() == Role::kFollower) roles_.as_follower()->entries_durable();
+  storage_.run_continuations(sequence, now, out);
 }
 
+// At most one of these has asked for the entries.
 void Replica::log_read(uint64_t ticket, std::vector<Entry> entries, Nanos now, Actions& out) {
-  const auto at = tickets_.find(ticket);
-  if (at == tickets_.end()) return;
-  const auto then = std::move(at->second);
-  tickets_.erase(at);
-  then(std::move(entries), now, out);
-}
-
-void Replica::applied(uint64_t index, Nanos, Actions& out) {
-  applied_ = std::max(applied_, index);
-  if (state_.stalled_at == 0 || applied_ < state_.stalled_at) return;
-  state_.stalled_at = 0;
-  put_state(out);
-}
-
-// ---- what all parts use
-
-void Replica::push(JournalOp op, Actions& out) {
-  flush_appends(out);
-  op.sequence = next_sequence_++;
-  out.journal.push_back(std::move(op));
-}
-
-void Replica::flush_appends(Actions& out) {
-  for (auto next = unsent_appends_.begin(); next != unsent_appends_.end();) {
-    JournalOp op;
-    op.kind = JournalOp::Kind::kAppend;
-    op.sequence = next_sequence_++;
-    // A journal refuses what is very large.
-    uint64_t bytes = 0;
-    do {
-      bytes += next->payload.bytes.size();
-      op.entries.push_back(std::move(*next++));
-    } while (next != unsent_appends_.end() && bytes + next->payload.bytes.size() <= kAppendBytes);
-    unsynced_.emplace_back(op.sequence, op.entries.back().index);
-    out.journal.push_back(std::move(op));
-  }
-  unsent_appends_.clear();
-}
-
-uint64_t Replica::put_state(Actions& out) {
-  JournalOp op;
-  op.kind = JournalOp::Kind::kPutState;
-  op.state = state_.encode();
-  push(std::move(op), out);
-  return next_sequence_ - 1;
-}
-
-void Replica::after(uint64_t sequence, Then then) {
-  continuations_.emplace(sequence, std::move(then));
-}
-
-void Replica::when_promised(Then then, Nanos now, Actions& out) {
-  if (is_promise_durable()) return then(now, out);
-  after(promise_sequence_, std::move(then));
-}
-
-void Replica::send(NodeKey to, Message message, Actions& out) {
-  out.sends.push_back({to, std::move(message)});
-}
-
-void Replica::append_entry(Entry entry) {
-  last_stamp_ms_ = std::max(last_stamp_ms_, entry.now_ms());
-  if (entry.kind() == EntryKind::kBatch) last_batch_ = entry.index;
-  note_config(entry);
-  unsent_appends_.push_back(entry);
-  log_.append(std::move(entry));
-}
-
-void Replica::truncate_after(uint64_t index, Actions& out) {
-  JournalOp op;
-  op.kind = JournalOp::Kind::kTruncateAfter;
-  op.index = index;
-  push(std::move(op), out);
-  log_.truncate_after(index);
-  durable_ = std::min(durable_, index);
-  verified_ = std::min(verified_, index);
-  last_batch_ = std::min(last_batch_, index);
-  for (auto& [sequence, last] : unsynced_) last = std::min(last, index);
-  std::erase_if(configs_, [&](const Config& config) { return config.index > index; });
-  out.members_changed = true;
-}
-
-void Replica::adopt(Epoch epoch, Actions& out) {
-  if (epoch <= state_.promised) return;
-  state_.promised = epoch;
-  promise_sequence_ = put_state(out);
-  if (role_ == Role::kLeader) become_follower(0, out);
-  if (candidacy_ && candidacy_->epoch < epoch) {
-    end_candidacy(Status(StatusCode::CONFLICT,
-                         "a concurrent promotion of " + name_of(epoch.node) + " took precedence"),
-                  out);
-  }
-}
-
-void Replica::become_follower(NodeKey leader, Actions& out) {
-  if (role_ == Role::kLeader) {
-    const Status deposed(StatusCode::OUTCOME_UNKNOWN,
-                         "leadership changed while the batch was being replicated");
-    // What was accepted since the last settle() has no owner yet that could be disowned, and its
-    // place in the log may become another leader's.
-    for (const auto& accepted : std::exchange(out.accepted, {})) {
-      answer(accepted.origin, ForwardKind::kPropose, deposed, out);
-    }
-    disown_from(commit_ + 1, out);
-    refuse_reads(Status(StatusCode::NO_QUORUM, "this node is no longer the leader"), out);
-    end_change(Status(StatusCode::OUTCOME_UNKNOWN, "this node is no longer the leader"), out);
-    verified_ = 0;
-  }
-  role_ = Role::kFollower;
-  if (leader != 0 && leader != leader_) ++counters_.leader_changes;
-  leader_ = leader;
-  out.role_changed = true;
-}
-
-void Replica::fail(Status why, Actions& out) {
-  become_follower(0, out);
-  has_failed_ = true;
-  if (out.failure.is_ok()) out.failure = std::move(why);
-}
-
-void Replica::disown_from(uint64_t index, Actions& out) {
-  out.disown_from = std::min(index, out.disown_from.value_or(index));
-}
-
-void Replica::reconnect(Actions& out) {
-  for (auto& [key, peer] : peers_) peer.is_usable = peer.is_up = false;
-  out.greet_anew = true;
-}
-
-void Replica::emit_applies(Actions& out) {
-  if (is_stalled_ || state_.installing || apply_ticket_ != 0) return;
-  if (handed_out_ == 0) {
-    // A state must never have a position in a cluster that the journal does not know.
-    if (is_fresh() || !is_promise_durable()) return;
-    apply_beginning(out);
-  }
-  const uint64_t until = std::min(commit_, durable_);
-  if (handed_out_ < until && handed_out_ + 1 < log_.memory_first()) {
-    return read_for_apply(std::min(until, log_.memory_first() - 1), out);
-  }
-  while (handed_out_ < until) hand_out(log_.at(handed_out_ + 1), out);
-}
-
-// Reads one slice at a time, so that a long backlog never has to fit into memory.
-void Replica::read_for_apply(uint64_t until, Actions& out) {
-  if (handed_out_ > applied_) return;
-  const uint64_t ticket = apply_ticket_ = next_ticket_++;
-  out.reads.push_back({ticket, handed_out_ + 1, until, settings_.max_append_bytes});
-  tickets_[ticket] = [this, ticket](std::vector<Entry> entries, Nanos, Actions& then) {
-    if (apply_ticket_ != ticket) return;
-    apply_ticket_ = 0;
-    if (is_stalled_ || state_.installing) return;
-    for (Entry& entry : entries) {
-      if (entry.index == handed_out_ + 1) hand_out(std::move(entry), then);
-    }
-  };
-}
-
-void Replica::hand_out(Entry entry, Actions& out) {
-  handed_out_ = entry.index;
-  if (entry.kind() == EntryKind::kMembers) settle_known(entry, out);
-  out.applies.push_back(std::move(entry));
-}
-
-// Whoever was removed may come back with another data directory: every node must take it then, or
-// those that are left could not agree without the leader.
-void Replica::settle_known(const Entry& change, Actions& out) {
-  const auto members = Members::decode(change.body());
-  if (!members) return;
-  const auto before = state_.known;
-  std::erase_if(state_.known, [&](const auto& known) {
-    return !members->contains(known.first) && !decides(known.first);
-  });
-  for (auto& [key, identity] : state_.known) {
-    // Added again since, as the rest of the log tells. It may have been replaced in between, or
-    // this entry is applied anew after a start: whoever has joined is taken, an emptied one is not.
-    if (!members->contains(key)) identity = 0;
-  }
-  for (const auto& [key, peer] : peers_) {
-    if (peer.is_usable && decides(key)) remember(peer);
-  }
-  if (state_.known != before) put_state(out);
-}
-
-// True when the peer came with another data directory, or never before.
-bool Replica::remember(const Peer& peer) {
-  const uint64_t identity = peer.hello.identity;
-  return std::exchange(state_.known[peer.hello.key()], identity) != identity;
-}
-
-void Replica::reset_configs() { configs_.assign(1, {log_.base().index, state_.base.members}); }
-
-void Replica::note_config(const Entry& entry) {
-  if (entry.kind() != EntryKind::kMembers) return;
-  auto members = Members::decode(entry.body());
-  if (members) configs_.push_back({entry.index, std::move(*members)});
-}
-
-bool Replica::was_member(NodeKey key) const {
-  const auto before = std::find_if(configs_.rbegin(), configs_.rend(), [&](const Config& config) {
-    return config.members != members();
-  });
-  return before != configs_.rend() && before->members.contains(key);
-}
-
-std::vector<const Members*> Replica::deciding() const {
-  std::vector<const Members*> all{&configs_.back().members};
-  const bool is_joint = configs_.size() > 1 && configs_.back().index > commit_;
-  if (is_joint) all.push_back(&configs_[configs_.size() - 2].members);
-  return all;
-}
-
-bool Replica::reads_are_linearizable() const {
-  const auto all = deciding();
-  return std::all_of(all.begin(), all.end(),
-                     [](const Members* members) { return members->reads_are_linearizable(); });
-}
-
-bool Replica::decides(NodeKey key) const {
-  const auto all = deciding();
-  return std::any_of(all.begin(), all.end(),
-                     [&](const Members* members) { return members->contains(key); });
-}
-
-const Members& Replica::members_at(uint64_t index) const {
-  const auto found = std::find_if(configs_.rbegin(), configs_.rend(),
-                                  [&](const Config& config) { return config.index <= index; });
-  return found == configs_.rend() ? configs_.front().members : found->members;
+  applier_.log_read(ticket, entries, out);
+  voter_.log_read(ticket, entries, out);
+  if (Leader* const own = roles_.as_leader()) own->replicator().log_read(ticket, entries, now, out);
 }
 
 void Replica::cut_log(Nanos now, Actions& out) {
-  const uint64_t limit = std::min({state_durable_, applied_, durable_, retention_.limit(now)});
+  const uint64_t limit =
+      std::min({applier_.discardable_index(), durable_index(), retention_.limit(now)});
   uint64_t needed = limit;
-  if (role_ == Role::kLeader) {
-    for (const auto& member : others()) {
-      const auto at = peers_.find(member.key());
-      needed = std::min(needed, at == peers_.end() ? 0 : at->second.match);
-    }
+  if (role() == Role::kLeader) {
+    for (const auto& member : others()) needed = std::min(needed, match_index(member.key()));
   }
-  uint64_t target =
-      std::min({limit, needed, log_.index_with_bytes_above(settings_.retain_min_bytes)});
-  target =
-      std::max(target, std::min(limit, log_.index_with_bytes_above(settings_.retain_max_bytes)));
-  // Unreadable entries are of no use, and they would stop the next start.
-  const uint64_t corrupt = std::min(limit, unreadable_);
-  if (target < log_.base().index + kSmallestCut && corrupt <= log_.base().index) return;
-  target = std::max(target, corrupt);
-  move_base({{*log_.epoch_at(target), target}, members_at(target), last_stamp_ms_}, out);
+  log_.cut_log(limit, needed, out);
 }
 
-void Replica::move_base(LogBase base, Actions& out) {
-  const uint64_t target = base.position.index;
-  state_.base = std::move(base);
-  put_state(out);
-  JournalOp op;
-  op.kind = JournalOp::Kind::kTruncateBefore;
-  op.index = target + 1;
-  push(std::move(op), out);
-  log_.cut(target);
-  while (configs_.size() > 1 && configs_[1].index <= target) configs_.erase(configs_.begin());
-  configs_.front().index = std::min(configs_.front().index, target);
+// ---- messages
+
+void Replica::receive(NodeKey from, Message message, Nanos now, Actions& out) {
+  Peer* const peer = peers_.find(from);
+  if (roles_.has_failed() || peer == nullptr || !peers_.counts(*peer, message)) return;
+  peer->last_heard = now;
+  std::visit(
+      [&]<typename Body>(Body& body) {
+        // The node's Transfers handles the messages of a checkpoint.
+        if constexpr (!kIsOneOf<Body, CheckpointOffer, CheckpointAsk, CheckpointChunk,
+                                CheckpointEnd>) {
+          on(from, body, now, out);
+        }
+      },
+      message);
 }
 
-LogPosition Replica::durable_position() const {
-  const auto epoch = log_.epoch_at(durable_);
-  return epoch ? LogPosition{*epoch, durable_} : log_.base();
+void Replica::on(NodeKey from, Append& message, Nanos now, Actions& out) {
+  if (message.epoch < state().promised || (role() == Role::kLeader && message.epoch == epoch())) {
+    return voter_.reject_stale(from, std::move(message), now, out);
+  }
+  // Who has not joined promises only what it is asked for: leaders of two lives may court it.
+  if (!is_fresh()) roles_.adopt(message.epoch, out);
+  if (roles_.is_promoting()) {
+    roles_.end_promotion(Status(StatusCode::CONFLICT, "another leader is active"), out);
+  }
+  if (role() != Role::kFollower) roles_.become_follower(out);
+  if (const Status merged = roles_.as_follower()->on_append(from, message, now, out); !merged) {
+    roles_.fail(merged, out);
+  }
 }
 
-std::string Replica::name_of(NodeKey key) const {
-  if (key == self_) return settings_.node_id;
-  if (const Member* member = members().find(key)) return member->id;
-  const auto at = peers_.find(key);
-  if (at != peers_.end() && !at->second.hello.id.empty()) return at->second.hello.id;
-  return key == 0 ? "nobody" : "an unknown node";
+void Replica::on(NodeKey from, AppendReply& message, Nanos now, Actions& out) {
+  if (message.promised > state().promised) {
+    // Somebody was promised more; whether somebody leads by it will show.
+    leadership_.leaderless_since = now;
+    if (message.accepted > leadership_.accepted) storage_.state().reign = {};
+    return roles_.adopt(message.promised, out);
+  }
+  if (role() != Role::kLeader) return;
+  const Status agreed = roles_.as_leader()->replicator().on_append_reply(from, message, now);
+  if (!agreed) roles_.fail(agreed, out);
+}
+
+void Replica::on(NodeKey from, GrantAsk& message, Nanos now, Actions& out) {
+  if (voter_.refuses_grant(from, message, leader(), out)) return;
+  // Whoever led and grants takes the office back when it has heard of no candidate for as long as
+  // it waits after a start.
+  leadership_.leaderless_since = now;
+  if (message.epoch > state().promised) {
+    roles_.adopt(message.epoch, out);
+    roles_.become_follower(out);
+  }
+  voter_.grant(from, message.epoch, now, out);
+}
+
+void Replica::on(NodeKey from, GrantReply& message, Nanos now, Actions& out) {
+  if (role() != Role::kCandidate) return;
+  roles_.act_on(roles_.as_candidate()->on_grant_reply(from, message, now, out), now, out);
+}
+
+void Replica::on(NodeKey from, FetchAsk& message, Nanos, Actions& out) {
+  voter_.on_fetch_ask(from, message, out);
+}
+
+void Replica::on(NodeKey from, FetchReply& message, Nanos now, Actions& out) {
+  if (role() != Role::kCandidate) return;
+  roles_.act_on(roles_.as_candidate()->on_fetch_reply(from, message, now, out), now, out);
+}
+
+void Replica::on(NodeKey from, PositionAsk& message, Nanos now, Actions& out) {
+  roles_.adopt(message.epoch, out);
+  voter_.on_position_ask(from, message, now, out);
+}
+
+void Replica::on(NodeKey from, PositionReply& message, Nanos now, Actions& out) {
+  if (message.promised > state().promised) {
+    leadership_.leaderless_since = now;
+    return roles_.adopt(message.promised, out);
+  }
+  if (Leader* const own = roles_.as_leader()) own->reads().on_position_reply(from, message);
+}
+
+void Replica::on(NodeKey from, Forward& message, Nanos now, Actions& out) {
+  forwarded(from, std::move(message), now, out);
+}
+
+void Replica::on(NodeKey from, ForwardReply& message, Nanos now, Actions& out) {
+  requests_.on_forward_reply(from, message, now, out);
+}
+
+void Replica::on(NodeKey, TakeOver& message, Nanos now, Actions& out) {
+  if (message.epoch != epoch() || role() != Role::kFollower || is_corrupt()) return;
+  roles_.take_over(now, out);
+}
+
+// ---- requests
+
+void Replica::propose(Origin origin, Nanos deadline, std::vector<DraftPayload> batches, Nanos now,
+                      Actions& out) {
+  submit({origin, ForwardKind::kPropose, 0, deadline, std::move(batches)}, now, out);
+}
+
+void Replica::read(Origin origin, uint32_t level, Nanos deadline, Nanos now, Actions& out) {
+  submit({origin, ForwardKind::kBarrier, level, deadline}, now, out);
+}
+
+void Replica::forwarded(NodeKey from, Forward request, Nanos now, Actions& out) {
+  if (!requests_.is_new(from, request.request)) return;
+  const Origin origin{from, request.request};
+  const Nanos deadline = now + std::min<Nanos>(request.timeout_ns, kSecond * 24 * 3600);
+  if (request.kind == ForwardKind::kPropose) {
+    propose(origin, deadline, std::move(request.batches), now, out);
+  } else if (request.kind == ForwardKind::kBarrier) {
+    read(origin, request.read_level, deadline, now, out);
+  }
+}
+
+void Replica::submit(Held held, Nanos now, Actions& out) {
+  held.until = std::min(held.deadline, now + settings_.hold_limit);
+  if (requests_.held_count() == 0 && begin(held, now, out)) return;
+  requests_.hold(std::move(held), out);
+}
+
+// True when the request went on its way, or was refused.
+bool Replica::begin(Held& held, Nanos now, Actions& out) {
+  if (roles_.has_failed()) {
+    held.refuse(Status(StatusCode::READ_ONLY, "the node's journal has failed"), out);
+    return true;
+  }
+  if (role() != Role::kLeader) return requests_.forward(held, leader(), now, out);
+  return !handover_.holds_requests() && roles_.as_leader()->begin(held, now, out);
+}
+
+void Replica::expire_held(Nanos now, Actions& out) {
+  for (const Held& held : requests_.take_expired(now)) {
+    ++leadership_.counters.quorum_failures;
+    const std::string why = obstacle(now);
+    held.refuse(Status(StatusCode::NO_QUORUM, why.empty() ? "the leader " + name_of(leader()) +
+                                                                " did not accept the request"
+                                                          : why),
+                out);
+  }
+}
+
+// ---- commands for the leader
+
+Leader* Replica::leader_for(Origin command, Nanos now, Actions& out) {
+  if (is_serving()) return roles_.as_leader();
+  const std::string why = obstacle(now);
+  out.end_command(command,
+                  Status(StatusCode::NO_QUORUM,
+                         why.empty() ? settings_.node_id + " is no longer the leader" : why));
+  return nullptr;
+}
+
+void Replica::transfer(Origin origin, NodeKey to, Nanos now, Actions& out) {
+  if (Leader* const own = leader_for(origin, now, out)) handover_.start(*own, origin, to, now, out);
+}
+
+void Replica::add_member(Origin origin, Member member, Nanos now, Actions& out) {
+  if (Leader* const own = leader_for(origin, now, out)) {
+    own->changes().add(origin, std::move(member), now, out);
+  }
+}
+
+void Replica::remove_member(Origin origin, NodeKey member, Nanos now, Actions& out) {
+  if (Leader* const own = leader_for(origin, now, out)) {
+    own->changes().remove(origin, member, obstacle(now), now, out);
+  }
+}
+
+void Replica::cancel_join(NodeKey member, const Status& why, Actions& out) {
+  if (Leader* const own = roles_.as_leader()) own->changes().cancel_join(member, why, out);
+}
+
+// ---- corruption stays local to one node. Peers get a checkpoint in place of unreadable log
+// entries. A replica with corrupt tables gives up the leadership, keeps its log and its promises,
+// and installs a checkpoint from the next leader.
+
+void Replica::log_unreadable(const LogRead& read, const Status& why, Actions& out) {
+  if (applier_.log_unreadable(read, why, out)) stall(why.with_context("journal"), out);
+}
+
+void Replica::state_corrupt(const Status& why, Actions& out) {
+  if (is_corrupt()) return;
+  applier_.set_corrupt(why, out);
+  if (role() != Role::kLeader) return;
+  if (const Member* const joining = roles_.as_leader()->changes().subject()) {
+    cancel_join(
+        joining->key(),
+        why.with_context("the leader cannot send a checkpoint, because its data is corrupt"), out);
+  }
+}
+
+void Replica::apply_failed(const Status& why, Actions& out) {
+  applier_.take_back(out);
+  stall(why, out);
+}
+
+void Replica::stall(const Status& why, Actions& out) {
+  applier_.stall(out);
+  state_corrupt(why, out);
+  if (Leader* const own = roles_.as_leader()) own->on_stall(out);
+}
+
+// ---- checkpoints
+
+bool Replica::accepts_checkpoint(const CheckpointOffer& offer) const {
+  return !roles_.has_failed() && applier_.accepts_checkpoint(offer, role() == Role::kFollower);
+}
+
+void Replica::finish_install(Nanos now, Actions& out) {
+  if (!state().installing) return;
+  leadership_.accepted = std::max(leadership_.accepted, applier_.finish_install(out).epoch);
+  if (Follower* const follower = roles_.as_follower()) follower->finish_install(now, out);
+}
+
+std::optional<CheckpointOffer> Replica::offer_at(uint64_t index) const {
+  return role() == Role::kLeader ? roles_.as_leader()->offer_at(index) : std::nullopt;
+}
+
+void Replica::retain_for_checkpoint(NodeKey peer, uint64_t index) {
+  retention_.transfer(peer, index);
+  if (Leader* const own = roles_.as_leader()) own->changes().checkpoint_began(peer);
+}
+
+void Replica::checkpoint_moves(NodeKey peer, uint64_t bytes, Nanos now) {
+  if (Leader* const own = roles_.as_leader()) own->changes().checkpoint_moves(peer, bytes, now);
+}
+
+void Replica::checkpoint_ended(NodeKey peer, const Status& outcome, Nanos now) {
+  retention_.end(peer, outcome.is_ok(), now);
+  peers_.checkpoint_ended(peer, outcome, now);
+}
+
+// ---- views
+
+uint64_t Replica::match_index(NodeKey peer) const {
+  return role() == Role::kLeader ? roles_.as_leader()->replicator().match(peer) : 0;
+}
+
+// Who is being removed is asked until that is committed.
+std::vector<Member> Replica::others() const {
+  std::vector<Member> list;
+  const auto add = [&](const Member& member) {
+    const bool is_listed = std::find(list.begin(), list.end(), member) != list.end();
+    if (member.key() != self() && !is_listed) list.push_back(member);
+  };
+  for (const Members* const all : log_.deciding()) {
+    for (const auto& member : all->nodes) add(member);
+  }
+  const Member* const subject =
+      role() == Role::kLeader ? roles_.as_leader()->changes().subject() : nullptr;
+  if (subject != nullptr) add(*subject);
+  return list;
 }
 
 }  // namespace kvhost::leader_follower

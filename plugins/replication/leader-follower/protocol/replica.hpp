@@ -4,6 +4,9 @@
 // Inputs change state and append to `out`; settle() then does what has become possible, once for
 // any number of inputs.
 //
+// A Replica owns the state that outlasts a role, and `Roles` owns the current Follower, Candidate
+// or Leader. The Replica passes each input to the objects that it concerns.
+//
 // Threads:   one.
 // Lifetime:  a value of its node's life; after a crash another one is made from what was durable.
 // Errors:    Actions::failure: the node cannot go on (a journal that fails, a log that contradicts
@@ -16,61 +19,15 @@
 //   - Whoever promised an epoch refuses appends and grants of lower ones.
 #pragma once
 
-#include <deque>
-#include <functional>
 #include <map>
 #include <optional>
-#include <set>
-#include <span>
 #include <string>
 #include <vector>
 
-#include "protocol/actions.hpp"
-#include "protocol/formation.hpp"
-#include "protocol/log_tail.hpp"
-#include "protocol/replica_settings.hpp"
-#include "protocol/retention.hpp"
+#include "protocol/handover.hpp"
+#include "protocol/roles.hpp"
 
 namespace kvhost::leader_follower {
-
-enum class Role : uint8_t { kFollower, kCandidate, kLeader };
-
-// What the others know of a peer, and the leader of its progress.
-struct Peer {
-  PeerHello hello;
-  bool is_up = false;
-  bool is_usable = false;  // its identity is recorded: what it says counts
-  Nanos last_heard = 0;
-  Nanos round_trip_ns = 0;
-  uint64_t applied = 0;
-  bool has_our_ack = false;  // this node has acknowledged entries on the current link
-
-  // The leader's.
-  enum class Mode : uint8_t { kProbe, kStream, kCheckpoint };
-  Mode mode = Mode::kProbe;
-  bool is_learner = false;
-  uint64_t match = 0;
-  uint64_t next = 1;
-  uint64_t sent_commit = 0;
-  Nanos last_sent = 0;
-  Nanos last_progress = 0;
-  Nanos not_before = 0;  // another checkpoint
-  uint32_t failed_checkpoints = 0;
-  bool is_probing = false;
-  uint64_t reading_ticket = 0;                          // entries are being read for it
-  std::deque<std::pair<uint64_t, uint64_t>> in_flight;  // last index, bytes
-  uint64_t in_flight_bytes = 0;
-  std::set<uint64_t> seen_requests;  // forwarded by it
-
-  // It belongs to no cluster yet.
-  bool is_newcomer() const { return is_up && hello.incarnation == 0; }
-};
-
-struct ReplicaCounters {
-  uint64_t leader_changes = 0;
-  uint64_t quorum_failures = 0;
-  uint64_t promotions = 0;
-};
 
 class Replica {
  public:
@@ -87,17 +44,19 @@ class Replica {
   // Learns from a greeting, whether or not either side admits the other.
   void greeted(const PeerHello& hello, Nanos now, Actions& out);
   // A connection attempt that began at `attempted` found nobody listening.
-  void unreachable(NodeKey peer, Nanos attempted) { formation_.unreachable(peer, attempted); }
+  void unreachable(NodeKey peer, Nanos attempted) {
+    roles_.formation().unreachable(peer, attempted);
+  }
   // May a link to this peer be made? NOT_SUPPORTED, CONFLICT, … with words for both sides.
-  Status admit(const PeerHello& hello) const;
+  Status admit(const PeerHello& hello) const { return peers_.admit(hello, leader()); }
   void peer_up(const PeerHello& hello, Nanos now, Actions& out);
   void peer_down(NodeKey peer, Nanos now, Actions& out);
   void receive(NodeKey from, Message message, Nanos now, Actions& out);
   // Everything up to `sequence` is durable.
   void journal_done(uint64_t sequence, Nanos now, Actions& out);
   void log_read(uint64_t ticket, std::vector<Entry> entries, Nanos now, Actions& out);
-  void applied(uint64_t index, Nanos now, Actions& out);
-  void versions_advanced(uint64_t index, Actions& out);
+  void applied(uint64_t index, Nanos, Actions& out) { applier_.applied(index, out); }
+  void versions_advanced(uint64_t index, Actions& out) { applier_.versions_advanced(index, out); }
   // The journal can never return these entries. The caller ends the read with an empty log_read().
   void log_unreadable(const LogRead& read, const Status& why, Actions& out);
   // The state's tables are corrupt, but it can still apply entries.
@@ -105,14 +64,16 @@ class Replica {
   // Corruption keeps the state from applying the entry after the last one passed to applied().
   void apply_failed(const Status& why, Actions& out);
   // The state machine would hold this after a crash: the log may be cut up to here.
-  void state_durable(uint64_t index) { state_durable_ = std::max(state_durable_, index); }
+  void state_durable(uint64_t index) { applier_.state_durable(index); }
   void propose(Origin origin, Nanos deadline, std::vector<DraftPayload> batches, Nanos now,
                Actions& out);
   void read(Origin origin, uint32_t level, Nanos deadline, Nanos now, Actions& out);
   void forwarded(NodeKey from, Forward request, Nanos now, Actions& out);
 
   // Administrators' commands; each ends in an Answer of kind kCommand.
-  void promote(Origin origin, bool is_forced, Nanos now, Actions& out);
+  void promote(Origin origin, bool is_forced, Nanos now, Actions& out) {
+    roles_.promote(origin, is_forced, now, out);
+  }
   void transfer(Origin origin, NodeKey to, Nanos now, Actions& out);
   void add_member(Origin origin, Member member, Nanos now, Actions& out);
   void remove_member(Origin origin, NodeKey member, Nanos now, Actions& out);
@@ -123,9 +84,11 @@ class Replica {
   // The receiving end is about to replace its state: true when `offer` may be followed.
   bool accepts_checkpoint(const CheckpointOffer& offer) const;
   // To be durable before install_commit; journal_done() of this sequence tells.
-  uint64_t begin_install(const CheckpointOffer& offer, Actions& out);
+  uint64_t begin_install(const CheckpointOffer& offer, Actions& out) {
+    return applier_.begin_install(offer, out);
+  }
   void finish_install(Nanos now, Actions& out);
-  void abandon_install(Actions& out);
+  void abandon_install(Actions& out) { applier_.abandon_install(out); }
   // The peer has so many bytes of it.
   void checkpoint_moves(NodeKey peer, uint64_t bytes, Nanos now);
   void checkpoint_ended(NodeKey peer, const Status& outcome, Nanos now);
@@ -136,290 +99,75 @@ class Replica {
   void retain_for_checkpoint(NodeKey peer, uint64_t index);
 
   // ---- views
-  Role role() const { return role_; }
-  bool is_serving() const { return role_ == Role::kLeader && commit_ >= first_of_epoch_; }
-  bool is_fresh() const { return state_.incarnation == 0; }
+  Role role() const { return roles_.role(); }
+  bool is_serving() const { return roles_.is_serving(); }
+  bool is_fresh() const { return storage_.is_fresh(); }
   // False for a node that was removed, or that has not finished joining.
-  bool is_member() const { return members().contains(self_) && log_.covers(state_.removed_at); }
-  bool is_corrupt() const { return !corruption_.is_ok(); }
-  const Status& corruption() const { return corruption_; }
+  bool is_member() const { return log_.is_member(); }
+  bool is_corrupt() const { return applier_.is_corrupt(); }
+  const Status& corruption() const { return applier_.corruption(); }
   // Whether a link to this peer has a purpose, according to this node's membership.
-  bool is_welcome(const PeerHello& hello) const;
-  const HardState& state() const { return state_; }
-  const LogTail& log() const { return log_; }
-  const Members& members() const { return configs_.back().members; }
+  bool is_welcome(const PeerHello& hello) const { return peers_.is_welcome(hello, leader()); }
+  const HardState& state() const { return storage_.state(); }
+  const LogTail& log() const { return log_.tail(); }
+  const Members& members() const { return log_.members(); }
   // By everybody who decides now.
-  bool reads_are_linearizable() const;
-  const std::map<NodeKey, Peer>& peers() const { return peers_; }
-  const ReplicaCounters& counters() const { return counters_; }
-  Epoch epoch() const { return epoch_; }
-  NodeKey leader() const { return leader_; }
-  NodeKey self() const { return self_; }
-  uint64_t commit_index() const { return commit_; }
-  uint64_t applied_index() const { return applied_; }
-  uint64_t durable_index() const { return durable_; }
+  bool reads_are_linearizable() const { return log_.reads_are_linearizable(); }
+  const std::map<NodeKey, Peer>& peers() const { return peers_.all(); }
+  // How much of the log the peer has stored; 0 unless this node is the leader.
+  uint64_t match_index(NodeKey peer) const;
+  const ReplicaCounters& counters() const { return leadership_.counters; }
+  Epoch epoch() const { return leadership_.epoch; }
+  NodeKey leader() const { return roles_.known_leader(); }
+  NodeKey self() const { return peers_.self(); }
+  uint64_t commit_index() const { return log_.commit_index(); }
+  uint64_t applied_index() const { return applier_.applied_index(); }
+  uint64_t durable_index() const { return storage_.durable_index(); }
   // No client's batch lies beyond it in the log.
-  uint64_t last_batch_index() const { return last_batch_; }
-  std::size_t held_count() const { return held_.size(); }
+  uint64_t last_batch_index() const { return log_.last_batch_index(); }
   // The other nodes to be linked with: members, and one that is about to become a member.
   std::vector<Member> others() const;
   // Why this node does not serve writes, in words; empty when it does.
-  std::string obstacle(Nanos now) const;
-  bool has_write_quorum(Nanos now) const;
-  std::string name_of(NodeKey key) const;
-  PeerHello own_hello(const std::string& advertise) const;
+  std::string obstacle(Nanos now) const { return roles_.obstacle(now); }
+  std::string name_of(NodeKey key) const { return peers_.name_of(key); }
+  PeerHello own_hello(const std::string& advertise) const {
+    return peers_.own_hello(advertise, is_corrupt());
+  }
 
  private:
-  struct Config {
-    uint64_t index = 0;
-    Members members;
-  };
-  struct Held {
-    Origin origin;
-    ForwardKind kind = ForwardKind::kPropose;
-    uint32_t level = 0;
-    Nanos deadline = 0;
-    Nanos until = 0;  // refused after this unless it could be begun
-    Nanos not_before = 0;
-    std::vector<DraftPayload> batches;
-  };
-  struct Reading {
-    Origin origin;
-    Nanos deadline = 0;
-    uint64_t round = 0;               // the first round that began after it came
-    std::optional<uint64_t> awaited;  // to be applied first, once that round is over
-  };
-  struct Granted {
-    uint64_t index = 0;  // to be applied here first
-    Nanos deadline = 0;
-    Answer answer;
-  };
-  struct Round {
-    uint64_t number = 0;
-    Nanos asked = 0;
-    uint64_t index = 0;         // what had been acknowledged when it began
-    std::set<NodeKey> answers;  // nobody of them has promised more
-  };
-  struct Candidacy {
-    Epoch epoch;
-    Origin origin;
-    bool has_origin = false;
-    bool is_resume = false;
-    Epoch resume_of;
-    Nanos deadline = 0;
-    Nanos asked = 0;
-    bool is_promised = false;  // our own promise is durable
-    std::map<NodeKey, GrantReply> grants;
-    NodeKey source = 0;  // whose log is being copied; 0: nobody's
-    LogPosition asked_from;
-    LogPosition goal;
-    Nanos fetched = 0;
-  };
-  struct Change {
-    Origin origin;
-    uint64_t index = 0;  // of its entry; 0: the new node is still catching up
-    Member member;
-    Nanos deadline = 0;
-    // How far the new node has come at most.
-    uint64_t match = 0;
-    uint64_t copied_bytes = 0;  // of the copy under way
-    uint32_t copies = 0;
-  };
+  // Returns null, after refusing the command, unless this node is a leader that serves.
+  Leader* leader_for(Origin command, Nanos now, Actions& out);
 
-  // replica.cpp
-  void push(JournalOp op, Actions& out);
-  void flush_appends(Actions& out);
-  uint64_t put_state(Actions& out);
-  using Then = std::function<void(Nanos, Actions&)>;
-  void after(uint64_t sequence, Then then);
-  // Runs `then` when the newest promise is durable: at once, or later.
-  void when_promised(Then then, Nanos now, Actions& out);
-  bool is_promise_durable() const { return done_sequence_ >= promise_sequence_; }
-  void send(NodeKey to, Message message, Actions& out);
-  bool counts(const Peer& peer, const Message& message) const;
-  void append_entry(Entry entry);
-  void truncate_after(uint64_t index, Actions& out);
-  void adopt(Epoch epoch, Actions& out);
-  void become_follower(NodeKey leader, Actions& out);
-  void fail(Status why, Actions& out);
-  void emit_applies(Actions& out);
-  void read_for_apply(uint64_t until, Actions& out);
-  void hand_out(Entry entry, Actions& out);
-  void disown_from(uint64_t index, Actions& out);
-  // Asks for new greetings. The peers count as disconnected until then.
-  void reconnect(Actions& out);
-  bool is_backlog_full() const {
-    return log_.exceeds(settings_.memory_bytes + settings_.max_waiting_bytes);
-  }
-  bool is_congested(NodeKey peer) const {
-    return settings_.queued_bytes && settings_.queued_bytes(peer) >= settings_.window_bytes;
-  }
-  void settle_known(const Entry& change, Actions& out);
-  bool remember(const Peer& peer);
-  void reset_configs();
-  void note_config(const Entry& entry);
-  // Whose quorums decide: the members', and while a change of them is not committed the old ones'
-  // too.
-  std::vector<const Members*> deciding() const;
-  bool decides(NodeKey key) const;
-  // Until the last change, as far as the log tells: it is to hear of that.
-  bool was_member(NodeKey key) const;
-  const Members& members_at(uint64_t index) const;
-  void cut_log(Nanos now, Actions& out);
-  // Stores the state with `base`, which the log contains, and discards the entries up to it.
-  void move_base(LogBase base, Actions& out);
-  LogPosition durable_position() const;
+  // ---- messages
+  void on(NodeKey from, Append& message, Nanos now, Actions& out);
+  void on(NodeKey from, AppendReply& message, Nanos now, Actions& out);
+  void on(NodeKey from, GrantAsk& message, Nanos now, Actions& out);
+  void on(NodeKey from, GrantReply& message, Nanos now, Actions& out);
+  void on(NodeKey from, FetchAsk& message, Nanos now, Actions& out);
+  void on(NodeKey from, FetchReply& message, Nanos now, Actions& out);
+  void on(NodeKey from, PositionAsk& message, Nanos now, Actions& out);
+  void on(NodeKey from, PositionReply& message, Nanos now, Actions& out);
+  void on(NodeKey from, Forward& message, Nanos now, Actions& out);
+  void on(NodeKey from, ForwardReply& message, Nanos now, Actions& out);
+  void on(NodeKey from, TakeOver& message, Nanos now, Actions& out);
 
-  // replica_follower.cpp
-  void on_append(NodeKey from, Append message, Nanos now, Actions& out);
-  void acknowledge(Nanos now, Actions& out);
-  void reject(NodeKey to, const Append& message, uint64_t hint, Actions& out);
-  void on_grant_ask(NodeKey from, const GrantAsk& message, Nanos now, Actions& out);
-  std::optional<uint64_t> merge(NodeKey from, uint64_t matched, std::span<Entry> entries,
-                                Actions& out);
-  void on_fetch_ask(NodeKey from, const FetchAsk& message, Actions& out);
-  void on_position_ask(NodeKey from, const PositionAsk& message, Nanos now, Actions& out);
-
-  // replica_leader.cpp
-  void lead(Nanos now, Actions& out);
-  void order(EntryKind kind, DraftPayload payload);
-  void feed(NodeKey key, Peer& peer, Nanos now, Actions& out);
-  void send_entries(NodeKey key, Peer& peer, std::vector<Entry> entries, Nanos now, Actions& out);
-  void on_append_reply(NodeKey from, const AppendReply& message, Nanos now, Actions& out);
-  void advance_commit(Nanos now, Actions& out);
-  uint64_t quorum_index(const Members& members) const;
-  void lead_tick(Nanos now);
-  bool is_reachable(const Members& members, Nanos now) const;
-
-  // replica_promotion.cpp
-  void seek_office(Candidacy candidacy, Nanos now, Actions& out);
-  void ask_for_grants(Nanos now, Actions& out);
-  void on_grant_reply(NodeKey from, const GrantReply& message, Nanos now, Actions& out);
-  void consider_grants(Nanos now, Actions& out);
-  bool has_grants() const;
-  bool counts_newcomers() const;
-  void fetch(Nanos now, Actions& out);
-  void on_fetch_reply(NodeKey from, FetchReply message, Nanos now, Actions& out);
-  void end_candidacy(const Status& status, Actions& out);
-  void candidacy_tick(Nanos now, Actions& out);
-  void force_office(Origin origin, Nanos now, Actions& out);
-  void maybe_form(Nanos now, Actions& out);
-  bool is_to_form() const { return is_fresh() && (settings_.is_first_leader || settings_.is_seed); }
-  void finish_force(Actions& out);
-  // The first entry of a cluster stands in no log: it says that the state is of this life.
-  void apply_beginning(Actions& out);
-
-  // replica_requests.cpp
-  void begin_held(Nanos now, Actions& out);
+  void submit(Held held, Nanos now, Actions& out);
   bool begin(Held& held, Nanos now, Actions& out);
-  void order_batches(Held& held, Nanos now, Actions& out);
-  void forward(Held held, Nanos now, Actions& out);
-  void on_forward_reply(NodeKey from, ForwardReply message, Nanos now, Actions& out);
-  void refuse(const Held& held, Status status, Actions& out);
-  void answer(Origin origin, ForwardKind kind, Status status, Actions& out);
-  void ask_positions(Nanos now, Actions& out);
-  bool has_read_quorum() const;
-  uint64_t acknowledged_index() const;
-  void on_position_reply(NodeKey from, const PositionReply& message, Nanos now, Actions& out);
-  void serve_reads(Nanos now, Actions& out);
-  void refuse_reads(const Status& status, Actions& out);
-  void requests_tick(Nanos now, Actions& out);
-  Status no_leader() const;
-  std::string why_not_serving(Nanos now) const;
-
-  // replica_members.cpp
-  void change_tick(Nanos now, Actions& out);
-  void adjust_quorums(Nanos now, Actions& out);
-  std::string change_under_way() const;
-  void on_members_committed(Nanos now, Actions& out);
-  void order_members(Members members, Actions& out);
-  void end_change(const Status& status, Actions& out);
-  void transfer_tick(Nanos now, Actions& out);
-  void hold_for_transfer(Nanos now);
-  bool is_ahead(const PeerHello& hello) const;
-
-  // replica_corruption.cpp
+  void expire_held(Nanos now, Actions& out);
   void stall(const Status& why, Actions& out);
-  void hand_over(Nanos now, Actions& out);
-  bool asks_for_rebuild(NodeKey leader, const Append& message, Actions& out);
-  bool has_acknowledged_writes() const;
-  std::string stall_message() const;
-  // Peers cannot get the entries up to this index from this node.
-  uint64_t readable_base() const { return std::max(log_.base().index, unreadable_); }
+  void cut_log(Nanos now, Actions& out);
 
   const ReplicaSettings settings_;
-  const NodeKey self_;
-  HardState state_;
-  LogTail log_;
-  std::vector<Config> configs_;  // the base's first; the last one governs
-  std::map<NodeKey, Peer> peers_;
-  ReplicaCounters counters_;
-  Formation formation_{settings_};
-  std::string logged_conflict_;
-
-  Role role_ = Role::kFollower;
-  Epoch epoch_;     // followed or led
-  Epoch accepted_;  // the newest leader that was followed, or led
-  NodeKey leader_ = 0;
-  Nanos leader_heard_ = 0;
-  Nanos leaderless_since_ = 0;
-  uint64_t commit_ = 0;
-  uint64_t handed_out_ = 0;  // to be applied
-  uint64_t applied_ = 0;
-  uint64_t durable_ = 0;
-  uint64_t state_durable_ = 0;
-  uint64_t verified_ = 0;  // as the leader of this epoch has it
-  bool owes_ack_ = false;
-  uint64_t ack_echo_ns_ = 0;
-  uint64_t last_stamp_ms_ = 0;
-  uint64_t last_batch_ = 0;
-  bool has_failed_ = false;
-  uint64_t apply_ticket_ = 0;  // entries are being read in order to be applied
-
-  Status corruption_;        // not OK: a checkpoint has to replace the state
-  bool is_stalled_ = false;  // nothing can be applied until then
-  uint64_t unreadable_ = 0;
-  Nanos next_handover_ = 0;
-
-  // From a forced promotion until the advanced versions are durably recorded.
-  bool is_advancing_ = false;
-  uint64_t advance_asked_ = 0;
-
-  uint64_t next_sequence_ = 1;
-  std::vector<Entry> unsent_appends_;
-  std::deque<std::pair<uint64_t, uint64_t>> unsynced_;  // sequence, last index
-  std::multimap<uint64_t, Then> continuations_;
-  uint64_t done_sequence_ = 0;
-  uint64_t promise_sequence_ = 0;
-
-  uint64_t first_of_epoch_ = 0;  // the leader's own first entry
-  Nanos last_ordered_ = 0;
+  Storage storage_;
+  ReplicaLog log_;
+  Peers peers_{settings_, storage_, log_};
+  Applier applier_;
+  Leadership leadership_;
+  Voter voter_{settings_, storage_, log_, peers_, applier_, leadership_};
+  Requests requests_{settings_, log_, peers_, applier_};
+  Handover handover_{settings_, log_, peers_, applier_};
   Retention retention_;
-  uint64_t next_ticket_ = 1;
-  std::map<uint64_t, std::function<void(std::vector<Entry>, Nanos, Actions&)>> tickets_;
-
-  std::optional<Candidacy> candidacy_;
-  std::optional<Change> change_;
-  struct Transfer {
-    Origin origin;
-    NodeKey to = 0;
-    Nanos deadline = 0;
-    // New requests wait since then, so that the other can have everything; 0: they do not.
-    Nanos held_since = 0;
-    Nanos not_before = 0;  // hold them again
-    Nanos asked = 0;
-    bool is_deposed = false;
-  };
-  std::optional<Transfer> transfer_;
-
-  std::deque<Held> held_;
-  uint64_t next_request_;
-  std::map<uint64_t, Held> forwarded_;  // by request
-  std::map<uint64_t, NodeKey> forwarded_to_;
-  std::deque<Reading> readings_;
-  std::optional<Round> round_;
-  std::vector<Granted> granted_;
-  uint64_t next_round_ = 1;
+  Roles roles_{settings_, storage_, log_, peers_, applier_, voter_, retention_, leadership_};
 };
 
 }  // namespace kvhost::leader_follower
