@@ -1,5 +1,7 @@
-# The C++ client of the TCP protocol. The protocol's codec is part of the archive, so that an
-# installed kvhost::client needs nothing but the SDK's headers.
+add_subdirectory(wire)
+
+# The C++ client of the TCP protocol. The archive also holds the codec's objects, so that an
+# installed kvhost::client is one file that needs only the SDK's headers.
 add_library(kvhost_client STATIC
   src/channel.cpp src/client.cpp src/client_impl.cpp src/cursor.cpp src/endpoints.cpp
   src/replies.cpp src/socket.cpp src/write_batch.cpp $<TARGET_OBJECTS:kvhost_tcp_wire>)
@@ -9,9 +11,9 @@ set_target_properties(kvhost_client PROPERTIES EXPORT_NAME client)
 target_include_directories(kvhost_client
   PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>
     $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
-  PRIVATE src $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/plugins/transport-tcp>)
+  PRIVATE src)
 target_link_libraries(kvhost_client PUBLIC kvhost::sdk Threads::Threads
-  PRIVATE $<BUILD_INTERFACE:kvhost_warnings>)
+  PRIVATE $<BUILD_INTERFACE:kvhost_tcp_wire> $<BUILD_INTERFACE:kvhost_warnings>)
 
 install(TARGETS kvhost_client EXPORT kvhost-targets ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})
 install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})

@@ -1,5 +1,4 @@
 find_package(Boost 1.81 REQUIRED)
-add_subdirectory(wire)
 
 # Everything but the entry function, so that tests serve in process.
 add_library(kvhost_tcp_server STATIC
