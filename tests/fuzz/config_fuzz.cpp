@@ -8,7 +8,7 @@
 #include "config/config_file.hpp"
 #include "config/node_schema.hpp"
 #include "config/option_values.hpp"
-#include "config/units.hpp"
+#include "support/units.hpp"
 
 using namespace kvhost::host;  // NOLINT(google-build-using-namespace)
 

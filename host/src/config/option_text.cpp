@@ -6,7 +6,7 @@
 
 #include "config/address.hpp"
 #include "config/did_you_mean.hpp"
-#include "config/units.hpp"
+#include "support/units.hpp"
 
 namespace kvhost::host {
 namespace {

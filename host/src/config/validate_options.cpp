@@ -7,7 +7,7 @@
 #include "config/did_you_mean.hpp"
 #include "config/option_text.hpp"
 #include "config/option_values.hpp"
-#include "config/units.hpp"
+#include "support/units.hpp"
 
 namespace kvhost::host {
 namespace {

@@ -1,5 +1,5 @@
 // Sizes, durations, addresses and near misses: the small words of a configuration.
-#include "config/units.hpp"
+#include "support/units.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "config/units.hpp"
+#include "support/units.hpp"
 
 #include <array>
 #include <cmath>
