@@ -34,7 +34,8 @@ target_include_directories(kvhost_kvctl PUBLIC src)
 target_compile_definitions(kvhost_kvctl PRIVATE KVHOST_VERSION="${PROJECT_VERSION}")
 target_link_libraries(kvhost_kvctl
   PUBLIC kvhost::client kvhost::sdk Boost::json
-  PRIVATE kvhost_warnings kvhost::conformance kvhost::core kvhost::host Boost::program_options)
+  PRIVATE kvhost_warnings kvhost::conformance kvhost::core kvhost::host kvhost::support
+    Boost::program_options)
 
 add_executable(kvctl main.cpp)
 target_link_libraries(kvctl PRIVATE kvhost_kvctl kvhost::host kvhost_warnings)

@@ -4,14 +4,14 @@
 #include <array>
 #include <cstdio>
 
+#include "kvhost/base64.hpp"
+#include "support/strict_base64.hpp"
+
 namespace kvhost::kvctl {
 
 namespace json = boost::json;
 
 namespace {
-
-constexpr std::string_view kDigits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 // The length of the UTF-8 sequence at the start of `bytes`; 0 when there is none.
 std::size_t sequence_length(std::string_view bytes) {
@@ -91,42 +91,6 @@ bool is_utf8(std::string_view bytes) {
   return true;
 }
 
-std::string to_base64(std::string_view bytes) {
-  std::string text;
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    const std::size_t count = std::min<std::size_t>(3, bytes.size() - i);
-    uint32_t group = 0;
-    for (std::size_t j = 0; j < 3; ++j) {
-      group = group << 8 | (j < count ? static_cast<unsigned char>(bytes[i + j]) : 0u);
-    }
-    for (std::size_t j = 0; j < 4; ++j) {
-      text.push_back(j <= count ? kDigits[group >> (18 - 6 * j) & 63] : '=');
-    }
-  }
-  return text;
-}
-
-std::optional<std::string> from_base64(std::string_view text) {
-  if (text.size() % 4 != 0) return std::nullopt;
-  std::size_t padding = 0;
-  while (padding < 2 && padding < text.size() && text[text.size() - 1 - padding] == '=') ++padding;
-  std::string bytes;
-  uint32_t group = 0;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    std::size_t digit = 0;
-    if (i < text.size() - padding) {
-      digit = kDigits.find(text[i]);
-      if (digit == std::string_view::npos) return std::nullopt;
-    }
-    group = group << 6 | static_cast<uint32_t>(digit);
-    if (i % 4 != 3) continue;
-    for (int shift = 16; shift >= 0; shift -= 8) bytes.push_back(static_cast<char>(group >> shift));
-    group = 0;
-  }
-  bytes.resize(bytes.size() - padding);
-  return bytes;
-}
-
 std::string printable(std::string_view bytes) { return escaped(bytes, true); }
 
 std::string one_line(std::string_view words) { return escaped(words, false); }
@@ -162,7 +126,7 @@ void put_bytes(json::object& object, const std::string& name, std::string_view b
   if (is_utf8(bytes)) {
     object[name] = json::string(bytes);
   } else {
-    object[name + "_base64"] = to_base64(bytes);
+    object[name + "_base64"] = encode_base64(bytes);
   }
 }
 
@@ -172,7 +136,7 @@ std::optional<std::string> take_bytes(const json::object& object, const std::str
   }
   const auto* coded = object.if_contains(name + "_base64");
   if (coded == nullptr || !coded->is_string()) return std::nullopt;
-  return from_base64(std::string_view(coded->get_string()));
+  return support::decode_padded_base64(std::string_view(coded->get_string()));
 }
 
 Result<std::string> read_all(std::istream& in, const std::string& place) {

@@ -14,8 +14,6 @@
 namespace kvhost::kvctl {
 
 bool is_utf8(std::string_view bytes);
-std::string to_base64(std::string_view bytes);
-std::optional<std::string> from_base64(std::string_view text);
 
 // On one line: control bytes, backslashes and what is no UTF-8 as \xNN.
 std::string printable(std::string_view bytes);

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <limits>
 
-#include "text/base64.hpp"
+#include "kvhost/base64.hpp"
 
 namespace kvhost::http {
 namespace {

@@ -1,6 +1,6 @@
 #include "text/json_text.hpp"
 
-#include "text/base64.hpp"
+#include "kvhost/base64.hpp"
 #include "text/utf8.hpp"
 
 namespace kvhost::http {

@@ -2,7 +2,7 @@
 
 #include <cstdint>
 
-#include "text/base64.hpp"
+#include "kvhost/base64.hpp"
 
 namespace kvhost::http {
 namespace {

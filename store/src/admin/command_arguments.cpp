@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "admin/base64.hpp"
+#include "support/strict_base64.hpp"
 
 namespace kvhost::host {
 namespace json = boost::json;
@@ -55,7 +55,7 @@ Result<std::optional<std::string>> CommandArguments::bytes(std::string_view name
   KVHOST_TRY_ASSIGN(const auto encoded, text(encoded_name));
   if (!encoded) return plain;
   if (plain) return wrong(encoded_name, "omitted when \"" + std::string(name) + "\" is given");
-  auto decoded = decode_base64(*encoded);
+  auto decoded = support::decode_canonical_base64(*encoded);
   if (!decoded) return wrong(encoded_name, "base64");
   return decoded;
 }

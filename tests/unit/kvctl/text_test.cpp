@@ -7,16 +7,6 @@
 
 using namespace kvhost::kvctl;
 
-TEST_CASE("text: base64 goes both ways") {
-  for (const std::string bytes : {"", "f", "fo", "foo", "foob", "fooba", "foobar"}) {
-    CHECK(from_base64(to_base64(bytes)) == bytes);
-  }
-  CHECK(to_base64("foob") == "Zm9vYg==");
-  CHECK(from_base64("Zm9vYg=") == std::nullopt);
-  CHECK(from_base64("Zm9!") == std::nullopt);
-  CHECK(from_base64("=m9v") == std::nullopt);
-}
-
 TEST_CASE("text: what is UTF-8 and what is not") {
   CHECK(is_utf8("plain"));
   CHECK(is_utf8("\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80"));

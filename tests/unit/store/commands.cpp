@@ -1,7 +1,6 @@
 #include <boost/json.hpp>
 #include <filesystem>
 
-#include "admin/base64.hpp"
 #include "request/pending_call.hpp"
 #include "support/temporary_directory.hpp"
 #include "unit/store/store_fixture.hpp"
@@ -183,18 +182,6 @@ TEST_CASE("compaction-use asks the node") {
   CHECK(node.run_command("compaction-use", R"({"name":"lazy"})")->status.is_ok());
   CHECK(node.run_command("compaction-use", R"({"name":"x"})")->status.code() ==
         StatusCode::INVALID_ARGUMENT);
-}
-
-TEST_CASE("base64 with and without padding") {
-  CHECK(*decode_base64("") == "");
-  CHECK(*decode_base64("YQ==") == "a");
-  CHECK(*decode_base64("YQ") == "a");
-  CHECK(*decode_base64("YWI=") == "ab");
-  CHECK(*decode_base64("/+8A") == std::string("\xFF\xEF\x00", 3));
-  for (const char* bad : {"Y", "YQ=", "Y===", "Y Q=", "YR==", "YWJ=", "YQ==YQ=="}) {
-    INFO(bad);
-    CHECK_FALSE(decode_base64(bad).has_value());
-  }
 }
 
 }  // namespace kvhost::host::testing

@@ -1,7 +1,6 @@
 // The small codecs under everything else.
 #include <catch2/catch.hpp>
 
-#include "text/base64.hpp"
 #include "text/http_date.hpp"
 #include "text/json_text.hpp"
 #include "text/range_cursor.hpp"
@@ -9,30 +8,6 @@
 
 using namespace kvhost::http;
 using namespace std::string_literals;
-
-TEST_CASE("base64 has the vectors of RFC 4648") {
-  const std::vector<std::pair<std::string, std::string>> vectors = {{"", ""},
-                                                                    {"f", "Zg=="},
-                                                                    {"fo", "Zm8="},
-                                                                    {"foo", "Zm9v"},
-                                                                    {"foob", "Zm9vYg=="},
-                                                                    {"fooba", "Zm9vYmE="},
-                                                                    {"foobar", "Zm9vYmFy"}};
-  for (const auto& [bytes, text] : vectors) {
-    std::string coded;
-    append_base64(coded, bytes);
-    CHECK(coded == text);
-    CHECK(decode_base64(text) == bytes);
-    CHECK(decode_base64url(encode_base64url(bytes)) == bytes);
-  }
-  CHECK(decode_base64("Zg") == "f");
-  for (const char* bad : {"Z", "Zg=a", "Z g=", "====", "Zm9v="}) {
-    INFO(bad);
-    CHECK((!decode_base64(bad) || std::string(bad) == "Zm9v="));
-  }
-  CHECK_FALSE(decode_base64("-_"));
-  CHECK_FALSE(decode_base64url("+/"));
-}
 
 TEST_CASE("UTF-8 is judged by RFC 3629") {
   for (const auto& good :
