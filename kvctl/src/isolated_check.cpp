@@ -14,6 +14,7 @@
 #include <cstring>
 #include <exception>
 
+#include "kvhost/utf8.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {

@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "kvhost/base64.hpp"
+#include "kvhost/utf8.hpp"
 #include "support/strict_base64.hpp"
 
 namespace kvhost::kvctl {
@@ -12,23 +13,6 @@ namespace kvhost::kvctl {
 namespace json = boost::json;
 
 namespace {
-
-// The length of the UTF-8 sequence at the start of `bytes`; 0 when there is none.
-std::size_t sequence_length(std::string_view bytes) {
-  const auto at = [&](std::size_t i) { return static_cast<unsigned char>(bytes[i]); };
-  const unsigned char lead = at(0);
-  if (lead < 0x80) return 1;
-  const std::size_t length = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-  if (lead < 0xc2 || lead > 0xf4 || bytes.size() < length) return 0;
-  for (std::size_t i = 1; i < length; ++i) {
-    if ((at(i) & 0xc0) != 0x80) return 0;
-  }
-  if (lead == 0xe0 && at(1) < 0xa0) return 0;
-  if (lead == 0xed && at(1) > 0x9f) return 0;
-  if (lead == 0xf0 && at(1) < 0x90) return 0;
-  if (lead == 0xf4 && at(1) > 0x8f) return 0;
-  return length;
-}
 
 std::string number_text(double number, const char* unit) {
   std::array<char, 64> buffer{};
@@ -65,7 +49,7 @@ std::string escaped(std::string_view bytes, bool with_backslashes) {
   std::string text;
   while (!bytes.empty()) {
     const auto byte = static_cast<unsigned char>(bytes[0]);
-    const std::size_t length = sequence_length(bytes);
+    const std::size_t length = utf8_sequence_length(bytes);
     if (with_backslashes && byte == '\\') {
       text += "\\\\";
       bytes.remove_prefix(1);
@@ -81,15 +65,6 @@ std::string escaped(std::string_view bytes, bool with_backslashes) {
 }
 
 }  // namespace
-
-bool is_utf8(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const std::size_t length = sequence_length(bytes);
-    if (length == 0) return false;
-    bytes.remove_prefix(length);
-  }
-  return true;
-}
 
 std::string printable(std::string_view bytes) { return escaped(bytes, true); }
 

@@ -13,8 +13,6 @@
 
 namespace kvhost::kvctl {
 
-bool is_utf8(std::string_view bytes);
-
 // On one line: control bytes, backslashes and what is no UTF-8 as \xNN.
 std::string printable(std::string_view bytes);
 // The same for the engine's words, whose keys are printable already: backslashes stay.

@@ -2,34 +2,10 @@
 
 #include <cstdint>
 
+#include "kvhost/utf8.hpp"
+
 namespace kvhost::host {
 namespace {
-
-// The length of the well-formed UTF-8 sequence at the start of `text` (RFC 3629), or 0.
-std::size_t utf8_length(std::string_view text) {
-  const auto byte = [&](std::size_t i) { return static_cast<uint8_t>(text[i]); };
-  const uint8_t first = byte(0);
-  if (first < 0x80) return 1;
-  std::size_t length = 0;
-  uint8_t least = 0x80;
-  uint8_t most = 0xBF;
-  if (first >= 0xC2 && first <= 0xDF) {
-    length = 2;
-  } else if (first >= 0xE0 && first <= 0xEF) {
-    length = 3;
-    if (first == 0xE0) least = 0xA0;
-    if (first == 0xED) most = 0x9F;
-  } else if (first >= 0xF0 && first <= 0xF4) {
-    length = 4;
-    if (first == 0xF0) least = 0x90;
-    if (first == 0xF4) most = 0x8F;
-  }
-  if (length == 0 || text.size() < length || byte(1) < least || byte(1) > most) return 0;
-  for (std::size_t i = 2; i < length; ++i) {
-    if (byte(i) < 0x80 || byte(i) > 0xBF) return 0;
-  }
-  return length;
-}
 
 constexpr char kHex[] = "0123456789abcdef";
 
@@ -37,7 +13,7 @@ constexpr char kHex[] = "0123456789abcdef";
 template <typename Plain, typename Odd>
 void walk(std::string_view text, Plain plain, Odd odd) {
   while (!text.empty()) {
-    const std::size_t length = utf8_length(text);
+    const std::size_t length = utf8_sequence_length(text);
     const auto first = static_cast<uint8_t>(text.front());
     if (length == 0 || (length == 1 && (first < 0x20 || first == 0x7F))) {
       odd(first);

@@ -5,8 +5,8 @@
 #include <tuple>
 
 #include "api/routes.hpp"
+#include "kvhost/utf8.hpp"
 #include "text/header_list.hpp"
-#include "text/utf8.hpp"
 
 namespace kvhost::http {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <boost/beast/http/status.hpp>
 
+#include "kvhost/utf8.hpp"
 #include "text/json_text.hpp"
-#include "text/utf8.hpp"
 
 namespace kvhost::http {
 namespace {

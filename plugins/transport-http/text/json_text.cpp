@@ -1,7 +1,7 @@
 #include "text/json_text.hpp"
 
 #include "kvhost/base64.hpp"
-#include "text/utf8.hpp"
+#include "kvhost/utf8.hpp"
 
 namespace kvhost::http {
 namespace {

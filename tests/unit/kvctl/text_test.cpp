@@ -7,16 +7,6 @@
 
 using namespace kvhost::kvctl;
 
-TEST_CASE("text: what is UTF-8 and what is not") {
-  CHECK(is_utf8("plain"));
-  CHECK(is_utf8("\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80"));
-  CHECK_FALSE(is_utf8("\xc3"));
-  CHECK_FALSE(is_utf8("\xc0\x80"));
-  CHECK_FALSE(is_utf8("\xed\xa0\x80"));
-  CHECK_FALSE(is_utf8("\xf4\x90\x80\x80"));
-  CHECK_FALSE(is_utf8("\xff"));
-}
-
 TEST_CASE("text: unprintable bytes are escaped on one line") {
   CHECK(printable("a\nb\\c\xff\xc3\xa9") == "a\\x0ab\\\\c\\xff\xc3\xa9");
   CHECK(one_line("key \\x00\n") == "key \\x00\\x0a");

@@ -4,23 +4,9 @@
 #include "text/http_date.hpp"
 #include "text/json_text.hpp"
 #include "text/range_cursor.hpp"
-#include "text/utf8.hpp"
 
 using namespace kvhost::http;
 using namespace std::string_literals;
-
-TEST_CASE("UTF-8 is judged by RFC 3629") {
-  for (const auto& good :
-       {""s, "abc"s, "\0"s, "\xc2\x80"s, "\xe0\xa0\x80"s, "\xed\x9f\xbf"s, "\xf0\x90\x80\x80"s,
-        "\xf4\x8f\xbf\xbf"s, "long text with \xe2\x82\xac"s}) {
-    CHECK(is_utf8(good));
-  }
-  for (const auto& bad :
-       {"\x80"s, "\xc0\x80"s, "\xc1\xbf"s, "\xe0\x9f\xbf"s, "\xed\xa0\x80"s, "\xf0\x8f\xbf\xbf"s,
-        "\xf4\x90\x80\x80"s, "\xf5\x80\x80\x80"s, "\xc2"s, "12345678\xe2\x82"s, "\xff"s}) {
-    CHECK_FALSE(is_utf8(bad));
-  }
-}
 
 TEST_CASE("JSON strings escape what they must") {
   std::string out;
