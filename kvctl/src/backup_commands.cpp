@@ -9,6 +9,7 @@
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "kvhost/host/replica_log.hpp"
+#include "kvhost/size_text.hpp"
 #include "real_path.hpp"
 #include "text.hpp"
 #include "verify_report.hpp"
@@ -163,7 +164,8 @@ Status run_backup_list(Invocation& call) {
     if (entry.status.is_ok()) {
       rows.push_back({entry.name, utc_text(entry.info.created_at_ms, "%Y-%m-%d %H:%M:%S UTC"),
                       std::to_string(entry.info.last_sequence),
-                      std::to_string(entry.info.files.size()), human_bytes(entry.info.bytes())});
+                      std::to_string(entry.info.files.size()),
+                      rounded_size_text(entry.info.bytes())});
     } else {
       rows.push_back({entry.name, printable(entry.status.message())});
     }

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "command_table.hpp"
+#include "support/edit_distance.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -29,22 +30,6 @@ std::string option_lines(const std::vector<OptionSpec>& options) {
   return text;
 }
 
-// Insertions, deletions, replacements and swaps of neighbours.
-std::size_t edit_distance(std::string_view a, std::string_view b) {
-  std::vector<std::vector<std::size_t>> cost(a.size() + 1, std::vector<std::size_t>(b.size() + 1));
-  for (std::size_t i = 0; i <= a.size(); ++i) cost[i][0] = i;
-  for (std::size_t j = 0; j <= b.size(); ++j) cost[0][j] = j;
-  for (std::size_t i = 1; i <= a.size(); ++i) {
-    for (std::size_t j = 1; j <= b.size(); ++j) {
-      const std::size_t replaced = cost[i - 1][j - 1] + (a[i - 1] == b[j - 1] ? 0 : 1);
-      cost[i][j] = std::min({cost[i - 1][j] + 1, cost[i][j - 1] + 1, replaced});
-      const bool is_swap = i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1];
-      if (is_swap) cost[i][j] = std::min(cost[i][j], cost[i - 2][j - 2] + 1);
-    }
-  }
-  return cost[a.size()][b.size()];
-}
-
 // A cell of a Markdown table.
 std::string cell(std::string_view text) {
   std::string safe;
@@ -61,7 +46,7 @@ std::string nearest(std::string_view wrong, const std::vector<std::string>& know
   std::string best;
   std::size_t best_distance = std::max<std::size_t>(1, wrong.size() / 3) + 1;
   for (const auto& name : known) {
-    const std::size_t distance = edit_distance(wrong, name);
+    const std::size_t distance = support::edit_distance(wrong, name);
     if (distance < best_distance) {
       best_distance = distance;
       best = name;

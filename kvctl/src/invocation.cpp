@@ -3,6 +3,7 @@
 #include <charconv>
 #include <iterator>
 
+#include "support/units.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -14,22 +15,6 @@ std::optional<int64_t> parse_integer(std::string_view text) {
     return std::nullopt;
   }
   return number;
-}
-
-std::optional<std::chrono::milliseconds> parse_duration(std::string_view text) {
-  int64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, number);
-  if (text.empty() || parsed.ec != std::errc() || number < 0) return std::nullopt;
-  const std::string_view unit(parsed.ptr, static_cast<std::size_t>(end - parsed.ptr));
-  int64_t factor = 0;
-  if (unit == "ms") factor = 1;
-  if (unit == "s" || unit.empty()) factor = 1000;
-  if (unit == "m") factor = 60'000;
-  if (unit == "h") factor = 3'600'000;
-  if (unit == "d") factor = 86'400'000;
-  if (factor == 0 || number > INT64_MAX / factor) return std::nullopt;
-  return std::chrono::milliseconds(number * factor);
 }
 
 Result<client::Client*> Invocation::client() {
@@ -63,7 +48,7 @@ Result<std::optional<std::chrono::milliseconds>> Invocation::duration_option(
     const std::string& name) {
   const auto text = option(name);
   if (!text) return std::optional<std::chrono::milliseconds>();
-  const auto duration = parse_duration(*text);
+  const auto duration = support::parse_milliseconds(*text);
   if (!duration || duration->count() == 0) {
     return usage("--" + name +
                  ": expected a positive duration such as 60s, 500ms, 5m or 1h, found \"" + *text +

@@ -57,8 +57,6 @@ class Invocation {
   bool is_usage_error_ = false;
 };
 
-// "60s", "500ms", "5m", "1h"; a number alone is seconds.
-std::optional<std::chrono::milliseconds> parse_duration(std::string_view text);
 std::optional<int64_t> parse_integer(std::string_view text);
 
 }  // namespace kvhost::kvctl

@@ -4,6 +4,7 @@
 #include <map>
 #include <vector>
 
+#include "kvhost/size_text.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -80,17 +81,18 @@ std::string lsm_picture(const json::value& lsm) {
   if (const auto* policy = tree.if_contains("policy"); policy != nullptr && policy->is_string()) {
     text += "policy " + std::string(policy->get_string()) + ", ";
   }
-  text += std::to_string(files) + " tables, " + human_bytes(total) + "\n\n";
+  text += std::to_string(files) + " tables, " + rounded_size_text(total) + "\n\n";
   std::vector<std::vector<std::string>> rows = {
       {"", "RUNS", "FILES", "BYTES", "ENTRIES", "TOMBSTONES", ""}};
   if (tree.contains("memtable_bytes")) {
-    rows.push_back({"memory", "", "", human_bytes(number(tree, "memtable_bytes")), "", "", ""});
+    rows.push_back(
+        {"memory", "", "", rounded_size_text(number(tree, "memtable_bytes")), "", "", ""});
   }
   for (const auto& [depth, level] : levels) {
     std::string shape = bar(level.bytes, largest);
     if (level.busy_files != 0) shape += " " + std::to_string(level.busy_files) + " being merged";
     rows.push_back({"level " + std::to_string(depth), std::to_string(level.runs),
-                    std::to_string(level.files), human_bytes(level.bytes),
+                    std::to_string(level.files), rounded_size_text(level.bytes),
                     std::to_string(level.entries), std::to_string(level.tombstones),
                     std::move(shape)});
   }

@@ -14,12 +14,6 @@ namespace json = boost::json;
 
 namespace {
 
-std::string number_text(double number, const char* unit) {
-  std::array<char, 64> buffer{};
-  const int length = std::snprintf(buffer.data(), buffer.size(), "%.1f %s", number, unit);
-  return {buffer.data(), static_cast<std::size_t>(length)};
-}
-
 std::string scalar_text(const json::value& value) {
   if (value.is_string()) return printable(std::string_view(value.get_string()));
   if (!value.is_double()) return json::serialize(value);
@@ -74,18 +68,6 @@ std::size_t display_width(std::string_view text) {
   return static_cast<std::size_t>(std::count_if(text.begin(), text.end(), [](char c) {
     return (static_cast<unsigned char>(c) & 0xc0) != 0x80;
   }));
-}
-
-std::string human_bytes(uint64_t bytes) {
-  if (bytes < 1024) return std::to_string(bytes) + " B";
-  static constexpr std::array<const char*, 5> kUnits = {"KiB", "MiB", "GiB", "TiB", "PiB"};
-  double number = static_cast<double>(bytes) / 1024;
-  std::size_t unit = 0;
-  while (number >= 1024 && unit + 1 < kUnits.size()) {
-    number /= 1024;
-    ++unit;
-  }
-  return number_text(number, kUnits[unit]);
 }
 
 std::string human_duration(uint64_t ms) {

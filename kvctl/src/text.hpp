@@ -19,8 +19,6 @@ std::string printable(std::string_view bytes);
 std::string one_line(std::string_view words);
 // Characters of UTF-8 text; each is taken to be one column wide.
 std::size_t display_width(std::string_view text);
-// "1.5 MiB".
-std::string human_bytes(uint64_t bytes);
 std::string human_duration(uint64_t ms);
 
 // `name` or, where the bytes are no UTF-8, `name_base64`; as HTTP does.

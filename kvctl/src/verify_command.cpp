@@ -1,6 +1,7 @@
 // verify: a stopped node's database, checked in full.
 #include "command_table.hpp"
 #include "kvhost/engine/verify.hpp"
+#include "kvhost/size_text.hpp"
 #include "offline_node.hpp"
 #include "text.hpp"
 #include "verify_report.hpp"
@@ -30,7 +31,7 @@ Status run_verify(Invocation& call) {
   if (call.streams.err_is_terminal && call.format == Format::kText) {
     options.on_file = [&call](std::string_view path, uint64_t bytes) {
       call.streams.err << "reading " << path;
-      if (bytes > 0) call.streams.err << ", " << human_bytes(bytes);
+      if (bytes > 0) call.streams.err << ", " << rounded_size_text(bytes);
       call.streams.err << '\n';
     };
   }

@@ -4,7 +4,7 @@
 
 #include "kvhost/utf8.hpp"
 
-namespace kvhost::host {
+namespace kvhost::support {
 namespace {
 
 constexpr char kHex[] = "0123456789abcdef";
@@ -66,4 +66,4 @@ std::string json_string(std::string_view text) {
   return quoted + "\"";
 }
 
-}  // namespace kvhost::host
+}  // namespace kvhost::support

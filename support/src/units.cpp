@@ -1,11 +1,12 @@
 #include "support/units.hpp"
 
 #include <array>
+#include <charconv>
 #include <cmath>
 #include <limits>
 #include <span>
 
-namespace kvhost::host {
+namespace kvhost::support {
 namespace {
 
 struct Unit {
@@ -105,6 +106,20 @@ Result<int64_t> parse_size(std::string_view text) { return parse(text, kSizeUnit
 
 Result<int64_t> parse_duration(std::string_view text) { return parse(text, kDurationUnits); }
 
+std::optional<std::chrono::milliseconds> parse_milliseconds(std::string_view text) {
+  int64_t number = 0;
+  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (parsed.ec != std::errc() || number < 0) return std::nullopt;
+  text.remove_prefix(static_cast<std::size_t>(parsed.ptr - text.data()));
+  for (const auto& unit : kDurationUnits) {
+    const int64_t factor = unit.factor / 1'000'000;
+    if (factor == 0 || unit.name != (text.empty() ? "s" : text)) continue;
+    if (number > std::numeric_limits<int64_t>::max() / factor) break;
+    return std::chrono::milliseconds(number * factor);
+  }
+  return std::nullopt;
+}
+
 std::string format_size(int64_t bytes) {
   for (const auto& unit : kSizeUnits) {
     if (bytes >= unit.factor && bytes % unit.factor == 0) {
@@ -124,4 +139,4 @@ std::string format_duration(int64_t nanoseconds) {
   return std::to_string(nanoseconds) + "ns";
 }
 
-}  // namespace kvhost::host
+}  // namespace kvhost::support

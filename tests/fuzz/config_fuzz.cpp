@@ -37,10 +37,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (root) check_sections(*root);
   require(root || !root.error().message().empty());
   static_cast<void>(parse_argument_value(input, {}));
-  const auto bytes = parse_size(input);
-  if (bytes) require(parse_size(format_size(*bytes)).value_or(-1) == *bytes);
-  const auto time = parse_duration(input);
-  if (time) require(parse_duration(format_duration(*time)).value_or(-1) == *time);
+  const auto bytes = kvhost::support::parse_size(input);
+  if (bytes)
+    require(kvhost::support::parse_size(kvhost::support::format_size(*bytes)).value_or(-1) ==
+            *bytes);
+  const auto time = kvhost::support::parse_duration(input);
+  if (time)
+    require(kvhost::support::parse_duration(kvhost::support::format_duration(*time)).value_or(-1) ==
+            *time);
   const auto address = parse_address(input);
   if (address) require(parse_address(address->to_string()).has_value());
   return 0;

@@ -10,8 +10,6 @@
 
 namespace kvhost::host {
 
-// Insertions, deletions, replacements and swaps of neighbours that turn one into the other.
-std::size_t edit_distance(std::string_view from, std::string_view to);
 // The known name nearest to `wrong`, or empty when none is near enough to be meant.
 std::string nearest_name(std::string_view wrong, std::span<const std::string> known);
 // `"a", "b"`; or "none" for an empty list.

@@ -76,11 +76,11 @@ Result<OptionValue> parse_option_text(const OptionSchema& option, std::string_vi
       break;
     }
     case OptionType::kSize: {
-      KVHOST_TRY_ASSIGN(value.integer, parse_size(text));
+      KVHOST_TRY_ASSIGN(value.integer, support::parse_size(text));
       break;
     }
     case OptionType::kDuration: {
-      KVHOST_TRY_ASSIGN(value.integer, parse_duration(text));
+      KVHOST_TRY_ASSIGN(value.integer, support::parse_duration(text));
       break;
     }
     case OptionType::kAddress: {
@@ -135,9 +135,9 @@ std::string format_option_value(const OptionSchema& option, const OptionValue& v
       return error == std::errc() ? std::string(text, end) : std::to_string(value.number);
     }
     case OptionType::kSize:
-      return option.to_toml(format_size(value.integer));
+      return option.to_toml(support::format_size(value.integer));
     case OptionType::kDuration:
-      return option.to_toml(format_duration(value.integer));
+      return option.to_toml(support::format_duration(value.integer));
     case OptionType::kStrings: {
       std::string text;
       for (const auto& word : value.strings) {

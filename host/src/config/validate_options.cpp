@@ -25,7 +25,7 @@ std::string measured_guess(const OptionSchema& option, int64_t number) {
   std::vector<std::string> guesses;
   const std::string digits = std::to_string(number);
   if (is_size) {
-    if (number >= 1024) guesses.push_back(format_size(number));
+    if (number >= 1024) guesses.push_back(support::format_size(number));
     for (const char* unit : {"KiB", "MiB", "GiB", "B"}) guesses.push_back(digits + unit);
   } else {
     for (const char* unit : {"s", "ms", "m", "h"}) guesses.push_back(digits + unit);

@@ -87,10 +87,10 @@ class StderrLog final : public Log {
 
  private:
   void enqueue(LogLevel level, std::string_view component, std::string_view text) {
-    const std::string line =
-        format_ == LogFormat::kJson
-            ? "\"component\":" + json_string(component) + ",\"text\":" + json_string(text)
-            : printable(component) + ": " + printable(text);
+    const std::string line = format_ == LogFormat::kJson
+                                 ? "\"component\":" + support::json_string(component) +
+                                       ",\"text\":" + support::json_string(text)
+                                 : support::printable(component) + ": " + support::printable(text);
     logger_->log(to_spdlog(level), spdlog::string_view_t(line.data(), line.size()));
   }
   // Every earlier line is written once the flush request has left the queue.

@@ -59,7 +59,7 @@ Result<std::optional<StrategyRecord>> read_strategy_record(engine::FileSystem& f
   }
   return Status(StatusCode::CORRUPTION,
                 path + ": expected the name of a strategy and \"open\" or \"clean\", found \"" +
-                    printable(text.substr(0, 100)) +
+                    support::printable(text.substr(0, 100)) +
                     "\"; to fix the file, write the two lines \"kvhost-strategy 1\" and \"NAME "
                     "open\" into it, where NAME is the strategy that the node last used");
 }

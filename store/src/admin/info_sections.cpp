@@ -30,7 +30,7 @@ std::string_view state_name(StoreState state) {
 }
 
 // Words of others: bytes that are no UTF-8 would spoil the whole answer.
-json::value foreign_text(std::string_view text) { return json::parse(json_string(text)); }
+json::value foreign_text(std::string_view text) { return json::parse(support::json_string(text)); }
 
 // Text of others as JSON; what does not parse comes as a string.
 json::value embedded(std::string_view text) {

@@ -12,10 +12,7 @@ TEST_CASE("text: unprintable bytes are escaped on one line") {
   CHECK(one_line("key \\x00\n") == "key \\x00\\x0a");
 }
 
-TEST_CASE("text: sizes and durations") {
-  CHECK(human_bytes(1023) == "1023 B");
-  CHECK(human_bytes(1536) == "1.5 KiB");
-  CHECK(human_bytes(uint64_t{3} << 30) == "3.0 GiB");
+TEST_CASE("text: durations") {
   CHECK(human_duration(250) == "250ms");
   CHECK(human_duration(60'000) == "60s");
   CHECK(human_duration(1500) == "1.500s");

@@ -3,7 +3,7 @@
 
 #include "support/line_text.hpp"
 
-namespace kvhost::host {
+namespace kvhost::support {
 namespace {
 
 TEST_CASE("text lines show control characters and stray bytes as escapes") {
@@ -23,4 +23,4 @@ TEST_CASE("JSON lines are valid JSON") {
 }
 
 }  // namespace
-}  // namespace kvhost::host
+}  // namespace kvhost::support
