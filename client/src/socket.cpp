@@ -12,6 +12,8 @@
 #include <memory>
 #include <system_error>
 
+#include "kvhost/address.hpp"
+
 namespace kvhost::client {
 
 namespace {
@@ -20,33 +22,18 @@ std::string system_text(int number) { return std::generic_category().message(num
 
 Status failed(const std::string& what) { return {StatusCode::CONNECTION_FAILED, what}; }
 
-struct HostPort {
-  std::string host;
-  std::string port;
-};
-
-Result<HostPort> split(const std::string& endpoint) {
+Result<Address> split(const std::string& endpoint) {
   if (const std::size_t scheme = endpoint.find("://"); scheme != std::string::npos) {
     return Status(StatusCode::INVALID_ARGUMENT, "endpoint \"" + endpoint +
                                                     "\": expected HOST:PORT, not a URL; remove \"" +
                                                     endpoint.substr(0, scheme + 3) + "\"");
   }
-  const std::size_t colon = endpoint.rfind(':');
-  HostPort parts;
-  if (colon != std::string::npos) {
-    parts = {endpoint.substr(0, colon), endpoint.substr(colon + 1)};
-  }
-  if (parts.host.size() > 2 && parts.host.front() == '[' && parts.host.back() == ']') {
-    parts.host = parts.host.substr(1, parts.host.size() - 2);
-  }
-  const bool is_number = !parts.port.empty() && parts.port.size() <= 5 &&
-                         std::all_of(parts.port.begin(), parts.port.end(),
-                                     [](char c) { return c >= '0' && c <= '9'; });
-  if (!is_number || std::stoi(parts.port) > 65535) {
+  auto parts = Address::parse(endpoint);
+  if (!parts) {
     return Status(StatusCode::INVALID_ARGUMENT,
                   "endpoint \"" + endpoint + "\": expected HOST:PORT, such as 127.0.0.1:9090");
   }
-  if (parts.host.empty()) parts.host = "127.0.0.1";
+  if (parts->host.empty()) parts->host = "127.0.0.1";
   return parts;
 }
 
@@ -89,7 +76,8 @@ Result<Socket> Socket::connect(const std::string& endpoint, Deadline deadline) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* raw = nullptr;
-  const int code = ::getaddrinfo(parts.host.c_str(), parts.port.c_str(), &hints, &raw);
+  const int code =
+      ::getaddrinfo(parts.host.c_str(), std::to_string(parts.port).c_str(), &hints, &raw);
   if (code != 0) return failed(endpoint + ": " + ::gai_strerror(code));
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> addresses(raw, &::freeaddrinfo);
   Status last = failed("the host name has no address");

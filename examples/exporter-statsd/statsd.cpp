@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <kvhost/address.hpp>
 #include <kvhost/plugin.hpp>
 #include <memory>
 #include <mutex>
@@ -47,11 +48,12 @@ std::string lines_of(const kvhost::FamilyView& family, const kvhost::SampleView&
 }
 
 std::optional<sockaddr_in> parse_address(const std::string& text) {
-  const auto colon = text.rfind(':');
+  const auto parts = kvhost::Address::parse(text);
+  if (!parts) return {};
   sockaddr_in address{};
   address.sin_family = AF_INET;
-  address.sin_port = htons(static_cast<uint16_t>(std::atoi(text.c_str() + colon + 1)));
-  if (inet_pton(AF_INET, text.substr(0, colon).c_str(), &address.sin_addr) != 1) return {};
+  address.sin_port = htons(parts->port);
+  if (inet_pton(AF_INET, parts->host.c_str(), &address.sin_addr) != 1) return {};
   return address;
 }
 

@@ -1,19 +1,14 @@
 #include "endpoint.hpp"
 
-#include <algorithm>
 #include <array>
 #include <stdexcept>
+
+#include "kvhost/address.hpp"
 
 namespace kvbench {
 namespace {
 
 constexpr std::array kProtocols = {Protocol::kTcp, Protocol::kHttp, Protocol::kResp};
-
-bool is_port(const std::string& text) {
-  return !text.empty() && text.size() <= 5 &&
-         std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; }) &&
-         std::stoi(text) >= 1 && std::stoi(text) <= 65535;
-}
 
 }  // namespace
 
@@ -44,17 +39,11 @@ Endpoint parse_endpoint(const std::string& text) {
     const std::string scheme = std::string(name_of(protocol)) + "://";
     if (text.rfind(scheme, 0) != 0) continue;
     const std::string rest = text.substr(scheme.size());
-    const std::size_t colon = rest.rfind(':');
-    if (colon == std::string::npos) throw wrong();
-    Endpoint endpoint{protocol, rest.substr(0, colon), rest.substr(colon + 1), text};
-    std::string& host = endpoint.host;
-    if (host.size() > 2 && host.front() == '[' && host.back() == ']') {
-      host = host.substr(1, host.size() - 2);
-    } else if (host.find_first_of(":/[]") != std::string::npos) {
-      throw wrong();
-    }
-    if (host.empty() || !is_port(endpoint.port)) throw wrong();
-    return endpoint;
+    const auto address = kvhost::Address::parse(rest);
+    if (!address || address->host.empty() || address->port == 0) throw wrong();
+    const bool is_bracketed = rest.starts_with("[" + address->host + "]");
+    if (!is_bracketed && address->host.find_first_of(":/[]") != std::string::npos) throw wrong();
+    return {protocol, address->host, std::to_string(address->port), text};
   }
   throw wrong();
 }

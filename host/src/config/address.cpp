@@ -1,20 +1,15 @@
 #include "config/address.hpp"
 
 #include <algorithm>
-#include <charconv>
+#include <string>
 
 namespace kvhost::host {
 namespace {
 
 Status wrong(std::string text) { return {StatusCode::INVALID_ARGUMENT, std::move(text)}; }
 
-Result<uint16_t> parse_port(std::string_view text) {
-  unsigned port = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
-  if (text.empty() || error != std::errc() || end != text.data() + text.size() || port > 65535) {
-    return wrong("\"" + std::string(text) + "\" is not a port number from 0 to 65535");
-  }
-  return static_cast<uint16_t>(port);
+Status bad_port(std::string_view text) {
+  return wrong("\"" + std::string(text) + "\" is not a port number from 0 to 65535");
 }
 
 bool is_host_character(char c) {
@@ -27,70 +22,44 @@ bool resembles_ipv6(std::string_view text) {
   return text.find("::") != std::string_view::npos || std::ranges::count(text, ':') >= 7;
 }
 
-bool is_dotted_quad_of_127(std::string_view host) {
-  if (!host.starts_with("127.")) return false;
-  int dots = 0;
-  for (const char c : host) {
-    if (c == '.') {
-      ++dots;
-    } else if (c < '0' || c > '9') {
-      return false;
-    }
+Status check_bracketed_host(std::string_view text) {
+  const auto close = text.find(']');
+  if (close == std::string_view::npos) return wrong("the \"]\" is missing");
+  const auto host = text.substr(1, close - 1);
+  const auto is_valid = [](char c) { return is_host_character(c) || c == ':' || c == '%'; };
+  if (host.find(':') == std::string_view::npos || !std::ranges::all_of(host, is_valid)) {
+    return wrong("invalid IPv6 address in brackets");
   }
-  return dots == 3;
+  if (!text.substr(close + 1).starts_with(':')) return wrong("the port is missing");
+  return text.rfind(':') == close + 1 ? Status() : bad_port(text.substr(close + 2));
+}
+
+Status check_plain_host(std::string_view text) {
+  const auto colon = text.rfind(':');
+  if (colon == std::string_view::npos) {
+    const bool is_port = !text.empty() && text.find_first_not_of("0123456789") == text.npos;
+    return wrong(is_port ? "the host is missing" : "the port is missing");
+  }
+  const std::string host(text.substr(0, colon));
+  if (host.find(':') != std::string::npos) {
+    if (!resembles_ipv6(text)) return wrong("it has more than one \":\"");
+    return wrong("an IPv6 address must be in brackets: \"[" + host + "]:PORT\"");
+  }
+  if (std::ranges::all_of(host, is_host_character)) return {};
+  return wrong("\"" + host + "\" is not a valid host name");
 }
 
 }  // namespace
-
-std::string Address::to_string() const {
-  const bool is_v6 = host.find(':') != std::string::npos;
-  return (is_v6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
-}
-
-bool Address::is_loopback() const {
-  return host == "localhost" || host == "::1" || is_dotted_quad_of_127(host);
-}
 
 Result<Address> parse_address(std::string_view text) {
   if (const auto scheme = text.find("://"); scheme != std::string_view::npos) {
     return wrong("an address is HOST:PORT, not a URL; remove \"" +
                  std::string(text.substr(0, scheme + 3)) + "\"");
   }
-  Address address;
-  if (text.starts_with('[')) {
-    const auto close = text.find(']');
-    if (close == std::string_view::npos) return wrong("the \"]\" is missing");
-    address.host = text.substr(1, close - 1);
-    if (address.host.find(':') == std::string::npos) {
-      return wrong("invalid IPv6 address in brackets");
-    }
-    for (const char c : address.host) {
-      if (!is_host_character(c) && c != ':' && c != '%') {
-        return wrong("invalid IPv6 address in brackets");
-      }
-    }
-    text.remove_prefix(close + 1);
-    if (!text.starts_with(':')) return wrong("the port is missing");
-    text.remove_prefix(1);
-  } else {
-    const auto colon = text.rfind(':');
-    if (colon == std::string_view::npos) {
-      const bool is_port = !text.empty() && text.find_first_not_of("0123456789") == text.npos;
-      return wrong(is_port ? "the host is missing" : "the port is missing");
-    }
-    const auto host = text.substr(0, colon);
-    if (host.find(':') != std::string_view::npos) {
-      if (!resembles_ipv6(text)) return wrong("it has more than one \":\"");
-      return wrong("an IPv6 address must be in brackets: \"[" + std::string(host) + "]:PORT\"");
-    }
-    for (const char c : host) {
-      if (!is_host_character(c))
-        return wrong("\"" + std::string(host) + "\" is not a valid host name");
-    }
-    address.host = host.empty() ? "0.0.0.0" : std::string(host);
-    text.remove_prefix(colon + 1);
-  }
-  KVHOST_TRY_ASSIGN(address.port, parse_port(text));
+  KVHOST_TRY(text.starts_with('[') ? check_bracketed_host(text) : check_plain_host(text));
+  auto address = Address::parse(text);
+  if (!address) return bad_port(text.substr(text.rfind(':') + 1));
+  if (address->host.empty()) address->host = "0.0.0.0";
   return address;
 }
 

@@ -3,24 +3,13 @@
 // Threads:   any; pure functions.
 #pragma once
 
-#include <cstdint>
-#include <string>
 #include <string_view>
 
-#include "kvhost/result.hpp"
+#include "kvhost/address.hpp"
 
 namespace kvhost::host {
 
-struct Address {
-  std::string host;  // without brackets; "0.0.0.0" where the text names only a port
-  uint16_t port = 0;
-
-  // "127.0.0.1:8080", "[::1]:8080".
-  std::string to_string() const;
-  // Reached from this machine alone: 127.0.0.0/8, ::1, localhost.
-  bool is_loopback() const;
-};
-
+// Address::parse(), but it also validates the host, and ":8080" gets the host 0.0.0.0.
 // Errors: INVALID_ARGUMENT, with what is wrong about the text.
 Result<Address> parse_address(std::string_view text);
 

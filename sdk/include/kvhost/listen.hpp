@@ -17,7 +17,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <charconv>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -25,6 +24,7 @@
 #include <system_error>
 #include <utility>
 
+#include "kvhost/address.hpp"
 #include "kvhost/result.hpp"
 
 namespace kvhost {
@@ -51,32 +51,6 @@ class ScopedFd {
 
  private:
   int fd_ = -1;
-};
-
-// "127.0.0.1:7070", "[::1]:7070", "node2:7070", ":7070".
-struct Address {
-  std::string host;  // without brackets; empty where the text names only a port
-  uint16_t port = 0;
-
-  static Result<Address> parse(std::string_view text) {
-    const auto colon = text.rfind(':');
-    const char* const end = text.data() + text.size();
-    Address address;
-    const bool is_url = text.find("://") != std::string_view::npos;
-    if (colon != std::string_view::npos && !is_url) {
-      const auto parsed = std::from_chars(text.data() + colon + 1, end, address.port);
-      if (parsed.ec == std::errc() && parsed.ptr == end) {
-        std::string_view host = text.substr(0, colon);
-        if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-        address.host = host;
-        return address;
-      }
-    }
-    return Status(
-        StatusCode::INVALID_ARGUMENT,
-        "address \"" + std::string(text) +
-            "\": expected HOST:PORT, such as 127.0.0.1:7070, with a port from 0 to 65535");
-  }
 };
 
 struct ListeningSocket {

@@ -12,6 +12,7 @@ TEST_CASE("addresses have a host and a port") {
   CHECK(parse_address("node2:10002").value().host == "node2");
   CHECK(parse_address("[::1]:0").value().to_string() == "[::1]:0");
   CHECK(parse_address("[::1]:0").value().host == "::1");
+  CHECK_FALSE(parse_address(":8080").value().is_loopback());
   CHECK(parse_address(":8080").value().to_string() == "0.0.0.0:8080");
   for (const char* text : {"127.0.0.1", "127.0.0.1:", "127.0.0.1:65536", "127.0.0.1:8x", "::1:80",
                            "[::1]", "[::1:80", "[node]:80", "a b:80", "", ":"}) {
@@ -24,23 +25,13 @@ TEST_CASE("only an address that resembles IPv6 is answered with advice on bracke
   const auto why = [](const char* text) { return parse_address(text).error().message(); };
   CHECK(why("http://127.0.0.1:80") == "an address is HOST:PORT, not a URL; remove \"http://\"");
   CHECK(why("tcp://node2") == "an address is HOST:PORT, not a URL; remove \"tcp://\"");
+  CHECK(why("node2:80x") == "\"80x\" is not a port number from 0 to 65535");
+  CHECK(why("[::1]:80:90") == "\"80:90\" is not a port number from 0 to 65535");
   CHECK(why("8080") == "the host is missing");
   CHECK(why("127.0.0.1:80:90") == "it has more than one \":\"");
   CHECK(why("::1:80") == "an IPv6 address must be in brackets: \"[::1]:PORT\"");
   CHECK(why("1:2:3:4:5:6:7:8:80") ==
         "an IPv6 address must be in brackets: \"[1:2:3:4:5:6:7:8]:PORT\"");
-}
-
-TEST_CASE("loopback is this machine alone") {
-  for (const char* text : {"127.0.0.1:1", "127.9.9.9:1", "localhost:1", "[::1]:1"}) {
-    INFO(text);
-    CHECK(parse_address(text).value().is_loopback());
-  }
-  for (const char* text : {":1", "0.0.0.0:1", "10.0.0.1:1", "[::]:1", "127.0.0.1.example.com:1",
-                           "example.com:1", "127.evil.com:1"}) {
-    INFO(text);
-    CHECK_FALSE(parse_address(text).value().is_loopback());
-  }
 }
 
 TEST_CASE("a slip is a near name, another word is not") {

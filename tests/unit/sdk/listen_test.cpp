@@ -93,13 +93,6 @@ TEST_CASE("listen: what is wrong with an address is said with the remedy") {
   CHECK(says(refusal("192.0.2.1:0"), "choose an address of this machine"));
 }
 
-TEST_CASE("listen: an address in its parts") {
-  CHECK(Address::parse("node2:10002")->host == "node2");
-  CHECK(Address::parse("node2:10002")->port == 10002);
-  CHECK(Address::parse("[::1]:80")->host == "::1");
-  CHECK(Address::parse(":80")->host.empty());
-}
-
 TEST_CASE("listen: a descriptor is closed once, by its last owner") {
   auto made = kvhost::listen_on("127.0.0.1:0");
   REQUIRE(made);

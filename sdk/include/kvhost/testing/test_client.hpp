@@ -23,6 +23,7 @@
 #include <string_view>
 #include <utility>
 
+#include "kvhost/address.hpp"
 #include "kvhost/result.hpp"
 
 namespace kvhost::testing {
@@ -34,13 +35,12 @@ class TestClient {
 
   // `address` as a component gives it: "127.0.0.1:8080".
   static Result<TestClient> connect(std::string_view address) {
-    const auto colon = address.rfind(':');
-    if (colon == std::string_view::npos) return failed(address, "has no port");
+    const auto parts = Address::parse(address);
+    if (!parts) return failed(address, "has no port");
     sockaddr_in peer{};
     peer.sin_family = AF_INET;
-    peer.sin_port =
-        htons(static_cast<uint16_t>(std::atoi(std::string(address.substr(colon + 1)).c_str())));
-    if (inet_pton(AF_INET, std::string(address.substr(0, colon)).c_str(), &peer.sin_addr) != 1) {
+    peer.sin_port = htons(parts->port);
+    if (inet_pton(AF_INET, parts->host.c_str(), &peer.sin_addr) != 1) {
       return failed(address, "is not an IPv4 address");
     }
     TestClient client(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
