@@ -1,6 +1,6 @@
 #include "wire/frame.hpp"
 
-#include "wire/byte_reader.hpp"
+#include "kvhost/byte_reader.hpp"
 
 namespace kvhost::tcp {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
+#include "kvhost/byte_writer.hpp"
 #include "kvhost/result.hpp"
-#include "wire/byte_writer.hpp"
 #include "wire/opcodes.hpp"
 
 namespace kvhost::tcp {

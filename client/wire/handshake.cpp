@@ -1,7 +1,7 @@
 #include "wire/handshake.hpp"
 
-#include "wire/byte_reader.hpp"
-#include "wire/byte_writer.hpp"
+#include "kvhost/byte_reader.hpp"
+#include "kvhost/byte_writer.hpp"
 
 namespace kvhost::tcp {
 

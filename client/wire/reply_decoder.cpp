@@ -1,4 +1,4 @@
-#include "wire/byte_reader.hpp"
+#include "kvhost/byte_reader.hpp"
 #include "wire/reply.hpp"
 #include "wire/reply_fields.hpp"
 
@@ -30,7 +30,7 @@ Result<RowsReply> decode_rows_reply(const Frame& frame) {
   reply.more = reader.u8("more") != 0;
   const uint32_t count = reader.count("row count", kMinRowBytes);
   const bool with_keys = frame.opcode != (static_cast<uint16_t>(Opcode::kRead) | kReplyBit);
-  for (uint32_t i = 0; i < count && !reader.failed(); ++i) {
+  for (uint32_t i = 0; i < count && reader.ok(); ++i) {
     reply.rows.push_back(read_row(reader, with_keys));
   }
   KVHOST_TRY(reader.finish("rows reply"));
@@ -44,7 +44,7 @@ Result<WriteReply> decode_write_reply(const Frame& frame) {
   reply.now_ms = reader.u64("now");
   const uint32_t count = reader.count("item count", kItemBytes);
   reply.items.reserve(count);
-  for (uint32_t i = 0; i < count && !reader.failed(); ++i) {
+  for (uint32_t i = 0; i < count && reader.ok(); ++i) {
     kvh_op_result item{};
     item.existed = reader.u8("existed");
     item.number = reader.i64("number");
@@ -69,7 +69,7 @@ ErrorReply decode_error(const Frame& frame) {
   ErrorReply reply;
   reply.write.version = reader.u64("version");
   const uint32_t count = reader.count("failed count", kFailedBytes);
-  for (uint32_t i = 0; i < count && !reader.failed(); ++i) {
+  for (uint32_t i = 0; i < count && reader.ok(); ++i) {
     kvh_failed_condition failed{};
     failed.index = reader.u32("failed index");
     failed.current_version = reader.u64("failed version");

@@ -1,5 +1,5 @@
+#include "kvhost/byte_reader.hpp"
 #include "kvhost/detail/boundary.hpp"
-#include "wire/byte_reader.hpp"
 #include "wire/request.hpp"
 #include "wire/request_fields.hpp"
 
@@ -116,7 +116,7 @@ void read_keys(ByteReader& reader, std::vector<kvh_bytes>& keys) {
   const uint32_t count = read_item_count(reader, "key count", kMinKeyBytes);
   if (count == 0) reader.refuse("key count", "is 0, expected at least 1");
   restart(keys);
-  for (uint32_t i = 0; i < count && !reader.failed(); ++i) {
+  for (uint32_t i = 0; i < count && reader.ok(); ++i) {
     keys.push_back(detail::to_bytes(reader.counted32("key")));
   }
 }
@@ -125,10 +125,10 @@ void read_write(ByteReader& reader, DecodedRequest& request) {
   const uint32_t ops = read_item_count(reader, "op count", kMinOpBytes);
   if (ops == 0) reader.refuse("op count", "is 0, expected at least 1");
   restart(request.ops);
-  for (uint32_t i = 0; i < ops && !reader.failed(); ++i) request.ops.push_back(read_op(reader));
+  for (uint32_t i = 0; i < ops && reader.ok(); ++i) request.ops.push_back(read_op(reader));
   const uint32_t conditions = read_item_count(reader, "condition count", kMinConditionBytes);
   restart(request.conditions);
-  for (uint32_t i = 0; i < conditions && !reader.failed(); ++i) {
+  for (uint32_t i = 0; i < conditions && reader.ok(); ++i) {
     request.conditions.push_back(read_condition(reader));
   }
 }
@@ -194,8 +194,8 @@ Status RequestDecoder::decode(const Frame& frame) {
   request_.context = {};
   if ((frame.flags & ~kHasContext) != 0) reader.refuse("frame flags", "has unknown bits");
   if ((frame.flags & kHasContext) != 0) request_.context = read_context(reader);
-  if (!reader.failed()) read_body(static_cast<Opcode>(frame.opcode), reader, request_);
-  if (!reader.failed() && reader.left() == 0) return {};
+  if (reader.ok()) read_body(static_cast<Opcode>(frame.opcode), reader, request_);
+  if (reader.ok() && reader.left() == 0) return {};
   return reader.finish(std::string(kRequestOpcodes[index].name) + " request");
 }
 

@@ -27,6 +27,8 @@
 #include <vector>
 
 #include "kvhost/abi/store.h"
+#include "kvhost/byte_reader.hpp"
+#include "kvhost/byte_writer.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/result.hpp"
 
@@ -69,43 +71,24 @@ inline constexpr std::size_t kOutcomeFailedBytes = 8 + 8;
 
 template <typename Integer>
 void append_little_endian(std::string& out, Integer value) {
-  auto rest = static_cast<std::make_unsigned_t<Integer>>(value);
-  for (std::size_t i = 0; i < sizeof(Integer); ++i) {
-    out.push_back(static_cast<char>(rest & 0xff));
-    if constexpr (sizeof(Integer) > 1) rest >>= 8;
-  }
+  ByteWriter(out).number(value);
 }
 
 // Reads integers from the front; fails for good when bytes run out.
 class WireReader {
  public:
-  explicit WireReader(std::string_view bytes) : bytes_(bytes) {}
+  explicit WireReader(std::string_view bytes) : reader_(bytes) {}
   template <typename Integer>
   Integer take() {
-    std::make_unsigned_t<Integer> value = 0;
-    const std::string_view raw = take_bytes(sizeof(Integer));
-    for (std::size_t i = raw.size(); i-- > 0;) {
-      if constexpr (sizeof(Integer) > 1) value <<= 8;
-      value = static_cast<std::make_unsigned_t<Integer>>(value | static_cast<uint8_t>(raw[i]));
-    }
-    return static_cast<Integer>(value);
+    return reader_.number<Integer>("number");
   }
-  std::string_view take_bytes(std::size_t count) {
-    if (!ok_ || count > bytes_.size() - at_) {
-      ok_ = false;
-      return {};
-    }
-    at_ += count;
-    return bytes_.substr(at_ - count, count);
-  }
-  bool ok() const { return ok_; }
-  std::size_t at() const { return at_; }
-  std::size_t left() const { return ok_ ? bytes_.size() - at_ : 0; }
+  std::string_view take_bytes(std::size_t count) { return reader_.raw("bytes", count); }
+  bool ok() const { return reader_.ok(); }
+  std::size_t at() const { return reader_.offset(); }
+  std::size_t left() const { return ok() ? reader_.left() : 0; }
 
  private:
-  std::string_view bytes_;
-  std::size_t at_ = 0;
-  bool ok_ = true;
+  ByteReader reader_;
 };
 
 inline Status bad_outcome(std::size_t at, std::string_view what) {

@@ -2,8 +2,8 @@
 #include <catch2/catch.hpp>
 #include <functional>
 
+#include "kvhost/byte_reader.hpp"
 #include "kvhost/store.hpp"
-#include "wire/byte_reader.hpp"
 #include "wire/handshake.hpp"
 #include "wire/reply.hpp"
 #include "wire/request.hpp"

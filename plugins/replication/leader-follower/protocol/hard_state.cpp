@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "wire/byte_reader.hpp"
-#include "wire/byte_writer.hpp"
+#include "kvhost/byte_reader.hpp"
+#include "kvhost/byte_writer.hpp"
 
 namespace kvhost::leader_follower {
 namespace {
@@ -20,7 +20,7 @@ void write(ByteWriter& writer, const LogBase& base) {
   write(writer, base.position.epoch);
   writer.u64(base.position.index);
   writer.u64(base.now_ms);
-  writer.counted(base.members.encode());
+  writer.counted32(base.members.encode());
 }
 
 Epoch read_epoch(ByteReader& reader) {
@@ -35,7 +35,7 @@ Result<LogBase> read_base(ByteReader& reader) {
   base.position.epoch = read_epoch(reader);
   base.position.index = reader.u64("base index");
   base.now_ms = reader.u64("base time");
-  const auto members = reader.counted("members");
+  const auto members = reader.counted32("members");
   if (!reader.ok()) return base;
   KVHOST_TRY_ASSIGN(base.members, Members::decode(members));
   return base;

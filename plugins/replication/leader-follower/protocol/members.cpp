@@ -4,8 +4,8 @@
 #include <set>
 #include <utility>
 
-#include "wire/byte_reader.hpp"
-#include "wire/byte_writer.hpp"
+#include "kvhost/byte_reader.hpp"
+#include "kvhost/byte_writer.hpp"
 
 namespace kvhost::leader_follower {
 
@@ -54,8 +54,8 @@ std::string Members::encode() const {
   writer.u32(chosen_read_quorum);
   writer.u32(count());
   for (const auto& member : nodes) {
-    writer.counted(member.id);
-    writer.counted(member.address);
+    writer.counted32(member.id);
+    writer.counted32(member.address);
   }
   return bytes;
 }

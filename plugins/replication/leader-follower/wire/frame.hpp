@@ -16,7 +16,7 @@
 #include <string_view>
 
 #include "kvhost/result.hpp"
-#include "wire/byte_writer.hpp"
+#include "wire/splicing_writer.hpp"
 
 namespace kvhost::leader_follower {
 

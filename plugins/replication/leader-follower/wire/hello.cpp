@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "wire/byte_reader.hpp"
-#include "wire/byte_writer.hpp"
+#include "kvhost/byte_reader.hpp"
+#include "kvhost/byte_writer.hpp"
 
 namespace kvhost::leader_follower {
 
@@ -12,12 +12,12 @@ std::string Hello::encode() const {
   ByteWriter out(bytes);
   out.raw(kMagic);
   out.u32(version);
-  out.counted(strategy);
-  out.counted(cluster_id);
-  out.counted(peer.id);
+  out.counted32(strategy);
+  out.counted32(cluster_id);
+  out.counted32(peer.id);
   out.u64(peer.identity);
   out.u64(peer.incarnation);
-  out.counted(peer.advertise);
+  out.counted32(peer.advertise);
   out.u64(peer.data_version);
   return bytes;
 }
@@ -46,7 +46,7 @@ std::string Hello::encode_ping() const {
   std::string bytes;
   if (!peer.details) return bytes;
   ByteWriter out(bytes);
-  out.counted(report);
+  out.counted32(report);
   out.u8(peer.details->is_seed ? 1 : 0);
   out.u8(peer.details->is_corrupt ? 1 : 0);
   for (const LogPosition& position : {peer.details->last, peer.details->committed}) {
@@ -98,7 +98,7 @@ std::string encode_verdict(const Status& verdict) {
   std::string bytes;
   ByteWriter out(bytes);
   out.u32(static_cast<uint32_t>(verdict.code()));
-  out.counted(verdict.message());
+  out.counted32(verdict.message());
   return bytes;
 }
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "wire/byte_reader.hpp"
-#include "wire/byte_writer.hpp"
+#include "kvhost/byte_reader.hpp"
+#include "wire/splicing_writer.hpp"
 
 namespace kvhost::leader_follower {
 namespace {
@@ -18,7 +18,7 @@ void put(ByteWriter& out, const LogPosition& position) {
   put(out, position.epoch);
   out.u64(position.index);
 }
-void put(ByteWriter& out, const std::vector<Entry>& entries) {
+void put(SplicingWriter& out, const std::vector<Entry>& entries) {
   out.u64(entries.empty() ? 0 : entries.front().index);
   out.u32(static_cast<uint32_t>(entries.size()));
   for (const Entry& entry : entries) {
@@ -28,7 +28,7 @@ void put(ByteWriter& out, const std::vector<Entry>& entries) {
 }
 void put(ByteWriter& out, const Status& status) {
   out.u32(static_cast<uint32_t>(status.code()));
-  out.counted(status.message());
+  out.counted32(status.message());
 }
 
 Epoch take_epoch(ByteReader& in) {
@@ -52,7 +52,7 @@ std::vector<Entry> take_entries(ByteReader& in, const std::shared_ptr<const std:
     Entry entry;
     entry.index = index++;
     entry.counter = in.u64("entry's epoch");
-    entry.payload = {frame, in.counted("entry")};
+    entry.payload = {frame, in.counted32("entry")};
     if (!in.ok()) break;
     if (const Status whole = check_payload(entry.payload.bytes); !whole) {
       in.refuse("entries", whole.message());
@@ -63,7 +63,7 @@ std::vector<Entry> take_entries(ByteReader& in, const std::shared_ptr<const std:
 }
 Status take_status(ByteReader& in) {
   const uint32_t code = in.u32("status");
-  const auto words = in.counted("words");
+  const auto words = in.counted32("words");
   if (code >= kStatusTable.size()) {
     in.refuse("status", "unknown code " + std::to_string(code));
     return {};
@@ -71,7 +71,7 @@ Status take_status(ByteReader& in) {
   return code == 0 ? Status() : Status(static_cast<StatusCode>(code), std::string(words));
 }
 Members take_members(ByteReader& in) {
-  const auto bytes = in.counted("members");
+  const auto bytes = in.counted32("members");
   if (!in.ok()) return {};
   auto members = Members::decode(bytes);
   if (members) return std::move(*members);
@@ -81,7 +81,7 @@ Members take_members(ByteReader& in) {
 
 // ---- messages, in the order of their numbers
 
-void write(ByteWriter& out, const Append& m) {
+void write(SplicingWriter& out, const Append& m) {
   put(out, m.epoch);
   put(out, m.prev);
   out.u64(m.commit);
@@ -131,7 +131,7 @@ void write(ByteWriter& out, const GrantReply& m) {
   put(out, m.accepted);
   put(out, m.last);
   out.u64(m.base_index);
-  out.counted(m.reason);
+  out.counted32(m.reason);
 }
 void read(ByteReader& in, GrantReply& m, const std::shared_ptr<const std::string>&) {
   m.epoch = take_epoch(in);
@@ -152,7 +152,7 @@ void read(ByteReader& in, FetchAsk& m, const std::shared_ptr<const std::string>&
   m.prev = take_position(in);
 }
 
-void write(ByteWriter& out, const FetchReply& m) {
+void write(SplicingWriter& out, const FetchReply& m) {
   put(out, m.epoch);
   put(out, m.prev);
   out.u8(m.is_there ? 1 : 0);
@@ -191,12 +191,12 @@ void read(ByteReader& in, PositionReply& m, const std::shared_ptr<const std::str
   m.durable = take_position(in);
 }
 
-void write(ByteWriter& out, const Forward& m) {
+void write(SplicingWriter& out, const Forward& m) {
   out.u64(m.request);
   out.u8(static_cast<uint8_t>(m.kind));
   out.u32(m.read_level);
   out.u64(m.timeout_ns);
-  out.counted(m.name);
+  out.counted32(m.name);
   out.u32(static_cast<uint32_t>(m.batches.size()));
   for (const auto& batch : m.batches) {
     out.shared({batch, std::string_view(*batch).substr(kPayloadHeadBytes)});
@@ -214,7 +214,7 @@ void read(ByteReader& in, Forward& m, const std::shared_ptr<const std::string>&)
   m.name = in.text("name");
   const uint32_t count = in.count("batches", 4);
   for (uint32_t i = 0; i < count && in.ok(); ++i) {
-    m.batches.push_back(draft_payload(in.counted("batch")));
+    m.batches.push_back(draft_payload(in.counted32("batch")));
   }
 }
 
@@ -224,7 +224,7 @@ void write(ByteWriter& out, const ForwardReply& m) {
   out.u64(m.index);
   out.u64(m.now_ms);
   out.u32(static_cast<uint32_t>(m.outcomes.size()));
-  for (const auto& outcome : m.outcomes) out.counted(outcome);
+  for (const auto& outcome : m.outcomes) out.counted32(outcome);
 }
 void read(ByteReader& in, ForwardReply& m, const std::shared_ptr<const std::string>&) {
   m.request = in.u64("request");
@@ -246,8 +246,8 @@ void write(ByteWriter& out, const CheckpointOffer& m) {
   out.u64(m.incarnation);
   put(out, m.position);
   out.u64(m.now_ms);
-  out.counted(m.members.encode());
-  out.counted(m.manifest);
+  out.counted32(m.members.encode());
+  out.counted32(m.manifest);
 }
 void read(ByteReader& in, CheckpointOffer& m, const std::shared_ptr<const std::string>&) {
   m.epoch = take_epoch(in);
@@ -261,7 +261,7 @@ void read(ByteReader& in, CheckpointOffer& m, const std::shared_ptr<const std::s
 
 void write(ByteWriter& out, const CheckpointAsk& m) {
   out.u64(m.transfer);
-  out.counted(m.file);
+  out.counted32(m.file);
   out.u64(m.offset);
   out.u32(m.max_bytes);
 }
@@ -274,10 +274,10 @@ void read(ByteReader& in, CheckpointAsk& m, const std::shared_ptr<const std::str
 
 void write(ByteWriter& out, const CheckpointChunk& m) {
   out.u64(m.transfer);
-  out.counted(m.file);
+  out.counted32(m.file);
   out.u64(m.offset);
   out.u32(m.checksum);
-  out.counted(m.bytes);
+  out.counted32(m.bytes);
 }
 void read(ByteReader& in, CheckpointChunk& m, const std::shared_ptr<const std::string>&) {
   m.transfer = in.u64("transfer");
@@ -324,7 +324,7 @@ Result<Message> decode_type(uint8_t type, const std::shared_ptr<const std::strin
 uint8_t type_of(const Message& message) { return static_cast<uint8_t>(message.index() + 1); }
 
 void encode(const Message& message, std::string& out, std::vector<Splice>* splices) {
-  ByteWriter writer(out, splices);
+  SplicingWriter writer(out, splices);
   std::visit([&](const auto& m) { write(writer, m); }, message);
 }
 

@@ -13,7 +13,7 @@
 
 #include "kvhost/result.hpp"
 #include "protocol/messages.hpp"
-#include "wire/byte_writer.hpp"
+#include "wire/splicing_writer.hpp"
 
 namespace kvhost::leader_follower {
 
