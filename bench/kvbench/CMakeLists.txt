@@ -9,7 +9,8 @@ add_library(kvbench_server STATIC server/connect.cpp server/endpoint.cpp server/
   server/tcp_link.cpp)
 kvhost_unity(kvbench_server)
 target_include_directories(kvbench_server PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(kvbench_server PUBLIC kvhost::client Boost::headers Boost::json Threads::Threads
+target_link_libraries(kvbench_server
+  PUBLIC kvhost::client kvhost::support Boost::headers Boost::json Threads::Threads
   PRIVATE Boost::program_options kvhost_warnings)
 
 add_executable(kvbench main.cpp profile.cpp calibration.cpp worker_process.cpp report.cpp plot.cpp
@@ -19,7 +20,7 @@ target_link_libraries(kvbench PRIVATE kvbench_server Boost::program_options)
 
 # Every engine gets the allocator that the node runs with.
 add_library(kvbench_driver OBJECT worker_main.cpp workload.cpp)
-target_link_libraries(kvbench_driver PUBLIC Boost::json Threads::Threads)
+target_link_libraries(kvbench_driver PUBLIC kvhost::support Boost::json Threads::Threads)
 function(kvbench_worker name adapter)
   add_executable(kvbench_worker_${name} ${adapter})
   target_link_libraries(kvbench_worker_${name} PRIVATE kvbench_driver ${ARGN} ${KVHOST_ALLOCATOR})

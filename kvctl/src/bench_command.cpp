@@ -1,11 +1,12 @@
 // bench: a short load on one pipelined connection.
+#include <cmath>
 #include <condition_variable>
 #include <cstdio>
 #include <mutex>
 #include <random>
 
 #include "command_table.hpp"
-#include "latencies.hpp"
+#include "support/latency_histogram.hpp"
 
 namespace kvhost::kvctl {
 
@@ -25,8 +26,8 @@ struct Load {
 };
 
 struct Outcome {
-  Latencies reads;
-  Latencies writes;
+  support::LatencyHistogram reads;
+  support::LatencyHistogram writes;
   uint64_t failures = 0;
   Status first_failure;
   double seconds = 0;
@@ -91,11 +92,11 @@ class Driver {
       });
     }
   }
-  void finish(const Status& status, Clock::time_point begin, Latencies& latencies) {
-    const double seconds = std::chrono::duration<double>(Clock::now() - begin).count();
+  void finish(const Status& status, Clock::time_point begin, support::LatencyHistogram& latencies) {
+    const std::chrono::nanoseconds taken = Clock::now() - begin;
     const std::lock_guard lock(mutex_);
     if (status.is_ok()) {
-      latencies.add(seconds);
+      latencies.record(static_cast<uint64_t>(taken.count()));
     } else if (outcome_.failures++ == 0) {
       outcome_.first_failure = status;
     }
@@ -113,22 +114,27 @@ class Driver {
   Outcome outcome_;
 };
 
-json::object side_json(const Latencies& latencies, double seconds) {
-  return {{"operations", latencies.count()},
-          {"per_second", static_cast<uint64_t>(static_cast<double>(latencies.count()) / seconds)},
-          {"p50_us", latencies.quantile_us(0.5)},
-          {"p99_us", latencies.quantile_us(0.99)},
-          {"p999_us", latencies.quantile_us(0.999)}};
+uint64_t whole_us(const support::LatencyHistogram& latencies, double fraction) {
+  return static_cast<uint64_t>(std::ceil(latencies.percentile_us(fraction)));
 }
 
-std::string side_text(const char* name, const Latencies& latencies, double seconds) {
+json::object side_json(const support::LatencyHistogram& latencies, double seconds) {
+  return {{"operations", latencies.count()},
+          {"per_second", static_cast<uint64_t>(static_cast<double>(latencies.count()) / seconds)},
+          {"p50_us", whole_us(latencies, 0.5)},
+          {"p99_us", whole_us(latencies, 0.99)},
+          {"p999_us", whole_us(latencies, 0.999)}};
+}
+
+std::string side_text(const char* name, const support::LatencyHistogram& latencies,
+                      double seconds) {
   char line[160];
   std::snprintf(line, sizeof(line), "%-7s %10llu  %9.0f/s  p50 %llu us  p99 %llu us  p99.9 %llu us",
                 name, static_cast<unsigned long long>(latencies.count()),
                 static_cast<double>(latencies.count()) / seconds,
-                static_cast<unsigned long long>(latencies.quantile_us(0.5)),
-                static_cast<unsigned long long>(latencies.quantile_us(0.99)),
-                static_cast<unsigned long long>(latencies.quantile_us(0.999)));
+                static_cast<unsigned long long>(whole_us(latencies, 0.5)),
+                static_cast<unsigned long long>(whole_us(latencies, 0.99)),
+                static_cast<unsigned long long>(whole_us(latencies, 0.999)));
   return line;
 }
 

@@ -8,19 +8,10 @@
 #include <atomic>
 #include <cstdint>
 
+#include "kvhost/engine/shared_histogram.hpp"
 #include "kvhost/engine/statistics.hpp"
 
 namespace kvhost::engine {
-
-class SharedHistogram {
- public:
-  void record(uint64_t duration_ns);
-  DurationHistogram read() const;
-
- private:
-  std::array<std::atomic<uint64_t>, DurationHistogram::kBuckets> counts_{};
-  std::atomic<uint64_t> sum_ns_{0};
-};
 
 struct alignas(64) ReadCounters {
   std::atomic<uint64_t> gets{0};

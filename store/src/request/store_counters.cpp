@@ -1,7 +1,5 @@
 #include "request/store_counters.hpp"
 
-#include <bit>
-
 namespace kvhost::host {
 
 std::string_view request_kind_name(RequestKind kind) {
@@ -30,15 +28,7 @@ void StoreCounters::request_done(RequestKind kind, int32_t status, uint64_t dura
   const auto code = static_cast<std::size_t>(status);
   const std::size_t column = code < kStatusCodes ? code : std::size_t{KVH_INTERNAL};
   shard.requests[row][column].fetch_add(1, std::memory_order_relaxed);
-  // Bucket i holds durations up to 10 µs × 2^i.
-  const uint64_t tens_of_us = (duration_ns + 9'999) / 10'000;
-  std::size_t bucket =
-      tens_of_us <= 1 ? 0 : static_cast<std::size_t>(std::bit_width(tens_of_us - 1));
-  if (bucket >= engine::DurationHistogram::kBuckets) {
-    bucket = engine::DurationHistogram::kBuckets - 1;
-  }
-  shard.buckets[row][bucket].fetch_add(1, std::memory_order_relaxed);
-  shard.sum_ns[row].fetch_add(duration_ns, std::memory_order_relaxed);
+  shard.durations[row].record(duration_ns);
 }
 
 void StoreCounters::operations(OperationKind kind, uint64_t count) {
@@ -64,14 +54,7 @@ uint64_t StoreCounters::operations(OperationKind kind) const {
 engine::DurationHistogram StoreCounters::durations(RequestKind kind) const {
   engine::DurationHistogram histogram;
   const auto row = static_cast<std::size_t>(kind);
-  for (const Shard& shard : shards_) {
-    for (std::size_t i = 0; i < histogram.counts.size(); ++i) {
-      const uint64_t count = shard.buckets[row][i].load(std::memory_order_relaxed);
-      histogram.counts[i] += count;
-      histogram.count += count;
-    }
-    histogram.sum_ns += shard.sum_ns[row].load(std::memory_order_relaxed);
-  }
+  for (const Shard& shard : shards_) shard.durations[row].add_to(histogram);
   return histogram;
 }
 

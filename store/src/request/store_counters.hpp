@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "kvhost/abi/status.h"
-#include "kvhost/engine/statistics.hpp"
+#include "kvhost/engine/shared_histogram.hpp"
 #include "kvhost/status.hpp"
 
 namespace kvhost::host {
@@ -60,8 +60,7 @@ class StoreCounters {
   static constexpr std::size_t kShards = 8;
   struct alignas(64) Shard {
     std::array<std::array<Counter, kStatusCodes>, kRequestKinds> requests{};
-    std::array<std::array<Counter, engine::DurationHistogram::kBuckets>, kRequestKinds> buckets{};
-    std::array<Counter, kRequestKinds> sum_ns{};
+    std::array<engine::SharedHistogram, kRequestKinds> durations{};
     std::array<Counter, kOperationKinds> operations{};
   };
   Shard& mine();

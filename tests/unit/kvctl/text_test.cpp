@@ -3,8 +3,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "latencies.hpp"
-
 using namespace kvhost::kvctl;
 
 TEST_CASE("text: unprintable bytes are escaped on one line") {
@@ -16,13 +14,4 @@ TEST_CASE("text: durations") {
   CHECK(human_duration(250) == "250ms");
   CHECK(human_duration(60'000) == "60s");
   CHECK(human_duration(1500) == "1.500s");
-}
-
-TEST_CASE("latencies: quantiles are right within their buckets") {
-  Latencies latencies;
-  for (int i = 1; i <= 1000; ++i) latencies.add(i * 1e-6);
-  CHECK(latencies.quantile_us(0.5) >= 500);
-  CHECK(latencies.quantile_us(0.5) <= 540);
-  CHECK(latencies.quantile_us(0.99) >= 985);
-  CHECK(latencies.quantile_us(0.99) <= 1060);
 }
