@@ -62,6 +62,7 @@ class TestTree {
   uint64_t memtable_bytes = uint64_t{64} << 20;
   uint64_t free_bytes = uint64_t{1} << 40;
   std::string policy_state;
+  bool allow_lossy_drop = true;  // [compaction] allow_lossy_drop, which a node has off by default
 
   // A memtable was flushed: a new run of level 0 with one file, in front of all others.
   TestFile& flush(std::string smallest, std::string largest, uint64_t bytes = 1 << 20) {
@@ -230,7 +231,6 @@ inline Status TestTree::find_inputs(const Job& job, Place& place) const {
     for (std::size_t r = 0; r < runs.size(); ++r) {
       for (const auto& file : runs[r].files) {
         if (file.id != id) continue;
-        if (file.busy) return refused(name + " is an input of a running job");
         place.inputs.emplace_back(r, &file);
         place.newest = std::min(place.newest, r);
         place.oldest = std::max(place.oldest, r);
@@ -350,7 +350,12 @@ inline Result<TestTree::Place> TestTree::place(const Job& job) const {
   Place place;
   const bool is_drop = job.type == JobType::kDropExpired || job.type == JobType::kDropOldestLossy;
   if (!is_drop && job.type != JobType::kMerge && job.type != JobType::kMove) {
-    return Status(StatusCode::NOT_SUPPORTED, "the engine does not support this job type");
+    const bool is_reserved = job.type == JobType::kRewriteBlobs;
+    return Status(is_reserved ? StatusCode::NOT_SUPPORTED : StatusCode::INVALID_ARGUMENT,
+                  "the engine does not support this job type");
+  }
+  if (job.type == JobType::kDropOldestLossy && !allow_lossy_drop) {
+    return refused("the job would drop live data, but allow_lossy_drop is not enabled");
   }
   if (job.target_level > kDeepestLevel) return refused("the target level must be at most 63");
   if (job.policy_state.size() > KVH_MAX_POLICY_STATE) return refused("policy_state is too long");
@@ -358,16 +363,23 @@ inline Result<TestTree::Place> TestTree::place(const Job& job) const {
   const bool is_clipped = !job.clip_start.empty() || !job.clip_end.empty();
   if (is_clipped && (job.clip_start > place.smallest ||
                      (!job.clip_end.empty() && job.clip_end <= place.largest))) {
-    return refused("the clip range must cover the input files completely");
+    return Status(StatusCode::NOT_SUPPORTED,
+                  "the clip range must cover the input files completely");
   }
   if (is_drop) {
     KVHOST_TRY(check_drop(job, place));
-    return place;
+  } else {
+    KVHOST_TRY(find_target(job, place));
+    KVHOST_TRY(check_levels(job, place));
+    KVHOST_TRY(check_recency(place));
+    KVHOST_TRY(check_target(job, place));
   }
-  KVHOST_TRY(find_target(job, place));
-  KVHOST_TRY(check_levels(job, place));
-  KVHOST_TRY(check_recency(place));
-  KVHOST_TRY(check_target(job, place));
+  // CONFLICT means that the job is valid and may be admitted later, so it is checked last.
+  for (const auto& [run, file] : place.inputs) {
+    if (!file->busy) continue;
+    return Status(StatusCode::CONFLICT,
+                  "file " + std::to_string(file->id) + " is an input of a running job");
+  }
   return place;
 }
 
