@@ -1,8 +1,10 @@
-// Who may include whom: the doors of docs/ARCHITECTURE.md, checked line by line.
+// Checks every #include against the dependencies that docs/ARCHITECTURE.md allows.
+#include <algorithm>
 #include <catch2/catch.hpp>
+#include <filesystem>
 #include <map>
-#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "checks/tidy/source_tree.hpp"
@@ -13,44 +15,118 @@ bool starts_with(const std::string& text, const std::string& prefix) {
   return text.rfind(prefix, 0) == 0;
 }
 
-struct Ban {
-  const char* folder;
-  std::vector<const char*> prefixes;
-  const char* why;
+// What a layer may include besides its own files. The first row that matches a file applies.
+struct Layer {
+  std::string folder;
+  std::vector<std::string> may_include;
+  std::vector<std::string> banned_libraries;
 };
 
-const std::vector<Ban>& bans() {
-  static const std::vector<Ban> list = {
-      {"sdk",
-       {"kvhost/engine/", "kvhost/host/", "kvhost/client/", "boost/", "spdlog/", "toml"},
-       "the sdk stands on the standard library alone"},
-      {"core",
-       {"kvhost/host/", "kvhost/client/", "boost/", "spdlog/", "toml", "prometheus/"},
-       "the engine takes its surroundings by constructor"},
-      {"plugins",
-       {"kvhost/engine/", "kvhost/host/", "engine/", "format/", "version/"},
-       "plugins reach the node through the sdk alone"},
-      {"client",
-       {"kvhost/engine/", "kvhost/host/", "spdlog/", "toml"},
-       "the client speaks the protocol and nothing else"},
+const std::vector<Layer>& layers() {
+  static const std::string sdk = "sdk/include";
+  static const std::string core = "core/include";
+  static const std::string support = "support/include";
+  static const std::vector<Layer> list = {
+      {"sdk", {}, {"boost/", "openssl/"}},
+      {"core", {sdk}, {"boost/", "openssl/"}},
+      {"support", {sdk}, {"openssl/"}},
+      {"store", {sdk, support, core}, {"boost/asio", "openssl/"}},
+      {"net", {sdk, support}, {}},
+      {"host", {sdk, support, core, "store/src", "net/include"}, {}},
+      {"client", {sdk, support}, {}},
+      {"kvctl/templates", {sdk}, {}},
+      {"kvctl", {sdk, "sdk/conformance", support, core, "host/include", "client/include"}, {}},
+      // The microbenchmarks measure private classes.
+      {"bench/micro", {sdk, support, "core", "bench", "plugins/transport-resp"}, {}},
+      {"bench", {sdk, support, core, "client/include"}, {}},
+      {"plugins/transport-tcp", {sdk, "client/wire"}, {}},
+      {"plugins", {sdk}, {}},
+      {"examples", {sdk}, {}},
   };
   return list;
 }
 
+const Layer* layer_of(const std::string& path) {
+  for (const Layer& layer : layers()) {
+    if (starts_with(path, layer.folder + "/")) return &layer;
+  }
+  return nullptr;
+}
+
+// The folder whose files count as the file's own. Every plugin and every example is separate.
+std::string own_folder(const std::string& path, const Layer& layer) {
+  if (layer.folder != "plugins" && layer.folder != "examples") return layer.folder;
+  for (auto folder = std::filesystem::path(path).parent_path(); folder.has_parent_path();
+       folder = folder.parent_path()) {
+    const auto parent = folder.parent_path().string();
+    if (parent == layer.folder || parent == "plugins/compaction" ||
+        parent == "plugins/replication" || parent == "plugins/auth" ||
+        parent == "plugins/services") {
+      return folder.string();
+    }
+  }
+  return layer.folder;
+}
+
+// Returns why the file at `path` must not have the #include `line`, or nothing if it may. Several
+// folders have a "wire/frame.hpp", so one permitted match is enough.
+std::string include_violation(const std::string& path, const std::string& line) {
+  const std::string target = included(line);
+  if (target.empty()) return {};
+  const Layer* const layer = layer_of(path);
+  if (layer == nullptr) return "its folder is not in the table of layers";
+  for (const auto& library : layer->banned_libraries) {
+    if (starts_with(target, library)) return layer->folder + " must not use " + library;
+  }
+  if (line.find('<') != std::string::npos && !starts_with(target, "kvhost/")) return {};
+  const std::string beside =
+      (std::filesystem::path(path).parent_path() / target).lexically_normal().string();
+  std::vector<std::string> permitted = layer->may_include;
+  permitted.push_back(own_folder(path, *layer));
+  std::string violation;
+  for (const auto& header : sources()) {
+    if (header.path != beside && !header.path.ends_with("/" + target)) continue;
+    const auto holds_header = [&header](const std::string& folder) {
+      return header.is_under(folder);
+    };
+    if (std::ranges::any_of(permitted, holds_header)) return {};
+    violation = permitted.back() + " must not include " + header.path;
+  }
+  return violation;
+}
+
 }  // namespace
 
-TEST_CASE("layering: every room includes only what its door lets in") {
+TEST_CASE("layering: every layer includes only the layers that it may depend on") {
   for (const auto& file : sources()) {
-    for (const auto& ban : bans()) {
-      if (!file.is_under(ban.folder)) continue;
-      for (const auto& line : file.lines) {
-        const std::string target = included(line);
-        for (const char* prefix : ban.prefixes) {
-          INFO(file.path << " includes " << target << ": " << ban.why);
-          CHECK_FALSE(starts_with(target, prefix));
-        }
-      }
+    if (file.is_under("tests")) continue;
+    for (const auto& line : file.lines) {
+      const std::string violation = include_violation(file.path, line);
+      if (!violation.empty()) FAIL_CHECK(file.path << ": " << line << ": " << violation);
     }
+  }
+}
+
+TEST_CASE("layering: forbidden includes are recognised") {
+  const std::vector<std::pair<std::string, std::string>> forbidden = {
+      {"sdk/include/kvhost/x.hpp", "<boost/json.hpp>"},
+      {"sdk/include/kvhost/x.hpp", "\"kvhost/engine/engine.hpp\""},
+      {"core/src/base/x.cpp", "\"support/units.hpp\""},
+      {"support/src/x.cpp", "<kvhost/engine/engine.hpp>"},
+      {"store/src/admin/x.cpp", "\"config/address.hpp\""},
+      {"store/src/admin/x.cpp", "\"version/version.hpp\""},
+      {"net/src/x.cpp", "\"request/store_core.hpp\""},
+      {"host/src/node/x.cpp", "\"kvhost/client/client.hpp\""},
+      {"client/src/x.cpp", "\"../../plugins/transport-tcp/session.hpp\""},
+      {"kvctl/src/x.cpp", "\"config/address.hpp\""},
+      {"plugins/transport-http/x.cpp", "\"support/units.hpp\""},
+      {"plugins/transport-http/x.cpp", "\"wire/request_parser.hpp\""},
+      {"plugins/transport-tcp/x.cpp", "\"src/channel.hpp\""},
+      {"plugins/replication/raft/x.cpp", "\"protocol/entry.hpp\""},
+  };
+  for (const auto& [path, target] : forbidden) {
+    INFO(path << " includes " << target);
+    CHECK_FALSE(include_violation(path, "#include " + target).empty());
   }
 }
 
@@ -94,7 +170,7 @@ TEST_CASE("layering: the libraries that one file alone may know") {
   }
 }
 
-TEST_CASE("layering: plugins do not include each other") {
+TEST_CASE("layering: plugins have no relative includes") {
   for (const auto& file : sources()) {
     if (!file.is_under("plugins")) continue;
     for (const auto& line : file.lines) {
