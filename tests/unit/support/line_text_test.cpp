@@ -1,7 +1,7 @@
 // Lines of the log stay lines, whatever a key or a peer put into them.
-#include <catch2/catch.hpp>
-
 #include "support/line_text.hpp"
+
+#include <catch2/catch.hpp>
 
 namespace kvhost::support {
 namespace {

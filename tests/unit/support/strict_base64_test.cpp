@@ -9,7 +9,7 @@ namespace kvhost::support {
 namespace {
 
 TEST_CASE("canonical base64 has all of its padding or none, and no stray bits") {
-  CHECK(*decode_canonical_base64("") == "");
+  CHECK(decode_canonical_base64("") == std::string());
   CHECK(*decode_canonical_base64("YQ==") == "a");
   CHECK(*decode_canonical_base64("YQ") == "a");
   CHECK(*decode_canonical_base64("YWI=") == "ab");
