@@ -4,37 +4,15 @@
 #include <array>
 #include <cstdio>
 
+#include "kvhost/base64.hpp"
+#include "kvhost/utf8.hpp"
+#include "support/strict_base64.hpp"
+
 namespace kvhost::kvctl {
 
 namespace json = boost::json;
 
 namespace {
-
-constexpr std::string_view kDigits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-// The length of the UTF-8 sequence at the start of `bytes`; 0 when there is none.
-std::size_t sequence_length(std::string_view bytes) {
-  const auto at = [&](std::size_t i) { return static_cast<unsigned char>(bytes[i]); };
-  const unsigned char lead = at(0);
-  if (lead < 0x80) return 1;
-  const std::size_t length = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-  if (lead < 0xc2 || lead > 0xf4 || bytes.size() < length) return 0;
-  for (std::size_t i = 1; i < length; ++i) {
-    if ((at(i) & 0xc0) != 0x80) return 0;
-  }
-  if (lead == 0xe0 && at(1) < 0xa0) return 0;
-  if (lead == 0xed && at(1) > 0x9f) return 0;
-  if (lead == 0xf0 && at(1) < 0x90) return 0;
-  if (lead == 0xf4 && at(1) > 0x8f) return 0;
-  return length;
-}
-
-std::string number_text(double number, const char* unit) {
-  std::array<char, 64> buffer{};
-  const int length = std::snprintf(buffer.data(), buffer.size(), "%.1f %s", number, unit);
-  return {buffer.data(), static_cast<std::size_t>(length)};
-}
 
 std::string scalar_text(const json::value& value) {
   if (value.is_string()) return printable(std::string_view(value.get_string()));
@@ -65,7 +43,7 @@ std::string escaped(std::string_view bytes, bool with_backslashes) {
   std::string text;
   while (!bytes.empty()) {
     const auto byte = static_cast<unsigned char>(bytes[0]);
-    const std::size_t length = sequence_length(bytes);
+    const std::size_t length = utf8_sequence_length(bytes);
     if (with_backslashes && byte == '\\') {
       text += "\\\\";
       bytes.remove_prefix(1);
@@ -82,51 +60,6 @@ std::string escaped(std::string_view bytes, bool with_backslashes) {
 
 }  // namespace
 
-bool is_utf8(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const std::size_t length = sequence_length(bytes);
-    if (length == 0) return false;
-    bytes.remove_prefix(length);
-  }
-  return true;
-}
-
-std::string to_base64(std::string_view bytes) {
-  std::string text;
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    const std::size_t count = std::min<std::size_t>(3, bytes.size() - i);
-    uint32_t group = 0;
-    for (std::size_t j = 0; j < 3; ++j) {
-      group = group << 8 | (j < count ? static_cast<unsigned char>(bytes[i + j]) : 0u);
-    }
-    for (std::size_t j = 0; j < 4; ++j) {
-      text.push_back(j <= count ? kDigits[group >> (18 - 6 * j) & 63] : '=');
-    }
-  }
-  return text;
-}
-
-std::optional<std::string> from_base64(std::string_view text) {
-  if (text.size() % 4 != 0) return std::nullopt;
-  std::size_t padding = 0;
-  while (padding < 2 && padding < text.size() && text[text.size() - 1 - padding] == '=') ++padding;
-  std::string bytes;
-  uint32_t group = 0;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    std::size_t digit = 0;
-    if (i < text.size() - padding) {
-      digit = kDigits.find(text[i]);
-      if (digit == std::string_view::npos) return std::nullopt;
-    }
-    group = group << 6 | static_cast<uint32_t>(digit);
-    if (i % 4 != 3) continue;
-    for (int shift = 16; shift >= 0; shift -= 8) bytes.push_back(static_cast<char>(group >> shift));
-    group = 0;
-  }
-  bytes.resize(bytes.size() - padding);
-  return bytes;
-}
-
 std::string printable(std::string_view bytes) { return escaped(bytes, true); }
 
 std::string one_line(std::string_view words) { return escaped(words, false); }
@@ -135,18 +68,6 @@ std::size_t display_width(std::string_view text) {
   return static_cast<std::size_t>(std::count_if(text.begin(), text.end(), [](char c) {
     return (static_cast<unsigned char>(c) & 0xc0) != 0x80;
   }));
-}
-
-std::string human_bytes(uint64_t bytes) {
-  if (bytes < 1024) return std::to_string(bytes) + " B";
-  static constexpr std::array<const char*, 5> kUnits = {"KiB", "MiB", "GiB", "TiB", "PiB"};
-  double number = static_cast<double>(bytes) / 1024;
-  std::size_t unit = 0;
-  while (number >= 1024 && unit + 1 < kUnits.size()) {
-    number /= 1024;
-    ++unit;
-  }
-  return number_text(number, kUnits[unit]);
 }
 
 std::string human_duration(uint64_t ms) {
@@ -162,7 +83,7 @@ void put_bytes(json::object& object, const std::string& name, std::string_view b
   if (is_utf8(bytes)) {
     object[name] = json::string(bytes);
   } else {
-    object[name + "_base64"] = to_base64(bytes);
+    object[name + "_base64"] = encode_base64(bytes);
   }
 }
 
@@ -172,7 +93,7 @@ std::optional<std::string> take_bytes(const json::object& object, const std::str
   }
   const auto* coded = object.if_contains(name + "_base64");
   if (coded == nullptr || !coded->is_string()) return std::nullopt;
-  return from_base64(std::string_view(coded->get_string()));
+  return support::decode_padded_base64(std::string_view(coded->get_string()));
 }
 
 Result<std::string> read_all(std::istream& in, const std::string& place) {

@@ -13,18 +13,12 @@
 
 namespace kvhost::kvctl {
 
-bool is_utf8(std::string_view bytes);
-std::string to_base64(std::string_view bytes);
-std::optional<std::string> from_base64(std::string_view text);
-
 // On one line: control bytes, backslashes and what is no UTF-8 as \xNN.
 std::string printable(std::string_view bytes);
 // The same for the engine's words, whose keys are printable already: backslashes stay.
 std::string one_line(std::string_view words);
 // Characters of UTF-8 text; each is taken to be one column wide.
 std::size_t display_width(std::string_view text);
-// "1.5 MiB".
-std::string human_bytes(uint64_t bytes);
 std::string human_duration(uint64_t ms);
 
 // `name` or, where the bytes are no UTF-8, `name_base64`; as HTTP does.

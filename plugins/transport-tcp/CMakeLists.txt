@@ -1,5 +1,3 @@
-add_subdirectory(wire)
-
 # Everything but the entry function, so that tests serve in process.
 add_library(kvhost_tcp_server STATIC
   connection.cpp request_runner.cpp session.cpp store_call.cpp tcp_metrics.cpp

@@ -1,9 +1,9 @@
 // Lines of the log stay lines, whatever a key or a peer put into them.
-#include <catch2/catch.hpp>
-
 #include "support/line_text.hpp"
 
-namespace kvhost::host {
+#include <catch2/catch.hpp>
+
+namespace kvhost::support {
 namespace {
 
 TEST_CASE("text lines show control characters and stray bytes as escapes") {
@@ -23,4 +23,4 @@ TEST_CASE("JSON lines are valid JSON") {
 }
 
 }  // namespace
-}  // namespace kvhost::host
+}  // namespace kvhost::support
