@@ -238,6 +238,7 @@ void Simulation::promote(SimNode& node, bool is_forced) {
 // Carries out what the protocol wants; a failpoint stops anywhere in between.
 void Simulation::perform(SimNode& node, Actions actions) {
   if (!actions.failure.is_ok()) return violated(node.id + ": " + actions.failure.message());
+  if (actions.members_changed) ++counts_.membership_reports;
   std::size_t budget = ~std::size_t{0};
   if (failpoint_ > 0 && !actions.journal.empty() && chance(failpoint_)) {
     budget = random(actions.journal.size() + actions.sends.size() + 1);

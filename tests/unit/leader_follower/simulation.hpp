@@ -45,6 +45,7 @@ struct SimCounts {
   uint64_t acknowledged = 0;
   uint64_t unknown = 0;
   uint64_t refused = 0;
+  uint64_t membership_reports = 0;
 };
 
 class Simulation {

@@ -127,8 +127,9 @@ bool Leader::advance_commit(Actions& out) {
   }
   if (index <= log_.commit_index() || log_.epoch_at(index) != epoch_) return false;
   const bool was_serving = is_serving();
+  const bool was_changing = log_.is_changing();
   log_.commit(index);
-  if (!log_.is_changing()) changes_.on_members_committed(out);
+  if ((was_changing || !was_serving) && !log_.is_changing()) changes_.on_members_committed(out);
   if (was_serving || !is_serving()) return false;
   out.role_changed = true;
   return true;

@@ -21,7 +21,8 @@ struct Leadership {
   Epoch accepted;  // the newest leader that was followed, or led
   // When this node last heard of a leader or a candidate. A former leader resumes some time after.
   Nanos leaderless_since = 0;
-  // Continues across this node's epochs, so that a late reply cannot match a later read round.
+  // Starts at a random number in each run and continues across epochs, so that a late reply cannot
+  // match a later read round.
   uint64_t next_round = 1;
   ReplicaCounters counters;
 };

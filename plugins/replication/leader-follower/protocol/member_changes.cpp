@@ -161,8 +161,9 @@ void MemberChanges::end_change(const Status& status, Actions& out) {
   if (!change_) return;
   const Change ended = std::move(*change_);
   change_.reset();
+  // If its entry is in the log, the node stays welcome for as long as that entry does.
+  if (Peer* const peer = peers_.find(ended.member.key())) peer->is_learner = false;
   if (ended.index == 0) {
-    if (Peer* const peer = peers_.find(ended.member.key())) peer->is_learner = false;
     // It may come again, emptied, unless another leader has made a member of it.
     if (!log_.decides(ended.member.key()) &&
         storage_.state().known.erase(ended.member.key()) != 0) {

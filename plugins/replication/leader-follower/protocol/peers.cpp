@@ -146,23 +146,24 @@ void Peers::up(const PeerHello& hello, Nanos now, Actions& out) {
   const NodeKey key = hello.key();
   Peer& peer = peers_[key];
   const bool is_learner = peer.is_learner;
+  const bool is_being_recorded = peer.is_being_recorded && peer.hello.identity == hello.identity;
   peer = Peer{};
   peer.is_learner = is_learner;
+  peer.is_being_recorded = is_being_recorded;
   peer.hello = hello;
   peer.is_up = true;
   peer.last_heard = now;
   const bool is_ours = hello.incarnation != 0 && hello.incarnation == state_.incarnation;
   if (is_ours && (is_learner || log_.decides(key)) && remember(peer)) {
+    peer.is_being_recorded = true;
     storage_.after(storage_.put_state(out),
-                   [this, key, identity = hello.identity](Nanos, Actions&) {
-                     auto at = peers_.find(key);
-                     if (at != peers_.end() && at->second.hello.identity == identity) {
-                       at->second.is_usable = true;
-                     }
+                   [this, &peer, identity = hello.identity](Nanos, Actions&) {
+                     if (peer.hello.identity != identity) return;
+                     peer.is_being_recorded = false;
+                     peer.is_usable = peer.is_up && peer.hello.incarnation == state_.incarnation;
                    });
-  } else {
-    peer.is_usable = is_ours;
   }
+  peer.is_usable = is_ours && !peer.is_being_recorded;
 }
 
 void Peers::down(NodeKey key) {

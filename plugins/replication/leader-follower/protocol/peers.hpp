@@ -17,12 +17,13 @@
 namespace kvhost::leader_follower {
 
 // What this node knows about a peer, whatever its own role is. A new link resets all but
-// `is_learner`.
+// `is_learner` and `is_being_recorded`.
 struct Peer {
   PeerHello hello;
   bool is_up = false;
   bool is_usable = false;  // its identity is recorded: what it says counts
   bool is_learner = false;
+  bool is_being_recorded = false;  // its identity is on its way to the disk
   Nanos last_heard = 0;
   Nanos round_trip_ns = 0;
   uint64_t applied = 0;

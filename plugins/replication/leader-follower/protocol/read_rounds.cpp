@@ -49,7 +49,6 @@ bool ReadRounds::has_read_quorum() const {
 
 void ReadRounds::on_position_reply(NodeKey from, const PositionReply& message) {
   if (!round_ || message.round != round_->number) return;
-  // Round numbers start again in each run, so a late reply to an earlier run may carry this one.
   if (message.promised != leadership_.epoch) return;
   round_->answers.insert(from);
 }

@@ -20,6 +20,7 @@ Replica::Replica(ReplicaSettings settings, Recovered recovered)
       log_(settings_, storage_, recovered.applied),
       applier_(settings_, storage_, log_, peers_, recovered.applied) {
   leadership_.accepted = leadership_.epoch = std::max(log_.last().epoch, state().reign);
+  leadership_.next_round = settings_.seed / 2 + 1;
   for (auto& entry : recovered.entries) restore(std::move(entry));
 }
 
