@@ -108,7 +108,7 @@ void Connection::send(std::span<const kvh_bytes> pieces) noexcept {
       for (const kvh_bytes& piece : pieces) output_.append(detail::to_view(piece));
     }
     account();
-    budget().note_reply(share_);
+    budget().note_reply(share_, total);
   });
 }
 

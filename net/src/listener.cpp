@@ -1,6 +1,7 @@
 #include "listener.hpp"
 
 #include <algorithm>
+#include <future>
 #include <utility>
 
 #include "kvhost/listen.hpp"
@@ -90,17 +91,22 @@ void Listener::drain(uint64_t deadline_ns, kvh_done done) {
   is_drain_open_ = true;
   if (started_ == 0) return finish_drain();
   draining_loops_ = loops_.size();
-  loops_[0]->run([this, deadline_ns] {
+  // It is ready when the last loop has dropped its copy of the promise.
+  auto begun = std::make_shared<std::promise<void>>();
+  const std::future<void> all_begun = begun->get_future();
+  loops_[0]->run([this, deadline_ns, begun = std::move(begun)] {
     close_acceptor();
     if (deadline_ns != 0) drain_deadline_.set(deadline_ns, [this] { finish_drain(); });
     for (const auto& loop : loops_) {
-      loop->run([this, &loop] {
+      loop->run([this, &loop, begun] {
         loop->drain([this] {
           if (draining_loops_.fetch_sub(1) == 1) finish_drain();
         });
       });
     }
   });
+  // A request that arrives after this call must find its connection draining.
+  all_begun.wait_for(std::chrono::seconds(1));
 }
 
 void Listener::finish_drain() {

@@ -1,11 +1,15 @@
 #include "memory_budget.hpp"
 
+#include <algorithm>
+
 namespace kvhost::net {
 namespace {
 
 constexpr uint64_t kReaderPatienceNs = 1'000'000'000;
 constexpr uint64_t kSenderPatienceNs = 5'000'000'000;
 constexpr uint64_t kClogPatienceNs = 5'000'000'000;
+// An admitted value may never be sent, for example if the client asked only for its length.
+constexpr std::chrono::milliseconds kAdmissionLife{200};
 
 }  // namespace
 
@@ -32,14 +36,35 @@ void MemoryBudget::set(Share& share, uint64_t input_bytes, uint64_t output_bytes
   first_ = line_.empty() ? nullptr : line_.front();
   is_exceeded_ = input_ + output_ > limit_;
   if (!is_exceeded_ || outputs_.empty() || output_ - *outputs_.rbegin() <= limit_ / 2) {
-    clogged_since_ns_ = 0;
+    if (clogged_since_ns_.exchange(0) != 0) room_.notify_all();
   } else if (clogged_since_ns_ == 0) {
     clogged_since_ns_ = now_ns;
   }
   gauge_.set(static_cast<double>(input_ + output_));
 }
 
-void MemoryBudget::note_reply(Share& share) {
+bool MemoryBudget::admit_reply(uint64_t bytes, std::chrono::steady_clock::time_point deadline) {
+  std::unique_lock lock(mutex_);
+  while (true) {
+    const auto now = std::chrono::steady_clock::now();
+    if (admitted_ == 0 || now >= admitted_at_ + kAdmissionLife) {
+      admitted_ = 0;
+      admitted_at_ = now;
+    }
+    if (clogged_since_ns_ == 0 && (admitted_ == 0 || admitted_ + output_ + bytes <= limit_)) break;
+    if (now >= deadline) return false;
+    room_.wait_until(lock, std::min(deadline, admitted_at_ + kAdmissionLife));
+  }
+  admitted_ += bytes;
+  return true;
+}
+
+void MemoryBudget::note_reply(Share& share, uint64_t bytes) {
+  if (bytes > kFreeBytes) {
+    const std::lock_guard lock(mutex_);
+    admitted_ -= std::min(admitted_, bytes);
+    room_.notify_all();
+  }
   if (share.input_ == 0 || first_ != &share) return;
   const std::lock_guard lock(mutex_);
   line_.splice(line_.end(), line_, share.place_);

@@ -5,6 +5,7 @@
 //   2. If unread replies are the cause, no connection is read, because any small request can have a
 //      large reply. A client that takes none of its replies is closed. If the condition lasts, the
 //      client with the most unread bytes is closed too.
+//   3. A large reply that the store has read from the disk waits for its share of the budget.
 //
 // The first in line and the largest reply are exempt, so a request or reply of any size can finish.
 //
@@ -12,6 +13,8 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
+#include <condition_variable>
 #include <cstdint>
 #include <list>
 #include <mutex>
@@ -48,7 +51,10 @@ class MemoryBudget {
   void report_to(Series gauge);
 
   void set(Share& share, uint64_t input_bytes, uint64_t output_bytes, uint64_t now_ns);
-  void note_reply(Share& share);
+  // Blocks until a reply of this size fits, or returns false at the deadline. The bytes then count
+  // until a connection sends them.
+  bool admit_reply(uint64_t bytes, std::chrono::steady_clock::time_point deadline);
+  void note_reply(Share& share, uint64_t bytes);
   bool may_read(const Share& share) const;
   bool must_close(const Share& share, Stall stall, uint64_t now_ns);
 
@@ -61,6 +67,9 @@ class MemoryBudget {
   std::mutex mutex_;
   uint64_t input_ = 0;
   uint64_t output_ = 0;
+  uint64_t admitted_ = 0;  // on their way to a connection
+  std::chrono::steady_clock::time_point admitted_at_;
+  std::condition_variable room_;
   std::list<const Share*> line_;
   std::multiset<uint64_t> outputs_;
   Series gauge_;

@@ -1,5 +1,6 @@
 #include "kvhost/net/net_service.hpp"
 
+#include <algorithm>
 #include <exception>
 
 #include "connection.hpp"
@@ -101,6 +102,11 @@ NetService::NetService(uint64_t memory_bytes)
     : budget_(std::make_unique<MemoryBudget>(memory_bytes)) {}
 
 NetService::~NetService() = default;
+
+bool NetService::admit_reply(uint64_t bytes, uint64_t deadline_ns) {
+  const std::chrono::nanoseconds deadline(std::min<uint64_t>(deadline_ns, INT64_MAX));
+  return budget_->admit_reply(bytes, std::chrono::steady_clock::time_point(deadline));
+}
 
 const kvh_net* NetService::table_for(const std::string& name, const Context& context) {
   Tenant& tenant =

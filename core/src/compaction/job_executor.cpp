@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "compaction/cache_warmth.hpp"
+#include "compaction/input_merge.hpp"
 #include "compaction/merge_part.hpp"
-#include "format/merging_iterator.hpp"
 #include "kvhost/size_text.hpp"
 #include "version/run_iterator.hpp"
 
@@ -204,8 +204,12 @@ Result<JobResult> JobExecutor::merge(const Job& job, const std::string& policy_n
 
   KVHOST_TRY_ASSIGN(const auto tombstones, InputTombstones::read(placement, dependencies_.tables));
   const OlderData older(*version, placement.first_older(), placement.numbers);
-  const std::size_t most =
-      std::clamp<std::size_t>(bytes_in / settings_.least_part_bytes, 1, threads);
+  // Each part holds a record twice, so very large records are merged by one thread.
+  const bool has_large_records = std::ranges::any_of(placement.files, [](const TableFilePtr& file) {
+    return file->metadata().bytes / (file->metadata().entries + 1) >= kVeryLargeValueBytes / 2;
+  });
+  const std::size_t most = std::clamp<std::size_t>(bytes_in / settings_.least_part_bytes, 1,
+                                                   has_large_records ? 1 : threads);
   KVHOST_TRY_ASSIGN(auto borders, merge_borders(placement.files, dependencies_.tables, most));
   const OutputWriter::Target target{dependencies_.files, dependencies_.versions,
                                     table_options(job, settings_.table),
@@ -264,15 +268,17 @@ Result<std::unique_ptr<RecordIterator>> JobExecutor::open_inputs(const JobPlacem
     if (placement.files[i]->metadata().entries == 0) continue;
     by_run[placement.inputs[i].run].push_back(placement.files[i]);
   }
-  std::vector<std::unique_ptr<RecordIterator>> sources;
+  std::vector<OpenRun> runs;
   const TableReadOptions options{.fill_cache = false, .readahead_bytes = kReadaheadBytes};
   for (auto& [run, files] : by_run) {
     std::sort(files.begin(), files.end(), [](const TableFilePtr& a, const TableFilePtr& b) {
       return a->range().smallest < b->range().smallest;
     });
-    sources.push_back(make_files_iterator(std::move(files), dependencies_.tables, options));
+    runs.emplace_back([files = std::move(files), &tables = dependencies_.tables, options] {
+      return make_files_iterator(files, tables, options);
+    });
   }
-  return make_merging_iterator(std::move(sources));
+  return merge_inputs(std::move(runs));
 }
 
 JobExecutor::Installed JobExecutor::install(const Job& job, const std::string& policy_name,

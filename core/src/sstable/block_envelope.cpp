@@ -115,7 +115,11 @@ std::string BlockSealer::seal(std::string payload, BlockKind kind, Codec codec, 
   KVHOST_ASSERT(payload.size() <= kMaxPayloadBytes, "a block is larger than 2 GiB");
   const std::size_t payload_bytes = payload.size();
   std::string stored = std::move(payload);
-  if (codec != Codec::kNone && compress(stored, codec)) {
+  // A failed attempt costs as much memory as the block, so a very large one is sampled first.
+  const bool may_shrink =
+      payload_bytes <= 4 * kLargeBlockBytes ||
+      compress(std::string_view(stored).substr(payload_bytes / 2, kLargeBlockBytes), codec);
+  if (codec != Codec::kNone && may_shrink && compress(stored, codec)) {
     stored.assign(compressed_);
   } else {
     codec = Codec::kNone;

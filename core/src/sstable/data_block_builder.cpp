@@ -124,7 +124,11 @@ void DataBlockBuilder::add(const Record& record, uint8_t tag) {
                       static_cast<uint32_t>(record.value.size()), record.sequence,
                       record.expires_at_ms, record.type, tag});
   keys_.append(record.key);
-  values_.append(record.value);
+  if (entries_.size() == 1 && record.value.size() > kLargeBlockBytes) {
+    borrowed_ = record.value;
+  } else {
+    values_.append(record.value);
+  }
 }
 
 std::string DataBlockBuilder::finish() {
@@ -139,6 +143,7 @@ std::string DataBlockBuilder::finish() {
   entries_.clear();
   keys_.clear();
   values_.clear();
+  borrowed_ = {};
   if (values_.capacity() > kLargeBlockBytes) values_.shrink_to_fit();
   figures_ = Figures();
   known_tails_prefix_ = SIZE_MAX;
@@ -179,7 +184,8 @@ void DataBlockBuilder::write_columns(const DataBlockHeader& header, char* to) co
     store_width(tail_ends, header.key_width, i, tail_end);
     store_width(value_ends, header.value_width, i, value_end);
   }
-  if (!values_.empty()) std::memcpy(values, values_.data(), values_.size());
+  const std::string_view all = is_borrowing() ? borrowed_ : values_;
+  all.copy(values, all.size());
 }
 
 }  // namespace kvhost::engine

@@ -1,7 +1,7 @@
 // Gathers the records of one data block and writes them as columns, each as narrow as they allow.
 //
 // Threads:   one.
-// Lifetime:  copies what it is given.
+// Lifetime:  copies what it is given, except as add() says.
 // Format:    docs/formats/sstable.md, "Data block"
 #pragma once
 
@@ -32,7 +32,9 @@ class DataBlockBuilder {
   std::size_t block_bytes_with(const Record& record) const;
 
   // Requires internal order; the caller has asserted it.
+  // A large value that starts a block is borrowed, and finish() must follow immediately.
   void add(const Record& record, uint8_t tag);
+  bool is_borrowing() const { return !borrowed_.empty(); }
   // The block's bytes; the builder is empty afterwards. Requires an entry.
   std::string finish();
 
@@ -74,6 +76,7 @@ class DataBlockBuilder {
   std::vector<Entry> entries_;
   std::string keys_;
   std::string values_;
+  std::string_view borrowed_;
   Figures figures_;
   // Shared by the first and the last key, and so by all between.
   std::size_t prefix_size_ = 0;

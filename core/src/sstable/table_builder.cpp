@@ -132,7 +132,9 @@ Status TableBuilder::Impl::add(const Record& record) {
   }
   last_sequence_ = record.sequence;
   count(record);
-  return Status::ok();
+  if (!block_.is_borrowing()) return Status::ok();
+  failed_ = write_data_block(false);
+  return failed_;
 }
 
 bool TableBuilder::Impl::must_cut_before(const Record& record) {

@@ -149,6 +149,8 @@ Status TableIterator::load_from_chunk(std::size_t index) {
     const uint64_t ahead = goes_forward ? std::min<uint64_t>(options_.readahead_bytes, left) : 0;
     // Views into the former chunk end here.
     block_index_ = kNoBlock;
+    chunk_ = BlockBuffer();
+    pin_.reset();
     KVHOST_TRY_ASSIGN(chunk_, table_.read({handle.offset, std::max(handle.size, ahead)}));
     chunk_begin_ = handle.offset;
   }

@@ -36,7 +36,7 @@ std::string metrics_reference(const std::vector<MetricFamily>& families) {
       "start\n"
       "at 10 µs and double up to 42 s. Keys and clients are never used as labels. Plugins add "
       "their own\n"
-      "metrics, such as a transport's connection count.\n\n"
+      "metrics, such as the requests of each protocol.\n\n"
       "| metric | type | labels | meaning |\n"
       "|---|---|---|---|\n";
   for (const auto& family : families) {

@@ -72,6 +72,9 @@ class Node final : public NodeView {
   NodeFindings findings() const override;
   bool is_expelled() const override { return found_.is_expelled.load(std::memory_order_relaxed); }
   Status accept_clock() override;
+  bool admit_reply(uint64_t bytes, uint64_t deadline_ns) override {
+    return services_.net().admit_reply(bytes, deadline_ns);
+  }
 
  private:
   // A component as it was planned, and its living instance.

@@ -57,6 +57,7 @@ class HostServices {
 
   TimerService& timer() { return timer_; }
   ExecutorService& executor() { return executor_; }
+  net::NetService& net() { return net_; }
   MetricsRegistry& metrics() { return metrics_; }
   const ServiceSettings& settings() const { return settings_; }
 

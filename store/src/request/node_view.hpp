@@ -48,6 +48,8 @@ class NodeView {
   virtual bool is_expelled() const { return false; }
   // Makes the store follow the system clock after a leap.
   virtual Status accept_clock() { return {}; }
+  // Blocks until the node can buffer a large reply, or returns false at the deadline.
+  virtual bool admit_reply(uint64_t /*bytes*/, uint64_t /*deadline_ns*/) { return true; }
 };
 
 }  // namespace kvhost::host

@@ -6,6 +6,7 @@
 
 #include "kvhost/detail/boundary.hpp"
 #include "request/entry_ttl.hpp"
+#include "request/node_view.hpp"
 #include "request/request_checks.hpp"
 #include "request/store_core.hpp"
 
@@ -42,6 +43,9 @@ struct ReadView {
   const engine::Snapshot* snapshot = nullptr;
   uint64_t now_ms = 0;  // 0: log time
   uint64_t max_bytes = 0;
+  // Set for a pending read. The connections' limits do not cover its reply until it is delivered.
+  NodeView* node = nullptr;
+  uint64_t deadline_ns = 0;
 
   engine::ReadOptions options(bool memory_only) const {
     return {snapshot, memory_only, true, now_ms};
@@ -55,12 +59,25 @@ enum class Step : uint8_t {
   kNeedsDisk,
 };
 
+// Returns kAnswered when the reply may be delivered. Only the read lane may wait for that.
+Result<Step> admit_reply(const ReadView& view, uint64_t bytes, bool memory_only) {
+  constexpr uint64_t kLargeReplyBytes = 1 << 20;
+  if (view.node == nullptr || bytes <= kLargeReplyBytes) return Step::kAnswered;
+  if (memory_only) return Step::kNeedsDisk;
+  if (view.node->admit_reply(bytes, view.deadline_ns)) return Step::kAnswered;
+  return Status(
+      StatusCode::DEADLINE_EXCEEDED,
+      "the deadline passed while the node waited for other clients to read their replies");
+}
+
 // `call` is null while the call is answered where it was made.
 Result<Step> read_one(const ReadView& view, std::string_view key, bool memory_only,
                       kvh_entry_sink sink, PendingCall* call) {
   KVHOST_TRY_ASSIGN(const GetResult got,
                     view.engine->get(view.options(memory_only), view.space, key));
   if (got.outcome == Lookup::kNeedsDisk) return Step::kNeedsDisk;
+  KVHOST_TRY_ASSIGN(const Step step, admit_reply(view, got.value.view().size(), memory_only));
+  if (step != Step::kAnswered) return step;
   const kvh_entry entry = to_entry(key, got, got.expires_at_ms == 0 ? 0 : view.time());
   if (call != nullptr && !call->take()) return Step::kDropped;
   sink.fn(sink.ctx, &entry, 1, sizeof entry);
@@ -72,9 +89,13 @@ Result<Step> read_many(const ReadView& view, std::span<const KeyRef> keys, bool 
   engine::ReadOptions options = view.options(memory_only);
   options.max_bytes = view.max_bytes;
   KVHOST_TRY_ASSIGN(const std::vector<GetResult> got, view.engine->multi_get(options, keys));
+  uint64_t bytes = 0;
   for (const auto& each : got) {
     if (each.outcome == Lookup::kNeedsDisk) return Step::kNeedsDisk;
+    bytes += each.value.view().size();
   }
+  KVHOST_TRY_ASSIGN(const Step step, admit_reply(view, bytes, memory_only));
+  if (step != Step::kAnswered) return step;
   std::vector<kvh_entry> entries;
   entries.reserve(keys.size());
   const uint64_t now_ms = view.time();
@@ -108,8 +129,13 @@ class PendingRead final : public PendingCall {
     call_.deadline_ns = facts.deadline_ns;
     call_.read_level = level;
     call_.request_id = {};
-    view_ = {core.engine.load(std::memory_order_acquire), call.space, snapshot_.get(), 0,
-             core.settings.max_answer_bytes};
+    view_ = {core.engine.load(std::memory_order_acquire),
+             call.space,
+             snapshot_.get(),
+             0,
+             core.settings.max_answer_bytes,
+             core.node,
+             facts.deadline_ns};
     copy_keys(keys, count);
   }
 

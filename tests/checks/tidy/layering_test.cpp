@@ -35,7 +35,9 @@ const std::vector<Layer>& layers() {
       {"host", {sdk, support, core, "store/src", "net/include"}, {}},
       {"client", {sdk, support}, {}},
       {"kvctl/templates", {sdk}, {}},
-      {"kvctl", {sdk, "sdk/conformance", support, core, "host/include", "client/include"}, {}},
+      {"kvctl",
+       {sdk, "sdk/conformance", support, core, "host/include", "net/include", "client/include"},
+       {}},
       // The microbenchmarks measure private classes.
       {"bench/micro", {sdk, support, "core", "bench", "plugins/transport-resp"}, {}},
       {"bench", {sdk, support, core, "client/include"}, {}},

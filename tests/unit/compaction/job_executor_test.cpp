@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "compaction/input_merge.hpp"
 #include "compaction_story.hpp"
 #include "support/fault_file_system.hpp"
 #include "tables_on_disk.hpp"
@@ -43,6 +44,23 @@ TEST_CASE("merge: two flushes become one run, and the books balance") {
   REQUIRE(version->runs().size() == 1);
   CHECK(version->runs()[0]->level() == 3);
   CHECK(version->runs()[0]->files()[0]->metadata().range_deletes == 0);
+  database.check_visible(kKeys);
+}
+
+TEST_CASE("merge: very large values are read again when their turn comes") {
+  TestDatabase database;
+  std::vector<uint64_t> inputs;
+  for (std::size_t run = 0; run < 3; ++run) {
+    for (std::size_t i = run; i < kKeys.size(); i += run + 1) {
+      const std::size_t size = (i + run) % 3 == 2 ? 0 : kVeryLargeValueBytes + i;
+      database.put(kKeys[i], std::string(size, static_cast<char>('a' + run)));
+    }
+    inputs.push_back(database.flush());
+  }
+  const auto result = database.run(merge_of(inputs, 3));
+  REQUIRE(result);
+  CHECK(result->counts.entries_in == 11);
+  CHECK(result->counts.entries_out == kKeys.size());
   database.check_visible(kKeys);
 }
 

@@ -321,8 +321,10 @@ TEST_CASE("kvctl plugin new: a project for every kind, nothing left to fill in")
       CHECK(file.text.find("@CLASS@") == std::string::npos);
       CHECK(file.text.find("@IDENTIFIER@") == std::string::npos);
     }
-    for (const char* path : {"CMakeLists.txt", "README.md", "src/plugin.cpp", "src/two_step.hpp",
-                             "test/two_step_test.cpp"}) {
+    std::vector<std::string> sources{"src/plugin.cpp", "src/two_step.hpp"};
+    if (kind == std::string_view("transport")) sources = {"src/two_step.cpp"};
+    for (const std::string& path : sources) CHECK(paths.count(path) == 1);
+    for (const char* path : {"CMakeLists.txt", "README.md", "test/two_step_test.cpp"}) {
       CHECK(paths.count(path) == 1);
     }
   }
@@ -346,8 +348,9 @@ TEST_CASE("kvctl plugin new: no project that cannot build") {
   CHECK(refusal("metrics", "writer").find("already has a class Writer") != std::string::npos);
   CHECK(refusal("replication", "proposal").find("already has a class Proposal") !=
         std::string::npos);
-  CHECK(refusal("transport", "peer").find("already has a class Peer") != std::string::npos);
-  CHECK(refusal("transport", "connection").find("choose another name") != std::string::npos);
+  CHECK(refusal("transport", "line-connection").find("already has a class LineConnection") !=
+        std::string::npos);
+  CHECK(refusal("transport", "line-connection").find("choose another name") != std::string::npos);
   CHECK(refusal("metrics", "plugin").find("already has a file src/plugin.cpp") !=
         std::string::npos);
 }

@@ -109,10 +109,11 @@ TEST_CASE("recovery: a reply from an earlier epoch does not complete a read roun
   Actions out;
   leader.read({0, 1}, KVH_READ_LINEARIZABLE, now + kSecond, now, out);
   leader.settle(now, out);
-  leader.receive(cluster.node(1).key, PositionReply{1, {}, {}}, now, out);
+  const uint64_t round = std::get<PositionAsk>(out.sends.back().message).round;
+  leader.receive(cluster.node(1).key, PositionReply{round, {}, {}}, now, out);
   leader.settle(now, out);
   CHECK(out.answers.empty());
-  leader.receive(cluster.node(1).key, PositionReply{1, leader.epoch(), {}}, now, out);
+  leader.receive(cluster.node(1).key, PositionReply{round, leader.epoch(), {}}, now, out);
   leader.settle(now, out);
   CHECK(out.answers.size() == 1);
 }

@@ -1,3 +1,4 @@
+#include "kvhost/net/net_service.hpp"
 #include "metrics/engine_metrics.hpp"
 #include "metrics/metrics_reference.hpp"
 #include "metrics/metrics_registry.hpp"
@@ -42,6 +43,14 @@ struct Observed {
     registry.add_source(&engine);
     registry.add_source(&process);
     registry.add_source(&replication);
+    kvh_host host{};
+    host.size = sizeof(host);
+    host.self = &registry;
+    host.service = [](void* self, const char* id) noexcept -> const void* {
+      if (std::string_view(id) != KVH_SERVICE_METRICS) return nullptr;
+      return static_cast<MetricsRegistry*>(self)->metrics_table();
+    };
+    net::NetService(1 << 20).table_for("tcp", Context(&host));
   }
   double value(std::string_view name, const std::vector<std::string>& labels = {}) {
     for (const auto& family : registry.snapshot()) {

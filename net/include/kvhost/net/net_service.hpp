@@ -28,6 +28,9 @@ class NetService {
   // The table for the transport `name`. It takes the log, the metrics and the number of I/O threads
   // from `context`, which must outlive the transport's listeners.
   const kvh_net* table_for(const std::string& name, const Context& context);
+  // Any thread but a loop's. Blocks until the connections can buffer a reply of this size, or
+  // returns false at `deadline_ns` of the steady clock.
+  bool admit_reply(uint64_t bytes, uint64_t deadline_ns);
 
  private:
   const std::unique_ptr<MemoryBudget> budget_;

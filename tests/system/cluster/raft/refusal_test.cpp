@@ -106,7 +106,7 @@ TEST_CASE("raft refusal: nodes of another strategy are told apart, on both sides
   std::ifstream in(cluster.config_path("node3"));
   std::string text((std::istreambuf_iterator<char>(in)), {});
   text.replace(text.find("plugin = \"raft\""), 15, "plugin = \"leader-follower\"");
-  text.replace(text.find("bootstrap = \"new\""), 17, "leader = \"node1\"");
+  text.insert(text.find("cluster_id = "), "leader = \"node1\"\n");
   std::ofstream(cluster.config_path("node3")) << text;
   for (const auto& name : cluster.names()) cluster.start(name);
   CHECK(logs(cluster, "node1",
