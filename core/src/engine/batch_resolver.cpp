@@ -58,9 +58,13 @@ Status more_than_counted(uint32_t ops) {
 
 }  // namespace
 
-void BatchResolver::begin_group(SequenceNumber first, bool memory_only) {
+void BatchResolver::release_payloads() {
   buffer_.clear();
   if (buffer_.capacity() > kKeptBuffer) buffer_.shrink_to_fit();
+}
+
+void BatchResolver::begin_group(SequenceNumber first, bool memory_only) {
+  release_payloads();
   expected_bytes_ = 0;
   extents_.clear();
   first_sequence_ = first;

@@ -54,6 +54,8 @@ class BatchResolver {
 
   // The payload of each batch that has effects, in order.
   std::span<const std::string_view> payloads();
+  // Frees a large buffer, which invalidates the payloads.
+  void release_payloads();
   // The number that the next effect gets.
   SequenceNumber next_sequence() const { return next_sequence_; }
   const OperationCounts& counts() const { return counts_; }

@@ -111,7 +111,7 @@ Status GroupCommit::make_durable(const WriteGroup& group,
 }
 
 void GroupCommit::publish(std::span<const std::string_view> payloads,
-                          const BatchResolver& resolver) noexcept {
+                          BatchResolver& resolver) noexcept {
   MemtableUnit& unit = with_.memtables.active();
   last_group_bytes_ = 0;
   for (const std::string_view payload : payloads) {
@@ -120,6 +120,7 @@ void GroupCommit::publish(std::span<const std::string_view> payloads,
     last_group_bytes_ += payload.size();
   }
   with_.visible.store(resolver.next_sequence() - 1, std::memory_order_release);
+  resolver.release_payloads();
 }
 
 void GroupCommit::count_outcomes(const WriteGroup& group, const OperationCounts& counts) {

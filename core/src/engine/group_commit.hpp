@@ -62,7 +62,7 @@ class GroupCommit {
   void carry_out(const WriteGroup& group, std::span<const std::string_view> payloads);
   // What the log holds must get into the memtable: without the memory for that the process ends,
   // and the next start replays it.
-  void publish(std::span<const std::string_view> payloads, const BatchResolver& resolver) noexcept;
+  void publish(std::span<const std::string_view> payloads, BatchResolver& resolver) noexcept;
   // The first key's place in the memtable is walked to while the group is resolved and logged: its
   // nodes lie far apart, and waiting for them was a third of what a small write took.
   void begin_approach(const WriteGroup& group);

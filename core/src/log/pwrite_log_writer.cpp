@@ -308,6 +308,10 @@ Result<LogPosition> PwriteLogWriter::write_records(RecordKind kind,
                                                    const Tip& start) {
   LogPosition at = start.end;
   buffer_.clear();
+  // Growing the buffer would hold a large record twice.
+  uint64_t bytes = 0;
+  for (const std::string_view payload : payloads) bytes += record_size(payload.size());
+  buffer_.reserve(round_up_to_block(start.end.offset + bytes) - start.end.offset);
   for (const std::string_view payload : payloads) {
     append_record(buffer_, kind, payload, at, current_->incarnation(), start.durable);
     at.offset = start.end.offset + buffer_.size();

@@ -65,7 +65,8 @@ Status IdentifiedWrite::start(StoreCore& core, const kvh_call& call, const Write
 bool IdentifiedWrite::begin_turn() {
   if (is_taken()) return false;
   core_.work.enter();
-  submit(core_, call_, batch_);
+  const engine::WriteBatch batch = std::move(batch_);
+  submit(core_, call_, batch);
   return true;
 }
 

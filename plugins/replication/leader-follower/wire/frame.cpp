@@ -54,7 +54,12 @@ Result<std::optional<Frame>> FrameReader::next() {
                   "frame: expected at most " + std::to_string(max_payload_bytes_) +
                       " bytes of payload, found a length of " + std::to_string(length));
   }
-  if (available < kFrameHeadBytes + length) return std::optional<Frame>();
+  if (available < kFrameHeadBytes + length) {
+    // Doubling the buffer would hold much of a large frame twice. The last read may bring more.
+    constexpr std::size_t kSlackBytes = 1 << 20;
+    if (length > kSlackBytes) buffer_.reserve(at_ + length + kSlackBytes);
+    return std::optional<Frame>();
+  }
   const std::string_view whole = std::string_view(buffer_).substr(at_, kFrameHeadBytes + length);
   const uint32_t expected = number_at(buffer_, at_ + 4);
   const uint32_t found = checksum_of(whole.substr(kTypeAt, 4), whole.substr(kFrameHeadBytes));
