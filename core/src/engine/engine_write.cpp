@@ -137,11 +137,17 @@ void EngineImpl::switch_memtable() {
 }
 
 bool EngineImpl::make_room(WriteRequest* mine) {
-  while (memtables_->is_active_full() && !errors_.any()) {
+  // A write this large is copied several times on its way, so it does not overlap with a flush.
+  const bool is_very_large = commit_->last_group_bytes() >= options_.memory / 8;
+  while (!errors_.any()) {
     const std::size_t waiting = memtables_->immutable_count();
-    if (may_switch_memtable()) {
-      switch_memtable();
-      break;
+    if (!is_very_large || waiting == 0) {
+      if (!memtables_->is_active_full()) break;
+      if (may_switch_memtable()) {
+        switch_memtable();
+        if (!is_very_large || memtables_->immutable_count() == 0) break;
+        continue;
+      }
     }
     const uint64_t begin_ns = clock_.monotonic_ns();
     memtables_->wait_for_fewer(waiting, kStallCheck);

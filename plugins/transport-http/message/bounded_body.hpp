@@ -27,7 +27,10 @@ struct BoundedBody {
    public:
     template <bool IsRequest, class Fields>
     reader(boost::beast::http::header<IsRequest, Fields>&, value_type& body) : body_(body) {}
-    void init(const boost::optional<std::uint64_t>&, boost::beast::error_code& ec) { ec = {}; }
+    void init(const boost::optional<std::uint64_t>& length, boost::beast::error_code& ec) {
+      length_ = length.value_or(0);
+      ec = {};
+    }
     template <class Buffers>
     std::size_t put(const Buffers& buffers, boost::beast::error_code& ec) {
       ec = {};
@@ -38,6 +41,9 @@ struct BoundedBody {
         ec = boost::system::errc::make_error_code(boost::system::errc::no_buffer_space);
         return 0;
       }
+      // Doubling would hold much of a large body twice. The announced length counts only once a
+      // part of it has arrived, so that a header alone allocates nothing.
+      if (body_.seen >= length_ / 16) body_.bytes.reserve(length_);
       for (auto at = boost::asio::buffer_sequence_begin(buffers);
            at != boost::asio::buffer_sequence_end(buffers); ++at) {
         const boost::asio::const_buffer piece = *at;
@@ -49,6 +55,7 @@ struct BoundedBody {
 
    private:
     value_type& body_;
+    std::uint64_t length_ = 0;
   };
 };
 

@@ -28,6 +28,8 @@ IdentifiedWrite::IdentifiedWrite(StoreCore& core, const kvh_call& call, const Wr
       id_(detail::to_view(call.request_id)),
       ops_(static_cast<uint32_t>(input.op_count)),
       conditions_(static_cast<uint32_t>(input.condition_count)) {
+  constexpr std::size_t kRecordBytes = 1024;
+  batch_.reserve(reserved_bytes() + kRecordBytes);
   encode_write(call.space, input, batch_);
   fingerprint_ = fingerprint_of(batch_.bytes());
   RequestRecord record;

@@ -34,6 +34,7 @@ class ByteReservation {
   ~ByteReservation() {
     if (counters_ != nullptr) ((*counters_).*counter_).fetch_sub(bytes_);
   }
+  uint64_t bytes() const { return bytes_; }
 
  private:
   ByteReservation(std::shared_ptr<StoreCounters> counters, Counter counter, uint64_t bytes)

@@ -25,6 +25,7 @@ class PendingWrite : public PendingCall, protected OutcomeHandler {
 
  protected:
   ~PendingWrite() override = default;
+  uint64_t reserved_bytes() const { return bytes_.bytes(); }
   void on_outcome(WriteOutcome outcome) noexcept override;
   // Completes the call unless somebody else has.
   void deliver(const WriteOutcome& outcome);

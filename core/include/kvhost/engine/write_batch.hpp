@@ -83,6 +83,8 @@ class WriteBatch {
   uint32_t condition_count() const;
   bool empty() const { return op_count() == 0 && condition_count() == 0; }
   void clear();
+  // Allocates space for so many bytes in all, so that a large batch is not copied as it grows.
+  void reserve(std::size_t bytes) { bytes_.reserve(bytes); }
 
   // The encoded batch, valid until the next change.
   std::string_view bytes() const { return bytes_; }
