@@ -56,7 +56,7 @@ class InputRun final : public ForwardIterator {
     if (is_stub_) {
       stub_ = records[0];
       stub_.key = key_.assign(records[0].key);
-      stub_.value = {marker_, 0};
+      stub_.value = std::string_view(marker_, marker_);
       records = {&stub_, 1};
     }
     if (is_stub_ || records.empty()) close();

@@ -12,10 +12,10 @@
 #include <string>
 #include <thread>
 
-#include "replica/members.hpp"
 #include "adapters/replication_adapter.hpp"
 #include "kvhost/engine/path_watch.hpp"
 #include "logging/log.hpp"
+#include "replica/members.hpp"
 
 namespace kvhost::host {
 

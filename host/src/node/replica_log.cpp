@@ -2,15 +2,15 @@
 
 #include <numeric>
 
-#include "replica/state_machine.hpp"
 #include "config/node_settings.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "node/strategy_record.hpp"
 #include "plugin/plugin_registry.hpp"
 #include "plugin/plugin_words.hpp"
-#include "services/journal_service.hpp"
+#include "replica/state_machine.hpp"
 #include "request/request_checks.hpp"
+#include "services/journal_service.hpp"
 
 namespace kvhost::host {
 namespace {

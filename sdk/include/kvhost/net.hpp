@@ -5,8 +5,8 @@
 // Threads:   as Transport. make_connection() runs on the new connection's loop.
 // Lifetime:  the host calls stop() before it destroys a transport. A derived class that may be
 //            destroyed without that must call stop() in its own destructor.
-// Errors:    start() fails with ADDRESS_IN_USE, INVALID_ARGUMENT, or NOT_SUPPORTED on an older
-// host.
+// Errors:    start() fails with ADDRESS_IN_USE, INVALID_ARGUMENT, or NOT_SUPPORTED if the host
+//            is older than ABI 1.1.
 #pragma once
 
 #include <algorithm>

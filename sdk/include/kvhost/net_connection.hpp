@@ -3,8 +3,7 @@
 //
 // Threads:   the connection's loop, unless a function says "any thread".
 // Lifetime:  a connection is shared. A store callback that holds it keeps the loop alive, and
-// stop()
-//            waits until the last copy is gone.
+//            stop() waits until the last copy is gone.
 // Errors:    an exception from a callback aborts that connection and no other.
 #pragma once
 

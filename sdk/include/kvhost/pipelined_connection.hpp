@@ -1,8 +1,8 @@
 // A connection for a protocol of requests and replies. The store calls of pipelined requests run
 // concurrently, and the replies leave in the order of the requests. A request sees the effects of
 // the earlier ones on its key. The connection stops reading while too many requests are in flight
-// or too many replies are unread, and it closes after its last reply on a drain or at the input's
-// end.
+// or too many replies are unread, and it closes after its last reply on a drain or at the end of
+// the input.
 //
 //   std::size_t on_request(std::string_view input) override {
 //     const std::size_t end = input.find('\n');

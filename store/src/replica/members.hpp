@@ -15,8 +15,8 @@
 #include <string_view>
 #include <vector>
 
-#include "replica/guarded_clock.hpp"
 #include "kvhost/status.hpp"
+#include "replica/guarded_clock.hpp"
 
 namespace kvhost::host {
 

@@ -4,7 +4,7 @@
  * the drain. The transport implements only its protocol, as the callbacks of a kvh_net_handler.
  *
  * Threads:  each listener has one or more loops, and each loop is one thread. A connection stays on
- *           one loop. A slot marked [loop] must be called on that thread, from a callback or a posted
+ *           one loop. A slot marked [loop] must be called on that thread, from a callback or a
  *           task. A callback must not block, and it never runs inside a call to the service.
  * Turns:    a loop waits for events, makes their callbacks, calls turn_ended, and then sends the
  *           queued output of all its connections.
@@ -60,8 +60,8 @@ typedef struct kvh_net_peer {
 #define KVH_NET_READ_TIMEOUT 2u   /* read_timeout_ns; the connection closes after the callback */
 #define KVH_NET_INPUT_TOO_LONG 3u /* max_input_bytes; the connection closes after the callback */
 
-/* A transport's callbacks. `state` is what `opened` returned. Only `opened`, `received` and `closed`
- * are required. Where a callback says what happens without it, it may be null. */
+/* A transport's callbacks. `state` is what `opened` returned. Only `opened`, `received` and
+ * `closed` are required. Where a callback says what happens without it, it may be null. */
 typedef struct kvh_net_handler {
   uint32_t size;
   uint32_t reserved;
@@ -72,7 +72,7 @@ typedef struct kvh_net_handler {
   /* [loop] Returns the connection's state. Null drops the connection: no callback follows, and the
    * transport does not release it. */
   void* (*opened)(void* self, void* loop_state, kvh_net_connection* connection,
-                  const kvh_net_peer* peer) KVH_NOEXCEPT;
+                  const kvh_net_peer* peer)KVH_NOEXCEPT;
   /* [loop] Returns how many bytes it has consumed. The bytes are borrowed. The rest is passed again
    * when more has arrived, or when reading resumes. */
   uint64_t (*received)(void* state, kvh_bytes bytes) KVH_NOEXCEPT;
@@ -92,8 +92,8 @@ typedef struct kvh_net_handler {
   void (*draining)(void* state) KVH_NOEXCEPT;
   /* [loop] The last callback of a connection. */
   void (*closed)(void* state) KVH_NOEXCEPT;
-  /* [loop] The place to combine the writes of many connections into one store call. Returns the time
-   * by which it wants the next turn, or 0. A turn follows every callback except `writable`. */
+  /* [loop] The place to combine the writes of many connections into one store call. Returns the
+   * time by which it wants the next turn, or 0. A turn follows every callback but `writable`. */
   uint64_t (*turn_ended)(void* loop_state) KVH_NOEXCEPT;
   /* [loop] Not 0: `stop` must wait, because a task that belongs to no connection will be posted. */
   int32_t (*is_busy)(void* loop_state) KVH_NOEXCEPT;
@@ -108,7 +108,7 @@ typedef struct kvh_net_listen {
   void* self;                     /* for the handler */
 } kvh_net_listen;
 
-/* The transport owns a task, and keeps it alive and does not post it again until `run` is called. */
+/* The transport keeps its task alive, and does not post it again, until `run` is called. */
 typedef struct kvh_net_task {
   void (*run)(struct kvh_net_task* task) KVH_NOEXCEPT;
   struct kvh_net_task* next; /* the host's */
@@ -144,9 +144,10 @@ typedef struct kvh_net {
   uint64_t (*now_ns)(kvh_net_loop* loop) KVH_NOEXCEPT;
 
   /* [any] The connection's loop. */
-  kvh_net_loop* (*loop_of)(kvh_net_connection* connection) KVH_NOEXCEPT;
-  /* [loop] Queues the pieces, which are borrowed. Without memory for them, it aborts the connection. */
-  void (*send)(kvh_net_connection* connection, const kvh_bytes* pieces, uint64_t count) KVH_NOEXCEPT;
+  kvh_net_loop* (*loop_of)(kvh_net_connection* connection)KVH_NOEXCEPT;
+  /* [loop] Queues the pieces, which are borrowed. Without memory, it aborts the connection. */
+  void (*send)(kvh_net_connection* connection, const kvh_bytes* pieces,
+               uint64_t count) KVH_NOEXCEPT;
   /* [loop] The bytes that were passed to `send` and not yet reported to `writable`. */
   uint64_t (*queued_bytes)(kvh_net_connection* connection) KVH_NOEXCEPT;
   /* [loop] Pauses (not 0) or resumes (0) the calls of `received`. */
