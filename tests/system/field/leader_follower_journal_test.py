@@ -16,7 +16,7 @@ class Journal(FieldTest):
             leader.put(f"key{number % 4}", value + str(number))
         flip_bytes(min(leader.data.glob("journals/*/0*.log")), 3_000_000)
         lagging.start()
-        wait_until(lambda: "cannot read the replication log" in leader.log(), "the leader reports it")
+        wait_until(lambda: "cannot read the replication log" in leader.log(), "it is reported")
         self.assertEqual(lagging.get("key3"), value + "79")
         self.assertIn("caught up by installing a checkpoint", lagging.log())
 
@@ -62,7 +62,8 @@ class CorruptTable(FieldTest):
                 nodes = self.cluster(count)
                 key = self.corrupt(nodes[0])
                 nodes[0].kvctl("incr", key, check=False)
-                wait_until(lambda: "caught up by installing a checkpoint" in nodes[0].log(), "it is rebuilt")
+                wait_until(lambda: "caught up by installing a checkpoint" in nodes[0].log(),
+                           "it is rebuilt")
                 self.assertEqual(nodes[0].wait_ready().get_all(), self.values)
                 nodes[0].put("after")
                 self.check_replicas(nodes)

@@ -68,7 +68,8 @@ class LeaderFollower(UnknownBatch, FieldTest):
         path, = (path for path in node.data.glob("journals/*/0*.log") if BATCH in path.read_bytes())
         old, at = path.read_bytes(), 4096
         incarnation, = struct.unpack_from("<Q", old, 24)
-        while BATCH not in (body := old[at + 8:at + 24 + struct.unpack_from("<I", old, at + 12)[0]]):
+        while BATCH not in (
+                body := old[at + 8:at + 24 + struct.unpack_from("<I", old, at + 12)[0]]):
             at += 8 + len(body) + -len(body) % 8
         body = body.replace(BATCH, NEWER_BATCH)
         overwrite(path, at, struct.pack("<Q", xxh3(body, len(body), incarnation ^ at)) + body)

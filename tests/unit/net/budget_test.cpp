@@ -33,6 +33,7 @@ TEST_CASE("net budget: large requests take turns, and all of them finish") {
   const std::string request = std::string(6 << 20, 'r') + "\necho done\n";
   std::atomic<int> served{0};
   std::vector<std::future<void>> clients;
+  clients.reserve(8);
   for (int i = 0; i < 8; ++i) {
     clients.push_back(std::async(std::launch::async, [&, i] {
       auto client = (i % 2 == 0 ? one : other).connect();

@@ -86,7 +86,9 @@ TEST_CASE("net: close sends all that was queued") {
   ScriptedTransport server(host, {.max_output_bytes = 0});
   auto client = server.connect();
   client.send("fill 20000000\nclose\necho never\n");
-  CHECK((client.read_all() == std::string(20'000'000, 'x') + "bye\n"));
+  const std::string received = client.read_all();
+  REQUIRE(received.find_first_not_of('x') == 20'000'000);
+  CHECK(received.substr(20'000'000) == "bye\n");
 }
 
 TEST_CASE("net: clients over the limit are refused, and an exception ends one connection") {

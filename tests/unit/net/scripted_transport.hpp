@@ -16,7 +16,7 @@
 
 #include "kvhost/net.hpp"
 #include "kvhost/testing/test_client.hpp"
-#include "support/socket_host.hpp"
+#include "unit/net/socket_host.hpp"
 
 namespace kvhost::testing {
 

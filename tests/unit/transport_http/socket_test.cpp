@@ -8,7 +8,7 @@
 #include "net/http_transport.hpp"
 #include "socket_client.hpp"
 #include "support/fake_store.hpp"
-#include "support/socket_host.hpp"
+#include "unit/net/socket_host.hpp"
 
 using namespace kvhost;
 using namespace kvhost::http;

@@ -16,7 +16,7 @@
 #include "kvhost/listen.hpp"
 #include "net/resp_transport.hpp"
 #include "support/fake_store.hpp"
-#include "support/socket_host.hpp"
+#include "unit/net/socket_host.hpp"
 
 namespace kvhost::testing {
 

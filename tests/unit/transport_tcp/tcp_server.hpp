@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "support/fake_store.hpp"
-#include "support/socket_host.hpp"
 #include "tcp_transport.hpp"
+#include "unit/net/socket_host.hpp"
 
 namespace kvhost::testing {
 

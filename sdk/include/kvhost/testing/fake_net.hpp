@@ -187,9 +187,8 @@ class FakeNet {
     } else if (link.deadline_ns != 0 && link.deadline_ns <= now_ns_) {
       link.deadline_ns = 0;
       if (handler.deadline != nullptr) handler.deadline(link.state);
-    } else if (is_held_back()) {
-      return false;
-    } else if (std::exchange(link.has_fresh_input, false) && !link.input.empty()) {
+    } else if (!is_held_back() && std::exchange(link.has_fresh_input, false) &&
+               !link.input.empty()) {
       link.input.erase(0, handler.received(link.state, detail::to_bytes(link.input)));
       link.has_fresh_input = link.has_fresh_input || is_held_back();
       const uint64_t most = limits.max_input_bytes;
@@ -197,7 +196,7 @@ class FakeNet {
       if (handler.limit_reached != nullptr)
         handler.limit_reached(link.state, KVH_NET_INPUT_TOO_LONG);
       link.is_closing = true;
-    } else if (std::exchange(link.is_at_end, false)) {
+    } else if (!is_held_back() && std::exchange(link.is_at_end, false)) {
       link.is_closing = handler.input_ended == nullptr;
       if (!link.is_closing) handler.input_ended(link.state);
     } else {

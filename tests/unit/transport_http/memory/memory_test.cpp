@@ -3,7 +3,7 @@
 
 #include "net/http_transport.hpp"
 #include "support/fake_store.hpp"
-#include "support/socket_host.hpp"
+#include "unit/net/socket_host.hpp"
 #include "unit/transport_http/socket_client.hpp"
 #include "unit/transport_tcp/memory/refused_memory.hpp"
 
