@@ -146,7 +146,11 @@ Status run_cluster_check(Invocation& call) {
     members = look_at_cluster(call);
   }
   show(call, members, digests, index);
-  return verdict(digests);
+  Status found = verdict(digests);
+  if (index != 0 || found.code() != StatusCode::CORRUPTION) return found;
+  return {StatusCode::NO_QUORUM,
+          "the cluster has not formed yet, so its nodes cannot be compared; `kvctl health` shows "
+          "what each node is waiting for"};
 }
 
 }  // namespace kvhost::kvctl

@@ -23,6 +23,10 @@ Status run_cluster_recover(Invocation& call) {
                             ? node.log->apply_to(node.database, /*must_be_whole=*/true)
                             : Result<host::ReplicaLog::Replayed>(node.marker_failure);
   Status done = replayed.status();
+  if (done && replayed->last_index == 0) {
+    done = {StatusCode::INVALID_ARGUMENT,
+            data_dir + " has never joined a cluster; run this command on a node that has the data"};
+  }
   if (done) done = host::make_seed(data_dir, node.log->strategy());
   if (done.code() != StatusCode::LOCKED) KVHOST_TRY(give_to_owner_of(data_dir, data_dir));
   if (done.code() == StatusCode::CORRUPTION) {

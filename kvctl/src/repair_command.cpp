@@ -141,7 +141,7 @@ Status salvage_log(const host::ReplicaLog& log, const std::string& directory,
     }
   } else {
     report.lost.push_back("writes that were only in " + what +
-                          ", because the record of how much of it had been applied is lost");
+                          ": repair cannot tell which of its entries were already applied");
   }
   report.notes.emplace_back(
       "the repaired node cannot rejoin its old cluster and will start a new one. If the other "

@@ -94,8 +94,7 @@ Status OutputWriter::verify(const FileMetadata& table) const {
   if (FileMetadata::of_table(table.number, reader->properties(), table.created_at_ms) != table) {
     return {
         StatusCode::CORRUPTION,
-        path +
-            ": the new table's statistics differ from those written, so the table was discarded"};
+        path + ": the new table failed verification and was discarded: its statistics are wrong"};
   }
   return {};
 }

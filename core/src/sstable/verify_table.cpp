@@ -102,7 +102,9 @@ class Verifier {
       }
       if (record.key < fence) return damaged(offset, "block starts before its index key (fence)");
       if (fences.continues(block) != (order == 0))
-        return damaged(offset, "block's index entry (fence) has a wrong continuation flag");
+        return damaged(offset,
+                       "block's index entry wrongly says whether its first key continues from the "
+                       "previous block");
     }
     const uint64_t hash = key_hash(record.key);
     if (iterator.tag() != key_tag(hash)) {

@@ -106,9 +106,10 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
     return Status(
         StatusCode::CONFIG_ERROR,
         "[replication] plugin: this version of \"" + name +
-            "\" keeps no log of its own, but the previous version did and was not shut down "
-            "cleanly, so its log may hold writes that are not in the tables; start the node once "
-            "with the previous version, stop it with SIGTERM, then switch versions");
+            "\" keeps no log of its own, and the previous version was not shut down cleanly. Some "
+            "writes may exist only in the previous version's log. Start the node with that "
+            "version, "
+            "stop it with SIGTERM, and then switch");
   }
   const bool is_other = record ? record->strategy != strategy : has_own_log;
   if (is_other && record && record->strategy != kNoStrategy) {

@@ -45,7 +45,7 @@ Result<std::optional<std::string>> CommandArguments::text(std::string_view name)
 
 Result<std::string> CommandArguments::required_text(std::string_view name) const {
   KVHOST_TRY_ASSIGN(auto given, text(name));
-  if (!given || given->empty()) return wrong(name, "a non-empty string, and is required");
+  if (!given || given->empty()) return wrong(name, "given as a non-empty string");
   return std::move(*given);
 }
 

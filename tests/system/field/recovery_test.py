@@ -117,6 +117,15 @@ class Procedures:
         self.assertIn("already the seed", kvctl("cluster", "recover", nodes[2].data).stdout)
         self.restart_from(nodes[2], nodes, "only in the log", version)
 
+    def test_a_node_that_never_joined_is_not_recovered(self):
+        node = self.members(3, {"replication.options.bootstrap": "existing"})[1]
+        node.start()
+        wait_until(lambda: "ready" in node.log().splitlines(), "it listens")
+        node.kill()
+        refused = kvctl("cluster", "recover", node.data, check=False)
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertFalse((node.data / "SEED").exists())
+
     def test_restore_a_cluster(self):
         nodes = self.cluster(3)
         leader = self.leader(nodes)

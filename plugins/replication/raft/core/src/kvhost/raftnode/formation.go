@@ -321,7 +321,7 @@ func (n *Node) belong(to adoption, founder bool) error {
 		return nil
 	}
 	if n.identity.Formation != "" {
-		return &Error{CodeConflict, "this node already belongs to another incarnation of the cluster"}
+		return &Error{CodeConflict, "this node already belongs to another cluster with the same cluster_id"}
 	}
 	next := *n.identity
 	next.Formation, next.Members, next.Founder = to.Formation, to.Members, founder
