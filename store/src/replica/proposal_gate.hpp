@@ -65,6 +65,7 @@ class ProposalGate {
   // All with the lock held.
   bool is_open() const;
   void hold(const kvh_call& call, std::string_view batch, Ordering::ProposalDone done);
+  void count_latecomers();
   // False: no timer can be had, and nobody would look.
   bool set_timer();
 
@@ -83,6 +84,10 @@ class ProposalGate {
   std::vector<ProposalGroup> held_;
   uint64_t count_ = 0;  // of held batches
   uint64_t crowd_ = 0;  // under way when the last ones left, these included
+  uint64_t seen_ = 0;   // the most that were held or under way at once, since then
+  uint64_t seen_before_ = 0;
+  uint32_t steady_rounds_ = 0;  // in a row, that have seen the same number
+  uint32_t raises_ = 0;         // of crowd_ by latecomers, since it last held everybody
   uint64_t releases_ = 0;
   uint64_t timer_id_ = 0;  // 0: none is set
   uint64_t awaited_ = 0;   // releases_ when it was set

@@ -97,6 +97,21 @@ TEST_CASE("clients that come again after their answers share a call") {
   }
 }
 
+TEST_CASE("a client that came too late joins the crowd, unless it writes only once") {
+  const bool comes_again = GENERATE(true, false);
+  Gathered node;
+  for (const char* const batch : {"a", "b", "c"}) node.put(batch);
+  for (int round = 0; round < 8; ++round) {
+    node.answer();
+    // No time passes: a crowd that does not come would hold everybody for ever.
+    REQUIRE(!node.answers.empty());
+    for (const std::string& answer : std::exchange(node.answers, {})) {
+      if (comes_again || answer != "c ok") node.put(answer.substr(0, 1));
+    }
+  }
+  CHECK(node.calls().back().size() == (comes_again ? 3 : 2));
+}
+
 TEST_CASE("writes that come by the clock, not after answers, mostly pass at once") {
   constexpr std::size_t kWrites = 20'000;  // one in each step
   constexpr std::size_t kStepsToCommit = 10;
