@@ -57,6 +57,18 @@ class Formation(FieldTest):
                 self.assertIn(expected, done.stdout + done.stderr)
 
 
+class Status(FieldTest):
+    strategy = "leader-follower"
+
+    def test_it_includes_an_acknowledged_write(self):
+        leader = self.leader(self.cluster(3))
+        for _ in range(10):
+            leader.put("k")
+            applied = leader.status()["replication"]["applied_index"]
+            status = leader.status()["replication"]["status"]
+            self.assertGreaterEqual(min(status["commit_index"], status["last_index"]), applied)
+
+
 class Removal(FieldTest):
     strategy = "leader-follower"
 

@@ -66,7 +66,7 @@ Status ClusterNode::start() {
                  std::to_string(members.count()) + ", so linearizable reads are not available");
   }
   // Whoever stops this node at once judges by the view whether the log may be given up.
-  last_batch_index_ = replica_->last_batch_index();
+  publish_indexes();
   refresh_view();
   machine_.on_durable(
       [](void* ctx, const kvh_position* position) noexcept {

@@ -128,7 +128,7 @@ void ClusterNode::touch() {
 
 void ClusterNode::settle() {
   replica_->settle(now(), actions_);
-  last_batch_index_ = replica_->last_batch_index();  // before anybody hears of it
+  publish_indexes();  // before any client or peer learns of them
   is_member_ = replica_->is_member();
   Actions actions = std::move(actions_);
   actions_ = Actions{};

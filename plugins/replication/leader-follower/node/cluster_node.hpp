@@ -124,6 +124,7 @@ class ClusterNode {
   void drop_commands_to(NodeKey peer);
 
   // cluster_status.cpp
+  void publish_indexes();
   void refresh_view();
 
   const Context context_;
@@ -167,6 +168,8 @@ class ClusterNode {
   std::atomic<bool> is_linearizable_{true};
   std::atomic<bool> is_member_{true};
   std::atomic<uint64_t> last_batch_index_{0};  // in the log
+  std::atomic<uint64_t> last_index_{0};
+  std::atomic<uint64_t> commit_index_{0};
   mutable std::mutex view_mutex_;
   std::string status_ = "{}";               // guarded by view_mutex_
   std::optional<std::string> leader_hint_;  // guarded by view_mutex_

@@ -49,6 +49,12 @@ json::object peer_json(const Replica& replica, const Member& member, const Mesh&
 
 }  // namespace
 
+void ClusterNode::publish_indexes() {
+  last_batch_index_ = replica_->last_batch_index();
+  last_index_ = replica_->log().last_index();
+  commit_index_ = replica_->commit_index();
+}
+
 void ClusterNode::refresh_view() {
   last_view_ = now();
   const Replica& replica = *replica_;
@@ -62,11 +68,9 @@ void ClusterNode::refresh_view() {
   view["term"] = replica.epoch().counter;
   view["leader"] = has_leader ? replica.name_of(replica.leader()) : "";
   view["incarnation"] = replica.state().incarnation;
-  view["commit_index"] = replica.commit_index();
   view["applied_index"] = replica.applied_index();
   view["durable_index"] = replica.durable_index();
   view["first_index"] = replica.log().base().index + 1;
-  view["last_index"] = replica.log().last_index();
   view["log_bytes"] = replica.log().total_bytes();
   view["write_quorum"] = replica.members().write_quorum();
   view["read_quorum"] = replica.members().read_quorum();
@@ -109,7 +113,10 @@ void ClusterNode::refresh_view() {
 std::string ClusterNode::status() const {
   const std::lock_guard lock(view_mutex_);
   if (status_ == "{}") return status_;
-  return "{\"last_batch_index\":" + std::to_string(last_batch_index_) + "," + status_.substr(1);
+  // The rest of the view may be a little old, but these must include every acknowledged write.
+  return "{\"last_batch_index\":" + std::to_string(last_batch_index_) +
+         ",\"commit_index\":" + std::to_string(commit_index_) +
+         ",\"last_index\":" + std::to_string(last_index_) + "," + status_.substr(1);
 }
 
 std::optional<std::string> ClusterNode::leader_hint() const {
