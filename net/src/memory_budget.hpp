@@ -10,6 +10,7 @@
 // The first in line and the largest reply are exempt, so a request or reply of any size can finish.
 //
 // Threads:   any; a Share belongs to one thread. A connection that holds little takes no lock.
+//            admit_reply() blocks, so a loop must not call it.
 #pragma once
 
 #include <atomic>

@@ -27,7 +27,7 @@ class ForwardIterator : public RecordIterator {
   static void refuse() { KVHOST_ASSERT(false, "a compaction's input moves only forwards"); }
 };
 
-// Shows a record with a very large value as a stub, whose empty value points at `marker`.
+// Shows a record with a very large value as a placeholder, whose empty value points at `marker`.
 class InputRun final : public ForwardIterator {
  public:
   InputRun(OpenRun open, const char* marker) : open_(std::move(open)), marker_(marker) {}
@@ -47,19 +47,19 @@ class InputRun final : public ForwardIterator {
   }
   Status status() const override { return run_ != nullptr ? run_->status() : status_; }
 
-  // The record that the stub stands for; empty after an error.
+  // The record that the placeholder stands for; empty after an error.
   std::span<const Record> load() { return reopen() ? run_->current() : std::span<const Record>(); }
 
  private:
   std::span<const Record> take(std::span<const Record> records) {
-    is_stub_ = records.size() == 1 && records[0].value.size() >= kVeryLargeValueBytes;
-    if (is_stub_) {
-      stub_ = records[0];
-      stub_.key = key_.assign(records[0].key);
-      stub_.value = std::string_view(marker_, marker_);
-      records = {&stub_, 1};
+    is_placeholder_ = records.size() == 1 && records[0].value.size() >= kVeryLargeValueBytes;
+    if (is_placeholder_) {
+      placeholder_ = records[0];
+      placeholder_.key = key_.assign(records[0].key);
+      placeholder_.value = std::string_view(marker_, marker_);
+      records = {&placeholder_, 1};
     }
-    if (is_stub_ || records.empty()) close();
+    if (is_placeholder_ || records.empty()) close();
     return show(records);
   }
   void close() {
@@ -67,9 +67,9 @@ class InputRun final : public ForwardIterator {
     run_.reset();
   }
   bool reopen() {
-    if (std::exchange(is_stub_, false)) {
+    if (std::exchange(is_placeholder_, false)) {
       run_ = open_();
-      run_->seek(key_, stub_.sequence);
+      run_->seek(key_, placeholder_.sequence);
       if (!run_->valid()) take({});
     }
     return run_ != nullptr;
@@ -79,9 +79,9 @@ class InputRun final : public ForwardIterator {
   const char* const marker_;
   std::unique_ptr<RecordIterator> run_;
   Status status_;
-  bool is_stub_ = false;
+  bool is_placeholder_ = false;
   std::string key_;
-  Record stub_;
+  Record placeholder_;
 };
 
 class InputMerge final : public ForwardIterator {
@@ -107,7 +107,7 @@ class InputMerge final : public ForwardIterator {
 
  private:
   // Null for an ordinary record.
-  InputRun* run_of_stub(const Record& record) const {
+  InputRun* run_of_placeholder(const Record& record) const {
     if (!record.value.empty()) return nullptr;
     const auto offset = reinterpret_cast<uintptr_t>(record.value.data()) -
                         reinterpret_cast<uintptr_t>(markers_.data());
@@ -117,13 +117,14 @@ class InputMerge final : public ForwardIterator {
     if (rest_.empty()) rest_ = merged_->next_batch();
     return take(most);
   }
-  // Returns the records before the next stub, or else that stub's record.
+  // Returns the records before the next placeholder, or else that placeholder's record.
   std::span<const Record> take(std::size_t most) {
     std::size_t count = 0;
-    while (count < std::min(most, rest_.size()) && run_of_stub(rest_[count]) == nullptr) ++count;
+    while (count < std::min(most, rest_.size()) && run_of_placeholder(rest_[count]) == nullptr)
+      ++count;
     std::span<const Record> records = rest_.first(count);
     if (count == 0 && !rest_.empty()) {
-      InputRun& run = *run_of_stub(rest_[count++]);
+      InputRun& run = *run_of_placeholder(rest_[count++]);
       records = run.load();
       failure_ = run.status();
     }

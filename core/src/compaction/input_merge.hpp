@@ -1,10 +1,11 @@
 // Merges the sorted runs of a compaction while it holds at most one very large value.
 //
-// A merge stands on one record of every run. If that record has a very large value, the run is
+// A merge holds one record of every run. If that record has a very large value, the run is
 // closed and only the key is kept. The run is opened again when the record's turn comes, so such a
 // value is read twice.
 //
 // Threads:   one.
+// Lifetime:  as RecordIterator. Whatever the functions in `runs` refer to outlives the result.
 // Errors:    as RecordIterator. The result moves only forwards.
 #pragma once
 
