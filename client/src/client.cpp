@@ -4,6 +4,7 @@
 
 #include "client_impl.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/size_text.hpp"
 
 namespace kvhost::client {
 
@@ -68,8 +69,8 @@ Result<std::vector<std::optional<Entry>>> Client::multi_get(std::span<const std:
       to_entries);
   if (!entries) return entries;
   if (entries->size() != keys.size()) {
-    return Status(StatusCode::PROTOCOL_ERROR, "asked for " + std::to_string(keys.size()) +
-                                                  " keys, but the reply has " +
+    return Status(StatusCode::PROTOCOL_ERROR, "asked for " + count_text(keys.size(), "key") +
+                                                  ", but the reply has " +
                                                   std::to_string(entries->size()));
   }
   for (std::size_t i = 0; i < keys.size(); ++i) {

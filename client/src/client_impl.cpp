@@ -8,13 +8,14 @@ Status Client::Impl::check(const CallOptions& options) {
   const auto wrong = [](const std::string& why) {
     return Status(StatusCode::INVALID_ARGUMENT, why);
   };
-  if (options.timeout && options.timeout->count() <= 0) return wrong("timeout: must be above 0");
+  if (options.timeout && options.timeout->count() <= 0)
+    return wrong("timeout: must be greater than 0");
   if (options.request_id.size() > tcp::kMaxRequestIdBytes) {
-    return wrong("request_id: has " + std::to_string(options.request_id.size()) +
+    return wrong("the request_id has " + std::to_string(options.request_id.size()) +
                  " bytes, at most 128 are allowed");
   }
   if (options.trace.size() > tcp::kMaxTraceBytes) {
-    return wrong("trace: has " + std::to_string(options.trace.size()) +
+    return wrong("the trace has " + std::to_string(options.trace.size()) +
                  " bytes, at most 255 are allowed");
   }
   return {};

@@ -1,5 +1,6 @@
 #include "replies.hpp"
 
+#include "kvhost/size_text.hpp"
 #include "wire/reply.hpp"
 
 namespace kvhost::client {
@@ -19,7 +20,7 @@ Entry owned(const EntryView& view) {
 
 Status wrong_count(std::size_t found) {
   return {StatusCode::PROTOCOL_ERROR,
-          "expected a reply with 1 row, but it has " + std::to_string(found) + " rows"};
+          "expected a reply with 1 row, but it has " + count_text(found, "row")};
 }
 
 }  // namespace

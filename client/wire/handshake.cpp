@@ -14,8 +14,8 @@ Status check_magic(std::string_view bytes) {
   const auto there = bytes.substr(0, kMagic.size());
   if (there == kMagic.substr(0, there.size())) return {};
   return {StatusCode::PROTOCOL_ERROR,
-          "handshake: expected the magic \"KVHTCP\\r\\n\", found other bytes; the other side does "
-          "not speak the kvhost TCP protocol, so check the port"};
+          "handshake: the other side does not speak the kvhost TCP protocol (it did not send "
+          "\"KVHTCP\\r\\n\"); check the port"};
 }
 
 }  // namespace

@@ -74,8 +74,8 @@ Result<std::string> ask_for_checkpoint(Invocation& call, const std::string& name
   if (!is_here) {
     return Status(StatusCode::INVALID_ARGUMENT,
                   "the node created the checkpoint " + directory +
-                      ", which is not accessible from here: run kvctl on the node's machine, or "
-                      "copy the checkpoint and use --from");
+                      ", but kvctl cannot access it. Run kvctl on the node's machine, or copy the "
+                      "checkpoint and use --from");
   }
   return directory;
 }
@@ -112,11 +112,13 @@ void remove_leftovers(const std::string& folder) {
 Status check_is_put_down(const std::string& data_dir) {
   KVHOST_TRY_ASSIGN(const auto strategy, host::strategy_left_open(data_dir));
   if (!strategy) return {};
-  return {StatusCode::INVALID_ARGUMENT,
-          data_dir + ": the node is running, or was not shut down cleanly under " +
-              *strategy +
-              ", whose log may hold writes that are not in the tables; start it once and stop it "
-              "with SIGTERM, or omit --from to back up the running node"};
+  return {
+      StatusCode::INVALID_ARGUMENT,
+      data_dir +
+          ": the node is running or was not shut down cleanly, so some writes may exist only in "
+          "the log of " +
+          *strategy +
+          ". Start the node and stop it with SIGTERM, or omit --from to back up the running node"};
 }
 
 }  // namespace

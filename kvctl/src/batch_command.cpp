@@ -7,6 +7,7 @@
 #include <system_error>
 
 #include "command_table.hpp"
+#include "kvhost/size_text.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -186,7 +187,7 @@ Status run_batch(Invocation& call) {
     results.push_back(
         json::object{{"version", item.version}, {"existed", item.existed}, {"value", item.number}});
   }
-  call.print("OK, " + std::to_string(batch.size()) + " operations",
+  call.print("OK, " + count_text(batch.size(), "operation"),
              {{"version", result.version}, {"results", std::move(results)}});
   return {};
 }

@@ -6,6 +6,7 @@
 #include <random>
 
 #include "command_table.hpp"
+#include "kvhost/size_text.hpp"
 #include "support/latency_histogram.hpp"
 
 namespace kvhost::kvctl {
@@ -155,8 +156,8 @@ Status run_bench(Invocation& call) {
               {"writes", side_json(outcome.writes, seconds)},
               {"failures", outcome.failures}});
   if (outcome.failures != 0) {
-    return outcome.first_failure.with_context(std::to_string(outcome.failures) +
-                                              " requests failed; the first error");
+    return outcome.first_failure.with_context(count_text(outcome.failures, "request") +
+                                              " failed; the first error");
   }
   return cleaned;
 }

@@ -80,8 +80,9 @@ Status verdict(const std::vector<Digest>& digests) {
             "node, remove it from the cluster, and add an empty node with a new id"};
   }
   if (told == digests.size()) return {};
-  return {StatusCode::NO_QUORUM, std::to_string(told) + " of " + std::to_string(digests.size()) +
-                                     " endpoints returned a digest"};
+  return {StatusCode::NO_QUORUM,
+          std::to_string(told) + " of " + std::to_string(digests.size()) +
+              " endpoints returned a digest of their data, so the check is incomplete"};
 }
 
 void show(Invocation& call, const std::vector<Member>& members, const std::vector<Digest>& digests,
@@ -91,8 +92,9 @@ void show(Invocation& call, const std::vector<Member>& members, const std::vecto
   for (std::size_t i = 0; i < members.size(); ++i) {
     const Digest& digest = digests[i];
     const std::string told = digest.failure.is_ok() ? digest.text : digest.failure.message();
-    rows.push_back({members[i].endpoint, members[i].node(), std::to_string(index),
-                    std::to_string(digest.records), told});
+    rows.push_back({members[i].endpoint, members[i].node(),
+                    digest.failure.is_ok() ? std::to_string(index) : "-",
+                    digest.failure.is_ok() ? std::to_string(digest.records) : "-", told});
     json::object one{{"endpoint", members[i].endpoint}, {"node", members[i].node()}};
     if (digest.failure.is_ok()) {
       one["records"] = digest.records;

@@ -180,8 +180,8 @@ std::vector<CommandSpec> node_commands() {
        {},
        &run_clock_accept,
        "Sets the store's clock, which decides when keys expire, to the system clock. Keys that "
-       "have expired by the new time are deleted. A cluster does not need this command, because it "
-       "takes its time from a majority of its members."},
+       "have expired by the new time are deleted. A cluster does not need this command, because "
+       "its clock follows the majority of its members."},
       {kNode,
        "scrub",
        "",
@@ -383,7 +383,7 @@ std::vector<CommandSpec> other_commands() {
       {kOffline,
        "clock rewind",
        "DATA_DIR",
-       "set a stopped node's expiry clock back to the system clock",
+       "set the clock that a stopped node uses for key expiry back to the system time",
        1,
        1,
        {},
@@ -429,7 +429,7 @@ std::vector<CommandSpec> other_commands() {
        "list the options that a plugin file declares",
        1,
        1,
-       {{"toml", "", "print a complete configuration that --check-config accepts"}},
+       {{"toml", "", "print a complete example configuration in TOML"}},
        &run_plugin_schema,
        "Loads the plugin and calls its entry function, but creates no component."},
       {kPlugins,

@@ -36,6 +36,8 @@ const std::vector<OptionSpec>& global_options();
 // `kvctl put KEY VALUE [--ttl DURATION] …`
 std::string usage_line(const CommandSpec& command);
 std::string help_text();
+// The help of every command whose first word is `group`; empty if there is none.
+std::string group_help_text(const std::string& group);
 std::string help_text(const CommandSpec& command);
 // docs/reference/kvctl.md
 std::string reference_page();

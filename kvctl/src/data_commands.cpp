@@ -37,7 +37,7 @@ class RowPrinter {
     auto& out = call_.streams.out;
     if (call_.format == Format::kJson) {
       if (count_ != 0) out << ',';
-      out << json::serialize(entry_json(entry, !keys_only_));
+      out << plain_json(entry_json(entry, !keys_only_));
     } else if (call_.format == Format::kTable) {
       std::vector<std::string> row = {printable(entry.key)};
       if (!keys_only_) row.push_back(printable(entry.value));

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "command_table.hpp"
+#include "kvhost/size_text.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -37,10 +38,27 @@ double number_at(const json::value& from, std::initializer_list<const char*> pat
   return value->to_number<double>(failure);
 }
 
+// A value as prose: array elements are joined, and an error object is reduced to its message.
+std::string text_of(const json::value& value) {
+  if (value.is_string()) return std::string(value.get_string());
+  if (!value.is_structured()) return json::serialize(value);
+  if (const auto* message = member_of(value, {"message"})) return text_of(*message);
+  std::string text;
+  const auto append = [&](const std::string& part) { text += (text.empty() ? "" : "; ") + part; };
+  if (value.is_array()) {
+    for (const auto& element : value.get_array()) append(text_of(element));
+  } else {
+    for (const auto& member : value.get_object()) {
+      append(std::string(member.key()) + ": " + text_of(member.value()));
+    }
+  }
+  return text;
+}
+
 std::string text_at(const json::value& from, std::initializer_list<const char*> path) {
   const json::value* const value = member_of(from, path);
   if (value == nullptr || value->is_null()) return {};
-  return value->is_string() ? std::string(value->get_string()) : json::serialize(*value);
+  return text_of(*value);
 }
 
 class Examination {
@@ -52,7 +70,7 @@ class Examination {
     KVHOST_TRY_ASSIGN(const auto status, ask("status"));
     KVHOST_TRY_ASSIGN(const auto stats, ask("stats"));
     KVHOST_TRY_ASSIGN(const auto plugins, ask("plugins"));
-    add("connection", "answers", {});
+    add("connection", "the node responds", {});
     look_at_readiness(ready);
     look_at_writes(status, stats);
     look_at_clock(status);
@@ -81,8 +99,9 @@ class Examination {
     findings_.push_back({std::move(check), std::move(found), std::move(remedy)});
   }
   // `count` of something that should not be there.
-  void add_count(std::string check, double count, std::string_view of, std::string remedy) {
-    add(std::move(check), std::to_string(static_cast<uint64_t>(count)) + " " + std::string(of),
+  void add_count(std::string check, double count, std::string_view noun, std::string_view rest,
+                 std::string remedy) {
+    add(std::move(check), count_text(static_cast<uint64_t>(count), noun) + " " + std::string(rest),
         count > 0 ? std::move(remedy) : std::string());
   }
 
@@ -103,12 +122,12 @@ class Examination {
     } else if (!obstacle.empty()) {
       add("writes", "refused: " + obstacle, "fix the cause; see `kvctl cluster status`");
     } else {
-      add("writes", "taken", {});
+      add("writes", "accepted", {});
     }
     const double stalled = number_at(stats, {"engine", "stall_memtables_seconds"}) +
                            number_at(stats, {"engine", "stall_no_space_seconds"});
     const double uptime = number_at(status, {"node", "uptime_seconds"});
-    add("stalls", std::to_string(static_cast<uint64_t>(stalled)) + " seconds since startup",
+    add("stalls", count_text(static_cast<uint64_t>(stalled), "second") + " since startup",
         stalled > kUsualStalls * uptime
             ? "compaction or the disk cannot keep up; see `kvctl stats --watch` and `kvctl lsm`"
             : "");
@@ -129,8 +148,8 @@ class Examination {
         "correct the system clock; if it is already correct, see `kvctl help clock accept`");
   }
   void look_at_data(const json::value& stats) {
-    add_count("damage", number_at(stats, {"engine", "scrub_damaged_tables"}),
-              "corrupt tables found by scrubbing",
+    add_count("damage", number_at(stats, {"engine", "scrub_damaged_tables"}), "corrupt table",
+              "found by scrubbing",
               "restore from a backup or another node, or stop the node and run `kvctl repair`");
     double corrupt_requests = 0;
     if (const auto* requests = member_of(stats, {"store", "requests"});
@@ -139,11 +158,11 @@ class Examination {
         corrupt_requests += number_at(kind.value(), {"by_status", "corruption"});
       }
     }
-    add_count("requests", corrupt_requests, "requests failed on corrupt data",
+    add_count("requests", corrupt_requests, "request", "failed on corrupt data",
               "run `kvctl scrub` to find the corrupt tables");
-    add_count("tables", number_at(stats, {"engine", "compaction_excluded_tables"}),
-              "tables excluded from compaction", "see the node's log for what is wrong with them");
-    add_count("jobs", number_at(stats, {"engine", "compactions_failed"}), "compactions failed",
+    add_count("tables", number_at(stats, {"engine", "compaction_excluded_tables"}), "table",
+              "excluded from compaction", "see the node's log for what is wrong with them");
+    add_count("jobs", number_at(stats, {"engine", "compactions_failed"}), "compaction", "failed",
               "see the node's log for the cause");
   }
   void look_at_compaction(const json::value& status, const json::value& stats) {
@@ -152,8 +171,8 @@ class Examination {
         policy.empty() ? "active" : policy + " is quarantined; the built-in policy is in use",
         policy.empty() ? ""
                        : "see the node's log for the error, then run `kvctl compaction use NAME`");
-    add_count("plans", number_at(stats, {"engine", "jobs_refused"}),
-              "compaction jobs rejected by the engine",
+    add_count("plans", number_at(stats, {"engine", "jobs_refused"}), "compaction job",
+              "rejected by the engine",
               "the policy has a bug; run `kvctl plugin validate` on its file");
   }
   void look_at_replication(const json::value& status) {
@@ -162,7 +181,8 @@ class Examination {
     const std::string corruption = text_at(status, {"replication", "status", "corruption"});
     if (!corruption.empty()) {
       add("replica", "corrupt: " + corruption,
-          "wait for a peer's checkpoint; if no peer is sound, stop the node and run `kvctl repair`");
+          "wait until it is rebuilt from a peer; if no peer is healthy, stop the node and run "
+          "`kvctl repair`");
     }
     const std::string others = text_at(status, {"replication", "members_with_other_limits"});
     if (!others.empty()) {
@@ -207,12 +227,14 @@ Status run_doctor(Invocation& call) {
   KVHOST_TRY(examination.run());
   std::size_t wrong = 0;
   json::array list;
-  std::vector<std::vector<std::string>> rows = {{"", "CHECK", "FOUND", "WHAT TO DO"}};
+  std::vector<std::vector<std::string>> rows = {{"", "CHECK", "FOUND"}};
   for (const auto& [check, found, remedy] : examination.findings()) {
     wrong += remedy.empty() ? 0 : 1;
     list.push_back(json::object{
         {"check", check}, {"ok", remedy.empty()}, {"found", found}, {"remedy", remedy}});
-    rows.push_back({remedy.empty() ? "ok" : "!!", check, found, remedy});
+    rows.push_back({remedy.empty() ? "ok" : "!!", check, found});
+    // On its own line, so that one long finding does not widen every row.
+    if (!remedy.empty()) rows.push_back({"", "", "what to do: " + remedy});
   }
   if (call.format == Format::kJson) {
     call.streams.out << json::serialize(json::object{{"healthy", wrong == 0}, {"findings", list}})

@@ -88,6 +88,15 @@ std::string help_text() {
   return text;
 }
 
+std::string group_help_text(const std::string& group) {
+  std::string text;
+  for (const auto& command : command_table()) {
+    if (!command.name.starts_with(group + " ")) continue;
+    text += (text.empty() ? "" : "\n") + help_text(command);
+  }
+  return text;
+}
+
 std::string reference_page() {
   std::string text =
       "# kvctl\n\n"

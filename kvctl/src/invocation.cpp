@@ -69,7 +69,7 @@ Status Invocation::usage(std::string text) {
 
 void Invocation::print(std::string_view text, const boost::json::object& members) {
   if (format == Format::kJson) {
-    streams.out << boost::json::serialize(members) << '\n';
+    streams.out << plain_json(members) << '\n';
   } else if (format == Format::kTable) {
     std::vector<std::vector<std::string>> rows(2);
     for (const auto& cell : flatten(members)) {

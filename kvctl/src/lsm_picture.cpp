@@ -81,7 +81,7 @@ std::string lsm_picture(const json::value& lsm) {
   if (const auto* policy = tree.if_contains("policy"); policy != nullptr && policy->is_string()) {
     text += "policy " + std::string(policy->get_string()) + ", ";
   }
-  text += std::to_string(files) + " tables, " + rounded_size_text(total) + "\n\n";
+  text += count_text(files, "table") + ", " + rounded_size_text(total) + "\n\n";
   std::vector<std::vector<std::string>> rows = {
       {"", "RUNS", "FILES", "BYTES", "ENTRIES", "TOMBSTONES", ""}};
   if (tree.contains("memtable_bytes")) {

@@ -8,6 +8,7 @@
 #include "kvhost/host/option_file.hpp"
 #include "kvhost/host/plugin_file.hpp"
 #include "kvhost/net/net_service.hpp"
+#include "kvhost/size_text.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -120,14 +121,14 @@ Status run_plugin_validate(Invocation& call) {
     if (!out) return {StatusCode::IO_ERROR, *call.option("junit") + ": cannot be written"};
   }
   std::string verdict_text = std::to_string(results.size() - failed - skipped) + " of " +
-                             std::to_string(results.size()) + " checks passed";
+                             count_text(results.size(), "check") + " passed";
   if (skipped != 0) verdict_text += ", " + std::to_string(skipped) + " skipped";
   verdict_text += ", seed " + std::to_string(subject.seed);
   call.print(verdict_text, {{"seed", subject.seed}, {"checks", as_json(results)}});
   if (failed == 0) return {};
   return {StatusCode::PLUGIN_ERROR, path + " (" + file->manifest.name_and_version() +
-                                        "): " + std::to_string(failed) +
-                                        " checks failed. Rerun a check with --seed " +
+                                        "): " + count_text(failed, "check") +
+                                        " failed. Rerun a check with --seed " +
                                         std::to_string(subject.seed) + " --check NAME"};
 }
 

@@ -35,7 +35,7 @@ class ProgressBar {
       streams_.err << '[' << std::string(filled, '#') << std::string(kWidth - filled, '.') << "] "
                    << 100 * done / total_ << "% ";
     }
-    streams_.err << entries << " entries\033[K" << std::flush;
+    streams_.err << entries << (entries == 1 ? " entry" : " entries") << "\033[K" << std::flush;
   }
 
  private:

@@ -53,8 +53,8 @@ Status run_clock_rewind(Invocation& call) {
   if (node.log) {
     return {StatusCode::INVALID_ARGUMENT,
             data_dir +
-                " belongs to a cluster, and the clock of a single member cannot be rewound; stop "
-                "all members and run `kvctl cluster recover " +
+                " belongs to a cluster, and one member's clock cannot be rewound. Stop all members "
+                "and run `kvctl cluster recover " +
                 data_dir + "` first"};
   }
   KVHOST_TRY_ASSIGN(const auto report, host::rewind_store_time(node.database));

@@ -45,10 +45,10 @@ Status check_is_no_mount_point(const std::string& data_dir) {
   if (!is_known || here.st_dev == above.st_dev) return {};
   return {StatusCode::INVALID_ARGUMENT,
           data_dir +
-              " is a mount point, so a directory next to it would be on another disk; run kvctl "
+              " is a mount point, so the repaired copy cannot be created next to it. Run `kvctl "
               "repair " +
               data_dir + " --to " + data_dir +
-              "/repaired, then set [node] data_dir to that directory"};
+              "/repaired`, then set [node] data_dir to that directory"};
 }
 
 // As closed to others as the damaged one, and the node's also when root has made it.
@@ -90,7 +90,8 @@ Status exchange(engine::RepairReport& report, const std::string& data_dir) {
     const std::string repaired = data_dir + ".repaired";
     if (files.rename(report.directory, repaired)) report.directory = repaired;
     return {StatusCode::IO_ERROR, "the repaired database is in " + report.directory +
-                                      ", but cannot replace " + data_dir + " atomically (" + why +
+                                      ", but it could not be swapped with " + data_dir +
+                                      " atomically (" + why +
                                       "); rename both directories manually"};
   }
   report.directory = data_dir;

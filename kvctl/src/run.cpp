@@ -1,5 +1,6 @@
 #include "run.hpp"
 
+#include <algorithm>
 #include <boost/program_options.hpp>
 #include <map>
 #include <optional>
@@ -226,6 +227,11 @@ int run(const std::vector<std::string>& arguments, Streams& streams) {
     return kUsageExit;
   }
   if (found.words[0] == "-h") return streams.out << help_text(), 0;
+  if (found.command == nullptr && found.words.size() == 1 &&
+      std::ranges::find(found.rest, "--help") != found.rest.end()) {
+    const std::string help = group_help_text(found.words[0]);
+    if (!help.empty()) return streams.out << help, 0;
+  }
   if (found.command == nullptr) {
     return complain(streams, "usage", unknown_command(found.words),
                     "`kvctl help` lists the commands.", kUsageExit);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <cstdio>
 
 #include "kvhost/base64.hpp"
@@ -118,6 +119,23 @@ json::object entry_json(const client::Entry& entry, bool with_value) {
     object["ttl"] = entry.ttl_ms / 1000;
   }
   return object;
+}
+
+std::string plain_json(const json::object& object) {
+  std::string text = "{";
+  for (const auto& member : object) {
+    if (text.size() > 1) text += ',';
+    text += json::serialize(member.key()) + ':';
+    if (member.value().is_double()) {
+      std::array<char, 400> digits;  // enough for any double in fixed notation
+      const auto written = std::to_chars(digits.data(), digits.data() + digits.size(),
+                                         member.value().get_double(), std::chars_format::fixed);
+      text.append(digits.data(), written.ptr);
+    } else {
+      text += json::serialize(member.value());
+    }
+  }
+  return text + '}';
 }
 
 std::string table(const std::vector<std::vector<std::string>>& rows) {

@@ -28,6 +28,8 @@ std::optional<std::string> take_bytes(const boost::json::object& object, const s
 // All that `in` gives. IO_ERROR, with `place`, where reading fails, as it does from a directory.
 Result<std::string> read_all(std::istream& in, const std::string& place);
 boost::json::object entry_json(const client::Entry& entry, bool with_value = true);
+// Like json::serialize(), but fractional members are plain decimals: 1.5 instead of 1.5E0.
+std::string plain_json(const boost::json::object& object);
 
 // Columns as wide as their longest cell, two blanks apart; the first row is the head.
 std::string table(const std::vector<std::vector<std::string>>& rows);

@@ -15,6 +15,7 @@
 #include "import_writer.hpp"
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/engine/file_system.hpp"
+#include "kvhost/size_text.hpp"
 #include "progress_bar.hpp"
 #include "real_path.hpp"
 #include "text.hpp"
@@ -80,7 +81,7 @@ Result<uint64_t> write_entries(const Invocation& call, client::Cursor& cursor, s
     for (const auto& row : rows) {
       json::object line = entry_json(row);
       if (row.expires_at_ms != 0) line["expires_at_ms"] = row.expires_at_ms;
-      out << json::serialize(line) << '\n';
+      out << plain_json(line) << '\n';
     }
     entries += rows.size();
     progress.at(0, entries);
@@ -170,7 +171,7 @@ Status run_import(Invocation& call) {
   }
   KVHOST_TRY(writer.finish());
   if (in.bad()) return {StatusCode::IO_ERROR, path + ": reading failed before the end of the file"};
-  call.print("imported " + std::to_string(entries) + " entries", {{"imported", entries}});
+  call.print("imported " + count_text(entries, "entry", "entries"), {{"imported", entries}});
   return {};
 }
 
@@ -206,7 +207,7 @@ Status run_export(Invocation& call) {
     if (replaces) std::filesystem::remove(written, failure);
     return done;
   }
-  call.print("exported " + std::to_string(*entries) + " entries", {{"exported", *entries}});
+  call.print("exported " + count_text(*entries, "entry", "entries"), {{"exported", *entries}});
   return {};
 }
 

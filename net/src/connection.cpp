@@ -226,9 +226,9 @@ bool Connection::evict_if_stalled() {
   const Tenant& tenant = loop_.endpoint().tenant;
   tenant.metrics.evicted.add();
   tenant.log.warning(
-      "disconnected the slow client at " + peer_ + ", which held " +
+      "disconnected the slow client at " + peer_ + " (buffering " +
       rounded_size_text(input_.size() + held_input_bytes_ + output_.size() + held_output_bytes_) +
-      ", because the connections of this node buffer more than " +
+      "), because all connections together exceed the buffer limit of " +
       rounded_size_text(budget().limit()) + "; the limit grows with [engine] memory");
   return true;
 }

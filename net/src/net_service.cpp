@@ -118,8 +118,8 @@ const kvh_net* NetService::table_for(const std::string& name, const Context& con
                                                              {}}));
   budget_->report_to(context.metrics()
                          .gauge("kvhost_net_buffered_bytes",
-                                "Requests and replies that count against the memory budget of the "
-                                "client connections, in bytes.")
+                                "Bytes of requests and replies buffered for client connections and "
+                                "counted against their memory budget.")
                          .series());
   tenant.table.size = sizeof(kvh_net);
   tenant.table.self = &tenant;

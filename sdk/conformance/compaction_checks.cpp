@@ -4,6 +4,7 @@
 #include <string>
 
 #include "kind_checks.hpp"
+#include "kvhost/size_text.hpp"
 #include "kvhost/testing/under_test.hpp"
 #include "random_tree.hpp"
 #include "subject.hpp"
@@ -181,7 +182,7 @@ void check_convergence(const Subject& subject, Report& report) {
         most_runs = std::max(most_runs, tree.runs.size());
       }
     }
-    report.note("at most " + std::to_string(most_runs) + " runs after compaction settled");
+    report.note("at most " + count_text(most_runs, "run") + " after compaction settled");
   });
 }
 
@@ -195,10 +196,10 @@ void check_newer_tree(const Subject& subject, Report& report) {
       const NewerTree newer(tree);
       const auto longer = policy.plan(newer.abi(), events, std::chrono::seconds(10));
       if (!plain || !longer) return report.fail(round_text(round, subject) + "plan failed");
-      report.expect(
-          text_of(*plain) == text_of(*longer),
-          round_text(round, subject) +
-              "the plan changes when structs are larger: step through arrays by their stride");
+      report.expect(text_of(*plain) == text_of(*longer),
+                    round_text(round, subject) +
+                        "the plan changes when the host passes larger structs; index arrays by "
+                        "their stride, not by sizeof");
       if (!report.failures().empty()) return;
     }
   });

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "host_pump.hpp"
+#include "kvhost/size_text.hpp"
 #include "kvhost/testing/fake_state_machine.hpp"
 #include "kvhost/testing/fake_store.hpp"
 #include "process_facts.hpp"
@@ -112,7 +113,7 @@ void check_options(const Subject& subject, Report& report) {
                     check_option(option, report);
                     ++count;
                   });
-  report.note(std::to_string(count) + " options");
+  report.note(count_text(count, "option"));
 }
 
 void check_unknown_services(const Subject& subject, Report& report) {
@@ -150,7 +151,7 @@ void check_create_destroy(const Subject& subject, Report& report) {
   const ProcessFacts before = ProcessFacts::now();
   const int made =
       repeat([&] { return create_subject(subject, *descriptor, host, report).has_value(); });
-  report.note(std::to_string(made) + " times");
+  report.note(count_text(made, "time"));
   expect_nothing_left(*descriptor, before, report);
 }
 
@@ -175,7 +176,7 @@ void check_start_stop(const Subject& subject, Report& report) {
   if (!cycle()) return;
   before = ProcessFacts::now();
   made = repeat(cycle);
-  report.note(std::to_string(made) + " times");
+  report.note(count_text(made, "time"));
   expect_nothing_left(*descriptor, before, report);
 }
 

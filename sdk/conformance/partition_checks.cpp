@@ -8,6 +8,7 @@
 #include "cut_network.hpp"
 #include "kind_checks.hpp"
 #include "kvhost/abi/replication.h"
+#include "kvhost/size_text.hpp"
 #include "node_process.hpp"
 #include "process_facts.hpp"
 #include "subject.hpp"
@@ -79,8 +80,8 @@ class Cluster {
   // True when it was acknowledged.
   bool propose(std::size_t i, const std::string& batch, milliseconds limit) {
     const auto proposed = node(i).propose(batch, limit);
-    report_.expect(proposed.completions <= 1, "\"" + batch + "\" was completed " +
-                                                  std::to_string(proposed.completions) + " times");
+    report_.expect(proposed.completions <= 1,
+                   "\"" + batch + "\" was completed " + count_text(proposed.completions, "time"));
     if (proposed.status.is_ok()) {
       acknowledged_.push_back(batch);
       last_index_ = std::max(last_index_, proposed.index);
@@ -132,15 +133,15 @@ class Cluster {
     const std::string who = name_of(i);
     const auto faults = node(i).faults();
     report_.expect(faults.empty(), who + ": " + faults);
-    report_.expect(applied == one, who + " has applied " + std::to_string(applied.size()) +
-                                       " batches, which differ from the " +
-                                       std::to_string(one.size()) +
+    report_.expect(applied == one, who + " has applied " +
+                                       count_text(applied.size(), "batch", "batches") +
+                                       " that differ from the " + std::to_string(one.size()) +
                                        " on node1, 30 s after the partition healed");
     for (const auto& batch : acknowledged_) {
       const auto count = std::count(applied.begin(), applied.end(), batch);
       if (!report_.expect(count == 1, who + ": \"" + batch +
                                           "\" was acknowledged but was applied " +
-                                          std::to_string(count) + " times")) {
+                                          count_text(count, "time"))) {
         break;
       }
     }
@@ -209,7 +210,7 @@ void check_partition(const Subject& subject, Report& report) {
   cluster.network().heal();
   cluster.expect_agreement();
   cluster.stop();
-  report.note(std::to_string(cluster.acknowledged()) + " batches; the other nodes " +
+  report.note(count_text(cluster.acknowledged(), "batch", "batches") + "; the other nodes " +
               (goes_on ? "continue" : "wait") + " without the leader");
 }
 

@@ -10,6 +10,7 @@
 
 #include "host_pump.hpp"
 #include "kind_checks.hpp"
+#include "kvhost/size_text.hpp"
 #include "kvhost/testing/under_test.hpp"
 #include "process_facts.hpp"
 #include "subject.hpp"
@@ -84,10 +85,10 @@ void expect_truth(const std::vector<Sent>& sent, const Node& node, Report& repor
     const int applied = at == counts.end() ? 0 : at->second;
     const std::string name = "batch \"" + batch + "\"";
     if (!report.expect(proposal->count() == 1,
-                       name + " was completed " + std::to_string(proposal->count()) + " times")) {
+                       name + " was completed " + count_text(proposal->count(), "time"))) {
       continue;
     }
-    report.expect(applied <= 1, name + " was applied " + std::to_string(applied) + " times");
+    report.expect(applied <= 1, name + " was applied " + count_text(applied, "time"));
     const Status& status = proposal->status();
     if (status.is_ok()) {
       report.expect(applied == 1, name + " was acknowledged, but not applied");
@@ -136,7 +137,7 @@ void check_exactly_once(const Subject& subject, Report& report) {
                 "two batches of one proposal were applied out of order");
   node.strategy->component().stop();
   expect_in_order(node, report);
-  report.note(std::to_string(node.machine->batches().size()) + " batches");
+  report.note(count_text(node.machine->batches().size(), "batch", "batches"));
 }
 
 void check_stop_completes(const Subject& subject, Report& report) {
@@ -207,7 +208,7 @@ void check_failing_state_machine(const Subject& subject, Report& report) {
   report.expect(!is_done || !proposal->status().is_ok(),
                 "a batch was acknowledged although the state machine rejected it");
   node.strategy->component().stop(seconds(5));
-  report.expect(proposal->count() == 1, "stop did not complete a failed proposal");
+  report.expect(proposal->count() == 1, "a failed proposal was still pending after stop");
 }
 
 void check_restart(const Subject& subject, Report& report) {
@@ -231,7 +232,7 @@ void check_restart(const Subject& subject, Report& report) {
       const auto at = counts.find(batch);
       report.expect(at != counts.end() && at->second == 1,
                     "run " + std::to_string(life) + ": \"" + batch + "\" was applied " +
-                        std::to_string(at == counts.end() ? 0 : at->second) + " times");
+                        count_text(at == counts.end() ? 0 : at->second, "time"));
     }
     expect_in_order(node, report);
     if (!report.failures().empty()) return;

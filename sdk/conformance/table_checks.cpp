@@ -121,11 +121,11 @@ void check_table(const Subject& subject, Report& report) {
                   name + " is declared twice");
     report.expect(is_plausible(row.doc) && row.doc.size != 0, name + " has no description");
     report.expect(row.create != nullptr && row.destroy != nullptr,
-                  name + " lacks create or destroy");
+                  name + " does not implement create or destroy");
     if (name == subject.name) check_kind_table(row, report);
   }
   report.expect(testing::find_component(&plugin, subject.name) != nullptr,
-                "the plugin's table has no component named " + subject.name);
+                "the plugin's descriptor has no component named " + subject.name);
 }
 
 // A newer host hands over structs that are longer than the plugin knows.

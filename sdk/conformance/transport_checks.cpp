@@ -7,6 +7,7 @@
 
 #include "host_pump.hpp"
 #include "kind_checks.hpp"
+#include "kvhost/size_text.hpp"
 #include "kvhost/testing/fake_store.hpp"
 #include "kvhost/testing/test_client.hpp"
 #include "kvhost/testing/under_test.hpp"
@@ -97,9 +98,9 @@ class Service {
       if (store.open_sessions() + store.open_cursors() + store.open_snapshots() == 0) return {};
       pause_ms(10);
     }
-    return std::to_string(store.open_sessions()) + " sessions, " +
-           std::to_string(store.open_cursors()) + " cursors and " +
-           std::to_string(store.open_snapshots()) + " snapshots";
+    return count_text(store.open_sessions(), "session") + ", " +
+           count_text(store.open_cursors(), "cursor") + " and " +
+           count_text(store.open_snapshots(), "snapshot");
   }
 
   FakeStore store;
@@ -218,7 +219,7 @@ void check_malformed_input(const Subject& subject, Report& report) {
   report.expect(TestClient::connect(service->address).has_value(),
                 "the transport no longer accepts connections");
   const std::string left = service->leftovers();
-  report.expect(left.empty(), "still open after all clients disconnected: " + left);
+  report.expect(left.empty(), "resources are still open after all clients disconnected: " + left);
   service->transport->component().stop();
   report.note(std::to_string(kClients) + " clients");
 }
@@ -272,9 +273,10 @@ void check_drain(const Subject& subject, Report& report) {
   report.expect(drained.is_ok(), "drain failed: " + drained.to_string());
   const auto begin = std::chrono::steady_clock::now();
   service->transport->component().stop();
-  report.expect(std::chrono::steady_clock::now() - begin < seconds(30), "stop hangs after drain");
+  report.expect(std::chrono::steady_clock::now() - begin < seconds(30),
+                "stop() did not return after drain()");
   const std::string left = service->leftovers();
-  report.expect(left.empty(), "still open after stop: " + left);
+  report.expect(left.empty(), "resources are still open after stop: " + left);
 }
 
 void check_stop_under_load(const Subject& subject, Report& report) {

@@ -25,7 +25,7 @@ Result<BackupInfo> read_info(FileSystem& files, const std::string& backup) {
   KVHOST_TRY_ASSIGN(const bool there, files.exists(path));
   if (!there) {
     return Status(StatusCode::INVALID_ARGUMENT,
-                  path + ": file not found; give the directory of a backup, not its parent");
+                  path + ": file not found; specify the backup's own directory, not its parent");
   }
   KVHOST_TRY_ASSIGN(const std::string text, read_whole_file(files, path, kMaxInfoBytes));
   return decode_backup_info(text, path);

@@ -4,6 +4,7 @@
 
 #include "base/thread_name.hpp"
 #include "compaction/compaction_driver_impl.hpp"
+#include "kvhost/size_text.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -238,9 +239,9 @@ void CompactionDriver::Impl::step_in_where_nothing_happens(
   if (round.runner == nullptr || round.admitted > 0 || !round.began_quiet) return;
   const std::size_t level0_runs = dependencies_.versions.current()->level0_runs();
   if (level0_runs < settings_.level0_emergency_runs) return;
-  log(LogLevel::kWarning, "level 0 has " + std::to_string(level0_runs) + " runs, but policy \"" +
+  log(LogLevel::kWarning, "level 0 has " + count_text(level0_runs, "run") + ", but policy \"" +
                               round.policy_name +
-                              "\" planned no job; the built-in policy is used for this round");
+                              "\" planned no compaction; the built-in policy will plan this one");
   bool is_hopeless = false;
   {
     const MutexLock lock(mutex_);
@@ -250,8 +251,8 @@ void CompactionDriver::Impl::step_in_where_nothing_happens(
   if (is_hopeless) {
     quarantine(round.runner,
                {StatusCode::PLUGIN_ERROR,
-                "the built-in policy had to take over " + std::to_string(settings_.max_rescues) +
-                    " times in a row, and level 0 has " + std::to_string(level0_runs) + " runs"});
+                "it did not plan a needed compaction " + count_text(settings_.max_rescues, "time") +
+                    " in a row, and level 0 has " + count_text(level0_runs, "run")});
   }
   Round own = round;
   own.runner.reset();
@@ -294,7 +295,7 @@ void CompactionDriver::Impl::quarantine(const std::shared_ptr<PolicyRunner>& run
     changed_.notify_all();
   }
   log(LogLevel::kError, "the policy \"" + dropped->name() +
-                            "\" is quarantined: " + fault.message() +
+                            "\" failed and is quarantined: " + fault.message() +
                             "; the built-in leveled policy takes over until another policy is set");
 }
 

@@ -24,11 +24,11 @@ std::string summary(const Job& job, const JobResult& result) {
   const std::string reason = "; reason: " + (job.reason.empty() ? "none given" : job.reason);
   if (job.type == JobType::kMove) {
     return "level " + std::to_string(job.target_level) + " receives " +
-           std::to_string(result.files_in) + " tables without rewriting them" + reason;
+           count_text(result.files_in, "table") + " without rewriting them" + reason;
   }
-  return "level " + std::to_string(job.target_level) + ", " + std::to_string(result.files_in) +
-         " tables (" + rounded_size_text(result.bytes_read) + ") merged into " +
-         std::to_string(result.files_out) + " tables (" + rounded_size_text(result.bytes_written) +
+  return "level " + std::to_string(job.target_level) + ", " + count_text(result.files_in, "table") +
+         " (" + rounded_size_text(result.bytes_read) + ") merged into " +
+         count_text(result.files_out, "table") + " (" + rounded_size_text(result.bytes_written) +
          "); records: " + std::to_string(result.counts.entries_in) + " in, " +
          std::to_string(result.counts.entries_out) + " out, " +
          std::to_string(result.counts.dropped_shadowed) + " shadowed, " +
@@ -163,11 +163,12 @@ void CompactionDriver::Impl::judge_progress(const ActiveJob& active,
     if (!progress_.is_overdrawn()) return;
     figures = rounded_size_text(progress_.written()) + " for " +
               rounded_size_text(progress_.arrived()) + " of new data, and the tree still has " +
-              std::to_string(version->runs().size()) + " runs totalling " +
+              count_text(version->runs().size(), "run") + " totalling " +
               rounded_size_text(version->bytes());
   }
-  quarantine(active.runner, {StatusCode::PLUGIN_ERROR,
-                             "the policy's jobs make no progress: they wrote " + figures});
+  quarantine(active.runner,
+             {StatusCode::PLUGIN_ERROR,
+              "the policy's compactions are not making progress: they wrote " + figures});
 }
 
 void CompactionDriver::Impl::note_outcome(const Result<JobResult>& result) {

@@ -70,7 +70,7 @@ class Placer {
                      ", but the maximum is " + std::to_string(kMaxLevel));
     }
     if (job_.policy_state.size() > kMaxPolicyState) {
-      return refused("a job carries " + std::to_string(job_.policy_state.size()) +
+      return refused("a job has " + std::to_string(job_.policy_state.size()) +
                      " bytes of policy state; expected at most " + std::to_string(kMaxPolicyState));
     }
     return {};
@@ -103,8 +103,8 @@ class Placer {
                         (job_.clip_end.empty() || place_.hull.ends_before(job_.clip_end));
     if (covers) return {};
     return {StatusCode::NOT_SUPPORTED,
-            "a job's key range (clip) covers only part of its inputs; this version can only merge "
-            "whole tables"};
+            "a job's key range (clip) covers only part of its input tables; only whole tables can "
+            "be merged"};
   }
 
   Status check_drop() const {
@@ -118,7 +118,7 @@ class Placer {
           return refused(table_text(file.number) +
                          " cannot be dropped as expired, because it may hold live data: " +
                          std::to_string(file.ttl_entries) + " of " + std::to_string(file.entries) +
-                         " records have a TTL, the last expires at " +
+                         " records have a TTL, the latest expiry time is " +
                          std::to_string(file.max_expires_at_ms) + ", and the current time is " +
                          std::to_string(rules_.now_ms));
         }
@@ -185,7 +185,7 @@ class Placer {
         for (const TableFilePtr& other :
              version_.runs()[run]->overlapping(place_.files[i]->range())) {
           if (place_.numbers.contains(other->number())) continue;
-          return refused(table_text(place_.files[i]->number()) + " would be reordered past " +
+          return refused(table_text(place_.files[i]->number()) + " would change order with " +
                          table_text(other->number()) + " in " + position_text(version_, run) +
                          ", which has overlapping keys and is not part of the job");
         }
@@ -294,7 +294,8 @@ Status check_conflicts(const JobPlacement& job, std::span<const JobPlacement> ru
     }
     const Interval theirs = interval_of(other);
     if (mine.first <= theirs.last && theirs.first <= mine.last && job.hull.overlaps(other.hull)) {
-      return {StatusCode::CONFLICT, "a running job covers the same keys in the same runs"};
+      return {StatusCode::CONFLICT,
+              "a job overlaps a running job: both cover the same keys in the same sorted runs"};
     }
   }
   return {};

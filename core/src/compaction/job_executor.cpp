@@ -146,7 +146,7 @@ Result<JobPlacement> place_again(const Version& version, const Job& job,
   Result<JobPlacement> placed = place_job(version, job, rules);
   if (placed || placed.error().code() != StatusCode::INVALID_ARGUMENT) return placed;
   return Status(StatusCode::CONFLICT,
-                "the tree changed during the compaction: " + placed.error().message());
+                "the LSM tree changed during the compaction: " + placed.error().message());
 }
 
 }  // namespace
@@ -256,7 +256,8 @@ Status JobExecutor::check_space() const {
                     dependencies_.files.free_bytes(dependencies_.versions.directory()));
   if (free >= reserved) return {};
   return {StatusCode::NO_SPACE,
-          dependencies_.versions.directory() + ": the running compactions need " +
+          dependencies_.versions.directory() +
+              ": not enough disk space to compact: the running compactions need " +
               rounded_size_text(reserved) + ", but only " + rounded_size_text(free) +
               " is free; the compaction will be retried when there is more space"};
 }

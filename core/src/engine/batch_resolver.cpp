@@ -187,7 +187,7 @@ Result<GetResult> BatchResolver::published(std::string_view engine_key) {
   KVHOST_TRY_ASSIGN(GetResult found, reader_.latest(engine_key, now_ms_, memory_only_));
   if (found.outcome != Lookup::kNeedsDisk) return found;
   needs_disk_ = true;
-  return Status(StatusCode::INTERNAL, "this batch requires a disk read");
+  return Status(StatusCode::INTERNAL, "the batch cannot be executed without reading from disk");
 }
 
 // Collects the effects of the group so far, the current batch's included.
@@ -199,7 +199,7 @@ void BatchResolver::catch_up() {
     from.skip(LogBatchEncoder::kHeaderSize);
     while (from.remaining() > 0) {
       const std::optional<Effect> effect = read_effect(from);
-      KVHOST_ASSERT(effect.has_value(), "an encoded write effect cannot be decoded");
+      KVHOST_ASSERT(effect.has_value(), "cannot decode an operation of a write");
       pending_.add(*effect, sequence++);
     }
   };
@@ -337,7 +337,7 @@ Status BatchResolver::put(const BatchOp& op, WriteResult& result) {
       append_fixed64(answers_buffer_, static_cast<uint64_t>(result.ops[i].number));
     }
     value = answers_buffer_;
-    KVHOST_TRY(check_size("a value including its stored results", value.size(), limits_.value));
+    KVHOST_TRY(check_size("a value with its stored request results", value.size(), limits_.value));
   }
   encoder_.put(op.space, op.key, value, expires_at_ms);
   ++counts_.puts;

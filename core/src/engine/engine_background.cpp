@@ -126,7 +126,7 @@ void EngineImpl::retry_after_soft_error() {
       return;
     }
   }
-  errors_.clear_soft("the disk space or file descriptors that ran out are available again");
+  errors_.clear_soft("disk space and file descriptors are available again");
 }
 
 void EngineImpl::note_flushed(const MemtableUnit& unit) {

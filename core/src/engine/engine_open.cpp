@@ -4,6 +4,7 @@
 #include "base/thread_name.hpp"
 #include "engine/engine_impl.hpp"
 #include "file/passing_error.hpp"
+#include "kvhost/size_text.hpp"
 #include "version/file_names.hpp"
 
 namespace kvhost::engine {
@@ -37,7 +38,7 @@ Status check_options(const Options& options) {
   if (options.memtable_size < 4096) return refuse("memtable_size must be at least 4 KiB");
   if (options.max_immutable_memtables < 1) return refuse("max_immutable_memtables must be above 0");
   if (options.wal_segment_size < 8192 || options.wal_segment_size % 4096 != 0) {
-    return refuse("wal_segment_size must be a multiple of 4 KiB of at least 8 KiB");
+    return refuse("wal_segment_size must be at least 8 KiB and a multiple of 4 KiB");
   }
   if (options.max_batch_size + (uint64_t{1} << 20) > kMaxLogRecord &&
       options.wal_sync != WalSync::kOff) {
@@ -111,9 +112,9 @@ Status EngineImpl::recover() {
     durable_ = state.replication;
   }
   if (replayed.end.records > 0 || replayed.end.discarded_bytes > 0) {
-    logger_.log(LogLevel::kInfo, "replayed " + std::to_string(replayed.end.records) +
-                                     " WAL records up to " + to_string(replayed.end.position) +
-                                     "; discarded " + std::to_string(replayed.end.discarded_bytes) +
+    logger_.log(LogLevel::kInfo, "replayed " + count_text(replayed.end.records, "WAL record") +
+                                     " up to " + to_string(replayed.end.position) + "; discarded " +
+                                     std::to_string(replayed.end.discarded_bytes) +
                                      " bytes of an incomplete write at the end");
   }
   return open_log(replayed);

@@ -30,7 +30,7 @@ Status EngineImpl::check_write() const {
   if (applied_.strategy.empty()) return Status::ok();
   return {StatusCode::INVALID_ARGUMENT,
           "the replication strategy " + applied_.strategy +
-              " controls the writes to this engine, so direct writes are refused; use apply()"};
+              " manages this engine, so direct writes are refused; use apply()"};
 }
 
 Result<WriteResult> EngineImpl::write(const WriteOptions& options, const WriteBatch& batch) {

@@ -53,7 +53,7 @@ void SpaceReserve::release() {
   }
   is_held_ = false;
   was_released_ = true;
-  logger_.log(LogLevel::kWarning, "the disk is full: releasing the " + rounded_size_text(bytes_) +
+  logger_.log(LogLevel::kWarning, "the disk is full; releasing the " + rounded_size_text(bytes_) +
                                       " reserved for flushes and compactions");
 }
 

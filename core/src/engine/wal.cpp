@@ -10,7 +10,8 @@ Result<LogPosition> Wal::append_or_run_out(std::span<const std::string_view> pay
   auto end = or_out_of_memory([&] { return writer_->append_group(payloads); });
   KVHOST_ASSERT(
       end || end.error().code() != StatusCode::OUT_OF_MEMORY || writer_->end_position() == end_,
-      "out of memory after a WAL write; the next start will replay the WAL");
+      "out of memory while applying a write that is already in the WAL; it will be applied at the "
+      "next start");
   if (end) end_ = *end;
   return end;
 }

@@ -145,9 +145,8 @@ Status WriteQueue::submit(std::unique_ptr<WriteRequest>& request) {
   MutexLock lock(mutex_);
   if (is_closed_) return closed();
   if (waiting_ >= kMaxWaiting || async_bytes_ + request->batch.size() > kMaxWaitingBytes) {
-    return {StatusCode::OVERLOADED, "the write queue is full: " + std::to_string(waiting_) +
-                                        " requests (" + rounded_size_text(async_bytes_) +
-                                        ") are waiting"};
+    return {StatusCode::OVERLOADED, "the write queue is full: " + count_text(waiting_, "request") +
+                                        " (" + rounded_size_text(async_bytes_) + ") are waiting"};
   }
   async_bytes_ += request->batch.size();
   push(request.release());

@@ -100,7 +100,7 @@ std::optional<Effect> read_effect(Decoder& from) {
 std::optional<Effect> LogBatchDecoder::next() {
   if (!failure_.empty()) return std::nullopt;
   if (seen_ == header_.effects) {
-    if (!from_.finished()) fail("the end after the last effect");
+    if (!from_.finished()) fail("no data after the last operation");
     return std::nullopt;
   }
   std::optional<Effect> effect = read_effect(from_);

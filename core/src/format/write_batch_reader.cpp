@@ -129,12 +129,12 @@ Result<bool> WriteBatch::Reader::next() {
     condition_.reset();
     if (!from.ok()) {
       return malformed(offset + from.position(),
-                       "the rest of an entry that begins at offset " + std::to_string(offset),
+                       "the rest of the entry that begins at offset " + std::to_string(offset),
                        std::to_string(rest_.size() - from.position()) + " bytes");
     }
     return malformed(offset + from.position(),
-                     "a known expiry, flag or end marker, and no operation after the results",
-                     "something else");
+                     "an entry with a valid expiry, flags and position in the batch",
+                     "an invalid entry");
   }
   rest_.remove_prefix(from.position());
   return true;

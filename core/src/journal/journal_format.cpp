@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "kvhost/size_text.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -105,7 +106,7 @@ Result<JournalMeta> decode_journal_meta(std::string_view bytes) {
     return meta;
   }
   return damaged("offset " + std::to_string(decoder.position()) + ": expected " +
-                 std::to_string(count) + " values and no more, found other bytes");
+                 count_text(count, "value") + ", but the data is truncated or has trailing bytes");
 }
 
 }  // namespace kvhost::engine

@@ -122,9 +122,9 @@ Status JournalImpl::check_entries(std::span<const JournalEntry> entries, uint64_
     ++expected;
     bytes += entry.payload.size() + kJournalEntryHead;
     if (entry.payload.size() > kMaxJournalPayload || bytes > kMaxAppendBytes) {
-      return {StatusCode::TOO_LARGE, directory_ + ": append: expected at most " +
-                                         exact_size_text(kMaxAppendBytes) +
-                                         " in one call, found more; split the append"};
+      return {StatusCode::TOO_LARGE,
+              directory_ + ": append: expected at most " + exact_size_text(kMaxAppendBytes) +
+                  " in one call, but the entries are larger; split the append"};
     }
   }
   if (pending_bytes_ == 0 || pending_bytes_ + bytes <= options_.max_pending_bytes) {
@@ -209,9 +209,9 @@ Status JournalImpl::truncate_after(uint64_t index) {
     MutexLock lock(mutex_);
     KVHOST_TRY(check_open());
     if (index + 1 < first_) {
-      return {StatusCode::INVALID_ARGUMENT, directory_ + ": truncate_after: expected at least " +
-                                                std::to_string(first_ - 1) + ", found " +
-                                                std::to_string(index)};
+      return {StatusCode::INVALID_ARGUMENT,
+              directory_ + ": truncate_after: expected an index of at least " +
+                  std::to_string(first_ - 1) + ", found " + std::to_string(index)};
     }
     if (index >= last_) return Status::ok();
     Change change{JournalRecordType::kCut, index, nullptr, [&](const Status& status) {

@@ -79,7 +79,7 @@ Status JournalImpl::put_meta(std::string_view name, std::string_view value) {
   if (found == meta.values.end() && meta.values.size() >= kMaxJournalMetaNames) {
     return {StatusCode::INVALID_ARGUMENT, directory_ + ": put_meta: expected at most " +
                                               std::to_string(kMaxJournalMetaNames) +
-                                              " names, found one more"};
+                                              " distinct names, but this call would add another"};
   }
   meta.values[std::string(name)] = value;
   return store_meta(meta);

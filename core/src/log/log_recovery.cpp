@@ -71,11 +71,12 @@ class Recovery {
     if (bad.state == SegmentEntry::State::kTorn) end_.discarded_bytes += record_bytes(i, bad);
     KVHOST_TRY_ASSIGN(const auto proof, find_proof(i, bad.offset));
     if (!proof) return false;
-    return Status(StatusCode::CORRUPTION,
-                  chain_[i]->path() + ": record at offset " + std::to_string(bad.offset) + ": " +
-                      bad.problem + "; the log was durable up to " + to_string(proof->durable) +
-                      " (according to " + proof->source +
-                      "), so this is corruption, not a write interrupted by a crash");
+    return Status(StatusCode::CORRUPTION, chain_[i]->path() + ": record at offset " +
+                                              std::to_string(bad.offset) + ": " + bad.problem +
+                                              "; this is corruption, not an interrupted write, "
+                                              "because the log had been synced up to " +
+                                              to_string(proof->durable) + " (according to " +
+                                              proof->source + ")");
   }
 
   // The records go on from `offset` to the end of the file. No crash shortens a segment: one that
@@ -128,16 +129,17 @@ class Recovery {
   static Status crosses(const SegmentReader& segment, const SegmentEntry& entry, uint64_t limit) {
     return {StatusCode::CORRUPTION,
             segment.path() + ": record at offset " + std::to_string(entry.offset) +
-                ": expected an end at or "
-                "before " +
-                std::to_string(limit) + ", where the next segment says this one ends, found " +
+                ": the record extends past the end of the segment: expected it to end by offset " +
+                std::to_string(limit) + " (according to the next segment), found " +
                 std::to_string(entry.end())};
   }
 
   Status start_beyond_file(const SegmentReader& segment) const {
     return {StatusCode::CORRUPTION,
-            segment.path() + ": expected at least " + std::to_string(start_.from.offset) +
-                " bytes, where recovery starts, found " + std::to_string(segment.file_bytes())};
+            segment.path() +
+                ": the file ends before the offset where recovery starts: expected at least " +
+                std::to_string(start_.from.offset) + " bytes, found " +
+                std::to_string(segment.file_bytes())};
   }
 
   const LogStart& start_;
@@ -156,10 +158,11 @@ Result<LogEnd> recover_log(FileSystem& files, const std::string& directory, cons
                     open_segment_chain(files, directory, numbers, start.from));
   KVHOST_TRY_ASSIGN(LogEnd end, Recovery(start, chain, callback).run());
   if (start.durable_hint > end.position) {
-    return Status(StatusCode::CORRUPTION,
-                  directory + ": expected the log to reach " + to_string(start.durable_hint) +
-                      ", which " + std::string(start.hint_source) +
-                      " records as durable, but it ends at " + to_string(end.position));
+    return Status(StatusCode::CORRUPTION, directory +
+                                              ": the log is truncated: it had been synced up to " +
+                                              to_string(start.durable_hint) + " (according to " +
+                                              std::string(start.hint_source) +
+                                              "), but it ends at " + to_string(end.position));
   }
   end.next_segment = (numbers.empty() ? 0 : numbers.back()) + 1;
   return end;

@@ -289,9 +289,10 @@ Result<LogPosition> PwriteLogWriter::append_group(std::span<const std::string_vi
   for (const std::string_view payload : payloads) {
     bytes += record_size(payload.size());
     if (payload.size() > kMaxLogRecord || bytes > record_size(kMaxLogRecord)) {
-      return Status(StatusCode::TOO_LARGE, directory_ + ": log record: expected at most " +
-                                               exact_size_text(kMaxLogRecord) +
-                                               " in a group, found more; split the batch");
+      return Status(StatusCode::TOO_LARGE,
+                    directory_ + ": log record: expected at most " +
+                        exact_size_text(kMaxLogRecord) +
+                        " in one write, but the batch is larger; split the batch");
     }
   }
   KVHOST_TRY_ASSIGN(Tip start, tip());
@@ -484,7 +485,7 @@ Result<std::unique_ptr<LogWriter>> LogWriter::open(FileSystem& files, std::strin
   if (options.segment_size < 2 * kSegmentHeaderSize || options.segment_size % kBlock != 0) {
     return Status(StatusCode::INVALID_ARGUMENT,
                   directory +
-                      ": segment_size: expected a multiple of 4096 of at least 8192, found " +
+                      ": segment_size: expected a multiple of 4096 that is at least 8192, found " +
                       std::to_string(options.segment_size));
   }
   auto writer = std::make_unique<PwriteLogWriter>(files, std::move(directory), options);

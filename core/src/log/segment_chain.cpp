@@ -12,11 +12,13 @@ Status missing(const std::string& directory, uint64_t number, const std::string&
 }
 
 Status wrong_life(const SegmentReader& successor, const SegmentReader& found) {
-  return {StatusCode::CORRUPTION,
-          found.path() + ": segment header at offset 24: expected incarnation " +
-              std::to_string(successor.header().previous_incarnation) + ", which " +
-              segment_file_name(successor.header().number) + " continues from " +
-              std::to_string(found.header().incarnation)};
+  return {
+      StatusCode::CORRUPTION,
+      found.path() +
+          ": segment header at offset 24: the segment does not belong to this log: expected id " +
+          std::to_string(successor.header().previous_incarnation) + " (according to " +
+          segment_file_name(successor.header().number) + "), found " +
+          std::to_string(found.header().incarnation)};
 }
 
 Status check_link(const SegmentReader& successor, const SegmentReader& found) {
@@ -58,9 +60,11 @@ Result<SegmentChain> open_segment_chain(FileSystem& files, const std::string& di
     if (!chain.empty()) KVHOST_TRY(check_link(*chain.back(), *reader));
     const uint64_t previous = reader->header().previous_end.segment;
     if (previous >= wanted) {
-      return Status(StatusCode::CORRUPTION,
-                    path + ": segment header at offset 32: expected a segment before " +
-                        std::to_string(wanted) + ", found " + std::to_string(previous));
+      return Status(
+          StatusCode::CORRUPTION,
+          path +
+              ": segment header at offset 32: expected the previous segment's number to be below " +
+              std::to_string(wanted) + ", found " + std::to_string(previous));
     }
     chain.push_back(std::move(reader));
     // The first segment of a log follows none, so it must be the one that recovery starts at.

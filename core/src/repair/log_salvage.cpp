@@ -100,9 +100,9 @@ class Salvage {
       segments_[number] = std::move(*segment);
     }
     if (segments_.empty() && result_.lost.empty() && start_.from.segment != 0) {
-      result_.lost.push_back(
-          "the whole WAL from " + directory_ + "/" + segment_file_name(start_.from.segment) +
-          " onwards: the MANIFEST says that it starts in this file, which is missing");
+      result_.lost.push_back("all writes in the WAL from " + directory_ + "/" +
+                             segment_file_name(start_.from.segment) +
+                             " onwards: this file, where the WAL starts, is missing");
     }
     return Status::ok();
   }
@@ -110,8 +110,8 @@ class Salvage {
   void note_missing(uint64_t number, const std::string& successor) {
     const std::string path = directory_ + "/" + segment_file_name(number);
     if (const auto there = files_.exists(path); there && *there) return;  // told already
-    result_.lost.push_back("all of " + path + ": " + successor +
-                           " continues from this file, which is missing");
+    result_.lost.push_back("all writes in " + path + ": the file is missing, although " +
+                           successor + " refers to it");
   }
 
   // Where the next segment says the log left this one; behind it lie bytes that were given up.

@@ -79,9 +79,10 @@ class Repair {
       if (!table) continue;
       const bool is_newer = (*table)->properties().max_sequence > source_.state.last_sequence;
       if (!lacks_tables && !is_newer) continue;
-      source_.damage = {StatusCode::CORRUPTION, source_.path + ": expected an edit that adds " +
-                                                    table_name(number) +
-                                                    ", found the end of the file"};
+      source_.damage = {StatusCode::CORRUPTION,
+                        source_.path +
+                            ": the file is truncated: it ends before the edit that adds " +
+                            table_name(number)};
       return Status::ok();
     }
     return Status::ok();
@@ -137,8 +138,7 @@ class Repair {
     if (!saved.lost.empty()) {
       report_.notes.push_back(
           "some keys were lost from " + path.substr(path.rfind('/') + 1) +
-          ": if an older table holds these keys, their older values are visible "
-          "again, even if they had been deleted");
+          ": older values of these keys may reappear, even if the keys had been deleted");
     }
     return std::move(saved.table);
   }
@@ -159,8 +159,8 @@ class Repair {
     report_.tables_kept = found_.tables.size();
     for (const auto& table : found_.tables) report_.records_kept += table->properties().entries;
     report_.notes.push_back(
-        "all tables were merged by sequence number, including any that a compaction had replaced "
-        "but not yet removed, so recently deleted keys may be visible again");
+        "recently deleted keys may reappear, because repair merged every table file it found, "
+        "including any obsolete ones");
     return Status::ok();
   }
 
@@ -311,8 +311,8 @@ Status add_companions(FileSystem& files, const RepairOptions& options, const std
   } else {
     for (const std::string& path : options.companions) {
       report.lost.push_back(path +
-                            ": not copied, because its entries do not follow on from the repaired "
-                            "tables; writes that were only in this log are lost");
+                            ": this log was not copied, because it does not continue from the "
+                            "repaired tables; writes that were only in this log are lost");
     }
   }
   Clock& clock = options.clock != nullptr ? *options.clock : system_clock();

@@ -1,5 +1,6 @@
 #include "repair/whole_tables.hpp"
 
+#include "kvhost/size_text.hpp"
 #include "version/file_names.hpp"
 
 namespace kvhost::engine {
@@ -36,8 +37,8 @@ bool is_fatal(const Status& status) {
 }
 
 std::string describe_lost(const FileMetadata& table, const Status& why) {
-  return table_name(table.number) + ": " + std::to_string(table.entries) + " records and " +
-         std::to_string(table.range_deletes) + " range deletes, keys " +
+  return table_name(table.number) + ": " + count_text(table.entries, "record") + " and " +
+         count_text(table.range_deletes, "range delete") + ", keys " +
          shown_key(table.range.smallest) + " to " + shown_key(table.range.largest) +
          ", sequence numbers " + std::to_string(table.min_sequence) + " to " +
          std::to_string(table.max_sequence) + ": " + why.message();

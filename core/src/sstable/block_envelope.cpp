@@ -27,7 +27,7 @@ Result<BlockBuffer> decompress(std::string_view stored, Codec codec, uint64_t pa
   if (payload_bytes > limit) {
     return table_corruption(
         path, offset,
-        "block's uncompressed size is too large: at most " + expected_found(limit, payload_bytes));
+        "block's uncompressed size exceeds the limit: " + expected_found(limit, payload_bytes));
   }
   BlockBuffer payload(payload_bytes);
   uint64_t made = 0;
@@ -166,8 +166,9 @@ Result<OpenedBlock> open_block(std::string_view stored, BlockKind kind, uint64_t
   switch (block.codec) {
     case Codec::kNone:
       if (payload_bytes > body.size()) {
-        return table_corruption(
-            path, offset, "block payload: at most " + expected_found(body.size(), payload_bytes));
+        return table_corruption(path, offset,
+                                "block's payload size exceeds the size of the block: " +
+                                    expected_found(body.size(), payload_bytes));
       }
       block.payload = body.substr(0, payload_bytes);
       return block;

@@ -97,16 +97,17 @@ std::string DataBlock::check(std::string_view bytes) {
   }
   if (header.entries == 0) return "data block has no entries";
   if (header.block_bytes() != bytes.size()) {
-    return differ("data block's size does not match its columns", bytes.size(),
+    return differ("data block's size does not match its header", bytes.size(),
                   header.block_bytes());
   }
   const uint64_t n = header.entries;
   if (header.key_width == 0 && n * tail_bytes_of(header.suffix_size) != header.tails_bytes) {
-    return differ("data block's key bytes", n * tail_bytes_of(header.suffix_size),
+    return differ("data block has the wrong total key size", n * tail_bytes_of(header.suffix_size),
                   header.tails_bytes);
   }
   if (header.value_width == 0 && n * header.value_size != header.values_bytes) {
-    return differ("data block's value bytes", n * header.value_size, header.values_bytes);
+    return differ("data block has the wrong total value size", n * header.value_size,
+                  header.values_bytes);
   }
   const DataBlock block(bytes);
   if (header.value_width != 0 &&

@@ -36,7 +36,7 @@ std::string FenceBuilder::finish(uint64_t first_offset) const {
 Result<Fences> Fences::load(std::string_view bytes, uint64_t data_end, uint64_t block_offset,
                             const std::string& path) {
   const auto damaged = [&](const std::string& what) {
-    return table_corruption(path, block_offset, "fences: " + what);
+    return table_corruption(path, block_offset, "index: " + what);
   };
   Decoder decoder(bytes);
   const uint64_t blocks = decoder.varint64();
@@ -56,14 +56,15 @@ Result<Fences> Fences::load(std::string_view bytes, uint64_t data_end, uint64_t 
       const uint64_t shared = decoder.varint64();
       const std::string_view rest = decoder.length_prefixed();
       if (!decoder.ok() || (shared >> 1) > key.size()) {
-        return damaged("fence " + std::to_string(i) + " has too long a shared prefix: at most " +
+        return damaged("entry " + std::to_string(i) +
+                       " has a shared prefix longer than the previous key: " +
                        expected_found(key.size(), shared >> 1));
       }
       const std::string last = key;
       key.resize(shared >> 1);
       key.append(rest);
       const bool continues = (shared & 1) != 0;
-      if (i > 1 && key < last) return damaged("fence " + std::to_string(i) + " is out of order");
+      if (i > 1 && key < last) return damaged("entry " + std::to_string(i) + " is out of order");
       fences.continues_.push_back(continues);
       keys.push_back(key);
     }
@@ -79,7 +80,8 @@ Result<Fences> Fences::load(std::string_view bytes, uint64_t data_end, uint64_t 
   }
   fences.offsets_.push_back(offset);
   if (!decoder.finished() || offset != data_end) {
-    return damaged("end of the data: " + expected_found(data_end, offset));
+    return damaged("the last block does not end where the data section ends: " +
+                   expected_found(data_end, offset));
   }
   uint64_t key_bytes = 0;
   for (const std::string& one : keys) key_bytes += one.size();

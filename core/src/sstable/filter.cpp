@@ -37,18 +37,18 @@ std::string FilterBuilder::finish() const {
 }
 
 std::string Filter::check(std::string_view bytes) {
-  if (bytes.size() < kTrailerBytes) return "filter is shorter than its trailer";
+  if (bytes.size() < kTrailerBytes) return "filter block is shorter than its trailer";
   const char* trailer = bytes.data() + bytes.size() - kTrailerBytes;
   const uint32_t probes = load_fixed32(trailer);
   const uint64_t lines = load_fixed64(trailer + 8);
   const uint64_t room = bytes.size() - kTrailerBytes;
   if (lines == 0 || room % kLineBytes != 0 || lines != room / kLineBytes) {
-    return "filter lines: expected " + std::to_string(room / kLineBytes) + ", found " +
-           std::to_string(lines);
+    return "filter block has the wrong number of cache lines: expected " +
+           std::to_string(room / kLineBytes) + ", found " + std::to_string(lines);
   }
   if (probes == 0 || probes > kMaxProbes) {
-    return "filter probes: expected 1 to " + std::to_string(kMaxProbes) + ", found " +
-           std::to_string(probes);
+    return "filter block has an invalid number of hash probes: expected 1 to " +
+           std::to_string(kMaxProbes) + ", found " + std::to_string(probes);
   }
   return {};
 }

@@ -21,7 +21,7 @@ Status OpenTable::read_frame(std::optional<FileIdentity> identity) {
   KVHOST_TRY_ASSIGN(const uint64_t size, file_->size());
   if (size < kTableHeaderBytes + kTableFooterBytes) {
     return table_corruption(path_, 0,
-                            "file is shorter than a table's header and footer: at least " +
+                            "file is shorter than a table's header and footer: " +
                                 expected_found(kTableHeaderBytes + kTableFooterBytes, size));
   }
   KVHOST_TRY_ASSIGN(const BlockBuffer footer, read({size - kTableFooterBytes, kTableFooterBytes}));
@@ -30,9 +30,9 @@ Status OpenTable::read_frame(std::optional<FileIdentity> identity) {
   KVHOST_TRY_ASSIGN(const FileIdentity stated, decode_table_header(header.view(), path_));
   for (const FileIdentity& expected : {footer_.identity, identity.value_or(stated)}) {
     if (expected == stated) continue;
-    return table_corruption(
-        path_, 0,
-        "file identity: expected " + expected.to_string() + ", found " + stated.to_string());
+    return table_corruption(path_, 0,
+                            "file has the wrong unique id: expected " + expected.to_string() +
+                                ", found " + stated.to_string());
   }
   return Status::ok();
 }
@@ -100,7 +100,7 @@ Result<BlockBuffer> OpenTable::read(const BlockHandle& handle) const {
   if (*got != handle.size) {
     return table_corruption(
         path_, handle.offset,
-        "file ends within a block: " + expected_found(handle.size, *got) + " bytes");
+        "file ends in the middle of a block: " + expected_found(handle.size, *got) + " bytes");
   }
   return bytes;
 }

@@ -124,9 +124,9 @@ Result<std::shared_ptr<const FragmentedRangeTombstones>> decode_range_tombstones
   const uint64_t count = decoder.varint64();
   // Each takes at least three bytes.
   if (!decoder.ok() || count > decoder.remaining() / 3) {
-    return table_corruption(
-        path, offset,
-        "range tombstones: at most " + expected_found(decoder.remaining() / 3, count));
+    return table_corruption(path, offset,
+                            "the range tombstone count is too large for its block: " +
+                                expected_found(decoder.remaining() / 3, count));
   }
   std::vector<RangeTombstone> tombstones;
   tombstones.reserve(count);
@@ -144,7 +144,7 @@ Result<std::shared_ptr<const FragmentedRangeTombstones>> decode_range_tombstones
   }
   if (!decoder.finished()) {
     return table_corruption(path, offset,
-                            "range tombstones: unexpected trailing bytes: " +
+                            "the range tombstone block has trailing bytes: " +
                                 expected_found(decoder.position(), payload.size()));
   }
   return FragmentedRangeTombstones::copy_of(tombstones);

@@ -31,8 +31,8 @@ std::string encode_table_header(const FileIdentity& identity) {
 Result<FileIdentity> decode_table_header(std::string_view bytes, const std::string& path) {
   Decoder decoder(bytes);
   if (decoder.bytes(kHeaderMagic.size()) != kHeaderMagic) {
-    return table_corruption(path, 0,
-                            "header has no table magic: expected " + std::string(kHeaderMagic));
+    return table_corruption(
+        path, 0, "header has the wrong magic number: expected " + std::string(kHeaderMagic));
   }
   KVHOST_TRY(check_version(decoder.fixed32(), path));
   const std::string_view summed = bytes.substr(0, kTableHeaderBytes - 8);
@@ -73,7 +73,7 @@ Result<TableFooter> TableFooter::decode(std::string_view bytes, uint64_t file_si
     return table_corruption(path, offset, "footer: " + what);
   };
   if (bytes.substr(kTableFooterBytes - 8) != kFooterMagic) {
-    return damaged("no table magic: expected " + std::string(kFooterMagic) +
+    return damaged("wrong magic number: expected " + std::string(kFooterMagic) +
                    "; the file is truncated or is not a table");
   }
   KVHOST_TRY(check_version(load_fixed32(bytes.data() + 96), path));
@@ -100,10 +100,11 @@ Result<TableFooter> TableFooter::decode(std::string_view bytes, uint64_t file_si
     return damaged("file size: " + expected_found(footer.file_size, file_size));
   }
   if (footer.data_end < kTableHeaderBytes || footer.data_end > offset) {
-    return damaged("end of the data: at most " + expected_found(offset, footer.data_end));
+    return damaged("the data section ends at an invalid offset: " +
+                   expected_found(offset, footer.data_end));
   }
   if (footer.fences.size == 0 || footer.properties.size == 0) {
-    return damaged("fences or properties are missing");
+    return damaged("the index block or the properties block is missing");
   }
   return footer;
 }

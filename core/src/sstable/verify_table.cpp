@@ -68,7 +68,7 @@ class Verifier {
         KVHOST_TRY_ASSIGN(const BlockBuffer gap, table_.read({end, part.offset - end}));
         const std::size_t at = gap.view().find_first_not_of('\0');
         if (at != std::string_view::npos) {
-          return damaged(end + at, "between blocks: expected zeros, found other bytes");
+          return damaged(end + at, "padding between blocks: expected zeros, found other bytes");
         }
       }
       end = std::max(end, part.offset + part.size);
@@ -88,8 +88,8 @@ class Verifier {
     const bool is_first = found_.entries == 0;
     const int order = is_first ? -1 : compare_keys(last_key_, record.key);
     if (order > 0 || (order == 0 && last_sequence_ <= record.sequence)) {
-      return damaged(offset, "records are out of order: after sequence " +
-                                 std::to_string(last_sequence_) + " comes " +
+      return damaged(offset, "records are out of order: sequence number " +
+                                 std::to_string(last_sequence_) + " is followed by " +
                                  std::to_string(record.sequence));
     }
     if (block != last_block_) {
@@ -100,15 +100,16 @@ class Verifier {
         return damaged(fences.handle(last_block_).offset,
                        "block holds a key that the index assigns to the next block");
       }
-      if (record.key < fence) return damaged(offset, "block starts before its index key (fence)");
+      if (record.key < fence)
+        return damaged(offset, "block's first key is smaller than its key in the index");
       if (fences.continues(block) != (order == 0))
         return damaged(offset,
-                       "block's index entry wrongly says whether its first key continues from the "
-                       "previous block");
+                       "the index and the block disagree on whether the block starts with the "
+                       "previous block's last key");
     }
     const uint64_t hash = key_hash(record.key);
     if (iterator.tag() != key_tag(hash)) {
-      return damaged(offset, "wrong key hash tag in a record: " +
+      return damaged(offset, "a record's stored key hash does not match its key: " +
                                  expected_found(key_tag(hash), iterator.tag()));
     }
     if (!table_.filter().may_contain(hash)) {
@@ -168,7 +169,7 @@ class Verifier {
                                  expected_found(one.stated, one.found));
     }
     if (stated.identity != table_.footer().identity) {
-      return damaged(offset, "the properties block has the wrong file identity: expected " +
+      return damaged(offset, "the properties block has the wrong unique file id: expected " +
                                  table_.footer().identity.to_string() + ", found " +
                                  stated.identity.to_string());
     }

@@ -235,7 +235,8 @@ Status Replaceable::switch_to(const HeldStatePointer& next) {
     // Nothing that passes, whatever it was: callers would wait.
     failure_ = Status(StatusCode::IO_ERROR, flipped.message())
                    .with_context(
-                       "cannot sync the file STATE, which names the active data; restart the node");
+                       "cannot sync the file STATE, which records the current database directory; "
+                       "restart the node");
     return failure_;
   }
   MutexLock lock(mutex_);

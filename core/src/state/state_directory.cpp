@@ -83,9 +83,9 @@ Status remove_other_states(FileSystem& files, const std::string& data_dir,
                            const std::string& active) {
   KVHOST_TRY_ASSIGN(const std::string now_active, active_state_directory(files, data_dir));
   if (now_active != active) {
-    return {StatusCode::LOCKED, data_dir + ": another process has just made " + now_active +
-                                    " the active state instead of " + active +
-                                    "; nothing was removed; start the node again"};
+    return {StatusCode::LOCKED, data_dir + ": another process switched the database to " +
+                                    now_active + " from " + active +
+                                    " during startup. Nothing was removed; start the node again"};
   }
   KVHOST_TRY_ASSIGN(const auto names, files.list(data_dir));
   const uint64_t current =

@@ -66,7 +66,7 @@ Result<std::string> decode_state_marker(std::string_view bytes) {
     return name;
   }
   return Status(StatusCode::CORRUPTION,
-                "expected the name of a state and its checksum, found other bytes");
+                "expected a database directory name and its checksum, found other bytes");
 }
 
 }  // namespace kvhost::engine

@@ -79,7 +79,8 @@ class Receiver final : public StateReceiver {
                     "receiving a checkpoint: " + missing.front().name + " has " +
                         std::to_string(missing.front().offset) + " of " +
                         std::to_string(missing.front().bytes) + " bytes; " +
-                        std::to_string(missing.size()) + " files are incomplete");
+                        std::to_string(missing.size()) +
+                        (missing.size() == 1 ? " file is" : " files are") + " incomplete");
     }
     KVHOST_TRY(files_.sync_directory(tables_path(incoming_)));
     KVHOST_TRY(files_.sync_directory(incoming_));

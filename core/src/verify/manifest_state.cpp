@@ -51,7 +51,7 @@ Status check_is_database(FileSystem& files, const std::string& directory) {
   }
   return {StatusCode::INVALID_ARGUMENT,
           directory + ": not a database: found no CURRENT, MANIFEST or " +
-              std::string(kTablesDirectory) + "; give the data_dir of a node"};
+              std::string(kTablesDirectory) + "; specify the data_dir of a node"};
 }
 
 Result<ManifestState> read_manifest_state(FileSystem& files, const std::string& directory,

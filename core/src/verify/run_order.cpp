@@ -65,11 +65,12 @@ class OrderCheck {
     const Record& record = source.records->record();
     const bool is_same_key = has_key_ && record.key == key_;
     if (is_same_key && record.sequence >= oldest_) {
-      return {StatusCode::CORRUPTION,
-              "runs are out of order: run " + std::to_string(version_.runs()[newer_run_]->id()) +
-                  " is listed before run " + std::to_string(version_.runs()[source.run]->id()) +
-                  ", so a key's sequence numbers there must be below " + std::to_string(oldest_) +
-                  ", found " + std::to_string(record.sequence)};
+      return {
+          StatusCode::CORRUPTION,
+          "sorted runs are out of order: run " + std::to_string(version_.runs()[newer_run_]->id()) +
+              " is listed as newer than run " + std::to_string(version_.runs()[source.run]->id()) +
+              ", but holds an older version of a key: expected a sequence number below " +
+              std::to_string(oldest_) + ", found " + std::to_string(record.sequence)};
     }
     key_.assign(record.key);
     has_key_ = true;

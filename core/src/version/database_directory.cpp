@@ -56,12 +56,11 @@ Status check_fit_for_creation(FileSystem& files, const std::string& directory) {
       KVHOST_TRY_ASSIGN(is_ours, is_empty_directory(files, path));
     }
     if (!is_ours) {
-      return {StatusCode::CONFLICT,
-              directory + ": expected a database (a file CURRENT) or an empty directory, found \"" +
-                  name +
-                  "\" and no CURRENT; choose an empty directory for a new database, or run "
-                  "`kvctl repair " +
-                  directory + "` if the file CURRENT was lost"};
+      return {StatusCode::CONFLICT, directory + ": not a database and not empty: it contains \"" +
+                                        name +
+                                        "\" but no CURRENT file. Choose an empty directory for a "
+                                        "new database, or run `kvctl repair " +
+                                        directory + "` if the file CURRENT was lost"};
     }
   }
   return {};

@@ -14,20 +14,20 @@ Status malformed(uint64_t number, std::string_view what) {
 Status check(const FileMetadata& file) {
   if (file.number == 0) return malformed(0, "expected a number above 0");
   if (file.range.ends_before(file.range.smallest)) {
-    return malformed(file.number, "expected the largest key at or after the smallest");
+    return malformed(file.number, "its largest key is before its smallest key");
   }
   if (file.entries == 0 && file.range_deletes == 0) {
-    return malformed(file.number, "expected records or range tombstones, found neither");
+    return malformed(file.number, "it has neither records nor range tombstones");
   }
   if (file.tombstones > file.entries || file.ttl_entries > file.entries ||
       file.distinct_keys > file.entries) {
     return malformed(file.number, "a record count exceeds the total number of entries");
   }
   if (file.min_sequence > file.max_sequence || file.max_sequence > kMaxSequence) {
-    return malformed(file.number, "expected sequence numbers in order and below 2^56");
+    return malformed(file.number, "its sequence numbers are out of order or not below 2^56");
   }
   if (file.min_expires_at_ms > file.max_expires_at_ms) {
-    return malformed(file.number, "expected the earliest expiry at or before the latest");
+    return malformed(file.number, "its earliest expiry time is after its latest");
   }
   return {};
 }
@@ -82,7 +82,7 @@ Result<FileMetadata> decode_file_metadata(Decoder& in) {
   const uint8_t codec = in.fixed8();
   file.codec = static_cast<Codec>(codec);
   if (!in.ok()) return malformed(file.number, "the data is truncated");
-  if (exclusive > 1) return malformed(file.number, "expected 0 or 1 for the exclusive end");
+  if (exclusive > 1) return malformed(file.number, "its exclusive-end flag is neither 0 nor 1");
   if (codec > static_cast<uint8_t>(Codec::kZstd)) {
     return Status(StatusCode::FORMAT_UNSUPPORTED, "table " + std::to_string(file.number) +
                                                       " has codec " + std::to_string(codec) +

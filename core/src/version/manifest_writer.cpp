@@ -30,8 +30,9 @@ Result<std::unique_ptr<ManifestWriter>> ManifestWriter::create(FileSystem& files
 Status ManifestWriter::add(std::string_view payload) {
   KVHOST_TRY(failure_);
   if (payload.size() > UINT32_MAX) {
-    return {StatusCode::TOO_LARGE,
-            path_ + ": expected an edit below 4 GiB, found " + std::to_string(payload.size())};
+    return {StatusCode::TOO_LARGE, path_ +
+                                       ": an edit is too large: expected less than 4 GiB, found " +
+                                       std::to_string(payload.size())};
   }
   std::string record = encode_record_header(payload, number_, bytes_);
   record += payload;

@@ -2,14 +2,15 @@
 
 #include <utility>
 
+#include "kvhost/size_text.hpp"
 #include "version/file_names.hpp"
 
 namespace kvhost::engine {
 namespace {
 
 std::string figures(const FileMetadata& metadata) {
-  return std::to_string(metadata.bytes) + " bytes, " + std::to_string(metadata.entries) +
-         " records, " + std::to_string(metadata.range_deletes) + " range tombstones, sequences " +
+  return std::to_string(metadata.bytes) + " bytes, " + count_text(metadata.entries, "record") +
+         ", " + count_text(metadata.range_deletes, "range tombstone") + ", sequences " +
          std::to_string(metadata.min_sequence) + " to " + std::to_string(metadata.max_sequence);
 }
 

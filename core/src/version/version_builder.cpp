@@ -42,7 +42,7 @@ class Draft {
     for (const uint64_t number : numbers) {
       const Version::Place place = base_.find_file(number);
       if (place.run == Version::kNowhere || removed_.contains(number)) {
-        return broken(file_text(number) + " is removed, but is not in the tree");
+        return broken(file_text(number) + " cannot be removed, because it is not in the LSM tree");
       }
       removed_.emplace(number, base_.file_at(place));
       std::erase(runs_[place.run].change(), base_.file_at(place));
@@ -66,7 +66,7 @@ class Draft {
       at = std::find_if(runs_.begin(), runs_.end(),
                         [&run](const DraftRun& one) { return one.id == run.before_run; });
       if (at == runs_.end()) {
-        return broken(run_text(run.id) + " is put before " + run_text(run.before_run) +
+        return broken(run_text(run.id) + " cannot be placed before " + run_text(run.before_run) +
                       ", which does not exist");
       }
     }
@@ -78,7 +78,7 @@ class Draft {
     DraftRun* run = find(added.run);
     const uint64_t number = added.metadata.number;
     if (run == nullptr) {
-      return broken(file_text(number) + " is added to " + run_text(added.run) +
+      return broken(file_text(number) + " cannot be added to " + run_text(added.run) +
                     ", which does not exist");
     }
     TableFilePtr file;
@@ -89,8 +89,8 @@ class Draft {
       file = std::make_shared<TableFile>(added.metadata, obsolete_files);
     }
     if (file == nullptr || !added_.insert(number).second) {
-      return broken(file_text(number) + " is added to " + run_text(added.run) +
-                    ", but is in the tree already");
+      return broken(file_text(number) + " cannot be added to " + run_text(added.run) +
+                    ", because it is already in the LSM tree");
     }
     run->change().push_back(std::move(file));
     return {};
@@ -101,9 +101,10 @@ class Draft {
     std::vector<SortedRunPtr> runs;
     for (DraftRun& run : runs_) {
       if (!runs.empty() && runs.back()->level() > run.level) {
-        return broken("run levels must not decrease, but go from level " +
+        return broken("sorted runs are not in level order: level " +
                       std::to_string(runs.back()->level()) + " of " + run_text(runs.back()->id()) +
-                      " to level " + std::to_string(run.level) + " of " + run_text(run.id));
+                      " is followed by level " + std::to_string(run.level) + " of " +
+                      run_text(run.id));
       }
       if (run.untouched == nullptr) {
         KVHOST_TRY(sort_and_check(run));

@@ -112,7 +112,7 @@ Status check_limits(const VersionEdit& edit) {
   }
   if (edit.replication && edit.replication->strategy.size() > kMaxComponentName) {
     return malformed(EditField::kReplication,
-                     "expected a strategy of at most 256 bytes, found " +
+                     "expected a replication strategy name of at most 256 bytes, found " +
                          std::to_string(edit.replication->strategy.size()));
   }
   return {};

@@ -91,7 +91,8 @@ std::string check_job(const kvh_job& raw) {
   }
   for (const kvh_bytes& text : {raw.clip_start, raw.clip_end, raw.reason, raw.policy_state}) {
     if (text.size > kMaxJobTextBytes) {
-      return "a clip bound or the reason is too long: " + std::to_string(text.size) + " bytes";
+      return "its reason or a bound of its key range (clip) is too long: " +
+             std::to_string(text.size) + " bytes";
     }
     if (text.size != 0 && text.data == nullptr) return "a string has a length but a null pointer";
   }

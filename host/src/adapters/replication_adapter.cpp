@@ -127,9 +127,9 @@ struct Barrier {
       return mine->done(with_leader(mine->adapter, status));
     }
     if (!mine->granted) {
-      return mine->done(Status(
-          StatusCode::PLUGIN_ERROR,
-          "the replication strategy " + mine->strategy + " granted a read without a read index"));
+      return mine->done(
+          Status(StatusCode::PLUGIN_ERROR, "the replication strategy " + mine->strategy +
+                                               " allowed a read but returned no read index"));
     }
     const uint64_t index = mine->granted->index;
     StateMachine& state = mine->machine;

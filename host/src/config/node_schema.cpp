@@ -36,8 +36,8 @@ constexpr auto kNodeOptions = kvhost::options(
         .doc("how long shutdown (SIGTERM) waits for requests in flight"),
     kvhost::duration("max_clock_leap", "1m")
         .min("100ms")
-        .doc("the largest forward jump of the system clock that a running node accepts. After a "
-             "larger jump, the node keeps its own time for key expiry and reports clock skew"),
+        .doc("the largest forward jump of the system clock that a running node follows. A larger "
+             "jump is reported as clock skew and does not expire keys"),
     kvhost::integer("io_threads", 2)
         .min(1)
         .max(256)
@@ -91,8 +91,8 @@ constexpr auto kSecurityOptions =
 
 constexpr auto kCompactionOptions =
     kvhost::options(kvhost::boolean("allow_lossy_drop", false)
-                        .doc("allow a compaction policy to delete live data, oldest first, to stay "
-                             "within a size limit such as max_size of time-window"));
+                        .doc("allow the compaction policy to delete the oldest live data to stay "
+                             "within a size limit, such as the time-window policy's max_size"));
 
 template <std::size_t N>
 Schema make_schema(const char* name, const OptionList<N>& options) {

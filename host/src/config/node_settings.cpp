@@ -195,8 +195,7 @@ class SettingsReader {
     } else if (engine.memtable_size > engine.memory / 2) {
       complain(memtable.place, "[engine] memtable_size: must be at most half of memory, which is " +
                                    std::to_string(engine.memory >> 20) +
-                                   "MiB, so that a full memtable can be flushed while the next one "
-                                   "fills. Raise memory or lower memtable_size.");
+                                   "MiB. Raise memory or lower memtable_size.");
     }
     const auto& sync = given.string("wal_sync");
     engine.wal_sync = sync == "always"     ? engine::WalSync::kAlways

@@ -107,8 +107,7 @@ void memory_families(const Statistics& all, std::vector<MetricFamily>& out) {
   gauge("kvhost_cache_capacity_bytes", "Capacity of the block cache, in bytes.",
         all.block_cache_capacity_bytes);
   gauge("kvhost_filter_and_fence_bytes",
-        "Memory used by table filters and block indexes (fences), in bytes.",
-        all.filter_and_fence_bytes);
+        "Memory used by table filters and block indexes, in bytes.", all.filter_and_fence_bytes);
 }
 
 void log_families(const Statistics& all, std::vector<MetricFamily>& out) {
@@ -195,7 +194,7 @@ void compaction_families(const Statistics& all, std::vector<MetricFamily>& out) 
   counter("kvhost_expiry_reclaimed_entries_total",
           "Expired values that compaction removed from disk.", all.entries_expired_reclaimed);
   family(out, kGauge, "kvhost_expiry_lag_seconds",
-         "Time since the expiry of the oldest expired value that is still in a table.")
+         "How long ago the oldest expired value that is still on disk expired.")
       .add(static_cast<double>(all.expiry_lag_ms) / 1e3);
   family(out, kGauge, "kvhost_compaction_policy_quarantined",
          "1 while the configured policy is quarantined and the built-in policy is used instead.")
@@ -221,8 +220,8 @@ void read_families(const Statistics& all, std::vector<MetricFamily>& out) {
   family(out, kCounter, "kvhost_cache_evictions_total", "Blocks evicted from the block cache.")
       .add(number(all.cache_evictions));
   family(out, kCounter, "kvhost_filter_lookups_total",
-         "Table filter lookups, by result: the key was ruled out and a read was saved, the key may "
-         "be present, or a false positive (also counted as may be present).",
+         "Table filter lookups, by result: useful (the key was ruled out), maybe (the table was "
+         "read) or false_positive (a maybe that found no key).",
          {"result"})
       .add(number(all.filter_useful), {"useful"})
       .add(number(all.filter_passed), {"maybe"})
@@ -244,7 +243,9 @@ void scrub_families(const Statistics& all, std::vector<MetricFamily>& out) {
 
 void error_families(const Status& fault, std::vector<MetricFamily>& out) {
   family(out, kGauge, "kvhost_engine_background_error",
-         "1 while a background error makes the node refuse writes, by status code.", {"status"})
+         "1 while the node refuses writes because of a background error; the label is the error's "
+         "status code.",
+         {"status"})
       .add(fault.is_ok() ? 0 : 1, {std::string(fault.info().name)});
 }
 

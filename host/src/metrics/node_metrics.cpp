@@ -84,7 +84,9 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
          {})
       .add(static_cast<double>(found.clock_skew_ms) / 1000);
   family(MetricType::kGauge, "kvhost_cluster_feature_level",
-         "The highest feature level that every member of the cluster supports.", {})
+         "The highest feature level (version of the replicated data format) that every cluster "
+         "member supports.",
+         {})
       .add(static_cast<double>(found.feature_level));
   family(MetricType::kCounter, "kvhost_log_dropped_lines_total",
          "Log lines that were dropped because stderr was not read fast enough.", {})

@@ -47,8 +47,8 @@ Status check_replica_files(const std::string& data_dir, const std::optional<Stra
   auto& files = engine::posix_file_system();
   const auto missing = [&](const std::string& what) {
     return Status(StatusCode::CORRUPTION, what +
-                                              " is missing; replace this node if its cluster still "
-                                              "works, or else run `kvctl repair " +
+                                              " is missing. If the cluster still works, replace "
+                                              "this node; otherwise run `kvctl repair " +
                                               data_dir + "`");
   };
   KVHOST_TRY_ASSIGN(const std::string active, engine::active_state_directory(files, data_dir));
@@ -61,7 +61,8 @@ Status check_replica_files(const std::string& data_dir, const std::optional<Stra
   // Otherwise this would count as a change of strategy, which deletes the log.
   KVHOST_TRY_ASSIGN(const auto position, engine::stored_position(files, active));
   const bool is_its_log = position.strategy == strategy || (!record && position.strategy.empty());
-  return is_its_log ? missing("the line that names " + strategy + " in " + data_dir + "/STRATEGY")
+  return is_its_log ? missing("the entry for the replication strategy " + strategy + " in " +
+                              data_dir + "/STRATEGY")
                     : Status();
 }
 
@@ -103,13 +104,11 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
   if (has_own_log || record) KVHOST_TRY(check_replica_files(data_dir, record, strategy));
   KVHOST_TRY(check_strategy_change(record, name));
   if (record && record->strategy == name && !has_own_log && !record->is_clean) {
-    return Status(
-        StatusCode::CONFIG_ERROR,
-        "[replication] plugin: this version of \"" + name +
-            "\" keeps no log of its own, and the previous version was not shut down cleanly. Some "
-            "writes may exist only in the previous version's log. Start the node with that "
-            "version, "
-            "stop it with SIGTERM, and then switch");
+    return Status(StatusCode::CONFIG_ERROR,
+                  "[replication] plugin: the previous version of \"" + name +
+                      "\" was not shut down cleanly. Some writes may exist only in its log, which "
+                      "this version cannot read. Start the node with the previous version, stop it "
+                      "with SIGTERM, and then upgrade");
   }
   const bool is_other = record ? record->strategy != strategy : has_own_log;
   if (is_other && record && record->strategy != kNoStrategy) {
@@ -178,10 +177,10 @@ void Node::judge_log(TimePoint deadline) {
     is_log_done_ = wait_for_log(*ordering_, first, std::min(deadline, later(kLogPatience)));
   }
   if (is_log_done_) return;
-  node_log_.warning(
-      "the log of " + replication_->instance->name() +
-      " holds writes that may have been acknowledged, but that this node has not applied because "
-      "no leader has confirmed them; the strategy cannot be changed until they are applied");
+  node_log_.warning("cannot change the replication strategy: the log of " +
+                    replication_->instance->name() +
+                    " holds writes that this node has not applied. They may have been "
+                    "acknowledged, and a leader must confirm them first");
 }
 
 // Everything that was applied is in the tables: another strategy may take over. But not where the

@@ -87,8 +87,8 @@ NodeFindings Node::findings() const {
 Status Node::accept_clock() {
   if (members_.has_others()) {
     return {StatusCode::NOT_SUPPORTED,
-            "this command does not apply to a cluster, which takes its time from a majority of its "
-            "members; correct the system clocks of the members instead"};
+            "this command does not apply to a cluster, whose clock follows the majority of its "
+            "members; correct the members' system clocks instead"};
   }
   if (engine_->now_ms() >
       engine::system_clock().wall_ms() + static_cast<uint64_t>(clock_.max_leap_ms())) {

@@ -57,11 +57,12 @@ Result<std::optional<StrategyRecord>> read_strategy_record(engine::FileSystem& f
                                      [](char c) { return c > ' ' && c <= '~'; });
     if (is_name && encode(record) == text) return std::optional(record);
   }
-  return Status(StatusCode::CORRUPTION,
-                path + ": expected the name of a strategy and \"open\" or \"clean\", found \"" +
-                    support::printable(text.substr(0, 100)) +
-                    "\"; to fix the file, write the two lines \"kvhost-strategy 1\" and \"NAME "
-                    "open\" into it, where NAME is the strategy that the node last used");
+  return Status(
+      StatusCode::CORRUPTION,
+      path + ": expected the name of a strategy and \"open\" or \"clean\", found \"" +
+          support::printable(text.substr(0, 100)) +
+          "\". Replace the file's contents with the two lines \"kvhost-strategy 1\" and \"NAME "
+          "open\", where NAME is the replication strategy that the node last used");
 }
 
 Status write_strategy_record(engine::FileSystem& files, const std::string& data_dir,
@@ -102,12 +103,12 @@ std::vector<std::string> log_folders(const std::string& data_dir, const std::str
 Status check_strategy_change(const std::optional<StrategyRecord>& record,
                              const std::string& strategy) {
   if (!record || record->strategy == strategy || record->is_clean) return {};
-  return {
-      StatusCode::CONFIG_ERROR,
-      "[replication] plugin: expected \"" + record->strategy + "\", found \"" + strategy +
-          "\": the node was not shut down cleanly under " + record->strategy +
-          ", whose log may hold writes that are not in the tables; start it once with plugin = \"" +
-          record->strategy + "\", stop it with SIGTERM, then change the strategy"};
+  return {StatusCode::CONFIG_ERROR,
+          "[replication] plugin: cannot change from \"" + record->strategy + "\" to \"" + strategy +
+              "\", because the node was not shut down cleanly. Some writes may exist only in the "
+              "log of " +
+              record->strategy + ". Start the node with plugin = \"" + record->strategy +
+              "\", stop it with SIGTERM, then change the strategy"};
 }
 
 LogProgress log_progress(const std::string& status) {

@@ -61,8 +61,8 @@ void CallOwner::tell_late_end(void* context) noexcept {
     }
     if (owner == nullptr || owner->is_told_.exchange(true)) return;
     owner->log_.warning(
-        "completed a call twice, or after it had stopped. The completion is ignored and this "
-        "warning is logged only once; this is a bug in the plugin");
+        "completed a call twice or after stopping; the completion was ignored. This is a bug in "
+        "the plugin and is logged only once");
   });
 }
 

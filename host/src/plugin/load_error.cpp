@@ -44,7 +44,7 @@ const std::vector<LoadErrorInfo>& load_errors() {
        "The plugin needs a newer minor version of the plugin ABI.",
        "Use a newer kvhost, or an older plugin"},
       {LoadCause::kUntrustedFile, "plugin-untrusted", FORBIDDEN,
-       "A user other than root and the current user could have written the file.",
+       "The file can be modified by someone other than root and the current user.",
        "A plugin runs with the full privileges of this process: fix the owner and mode of the file "
        "and its directory"},
       {LoadCause::kMissingLibrary, "plugin-missing-library", PLUGIN_INCOMPATIBLE,

@@ -53,10 +53,12 @@ Status check_plugin(const kvh_plugin& plugin, const PluginManifest& manifest) {
 // Slots that a kind cannot do without.
 Status check_table(const LoadedComponent& component) {
   const auto missing = [&](const char* slot) {
-    return load_error(LoadCause::kMissingSlot,
-                      "the table of " + component.kind + " lacks the required function " + slot);
+    return load_error(
+        LoadCause::kMissingSlot,
+        "its " + component.kind + " component does not implement the required function " + slot);
   };
-  if (component.table == nullptr) return bug("component " + component.name + " has no table");
+  if (component.table == nullptr)
+    return bug("component " + component.name + " has no function table");
   if (component.kind == KVH_KIND_COMPACTION) {
     const auto* table = static_cast<const kvh_compaction*>(component.table);
     if (!KVH_HAS(table, kvh_compaction, plan)) return missing("plan");
@@ -90,7 +92,7 @@ Result<LoadedComponent> read_component(const kvh_plugin& plugin, const PluginMan
     const auto& row = *detail::strided_at(plugin.components, plugin.component_stride, i);
     if (!KVH_COVERS(&row, kvh_component, destroy) || row.create == nullptr ||
         row.destroy == nullptr) {
-      return bug("component " + std::to_string(i) + " lacks create or destroy");
+      return bug("component " + std::to_string(i) + " does not implement create or destroy");
     }
     KVHOST_TRY(check_texts({row.kind, row.name, row.doc}, "component " + std::to_string(i)));
     if (to_view(row.kind) != wanted.kind || to_view(row.name) != wanted.name) continue;

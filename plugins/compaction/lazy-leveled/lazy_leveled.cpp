@@ -13,7 +13,7 @@ class LazyLeveled final : public kvhost::LazyLeveledPolicy {
                           .min(2)
                           .max(16)
                           .unit("runs")
-                          .doc("the number of runs in a tier that are merged at a time"),
+                          .doc("the number of sorted runs in a tier that are merged at a time"),
                       kvhost::integer("max_space", 25)
                           .min(1)
                           .max(1000)
@@ -46,6 +46,8 @@ class LazyLeveled final : public kvhost::LazyLeveledPolicy {
 
 }  // namespace
 
-KVHOST_PLUGIN("org.kvhost.lazy-leveled", "1.0.0",
-              kvhost::compaction<LazyLeveled>("lazy-leveled",
-                                              "lazy leveling: tiers above one sorted last level"));
+KVHOST_PLUGIN(
+    "org.kvhost.lazy-leveled", "1.0.0",
+    kvhost::compaction<LazyLeveled>(
+        "lazy-leveled",
+        "lazy leveling: tiered compaction in the upper levels, one sorted run in the last"));

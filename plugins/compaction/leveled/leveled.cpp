@@ -9,35 +9,34 @@ namespace {
 
 class Leveled final : public kvhost::LeveledPolicy {
  public:
-  static constexpr auto kOptions =
-      kvhost::options(kvhost::integer("level0_trigger", 4)
-                          .min(1)
-                          .max(64)
-                          .unit("runs")
-                          .doc("the number of runs in level 0 that triggers a merge into level 1"),
-                      kvhost::size("level_base", "256MiB")
-                          .min("1MiB")
-                          .max("1TiB")
-                          .doc("the target size of the first level below level 0"),
-                      kvhost::integer("fanout", 10)
-                          .min(2)
-                          .max(100)
-                          .doc("each level is this many times larger than the one above"),
-                      kvhost::size("target_file", "64MiB")
-                          .min("64KiB")
-                          .max("4GiB")
-                          .doc("the target size of each output file"),
-                      kvhost::duration("expiry_lag", "1h")
-                          .min("1s")
-                          .max("8760h")
-                          .doc("how long an expired value can stay on disk before its file is "
-                               "rewritten to remove it"),
-                      kvhost::duration("burst", "30s")
-                          .min("0s")
-                          .max("1h")
-                          .doc("during a write burst, level 0 can collect writes for this long "
-                               "before it is merged down, but never grows larger than the lower "
-                               "levels; 0s always merges at level0_trigger"));
+  static constexpr auto kOptions = kvhost::options(
+      kvhost::integer("level0_trigger", 4)
+          .min(1)
+          .max(64)
+          .unit("runs")
+          .doc("the number of runs in level 0 that triggers a merge into level 1"),
+      kvhost::size("level_base", "256MiB")
+          .min("1MiB")
+          .max("1TiB")
+          .doc("the target size of the first level below level 0"),
+      kvhost::integer("fanout", 10)
+          .min(2)
+          .max(100)
+          .doc("each level is this many times larger than the one above"),
+      kvhost::size("target_file", "64MiB")
+          .min("64KiB")
+          .max("4GiB")
+          .doc("the target size of each output file"),
+      kvhost::duration("expiry_lag", "1h")
+          .min("1s")
+          .max("8760h")
+          .doc("how long an expired value can stay on disk before its file is "
+               "rewritten to remove it"),
+      kvhost::duration("burst", "30s")
+          .min("0s")
+          .max("1h")
+          .doc("how long a write burst can postpone merging level 0. The merge starts earlier if "
+               "level 0 would outgrow the lower levels; 0s disables the delay"));
 
   using LeveledPolicy::LeveledPolicy;
 

@@ -17,8 +17,8 @@ class Tiered final : public kvhost::TieredPolicy {
           .min(0)
           .max(1000)
           .unit("percent")
-          .doc("how much larger, in percent, a run may be than the largest newer run in the same "
-               "merge"),
+          .doc("a run joins a merge if it is at most this many percent larger than the largest "
+               "newer run in that merge"),
       kvhost::integer("max_space", 200)
           .min(1)
           .max(10000)

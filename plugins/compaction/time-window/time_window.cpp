@@ -25,8 +25,8 @@ class TimeWindow final : public kvhost::TimeWindowPolicy {
           .unit("runs")
           .doc("merge the runs of past windows when there are more than this many"),
       kvhost::size("max_size", "0B")
-          .doc("when the data exceeds this size, delete the oldest run, including its live data; "
-               "requires [compaction] allow_lossy_drop = true; 0 means no limit"),
+          .doc("the size above which the oldest data is deleted, even if it has not expired; 0 "
+               "means no limit. Requires [compaction] allow_lossy_drop = true"),
       kvhost::size("target_file", "64MiB")
           .min("64KiB")
           .max("4GiB")

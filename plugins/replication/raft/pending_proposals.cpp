@@ -35,7 +35,7 @@ Status PendingProposals::add(std::span<const std::string_view> batches, uint64_t
   if (pending_.size() + batches.size() > kMaxPending ||
       (waiting_bytes_ != 0 && waiting_bytes_ + bytes > kMaxWaitingBytes)) {
     return {StatusCode::OVERLOADED, "too many writes are waiting for replication (" +
-                                        std::to_string(pending_.size()) + " writes, " +
+                                        count_text(pending_.size(), "write") + ", " +
                                         rounded_size_text(waiting_bytes_) + " unsent)"};
   }
   for (std::size_t i = 0; i < batches.size(); ++i) {

@@ -48,7 +48,7 @@ Status split(const char* at, uint64_t size, uint64_t count, Run& run) {
   const char* const end = at + size;
   const auto mismatch = [] {
     return Status(StatusCode::INTERNAL,
-                  "the raft core returned frames that do not match their count");
+                  "the raft core returned a different number of frames than it reported");
   };
   for (uint64_t i = 0; i < count; ++i) {
     uint64_t head[3];

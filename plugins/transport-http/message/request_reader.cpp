@@ -72,7 +72,7 @@ RequestReader::Progress RequestReader::scan_lines(std::string_view bytes) {
   if (first_line_ == 0 && scanned_ > limits_.max_line_bytes) {
     return fail(StatusCode::URI_TOO_LONG,
                 "the request line is longer than " + std::to_string(limits_.max_line_bytes) +
-                    " bytes, which is enough for the longest key when percent-encoded");
+                    " bytes; no valid key needs more, even when percent-encoded");
   }
   if (first_line_ != 0 && scanned_ - first_line_ > limits_.max_headers_bytes) {
     return fail(StatusCode::HEADERS_TOO_LARGE,

@@ -25,8 +25,8 @@ inline constexpr auto kRespOptions = kvhost::options(
     kvhost::size("output_limit", "64MiB")
         .min("64KiB")
         .max("4GiB")
-        .doc("the limit on unread replies for one client. Above it, a client that stops reading is "
-             "disconnected; above one eighth of it, the client's commands are paused")
+        .doc("the limit on unread replies for one client. At one eighth of the limit, its commands "
+             "are paused; at the limit, it is disconnected if it has stopped reading")
         .reloadable(),
     kvhost::size("input_limit", "1GiB")
         .min("1MiB")

@@ -90,8 +90,8 @@ std::string check_sync_policy(Server& server, std::string_view text) {
   }
   const std::string_view actual = NodeStatus::sync_policy(server.store);
   if (wanted == "no" || actual == "always" || wanted == actual) return {};
-  return "the node syncs its WAL less often than that; set [engine] wal_sync in its configuration "
-         "file";
+  return "the node syncs its WAL less often than this value requires; set [engine] wal_sync in its "
+         "configuration file";
 }
 
 #define KVHOST_FIXED(name, value)                                   \
@@ -166,7 +166,7 @@ const Setting kSettings[] = {
      [](Server&, std::string_view text) {
        const std::string complaint = check_memory_or_share(text);
        return complaint.empty() && text != "0"
-                  ? "this limit follows [engine] memory and cannot be set"
+                  ? "this limit is derived from [engine] memory and cannot be set"
                   : complaint;
      }},
     KVHOST_FIXED("maxmemory-policy", "noeviction"),

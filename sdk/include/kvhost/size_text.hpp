@@ -1,4 +1,4 @@
-// Formats byte counts for messages and logs.
+// Formats sizes and counts for messages and logs.
 //
 // Threads:   any.
 #pragma once
@@ -8,12 +8,21 @@
 #include <cstdint>
 #include <cstdio>
 #include <string>
+#include <string_view>
 
 namespace kvhost {
 
 namespace detail {
 inline constexpr std::array<const char*, 5> kBinaryUnits = {"KiB", "MiB", "GiB", "TiB", "PiB"};
 }  // namespace detail
+
+// "1 table" or "2 tables". Pass `plural` if it is not `singular` with an "s" appended.
+template <typename Integer>
+std::string count_text(Integer count, std::string_view singular, std::string_view plural = {}) {
+  const std::string number = std::to_string(count) + " ";
+  if (count == 1) return number + std::string(singular);
+  return number + (plural.empty() ? std::string(singular) + "s" : std::string(plural));
+}
 
 // For limits, where every byte counts: "64 MiB" if a unit divides the size, otherwise "1000 bytes".
 inline std::string exact_size_text(uint64_t bytes) {

@@ -68,8 +68,8 @@ Status check_checkpoint_name(const std::string& name) {
   if (inside) return {};
   return {StatusCode::INVALID_ARGUMENT,
           "checkpoint: \"" + name +
-              "\" is not a valid checkpoint name; give a path relative to [node] backup_dir in "
-              "which no part begins with a dot"};
+              "\" is not a valid checkpoint name; use a path relative to [node] backup_dir, with "
+              "no component that begins with a dot"};
 }
 
 Answer checkpoint(CommandScope scope, std::string_view text) {

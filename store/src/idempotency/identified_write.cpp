@@ -126,8 +126,8 @@ WriteOutcome IdentifiedWrite::recorded(const engine::GetResult& got) const {
   }
   if (record->state == RecordState::kAnswersFollow) {
     return unknown(
-        "a request with this id was already executed once, but its result was lost when the node "
-        "went down");
+        "a request with this id was already executed, but its result was lost when the node went "
+        "down");
   }
   WriteOutcome outcome = outcome_of(*record, got.version);
   outcome.now_ms = core_.engine.load(std::memory_order_acquire)->now_ms();

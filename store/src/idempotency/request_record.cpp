@@ -3,6 +3,8 @@
 #include <bit>
 #include <cstring>
 
+#include "kvhost/size_text.hpp"
+
 namespace kvhost::host {
 namespace {
 
@@ -81,8 +83,8 @@ Result<RequestRecord> decode_record(std::string_view bytes) {
   const std::size_t answers_at = kHeadBytes + (has_version ? 8 : 0);
   const uint64_t expected = answers_at + uint64_t{record.ops} * kAnswerBytes;
   if (bytes.size() != expected) {
-    return damaged(std::to_string(bytes.size()) + " bytes for " + std::to_string(record.ops) +
-                   " results, " + std::to_string(expected) + " expected");
+    return damaged(std::to_string(bytes.size()) + " bytes for " + count_text(record.ops, "result") +
+                   ", " + std::to_string(expected) + " expected");
   }
   if (has_version) record.first_version = load<uint64_t>(bytes, kHeadBytes);
   for (uint32_t i = 0; i < record.ops; ++i) {

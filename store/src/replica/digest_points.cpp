@@ -21,8 +21,8 @@ Result<std::unique_ptr<engine::Snapshot>> DigestPoints::snapshot_at(
   wishes_.erase(place);
   if (wish.snapshot != nullptr) return std::move(wish.snapshot);
   const uint64_t now = engine_.applied_position().index;
-  const std::string words =
-      "digest at index " + std::to_string(index) + ": this node is at index " + std::to_string(now);
+  const std::string words = "cannot compute the digest at index " + std::to_string(index) +
+                            ": this node is at index " + std::to_string(now);
   if (wish.is_past || now > index) {
     return Status(StatusCode::COMPACTED, words + " already; request a later index");
   }

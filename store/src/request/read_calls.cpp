@@ -67,7 +67,7 @@ Result<Step> admit_reply(const ReadView& view, uint64_t bytes, bool memory_only)
   if (view.node->admit_reply(bytes, view.deadline_ns)) return Step::kAnswered;
   return Status(
       StatusCode::DEADLINE_EXCEEDED,
-      "the deadline passed while the node waited for other clients to read their replies");
+      "the deadline passed while the read waited for memory held by other clients' unread replies");
 }
 
 // `call` is null while the call is answered where it was made.

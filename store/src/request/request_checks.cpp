@@ -36,8 +36,7 @@ Status check_put(const StoreSettings& settings, const kvh_op& op) {
   KVHOST_TRY(check_value(settings, op.value));
   const bool keeps = (op.flags & KVH_OP_KEEP_TTL) != 0;
   if ((op.ttl_ms != 0) + (op.expires_at_ms != 0) + keeps > 1) {
-    return invalid(
-        "put: give only one of a TTL, an expiry time, or the flag that keeps the existing TTL");
+    return invalid("put: a TTL, an expiry time and the keep-TTL flag cannot be combined");
   }
   if (op.ttl_ms > kMaxTtlMs) {
     return invalid("put: the TTL is " + std::to_string(op.ttl_ms) + " ms; the limit is " +

@@ -73,7 +73,7 @@ class StoreCore {
   Result<ByteReservation> reserve_keys(uint64_t bytes) const {
     return ByteReservation::take(counters, &StoreCounters::held_key_bytes, bytes,
                                  settings.max_held_key_bytes,
-                                 "keys are held by waiting reads and open cursors");
+                                 "keys are in use by waiting reads and open cursors");
   }
   // Runs `task` on a lane, counted by `count`; the task calls its leave() as its last step.
   Status post(uint32_t lane, ActivityCount& count, ExecutorService::Task task, void* ctx);

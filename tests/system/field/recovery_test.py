@@ -64,7 +64,7 @@ class Standalone(FieldTest):
         node.stop()
         flip_bytes(node.tables()[0], 100)
         self.assertEqual(node.start().wait_ready().request("GET", "/key0000").status, 500)
-        self.assertRegex(node.kvctl("doctor", check=False).stdout, "!! +requests +1 requests")
+        self.assertRegex(node.kvctl("doctor", check=False).stdout, "!! +requests +1 request failed")
 
     def test_a_restore_never_reuses_a_version(self):
         node = self.node().start().wait_ready()

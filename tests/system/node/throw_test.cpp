@@ -108,7 +108,7 @@ TEST_CASE("throws: a component that throws while it ends is told of, and the nod
              "drain threw an exception: the cat sat on drain"));
   // It had told its end before it threw.
   CHECK(says(TrappedNode("transport", "drained").life(),
-             "trap-line: completed a call twice, or after it had stopped"));
+             "trap-line: completed a call twice or after stopping"));
 }
 
 TEST_CASE("throws: a reload that throws changes nothing") {

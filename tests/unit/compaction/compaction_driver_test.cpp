@@ -109,7 +109,7 @@ TEST_CASE("driver: a policy that hangs is quarantined, and the built-in decision
       CHECK(story.level0_runs() < 4);
       CHECK(story.driver.statistics().policy_faults == 1);
       CHECK(story.driver.statistics().policy_name == "built-in");
-      CHECK_THAT(story.logger.text(), Contains("\"under test\" is quarantined") &&
+      CHECK_THAT(story.logger.text(), Contains("\"under test\" failed and is quarantined") &&
                                           Contains("did not answer within 50 ms"));
       story.database.check_visible(kKeys);
       has_hung = policy->is_inside();
@@ -212,7 +212,7 @@ TEST_CASE("driver: where level 0 piles up and the policy does nothing, the built
   CHECK(story.level0_runs() < 6);
   CHECK(story.driver.statistics().built_in_rounds > 0);
   CHECK(story.driver.statistics().policy_name == "under test");
-  CHECK_THAT(story.logger.text(), Contains("the built-in policy is used for this round"));
+  CHECK_THAT(story.logger.text(), Contains("the built-in policy will plan this one"));
   story.database.check_visible(kKeys);
 }
 

@@ -73,12 +73,12 @@ TEST_CASE("admission: where a new run stands") {
 
 TEST_CASE("admission: newer data never passes older data, nor the other way") {
   CHECK_THAT(verdict(job(JobType::kMerge, {1}, 3)),
-             Contains("table 1 would be reordered past table 2"));
+             Contains("table 1 would change order with table 2"));
   CHECK_THAT(verdict(job(JobType::kMerge, {1, 4, 5}, 2, 7)),
-             Contains("would be reordered past table 2"));
-  CHECK_THAT(verdict(job(JobType::kMerge, {2, 3}, 4)), Contains("would be reordered past"));
-  CHECK_THAT(verdict(job(JobType::kMove, {7}, 0, 9)), Contains("would be reordered past"));
-  CHECK_THAT(verdict(job(JobType::kMerge, {1, 7}, 4, 6)), Contains("would be reordered past"));
+             Contains("would change order with table 2"));
+  CHECK_THAT(verdict(job(JobType::kMerge, {2, 3}, 4)), Contains("would change order with"));
+  CHECK_THAT(verdict(job(JobType::kMove, {7}, 0, 9)), Contains("would change order with"));
+  CHECK_THAT(verdict(job(JobType::kMerge, {1, 7}, 4, 6)), Contains("would change order with"));
 }
 
 TEST_CASE("admission: outputs must find their run free") {

@@ -161,7 +161,7 @@ TEST_CASE("move: only the MANIFEST changes, the table stays what it was") {
   job.target_level = 6;
   const auto refused = database.run(job);
   REQUIRE_FALSE(refused);
-  CHECK_THAT(refused.error().message(), Contains("would be reordered past"));
+  CHECK_THAT(refused.error().message(), Contains("would change order with"));
 }
 
 TEST_CASE("drops: only what the figures prove, or what the owner allowed") {
@@ -175,7 +175,7 @@ TEST_CASE("drops: only what the figures prove, or what the owner allowed") {
   const auto early = database.run(job);
   REQUIRE_FALSE(early);
   CHECK_THAT(early.error().message(),
-             Contains("the last expires at 200, and the current time is 199"));
+             Contains("the latest expiry time is 200, and the current time is 199"));
   database.host.set_now(200);
   const auto dropped = database.run(job);
   REQUIRE(dropped);

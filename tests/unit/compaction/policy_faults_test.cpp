@@ -47,13 +47,15 @@ TEST_CASE("driver: a policy that rewrites a table for ever, legally, is quaranti
   const CompactionStatistics counted = story.driver.statistics();
   CHECK(counted.policy_name == "built-in");
   CHECK(counted.quarantined_policy == "under test");
-  CHECK_THAT(counted.quarantine_reason, Contains("make no progress"));
+  CHECK_THAT(counted.quarantine_reason, Contains("are not making progress"));
   CHECK(counted.jobs_done > 5);
   fill(story, 6);
   REQUIRE(story.driver.wait_until_idle().is_ok());
   CHECK(story.level0_runs() < 4);
-  CHECK_THAT(story.logger.text(),
-             Contains("\"under test\" is quarantined: the policy's jobs make no"));
+  CHECK_THAT(
+      story.logger.text(),
+      Contains(
+          "\"under test\" failed and is quarantined: the policy's compactions are not making"));
   story.database.check_visible(kKeys);
   story.driver.set_policy(lazy_policy(), "next");
   CHECK(story.driver.statistics().quarantined_policy.empty());
@@ -72,7 +74,7 @@ TEST_CASE("driver: a policy that moves tables up and down for ever is quarantine
   DriverStory story(policy);
   fill(story, 1);
   ask_until(story, [&] { return story.driver.statistics().policy_faults > 0; });
-  CHECK_THAT(story.driver.statistics().quarantine_reason, Contains("make no progress"));
+  CHECK_THAT(story.driver.statistics().quarantine_reason, Contains("are not making progress"));
   story.database.check_visible(kKeys);
 }
 
@@ -87,7 +89,8 @@ TEST_CASE("driver: a policy that lets level 0 pile up again and again is quarant
   const CompactionStatistics counted = story.driver.statistics();
   CHECK(counted.policy_faults == 1);
   CHECK(counted.built_in_rounds >= 3);
-  CHECK_THAT(counted.quarantine_reason, Contains("had to take over 3 times in a row"));
+  CHECK_THAT(counted.quarantine_reason,
+             Contains("did not plan a needed compaction 3 times in a row"));
   story.database.check_visible(kKeys);
 }
 

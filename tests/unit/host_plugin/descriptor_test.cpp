@@ -99,12 +99,12 @@ TEST_CASE("structs that are too short for their first version are refused") {
   for (const uint32_t size : {0u, 4u, static_cast<uint32_t>(offsetof(kvh_component, destroy))}) {
     Policy policy;
     policy.table.component.row.size = size;
-    CHECK(says(policy.table.refusal(), "lacks create or destroy"));
+    CHECK(says(policy.table.refusal(), "does not implement create or destroy"));
   }
   for (const uint32_t size : {0u, 8u}) {
     Policy policy;
     policy.slots.size = size;
-    CHECK(says(policy.table.refusal(), "lacks the required function plan"));
+    CHECK(says(policy.table.refusal(), "does not implement the required function plan"));
   }
 }
 
@@ -182,7 +182,7 @@ TEST_CASE("every kind names the required slot that it misses") {
   kvh_exporter exporter{};
   exporter.size = sizeof(exporter);
   CHECK(says(Table(KVH_KIND_EXPORTER, &exporter).refusal(), "required function attach"));
-  CHECK(says(Table(KVH_KIND_EXPORTER, nullptr).refusal(), "has no table"));
+  CHECK(says(Table(KVH_KIND_EXPORTER, nullptr).refusal(), "has no function table"));
 
   kvh_replication strategy{};
   strategy.size = sizeof(strategy);

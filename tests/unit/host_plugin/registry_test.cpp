@@ -104,7 +104,7 @@ TEST_CASE("plugins that contradict themselves") {
   CHECK(says(failure_in("liar", "faulty"),
              "its manifest says test.honest 1.0.0, but its descriptor says test.faulty 1.0.0"));
   CHECK(says(failure_in("malformed_schema", "faulty"), "default \"1\": it is too small"));
-  CHECK(says(failure_in("no_table", "faulty"), "lacks the required function plan"));
+  CHECK(says(failure_in("no_table", "faulty"), "does not implement the required function plan"));
   CHECK(says(failure_in("no_entry", "faulty"), "the dynamic loader cannot load it"));
   CHECK(says(failure_in("no_entry", "faulty"), "kvhost_plugin_v1"));
 }

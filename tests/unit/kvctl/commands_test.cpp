@@ -117,7 +117,7 @@ TEST_CASE("kvctl import: progress on a terminal only") {
   CHECK(run(server, {"import", "-"}, lines).err.empty());
   const auto ran = run(server, {"import", "-"}, lines, true);
   CHECK(ran.out == "imported 1000 entries\n");
-  CHECK(ran.err.find("entries") != std::string::npos);
+  CHECK(ran.err.find("1 entry") != std::string::npos);
   CHECK(server.store.get("999") == "v");
 }
 
@@ -353,4 +353,20 @@ TEST_CASE("kvctl plugin new: no project that cannot build") {
   CHECK(refusal("transport", "line-connection").find("choose another name") != std::string::npos);
   CHECK(refusal("metrics", "plugin").find("already has a file src/plugin.cpp") !=
         std::string::npos);
+}
+
+TEST_CASE("kvctl cluster check: an unreachable node has dashes instead of figures") {
+  testing::TcpServer server;
+  server.store.sections["status"] =
+      R"({"node":{"id":"node1"},"replication":{"strategy":"raft","applied_index":42}})";
+  server.store.on_command = [](std::string_view, std::string_view) -> Result<std::string> {
+    return std::string(R"({"records":7,"digest":"abc"})");
+  };
+  testing::TcpServer stopped;
+  const std::string endpoints = server.endpoint() + "," + stopped.endpoint();
+  stopped.stop();
+  const auto ran = run(server, {"cluster", "check", "--endpoint", endpoints});
+  CHECK(ran.code == 7);
+  CHECK_THAT(ran.out, Catch::Contains("  42     7        abc\n"));
+  CHECK_THAT(ran.out, Catch::Contains("  -      -        "));
 }

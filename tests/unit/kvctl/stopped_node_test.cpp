@@ -275,7 +275,8 @@ TEST_CASE("kvctl repair --in-place: a database that cannot take its place is cal
   const auto ran = run({"repair", data, "--in-place"});
   before_exchange = nullptr;
   CHECK(ran.code == 5);
-  CHECK(ran.err.find("is in " + data + ".repaired, but cannot replace") != std::string::npos);
+  CHECK(ran.err.find("is in " + data + ".repaired, but it could not be swapped with") !=
+        std::string::npos);
   CHECK(fs::exists(data + ".repaired/CURRENT"));
   CHECK_FALSE(fs::exists(data + ".damaged"));
 }

@@ -129,7 +129,7 @@ TEST_CASE("story: without a quorum nothing is ordered once the leader knows") {
   const uint64_t last = cluster.node(0).replica->log().last_index();
   const auto outcome = cluster.put(0, "k", "v");
   CHECK(outcome.status.code() == StatusCode::NO_QUORUM);
-  CHECK_THAT(outcome.status.message(), Contains("write_quorum = 2"));
+  CHECK_THAT(outcome.status.message(), Contains("write_quorum is 2"));
   CHECK(cluster.node(0).replica->log().last_index() == last);
 }
 
@@ -400,7 +400,8 @@ TEST_CASE("story: a forced promotion begins a new life that the old nodes are no
   CHECK(cluster.get(2, "k").value == "v");
   cluster.simulation.start(cluster.node(0));
   cluster.simulation.run_for(1 * kSecond);
-  CHECK_THAT(cluster.simulation.refusals().back(), Contains("different incarnations"));
+  CHECK_THAT(cluster.simulation.refusals().back(),
+             Contains("different clusters with the same cluster_id"));
 }
 
 TEST_CASE("story: quorums that do not meet offer no linearizable reads, and say why") {

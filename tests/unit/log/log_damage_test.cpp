@@ -103,7 +103,7 @@ TEST_CASE("a record that reaches over the place where the log left its segment i
   world.damage("/wal/000002.log", 0, encode_segment_header(header));
   const Status status = world.refused();
   CHECK(status.code() == StatusCode::CORRUPTION);
-  CHECK_THAT(status.message(), Catch::Contains("expected an end at or before"));
+  CHECK_THAT(status.message(), Catch::Contains("expected it to end by offset"));
 }
 
 TEST_CASE("a segment that names a later one as its past is refused, not followed in circles") {
@@ -114,7 +114,8 @@ TEST_CASE("a segment that names a later one as its past is refused, not followed
   header.number = 1;
   header.previous_end = {1, 4096};
   world.damage("/wal/000001.log", 0, encode_segment_header(header));
-  CHECK_THAT(world.refused().message(), Catch::Contains("expected a segment before 1, found 1"));
+  CHECK_THAT(world.refused().message(),
+             Catch::Contains("expected the previous segment's number to be below 1, found 1"));
 }
 
 // What the fuzz target begins from: records as they follow its own header of incarnation 7.

@@ -82,7 +82,8 @@ TEST_CASE("a flipped bit in the middle of the log is reported, not truncated") {
   CHECK(status.code() == StatusCode::CORRUPTION);
   CHECK_THAT(status.message(), Catch::StartsWith("/wal/000001.log: record at offset " +
                                                  std::to_string(second) + ": expected "));
-  CHECK_THAT(status.message(), Catch::Contains("found") && Catch::Contains("was durable up to"));
+  CHECK_THAT(status.message(),
+             Catch::Contains("found") && Catch::Contains("had been synced up to"));
   // Nothing was changed by looking: the same answer again.
   CHECK(world.refused().message() == status.message());
 }
@@ -245,7 +246,7 @@ TEST_CASE("a segment of another life under the right name is refused") {
   world.damage("/wal/000001.log", 0, bytes);
   const Status status = world.refused();
   CHECK(status.code() == StatusCode::CORRUPTION);
-  CHECK_THAT(status.message(), Catch::Contains("incarnation"));
+  CHECK_THAT(status.message(), Catch::Contains("does not belong to this log: expected id"));
 }
 
 TEST_CASE("a huge length is refused before anything is allocated") {

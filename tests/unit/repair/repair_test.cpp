@@ -145,7 +145,7 @@ TEST_CASE("repair: a log that is gone with all its segments is told") {
   }
   const RepairReport report = repair(database);
   REQUIRE(report.lost.size() == 1);
-  CHECK(report.lost[0].find("which is missing") != std::string::npos);
+  CHECK(report.lost[0].find("where the WAL starts, is missing") != std::string::npos);
   CHECK_FALSE(database.contents_of("new").contains("c"));
 }
 
@@ -212,7 +212,8 @@ TEST_CASE("repair: what goes on where the tables end comes along, if its place i
     CHECK(report->lost.empty());
     CHECK(bytes_of(database, "new/journals/mine/000001.log") == "db/journals/mine/000001.log");
   } else {
-    CHECK(all_lines(report->lost).find("db/journals: not copied") != std::string::npos);
+    CHECK(all_lines(report->lost).find("db/journals: this log was not copied") !=
+          std::string::npos);
   }
   CHECK(database.contents_of("new") == database.contents());
 }

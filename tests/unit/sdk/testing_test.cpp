@@ -191,7 +191,7 @@ TEST_CASE("tree: jobs are carried out as the engine would, or refused with the r
   CHECK(why(job) == "file 999 is not in the tree");
   job.inputs = {newer};
   job.target_level = 1;
-  CHECK(why(job).find("would be reordered past") != std::string::npos);
+  CHECK(why(job).find("would change order with") != std::string::npos);
   job.type = JobType::kDropExpired;
   CHECK(why(job).find("holds live data") != std::string::npos);
   job.type = JobType::kDropOldestLossy;

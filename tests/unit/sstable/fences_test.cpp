@@ -121,7 +121,8 @@ TEST_CASE("fences that lie are refused") {
   const std::string good = builder.finish(64);
   REQUIRE(Fences::load(good, 264, 500, "t.sst"));
   CHECK(Fences::load(good, 265, 500, "t.sst").error().to_string() ==
-        "corruption: t.sst: offset 500: fences: end of the data: expected 265, found 264");
+        "corruption: t.sst: offset 500: index: the last block does not end where the data section "
+        "ends: expected 265, found 264");
   CHECK_FALSE(Fences::load(good, 200, 500, "t.sst"));
   CHECK_FALSE(Fences::load("", 264, 500, "t.sst"));
   for (std::size_t size = 0; size < good.size(); ++size) {

@@ -50,10 +50,12 @@ TEST_CASE("a filter whose sizes lie is refused") {
   CHECK_FALSE(Filter::check(good.substr(1)).empty());
   std::string many_probes = good;
   many_probes[64] = 8;
-  CHECK(Filter::check(many_probes) == "filter probes: expected 1 to 7, found 8");
+  CHECK(Filter::check(many_probes) ==
+        "filter block has an invalid number of hash probes: expected 1 to 7, found 8");
   std::string many_lines = good;
   many_lines[72] = 2;
-  CHECK(Filter::check(many_lines) == "filter lines: expected 1, found 2");
+  CHECK(Filter::check(many_lines) ==
+        "filter block has the wrong number of cache lines: expected 1, found 2");
 }
 
 }  // namespace

@@ -79,12 +79,13 @@ TEST_CASE("inspection names what is wrong with a file") {
   const auto report = inspect_table(files, "/text.sst");
   REQUIRE_FALSE(report);
   CHECK(report.error().to_string() ==
-        "corruption: /text.sst: offset 372: footer: no table magic: expected ELBATHVK; the file is "
+        "corruption: /text.sst: offset 372: footer: wrong magic number: expected ELBATHVK; the "
+        "file is "
         "truncated or is not a table");
   put_file(files, "/empty.sst", "");
   CHECK(inspect_table(files, "/empty.sst").error().to_string() ==
-        "corruption: /empty.sst: offset 0: file is shorter than a table's header and footer: at "
-        "least expected 192, found 0");
+        "corruption: /empty.sst: offset 0: file is shorter than a table's header and footer: "
+        "expected 192, found 0");
   CHECK_FALSE(inspect_table(files, "/missing.sst"));
 }
 

@@ -143,7 +143,8 @@ TEST_CASE("a block of another file or place is not taken for this one's") {
       other.bytes.substr(0, kTableHeaderBytes) + first.bytes.substr(kTableHeaderBytes);
   const auto refused = try_open(wrong_header);
   REQUIRE_FALSE(refused);
-  CHECK_THAT(refused.error().message(), Catch::Matchers::Contains("file identity: expected"));
+  CHECK_THAT(refused.error().message(),
+             Catch::Matchers::Contains("file has the wrong unique id: expected"));
   const auto expected_other = TableReader::open(std::make_unique<StringFile>(first.bytes),
                                                 "test.sst", {}, other_options.identity);
   REQUIRE_FALSE(expected_other);

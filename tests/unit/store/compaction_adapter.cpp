@@ -165,7 +165,7 @@ TEST_CASE("malformed jobs are PLUGIN_ERROR that says what is wrong") {
   CHECK_THAT(refused(bad), Contains("a length but a null pointer"));
   bad = good;
   bad.clip_end = {"x", UINT64_MAX};
-  CHECK_THAT(refused(bad), Contains("clip bound"));
+  CHECK_THAT(refused(bad), Contains("a bound of its key range (clip)"));
   bad = good;
   bad.priority = 999;
   CHECK_THAT(refused(bad), Contains("more than 1024 jobs"));

@@ -205,7 +205,7 @@ TEST_CASE("a call that is ended twice, or when all is over, is told of once") {
     done.fn(done.ctx, KVH_OK, nullptr);
   };
   node.propose();
-  CHECK(node.script.log.find("completed a call twice, or after it had stopped") == 0);
+  CHECK(node.script.log.find("completed a call twice or after stopping") == 0);
   const std::string first = node.script.log;
   node.propose();
   node.script.barrier = [](kvh_barrier_sink, kvh_done done) {

@@ -81,7 +81,8 @@ TEST_CASE("malformed calls are refused with words") {
 
   WriteRequest both;
   both.put("k", "v", 1000, KVH_OP_KEEP_TTL);
-  check_refusal(node.write(both)->status, StatusCode::INVALID_ARGUMENT, "give only one of");
+  check_refusal(node.write(both)->status, StatusCode::INVALID_ARGUMENT,
+                "the keep-TTL flag cannot be combined");
   WriteRequest ages;
   ages.put("k", "v", UINT64_MAX);
   check_refusal(node.write(ages)->status, StatusCode::INVALID_ARGUMENT, "thousand years");

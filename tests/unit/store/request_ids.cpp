@@ -166,7 +166,8 @@ TEST_CASE("records of earlier programs are answered") {
   keep(RecordState::kAnswersFollow);
   const auto lost = node.write(increment("n"), "id");
   CHECK(lost->status.code() == StatusCode::OUTCOME_UNKNOWN);
-  CHECK_THAT(lost->status.message(), Catch::Matchers::Contains("already executed once"));
+  CHECK_THAT(lost->status.message(),
+             Catch::Matchers::Contains("already executed, but its result was lost"));
   CHECK(node.get("n") == "1");
 }
 

@@ -76,22 +76,23 @@ TEST_CASE("applying edits: broken invariants are refused") {
     return status.message();
   };
   using Catch::Contains;
-  CHECK_THAT(refusal(removing({99})), Contains("table 99 is removed, but is not in the tree"));
-  CHECK_THAT(refusal(removing({10, 10})), Contains("table 10 is removed"));
+  CHECK_THAT(refusal(removing({99})),
+             Contains("table 99 cannot be removed, because it is not in the LSM tree"));
+  CHECK_THAT(refusal(removing({10, 10})), Contains("table 10 cannot be removed"));
   VersionEdit overlap;
   overlap.added_files = {{1, metadata_of(20, "m", "p")}};
   CHECK_THAT(refusal(overlap), Contains("overlap in run 1"));
   VersionEdit twice;
   twice.new_runs = {{9, 2, NewRun::kBack}};
   twice.added_files = {{9, metadata_of(10, "a", "f")}};
-  CHECK_THAT(refusal(twice), Contains("in the tree already"));
+  CHECK_THAT(refusal(twice), Contains("already in the LSM tree"));
   VersionEdit no_run;
   no_run.added_files = {{8, metadata_of(20, "x", "y")}};
   CHECK_THAT(refusal(no_run), Contains("run 8, which does not exist"));
   VersionEdit levels;
   levels.new_runs = {{9, 3, 1}};
   levels.added_files = {{9, metadata_of(20, "x", "y")}};
-  CHECK_THAT(refusal(levels), Contains("run levels must not decrease"));
+  CHECK_THAT(refusal(levels), Contains("sorted runs are not in level order"));
   VersionEdit nowhere;
   nowhere.new_runs = {{9, 1, 77}};
   CHECK_THAT(refusal(nowhere), Contains("before run 77"));

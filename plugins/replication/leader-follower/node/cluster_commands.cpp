@@ -111,9 +111,8 @@ void ClusterNode::run_here(const std::string& name, const std::string& arguments
     CommandEnd told = [this, end, is_forced, held](const Status& status, const std::string&) {
       json::object answer{{"leader", node_.node_id}, {"epoch", replica_->epoch().counter}};
       if (is_forced) {
-        answer["warning"] =
-            "writes that only the lost nodes had are lost; this node's log ended at " + held +
-            ". The other nodes must rejoin with empty data directories";
+        answer["warning"] = "writes that had not reached this node are lost; its log ended at " +
+                            held + ". The other nodes must rejoin with empty data directories";
       }
       end(status, json::serialize(answer));
     };

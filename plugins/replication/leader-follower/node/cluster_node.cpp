@@ -175,7 +175,8 @@ void ClusterNode::advance_versions(uint64_t index) {
     boost::asio::post(loop_, [this, index, status] {
       if (status.code() == StatusCode::NOT_SUPPORTED) {
         log_.warning(
-            "new writes may reuse the version numbers of writes lost in the forced promotion: " +
+            "cannot advance the version numbers after the forced promotion, so new writes may "
+            "reuse those of lost writes: " +
             status.message());
       } else if (!status.is_ok()) {
         return fail(status.with_context("advancing the versions after a forced promotion"));

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "kvhost/listen.hpp"
+#include "kvhost/size_text.hpp"
 
 namespace kvhost::leader_follower {
 namespace {
@@ -63,12 +64,12 @@ Result<Members> members_of(const Config& config, const std::string& node_id,
   if (sorted.write_quorum() > sorted.count()) {
     return config.fail("write_quorum", "is " + std::to_string(sorted.write_quorum()) +
                                            ", but the cluster has " +
-                                           std::to_string(sorted.count()) + " nodes");
+                                           count_text(sorted.count(), "node"));
   }
   if (sorted.read_quorum() > sorted.count()) {
     return config.fail("read_quorum", "is " + std::to_string(sorted.read_quorum()) +
                                           ", but the cluster has " +
-                                          std::to_string(sorted.count()) + " nodes");
+                                          count_text(sorted.count(), "node"));
   }
   return sorted;
 }

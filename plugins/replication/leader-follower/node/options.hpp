@@ -39,8 +39,8 @@ inline constexpr auto kLeaderFollowerOptions = kvhost::options(
         .min(0)
         .max(1000)
         .unit("nodes")
-        .doc("the number of nodes that a linearizable read consults; 0 means the cluster size − "
-             "write_quorum + 1"),
+        .doc("the number of nodes that a linearizable read consults; 0 means (cluster size − "
+             "write_quorum + 1)"),
     kvhost::string("leader").doc(
         "the id of a new cluster's first leader (default: the id that sorts first)"),
     kvhost::choice("bootstrap", "new", "new", "existing")
@@ -65,8 +65,8 @@ inline constexpr auto kLeaderFollowerOptions = kvhost::options(
         .doc("how much log to keep so that a returning follower can catch up"),
     kvhost::size("retain_log_max", "1GiB")
         .min("1MiB")
-        .doc("the most log to keep for a lagging follower; a follower that is further behind "
-             "receives a checkpoint"),
+        .doc("the maximum amount of log to keep for a lagging follower; a follower that is further "
+             "behind receives a checkpoint"),
     kvhost::size("checkpoint_rate", "64MiB")
         .min("0B")
         .doc("the rate limit for sending checkpoints to followers, in bytes per second; 0 means no "

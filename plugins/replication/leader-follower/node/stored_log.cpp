@@ -30,8 +30,9 @@ Result<HardState> StoredLog::load_state() const {
   }
   if (state->incarnation == 0 && !state->installing && applied_.index != 0) {
     return corrupt(
-        "the file META does not record a cluster, but the tables hold writes up to log index " +
-        std::to_string(applied_.index) + " of one");
+        "the file META does not record a cluster, but the tables hold replicated writes up to log "
+        "index " +
+        std::to_string(applied_.index));
   }
   return state;
 }

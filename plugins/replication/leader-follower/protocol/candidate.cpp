@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kvhost/size_text.hpp"
+
 namespace kvhost::leader_follower {
 
 uint64_t Candidate::highest_counter() const {
@@ -20,7 +22,7 @@ Status Candidate::timeout_error() const {
     if (!grant.reason.empty()) reasons += "; " + grant.reason;
   }
   return Status(StatusCode::NO_QUORUM,
-                "the promotion needs " + std::to_string(needed) + " votes but received " +
+                "the promotion needs " + count_text(needed, "vote") + " but received " +
                     std::to_string(granted) + reasons +
                     "; if the other nodes are permanently lost, promote with --force");
 }
@@ -123,7 +125,7 @@ Candidate::Verdict Candidate::consider_grants(Nanos now, Actions& out) {
     return {Verdict::kLost,
             Status(StatusCode::CONFLICT,
                    settings_.node_id + " is too far behind to catch up from the log of " +
-                       peers_.name_of(best) + ": promote " + peers_.name_of(best))};
+                       peers_.name_of(best) + "; instead, promote " + peers_.name_of(best))};
   }
   source_ = best;
   goal_ = last;
@@ -151,7 +153,7 @@ Candidate::Verdict Candidate::on_fetch_reply(NodeKey from, FetchReply& message, 
       return {Verdict::kLost, Status(StatusCode::CONFLICT,
                                      settings_.node_id + " cannot copy the log of " +
                                          peers_.name_of(from) + " from " + to_string(message.prev) +
-                                         " onwards: promote " + peers_.name_of(from))};
+                                         " onwards; instead, promote " + peers_.name_of(from))};
     }
     asked_from_ = {*epoch, lower};
     fetch(now, out);

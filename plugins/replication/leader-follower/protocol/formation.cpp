@@ -68,7 +68,7 @@ std::string Formation::conflict() const {
     return "waiting for " + holder.id + " to form the cluster from its restored data";
   }
   return holder.id +
-         " already holds data, which forming the cluster from this node would discard: " +
+         " already holds data that would be discarded if this node formed the cluster; " +
          (settings_.is_seed ? "" : "set `leader` to its id, or ") + discard;
 }
 

@@ -35,8 +35,8 @@ Leader::Leader(const ReplicaSettings& settings, Storage& storage, ReplicaLog& lo
 std::string Leader::obstacle(Nanos now) const {
   if (applier_.is_stalled()) return applier_.stall_message();
   if (!peers_.has_write_quorum(now)) {
-    return "fewer than write_quorum = " + std::to_string(log_.members().write_quorum()) +
-           " nodes can be reached";
+    return "too few nodes can be reached: write_quorum is " +
+           std::to_string(log_.members().write_quorum());
   }
   if (!is_serving()) return "the new leader has not committed its first entry yet";
   return {};

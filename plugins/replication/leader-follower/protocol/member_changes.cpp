@@ -15,7 +15,7 @@ std::string MemberChanges::change_under_way() const {
   std::string words = "another membership change is in progress";
   if (!change_ || change_->index != 0) return words;
   return words + ": " + change_->member.id + " at " + change_->member.address +
-         " is joining; run kvctl cluster remove " + change_->member.id + " to cancel that";
+         " is joining; to cancel, run `kvctl cluster remove " + change_->member.id + "`";
 }
 
 void MemberChanges::add(Origin origin, Member member, Nanos now, Actions& out) {
@@ -73,10 +73,10 @@ void MemberChanges::remove(Origin origin, NodeKey member, const std::string& obs
   // Those of before decide about the change, and those of after it about all that follows.
   if (!peers_.has_write_quorum(now)) return refuse_change(StatusCode::NO_QUORUM, obstacle);
   if (!peers_.is_reachable(fewer, now)) {
-    return refuse_change(StatusCode::NO_QUORUM,
-                         "removing " + leaving->id + " would leave fewer than write_quorum = " +
-                             std::to_string(fewer.write_quorum()) +
-                             " reachable nodes: remove an unreachable node first");
+    return refuse_change(
+        StatusCode::NO_QUORUM,
+        "removing " + leaving->id + " would leave too few reachable nodes for write_quorum (" +
+            std::to_string(fewer.write_quorum()) + "); remove an unreachable node first");
   }
   change_ = Change{origin, log_.last_index() + 1, *leaving, now + settings_.promotion_timeout};
   order_members(fewer, out);

@@ -98,14 +98,14 @@ Status Peers::admit(const PeerHello& hello, NodeKey leader) const {
       hello.incarnation != state_.incarnation) {
     return {StatusCode::CONFLICT,
             "\"" + hello.id + "\" and " + settings_.node_id +
-                " belong to different incarnations of the cluster (it was formed again, or a node "
-                "was promoted with --force); decide whose data to discard, and restart that node "
-                "with an empty data directory"};
+                " belong to different clusters with the same cluster_id, because the cluster was "
+                "formed again or a node was promoted with --force. Decide whose data to discard, "
+                "and restart that node with an empty data directory"};
   }
   if (hello.incarnation == 0 && hello.data_version != 0 && state_.incarnation != 0) {
     return {StatusCode::CONFLICT,
             "\"" + hello.id +
-                "\" holds data from outside this cluster, which joining would erase: to let it "
+                "\" holds data from outside this cluster. To discard that data and let the node "
                 "join, start it with an empty data directory"};
   }
   const auto known = state_.known.find(key);

@@ -72,10 +72,12 @@ void ReadRounds::tick(Nanos now, Actions& out) {
   std::erase_if(readings_, [&](const Reading& reading) {
     if (now < reading.deadline) return false;
     ++leadership_.counters.quorum_failures;
-    out.answer(reading.origin, ForwardKind::kBarrier,
-               Status(StatusCode::NO_QUORUM,
-                      "fewer than read_quorum = " + std::to_string(log_.members().read_quorum()) +
-                          " nodes responded, or their latest entries were not committed in time"));
+    out.answer(
+        reading.origin, ForwardKind::kBarrier,
+        Status(
+            StatusCode::NO_QUORUM,
+            "the read did not reach read_quorum (" + std::to_string(log_.members().read_quorum()) +
+                "): too few nodes responded, or their latest entries were not committed in time"));
     return true;
   });
   if (readings_.empty()) round_.reset();

@@ -82,10 +82,10 @@ Result<uint64_t> ReplicaLog::merge(const std::string& source, uint64_t matched,
     const auto own = epoch_at(entry.index);
     if (own && *own == entry.epoch()) continue;
     if (own && entry.index <= commit_) {
-      return Status(StatusCode::CORRUPTION,
-                    "the log of " + source + " has " + to_string(entry.position()) + " where " +
-                        to_string(LogPosition{*own, entry.index}) +
-                        " is already committed: the nodes' histories have diverged");
+      return Status(StatusCode::CORRUPTION, "the nodes' histories have diverged: the log of " +
+                                                source + " has " + to_string(entry.position()) +
+                                                ", but this node has committed " +
+                                                to_string(LogPosition{*own, entry.index}));
     }
     if (own) discard_after(entry.index - 1, out);
     if (entry.kind() == EntryKind::kMembers) out.members_changed = true;

@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "kvhost/size_text.hpp"
+
 namespace kvhost::leader_follower {
 
 NodeKey Roles::known_leader() const {
@@ -159,7 +161,7 @@ void Roles::tick(bool may_resume, Nanos now, Actions& out) {
     return end_promotion(
         Status(StatusCode::NO_QUORUM,
                settings_.node_id + " is the leader, but its first entry has not reached " +
-                   std::to_string(log_.members().write_quorum()) + " nodes yet"),
+                   count_text(log_.members().write_quorum(), "node") + " yet"),
         out);
   }
   if (candidate != nullptr) return candidate->tick(now, out);
@@ -174,7 +176,8 @@ void Roles::tick(bool may_resume, Nanos now, Actions& out) {
 // The operator asserts that the other nodes are lost. Their data, should they come back, is of
 // another life of the cluster and is refused.
 void Roles::force_office(Origin origin, Nanos now, Actions& out) {
-  end_promotion(Status(StatusCode::CONFLICT, "a forced promotion replaced this one"), out);
+  end_promotion(Status(StatusCode::CONFLICT, "this promotion was superseded by a forced promotion"),
+                out);
   become_follower(out);
   state_.incarnation = state_.incarnation * 0x9e3779b97f4a7c15u + (settings_.seed | 1);
   if (state_.incarnation == 0) state_.incarnation = 1;
@@ -186,8 +189,8 @@ void Roles::force_office(Origin origin, Nanos now, Actions& out) {
   const uint64_t sequence = storage_.put_promise(out);
   peers_.reconnect(out);
   out.log.push_back(
-      "became the leader by forced promotion; writes that only the lost nodes had are lost; this "
-      "node's log ends at " +
+      "became the leader by forced promotion. Writes that had not reached this node are lost; its "
+      "log ends at " +
       to_string(log_.last()));
   storage_.after(sequence,
                  [origin](Nanos, Actions& then) { then.end_command(origin, Status::ok()); });
@@ -208,7 +211,7 @@ void Roles::maybe_form(Nanos now, Actions& out) {
   log_.begin_cluster(out);
   applier_.begin_cluster();
   peers_.reconnect(out);
-  out.log.push_back("formed a new cluster of " + std::to_string(log_.members().count()) + " nodes");
+  out.log.push_back("formed a new cluster of " + count_text(log_.members().count(), "node"));
   lead(now, out);
 }
 

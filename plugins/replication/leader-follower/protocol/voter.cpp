@@ -41,8 +41,8 @@ bool Voter::refuses_grant(NodeKey from, const GrantAsk& message, NodeKey leader,
   }
   if (state_.installing) return refuse_grant(settings_.node_id + " is installing a checkpoint");
   if (message.epoch < state_.promised) {
-    return refuse_grant(settings_.node_id + " has already given its vote in the later epoch " +
-                        std::to_string(state_.promised.counter) + " to " +
+    return refuse_grant(settings_.node_id + " has already voted in the later epoch " +
+                        std::to_string(state_.promised.counter) + " for " +
                         peers_.name_of(state_.promised.node));
   }
   return false;

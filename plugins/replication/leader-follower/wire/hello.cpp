@@ -89,7 +89,7 @@ Status Hello::check(const Hello& own) const {
   if (strategy != own.strategy) return differs("replication strategy", own.strategy, strategy);
   if (cluster_id != own.cluster_id) return differs("cluster_id", own.cluster_id, cluster_id);
   if (peer.id.empty() || peer.identity == 0) {
-    return {StatusCode::PROTOCOL_ERROR, "handshake: the peer sent no node id or identity"};
+    return {StatusCode::PROTOCOL_ERROR, "handshake: the peer sent no node id or data directory id"};
   }
   return {};
 }

@@ -309,7 +309,7 @@ inline Status TestTree::check_recency(const Place& place) const {
       if (r == run || (r < run ? r < place.position : r >= first_older)) continue;
       for (const auto& other : runs[r].files) {
         if (place.ids.count(other.id) != 0 || !other.overlaps(*file)) continue;
-        return refused("file " + std::to_string(file->id) + " would be reordered past file " +
+        return refused("file " + std::to_string(file->id) + " would change order with file " +
                        std::to_string(other.id) +
                        ", which has overlapping keys and is not part of the job");
       }

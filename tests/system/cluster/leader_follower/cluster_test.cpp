@@ -154,14 +154,14 @@ TEST_CASE("cluster: the last one is promoted by force") {
   cluster.kill("node1");
   cluster.kill("node3");
   CHECK_THAT(cluster.command("node2", "promote", R"({"node":"node2","force":true})"),
-             Contains("writes that only the lost nodes had are lost"));
+             Contains("writes that had not reached this node are lost"));
   cluster.wipe("node3");
   cluster.start("node3");
   CHECK(cluster.takes_writes("node2"));
   CHECK(cluster.get("node3", "k") == "v");
   // A node of the old life is told so.
   cluster.start("node1");
-  CHECK(cluster.logs("node1", "different incarnations of the cluster"));
+  CHECK(cluster.logs("node1", "different clusters with the same cluster_id"));
 }
 
 TEST_CASE("cluster: a paused leader serves nothing stale after a promotion") {

@@ -192,8 +192,10 @@ TEST_CASE("a strategy is not changed over a log that the tables may lack") {
     NodeProcess refused(folder.directory.path(), {"--config", "node.toml"});
     const auto end = refused.wait();
     CHECK(end.exit_code == 78);
-    CHECK_THAT(end.err, Contains("was not shut down cleanly under solo") &&
-                            Contains("start it once with plugin = \"solo\""));
+    CHECK_THAT(
+        end.err,
+        Contains("was not shut down cleanly. Some writes may exist only in the log of solo") &&
+            Contains("Start the node with plugin = \"solo\""));
   }
   folder.write(solo("solo"));
   {
@@ -226,7 +228,9 @@ TEST_CASE("a replay that was not waited for does not count") {
   if (!changed.prints("ready\n")) {
     const auto end = changed.wait();
     CHECK(end.exit_code == 78);
-    CHECK_THAT(end.err, Contains("was not shut down cleanly under " + name));
+    CHECK_THAT(
+        end.err,
+        Contains("was not shut down cleanly. Some writes may exist only in the log of " + name));
     folder.write(section);
     Node node(folder);
     // Whoever can read has a leader.
@@ -260,7 +264,7 @@ TEST_CASE("a strategy that gives up its own log, or takes one, loses nothing eit
     NodeProcess refused(folder.directory.path(), {"--config", "node.toml"});
     const auto end = refused.wait();
     CHECK(end.exit_code == 78);
-    CHECK_THAT(end.err, Contains("\"solo\" keeps no log of its own") &&
+    CHECK_THAT(end.err, Contains("the previous version of \"solo\" was not shut down cleanly") &&
                             Contains("was not shut down cleanly"));
   }
   folder.write(solo("solo"));

@@ -90,10 +90,10 @@ constexpr Misbehaviour kMisbehaviours[] = {
     {"blobs", "contained only invalid jobs"},
     {"lossy", "contained only invalid jobs"},
     {"drop-unexpired", "contained only invalid jobs"},
-    {"overlapping", "the policy's jobs make no progress"},
-    {"useless", "the policy's jobs make no progress"},
-    {"throw-in-job-done", "the policy's jobs make no progress"},
-    {"nothing", "had to take over 8 times in a row"},
+    {"overlapping", "the policy's compactions are not making progress"},
+    {"useless", "the policy's compactions are not making progress"},
+    {"throw-in-job-done", "the policy's compactions are not making progress"},
+    {"nothing", "did not plan a needed compaction 8 times in a row"},
 };
 
 uint64_t number_from(const char* variable, uint64_t otherwise) {

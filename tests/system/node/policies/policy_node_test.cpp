@@ -293,7 +293,8 @@ TEST_CASE("policies: a policy that hangs in plan() does not delay the end of the
   client::Client control = connect(node);
   REQUIRE(control.put("k", "v"));
   if (is_quarantined_first) {
-    REQUIRE(node.prints("\"hostile\" is quarantined: the compaction policy did not answer"));
+    REQUIRE(
+        node.prints("\"hostile\" failed and is quarantined: the compaction policy did not answer"));
     const auto status = info(control, "status");
     CHECK(status.at("engine").at("compaction_policy") == "built-in");
     CHECK(status.at("engine").at("quarantined_policy").at("policy") == "hostile");

@@ -200,7 +200,7 @@ func (s *scan) chooseMarks() error {
 		usable = usable[1:]
 	}
 	if len(usable) == 0 {
-		return fmt.Errorf("the start of the log is missing: no snapshot at or after entry %d has a marker file in "+
+		return fmt.Errorf("the start of the log is missing: there is no snapshot marker file for entry %d or later in "+
 			"%s", s.first-1, snapDir(s.dir))
 	}
 	if newest := usable[len(usable)-1]; newest.index > 0 {

@@ -62,7 +62,7 @@ func (p syncPoint) check(hard raftpb.HardState, last uint64, terms *termRuns) er
 			last, p.commit, p.commitTerm)
 	}
 	if p.term > hard.Term || p.term == hard.Term && p.vote != 0 && p.vote != hard.Vote {
-		return fmt.Errorf("the log ends in term %d, but a later vote or term (%d) had been synced to disk",
+		return fmt.Errorf("the log ends in term %d, but a later vote or term (term %d) had been synced to disk",
 			hard.Term, p.term)
 	}
 	return nil

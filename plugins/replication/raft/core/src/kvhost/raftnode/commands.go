@@ -274,7 +274,7 @@ func (n *Node) quorumWithout(r *runningRaft, gone uint64) string {
 	if !isVoter || alive > voters/2 {
 		return ""
 	}
-	return fmt.Sprintf("remove: %d voters would remain and only %d of them are reachable, which is not a majority; nothing "+
+	return fmt.Sprintf("remove: the remaining voters would have no majority (voters: %d, reachable: %d); nothing "+
 		"was changed. Bring a node back first", voters, alive)
 }
 

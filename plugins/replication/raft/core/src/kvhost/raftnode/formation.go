@@ -155,7 +155,7 @@ func (n *Node) tryToForm(callers []hello) error {
 		view := n.hellos[p.Address]
 		switch {
 		case view == nil || view.hello == nil && view.problem == "":
-			missing = append(missing, p.ID+" at "+p.Address+" has not been contacted yet")
+			missing = append(missing, p.ID+" at "+p.Address+" has not responded yet")
 		case view.hello == nil:
 			missing = append(missing, view.problem)
 		default:
@@ -219,11 +219,11 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 	all := append([]hello{mine}, others...)
 	for _, other := range others {
 		if other.Nodes != mine.Nodes && !mine.IsSeed {
-			return fmt.Sprintf("%s is configured with the nodes %s, but this node with %s; the lists must match", other.NodeID, other.Nodes, mine.Nodes), nil
+			return fmt.Sprintf("%s is configured with the nodes %s, but this node is configured with %s; the lists must match", other.NodeID, other.Nodes, mine.Nodes), nil
 		}
 	}
 	if len(others) > 0 && !isReachable(mine.Address) {
-		return "waiting for a peer to report this node's address", nil
+		return "waiting to learn this node's own address from a peer", nil
 	}
 	founder, why := chooseFounder(all)
 	if why != "" {
@@ -309,7 +309,7 @@ func (n *Node) found(all []hello) error {
 	for _, h := range all {
 		members = append(members, Member{ID: h.NodeID, RaftID: h.RaftID, Address: h.Address, Advertise: h.Advertise})
 	}
-	n.host.Log(LogInfo, fmt.Sprintf("forming cluster %q with %d nodes", n.config.ClusterID, len(members)))
+	n.host.Log(LogInfo, fmt.Sprintf("forming cluster %q with %s", n.config.ClusterID, countText(len(members), "node")))
 	return n.belong(adoption{ClusterID: n.config.ClusterID, Formation: randomName(), Members: members}, true)
 }
 
@@ -378,7 +378,7 @@ func (n *Node) serveAdopt(w http.ResponseWriter, r *http.Request) {
 		}
 		return
 	}
-	n.host.Log(LogInfo, fmt.Sprintf("joining cluster %q with %d nodes", to.ClusterID, len(to.Members)))
+	n.host.Log(LogInfo, fmt.Sprintf("joining cluster %q with %s", to.ClusterID, countText(len(to.Members), "node")))
 	writeJSON(w, n.introduce())
 }
 
@@ -412,4 +412,12 @@ func (n *Node) bringIn() {
 			n.host.Log(LogWarning, fmt.Sprintf("the new member at %s has not joined: %v", address, err))
 		}
 	}
+}
+
+// countText returns "1 node" or "2 nodes".
+func countText(count int, singular string) string {
+	if count == 1 {
+		return "1 " + singular
+	}
+	return fmt.Sprintf("%d %ss", count, singular)
 }

@@ -55,7 +55,7 @@ func (n *Node) admitGuest(ctx context.Context, mine, caller *hello) {
 			n.mu.Lock()
 			n.guests[id] = guest
 			n.mu.Unlock()
-			n.host.Log(LogInfo, fmt.Sprintf("accepting %s at %s, which joined the cluster while this node was behind", guest.ID,
+			n.host.Log(LogInfo, fmt.Sprintf("accepting messages from %s at %s, a new member that is not yet in this node's member list", guest.ID,
 				n.addressOf(guest)))
 			if r.node.BasicStatus().Lead == id {
 				n.tellRole(r)

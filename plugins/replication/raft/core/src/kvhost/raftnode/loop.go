@@ -106,7 +106,7 @@ func (n *Node) receive(r *runningRaft, m raftpb.Message) {
 	case raftpb.MsgHeartbeat:
 		// A heartbeat commits only what this node has acknowledged. Raft would panic.
 		if last, _ := r.log.LastIndex(); m.Commit > last && m.Term >= r.node.BasicStatus().Term {
-			n.host.FatalData(fmt.Sprintf("the raft log in %s ends at entry %d, but this node has acknowledged entry %d. %s",
+			n.host.FatalData(fmt.Sprintf("the raft log in %s ends at entry %d, but this node had already acknowledged entry %d. %s",
 				n.config.dir(), last, m.Commit, corruptLogAdvice))
 		}
 	}

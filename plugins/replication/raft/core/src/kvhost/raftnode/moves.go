@@ -509,8 +509,8 @@ func (n *Node) obstacle() string {
 	case voters == 0:
 		return "this node is waiting for a snapshot from the leader"
 	case n.lead == 0:
-		return fmt.Sprintf("no leader is known: an election is in progress, or fewer than a majority of the %d "+
-			"voters can be reached", voters)
+		return fmt.Sprintf("no leader is known: an election is in progress, or a majority of the voters "+
+			"cannot be reached (the cluster has %s)", countText(voters, "voter"))
 	}
 	return ""
 }

@@ -423,8 +423,8 @@ func firstApplied(dir string, at Position, i *identity, log *raftlog.Log) (index
 	case begin == 1 && i.Founder:
 		return begin, true, nil
 	}
-	return 0, false, &Error{CodeCorruption, fmt.Sprintf("the tables hold writes up to index %d (cluster incarnation "+
-		"%x), but the raft log in %s begins after index %d (incarnation %x): part of the log is missing, or the "+
+	return 0, false, &Error{CodeCorruption, fmt.Sprintf("the tables hold writes up to index %d (cluster instance "+
+		"%x), but the raft log in %s begins after index %d (cluster instance %x): part of the log is missing, or the "+
 		"data was replaced. %s",
 		at.Index, at.Incarnation, dir, begin, i.incarnation(), corruptLogAdvice)}
 }

@@ -345,7 +345,7 @@ func misfit(mine, other *hello) string {
 	case other.NodeID == mine.NodeID && other.Birth != mine.Birth:
 		return fmt.Sprintf("two nodes have the id %q: give one of them a different [node] id", mine.NodeID)
 	case other.Formation != "" && mine.Formation != "" && other.Formation != mine.Formation:
-		return fmt.Sprintf("it belongs to a different incarnation of cluster %q (%s) than %s (%s): empty the data directory "+
+		return fmt.Sprintf("it belongs to a separately formed cluster that is also named %q (instance %s, while %s has instance %s): empty the data directory "+
 			"of one node and add it to the other's cluster", mine.ClusterID, other.Formation, mine.NodeID, mine.Formation)
 	}
 	return ""

@@ -115,7 +115,7 @@ func (s *snapshots) serveRebuild(w http.ResponseWriter, r *http.Request) {
 	member, known := s.n.conf.members.Members[request.From]
 	s.n.mu.Unlock()
 	if !known || !s.n.isFrom(r, member.ID) {
-		http.Error(w, "the request was not sent by the member that it names", http.StatusUnauthorized)
+		http.Error(w, "the request's sender does not match the member id in the request", http.StatusUnauthorized)
 		return
 	}
 	if err := s.beginRebuild(request); err != nil {

@@ -42,7 +42,7 @@ func (s *snapshots) serveOffer(w http.ResponseWriter, r *http.Request) {
 	sender, known := s.n.member(what.message.From)
 	s.n.mu.Unlock()
 	if !known || !s.n.isFrom(r, sender.ID) {
-		http.Error(w, "the snapshot offer was not sent by the member that it names", http.StatusUnauthorized)
+		http.Error(w, "the snapshot offer's sender does not match the member id in the offer", http.StatusUnauthorized)
 		return
 	}
 	what.sender, what.heard = sender, time.Now()
@@ -88,7 +88,7 @@ func (s *snapshots) serveOffer(w http.ResponseWriter, r *http.Request) {
 
 func (s *snapshots) install(what *incoming) error {
 	if what.Incarnation != s.n.identity.incarnation() {
-		return fmt.Errorf("it belongs to a different incarnation of the cluster")
+		return fmt.Errorf("it comes from another cluster with the same cluster_id")
 	}
 	if s.r.applier.wants(what.message.Snapshot.Metadata.Index) {
 		if err := s.fetchAndInstall(what); err != nil {
@@ -156,7 +156,7 @@ func (s *snapshots) fetchAndInstall(what *incoming) error {
 	s.n.mu.Lock()
 	s.n.received++
 	s.n.mu.Unlock()
-	s.n.host.Log(LogInfo, fmt.Sprintf("installed a snapshot at index %d: %d files, %d bytes in %v", meta.Index, len(files), total,
+	s.n.host.Log(LogInfo, fmt.Sprintf("installed a snapshot at index %d: %s, %d bytes in %v", meta.Index, countText(len(files), "file"), total,
 		time.Since(begun).Round(time.Millisecond)))
 	return nil
 }
@@ -206,7 +206,7 @@ func (s *snapshots) fetchFile(what *incoming, install uint64, file string, offse
 		if offset > before {
 			retry = 0
 		}
-		s.n.host.Log(LogDebug, fmt.Sprintf("fetching %s of a snapshot stopped at byte %d: %v", file, offset, err))
+		s.n.host.Log(LogDebug, fmt.Sprintf("fetching the snapshot file %s failed at byte %d: %v", file, offset, err))
 	}
 	return offset, fmt.Errorf("fetching %s: %v", file, err)
 }

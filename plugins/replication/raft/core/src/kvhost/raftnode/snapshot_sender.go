@@ -80,7 +80,7 @@ func (s *snapshots) offer(m raftpb.Message) error {
 	t.checkpoint, t.index, t.used = id, at.Index, time.Now()
 	s.mu.Unlock()
 	if at.Incarnation != s.n.identity.incarnation() {
-		return fmt.Errorf("the checkpoint belongs to a different incarnation of the cluster")
+		return fmt.Errorf("the checkpoint comes from another cluster with the same cluster_id")
 	}
 	conf, err := s.configurationAt(at.Index)
 	if err != nil {
@@ -284,7 +284,7 @@ func (s *snapshots) tick() {
 	s.mu.Unlock()
 	for _, to := range gone {
 		to := to
-		s.n.goRun("snapshot", func() { s.finish(to, false, "the receiver was silent for "+transferPatience.String()) })
+		s.n.goRun("snapshot", func() { s.finish(to, false, "the receiving node did not respond for "+transferPatience.String()) })
 	}
 }
 

@@ -42,7 +42,7 @@ func (f stateFault) inFlightOutcome() (int, string) {
 	case !f.haltsApplier():
 		return CodeOK, ""
 	case f.isSole:
-		return CodeCorruption, "this node's tables are corrupt; the write is in the log and may take effect after you stop the " +
+		return CodeCorruption, "this node's tables are corrupt. The write is in the log and may take effect after you stop the " +
 			"node and run `kvctl repair`: " + f.cause
 	}
 	return CodeOutcomeUnknown, "this node's tables are corrupt, so it cannot apply the write; the write may or may " +
