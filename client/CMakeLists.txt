@@ -4,8 +4,10 @@ add_subdirectory(wire)
 # installed kvhost::client is one file that needs only the SDK's headers.
 add_library(kvhost_client STATIC
   src/channel.cpp src/client.cpp src/client_impl.cpp src/cursor.cpp src/endpoints.cpp
-  src/replies.cpp src/socket.cpp src/write_batch.cpp $<TARGET_OBJECTS:kvhost_tcp_wire>)
-kvhost_unity(kvhost_client)
+  src/replies.cpp src/socket.cpp src/tls_link.cpp src/write_batch.cpp
+  $<TARGET_OBJECTS:kvhost_tcp_wire> $<TARGET_OBJECTS:kvhost_tls>)
+# An object of its own, so that a program without TLS does not need OpenSSL.
+kvhost_unity(kvhost_client APART src/tls_link.cpp)
 add_library(kvhost::client ALIAS kvhost_client)
 set_target_properties(kvhost_client PROPERTIES EXPORT_NAME client)
 target_include_directories(kvhost_client
@@ -13,7 +15,8 @@ target_include_directories(kvhost_client
     $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
   PRIVATE src)
 target_link_libraries(kvhost_client PUBLIC kvhost::sdk Threads::Threads
-  PRIVATE $<BUILD_INTERFACE:kvhost_tcp_wire> $<BUILD_INTERFACE:kvhost_warnings>)
+  PRIVATE $<BUILD_INTERFACE:kvhost_tcp_wire> $<BUILD_INTERFACE:kvhost_warnings>
+    $<BUILD_INTERFACE:kvhost_tls> $<INSTALL_INTERFACE:$<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>>)
 
 install(TARGETS kvhost_client EXPORT kvhost-targets ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})
 install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})

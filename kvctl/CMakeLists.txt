@@ -20,7 +20,7 @@ function(kvctl_embed_template folder function output)
 endfunction()
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
 set(templates)
-foreach(kind compaction transport replication metrics)
+foreach(kind compaction transport replication metrics authenticator)
   kvctl_embed_template(${CMAKE_CURRENT_SOURCE_DIR}/templates/${kind} ${kind}_template
     ${generated}/${kind}_template.cpp)
   list(APPEND templates ${generated}/${kind}_template.cpp)
@@ -35,7 +35,7 @@ target_compile_definitions(kvhost_kvctl PRIVATE KVHOST_VERSION="${PROJECT_VERSIO
 target_link_libraries(kvhost_kvctl
   PUBLIC kvhost::client kvhost::sdk Boost::json
   PRIVATE kvhost_warnings kvhost::conformance kvhost::core kvhost::host kvhost::support
-    Boost::program_options)
+    kvhost::tls kvhost_users_file Boost::program_options)
 
 add_executable(kvctl main.cpp)
 target_link_libraries(kvctl PRIVATE kvhost_kvctl kvhost::host kvhost_warnings)

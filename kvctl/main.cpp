@@ -21,6 +21,7 @@ int main(int count, char** arguments) {
       streams.environment[entry.substr(0, equals)] = entry.substr(equals + 1);
     }
   }
+  streams.in_is_terminal = ::isatty(STDIN_FILENO) == 1;
   streams.out_is_terminal = ::isatty(STDOUT_FILENO) == 1;
   streams.err_is_terminal = ::isatty(STDERR_FILENO) == 1;
   return kvhost::kvctl::run(std::vector<std::string>(arguments + 1, arguments + count), streams);

@@ -8,6 +8,8 @@ kvhost_unity(kvhost_store APART src/replica/state_machine_table.cpp)
 if(KVHOST_UNITY)
   file(GLOB replica_sources src/replica/*.cpp src/runtime/*.cpp)
   set_source_files_properties(${replica_sources} PROPERTIES UNITY_GROUP replica)
+  file(GLOB access_sources src/access/*.cpp)
+  set_source_files_properties(${access_sources} PROPERTIES UNITY_GROUP access)
 endif()
 target_include_directories(kvhost_store PUBLIC src)
 target_link_libraries(kvhost_store

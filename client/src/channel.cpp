@@ -7,8 +7,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <system_error>
 #include <utility>
 
 #include "kvhost/size_text.hpp"
@@ -19,7 +17,6 @@ namespace kvhost::client {
 namespace {
 
 constexpr std::size_t kMaxUnsentBytes = std::size_t{64} << 20;
-constexpr std::size_t kReceiveBytes = std::size_t{64} << 10;
 constexpr std::size_t kKeptBytes = std::size_t{1} << 20;
 // Lengths have 32 bits, whatever the node says that it takes.
 constexpr uint64_t kMaxFrameBytes = uint64_t{1} << 32;
@@ -49,7 +46,7 @@ Result<tcp::Greeting<tcp::ServerHello>> shake_hands(const Socket& socket, std::s
 Result<std::shared_ptr<Channel>> Channel::open(const std::string& endpoint,
                                                const ClientOptions& options) {
   const auto deadline = std::chrono::steady_clock::now() + options.connect_timeout;
-  KVHOST_TRY_ASSIGN(Socket socket, Socket::connect(endpoint, deadline));
+  KVHOST_TRY_ASSIGN(Socket socket, Socket::connect(endpoint, options.tls.get(), deadline));
   std::string received;
   auto greeting = shake_hands(socket, received, options, deadline);
   if (!greeting) return greeting.error().with_context(endpoint);
@@ -139,23 +136,19 @@ OnReply Channel::take_back(uint64_t id, std::size_t begin) {
 void Channel::after_submit(const Terms& terms, bool was_empty) {
   const bool is_earliest = terms.deadline < next_expiry_;
   if (is_earliest) next_expiry_ = terms.deadline;
-  const bool goes_now = terms.at_once && was_empty && send_some() && unsent_bytes() == 0;
+  const bool goes_now = terms.at_once && was_empty && send_some().is_ok() && unsent_bytes() == 0 &&
+                        !socket_.link().has_unsent();
   if ((was_empty && !goes_now) || is_earliest) wake();
 }
 
-// Sends what the socket takes; false when it is broken, which the channel's thread then finds.
-bool Channel::send_some() {
-  while (unsent_bytes() != 0) {
-    const ssize_t sent = ::send(socket_.descriptor(), output_.data() + output_begin_,
-                                unsent_bytes(), MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (sent > 0) {
-      output_begin_ += static_cast<std::size_t>(sent);
-      sent_ += static_cast<std::size_t>(sent);
-    } else if (errno == EAGAIN) {
-      break;
-    } else if (errno != EINTR) {
-      return false;
-    }
+// Sends what the socket takes. If it is broken, the channel's thread finds that too.
+Status Channel::send_some() {
+  while (unsent_bytes() != 0 || socket_.link().has_unsent()) {
+    KVHOST_TRY_ASSIGN(const std::size_t sent,
+                      socket_.link().send(std::string_view(output_).substr(output_begin_)));
+    if (sent == 0) break;
+    output_begin_ += sent;
+    sent_ += sent;
   }
   if (unsent_bytes() == 0) {
     output_.clear();
@@ -165,7 +158,7 @@ bool Channel::send_some() {
     output_.erase(0, output_begin_);
     output_begin_ = 0;
   }
-  return true;
+  return {};
 }
 
 void Channel::wake() {
@@ -199,12 +192,9 @@ bool Channel::wait_for_work() {
       end_reason_ = connection_failed(endpoint_ + ": the node asked the client to disconnect");
       return false;
     }
-    if (unsent_bytes() != 0 && !send_some()) {
-      end_reason_ =
-          connection_failed(endpoint_ + ": send: " + std::generic_category().message(errno));
-      return false;
-    }
-    has_output = unsent_bytes() != 0;
+    end_reason_ = send_some().with_context(endpoint_);
+    if (!end_reason_.is_ok()) return false;
+    has_output = unsent_bytes() != 0 || socket_.link().has_unsent();
     until = next_expiry_;
   }
   room_.notify_all();
@@ -222,17 +212,8 @@ bool Channel::wait_for_work() {
 }
 
 bool Channel::receive() {
-  const std::size_t filled = input_.size();
-  input_.resize(filled + kReceiveBytes);
-  const ssize_t got = ::recv(socket_.descriptor(), input_.data() + filled, kReceiveBytes, 0);
-  const int error = errno;
-  input_.resize(filled + static_cast<std::size_t>(std::max<ssize_t>(got, 0)));
-  if (got > 0) return cut_frames();
-  if (got < 0 && (error == EAGAIN || error == EINTR)) return true;
-  end_reason_ = connection_failed(
-      endpoint_ + ": " +
-      (got == 0 ? "the node closed the connection" : std::generic_category().message(error)));
-  return false;
+  end_reason_ = socket_.link().receive(input_).with_context(endpoint_);
+  return end_reason_.is_ok() && cut_frames();
 }
 
 bool Channel::cut_frames() {

@@ -81,7 +81,7 @@ class Channel {
   OnReply take_back(uint64_t id, std::size_t begin);
   void after_submit(const Terms& terms, bool was_empty);
   std::size_t unsent_bytes() const { return output_.size() - output_begin_; }
-  bool send_some();
+  Status send_some();
   void wake();
 
   void run();

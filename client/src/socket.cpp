@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <memory>
 #include <system_error>
@@ -71,7 +72,7 @@ Socket::~Socket() {
   if (descriptor_ >= 0) ::close(descriptor_);
 }
 
-Result<Socket> Socket::connect(const std::string& endpoint, Deadline deadline) {
+Result<Socket> Socket::connect(const std::string& endpoint, const Tls* tls, Deadline deadline) {
   KVHOST_TRY_ASSIGN(const auto parts, split(endpoint));
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
@@ -87,37 +88,53 @@ Result<Socket> Socket::connect(const std::string& endpoint, Deadline deadline) {
     if (!last.is_ok()) continue;
     const int on = 1;
     ::setsockopt(socket.descriptor(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    socket.link_ = tls == nullptr ? std::make_unique<Link>(socket.descriptor())
+                                  : tls->link(parts.host, socket.descriptor());
+    KVHOST_TRY(socket.shake_hands(deadline).with_context(endpoint));
     return socket;
   }
   return last.with_context(endpoint);
 }
 
+Status Socket::shake_hands(Deadline deadline) const {
+  for (;;) {
+    KVHOST_TRY_ASSIGN(const bool is_done, link_->handshake());
+    if (is_done) return {};
+    KVHOST_TRY(wait_for(descriptor_, link_->has_unsent() ? POLLOUT : POLLIN, deadline));
+  }
+}
+
 Status Socket::send_all(std::string_view bytes, Deadline deadline) const {
-  while (!bytes.empty()) {
-    const ssize_t sent = ::send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (sent > 0) {
-      bytes.remove_prefix(static_cast<std::size_t>(sent));
-    } else if (errno == EAGAIN) {
-      KVHOST_TRY(wait_for(descriptor_, POLLOUT, deadline));
-    } else if (errno != EINTR) {
-      return failed("send: " + system_text(errno));
-    }
+  while (!bytes.empty() || link_->has_unsent()) {
+    KVHOST_TRY_ASSIGN(const std::size_t sent, link_->send(bytes));
+    bytes.remove_prefix(sent);
+    if (sent == 0) KVHOST_TRY(wait_for(descriptor_, POLLOUT, deadline));
   }
   return {};
 }
 
 Result<std::string> Socket::receive_some(Deadline deadline) const {
-  char buffer[4096];
+  std::string bytes;
   for (;;) {
-    const ssize_t got = ::recv(descriptor_, buffer, sizeof(buffer), 0);
-    if (got > 0) return std::string(buffer, static_cast<std::size_t>(got));
-    if (got == 0) return failed("the other side closed the connection");
-    if (errno == EAGAIN) {
-      KVHOST_TRY(wait_for(descriptor_, POLLIN, deadline));
-    } else if (errno != EINTR) {
-      return failed("receive: " + system_text(errno));
-    }
+    KVHOST_TRY(link_->receive(bytes));
+    if (!bytes.empty()) return bytes;
+    KVHOST_TRY(wait_for(descriptor_, POLLIN, deadline));
   }
+}
+
+Result<std::size_t> Link::send(std::string_view bytes) {
+  const ssize_t sent = ::send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+  if (sent < 0 && errno != EAGAIN && errno != EINTR) return failed("send: " + system_text(errno));
+  return static_cast<std::size_t>(std::max<ssize_t>(sent, 0));
+}
+
+Status Link::receive(std::string& into) {
+  std::array<char, 64 << 10> buffer;
+  const ssize_t got = ::recv(descriptor_, buffer.data(), buffer.size(), 0);
+  if (got == 0) return failed("the node closed the connection");
+  if (got < 0) return errno == EAGAIN || errno == EINTR ? Status() : failed(system_text(errno));
+  into.append(buffer.data(), static_cast<std::size_t>(got));
+  return {};
 }
 
 }  // namespace kvhost::client

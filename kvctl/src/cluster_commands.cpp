@@ -76,6 +76,13 @@ void show_status(Invocation& call, const std::vector<Member>& members) {
     peers.insert(peers.begin(), {"PEER", "ADDRESS", "CONNECTED", "LAG"});
     call.streams.out << "\npeers as seen by " << member.node() << "\n" << table(peers);
   }
+  for (const Member& member : members) {
+    const std::string others = member.members_with_other_access();
+    if (others.empty()) continue;
+    call.streams.out << "\nwarning: the users or roles of " << member.node()
+                     << " differ from those of " << others << "\n";
+    break;
+  }
 }
 
 // Sends a command of the strategy's to where it can be carried out, and prints its answer.

@@ -36,12 +36,9 @@ uint64_t number_of(const json::value* value) {
 Member look_at(Invocation& call, const std::string& endpoint) {
   Member member;
   member.endpoint = endpoint;
-  client::ClientOptions options;
-  options.endpoints = {endpoint};
-  options.connect_timeout = std::min(call.timeout, options.connect_timeout);
-  options.request_timeout = call.timeout;
-  options.name = "kvctl";
-  auto connected = client::Client::connect(std::move(options));
+  auto options = call.client_options();
+  if (options) options->endpoints = {endpoint};
+  auto connected = options ? client::Client::connect(std::move(*options)) : options.error();
   if (!connected) {
     member.failure = connected.error();
     return member;
@@ -68,6 +65,9 @@ std::string Member::strategy() const {
 }
 std::string Member::role() const { return text_of(member_of(status, {"replication", "role"})); }
 std::string Member::leader() const { return text_of(member_of(status, {"replication", "leader"})); }
+std::string Member::members_with_other_access() const {
+  return text_of(member_of(status, {"replication", "members_with_other_access"}));
+}
 uint64_t Member::applied_index() const {
   return number_of(member_of(status, {"replication", "applied_index"}));
 }

@@ -23,6 +23,7 @@ struct Member {
   std::string strategy() const;
   std::string role() const;
   // Where clients reach the leader, as this node has it.
+  std::string members_with_other_access() const;
   std::string leader() const;
   uint64_t applied_index() const;
   uint64_t now_ms() const;

@@ -440,7 +440,7 @@ std::vector<CommandSpec> other_commands() {
        2,
        {},
        &run_plugin_new,
-       "KIND is compaction, transport, replication or metrics."},
+       "KIND is compaction, transport, replication, metrics or authenticator."},
       {kPlugins,
        "plugin reload",
        "NAME",
@@ -488,6 +488,7 @@ const std::vector<CommandSpec>& command_table() {
     std::vector<CommandSpec> list = data_commands();
     for (auto& command : node_commands()) list.push_back(std::move(command));
     for (auto& command : cluster_commands()) list.push_back(std::move(command));
+    for (auto& command : security_commands()) list.push_back(std::move(command));
     for (auto& command : other_commands()) list.push_back(std::move(command));
     return list;
   }();
@@ -497,6 +498,12 @@ const std::vector<CommandSpec>& command_table() {
 const std::vector<OptionSpec>& global_options() {
   static const std::vector<OptionSpec> all = {
       {"endpoint", "HOST:PORT[,…]", "the nodes to try, in order (default: 127.0.0.1:9090)"},
+      {"user", "NAME", "the user to log in as; a token needs none"},
+      {"token-file", "FILE", "log in with the token or password in FILE"},
+      {"cacert", "FILE", "use TLS, and trust the authorities in FILE"},
+      {"tls", "", "use TLS, and trust the authorities of the system"},
+      {"cert", "FILE", "use TLS, and present the client certificate in FILE"},
+      {"key", "FILE", "the private key for --cert"},
       {"output", "text|json|table", "the output format (default: text)"},
       {"timeout", "DURATION", "the timeout for each request (default: 5s)"},
       {"help", "", "show help for the command"},

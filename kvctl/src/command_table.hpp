@@ -32,6 +32,8 @@ struct CommandSpec {
 
 const std::vector<CommandSpec>& command_table();
 const std::vector<OptionSpec>& global_options();
+// The rows of the table for init and user.
+std::vector<CommandSpec> security_commands();
 
 // `kvctl put KEY VALUE [--ttl DURATION] …`
 std::string usage_line(const CommandSpec& command);
@@ -93,6 +95,11 @@ Status run_plugin_inspect(Invocation&);
 Status run_plugin_schema(Invocation&);
 Status run_plugin_validate(Invocation&);
 Status run_plugin_new(Invocation&);
+Status run_init(Invocation&);
+Status run_user_add(Invocation&);
+Status run_user_list(Invocation&);
+Status run_user_remove(Invocation&);
+Status run_user_rotate(Invocation&);
 Status run_bench(Invocation&);
 Status run_completion(Invocation&);
 Status run_help(Invocation&);

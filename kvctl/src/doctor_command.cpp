@@ -16,6 +16,8 @@ namespace {
 // Of the time since the start. A burst of writes may have to wait for a moment on a healthy node.
 constexpr double kUsualStalls = 0.01;
 
+constexpr double kRenewalDays = 30;
+
 struct Finding {
   std::string check;
   std::string found;
@@ -77,6 +79,7 @@ class Examination {
     look_at_data(stats);
     look_at_compaction(status, stats);
     look_at_replication(status);
+    look_at_security(status);
     look_at_plugins(plugins);
     return {};
   }
@@ -202,6 +205,28 @@ class Examination {
     add("peers", away.empty() ? "all connected" : "not connected: " + away,
         away.empty() ? ""
                      : "check that they are running and reachable; see `kvctl cluster status`");
+  }
+  void look_at_security(const json::value& status) {
+    const std::string others = text_at(status, {"replication", "members_with_other_access"});
+    if (!others.empty()) {
+      add("access", "the users or roles differ on " + others,
+          "give all members the same users and roles, and send them SIGHUP");
+    }
+    if (const double dropped = number_at(status, {"security", "dropped_audit_events"});
+        dropped > 0) {
+      add_count("audit", dropped, "event", "dropped", "check the disk of the audit file");
+    }
+    const json::value* const certificates = member_of(status, {"security", "certificates"});
+    if (certificates == nullptr || !certificates->is_array()) return;
+    for (const json::value& certificate : certificates->get_array()) {
+      const double days = number_at(certificate, {"expires_in_seconds"}) / 86'400;
+      add("certificate",
+          text_at(certificate, {"file"}) +
+              (days <= 0
+                   ? " has expired"
+                   : " expires in " + count_text(static_cast<uint64_t>(std::ceil(days)), "day")),
+          days < kRenewalDays ? "replace the file, and send the node SIGHUP" : "");
+    }
   }
   void look_at_plugins(const json::value& plugins) {
     const json::value* const list = member_of(plugins, {"plugins"});

@@ -83,8 +83,11 @@ std::string help_text() {
   text += "\noptions\n" + option_lines(global_options());
   text +=
       "\n"
-      "Run `kvctl help COMMAND` for details. The environment variable KVCTL_ENDPOINT sets the "
-      "default for --endpoint.\n";
+      "Run `kvctl help COMMAND` for details.\nThe environment variables KVCTL_ENDPOINT, "
+      "KVCTL_USER, "
+      "KVCTL_CACERT, KVCTL_CERT and KVCTL_KEY set the\ndefaults for these options. KVCTL_TOKEN "
+      "holds "
+      "a token or password.\n";
   return text;
 }
 
@@ -102,7 +105,10 @@ std::string reference_page() {
       "# kvctl\n\n"
       "Generated from the command table; a test fails when it is out of date.\n\n"
       "`kvctl [OPTIONS] COMMAND`. Options can come before or after the command, and `--` ends "
-      "them. The environment variable `KVCTL_ENDPOINT` sets the default for `--endpoint`. Errors "
+      "them. The environment variables `KVCTL_ENDPOINT`, `KVCTL_USER`, `KVCTL_CACERT`, "
+      "`KVCTL_CERT` and "
+      "`KVCTL_KEY` set the defaults for the options of those names. `KVCTL_TOKEN` holds a token or "
+      "password. Errors "
       "go to stderr, as does progress if stderr is a terminal. `NO_COLOR` turns colour off.\n\n";
   text += "| option | meaning |\n|---|---|\n";
   for (const auto& option : global_options()) {

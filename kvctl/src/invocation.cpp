@@ -3,6 +3,8 @@
 #include <charconv>
 #include <iterator>
 
+#include "kvhost/client/tls.hpp"
+#include "kvhost/read_file.hpp"
 #include "support/units.hpp"
 #include "text.hpp"
 
@@ -17,14 +19,49 @@ std::optional<int64_t> parse_integer(std::string_view text) {
   return number;
 }
 
+std::vector<std::string> split_at_commas(const std::string& text) {
+  std::vector<std::string> items;
+  for (std::size_t begin = 0; begin <= text.size();) {
+    const std::size_t comma = std::min(text.find(',', begin), text.size());
+    if (comma > begin) items.push_back(text.substr(begin, comma - begin));
+    begin = comma + 1;
+  }
+  return items;
+}
+
+std::vector<std::string> Invocation::list_option(const std::string& name) const {
+  return split_at_commas(option(name).value_or(""));
+}
+
+Result<client::ClientOptions> Invocation::client_options() const {
+  const auto setting = [this](const char* name, const char* variable) {
+    return option(name).value_or(streams.variable(variable));
+  };
+  client::ClientOptions made;
+  made.endpoints = endpoints;
+  made.connect_timeout = std::min(timeout, made.connect_timeout);
+  made.request_timeout = timeout;
+  made.name = "kvctl";
+  made.user = setting("user", "KVCTL_USER");
+  if (const auto file = option("token-file")) {
+    KVHOST_TRY_ASSIGN(made.secret, read_secret_file(*file));
+  } else {
+    made.secret = bare_secret(streams.variable("KVCTL_TOKEN"), {}).value_or("");
+  }
+  const client::TlsOptions tls{setting("cacert", "KVCTL_CACERT"), setting("cert", "KVCTL_CERT"),
+                               setting("key", "KVCTL_KEY")};
+  // An empty value, such as that of an unset shell variable, must not turn TLS off.
+  if (has("tls") || has("cacert") || has("cert") ||
+      !(tls.ca_file + tls.cert_file + tls.key_file).empty()) {
+    KVHOST_TRY_ASSIGN(made.tls, client::load_tls(tls));
+  }
+  return made;
+}
+
 Result<client::Client*> Invocation::client() {
   if (!client_) {
-    client::ClientOptions options;
-    options.endpoints = endpoints;
-    options.connect_timeout = std::min(timeout, options.connect_timeout);
-    options.request_timeout = timeout;
-    options.name = "kvctl";
-    auto made = client::Client::connect(std::move(options));
+    KVHOST_TRY_ASSIGN(client::ClientOptions settings, client_options());
+    auto made = client::Client::connect(std::move(settings));
     if (!made) return made.error();
     client_ = std::make_unique<client::Client>(std::move(*made));
   }

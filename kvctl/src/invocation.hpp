@@ -36,9 +36,14 @@ class Invocation {
 
   // Connects on first use.
   Result<client::Client*> client();
+  // With the endpoints, timeouts, credentials and TLS files of the command line and the
+  // environment.
+  Result<client::ClientOptions> client_options() const;
 
   bool has(const std::string& option) const { return options.count(option) != 0; }
   std::optional<std::string> option(const std::string& name) const;
+  // The items between the commas.
+  std::vector<std::string> list_option(const std::string& name) const;
   // INVALID_ARGUMENT and exit code 64 for text that is none.
   Result<std::optional<int64_t>> integer_option(const std::string& name);
   Result<std::optional<std::chrono::milliseconds>> duration_option(const std::string& name);
@@ -58,5 +63,7 @@ class Invocation {
 };
 
 std::optional<int64_t> parse_integer(std::string_view text);
+// Leaves out empty items.
+std::vector<std::string> split_at_commas(const std::string& text);
 
 }  // namespace kvhost::kvctl

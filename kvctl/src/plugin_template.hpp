@@ -21,12 +21,13 @@ std::span<const TemplateFile> compaction_template();
 std::span<const TemplateFile> transport_template();
 std::span<const TemplateFile> replication_template();
 std::span<const TemplateFile> metrics_template();
+std::span<const TemplateFile> authenticator_template();
 
 struct ProjectFile {
   std::string path;
   std::string text;
 };
-// The files of a project. `kind` is compaction, transport, replication or metrics. INVALID_ARGUMENT
+// The files of a project. `kind` is one of the folders in kvctl/templates. INVALID_ARGUMENT
 // for a kind that has no template, a name that is no component's name, or one under which the
 // project would not build.
 Result<std::vector<ProjectFile>> new_plugin_project(std::string_view kind, std::string_view name);

@@ -149,6 +149,8 @@ Status read_options(Invocation& call, const CommandSpec& command,
         for (std::size_t i = 2; i < option.value.size(); ++i) {
           call.arguments.push_back(option.value[i]);
         }
+      } else if (option.string_key == "role" && call.has("role")) {
+        call.options["role"] += "," + option.value.at(0);
       } else {
         call.options[option.string_key] = option.value.empty() ? "" : option.value[0];
       }
@@ -168,11 +170,7 @@ Status read_globals(Invocation& call) {
     return call.usage("--endpoint: expected HOST:PORT, found an empty string");
   std::string endpoints = given.value_or(call.streams.variable("KVCTL_ENDPOINT"));
   if (endpoints.empty()) endpoints = "127.0.0.1:9090";
-  for (std::size_t begin = 0; begin <= endpoints.size();) {
-    const std::size_t comma = std::min(endpoints.find(',', begin), endpoints.size());
-    if (comma > begin) call.endpoints.push_back(endpoints.substr(begin, comma - begin));
-    begin = comma + 1;
-  }
+  call.endpoints = split_at_commas(endpoints);
   KVHOST_TRY_ASSIGN(const auto timeout, call.duration_option("timeout"));
   call.timeout = timeout.value_or(call.timeout);
   const std::string output = call.option("output").value_or("text");
@@ -196,6 +194,16 @@ Status check_arguments(Invocation& call, const CommandSpec& command) {
                                         : "has an unexpected extra argument \"" +
                                               call.arguments[command.max_arguments] + "\"");
   return call.usage(std::string(command.name) + " " + problem);
+}
+
+std::string_view remedy_for(const Status& status) {
+  const auto says = [&](const char* text) {
+    return status.message().find(text) != std::string::npos;
+  };
+  if (says("requires a login")) return "Pass --token-file FILE, or set KVCTL_TOKEN.";
+  if (says("requires TLS")) return "Pass --cacert FILE, or set KVCTL_CACERT.";
+  if (says("requires a client certificate")) return "Pass --cert FILE and --key FILE.";
+  return says("TLS: ") ? std::string_view() : status.remedy();
 }
 
 Status carry_out(Invocation& call, const CommandSpec& command,
@@ -244,7 +252,7 @@ int run(const std::vector<std::string>& arguments, Streams& streams) {
     return complain(streams, "usage", status.message(), usage_line(*found.command), kUsageExit);
   }
   if (!status.is_ok()) {
-    return complain(streams, status.info().name, status.message(), status.remedy(),
+    return complain(streams, status.info().name, status.message(), remedy_for(status),
                     status.info().kvctl_exit);
   }
   if (!streams.out) {

@@ -19,6 +19,7 @@ struct Streams {
   std::map<std::string, std::string> environment;
   bool out_is_terminal = false;
   bool err_is_terminal = false;
+  bool in_is_terminal = false;
 
   std::string variable(const std::string& name) const {
     const auto at = environment.find(name);

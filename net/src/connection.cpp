@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <exception>
 #include <utility>
 
 #include "kvhost/listen.hpp"
@@ -45,46 +44,9 @@ Connection::Connection(Loop& loop, Socket socket)
       written_ns_(read_ns_),
       consumed_ns_(read_ns_) {}
 
-template <typename Step>
-void Connection::contain(Step step) noexcept {
-  try {
-    step();
-  } catch (const std::exception&) {
-    abort();
-  }
-}
-
-void Connection::open() {
-  contain([&] {
-    touch();
-    if (peer_.empty()) return abort();  // the client has already reset the connection
-    const std::string local = local_address(stream_.descriptor());
-    Endpoint& endpoint = loop_.endpoint();
-    const uint64_t most = endpoint.max_connections;
-    is_counted_ = endpoint.connections.fetch_add(1) < most || most == 0;
-    if (is_counted_) {
-      loop_.note_served(1);
-      endpoint.tenant.metrics.connections.add(1);
-      endpoint.tenant.metrics.accepted.add();
-    } else {
-      endpoint.connections.fetch_sub(1);
-      endpoint.tenant.metrics.refused.add();
-    }
-    const kvh_net_peer peer{sizeof(peer),
-                            is_counted_ ? 0U : 1U,
-                            detail::to_bytes(peer_),
-                            detail::to_bytes(local),
-                            stream_.descriptor(),
-                            0};
-    state_ = handler().opened(endpoint.self, loop_.state(), this, &peer);
-    is_released_ = state_ == nullptr;
-    if (state_ == nullptr) abort();
-    if (!is_counted_) close();
-  });
-}
-
 void Connection::drain() {
   touch();
+  if (phase_ == Phase::kHandshake) abort();
   if (!is_open()) return;
   handler().draining == nullptr ? close() : handler().draining(state_);
 }
@@ -155,6 +117,7 @@ void Connection::account() {
 
 struct Connection::Times {
   uint64_t deadline = kNever;
+  uint64_t login = kNever;
   uint64_t idle = kNever;
   uint64_t read = kNever;
   uint64_t write = kNever;
@@ -172,6 +135,7 @@ Connection::Times Connection::times() const {
     due.linger = linger_ns_ + (is_brief ? kDrainLingerNs : kLingerNs);
     return due;
   }
+  due.login = login_deadline_ns_;
   due.write = timeout_at(output_.size() != 0, written_ns_, limits.write_timeout_ns);
   if (share_.is_large()) due.poll = now_ns + kBudgetPollNs;
   if (phase_ != Phase::kOpen) return due;
@@ -199,6 +163,7 @@ void Connection::on_alarm() {
   if (is_aborted_ || due.linger <= now_ns || due.write <= now_ns || evict_if_stalled()) {
     return abort();
   }
+  if (due.login <= now_ns) give_up_login();
   if (due.doze <= now_ns) {
     is_dozing_ = true;
     stream_.cancel();
@@ -253,8 +218,8 @@ void Connection::settle() noexcept {
       read();
       account();
       const Times due = times();
-      const uint64_t at_ns =
-          std::min({due.deadline, due.idle, due.read, due.write, due.doze, due.linger, due.poll});
+      const uint64_t at_ns = std::min(
+          {due.deadline, due.login, due.idle, due.read, due.write, due.doze, due.linger, due.poll});
       if (alarm_.rings_by(at_ns)) return;
       alarm_.set(at_ns, [self = shared_from_this()] { self->contain([&] { self->on_alarm(); }); });
     });
@@ -275,7 +240,7 @@ bool Connection::may_take_input() {
 }
 
 void Connection::read() {
-  if (is_reading_ || is_at_end_ || is_aborted_) return;
+  if (is_reading_ || is_at_end_ || is_aborted_ || phase_ == Phase::kHandshake) return;
   if (phase_ != Phase::kOpen) {
     input_.consume(input_.size());
   } else if (!may_take_input() || (has_fresh_input_ && input_.size() != 0)) {
@@ -399,6 +364,7 @@ void Connection::linger() {
 
 void Connection::leave_transport() {
   held_input_bytes_ = held_output_bytes_ = 0;
+  leave_pending_logins();
   if (std::exchange(is_counted_, false)) {
     loop_.endpoint().connections.fetch_sub(1);
     loop_.endpoint().tenant.metrics.connections.add(-1);

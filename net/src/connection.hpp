@@ -1,6 +1,7 @@
 // One client's socket, with its buffers, limits and timeouts.
 //
-//   open → flushing (close() was called) → lingering (the transport is done) → closed
+//   handshake (TLS only) → open → flushing (close() was called) → lingering (the transport is
+//   done) → closed
 //
 // Invariants:
 //   1. A call from the transport only records what it wants. settle() acts on it at the end of the
@@ -9,13 +10,16 @@
 //      A lingering connection therefore reads and discards until the client closes, for a short
 //      time.
 //
-// Threads:   its loop's, but release() on any.
+// Threads:   its loop's, but release() and the functions for the store on any.
 // Lifetime:  the loop owns it until the socket is closed and the transport has released it.
 // Errors:    a failing socket or a failed allocation aborts this connection and no other.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <exception>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -35,6 +39,13 @@ class Connection final : public kvh_net_connection,
   void drain();
   void touch() noexcept;
   void settle() noexcept;
+  // Closes a connection whose client has not logged in.
+  void give_up_login();
+
+  // For the store, until release().
+  const std::string& certificate_name() const { return certificate_name_; }
+  void note_login();
+  void end_login();
 
   // As the slots of kvh_net.
   Loop& loop() const { return loop_; }
@@ -48,16 +59,27 @@ class Connection final : public kvh_net_connection,
   void release() noexcept { loop_.post(*this); }
 
  private:
-  enum class Phase : uint8_t { kOpen, kFlushing, kLingering, kClosed };
+  enum class Phase : uint8_t { kHandshake, kOpen, kFlushing, kLingering, kClosed };
   // When each timed action is due.
   struct Times;
 
   template <typename Step>
-  void contain(Step step) noexcept;
+  void contain(Step step) noexcept {
+    try {
+      step();
+    } catch (const std::exception&) {
+      abort();
+    }
+  }
   const kvh_net_handler& handler() const { return loop_.endpoint().handler; }
   MemoryBudget& budget() const { return loop_.endpoint().tenant.budget; }
   bool is_open() const { return phase_ == Phase::kOpen && !is_aborted_; }
   void account();
+
+  void continue_handshake();
+  // With a `refusal`, the transport only sends that text.
+  void hand_to_transport(std::string_view refusal);
+  void leave_pending_logins();
 
   bool may_take_input();
   void read();
@@ -81,6 +103,9 @@ class Connection final : public kvh_net_connection,
   Stream stream_;
   Alarm alarm_;
   std::string peer_;
+  std::string certificate_name_;
+  std::optional<Loop::PendingLogin> pending_login_;
+  std::atomic<bool> has_logged_in_{false};
   void* state_ = nullptr;  // the transport's, until `closed`
   InputBuffer input_;
   OutputQueue output_;
@@ -90,6 +115,7 @@ class Connection final : public kvh_net_connection,
   uint64_t unreported_bytes_ = 0;  // written, but not passed to `writable` yet
 
   uint64_t deadline_ns_ = kNever;
+  uint64_t login_deadline_ns_ = kNever;
   uint64_t read_ns_;      // when bytes last arrived, or reading resumed
   uint64_t written_ns_;   // when bytes last left, or the queue stopped being empty
   uint64_t consumed_ns_;  // since when the unconsumed input has been waiting

@@ -21,6 +21,7 @@ std::vector<std::unique_ptr<Loop>> make_loops(Endpoint& endpoint, const kvh_net_
   const uint32_t share = std::max(endpoint.tenant.threads, 1U);
   std::vector<std::unique_ptr<Loop>> loops(
       request.max_threads == 0 ? share : std::min(share, request.max_threads));
+  endpoint.loops = loops.size();
   for (auto& loop : loops) loop = std::make_unique<Loop>(endpoint, sized_copy(request.limits));
   return loops;
 }
@@ -53,7 +54,8 @@ Result<std::string> Listener::listen(const std::string& address) {
 void Listener::start() {
   accept();
   for (; started_ < loops_.size(); ++started_) loops_[started_]->start(started_);
-  endpoint_.tenant.log.info("listening on " + address_);
+  endpoint_.tenant.log.info("listening on " + address_ +
+                            (endpoint_.tenant.uses_tls ? " with TLS" : ""));
 }
 
 void Listener::accept() {

@@ -124,6 +124,22 @@ void Loop::adopt(Socket socket) {
   if (is_draining_) connection->drain();
 }
 
+Loop::PendingLogin Loop::add_pending_login(Connection& connection) {
+  const uint64_t share = endpoint_.tenant.admission.max_pending / endpoint_.loops;
+  if (!pending_logins_.empty() && pending_logins_.size() >= share) {
+    pending_logins_.front()->give_up_login();
+  }
+  return pending_logins_.insert(pending_logins_.end(), &connection);
+}
+
+void Loop::report_handshake_failure(const std::string& peer, const std::string& why) {
+  constexpr uint64_t kPauseNs = 10'000'000'000;
+  endpoint_.tenant.metrics.handshake_failures.add();
+  if (now_ns_ < next_failure_log_ns_) return;
+  next_failure_log_ns_ = now_ns_ + kPauseNs;
+  endpoint_.tenant.log.warning("the handshake with " + peer + " failed: " + why);
+}
+
 void Loop::set_limits(const kvh_net_limits& limits) {
   limits_ = limits;
   for (const auto& [connection, owner] : connections_) connection->touch();

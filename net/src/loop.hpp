@@ -11,6 +11,7 @@
 #include <boost/asio/post.hpp>
 #include <cstddef>
 #include <functional>
+#include <list>
 #include <memory>
 #include <mutex>
 #include <thread>
@@ -70,6 +71,14 @@ class Loop final : public kvh_net_loop {
   // Only from the connection's settle().
   void forget(Connection& connection) { connections_.erase(&connection); }
 
+  // The connections that have not finished their handshake and login, oldest first. Beyond the
+  // limit, adding one closes the oldest.
+  using PendingLogin = std::list<Connection*>::iterator;
+  PendingLogin add_pending_login(Connection& connection);
+  void remove_pending_login(PendingLogin entry) { pending_logins_.erase(entry); }
+  // Counts every failure, but logs at most one in ten seconds.
+  void report_handshake_failure(const std::string& peer, const std::string& why);
+
   // Added to the metrics at the end of each turn.
   uint64_t received_bytes = 0;
   uint64_t sent_bytes = 0;
@@ -98,6 +107,8 @@ class Loop final : public kvh_net_loop {
   // Both have capacity for all connections.
   std::vector<Connection*> touched_;
   std::vector<Connection*> settling_;
+  std::list<Connection*> pending_logins_;
+  uint64_t next_failure_log_ns_ = 0;
   std::size_t sockets_ = 0;
   std::size_t served_ = 0;
   uint64_t now_ns_ = steady_ns();

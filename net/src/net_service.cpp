@@ -34,6 +34,7 @@ void fill_listener_slots(kvh_net& table) {
       KVHOST_TRY_ASSIGN(const std::string bound,
                         listener->listen(std::string(detail::to_view(request.address))));
       detail::send(address, bound);
+      static_cast<Tenant*>(self)->has_listened = true;
       *out = listener.release();
       return {};
     });
@@ -93,15 +94,35 @@ NetMetrics metrics_of(const Metrics& metrics, std::string_view transport) {
       counter("kvhost_net_connections_evicted_total",
               "Slow clients disconnected because the connections exceeded their memory budget."),
       counter("kvhost_net_received_bytes_total", "Bytes received from clients."),
-      counter("kvhost_net_sent_bytes_total", "Bytes sent to clients.")};
+      counter("kvhost_net_sent_bytes_total", "Bytes sent to clients."),
+      counter("kvhost_net_tls_handshake_failures_total",
+              "TLS handshakes with clients that failed."),
+      counter("kvhost_net_login_timeouts_total",
+              "Connections closed because they did not finish their TLS handshake and login in "
+              "time, or because too many were waiting to log in.")};
 }
 
 }  // namespace
 
-NetService::NetService(uint64_t memory_bytes)
-    : budget_(std::make_unique<MemoryBudget>(memory_bytes)) {}
+NetService::NetService(uint64_t memory_bytes, LoginLimits limits)
+    : budget_(std::make_unique<MemoryBudget>(memory_bytes)),
+      admission_(std::make_unique<Admission>(limits.timeout.count(), limits.max_pending)) {}
 
 NetService::~NetService() = default;
+
+bool NetService::has_listened(const kvh_net* table) {
+  return static_cast<const Tenant*>(table->self)->has_listened;
+}
+
+void NetService::set_tls(const tls::Context& context) { admission_->set_tls(context); }
+
+std::string NetService::certificate_name(kvh_net_connection* connection) {
+  return of(connection).certificate_name();
+}
+
+void NetService::note_login(kvh_net_connection* connection) { of(connection).note_login(); }
+
+void NetService::end_login(kvh_net_connection* connection) { of(connection).end_login(); }
 
 bool NetService::admit_reply(uint64_t bytes, uint64_t deadline_ns) {
   const std::chrono::nanoseconds deadline(std::min<uint64_t>(deadline_ns, INT64_MAX));
@@ -109,12 +130,20 @@ bool NetService::admit_reply(uint64_t bytes, uint64_t deadline_ns) {
 }
 
 const kvh_net* NetService::table_for(const std::string& name, const Context& context) {
+  const NodeInfo node = context.node();
+  // An exporter has no store, and so no logins.
+  const bool has_logins =
+      node.requires_login && context.service<void>(KVH_SERVICE_STORE) != nullptr;
   Tenant& tenant =
       *tenants_.emplace_back(std::make_unique<Tenant>(Tenant{name,
-                                                             context.node().io_threads,
+                                                             node.io_threads,
                                                              context.log(),
                                                              metrics_of(context.metrics(), name),
                                                              *budget_,
+                                                             *admission_,
+                                                             node.uses_tls,
+                                                             has_logins,
+                                                             false,
                                                              {}}));
   budget_->report_to(context.metrics()
                          .gauge("kvhost_net_buffered_bytes",

@@ -1,5 +1,5 @@
-// The bytes of one connection. All socket I/O goes through this class, so an encrypted stream has
-// to replace nothing else.
+// The bytes of one connection. All socket I/O goes through this class, which encrypts it once
+// handshake() has succeeded.
 //
 // Threads:   its loop's.
 // Lifetime:  the owner stays alive until the handlers of its operations have run.
@@ -9,8 +9,13 @@
 #include <poll.h>
 
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>
+#include <memory>
 #include <span>
+#include <string>
 #include <utility>
+
+#include "kvhost/tls/session.hpp"
 
 namespace kvhost::net {
 
@@ -33,10 +38,25 @@ class Stream {
 
   int descriptor() { return socket_.native_handle(); }
 
+  enum class Handshake : uint8_t { kNeedsInput, kNeedsRoom, kDone, kPlainText, kAbandoned };
+  // Advances the TLS handshake without blocking. After kPlainText, the stream is not encrypted.
+  Result<Handshake> handshake(const tls::Context& context);
+  // After a failed handshake, so that the rest of the input can be discarded.
+  void give_up_tls() { tls_.reset(); }
+  std::string certificate_name() const { return tls_->peer_name(); }
+
+  // Under TLS, it may complete with no bytes and no failure.
   template <typename Handler>
-  void read(std::span<char> into, Handler&& handler) {
-    socket_.async_read_some(boost::asio::buffer(into.data(), into.size()),
-                            std::forward<Handler>(handler));
+  void read(std::span<char> into, Handler handler) {
+    const auto buffer = boost::asio::buffer(into.data(), into.size());
+    if (tls_ == nullptr) return socket_.async_read_some(buffer, std::move(handler));
+    auto decrypting = [this, into, handler = std::move(handler)](error_code failure = {},
+                                                                 std::size_t received = 0) {
+      const std::size_t count = decrypt(into, received, failure);
+      handler(failure, count);
+    };
+    if (has_plaintext_) return boost::asio::post(socket_.get_executor(), std::move(decrypting));
+    socket_.async_read_some(buffer, std::move(decrypting));
   }
   template <typename Handler>
   void wait_readable(Handler&& handler) {
@@ -46,12 +66,10 @@ class Stream {
   void wait_writable(Handler&& handler) {
     socket_.async_wait(Socket::wait_write, std::forward<Handler>(handler));
   }
-  // Writes what the kernel takes immediately, which may be nothing.
+  // Writes what the kernel takes immediately, which may be nothing. The next call must begin with
+  // the bytes that were not taken.
   std::size_t write(std::span<const boost::asio::const_buffer> buffers, error_code& failure) {
-    const std::size_t sent = buffers.size() == 1 ? socket_.write_some(buffers[0], failure)
-                                                 : socket_.write_some(buffers, failure);
-    if (failure == boost::asio::error::would_block) failure.clear();
-    return sent;
+    return tls_ == nullptr ? write_plain(buffers, failure) : write_encrypted(buffers, failure);
   }
   // Whether the client has ended its side, even if unread bytes precede that.
   bool has_hung_up() {
@@ -63,10 +81,7 @@ class Stream {
     error_code ignored;
     socket_.cancel(ignored);
   }
-  void end_output() {
-    error_code ignored;
-    socket_.shutdown(Socket::shutdown_send, ignored);
-  }
+  void end_output();
   void close() {
     error_code ignored;
     socket_.close(ignored);
@@ -77,7 +92,23 @@ class Stream {
     ::setsockopt(descriptor(), level, name, &value, sizeof(value));
   }
 
+  std::size_t write_plain(std::span<const boost::asio::const_buffer> buffers, error_code& failure) {
+    const std::size_t sent = buffers.size() == 1 ? socket_.write_some(buffers[0], failure)
+                                                 : socket_.write_some(buffers, failure);
+    if (failure == boost::asio::error::would_block) failure.clear();
+    return sent;
+  }
+  std::size_t write_encrypted(std::span<const boost::asio::const_buffer> buffers,
+                              error_code& failure);
+  // Returns whether all of it has left.
+  bool flush_ciphertext(error_code& failure);
+  // Replaces the `received` bytes of ciphertext in `buffer` with plaintext, and returns its size.
+  std::size_t decrypt(std::span<char> buffer, std::size_t received, error_code& failure);
+
   Socket socket_;
+  std::unique_ptr<tls::Session> tls_;
+  bool has_plaintext_ = false;       // a read may succeed without the socket
+  std::size_t unflushed_bytes_ = 0;  // the plaintext of the record that is being sent
 };
 
 }  // namespace kvhost::net

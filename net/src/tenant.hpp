@@ -6,10 +6,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <mutex>
 #include <string>
 
 #include "kvhost/abi/net.h"
 #include "kvhost/context.hpp"
+#include "kvhost/tls/context.hpp"
 #include "memory_budget.hpp"
 
 // The ABI's opaque types are the base classes of Listener, Loop and Connection.
@@ -26,6 +28,31 @@ struct NetMetrics {
   Series evicted;
   Series received_bytes;
   Series sent_bytes;
+  Series handshake_failures;
+  Series login_timeouts;
+};
+
+// What a new connection must pass. All transports share it.
+class Admission {
+ public:
+  Admission(uint64_t timeout, uint64_t most_pending)
+      : timeout_ns(timeout), max_pending(most_pending) {}
+
+  void set_tls(const tls::Context& context) {
+    const std::lock_guard lock(mutex_);
+    tls_ = context;
+  }
+  tls::Context tls() const {
+    const std::lock_guard lock(mutex_);
+    return tls_;
+  }
+
+  const uint64_t timeout_ns;
+  const uint64_t max_pending;  // for each transport
+
+ private:
+  mutable std::mutex mutex_;
+  tls::Context tls_;
 };
 
 struct Tenant {
@@ -34,6 +61,10 @@ struct Tenant {
   Log log;
   NetMetrics metrics;
   MemoryBudget& budget;
+  const Admission& admission;
+  bool uses_tls;
+  bool requires_login;
+  bool has_listened;
   kvh_net table;
 };
 
@@ -43,6 +74,7 @@ struct Endpoint {
   void* const self;
   std::atomic<uint64_t> max_connections{0};
   std::atomic<uint64_t> connections{0};
+  std::size_t loops = 1;
 };
 
 }  // namespace kvhost::net

@@ -5,4 +5,5 @@
 KVHOST_PLUGIN("org.kvhost.metrics-prometheus", "0.1.0",
               kvhost::exporter<kvhost::prometheus_exporter::PrometheusExporter>(
                   "prometheus",
-                  "serves the node's metrics at /metrics in the Prometheus text format"));
+                  "serves the node's metrics at /metrics in the Prometheus text format",
+                  KVH_COMPONENT_GUARDS_PORT));

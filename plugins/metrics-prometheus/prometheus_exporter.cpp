@@ -34,11 +34,15 @@ void knock(const std::string& text) {
 
 Result<std::unique_ptr<PrometheusExporter>> PrometheusExporter::create(Context& context,
                                                                        const Config& config) {
+  if (config.boolean("tls") && !context.node().uses_tls) {
+    return config.fail("tls", "requires cert and key in [security.tls]");
+  }
   return std::unique_ptr<PrometheusExporter>(
-      new PrometheusExporter(context.log(), config.string("listen")));
+      new PrometheusExporter(context, config.string("listen"), config.boolean("tls")));
 }
 
 Status PrometheusExporter::start() {
+  if (uses_tls_) return {};
   KVHOST_TRY_ASSIGN(address_, free_address(listen_));
   try {
     exposer_ = std::make_unique<prometheus::Exposer>(std::vector<std::string>{
@@ -51,7 +55,13 @@ Status PrometheusExporter::start() {
 }
 
 Status PrometheusExporter::attach(Registry registry) {
-  collectable_ = std::make_shared<RegistryCollectable>(registry, log_);
+  collectable_ = std::make_shared<RegistryCollectable>(registry, context_.log());
+  if (uses_tls_) {
+    tls_server_ = std::make_unique<TlsServer>(context_, listen_, collectable_);
+    KVHOST_TRY(tls_server_->start());
+    address_ = tls_server_->addresses().front();
+    return {};
+  }
   exposer_->RegisterCollectable(collectable_);
   return {};
 }
@@ -59,6 +69,7 @@ Status PrometheusExporter::attach(Registry registry) {
 // The server's end joins its threads, and with them the last collection. The thread that accepts
 // looks every two seconds whether it shall end, and after each client: so one knocks.
 void PrometheusExporter::stop(Deadline) {
+  tls_server_.reset();
   if (exposer_ == nullptr) return;
   const auto ended = std::async(std::launch::async, [this] { exposer_.reset(); });
   while (ended.wait_for(std::chrono::milliseconds(10)) != std::future_status::ready) {

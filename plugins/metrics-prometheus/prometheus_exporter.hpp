@@ -14,15 +14,18 @@
 #include "kvhost/exporter.hpp"
 #include "kvhost/options.hpp"
 #include "registry_collectable.hpp"
+#include "tls_server.hpp"
 
 namespace kvhost::prometheus_exporter {
 
 class PrometheusExporter final : public Exporter {
  public:
-  static constexpr auto kOptions =
-      kvhost::options(kvhost::address("listen", "127.0.0.1:2112")
-                          .doc("the IPv4 address to serve /metrics on; \":2112\" listens on all "
-                               "interfaces, and port 0 picks a free port"));
+  static constexpr auto kOptions = kvhost::options(
+      kvhost::address("listen", "127.0.0.1:2112")
+          .doc("the IPv4 address to serve /metrics on; \":2112\" listens on all "
+               "interfaces, and port 0 picks a free port"),
+      kvhost::boolean("tls", false)
+          .doc("serve HTTPS, with the certificate and the client authorities of [security.tls]"));
 
   static Result<std::unique_ptr<PrometheusExporter>> create(Context& context, const Config& config);
 
@@ -32,13 +35,17 @@ class PrometheusExporter final : public Exporter {
   std::vector<std::string> addresses() const override { return {address_}; }
 
  private:
-  PrometheusExporter(Log log, std::string listen) : log_(log), listen_(std::move(listen)) {}
+  PrometheusExporter(const Context& context, std::string listen, bool uses_tls)
+      : context_(context), listen_(std::move(listen)), uses_tls_(uses_tls) {}
 
-  const Log log_;
+  const Context context_;
   const std::string listen_;
+  const bool uses_tls_;
   std::string address_;  // set by start, before anyone asks
   std::shared_ptr<RegistryCollectable> collectable_;
+  // One of these two serves.
   std::unique_ptr<prometheus::Exposer> exposer_;
+  std::unique_ptr<TlsServer> tls_server_;
 };
 
 }  // namespace kvhost::prometheus_exporter

@@ -21,6 +21,8 @@ constexpr std::size_t kKeptBytes = std::size_t{1} << 20;
 // Input up to this counts for nothing: max_connections bounds it.
 constexpr std::size_t kSmallInput = 128 << 10;
 
+constexpr uint64_t kLoginFrameBytes = 32 << 10;
+
 uint32_t to_u32(uint64_t value) {
   return static_cast<uint32_t>(std::min<uint64_t>(value, std::numeric_limits<uint32_t>::max()));
 }
@@ -53,9 +55,13 @@ uint64_t ConnectionEnvironment::max_frame_bytes() const {
 }
 
 Connection::Connection(ConnectionEnvironment& environment)
-    : environment_(environment), session_(make_session()) {}
+    : environment_(environment),
+      needs_login_(environment.node.requires_login),
+      session_(make_session()) {}
 
 SessionLimits Connection::limits() const {
+  // With one request at a time, those that are pipelined behind a login wait for it.
+  if (needs_login_) return {kLoginFrameBytes, 1, options_.output_limit, true};
   return {environment_.max_frame_bytes(), options_.max_in_flight, options_.output_limit};
 }
 
@@ -76,19 +82,22 @@ void Connection::on_open(const NetPeer& peer) {
   environment_.metrics.connections_changed(1);
   opened_ns_ = reading_since_ns_ = net_loop().now_ns();
   peer_ = peer.address;
-  const Status status = !peer.is_over_limit ? open_box(peer.address)
-                                            : Status(StatusCode::OVERLOADED,
-                                                     "the node has reached its limit of " +
-                                                         std::to_string(options_.max_connections) +
-                                                         " connections (max_connections)");
+  const Status status =
+      !peer.is_over_limit ? open_box(peer)
+      : !peer.refusal.empty()
+          ? Status(StatusCode::PROTOCOL_ERROR, std::string(peer.refusal))
+          : Status(StatusCode::OVERLOADED, "the node has reached its limit of " +
+                                               std::to_string(options_.max_connections) +
+                                               " connections (max_connections)");
   if (!status.is_ok()) session_.refuse(status);
   work();
 }
 
 // Opens the store's session, which the box then owns.
-Status Connection::open_box(std::string_view peer) {
+Status Connection::open_box(const NetPeer& peer) {
   const Store store(&environment_.store);
-  KVHOST_TRY_ASSIGN(const uint64_t store_session, store.open_session("tcp", peer));
+  KVHOST_TRY_ASSIGN(const uint64_t store_session,
+                    store.open_session("tcp", peer.address, peer.connection));
   try {
     box_ = std::make_shared<ReplyBox>(environment_.store, store_session,
                                       [self = shared_from_this()] { self->wake(); });
@@ -97,7 +106,14 @@ Status Connection::open_box(std::string_view peer) {
     throw;
   }
   runner_.emplace(box_, environment_.metrics, environment_.max_frame_bytes());
+  check_login();
   return {};
+}
+
+void Connection::check_login() {
+  if (!needs_login_ || !Store(&environment_.store).is_logged_in(box_->session())) return;
+  needs_login_ = false;
+  session_.set_limits(limits());
 }
 
 std::size_t Connection::on_receive(std::string_view bytes) {
@@ -136,12 +152,14 @@ void Connection::on_wake() {
   auto ready = box_->take(std::move(ready_spare_));
   session_.reply(ready.frames, ready.count);
   keep_if_small(ready_spare_, std::move(ready.frames));
+  check_login();
   work();
 }
 
 void Connection::run_requests() {
   while (auto frame = session_.next_frame()) {
     if (const auto reply = runner_->run(*frame)) session_.reply(*reply, 1);
+    check_login();
   }
 }
 
@@ -201,7 +219,11 @@ void Connection::on_deadline() {
   work();
 }
 
-void Connection::on_limit(NetLimit /*idle*/) {
+void Connection::on_limit(NetLimit limit) {
+  if (const Status failure = login_failure(limit); !failure.is_ok()) {
+    session_.in_handshake() ? session_.refuse(failure) : session_.fail(failure);
+    return work();
+  }
   if (!session_.is_open() || session_.awaits_rest() || !session_.is_quiet() || leaves_ns_ != 0) {
     return;
   }

@@ -65,7 +65,8 @@ class Connection final : public NetConnection {
 
   SessionLimits limits() const;
   Session make_session();
-  Status open_box(std::string_view peer);
+  Status open_box(const NetPeer& peer);
+  void check_login();
   void work();
   void run_requests();
   bool count_input();
@@ -75,6 +76,7 @@ class Connection final : public NetConnection {
   ConnectionEnvironment& environment_;
   TcpOptions options_;
   uint64_t generation_ = 0;
+  bool needs_login_;
   Session session_;
   std::string peer_;
   std::shared_ptr<ReplyBox> box_;

@@ -59,6 +59,8 @@ bool RequestRunner::start(StoreCall& call, Opcode opcode, uint64_t id) {
       return call.cursor_next(around, request);
     case Opcode::kCommand:
       return call.command(around, request);
+    case Opcode::kAuthenticate:
+      return call.log_in(around, request);
     default:
       return finish_quick(call, opcode);
   }
@@ -73,13 +75,19 @@ bool RequestRunner::finish_quick(StoreCall& call, Opcode opcode) {
   std::string text;
   uint64_t handle = 0;
   int32_t code = KVH_OK;
+  // The store calls behind these opcodes cannot report a missing login.
+  if (opcode == Opcode::kPing || opcode == Opcode::kCancel || opcode == Opcode::kSnapshotClose ||
+      opcode == Opcode::kCursorClose) {
+    const std::string_view name =
+        kRequestOpcodes[request_index(static_cast<uint16_t>(opcode))].name;
+    if (const Status allowed = Store(&store).authorize(session, 0, name); !allowed.is_ok()) {
+      call.finish_error(allowed);
+      return true;
+    }
+  }
   switch (opcode) {
     case Opcode::kPing:
       text = request.text;
-      break;
-    case Opcode::kAuthenticate:
-      code = store.authenticate(store.self, session, detail::to_bytes(request.name),
-                                detail::to_bytes(request.text), &error);
       break;
     case Opcode::kCancel:
       store.cancel(store.self, session, request.handle);
@@ -101,8 +109,8 @@ bool RequestRunner::finish_quick(StoreCall& call, Opcode opcode) {
       store.cursor_close(store.self, session, request.handle);
       break;
     case Opcode::kInfo:
-      code =
-          store.info(store.self, detail::to_bytes(request.name), detail::string_sink(text), &error);
+      code = store.session_info(store.self, session, detail::to_bytes(request.name),
+                                detail::string_sink(text), &error);
       break;
     default:
       code = detail::write_error(&error, KVH_INTERNAL, "the opcode has no handler");

@@ -91,12 +91,12 @@ std::optional<Frame> Session::cut_frame() {
     // Nothing is waited for behind a length that no frame has.
     const Status possible =
         bytes.size() < kLengthBytes ? Status() : check_length(bytes, limits_.max_frame_bytes);
-    if (!possible.is_ok()) fail(possible);
+    if (!possible.is_ok()) refuse_frame(possible);
     return std::nullopt;
   }
   const auto header = decode_header(bytes, limits_.max_frame_bytes);
   if (!header) {
-    fail(header.error());
+    refuse_frame(header.error());
     return std::nullopt;
   }
   wanted_ = header->frame_bytes();
@@ -109,6 +109,14 @@ std::optional<Frame> Session::cut_frame() {
   wanted_ = 0;
   return Frame{header->opcode, header->flags, header->request_id,
                bytes.substr(kHeaderBytes, header->payload_bytes())};
+}
+
+void Session::refuse_frame(const Status& why) {
+  const bool is_large = limits_.needs_login && check_length(unread(), UINT64_MAX).is_ok() &&
+                        !check_length(unread(), limits_.max_frame_bytes).is_ok();
+  fail(is_large ? Status(StatusCode::UNAUTHENTICATED,
+                         "this node requires a login before a request of this size")
+                : why);
 }
 
 void Session::answer_draining(const Frame& frame) {

@@ -29,6 +29,8 @@ struct SessionLimits {
   uint64_t max_frame_bytes = 0;
   uint32_t max_in_flight = 0;
   uint64_t output_limit = 0;
+  // The client must log in first, and may send only small frames until then.
+  bool needs_login = false;
 };
 
 class Session {
@@ -89,6 +91,7 @@ class Session {
   std::string_view unread() const { return {input_.data() + begin_, end_ - begin_}; }
   void read_hello();
   std::optional<Frame> cut_frame();
+  void refuse_frame(const Status& why);
   void answer_draining(const Frame& frame);
 
   ServerHello offer_;

@@ -157,6 +157,14 @@ bool StoreCall::command(const kvh_call& call, const DecodedRequest& request) {
                 &error);
 }
 
+bool StoreCall::log_in(const kvh_call& call, const DecodedRequest& request) {
+  kvh_error error = detail::make_error();
+  const kvh_store& store = box_->store();
+  return settle(store.log_in(store.self, &call, detail::to_bytes(request.name),
+                             detail::to_bytes(request.text), {&on_done, this}, &error),
+                &error);
+}
+
 // ---- a scan: one cursor, read until the page is full or the range at its end
 
 bool StoreCall::scan(const kvh_call& call, const DecodedRequest& request) {
@@ -234,7 +242,8 @@ void StoreCall::complete(int32_t code, const kvh_error* error) {
   if (rows_) {
     const bool is_read = opcode_ == static_cast<uint16_t>(Opcode::kRead);
     rows_->finish(scan_ ? scan_->has_more : !is_read && rows_->rows() != 0);
-  } else if (opcode_ == static_cast<uint16_t>(Opcode::kCommand)) {
+  } else if (opcode_ == static_cast<uint16_t>(Opcode::kCommand) ||
+             opcode_ == static_cast<uint16_t>(Opcode::kAuthenticate)) {
     finish_text(text_);
     return;
   } else if (frame_.empty()) {

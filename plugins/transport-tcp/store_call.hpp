@@ -35,6 +35,7 @@ class StoreCall {
   bool scan(const kvh_call& call, const DecodedRequest& request);
   bool cursor_next(const kvh_call& call, const DecodedRequest& request);
   bool command(const kvh_call& call, const DecodedRequest& request);
+  bool log_in(const kvh_call& call, const DecodedRequest& request);
 
   // Replies that need no asynchronous call.
   void finish_text(std::string_view text);

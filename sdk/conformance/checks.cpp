@@ -1,6 +1,7 @@
 #include "checks.hpp"
 
 #include "kind_checks.hpp"
+#include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
@@ -74,6 +75,10 @@ const std::vector<Check>& all_checks() {
        &check_drain},
       {"stop", "stops under load while store calls are in flight", KVH_KIND_TRANSPORT, seconds(180),
        &check_stop_under_load},
+      {"wrong-credentials", "refuses random, empty and malformed secrets, and reveals none of them",
+       KVH_KIND_AUTHENTICATOR, seconds(180), &check_wrong_credentials},
+      {"logins-end", "every login has ended exactly once when stop returns", KVH_KIND_AUTHENTICATOR,
+       seconds(120), &check_logins_end},
       {"exposition", "exports every metric with the correct value in a well-formed format",
        KVH_KIND_EXPORTER, seconds(120), &check_exposition},
       {"exporter-stop", "does not read the metrics registry after stop", KVH_KIND_EXPORTER,

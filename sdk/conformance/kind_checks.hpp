@@ -21,6 +21,10 @@ void check_segmented_input(const Subject&, Report&);
 void check_drain(const Subject&, Report&);
 void check_stop_under_load(const Subject&, Report&);
 
+// Authenticators.
+void check_wrong_credentials(const Subject&, Report&);
+void check_logins_end(const Subject&, Report&);
+
 // Exporters.
 void check_exposition(const Subject&, Report&);
 void check_exporter_stop(const Subject&, Report&);

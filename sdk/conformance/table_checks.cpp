@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
@@ -46,6 +47,9 @@ void check_kind_table(const kvh_component& row, Report& report) {
   } else if (kind == KVH_KIND_TRANSPORT) {
     const auto* table = static_cast<const kvh_transport*>(row.table);
     require(KVH_HAS(table, kvh_transport, addresses), "addresses");
+  } else if (kind == KVH_KIND_AUTHENTICATOR) {
+    const auto* table = static_cast<const kvh_authenticator*>(row.table);
+    require(KVH_HAS(table, kvh_authenticator, authenticate), "authenticate");
   } else if (kind == KVH_KIND_EXPORTER) {
     const auto* table = static_cast<const kvh_exporter*>(row.table);
     require(KVH_HAS(table, kvh_exporter, attach), "attach");

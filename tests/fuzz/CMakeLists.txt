@@ -40,6 +40,8 @@ kvhost_fuzz_target(plugin_manifest TARGET kvhost_host CORPUS ${replayed}/fuzz/pl
 kvhost_fuzz_target(http_session TARGET transport_http CORPUS ${replayed}/http/corpus)
 kvhost_fuzz_target(tcp_session TARGET kvhost_tcp_server CORPUS ${replayed}/fuzz/tcp_session)
 kvhost_fuzz_target(resp_parser TARGET kvhost_resp_server CORPUS ${replayed}/fuzz/resp_parser)
+kvhost_fuzz_target(users_file TARGET kvhost_users_file CORPUS ${replayed}/users)
+kvhost_fuzz_target(jwt TARGET kvhost_jwt CORPUS ${replayed}/fuzz/jwt)
 
 get_property(programs GLOBAL PROPERTY KVHOST_FUZZ_PROGRAMS)
 add_custom_target(kvhost_fuzz_programs DEPENDS ${programs})

@@ -1,7 +1,8 @@
 // Feeds arbitrary bytes, in arbitrary pieces, to an HTTP session: no input may crash it, hang it,
 // or leave behind a store call, a cursor or a share of the memory for bodies.
 //
-// The first byte says how the rest is cut: 0 = whole, else in pieces of that many bytes.
+// The first byte says how the rest is cut: 0 = whole, else in pieces of that many bytes. From 128
+// on, the node requires a login.
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
@@ -16,7 +17,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
   std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
   const std::size_t step = data[0] == 0 ? bytes.size() : data[0];
-  SessionHarness http(data[0] % 2 == 0 ? Completion::kAtOnce : Completion::kManual);
+  http::Limits limits = small_limits();
+  limits.requires_login = limits.is_guarded = data[0] >= 128;
+  SessionHarness http(data[0] % 2 == 0 ? Completion::kAtOnce : Completion::kManual, limits);
+  if (limits.requires_login) http.store.add_user("al", "s3");
   http.store.put("k", "value", 5000);
   http.store.put("n", "41");
   while (!bytes.empty() && http.session->wants_input()) {

@@ -101,6 +101,8 @@ std::string config_reference_page(const std::vector<ComponentPage>& components) 
       "`HOST:PORT`, `[IPV6]:PORT` or `:PORT`. `:PORT` listens on all IPv4 interfaces and "
       "`[::]:PORT` on IPv6 too; port 0 picks a free port. SIGHUP applies changes to *reloadable* "
       "options, either all of them or none. Other options need a restart.\n\n"
+      "A *secret* option can also be written as `{ file = \"PATH\" }` or `{ env = \"NAME\" }`. Its "
+      "value is never printed.\n\n"
       "Any key can be set on the command line: `--set engine.memory=512MiB`, `--set "
       "transport.http.options.listen=127.0.0.1:80` (or `transport.http.listen` for short), `--set "
       "metrics.listen=127.0.0.1:0`.\n";
@@ -153,7 +155,10 @@ std::string config_as_json(const NodeSettings& settings,
         object[member.key()] = std::move(member.value());
       }
     }
-    if (section.repeated) {
+    if (section.name == kAuthenticatorSection) {
+      json::value& list = root["security"].as_object()["authenticator"];
+      (list.is_array() ? list.get_array() : list.emplace_array()).push_back(std::move(object));
+    } else if (section.repeated) {
       transports.push_back(std::move(object));
     } else {
       root[component.section] = std::move(object);

@@ -39,9 +39,13 @@ void append_option(std::string& page, const OptionSchema& option, const OptionVa
   append_comment(page, comment);
   const auto* value = values == nullptr ? nullptr : values->find(option.path);
   const bool given = value != nullptr && value->given;
-  const std::string text = given ? format_option_value(option, *value) : default_value_text(option);
+  std::string text = given ? format_option_value(option, *value) : default_value_text(option);
+  if (given && option.secret) text.clear();
   if (text.empty()) {
     page += "# " + option.path + " = " + option.to_toml("") + "\n";
+  } else if (!given && option.path.find('.') != std::string::npos) {
+    // A dotted key would keep the operator from adding a section such as [security.tls].
+    page += "# " + option.path + " = " + text + "\n";
   } else {
     page += option.path + " = " + text + "\n";
   }
@@ -96,6 +100,10 @@ std::string default_config_page(const NodeSettings& settings,
       if (any) page += "\n";
       append_component(page, section, component);
       any = true;
+    }
+    if (!any && section.name == kAuthenticatorSection) {
+      page += "# [[" + section.name +
+              "]]\n# plugin = \"static\"\n# options = { file = \"users.toml\" }\n";
     }
     if (!any && section.may_be_none) page += "[" + section.name + "]\nplugin = \"none\"\n";
   }

@@ -3,6 +3,8 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "config/security_settings.hpp"
+#include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
@@ -84,11 +86,6 @@ constexpr auto kEngineOptions = kvhost::options(
         .max("512MiB")
         .doc("the maximum size of a value"));
 
-constexpr auto kSecurityOptions =
-    kvhost::options(kvhost::boolean("allow_insecure", false)
-                        .doc("allow listening on addresses that other machines can reach, even "
-                             "though clients are not authenticated"));
-
 constexpr auto kCompactionOptions =
     kvhost::options(kvhost::boolean("allow_lossy_drop", false)
                         .doc("allow the compaction policy to delete the oldest live data to stay "
@@ -123,10 +120,7 @@ const std::vector<SectionSchema>& host_sections() {
   static const auto* const kSections = new std::vector<SectionSchema>{
       make_section("node", "General settings of the node.", kNodeOptions),
       make_section("engine", "The storage engine.", kEngineOptions),
-      make_section(
-          "security",
-          "Access control. Tokens, access lists and TLS for clients are not supported yet.",
-          kSecurityOptions),
+      make_section("security", "TLS, roles and the audit log.", kSecurityOptions),
   };
   return *kSections;
 }
@@ -162,6 +156,13 @@ const std::vector<ComponentSection>& component_sections() {
        false,
        true,
        {}},
+      {kAuthenticatorSection,
+       "An authenticator, which checks the credentials of clients. With at least one, every client "
+       "must log in. The authenticators are asked in order.",
+       KVH_KIND_AUTHENTICATOR,
+       true,
+       false,
+       {}},
   };
   return *kSections;
 }
@@ -173,12 +174,12 @@ const ComponentSection& component_section(std::string_view name) {
   no_such_section(name);
 }
 
-const std::vector<std::string>& reserved_security_keys() {
-  static const auto* const kKeys =
-      new std::vector<std::string>{"acl",     "token_file",    "tokens",
-                                   "users",   "tls",           "tls_cert",
-                                   "tls_key", "tls_client_ca", "require_authentication"};
-  return *kKeys;
+const OptionSchema& transport_tls_option() {
+  static constexpr auto kOption =
+      kvhost::options(kvhost::boolean("tls", true)
+                          .doc("whether this transport uses [security.tls], if that is set"));
+  static const auto* const kSchema = new Schema(make_schema("transport", kOption));
+  return kSchema->front();
 }
 
 }  // namespace kvhost::host

@@ -34,7 +34,9 @@ struct ComponentSection {
 const std::vector<ComponentSection>& component_sections();
 const ComponentSection& component_section(std::string_view name);
 
-// Keys of [security] that a later version will know.
-const std::vector<std::string>& reserved_security_keys();
+inline constexpr const char* kAuthenticatorSection = "security.authenticator";
+
+// The host adds this option to every transport that does not declare one named "tls".
+const OptionSchema& transport_tls_option();
 
 }  // namespace kvhost::host

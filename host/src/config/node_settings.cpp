@@ -24,7 +24,7 @@ class SettingsReader {
     for (const auto& argument : request_.arguments) apply_argument(argument, *root, diagnostics_);
     check_sections(*root);
     set_directories();
-    refuse_reserved(*root);
+    lift_authenticators(*root);
     for (const auto& section : host_sections()) read_section(section, *root);
     fill_node();
     fill_engine();
@@ -73,7 +73,9 @@ class SettingsReader {
   void check_sections(const ConfigValue& root) {
     std::vector<std::string> known;
     for (const auto& section : host_sections()) known.push_back(section.name);
-    for (const auto& section : component_sections()) known.push_back(section.name);
+    for (const auto& section : component_sections()) {
+      if (section.name != kAuthenticatorSection) known.push_back(section.name);
+    }
     for (const auto& member : root.members) {
       if (std::find(known.begin(), known.end(), member.key) != known.end()) continue;
       if (member.value.type != ConfigType::kTable && member.value.type != ConfigType::kArray) {
@@ -102,17 +104,15 @@ class SettingsReader {
     }
   }
 
-  void refuse_reserved(ConfigValue& root) {
-    auto* security = root.find("security");
-    if (security == nullptr || security->type != ConfigType::kTable) return;
-    const auto& reserved = reserved_security_keys();
-    std::erase_if(security->members, [&](const ConfigMember& member) {
-      if (std::find(reserved.begin(), reserved.end(), member.key) == reserved.end()) return false;
-      complain(member.place, "[security] " + member.key +
-                                 ": not supported yet. Remove it, and make sure that only trusted "
-                                 "machines can reach this node.");
-      return true;
-    });
+  // They are a section of components, and not options of [security].
+  static void lift_authenticators(ConfigValue& root) {
+    auto* const security = root.find("security");
+    if (security == nullptr || security->find("authenticator") == nullptr) return;
+    ConfigValue list = std::move(*security->find("authenticator"));
+    std::erase_if(security->members,
+                  [](const ConfigMember& member) { return member.key == "authenticator"; });
+    const SourcePlace place = list.place;
+    root.set(kAuthenticatorSection, place, std::move(list));
   }
 
   void read_section(const SectionSchema& section, const ConfigValue& root) {
@@ -170,8 +170,8 @@ class SettingsReader {
     settings_.log_level = log_level_of(node.string("log_level"));
     settings_.log_format =
         node.string("log_format") == "json" ? LogFormat::kJson : LogFormat::kText;
-    settings_.allow_insecure =
-        settings_.sections.find("security")->second.boolean("allow_insecure");
+    settings_.security =
+        SecuritySettings::from(settings_.sections.find("security")->second, diagnostics_);
   }
 
   void fill_engine() {
@@ -223,12 +223,14 @@ class SettingsReader {
     if (section.repeated) {
       if (found->type != ConfigType::kArray) {
         complain(found->place, "[" + section.name + "]: write [[" + section.name +
-                                   "]], in double brackets, once for each " + section.name + ".");
+                                   "]], in double brackets, once for each " +
+                                   section.name.substr(section.name.rfind('.') + 1) + ".");
         return;
       }
       for (const auto& item : found->items) {
         if (auto component = read_component(section, item)) {
-          settings_.transports.push_back(std::move(*component));
+          (section.name == kAuthenticatorSection ? settings_.authenticators : settings_.transports)
+              .push_back(std::move(*component));
         }
       }
       return;

@@ -13,6 +13,7 @@
 
 #include "config/config_value.hpp"
 #include "config/option_values.hpp"
+#include "config/security_settings.hpp"
 #include "config/set_argument.hpp"
 #include "kvhost/engine/logger.hpp"
 #include "kvhost/engine/options.hpp"
@@ -45,14 +46,15 @@ struct NodeSettings {
   uint32_t io_threads = 1;
   engine::LogLevel log_level = engine::LogLevel::kInfo;
   LogFormat log_format = LogFormat::kText;
-  bool allow_insecure = false;
 
+  SecuritySettings security;
   engine::Options engine;
 
   ComponentSettings compaction;
   ComponentSettings replication;
   ComponentSettings metrics;
   std::vector<ComponentSettings> transports;
+  std::vector<ComponentSettings> authenticators;
 
   // The host's own sections by name ("node", "engine", "security"), for reload and `info config`.
   std::map<std::string, OptionValues, std::less<>> sections;

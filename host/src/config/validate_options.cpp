@@ -1,5 +1,6 @@
 // validate_options of option_values.hpp: a table against its schema.
 #include <cmath>
+#include <cstdlib>
 #include <filesystem>
 #include <string>
 #include <vector>
@@ -7,6 +8,7 @@
 #include "config/did_you_mean.hpp"
 #include "config/option_text.hpp"
 #include "config/option_values.hpp"
+#include "kvhost/read_file.hpp"
 #include "support/units.hpp"
 
 namespace kvhost::host {
@@ -147,6 +149,9 @@ class Validator {
 
   OptionValue given_value(const OptionSchema& option, const ConfigValue& found,
                           const std::string& above) {
+    if (option.secret && found.type == ConfigType::kTable && option.type != OptionType::kTables) {
+      return indirect_secret(option, found, above);
+    }
     auto value = read_value(option, found, above);
     if (!value) {
       std::string reason = value.error().message();
@@ -161,6 +166,39 @@ class Validator {
     value->given = true;
     value->is_set = true;
     return std::move(*value);
+  }
+
+  // A secret that is written as { file = "PATH" } or { env = "NAME" }.
+  OptionValue indirect_secret(const OptionSchema& option, const ConfigValue& found,
+                              const std::string& above) {
+    const Result<std::string> secret = read_secret(found);
+    if (!secret) {
+      complain(found.place, above + option.path, secret.error().message() + ".");
+      return default_value(option);
+    }
+    ConfigValue direct;
+    direct.type = ConfigType::kString;
+    direct.place = found.place;
+    direct.text = *secret;
+    return given_value(option, direct, above);
+  }
+
+  Result<std::string> read_secret(const ConfigValue& table) const {
+    const ConfigMember* const only = table.members.size() == 1 ? &table.members[0] : nullptr;
+    if (only == nullptr || only->value.type != ConfigType::kString ||
+        (only->key != "file" && only->key != "env")) {
+      return Status(StatusCode::CONFIG_ERROR,
+                    R"(expected the secret itself, { file = "PATH" } or { env = "NAME" })");
+    }
+    const std::string& name = only->value.text;
+    if (only->key == "file") {
+      return read_secret_file(absolute_path(name, only->value.place.command_line
+                                                      ? context_.command_line_directory
+                                                      : context_.base_directory));
+    }
+    const char* const text = std::getenv(name.c_str());
+    if (text != nullptr) return bare_secret(text, "the environment variable " + name);
+    return Status(StatusCode::CONFIG_ERROR, "the environment variable " + name + " is not set");
   }
 
   static std::string described(const OptionSchema& option, const ConfigValue& found) {

@@ -91,6 +91,19 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
   family(MetricType::kCounter, "kvhost_log_dropped_lines_total",
          "Log lines that were dropped because stderr was not read fast enough.", {})
       .add(static_cast<double>(found.dropped_log_lines));
+  family(MetricType::kCounter, "kvhost_audit_dropped_events_total",
+         "Audit events that were dropped because the queue was full or the file could not be "
+         "written.",
+         {})
+      .add(static_cast<double>(found.dropped_audit_events));
+  MetricFamily& expiry = family(
+      MetricType::kGauge, "kvhost_certificate_expiry_timestamp_seconds",
+      "The Unix time at which the first certificate in a loaded file expires. The use is server, "
+      "client_ca, peer or peer_ca.",
+      {"use"});
+  for (const CertificateExpiry& certificate : found.certificates) {
+    expiry.add(static_cast<double>(certificate.expires_at_s), {certificate.use});
+  }
   family(MetricType::kGauge, "kvhost_process_resident_memory_bytes",
          "Resident memory of the process, in bytes.", {})
       .add(static_cast<double>(resident_bytes()));

@@ -29,10 +29,11 @@
 #include "node/node_plan.hpp"
 #include "node/node_watch.hpp"
 #include "plugin/component_instance.hpp"
-#include "services/host_services.hpp"
-#include "services/journal_service.hpp"
 #include "request/node_view.hpp"
 #include "request/store_facade.hpp"
+#include "security/node_security.hpp"
+#include "services/host_services.hpp"
+#include "services/journal_service.hpp"
 
 namespace kvhost::host {
 
@@ -82,6 +83,8 @@ class Node final : public NodeView {
     PlannedComponent plan;
     std::unique_ptr<ComponentInstance> instance;
     std::shared_ptr<CompactionAdapter> policy;  // compaction only
+    StoreTable* store = nullptr;                // transports only
+    const kvh_net* encrypted_net = nullptr;     // a transport that must listen through it
   };
 
   Node(NodeParts parts, Log& log, ControlQueue& control);
@@ -90,6 +93,7 @@ class Node final : public NodeView {
   Status create_parts(NodePlan plan);
   Result<std::unique_ptr<Part>> create_part(PlannedComponent plan, const ServiceOffer& offer,
                                             Diagnostics& diagnostics);
+  Status start_security();
   Status open_engine();
   // The data, as the strategy needs it: replaceable where there is one.
   Result<std::unique_ptr<engine::Engine>> open_data(const engine::Options& options,
@@ -101,7 +105,8 @@ class Node final : public NodeView {
   void end_replication();
   Status start_part(Part& part);
   Status start_replication();
-  Status start_transports();
+  Status start_transport(Part& transport);
+  void log_exposure();
   Status start_exporter();
   void publish_pages();
 
@@ -113,6 +118,7 @@ class Node final : public NodeView {
   std::vector<Part*> parts() const;
   struct Reload;
   bool plan_reload(Reload& reload, Diagnostics& diagnostics);
+  bool load_security(Reload& reload, Diagnostics& diagnostics);
   bool apply_reload(Reload& reload, Diagnostics& diagnostics);
 
   Log& log_;
@@ -131,6 +137,8 @@ class Node final : public NodeView {
   WatchFindings found_;
   HostServices services_;
   JournalService journals_;
+  NodeSecurity security_;
+  std::unique_ptr<SecurityState> first_security_;  // until start_security()
   StoreFacade facade_;
   std::unique_ptr<Part> compaction_;
   std::unique_ptr<Part> replication_;

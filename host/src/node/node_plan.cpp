@@ -5,8 +5,10 @@
 
 #include "config/address.hpp"
 #include "config/node_schema.hpp"
+#include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/replication.h"
+#include "kvhost/abi/transport.h"
 
 namespace kvhost::host {
 namespace {
@@ -18,21 +20,25 @@ std::string section_name(const std::string& section) {
   return name;
 }
 
-// Until there is authentication, only this machine may reach what listens, unless the operator says
-// otherwise.
+// The store protects the ports of transports. Any other component must protect its own.
 void check_listening(const NodeSettings& settings, const PlannedComponent& planned,
                      Diagnostics& diagnostics) {
-  if (settings.allow_insecure) return;
-  for (const auto& option : planned.component.options) {
-    if (option.type != OptionType::kAddress || option.name() != "listen") continue;
-    const auto& value = planned.values.at(option.path);
-    if (!value.is_set) continue;
-    const auto address = parse_address(value.string);
-    if (!address || address->is_loopback()) continue;
-    diagnostics.add(value.place,
-                    planned.context.section + " " + option.path + ": " + value.string +
-                        " can be reached from other machines, and clients are not authenticated. "
-                        "Listen on 127.0.0.1, or set [security] allow_insecure = true.");
+  const OptionSchema* const option = planned.exposed_option();
+  const std::string& kind = planned.component.kind;
+  if (option == nullptr || settings.security.allow_insecure || kind == KVH_KIND_TRANSPORT) return;
+  const auto& value = planned.values.at(option->path);
+  const std::string exposed = planned.context.section + " " + option->path + ": " + value.string +
+                              " can be reached from other machines, and ";
+  if (!planned.has_flag(KVH_COMPONENT_GUARDS_PORT)) {
+    diagnostics.add(value.place, exposed +
+                                     "this plugin does not restrict who connects. Listen on "
+                                     "127.0.0.1, or set [security] allow_insecure = true.");
+  } else if (kind == KVH_KIND_REPLICATION && !settings.authenticators.empty() &&
+             !has_peer_tls(planned.values)) {
+    diagnostics.add(value.place, exposed +
+                                     "a peer can read and write all data without logging in. Set "
+                                     "tls_ca, tls_cert and tls_key, or set [security] "
+                                     "allow_insecure = true.");
   }
 }
 
@@ -67,6 +73,32 @@ ComponentPage page_of(const PlannedComponent& planned) {
 
 }  // namespace
 
+const OptionSchema* PlannedComponent::exposed_option() const {
+  for (const auto& option : component.options) {
+    if (option.type != OptionType::kAddress || option.name() != "listen") continue;
+    const auto address = parse_address(values.at(option.path).string);
+    if (address && !address->is_loopback()) return &option;
+  }
+  return nullptr;
+}
+
+bool has_peer_tls(const OptionValues& options) {
+  const OptionValue* const certificate = options.find("tls_cert");
+  return certificate != nullptr && !certificate->string.empty();
+}
+
+std::vector<PlannedComponent> plan_authenticators(const NodeSettings& settings,
+                                                  PluginRegistry& registry,
+                                                  Diagnostics& diagnostics) {
+  std::vector<PlannedComponent> all;
+  for (const auto& authenticator : settings.authenticators) {
+    if (authenticator.is_none()) continue;
+    auto planned = plan_component(settings, authenticator, registry, diagnostics);
+    if (planned) all.push_back(std::move(*planned));
+  }
+  return all;
+}
+
 std::vector<ComponentPage> NodePlan::pages() const {
   std::vector<ComponentPage> pages;
   if (compaction) pages.push_back(page_of(*compaction));
@@ -74,6 +106,7 @@ std::vector<ComponentPage> NodePlan::pages() const {
   if (replication) pages.push_back(page_of(*replication));
   for (const auto& transport : transports) pages.push_back(page_of(transport));
   if (metrics) pages.push_back(page_of(*metrics));
+  for (const auto& authenticator : authenticators) pages.push_back(page_of(authenticator));
   return pages;
 }
 
@@ -88,6 +121,12 @@ std::optional<PlannedComponent> plan_component(const NodeSettings& settings,
   }
   PlannedComponent planned;
   planned.component = std::move(*loaded);
+  Schema& schema = planned.component.options;
+  planned.has_host_tls_option = planned.component.kind == KVH_KIND_TRANSPORT &&
+                                std::ranges::none_of(schema, [](const OptionSchema& option) {
+                                  return option.path == "tls" || option.path.starts_with("tls.");
+                                });
+  if (planned.has_host_tls_option) schema.push_back(transport_tls_option());
   planned.context = settings.context_of(component);
   planned.section = section;
   planned.place = component.place;
@@ -111,6 +150,7 @@ NodePlan plan_node(const NodeSettings& settings, PluginRegistry& registry,
     if (auto planned = plan_one(transport)) plan.transports.push_back(std::move(*planned));
   }
   plan.metrics = plan_one(settings.metrics);
+  plan.authenticators = plan_authenticators(settings, registry, diagnostics);
   check_distinct_addresses(plan, diagnostics);
   return plan;
 }
@@ -123,6 +163,9 @@ void plan_alternatives(const NodeSettings& settings, PluginRegistry& registry, N
       const bool is_planned = plan.compaction && plan.compaction->component.name == component.name;
       if (component.kind == KVH_KIND_COMPACTION && !is_planned) {
         names.emplace_back("[compaction]", component.name);
+      }
+      if (component.kind == KVH_KIND_AUTHENTICATOR) {
+        names.emplace_back("[[security.authenticator]]", component.name);
       }
       if (component.kind == KVH_KIND_REPLICATION) {
         names.emplace_back("[replication]", component.name);

@@ -23,6 +23,13 @@ struct PlannedComponent {
   ValueContext context;
   std::string section;  // "transport"
   SourcePlace place;    // of the name
+  // The host has added the option `tls` to this transport.
+  bool has_host_tls_option = false;
+
+  // `flag` is one of KVH_COMPONENT_….
+  bool has_flag(uint32_t flag) const { return (component.descriptor->flags & flag) != 0; }
+  // The option named "listen" that other machines can reach, or null.
+  const OptionSchema* exposed_option() const;
 };
 
 struct NodePlan {
@@ -30,7 +37,9 @@ struct NodePlan {
   std::optional<PlannedComponent> replication;
   std::optional<PlannedComponent> metrics;
   std::vector<PlannedComponent> transports;
-  // Policies and strategies that could be chosen instead; for the reference page alone.
+  std::vector<PlannedComponent> authenticators;
+  // Policies, strategies and authenticators that could be chosen instead; for the reference page
+  // alone.
   std::vector<PlannedComponent> alternatives;
 
   std::vector<ComponentPage> pages() const;
@@ -40,6 +49,13 @@ struct NodePlan {
 // plan and the diagnostics say why.
 NodePlan plan_node(const NodeSettings& settings, PluginRegistry& registry,
                    Diagnostics& diagnostics);
+
+std::vector<PlannedComponent> plan_authenticators(const NodeSettings& settings,
+                                                  PluginRegistry& registry,
+                                                  Diagnostics& diagnostics);
+
+// Whether a strategy's options turn TLS on between peers.
+bool has_peer_tls(const OptionValues& options);
 
 // One component by name, with `options` (may be null), for a switch on a living node.
 std::optional<PlannedComponent> plan_component(const NodeSettings& settings,

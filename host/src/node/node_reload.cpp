@@ -15,6 +15,7 @@ struct Node::Reload {
     OptionValues after;
   };
   std::vector<Change> changes;
+  std::unique_ptr<SecurityState> security;
   std::vector<std::string> taken;          // "[node] log_level"
   std::vector<std::string> needs_restart;  // "[engine] memory"
 };
@@ -60,6 +61,13 @@ bool Node::plan_reload(Reload& reload, Diagnostics& diagnostics) {
   }
   reload.settings.log_level = fresh->log_level;
   reload.settings.drain_timeout = fresh->drain_timeout;
+  if (diagnostics.empty() && (fresh->security.has_tls() != settings_.security.has_tls() ||
+                              fresh->authenticators.empty() != settings_.authenticators.empty())) {
+    diagnostics.add({}, "[security]: turning TLS or authentication on or off requires a restart");
+  }
+  reload.settings.security = fresh->security;
+  reload.settings.security.allow_insecure = settings_.security.allow_insecure;
+  reload.settings.authenticators = fresh->authenticators;
   const auto plan_part = [&](Part* part, ComponentSettings& known,
                              const ComponentSettings& wanted) {
     if (known.plugin != wanted.plugin) {
@@ -79,7 +87,9 @@ bool Node::plan_reload(Reload& reload, Diagnostics& diagnostics) {
     const std::size_t taken = reload.taken.size();
     auto merged = merge(schema, before, after, part->plan.context.section, reload.taken,
                         reload.needs_restart);
-    if (reload.taken.size() != taken) reload.changes.push_back({part, before, std::move(merged)});
+    if (reload.taken.size() != taken || part->plan.has_flag(KVH_COMPONENT_RELOADS_FILES)) {
+      reload.changes.push_back({part, before, std::move(merged)});
+    }
     known.options = wanted.options;
   };
   plan_part(compaction_.get(), reload.settings.compaction, fresh->compaction);
@@ -93,6 +103,22 @@ bool Node::plan_reload(Reload& reload, Diagnostics& diagnostics) {
     }
   }
   return diagnostics.empty();
+}
+
+bool Node::load_security(Reload& reload, Diagnostics& diagnostics) {
+  const auto authenticators = plan_authenticators(reload.settings, registry_, diagnostics);
+  if (!diagnostics.empty()) return false;
+  const OptionValues* replication = replication_ ? &replication_->instance->values() : nullptr;
+  for (const auto& change : reload.changes) {
+    if (change.part == replication_.get()) replication = &change.after;
+  }
+  reload.security = security_.load(reload.settings, authenticators, replication, diagnostics);
+  if (reload.security == nullptr) return false;
+  const Status started = NodeSecurity::start(*reload.security);
+  if (!started) diagnostics.add({}, started.message());
+  if (!reload.security->certificates.empty()) reload.taken.emplace_back("certificates");
+  if (!authenticators.empty()) reload.taken.emplace_back("users");
+  return started.is_ok();
 }
 
 bool Node::apply_reload(Reload& reload, Diagnostics& diagnostics) {
@@ -117,11 +143,16 @@ bool Node::apply_reload(Reload& reload, Diagnostics& diagnostics) {
 void Node::reload() {
   Diagnostics diagnostics;
   Reload reload;
-  if (!plan_reload(reload, diagnostics) || !apply_reload(reload, diagnostics)) {
+  if (!plan_reload(reload, diagnostics) || !load_security(reload, diagnostics) ||
+      !apply_reload(reload, diagnostics)) {
+    security_.audit(
+        {.event = "reload", .is_ok = false, .detail = diagnostics.to_status().message()});
     for (const auto& item : diagnostics.items()) node_log_.error(item.to_string());
     node_log_.error("reloading the configuration failed; nothing was changed");
     return;
   }
+  security_.apply(std::move(reload.security), facade_);
+  security_.audit({.event = "reload", .detail = joined(reload.taken)});
   settings_ = std::move(reload.settings);
   log_.set_level(settings_.log_level);
   publish_pages();

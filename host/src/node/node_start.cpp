@@ -5,6 +5,7 @@
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/transport.h"
+#include "kvhost/address.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "node/node.hpp"
 #include "node/strategy_record.hpp"
@@ -24,7 +25,9 @@ ServiceSettings service_settings(const NodeSettings& settings) {
   services.max_batch_bytes = settings.engine.max_batch_size;
   services.request_timeout = settings.request_timeout;
   services.network_memory_bytes = std::max(settings.engine.memory / 4, uint64_t{16} << 20);
-  services.allow_insecure = settings.allow_insecure;
+  services.allow_insecure = settings.security.allow_insecure;
+  services.requires_login = !settings.authenticators.empty();
+  services.login_limits = {settings.security.login_timeout, settings.security.max_pending_logins};
   return services;
 }
 
@@ -35,6 +38,8 @@ StoreSettings store_settings(const NodeSettings& settings) {
   store.max_batch_bytes = settings.engine.max_batch_size;
   store.request_timeout = settings.request_timeout;
   store.backup_dir = settings.backup_dir;
+  store.requires_login = !settings.authenticators.empty();
+  store.allows_insecure = settings.security.allow_insecure;
   // The defaults are these shares of the default budget. One value always fits.
   const uint64_t memory = settings.engine.memory;
   store.max_in_flight_write_bytes = std::min(store.max_in_flight_write_bytes, memory / 4);
@@ -88,6 +93,7 @@ Node::Node(NodeParts parts, Log& log, ControlQueue& control)
                         settings_.engine.max_batch_size}),
       services_(service_settings(settings_), log),
       journals_(engine::posix_file_system(), settings_.data_dir + "/journals", engine_log_),
+      security_(log, services_, members_),
       facade_(store_settings(settings_), services_.timer(), services_.executor()) {}
 
 Result<std::unique_ptr<Node>> Node::start(NodeParts parts, Log& log, ControlQueue& control) {
@@ -108,13 +114,15 @@ Status Node::check(NodeParts parts, Log& log) {
 
 Status Node::run_up() {
   KVHOST_TRY(create_parts(std::move(plan_)));
+  KVHOST_TRY(start_security());
   publish_pages();
   KVHOST_TRY(open_engine());
   KVHOST_TRY(start_replication());
-  watch_ = std::make_unique<NodeWatch>(NodeWatch::Parts{*engine_, clock_, members_, ordering_.get(),
-                                                        settings_.data_dir, node_log_, found_});
+  watch_ = std::make_unique<NodeWatch>(NodeWatch::Parts{
+      *engine_, clock_, members_, ordering_.get(), settings_.data_dir, node_log_, found_, facade_});
   facade_.serve();
-  KVHOST_TRY(start_transports());
+  for (auto& transport : transports_) KVHOST_TRY(start_transport(*transport));
+  log_exposure();
   KVHOST_TRY(start_exporter());
   publish_pages();
   is_up_ = true;
@@ -129,8 +137,12 @@ Result<std::unique_ptr<Node::Part>> Node::create_part(PlannedComponent plan,
   const auto& component = part->plan.component;
   const std::string doubt = plugin_file_doubt(component.file);
   if (!doubt.empty() && doubted_files_.insert(component.file).second) node_log_.warning(doubt);
-  auto instance = ComponentInstance::create(component, services_.host_for(component.name, offer),
-                                            part->plan.values, part->plan.context, diagnostics);
+  const kvh_host& host = services_.host_for(component.name, offer);
+  if (offer.uses_tls && part->plan.has_host_tls_option) {
+    part->encrypted_net = Context(&host).service<kvh_net>(KVH_SERVICE_NET);
+  }
+  auto instance = ComponentInstance::create(component, host, part->plan.values, part->plan.context,
+                                            diagnostics);
   if (!instance) {
     return creation_failure(instance.error().with_context(part->plan.place.to_string()));
   }
@@ -151,6 +163,9 @@ Status Node::create_parts(NodePlan plan) {
     if (first) first = part.status();
     return std::unique_ptr<Part>();
   };
+  first_security_ =
+      security_.load(settings_, plan.authenticators,
+                     plan.replication ? &plan.replication->values : nullptr, diagnostics);
   if (plan.compaction) compaction_ = create(std::move(*plan.compaction), {});
   if (plan.replication) {
     const ServiceOffer offer{1, nullptr, journals_.table()};
@@ -159,10 +174,21 @@ Status Node::create_parts(NodePlan plan) {
   const auto shares = std::max<std::size_t>(1, plan.transports.size());
   const auto share = std::max<std::size_t>(1, settings_.io_threads / shares);
   for (auto& transport : plan.transports) {
-    const ServiceOffer offer{static_cast<uint32_t>(share), facade_.table(), nullptr};
-    if (auto part = create(std::move(transport), offer)) transports_.push_back(std::move(part));
+    StoreTable& store = facade_.add_table();
+    store.is_exposed = transport.exposed_option() != nullptr;
+    const OptionValue* const tls = transport.values.find("tls");
+    const bool opts_out = tls != nullptr && tls->type == OptionType::kBoolean && tls->integer == 0;
+    const ServiceOffer offer{static_cast<uint32_t>(share), &store.table, nullptr,
+                             settings_.security.has_tls() && !opts_out};
+    auto part = create(std::move(transport), offer);
+    if (part == nullptr) continue;
+    part->store = &store;
+    transports_.push_back(std::move(part));
   }
-  if (plan.metrics) exporter_ = create(std::move(*plan.metrics), {});
+  if (plan.metrics) {
+    exporter_ =
+        create(std::move(*plan.metrics), {1, nullptr, nullptr, settings_.security.has_tls()});
+  }
   if (!diagnostics.empty()) return diagnostics.to_status();
   return first;
 }
@@ -170,6 +196,15 @@ Status Node::create_parts(NodePlan plan) {
 Status Node::start_part(Part& part) {
   const Status started = part.instance->start();
   return started ? started : start_failure(started);
+}
+
+Status Node::start_security() {
+  if (const Status started = NodeSecurity::start(*first_security_); !started) {
+    return start_failure(started);
+  }
+  facade_.attach_access(security_);
+  security_.apply(std::move(first_security_), facade_);
+  return {};
 }
 
 Status Node::open_engine() {
@@ -236,12 +271,44 @@ Status Node::start_replication() {
   return attached ? attached : start_failure(attached);
 }
 
-Status Node::start_transports() {
-  for (auto& transport : transports_) {
-    KVHOST_TRY(start_part(*transport));
-    ++listening_;
+Status Node::start_transport(Part& transport) {
+  KVHOST_TRY(start_part(transport));
+  ++listening_;
+  // The option that holds its address may have any name.
+  const std::vector<TransportFacts> started = transports();
+  for (const std::string& text : started.back().addresses) {
+    const auto address = Address::parse(text);
+    if (address && !address->is_loopback()) transport.store->is_exposed = true;
   }
-  return {};
+  if (transport.encrypted_net == nullptr ||
+      net::NetService::has_listened(transport.encrypted_net)) {
+    return {};
+  }
+  return {StatusCode::CONFIG_ERROR,
+          transport.plan.component.describe() +
+              " opens its own sockets, so [security.tls] cannot encrypt them. To run it without "
+              "TLS, set tls = false in its options"};
+}
+
+void Node::log_exposure() {
+  if (settings_.security.allow_insecure) return;
+  if (replication_ != nullptr && replication_->plan.exposed_option() != nullptr &&
+      !has_peer_tls(replication_->plan.values)) {
+    node_log_.warning(
+        "peers are not authenticated, so the replication port accepts only loopback and the "
+        "addresses of known peers; set tls_ca, tls_cert and tls_key to authenticate them");
+  }
+  for (const auto& transport : transports_) {
+    if (!transport->store->is_exposed) continue;
+    const std::string& name = transport->plan.component.name;
+    if (settings_.authenticators.empty()) {
+      node_log_.warning("protected mode: " + name +
+                        " serves only clients on this machine; to serve others, configure "
+                        "[[security.authenticator]], or set [security] allow_insecure = true");
+    } else if (transport->plan.has_host_tls_option && transport->encrypted_net == nullptr) {
+      node_log_.warning(name + " does not use TLS, so credentials cross the network unencrypted");
+    }
+  }
 }
 
 Status Node::start_exporter() {

@@ -58,6 +58,7 @@ Status Node::shut_down(TimePoint deadline) {
     services_.metrics().remove_source(node_metrics_.get());
   }
   watch_.reset();
+  security_.stop();
   judge_log(deadline);
   if (ordering_ != nullptr) ordering_->stopping();
   if (replication_ != nullptr) {

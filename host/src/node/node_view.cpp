@@ -1,5 +1,8 @@
 // What a running node shows and does for administrators.
+#include <algorithm>
+
 #include "config/config_file.hpp"
+#include "config/node_schema.hpp"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/transport.h"
@@ -80,8 +83,10 @@ std::vector<std::string> Node::not_ready_reasons() const {
 }
 
 NodeFindings Node::findings() const {
-  return {found_.clock_skew_ms, clock_.max_leap_ms(), members_.level(),
-          members_.with_other_limits(), log_.dropped_lines()};
+  NodeFindings found{found_.clock_skew_ms, clock_.max_leap_ms(), members_.level(),
+                     members_.with_other_limits(), log_.dropped_lines()};
+  security_.add_findings(found);
+  return found;
 }
 
 Status Node::accept_clock() {
@@ -121,13 +126,21 @@ std::vector<TransportFacts> Node::transports() const {
 void Node::publish_pages() {
   std::vector<ComponentPage> pages;
   std::vector<PluginMetric> metrics;
-  for (const Part* part : parts()) {
-    const auto& component = part->plan.component;
-    pages.push_back({part->plan.section, component.name, component.plugin_id, component.doc,
-                     &component.options, &part->instance->values()});
+  const auto add = [&](const std::string& section, const ComponentInstance& instance) {
+    const auto& component = instance.component();
+    pages.push_back({section, component.name, component.plugin_id, component.doc,
+                     &component.options, &instance.values()});
+    // Two authenticators may be instances of one component.
+    if (std::ranges::any_of(metrics, [&](const PluginMetric& known) {
+          return known.plugin_id == component.plugin_id && known.component == component.name;
+        })) {
+      return;
+    }
     metrics.push_back(
         {component.plugin_id, component.plugin_version, component.kind, component.name, 0});
-  }
+  };
+  for (const Part* part : parts()) add(part->plan.section, *part->instance);
+  for (const auto* instance : security_.authenticators()) add(kAuthenticatorSection, *instance);
   std::string plugins = plugins_as_json(registry_);
   std::string config = config_as_json(settings_, pages);
   const std::lock_guard lock(pages_mutex_);

@@ -50,6 +50,7 @@ void NodeWatch::look() {
     check_members(*with_.ordering, is_leader);
   }
   if (knows_time_) check_clock();
+  with_.store.end_expired_logins();
 }
 
 void NodeWatch::check_clock() {

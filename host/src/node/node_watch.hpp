@@ -1,5 +1,6 @@
 // Looks after what no request would notice: a wrong clock, a replication log whose directory has
-// disappeared, a removal from the cluster, and the members' feature levels and limits.
+// disappeared, a removal from the cluster, the members' feature levels and limits, and expired
+// logins.
 //
 // Threads:   its own, five times a second; the accessors on any.
 // Lifetime:  borrows its parts, and must be destroyed before the strategy stops.
@@ -16,6 +17,7 @@
 #include "kvhost/engine/path_watch.hpp"
 #include "logging/log.hpp"
 #include "replica/members.hpp"
+#include "request/store_facade.hpp"
 
 namespace kvhost::host {
 
@@ -37,6 +39,7 @@ class NodeWatch {
     std::string data_dir;
     ComponentLog& log;
     WatchFindings& findings;
+    StoreFacade& store;
   };
 
   explicit NodeWatch(Parts parts);

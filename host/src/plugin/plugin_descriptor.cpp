@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <initializer_list>
 
+#include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
@@ -65,6 +66,9 @@ Status check_table(const LoadedComponent& component) {
   } else if (component.kind == KVH_KIND_TRANSPORT) {
     const auto* table = static_cast<const kvh_transport*>(component.table);
     if (!KVH_HAS(table, kvh_transport, addresses)) return missing("addresses");
+  } else if (component.kind == KVH_KIND_AUTHENTICATOR) {
+    const auto* table = static_cast<const kvh_authenticator*>(component.table);
+    if (!KVH_HAS(table, kvh_authenticator, authenticate)) return missing("authenticate");
   } else if (component.kind == KVH_KIND_EXPORTER) {
     const auto* table = static_cast<const kvh_exporter*>(component.table);
     if (!KVH_HAS(table, kvh_exporter, attach)) return missing("attach");

@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "config/did_you_mean.hpp"
+#include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
@@ -55,6 +56,7 @@ std::string kind_text(std::string_view kind) {
   if (kind == KVH_KIND_COMPACTION) return "a compaction policy";
   if (kind == KVH_KIND_TRANSPORT) return "a transport";
   if (kind == KVH_KIND_REPLICATION) return "a replication strategy";
+  if (kind == KVH_KIND_AUTHENTICATOR) return "an authenticator";
   if (kind == KVH_KIND_EXPORTER) return "a metrics exporter";
   return "a component of kind " + std::string(kind);
 }

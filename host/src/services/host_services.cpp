@@ -73,7 +73,7 @@ HostServices::HostServices(ServiceSettings settings, Log& log)
     : settings_(std::move(settings)),
       log_(log),
       executor_(settings_.executor),
-      net_(settings_.network_memory_bytes) {}
+      net_(settings_.network_memory_bytes, settings_.login_limits) {}
 
 HostServices::~HostServices() { stop(); }
 
@@ -96,7 +96,9 @@ const kvh_host& HostServices::host_for(std::string name, const ServiceOffer& off
                        settings_.max_batch_bytes,
                        static_cast<uint64_t>(settings_.request_timeout.count()),
                        settings_.allow_insecure ? 1u : 0u,
-                       0};
+                       0,
+                       settings_.requires_login ? 1u : 0u,
+                       offer.uses_tls ? 1u : 0u};
   tables.host = {sizeof(kvh_host),
                  KVH_ABI_MAJOR,
                  KVH_ABI_MINOR,
@@ -106,7 +108,9 @@ const kvh_host& HostServices::host_for(std::string name, const ServiceOffer& off
                    if (id == nullptr) return nullptr;
                    return static_cast<const ComponentTables*>(self)->service(id);
                  }};
-  if (offer.store != nullptr) tables.net = net_.table_for(tables.name, Context(&tables.host));
+  if (offer.store != nullptr || offer.uses_tls) {
+    tables.net = net_.table_for(tables.name, Context(&tables.host));
+  }
   return tables.host;
 }
 

@@ -34,6 +34,8 @@ struct ServiceSettings {
   std::chrono::nanoseconds request_timeout = std::chrono::seconds(5);
   uint64_t network_memory_bytes = uint64_t{256} << 20;
   bool allow_insecure = false;
+  bool requires_login = false;
+  net::LoginLimits login_limits;
   ExecutorSettings executor;
 };
 
@@ -42,6 +44,7 @@ struct ServiceOffer {
   uint32_t io_threads = 1;               // its share of [node] io_threads
   const kvh_store* store = nullptr;      // for transports, which also get the network
   const kvh_journal* journal = nullptr;  // for replication strategies
+  bool uses_tls = false;                 // it gets the network, with [security.tls]
 };
 
 class HostServices {

@@ -32,6 +32,10 @@ void LeaderFollower::stop(Deadline) {
   if (node_) node_->stop();
 }
 
+Status LeaderFollower::reconfigure(const Config& /*config*/) {
+  return node_ ? node_->reload_tls() : Status();
+}
+
 void LeaderFollower::propose(const kvh_call& call, std::span<const std::string_view> batches,
                              ProposalDone done) {
   if (!node_) return done.finish(Status(StatusCode::STARTING, "replication has not started"));

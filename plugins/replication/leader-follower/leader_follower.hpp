@@ -30,6 +30,8 @@ class LeaderFollower final : public Replication {
   uint64_t traits() const override;
   Status attach(StateMachine machine) override;
   void stop(Deadline deadline) override;
+  // Reads the TLS files again.
+  Status reconfigure(const Config& config);
   void propose(const kvh_call& call, std::span<const std::string_view> batches,
                ProposalDone done) override;
   void read_barrier(const kvh_call& call, BarrierDone done) override;

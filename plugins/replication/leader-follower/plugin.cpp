@@ -7,4 +7,5 @@ KVHOST_PLUGIN(
     "org.kvhost.leader-follower", "0.1.0",
     kvhost::replication<kvhost::leader_follower::LeaderFollower>(
         "leader-follower",
-        "replication with one leader, manual failover, and configurable write and read quorums"))
+        "replication with one leader, manual failover, and configurable write and read quorums",
+        KVH_COMPONENT_GUARDS_PORT | KVH_COMPONENT_RELOADS_FILES))

@@ -70,6 +70,7 @@ Status open(GoCore& core) {
   if (library == nullptr) return {StatusCode::PLUGIN_INCOMPATIBLE, dlerror()};
   KVHOST_TRY(find(library, "kvr_create", core.create));
   KVHOST_TRY(find(library, "kvr_start", core.start));
+  KVHOST_TRY(find(library, "kvr_reload_tls", core.reload_tls));
   KVHOST_TRY(find(library, "kvr_stop", core.stop));
   KVHOST_TRY(find(library, "kvr_destroy", core.destroy));
   KVHOST_TRY(find(library, "kvr_status", core.status));

@@ -14,6 +14,7 @@ namespace kvhost::raft {
 struct GoCore {
   kvr_create_fn create = nullptr;
   kvr_start_fn start = nullptr;
+  kvr_reload_tls_fn reload_tls = nullptr;
   kvr_stop_fn stop = nullptr;
   kvr_destroy_fn destroy = nullptr;
   kvr_status_fn status = nullptr;

@@ -7,4 +7,5 @@ KVHOST_PLUGIN("org.kvhost.replication-raft", "1.0.0",
                   "raft",
                   "Raft consensus (etcd's implementation) with automatic leader election and "
                   "linearizable reads",
-                  KVH_COMPONENT_FOREIGN_RUNTIME))
+                  KVH_COMPONENT_FOREIGN_RUNTIME | KVH_COMPONENT_GUARDS_PORT |
+                      KVH_COMPONENT_RELOADS_FILES))

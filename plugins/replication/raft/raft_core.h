@@ -98,6 +98,7 @@ typedef struct kvr_host {
 /* kvr_create: `config` is the JSON of raftnode.Config. Starts nothing. Returns a handle; 0: failed. */
 typedef uint64_t (*kvr_create_fn)(kvr_host* host, char* config, uint64_t size, kvr_error* error);
 typedef int32_t (*kvr_start_fn)(uint64_t node, kvr_error* error);
+typedef int32_t (*kvr_reload_tls_fn)(uint64_t node, kvr_error* error);
 typedef void (*kvr_stop_fn)(uint64_t node);
 typedef void (*kvr_destroy_fn)(uint64_t node);
 typedef void (*kvr_status_fn)(uint64_t node, kvr_buffer* out);

@@ -27,6 +27,7 @@ std::string core_config(const Config& config, const NodeInfo& node) {
       {"tls_ca", config.string("tls_ca")},
       {"tls_cert", config.string("tls_cert")},
       {"tls_key", config.string("tls_key")},
+      {"known_peers_only", !node.allow_insecure && config.string("tls_cert").empty()},
       {"log_retention", config.bytes("log_retention")},
       {"log_cache", config.bytes("log_cache")},
       {"snapshot_rate", config.bytes("snapshot_rate")},

@@ -81,6 +81,11 @@ Result<std::unique_ptr<RaftStrategy>> RaftStrategy::create(Context& context, con
   return made;
 }
 
+Status RaftStrategy::reconfigure(const Config& /*config*/) {
+  kvr_error error{};
+  return core_.reload_tls(core_node_, &error) == KVH_OK ? Status() : to_status(error);
+}
+
 Status RaftStrategy::replay_log(const std::string& data_dir, const kvh_journal* /*journal*/,
                                 StateMachine state) {
   KVHOST_TRY_ASSIGN(const GoCore* const core, GoCore::load());

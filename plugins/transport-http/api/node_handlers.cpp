@@ -22,8 +22,10 @@ Response json_response(std::string body) {
 }  // namespace
 
 void show_section(const ExchangePtr& exchange) {
-  auto text =
-      exchange->service().store.info(exchange->route()->pattern.substr(kSectionPrefix.size()));
+  const Store& store = exchange->service().store;
+  const std::string_view name = exchange->route()->pattern.substr(kSectionPrefix.size());
+  const StoreSession* const session = exchange->store_session();
+  auto text = session == nullptr ? store.info(name) : store.session_info(session->id(), name);
   if (!text) return exchange->fail(text.error());
   exchange->respond(json_response(std::move(*text)));
 }

@@ -94,6 +94,7 @@ json::object operation_of(const Route& route) {
     if (route.body == BodyKind::kValue) content["application/octet-stream"] = json::object();
     operation["requestBody"] = json::object{{"content", std::move(content)}};
   }
+  if (route.is_public()) operation["security"] = json::array();
   json::object done{{"description", "Done."}};
   if (!route.response_schema.empty()) {
     json::object content = content_of("application/json", route.response_schema);
@@ -120,7 +121,12 @@ std::string build() {
   document["openapi"] = "3.1.0";
   document["info"] = json::object{{"title", "kvhost"}, {"version", "1"}};
   document["paths"] = std::move(paths);
-  document["components"] = json::object{{"schemas", json::parse(text(kSchemas))}};
+  // The empty requirement stands for a node without authentication.
+  document["security"] = json::parse(R"([{}, {"bearer": []}, {"basic": []}])");
+  document["components"] = json::object{
+      {"schemas", json::parse(text(kSchemas))},
+      {"securitySchemes", json::parse(R"({"bearer": {"type": "http", "scheme": "bearer"},
+                                          "basic": {"type": "http", "scheme": "basic"}})")}};
   return json::serialize(document);
 }
 

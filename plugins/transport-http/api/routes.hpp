@@ -33,6 +33,9 @@ struct Route {
   std::span<const Parameter> parameters;
   std::string_view request_schema;  // names in openapi.json's components; may be empty
   std::string_view response_schema;
+
+  // Load balancers must be able to ask without credentials.
+  bool is_public() const { return pattern == "/v1/health" || pattern == "/v1/ready"; }
 };
 
 std::span<const Route> routes();

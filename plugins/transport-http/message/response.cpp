@@ -76,6 +76,10 @@ Response problem(const Status& status, const ProblemExtras& extras) {
   if (response.status == 503 || response.status == 429) {
     response.add("Retry-After", std::string(kRetryAfterSeconds));
   }
+  if (response.status == 401) {
+    response.add("WWW-Authenticate", "Bearer realm=\"kvhost\"");
+    response.add("WWW-Authenticate", "Basic realm=\"kvhost\", charset=\"UTF-8\"");
+  }
   return response;
 }
 

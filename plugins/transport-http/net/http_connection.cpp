@@ -6,12 +6,15 @@
 namespace kvhost::http {
 
 void HttpConnection::on_open(const NetPeer& peer) {
-  session_ =
-      std::make_shared<HttpSession>(loop_.service, std::string(peer.address), shared_from_this());
+  session_ = std::make_shared<HttpSession>(loop_.service, std::string(peer.address),
+                                           shared_from_this(), peer.connection);
   session_->on_change([this] { contain([this] { step(); }); });
   is_counted_ = !peer.is_over_limit;
   if (is_counted_) {
     loop_.service.metrics.connection_opened();
+  } else if (!peer.refusal.empty()) {
+    session_->refuse({StatusCode::PROTOCOL_ERROR, std::string(peer.refusal) + "; use https://"},
+                     400);
   } else {
     loop_.service.metrics.connection_refused();
     session_->refuse(

@@ -1,5 +1,6 @@
 #include "net/http_transport.hpp"
 
+#include "kvhost/address.hpp"
 #include "net/http_connection.hpp"
 #include "text/json_text.hpp"
 
@@ -26,6 +27,9 @@ Result<std::unique_ptr<HttpTransport>> HttpTransport::create(Context& context,
   settings.limits.write_timeout = config.duration("write_timeout");
   settings.limits.max_pipelined = static_cast<std::size_t>(config.integer("max_pipelined"));
   settings.limits.allowed_hosts = config.strings("allowed_hosts");
+  const auto address = Address::parse(settings.listen);
+  if (!node.allow_insecure && !(address && address->is_loopback()))
+    settings.limits.is_guarded = true;
   // A body that a single request may have must fit.
   const uint64_t given = config.bytes("max_body_memory");
   settings.max_body_memory = std::max(given, 2 * settings.limits.batch_body());

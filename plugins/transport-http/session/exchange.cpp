@@ -71,7 +71,7 @@ Status Exchange::prepare_call() {
                       deadline_from(request_.header("Request-Timeout"), service().loop.now()));
   }
   KVHOST_TRY_ASSIGN(call_.read_level, read_level_from(request_.target.parameter("consistency")));
-  KVHOST_TRY_ASSIGN(call_.session, session_->store_session());
+  call_.session = store_session_->id();
   call_.token = service().make_token();
   return {};
 }

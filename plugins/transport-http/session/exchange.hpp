@@ -16,6 +16,7 @@
 #include "kvhost/store.hpp"
 #include "message/request.hpp"
 #include "message/response.hpp"
+#include "session/login.hpp"
 #include "session/loop.hpp"
 
 namespace kvhost::http {
@@ -38,7 +39,10 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   const std::string& key() const { return capture_; }
   const Call& call() const { return call_; }
 
-  // Opens the store's session if need be and reads the headers and the parameter that go with every
+  // Null for a route that needs none.
+  const StoreSession* store_session() const { return store_session_.get(); }
+
+  // Reads the headers and the parameter that go with every
   // call: Request-Timeout, Idempotency-Key, traceparent, consistency.
   Status prepare_call();
 
@@ -58,6 +62,7 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   friend class HttpSession;
 
   const std::shared_ptr<HttpSession> session_;
+  std::shared_ptr<StoreSession> store_session_;  // closes before `session_` releases the connection
   Request request_;
   const Route* const route_;
   const std::string capture_;

@@ -33,12 +33,16 @@ struct Limits {
   uint64_t max_batch_bytes = 0;
   // Without a port, as in a URL. Empty: any.
   std::vector<std::string> allowed_hosts;
+  bool requires_login = false;
+  // Every route but the health checks needs a store session, through which the store checks access.
+  bool is_guarded = false;
 
   static Limits of(const NodeInfo& node) {
     Limits limits;
     limits.max_key_bytes = node.max_key_bytes;
     limits.max_value_bytes = node.max_value_bytes;
     limits.max_batch_bytes = node.max_batch_bytes;
+    limits.requires_login = limits.is_guarded = node.requires_login;
     return limits;
   }
   // Every byte of a key may be sent as %XX, with a query behind it.

@@ -20,17 +20,15 @@ constexpr auto kFarewell = std::chrono::seconds(1);
 
 }  // namespace
 
-HttpSession::HttpSession(Service& service, std::string peer, std::shared_ptr<void> lease)
+HttpSession::HttpSession(Service& service, std::string peer, std::shared_ptr<void> lease,
+                         kvh_net_connection* connection)
     : lease_(std::move(lease)),
       service_(service),
       peer_(std::move(peer)),
+      connection_(connection),
       reader_(service.limits.read(), &service.bodies),
       phase_since_(service.loop.now()),
       write_progress_(phase_since_) {}
-
-HttpSession::~HttpSession() {
-  if (store_session_ != 0) service_.store.close_session(store_session_);
-}
 
 // ---- what happens to the connection
 
@@ -72,7 +70,7 @@ void HttpSession::close() {
   changed_ = nullptr;
   for (const auto& exchange : exchanges_) {
     if (exchange->started_ && !exchange->complete_ && exchange->call_.token != 0) {
-      service_.store.cancel(store_session_, exchange->call_.token);
+      service_.store.cancel(exchange->call_.session, exchange->call_.token);
     }
     exchange->more_ = nullptr;
   }
@@ -113,6 +111,7 @@ bool HttpSession::may_begin_request() const {
 }
 
 bool HttpSession::wants_input() const {
+  if (is_logging_in_) return false;
   return !input_over_ && !input_ended_ && !finished_ && (reader_.in_body() || may_begin_request());
 }
 
@@ -157,13 +156,6 @@ void HttpSession::note_phase() {
 
 // ---- for exchanges and store calls
 
-Result<uint64_t> HttpSession::store_session() {
-  if (store_session_ == 0) {
-    KVHOST_TRY_ASSIGN(store_session_, service_.store.open_session("http", peer_));
-  }
-  return store_session_;
-}
-
 void HttpSession::note_answer(const Exchange& exchange) {
   service_.metrics.count(
       exchange.route() == nullptr ? std::string_view() : exchange.route()->pattern,
@@ -196,7 +188,8 @@ void HttpSession::pump() {
 // Takes in one request at most, so that its answer counts before the next is begun.
 bool HttpSession::parse() {
   starved_ = false;
-  while (!input_over_ && !finished_ && (reader_.in_body() || may_begin_request())) {
+  while (!input_over_ && !finished_ && !is_logging_in_ &&
+         (reader_.in_body() || may_begin_request())) {
     switch (reader_.advance(input_)) {
       case RequestReader::Progress::kNeedMore:
         starved_ = true;
@@ -218,19 +211,22 @@ bool HttpSession::parse() {
 
 // Judges a head before its body comes, so that a refused body is not waited for or stored.
 void HttpSession::take_head() {
+  Admission admission = admit(reader_.head(), service_.limits);
+  incoming_ = {std::move(admission.target), admission.route, std::move(admission.capture),
+               std::move(admission.refusal), admission.max_body_bytes};
+  // The session opens now, so the request is executed even if a drain begins before its body is
+  // here.
+  if (incoming_.refusal || find_store_session()) accept_head();
+}
+
+void HttpSession::accept_head() {
   const Request& head = reader_.head();
-  Admission admission = admit(head, service_.limits);
   const uint64_t length = reader_.content_length().value_or(0);
-  const bool refused = admission.refusal.has_value();
-  const uint64_t limit = refused ? Limits::small_body() : admission.max_body_bytes;
+  const bool refused = incoming_.refusal.has_value();
+  const uint64_t limit = refused ? Limits::small_body() : incoming_.max_body_bytes;
   const bool waits = !head.is_http_1_0() && reader_.has_body() && head.has_header("Expect");
   reader_.accept_body(limit, !refused);
   continue_owed_ = waits && !refused;
-  // A request whose head was taken is carried out even if a drain begins before its body is here. A
-  // failure shows when the call is prepared.
-  if (!refused && admission.route->uses_store) static_cast<void>(store_session().has_value());
-  incoming_ = {std::move(admission.target), admission.route, std::move(admission.capture),
-               std::move(admission.refusal)};
   if (length <= limit && !(waits && refused)) return;
   if (!incoming_.refusal) {
     incoming_.refusal =
@@ -268,6 +264,7 @@ void HttpSession::push(Request request, const Route* route, std::string capture)
   auto exchange =
       std::make_shared<Exchange>(shared_from_this(), std::move(request), route, std::move(capture));
   exchange->arrived_ = service_.loop.now();
+  exchange->store_session_ = std::move(incoming_.store_session);
   ++messages_;
   if (incoming_.refusal) {
     exchange->started_ = true;

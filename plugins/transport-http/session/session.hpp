@@ -29,8 +29,8 @@ namespace kvhost::http {
 class HttpSession : public std::enable_shared_from_this<HttpSession> {
  public:
   // `lease` is let go after everything else.
-  HttpSession(Service& service, std::string peer, std::shared_ptr<void> lease = nullptr);
-  ~HttpSession();
+  HttpSession(Service& service, std::string peer, std::shared_ptr<void> lease = nullptr,
+              kvh_net_connection* connection = nullptr);
 
   // ---- what happens to the connection
   void receive(std::string_view bytes);
@@ -68,7 +68,6 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
 
   // ---- for exchanges and store calls
   Service& service() const { return service_; }
-  Result<uint64_t> store_session();
   bool closed() const { return closed_; }
   void note_answer(const Exchange& exchange);
   // Goes on after a store call was completed on the loop.
@@ -79,10 +78,17 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
 
  private:
   enum class Phase { kIdle, kHead, kBody };
+  class LoginAnswer;
 
   bool may_begin_request() const;
   bool parse();
   void take_head();
+  // Gives the incoming request a store session or a refusal. Returns false while a login is in
+  // flight.
+  bool find_store_session();
+  Status open_store_session(std::string_view authorization);
+  void start_login(const HeaderCredentials& credentials);
+  void accept_head();
   void take_request();
   void end_input(const Status& status, int http_status = 0);
   void push(Request request, const Route* route, std::string capture);
@@ -102,13 +108,17 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
     const Route* route = nullptr;
     std::string capture;
     std::optional<Response> refusal;
+    uint64_t max_body_bytes = 0;
+    std::shared_ptr<StoreSession> store_session{};
   };
 
   const std::shared_ptr<void> lease_;
   Service& service_;
   const std::string peer_;
+  kvh_net_connection* const connection_;
   std::function<void()> changed_;
-  uint64_t store_session_ = 0;
+  std::shared_ptr<StoreSession> store_session_;  // of the latest request
+  bool is_logging_in_ = false;                   // the incoming head waits for that
 
   InputBuffer input_;
   RequestReader reader_;

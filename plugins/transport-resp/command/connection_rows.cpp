@@ -137,7 +137,36 @@ constexpr Command kClientRows[] = {
      .summary = "Returns the key tracking state, which is always off."},
 };
 
+constexpr Command kAclRows[] = {
+    {.name = "help",
+     .arity = 2,
+     .flags = kLoading | kStale,
+     .way = Way::kSession,
+     .session = &session_help,
+     .group = "server",
+     .since = "6.0.0",
+     .complexity = "O(1)",
+     .summary = "Lists the subcommands."},
+    {.name = "whoami",
+     .arity = 2,
+     .flags = kNoScript | kLoading | kStale,
+     .way = Way::kSession,
+     .session = &session_acl_whoami,
+     .group = "server",
+     .since = "6.0.0",
+     .complexity = "O(1)",
+     .summary = "Returns the name of the connection's user."},
+};
+
 constexpr Command kRows[] = {
+    {.name = "acl",
+     .arity = -2,
+     .way = Way::kSession,
+     .group = "server",
+     .since = "6.0.0",
+     .complexity = "Depends on subcommand.",
+     .summary = "Commands about users. Users and roles are managed in the node's files.",
+     .subcommands = kAclRows},
     {.name = "asking",
      .arity = 1,
      .flags = kFast | kConnection,

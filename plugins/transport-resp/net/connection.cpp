@@ -73,7 +73,12 @@ void Connection::on_writable(uint64_t sent_bytes) {
   update_interest();
 }
 
-void Connection::on_limit(NetLimit /*idle*/) {
+void Connection::on_limit(NetLimit limit) {
+  // The error must not be mistaken for the reply to a write that is in flight.
+  if (const Status failure = login_failure(limit); !failure.is_ok() && in_flight() == 0) {
+    refuse("NOAUTH " + failure.message());
+    return send_output();
+  }
   if (in_flight() == 0 && !client().is_monitor) close();
 }
 

@@ -11,13 +11,10 @@ constexpr uint64_t kLookNs = 1'000'000'000;
 
 }  // namespace
 
-Loop::Loop(Server& server, uint64_t store_session)
-    : store_session_(store_session), services_(server, store_session, [this] { post(*this); }) {
+Loop::Loop(Server& server) : services_(server, [this] { post(*this); }) {
   services_.now_ns = steady_ns();
   services_.timers.add(services_.now_ns + kLookNs, *this);
 }
-
-Loop::~Loop() { Store(&services_.server.store).close_session(store_session_); }
 
 void Loop::on_loop() noexcept {
   services_.now_ns = now_ns();

@@ -18,9 +18,7 @@ namespace kvhost::resp {
 
 class Loop final : public NetLoop, private NetTask, private Task {
  public:
-  // Takes over `store_session`, in which the combined writes run.
-  Loop(Server& server, uint64_t store_session);
-  ~Loop() override;
+  explicit Loop(Server& server);
 
   LoopServices& services() { return services_; }
   void adopt(std::shared_ptr<Connection> connection) { connections_.insert(std::move(connection)); }
@@ -45,7 +43,6 @@ class Loop final : public NetLoop, private NetTask, private Task {
 
   void submit_writes();
 
-  const uint64_t store_session_;
   LoopServices services_;
   std::unordered_set<std::shared_ptr<Connection>> connections_;
   std::vector<Session*> turn_;

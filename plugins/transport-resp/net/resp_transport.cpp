@@ -14,7 +14,11 @@ namespace {
 // Sends one error to a client that cannot be served.
 class Refusal final : public NetConnection {
  public:
-  explicit Refusal(const Status& why) { ReplyWriter(text_, 2).error(why); }
+  explicit Refusal(const Status& why) {
+    ReplyWriter reply(text_, 2);
+    // Clients know protected mode by this prefix.
+    why.code() == StatusCode::FORBIDDEN ? reply.error("DENIED " + why.message()) : reply.error(why);
+  }
 
  private:
   void on_open(const NetPeer& /*peer*/) override {
@@ -66,23 +70,30 @@ void RespTransport::on_listening(const std::string& address) {
 }
 
 Result<std::unique_ptr<NetLoop>> RespTransport::make_loop() {
-  KVHOST_TRY_ASSIGN(const uint64_t session,
-                    Store(&server_.store).open_session("resp", "combined writes"));
-  return std::unique_ptr<NetLoop>(std::make_unique<Loop>(server_, session));
+  return std::unique_ptr<NetLoop>(std::make_unique<Loop>(server_));
 }
 
 std::shared_ptr<NetConnection> RespTransport::make_connection(NetLoop& loop, const NetPeer& peer) {
+  if (!peer.refusal.empty()) {
+    return std::make_shared<Refusal>(Status(StatusCode::PROTOCOL_ERROR, std::string(peer.refusal)));
+  }
   if (peer.is_over_limit) {
     server_.counters.refused_connections.fetch_add(1);
     return std::make_shared<Refusal>(
         Status(StatusCode::OVERLOADED, "max number of clients reached"));
   }
-  const auto session = Store(&server_.store).open_session("resp", peer.address);
+  const auto session = Store(&server_.store).open_session("resp", peer.address, peer.connection);
   if (!session) return std::make_shared<Refusal>(session.error());
   server_.counters.connections.fetch_add(1);
-  auto client = server_.clients.add(std::string(peer.address), std::string(peer.local_address),
-                                    peer.descriptor);
-  return std::make_shared<Connection>(static_cast<Loop&>(loop), std::move(client), *session);
+  try {
+    auto client = server_.clients.add(std::string(peer.address), std::string(peer.local_address),
+                                      peer.descriptor);
+    return std::make_shared<Connection>(static_cast<Loop&>(loop), std::move(client), *session);
+  } catch (...) {
+    // The session refers to the connection, which the host is about to free.
+    Store(&server_.store).close_session(*session);
+    throw;
+  }
 }
 
 void RespTransport::stop(Deadline deadline) {

@@ -48,6 +48,7 @@ class Client {
     std::string name;
     std::string library;
     std::string library_version;
+    std::string user = "default";
   };
   Names names() const {
     const std::lock_guard lock(mutex_);

@@ -24,17 +24,20 @@ using KeyspaceCounts = std::array<KeyspaceCount, kDatabases>;
 class LastKeyspaceCount {
  public:
   // `flushes`: how many FLUSHDB and FLUSHALL there were. After another one nothing is remembered.
-  std::optional<KeyspaceCounts> recall(uint64_t now_ns, uint64_t flushes) const {
+  // A count covers only the keys of one login `group`.
+  std::optional<KeyspaceCounts> recall(uint64_t now_ns, uint64_t flushes, uint64_t group) const {
     const std::lock_guard lock(mutex_);
-    if (now_ns >= good_until_ns_ || flushes != flushes_) return std::nullopt;
+    if (now_ns >= good_until_ns_ || flushes != flushes_ || group != group_) return std::nullopt;
     return counts_;
   }
-  void note(const KeyspaceCounts& counts, uint64_t began_ns, uint64_t now_ns, uint64_t flushes) {
+  void note(const KeyspaceCounts& counts, uint64_t began_ns, uint64_t now_ns, uint64_t flushes,
+            uint64_t group) {
     const uint64_t took_ns = now_ns - began_ns;
     if (took_ns < kQuickNs) return;
     const std::lock_guard lock(mutex_);
     counts_ = counts;
     flushes_ = flushes;
+    group_ = group;
     good_until_ns_ = now_ns + 20 * took_ns;
   }
 
@@ -44,6 +47,7 @@ class LastKeyspaceCount {
   mutable std::mutex mutex_;
   KeyspaceCounts counts_{};
   uint64_t flushes_ = 0;
+  uint64_t group_ = 0;
   uint64_t good_until_ns_ = 0;
 };
 

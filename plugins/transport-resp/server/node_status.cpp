@@ -72,8 +72,10 @@ NodeStatus::Facts NodeStatus::Facts::read(std::string_view status_text,
 }
 
 std::string_view NodeStatus::sync_policy(const kvh_store& store) {
-  const json::value config = parse(Store(&store).info("config").value_or(std::string()));
-  const json::value status = parse(Store(&store).info("status").value_or(std::string()));
+  const json::value config =
+      parse(Store(&store).session_info(KVH_NO_CLIENT, "config").value_or(std::string()));
+  const json::value status =
+      parse(Store(&store).session_info(KVH_NO_CLIENT, "status").value_or(std::string()));
   // Such a strategy syncs its log before it acknowledges a write.
   const json::value* const own_log = find(status, "/replication/own_log");
   if (own_log != nullptr && *own_log == true) return "always";
@@ -102,8 +104,8 @@ struct NodeStatus::Shared {
     is_asked = false;
     if (store == nullptr) return;
     const Store asked(store);
-    const auto status = asked.info("status");
-    const auto config = asked.info("config");
+    const auto status = asked.session_info(KVH_NO_CLIENT, "status");
+    const auto config = asked.session_info(KVH_NO_CLIENT, "config");
     if (!status) return;
     Facts now = Facts::read(*status, config ? std::string_view(*config) : std::string_view());
     const std::lock_guard change(mutex);

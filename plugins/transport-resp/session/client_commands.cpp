@@ -63,7 +63,7 @@ std::string describe(const Client& client) {
                                              client.queued_bytes + client.output_bytes));
   add("events", "r");
   add("cmd", command_name(client));
-  add("user", "default");
+  add("user", names.user);
   add_number("redir", -1);
   add_number("resp", client.protocol);
   add("lib-name", names.library);
@@ -199,12 +199,12 @@ struct KillFilter {
     if (id && *id != client.id) return false;
     if (address && *address != client.address) return false;
     if (local_address && *local_address != client.local_address) return false;
-    if (user && *user != "default") return false;
+    if (user && *user != client.names().user) return false;
     return !type || is_word(*type, "normal");
   }
 };
 
-bool read_filter(Arguments words, KillFilter& filter, ReplyWriter& reply) {
+bool read_filter(Arguments words, bool has_users, KillFilter& filter, ReplyWriter& reply) {
   for (std::size_t i = 2; i < words.size(); i += 2) {
     if (i + 1 >= words.size()) {
       reply.error(kSyntaxError);
@@ -229,7 +229,7 @@ bool read_filter(Arguments words, KillFilter& filter, ReplyWriter& reply) {
     } else if (is_word(words[i], "laddr")) {
       filter.local_address = value;
     } else if (is_word(words[i], "user")) {
-      if (value != "default") {
+      if (!has_users && value != "default") {
         reply.error("ERR No such user '" + std::string(value) + "'");
         return false;
       }
@@ -252,7 +252,7 @@ void session_client_kill(Session& session, Arguments words, ReplyWriter& reply) 
   if (is_old_form) {
     filter.address = words[2];
     filter.skips_me = false;
-  } else if (!read_filter(words, filter, reply)) {
+  } else if (!read_filter(words, session.server().node.requires_login, filter, reply)) {
     return;
   }
   int64_t killed = 0;

@@ -1,15 +1,18 @@
-// HELLO, AUTH, PING, ECHO, SELECT, QUIT, RESET.
+// HELLO, AUTH, ACL WHOAMI, PING, ECHO, SELECT, QUIT, RESET.
 #include <string>
 
 #include "command/key_view.hpp"
 #include "command/reading.hpp"
-#include "kvhost/detail/boundary.hpp"
+#include "kvhost/authenticator.hpp"
 #include "session/session.hpp"
 #include "session/session_handlers.hpp"
 
 namespace kvhost::resp {
 
 namespace {
+
+constexpr const char* kWrongPassword =
+    "WRONGPASS invalid username-password pair or user is disabled.";
 
 // Text after which a client may not be told apart in CLIENT LIST.
 bool is_plain(std::string_view text) {
@@ -20,15 +23,16 @@ bool is_plain(std::string_view text) {
 }
 
 // Nothing where the client may go on; else the complaint.
-std::string authenticate(Session& session, std::string_view user, std::string_view secret,
-                         bool has_user) {
-  kvh_error error = detail::make_error();
-  const kvh_store& store = session.server().store;
-  const int32_t code = store.authenticate(store.self, session.store_session(),
-                                          detail::to_bytes(user), detail::to_bytes(secret), &error);
-  if (code == KVH_OK) return {};
-  if (code != KVH_NOT_SUPPORTED)
-    return "WRONGPASS invalid username-password pair or user is disabled.";
+std::string authenticate(Session& session, std::string_view user, bool has_user) {
+  const Status answer = session.login().take_answer();
+  if (answer.is_ok()) {
+    session.note_new_user();
+    return {};
+  }
+  if (answer.code() == StatusCode::UNAUTHENTICATED) {
+    return answer.message() == kWrongCredentials ? kWrongPassword : "WRONGPASS " + answer.message();
+  }
+  if (answer.code() != StatusCode::NOT_SUPPORTED) return "ERR " + answer.message();
   // The node asks for no credentials: the user "default" has any password, others do not exist.
   if (!has_user) {
     return "ERR AUTH <password> called without any password configured for the default user. Are "
@@ -36,7 +40,7 @@ std::string authenticate(Session& session, std::string_view user, std::string_vi
            "sure your configuration is correct?";
   }
   if (user == "default") return {};
-  return "WRONGPASS invalid username-password pair or user is disabled.";
+  return kWrongPassword;
 }
 
 struct HelloRequest {
@@ -81,12 +85,32 @@ bool read_hello(Arguments words, HelloRequest& hello, ReplyWriter& reply) {
 
 }  // namespace
 
+std::optional<GivenCredentials> credentials_in(const Command& command, Arguments words) {
+  if (command.session == &session_auth && words.size() <= 3) {
+    return GivenCredentials{words.size() == 3 ? words[1] : "", words.back()};
+  }
+  if (command.session != &session_hello) return std::nullopt;
+  HelloRequest hello;
+  std::string error;
+  ReplyWriter ignored(error, 2);
+  if (!read_hello(words, hello, ignored) || !hello.has_credentials) return std::nullopt;
+  return GivenCredentials{hello.user, hello.secret};
+}
+
+void session_acl_whoami(Session& session, Arguments, ReplyWriter& reply) {
+  reply.bulk(session.client().names().user);
+}
+
 void session_hello(Session& session, Arguments words, ReplyWriter& reply) {
   HelloRequest hello;
   if (!read_hello(words, hello, reply)) return;
   if (hello.has_credentials) {
-    const std::string complaint = authenticate(session, hello.user, hello.secret, true);
+    const std::string complaint = authenticate(session, hello.user, true);
     if (!complaint.empty()) return reply.error(complaint);
+  }
+  if (!session.login().is_logged_in()) {
+    return reply.error(
+        "NOAUTH Authentication required. Send AUTH first, or HELLO 3 AUTH USER TOKEN.");
   }
   if (hello.name) {
     session.client().rename([&](Client::Names& names) { names.name = *hello.name; });
@@ -115,8 +139,7 @@ void session_hello(Session& session, Arguments words, ReplyWriter& reply) {
 void session_auth(Session& session, Arguments words, ReplyWriter& reply) {
   if (words.size() > 3) return reply.error(kSyntaxError);
   const bool has_user = words.size() == 3;
-  const std::string complaint =
-      authenticate(session, has_user ? words[1] : "default", words.back(), has_user);
+  const std::string complaint = authenticate(session, has_user ? words[1] : "default", has_user);
   if (!complaint.empty()) return reply.error(complaint);
   reply.ok();
 }

@@ -4,6 +4,7 @@
 
 #include "command/table.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "session/login.hpp"
 #include "session/session.hpp"
 #include "wire/release.hpp"
 
@@ -79,6 +80,7 @@ int32_t GetFlight::read(std::span<const std::string_view> keys) {
   call.size = sizeof(call);
   call.session = session_->store_session();
   call.space = space_;
+  call.flags = keys.size() > 1 ? KVH_CALL_COMBINED : 0;
   const kvh_store& store = session_->server().store;
   LoopServices& loop = session_->loop();
   kvh_error error = detail::make_error();
@@ -133,8 +135,9 @@ void GetFlight::after_read() {
   if (status_.is_ok() && told_ == 0) {
     status_ = {StatusCode::OUT_OF_MEMORY, "out of memory while building the reply"};
   }
-  // What is too much together may be served one by one.
-  const bool is_together = status_.code() == StatusCode::TOO_LARGE && asked_ > 1;
+  // Keys that are too large or denied together are read one by one.
+  const bool is_together =
+      asked_ > 1 && (status_.code() == StatusCode::TOO_LARGE || is_denial(status_));
   if (!status_.is_ok() && !is_together) answer_with_error();
   answered_ += told_;
   session_->gets_were_read(asked_, told_, reply_.size());

@@ -176,7 +176,8 @@ class InfoListing final : public Listing {
  public:
   InfoListing(Session& session, Arguments words) : session_(session) {
     for (const auto word : words.subspan(1)) sections_.push_back(lower(word));
-    const auto known = session_.server().keyspace.recall(began_ns_, flushes_);
+    const auto known =
+        session_.server().keyspace.recall(began_ns_, flushes_, session_.login().group());
     if (known) counts_ = *known;
     if (known || !wants_keyspace(sections_)) space_ = kDatabases;
     is_counted_ = space_ < kDatabases;
@@ -193,7 +194,9 @@ class InfoListing final : public Listing {
   }
   void reply(ReplyWriter& reply) override {
     Server& server = session_.server();
-    if (is_counted_) server.keyspace.note(counts_, began_ns_, steady_ns(), flushes_);
+    if (is_counted_) {
+      server.keyspace.note(counts_, began_ns_, steady_ns(), flushes_, session_.login().group());
+    }
     reply.verbatim(info_text(server, sections_, counts_));
   }
 

@@ -20,9 +20,8 @@ class Session;
 
 class LoopServices {
  public:
-  // `store_session` is open in the store and stays the caller's; blind writes go under it.
-  LoopServices(Server& server, uint64_t store_session, std::function<void()> wake)
-      : server(server), mailbox(std::move(wake)), writes(*this, store_session) {}
+  LoopServices(Server& server, std::function<void()> wake)
+      : server(server), mailbox(std::move(wake)), writes(*this) {}
 
   // The session's work() and output are looked at before the thread waits again.
   void touch(Session& session);

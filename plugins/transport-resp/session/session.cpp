@@ -40,8 +40,9 @@ Session::Session(LoopServices& loop, std::shared_ptr<Client> client, uint64_t st
     : loop_(loop),
       client_(std::move(client)),
       store_session_(store_session),
-      parser_({loop.server.settings.max_bulk_bytes, loop.server.settings.max_request_bytes, true}) {
-}
+      login_(loop, *client_, store_session),
+      parser_({loop.server.settings.max_bulk_bytes, loop.server.settings.max_request_bytes,
+               login_.is_logged_in()}) {}
 
 Session::~Session() {
   client_->is_closing = true;
@@ -135,7 +136,7 @@ void Session::work() {
       has_command_ = true;
     }
     if (turn_bytes_ >= kTurnBytes || !take(parser_.arguments())) break;
-    has_command_ = false;
+    has_command_ = is_authorized_ = false;
     turn_bytes_ += parser_.command_bytes();
   }
   if (!gets_.empty()) read_gets();
@@ -251,9 +252,9 @@ bool Session::needs_memory(const Command& command) const {
 bool Session::take(Arguments words) {
   const Command* const command = look_up(words);
   if (command == nullptr) return true;
-  if (!is_authenticated() && !command->has(kNoAuth)) {
-    refuse_command("NOAUTH Authentication required.", command);
-    return true;
+  if (command->has(kAdmin | kNoAuth) || !login_.is_logged_in()) {
+    if (!authorize(*command, words)) return true;
+    if (waits_for_login(*command, words)) return false;
   }
   if (server().is_out_of_memory.load(std::memory_order_relaxed) && needs_memory(*command)) {
     const bool is_exec = command->name == "exec";
@@ -566,8 +567,8 @@ void Session::set_reply_mode(ReplyMode mode) {
 
 void Session::reset() {
   end_transaction();
-  if (std::exchange(is_monitor_, false)) server().monitors.remove(client_->id);
-  client_->is_monitor = false;
+  login_.log_out();
+  note_new_user();
   client_->rename([](Client::Names& names) { names.name.clear(); });
   reply_mode_ = ReplyMode::kOn;
   skips_next_ = false;

@@ -22,6 +22,7 @@
 
 #include "command/command.hpp"
 #include "session/conflicts.hpp"
+#include "session/login.hpp"
 #include "session/loop_services.hpp"
 #include "session/slot_ring.hpp"
 #include "wire/request_parser.hpp"
@@ -90,9 +91,12 @@ class Session {
   void reset();
   enum class ReplyMode : uint8_t { kOn, kOff, kSkip };
   void set_reply_mode(ReplyMode mode);
-  bool is_authenticated() const { return true; }
+  Login& login() { return login_; }
+  // Call this after the client's user has changed.
+  void note_new_user();
   // Turns the connection into a listener to every command.
   void start_monitor();
+  void stop_monitor();
   // Text that is no reply to a command.
   void push(std::string_view bytes);
 
@@ -183,6 +187,10 @@ class Session {
   uint64_t soft_output_bytes() const;
   // False: it has to wait.
   bool take(Arguments words);
+  // Returns false after it has refused the command.
+  bool authorize(const Command& command, Arguments words);
+  // Starts the login that the command asks for. Returns true until the store has answered.
+  bool waits_for_login(const Command& command, Arguments words);
   bool carry_out(const Command& command, Arguments words);
   bool may_join(const Command& command, Arguments words) const;
   void read_gets();
@@ -212,6 +220,7 @@ class Session {
   LoopServices& loop_;
   const std::shared_ptr<Client> client_;
   const uint64_t store_session_;
+  Login login_;
   RequestParser parser_;
   std::string output_;
   std::string scratch_;
@@ -242,6 +251,7 @@ class Session {
   ReplyMode reply_mode_ = ReplyMode::kOn;
   bool skips_next_ = false;
   bool has_command_ = false;   // one that has to wait is in the parser
+  bool is_authorized_ = false;  // that command has passed authorize()
   bool is_held_back_ = false;  // input waits for room, or for the next turn
   bool waits_for_key_ = false;
   bool has_received_ = false;  // since the last work()

@@ -10,6 +10,7 @@ namespace kvhost::resp {
 // ---- connection_commands.cpp
 void session_hello(Session&, Arguments, ReplyWriter&);
 void session_auth(Session&, Arguments, ReplyWriter&);
+void session_acl_whoami(Session&, Arguments, ReplyWriter&);
 void session_ping(Session&, Arguments, ReplyWriter&);
 void session_echo(Session&, Arguments, ReplyWriter&);
 void session_select(Session&, Arguments, ReplyWriter&);

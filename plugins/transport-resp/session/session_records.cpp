@@ -24,10 +24,11 @@ std::vector<std::string_view> without_secrets(const Command& command, Arguments 
   if (command.session == &session_auth) {
     first = 1;
   } else if (command.session == &session_hello) {
-    for (std::size_t i = 2; i < shown.size() && first == last; ++i) {
+    for (std::size_t i = 1; i < shown.size() && first == last; ++i) {
       if (equal_ignoring_case(shown[i], "auth")) first = i + 1;
     }
-    last = std::min(last, first + 2);
+    const auto is_auth = [](std::string_view word) { return equal_ignoring_case(word, "auth"); };
+    if (std::ranges::count_if(shown, is_auth) == 1) last = std::min(last, first + 2);
   }
   for (std::size_t i = first; i < last; ++i) shown[i] = kRedacted;
   return shown;
@@ -47,6 +48,11 @@ void Session::start_monitor() {
                             if (client && !client->is_closing && client->is_monitor) push(text);
                           });
                         });
+}
+
+void Session::stop_monitor() {
+  if (std::exchange(is_monitor_, false)) server().monitors.remove(client_->id);
+  client_->is_monitor = false;
 }
 
 void Session::tell_monitors(const Command& command, Arguments words) {

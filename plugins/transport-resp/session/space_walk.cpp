@@ -24,8 +24,10 @@ Status SpaceWalk::open(const Range& range) {
   close();
   space_ = range.space;
   const kvh_call call = call_of(store_session_, space_);
-  kvh_range raw{
-      sizeof(kvh_range), KVH_RANGE_KEYS_ONLY, detail::to_bytes(range.start), {nullptr, 0}};
+  kvh_range raw{sizeof(kvh_range),
+                KVH_RANGE_KEYS_ONLY | KVH_RANGE_GRANTED_ONLY,
+                detail::to_bytes(range.start),
+                {nullptr, 0}};
   if (range.end) {
     raw.end = detail::to_bytes(*range.end);
   } else {

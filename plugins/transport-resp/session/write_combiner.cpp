@@ -1,5 +1,6 @@
 #include "session/write_combiner.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -24,8 +25,9 @@ class CombinedWrite final : public Task {
  public:
   explicit CombinedWrite(LoopServices& loop) : loop_(loop) {}
 
-  void restart(DirectReply kind) {
+  void restart(DirectReply kind, uint64_t group) {
     kind_ = kind;
+    group_ = group;
     bytes_ = 0;
     ops_.clear();
     entries_.clear();
@@ -33,8 +35,16 @@ class CombinedWrite final : public Task {
     counted_bytes_.clear();
     results_.clear();
   }
-  DirectReply kind() const { return kind_; }
-  bool is_empty() const { return entries_.empty(); }
+  uint64_t group() const { return group_; }
+  std::size_t commands() const { return entries_.size(); }
+  // The store refuses a whole batch if one of its commands is not permitted.
+  bool must_split() const { return entries_.size() > 1 && is_denial(status_); }
+  void copy_command(std::size_t index, CombinedWrite& to) const {
+    const Entry& entry = entries_[index];
+    to.restart(entry.reply, group_);
+    to.add(*entry.session, entry.slot, entry.space,
+           std::span(ops_).subspan(entry.first_op, entry.op_count), entry.reply);
+  }
   bool is_full() const { return ops_.size() >= kMaxOps || bytes_ >= kMaxBytes; }
   // A conditional write is a batch of its own, and increments keep to themselves.
   bool takes(DirectReply kind) const {
@@ -47,7 +57,7 @@ class CombinedWrite final : public Task {
   void make_room(std::size_t ops) {
     if (ops >= kMaxOps) ops_.reserve(ops);
   }
-  void add(Session& session, uint64_t slot, uint32_t space, const std::vector<kvh_op>& ops,
+  void add(Session& session, uint64_t slot, uint32_t space, std::span<const kvh_op> ops,
            DirectReply reply) noexcept {
     entries_.push_back({&session, slot, space, ops_.size(), ops.size(), reply});
     for (kvh_op op : ops) {
@@ -61,15 +71,17 @@ class CombinedWrite final : public Task {
     }
   }
 
+  void note_departure() const {
+    if (kind_ != DirectReply::kNumber) return;
+    for (const Entry& entry : entries_) entry.session->conflicts().count_left();
+  }
   // True when it is done already. Else the store has it from now on, and run() comes when it is.
-  bool submit(uint64_t store_session) {
-    if (kind_ == DirectReply::kNumber) {
-      for (const Entry& entry : entries_) entry.session->conflicts().count_left();
-    }
+  bool submit() {
     started_ns_ = loop_.now_ns;
     kvh_call call{};
     call.size = sizeof(call);
-    call.session = store_session;
+    call.session = entries_[0].session->store_session();
+    call.flags = entries_.size() > 1 ? KVH_CALL_COMBINED : 0;
     kvh_condition absent{};
     absent.type = KVH_IF_ABSENT | (ops_[0].flags & ~(KVH_OTHER_SPACE - 1));
     absent.key = ops_[0].key;
@@ -179,6 +191,7 @@ class CombinedWrite final : public Task {
 
   LoopServices& loop_;
   DirectReply kind_ = DirectReply::kOk;
+  uint64_t group_ = 0;
   std::size_t bytes_ = 0;
   std::vector<kvh_op> ops_;
   std::vector<Entry> entries_;
@@ -190,43 +203,58 @@ class CombinedWrite final : public Task {
   uint64_t started_ns_ = 0;
 };
 
-WriteCombiner::WriteCombiner(LoopServices& loop, uint64_t store_session)
-    : loop_(loop), store_session_(store_session) {}
+WriteCombiner::WriteCombiner(LoopServices& loop) : loop_(loop) {}
 
 WriteCombiner::~WriteCombiner() = default;
 
-bool WriteCombiner::is_empty() const { return !open_; }
+bool WriteCombiner::is_empty() const { return open_.empty(); }
 
-CombinedWrite& WriteCombiner::open(DirectReply reply) {
-  if (open_ && !open_->takes(reply)) submit();
-  if (!open_) {
-    if (spare_.empty()) {
-      open_ = std::make_unique<CombinedWrite>(loop_);
-    } else {
-      open_ = std::move(spare_.back());
-      spare_.pop_back();
-    }
-    open_->restart(reply);
-  }
-  return *open_;
+std::unique_ptr<CombinedWrite> WriteCombiner::fresh(DirectReply reply, uint64_t group) {
+  if (spare_.empty()) spare_.push_back(std::make_unique<CombinedWrite>(loop_));
+  std::unique_ptr<CombinedWrite> batch = std::move(spare_.back());
+  spare_.pop_back();
+  batch->restart(reply, group);
+  return batch;
 }
 
 void WriteCombiner::add(Session& session, uint64_t slot, uint32_t space,
                         const std::vector<kvh_op>& ops, DirectReply reply) {
   std::size_t bytes = 0;
   for (const kvh_op& op : ops) bytes += op.key.size + op.value.size;
-  // A large command goes alone: its failure is its own.
-  if (open_ && (ops.size() >= kMaxOps || bytes >= kMaxBytes)) submit();
-  CombinedWrite& batch = open(reply);
-  batch.make_room(ops.size());
-  batch.add(session, slot, space, ops, reply);
-  if (batch.is_full()) submit();
+  const uint64_t group = session.login().group();
+  auto place = std::ranges::find(open_, group, [](const auto& batch) { return batch->group(); });
+  if (place == open_.end()) {
+    place = open_.insert(place, fresh(reply, group));
+  } else if (ops.size() >= kMaxOps || bytes >= kMaxBytes || !(*place)->takes(reply)) {
+    // A large command goes alone: its failure is its own.
+    submit(std::exchange(*place, fresh(reply, group)));
+  }
+  (*place)->make_room(ops.size());
+  (*place)->add(session, slot, space, ops, reply);
+  if (!(*place)->is_full()) return;
+  submit(std::move(*place));
+  open_.erase(place);
 }
 
 void WriteCombiner::submit() noexcept {
-  if (!open_ || open_->is_empty()) return;
-  CombinedWrite* const batch = open_.release();
-  if (batch->submit(store_session_)) finished_.push_back(batch);
+  for (auto& batch : open_) submit(std::move(batch));
+  open_.clear();
+}
+
+void WriteCombiner::submit(std::unique_ptr<CombinedWrite> batch) noexcept {
+  if (batch->commands() == 0) return;
+  batch->note_departure();
+  CombinedWrite* const whole = batch.release();
+  if (!whole->submit()) return;
+  if (!whole->must_split()) return finished_.push_back(whole);
+  // A denial comes inside the call, so the keys and values are still borrowed.
+  batch.reset(whole);
+  --loop_.in_flight;
+  for (std::size_t i = 0; i < whole->commands(); ++i) {
+    CombinedWrite* const part = fresh(DirectReply::kOk, 0).release();
+    whole->copy_command(i, *part);
+    if (part->submit()) finished_.push_back(part);
+  }
 }
 
 void WriteCombiner::answer_finished() {

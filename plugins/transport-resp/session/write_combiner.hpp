@@ -3,7 +3,8 @@
 //
 // Threads:   the I/O thread; completions come through its mailbox.
 // Lifetime:  keys and values are borrowed until submit().
-// Order:     writes are handed to the store in the order of add().
+// Order:     the writes of one login group are handed to the store in the order of add(). A batch
+//            holds only one group, and runs in the store session of its first command.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,7 @@ class CombinedWrite;
 
 class WriteCombiner {
  public:
-  WriteCombiner(LoopServices& loop, uint64_t store_session);
+  explicit WriteCombiner(LoopServices& loop);
   ~WriteCombiner();
 
   // The reply goes to the session's slot.
@@ -34,12 +35,12 @@ class WriteCombiner {
 
  private:
   friend class CombinedWrite;
-  CombinedWrite& open(DirectReply reply);
+  std::unique_ptr<CombinedWrite> fresh(DirectReply reply, uint64_t group);
+  void submit(std::unique_ptr<CombinedWrite> batch) noexcept;
   void recycle(std::unique_ptr<CombinedWrite> batch);
 
   LoopServices& loop_;
-  const uint64_t store_session_;
-  std::unique_ptr<CombinedWrite> open_;
+  std::vector<std::unique_ptr<CombinedWrite>> open_;  // at most one for each group
   std::vector<CombinedWrite*> finished_;
   std::vector<std::unique_ptr<CombinedWrite>> spare_;
 };

@@ -50,8 +50,10 @@ struct Address {
   // Whether the host is localhost, ::1 or a numeric address in 127.0.0.0/8.
   bool is_loopback() const {
     if (host == "localhost" || host == "::1") return true;
-    return host.starts_with("127.") && std::count(host.begin(), host.end(), '.') == 3 &&
-           host.find_first_not_of("0123456789.") == std::string::npos;
+    // A socket that listens on [::] shows its IPv4 clients with this prefix.
+    const std::string_view v4 = std::string_view(host).substr(host.starts_with("::ffff:") ? 7 : 0);
+    return v4.starts_with("127.") && std::count(v4.begin(), v4.end(), '.') == 3 &&
+           v4.find_first_not_of("0123456789.") == std::string::npos;
   }
 };
 

@@ -50,6 +50,8 @@ struct NodeInfo {
   uint64_t max_batch_bytes = uint64_t{256} << 20;
   std::chrono::nanoseconds request_timeout{std::chrono::seconds(5)};
   bool allow_insecure = false;
+  bool requires_login = false;
+  bool uses_tls = false;
 };
 
 // Calls back later, on a thread of the host's. Callbacks must not block or throw.
@@ -198,6 +200,9 @@ class Context {
     info.max_batch_bytes = node->max_batch_bytes;
     info.request_timeout = std::chrono::nanoseconds(node->request_timeout_ns);
     info.allow_insecure = node->allow_insecure != 0;
+    if (!KVH_COVERS(node, kvh_node, uses_tls)) return info;
+    info.requires_login = node->requires_login != 0;
+    info.uses_tls = node->uses_tls != 0;
     return info;
   }
 

@@ -129,8 +129,9 @@ class NetTransport : public Transport {
   }
   static void* opened(void* self, void* loop, kvh_net_connection* handle,
                       const kvh_net_peer* raw) noexcept {
-    const NetPeer peer{detail::to_view(raw->address), detail::to_view(raw->local_address),
-                       raw->descriptor, raw->is_over_limit != 0};
+    const NetPeer peer{
+        detail::to_view(raw->address), detail::to_view(raw->local_address), raw->descriptor,
+        raw->is_over_limit != 0,       detail::to_view(raw->refusal),       handle};
     std::shared_ptr<NetConnection> made;
     detail::swallowed([&] {
       made = static_cast<NetTransport*>(self)->make_connection(*static_cast<NetLoop*>(loop), peer);

@@ -68,15 +68,30 @@ struct NetPeer {
   std::string_view address;
   std::string_view local_address;
   int descriptor = -1;
-  // The listener has reached max_connections: send a refusal and close().
+  // The client cannot be served: send a refusal and close().
   bool is_over_limit = false;
+  // The text for that refusal. If it is empty, the listener has reached max_connections.
+  std::string_view refusal{};
+  // For Store::open_session().
+  kvh_net_connection* connection = nullptr;
 };
 
 enum class NetLimit : uint32_t {
   kIdle = KVH_NET_IDLE,
   kReadTimeout = KVH_NET_READ_TIMEOUT,
   kInputTooLong = KVH_NET_INPUT_TOO_LONG,
+  kLoginTimeout = KVH_NET_LOGIN_TIMEOUT,
+  kLoginEnded = KVH_NET_LOGIN_ENDED,
 };
+
+// What to tell the client if `limit` concerns its login. OK for the other limits.
+inline Status login_failure(NetLimit limit) {
+  if (limit == NetLimit::kLoginTimeout) {
+    return {StatusCode::UNAUTHENTICATED, "the client did not log in in time"};
+  }
+  if (limit != NetLimit::kLoginEnded) return {};
+  return {StatusCode::UNAUTHENTICATED, "the credentials have expired or were revoked"};
+}
 
 // Call the functions below from on_open() on, and not in the constructor.
 class NetConnection : public std::enable_shared_from_this<NetConnection> {

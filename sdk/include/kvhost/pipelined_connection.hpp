@@ -101,10 +101,13 @@ class PipelinedConnection : public NetConnection {
   virtual std::string error_reply(const Status& status) = 0;
 
   void on_open(const NetPeer& peer) override {
+    if (!peer.refusal.empty()) {
+      return refuse({StatusCode::PROTOCOL_ERROR, std::string(peer.refusal)});
+    }
     if (peer.is_over_limit) {
       return refuse({StatusCode::OVERLOADED, "the node has reached its connection limit"});
     }
-    const auto session = store_.open_session(transport_, peer.address);
+    const auto session = store_.open_session(transport_, peer.address, peer.connection);
     if (!session) return refuse(session.error());
     call_.session = *session;
   }
@@ -137,6 +140,7 @@ class PipelinedConnection : public NetConnection {
   }
   void on_limit(NetLimit limit) override {
     if (limit == NetLimit::kIdle) return on_drain();
+    if (const Status failure = login_failure(limit); !failure.is_ok()) return refuse(failure);
     refuse(limit == NetLimit::kReadTimeout
                ? Status(StatusCode::REQUEST_TIMEOUT, "the rest of the request did not arrive")
                : Status(StatusCode::TOO_LARGE,

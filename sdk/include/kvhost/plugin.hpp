@@ -6,7 +6,7 @@
 // A component class T has
 //   static constexpr auto kOptions = kvhost::options(…);      (may be left out: no options)
 //   static Result<std::unique_ptr<T>> create(Context&, const Config&);
-// and derives from CompactionPolicy, Transport, Replication or Exporter.
+// and derives from CompactionPolicy, Transport, Replication, Exporter or Authenticator.
 //
 // KVHOST_PLUGIN also writes the manifest into an ELF section, so that the host and
 // `kvctl plugin inspect` read it without running code.
@@ -175,8 +175,15 @@ constexpr ComponentSpec transport(std::string_view name, std::string_view doc = 
           }};
 }
 template <typename T>
-constexpr ComponentSpec exporter(std::string_view name, std::string_view doc = {}) {
-  return {KVH_KIND_EXPORTER, name, doc, 0, [](const ComponentSpec& spec) {
+constexpr ComponentSpec authenticator(std::string_view name, std::string_view doc = {}) {
+  return {KVH_KIND_AUTHENTICATOR, name, doc, 0, [](const ComponentSpec& spec) {
+            return detail::build_component<T>(spec, &detail::AuthenticatorThunks<T>::kTable);
+          }};
+}
+template <typename T>
+constexpr ComponentSpec exporter(std::string_view name, std::string_view doc = {},
+                                 uint32_t flags = 0) {
+  return {KVH_KIND_EXPORTER, name, doc, flags, [](const ComponentSpec& spec) {
             return detail::build_component<T>(spec, &detail::ExporterThunks<T>::kTable);
           }};
 }

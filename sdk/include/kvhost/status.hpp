@@ -80,7 +80,6 @@ class [[nodiscard]] Status {
   // only for the codes where it fits every cause.
   std::string_view remedy() const {
     switch (code_) {
-      case StatusCode::UNAUTHENTICATED:
       case StatusCode::METHOD_NOT_ALLOWED:
       case StatusCode::REQUEST_TIMEOUT:
       case StatusCode::URI_TOO_LONG:

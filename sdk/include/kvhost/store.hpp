@@ -117,6 +117,12 @@ struct RangeRequest {
   std::optional<std::string_view> end;  // exclusive; none = to the end of the space
   bool reverse = false;
   bool keys_only = false;
+  bool granted_only = false;  // skips the keys that the session may not read, instead of failing
+};
+
+struct SessionUser {
+  std::string name;
+  uint64_t group = 0;  // sessions with the same group have the same permissions
 };
 
 namespace detail {
@@ -184,8 +190,13 @@ class Store {
   explicit Store(const kvh_store* table) : table_(table) {}
 
   Result<uint64_t> open_session(std::string_view transport, std::string_view peer) const {
-    const kvh_session_info info{sizeof(info), 0, detail::to_bytes(transport),
-                                detail::to_bytes(peer)};
+    return open_session(transport, peer, nullptr);
+  }
+  // For a client of the network service. See kvh_session_info.
+  Result<uint64_t> open_session(std::string_view transport, std::string_view peer,
+                                kvh_net_connection* connection, uint64_t flags = 0) const {
+    const kvh_session_info info{sizeof(info),           0,          detail::to_bytes(transport),
+                                detail::to_bytes(peer), connection, flags};
     uint64_t session = 0;
     return opened(session, [&](kvh_error* error) {
       return table_->session_open(table_->self, &info, &session, error);
@@ -197,6 +208,41 @@ class Store {
     return detail::read_status(table_->authenticate(table_->self, session, detail::to_bytes(user),
                                                     detail::to_bytes(secret), &error),
                                &error);
+  }
+
+  // on_done(Status). NOT_SUPPORTED on a node without authentication.
+  template <typename OnDone>
+  void log_in(const Call& call, std::string_view user, std::string_view secret,
+              OnDone on_done) const {
+    if (!has_logins()) return on_done(authenticate(call.session, user, secret));
+    using State = detail::PendingCall<std::nullptr_t, OnDone>;
+    const kvh_call abi_call = call.to_abi();
+    detail::start_call(std::unique_ptr<State>(new State{nullptr, std::move(on_done)}),
+                       [&](State& state, kvh_error* error) {
+                         return table_->log_in(table_->self, &abi_call, detail::to_bytes(user),
+                                               detail::to_bytes(secret), state.to_done(), error);
+                       });
+  }
+  void log_out(uint64_t session) const {
+    if (has_logins()) table_->log_out(table_->self, session);
+  }
+  // UNAUTHENTICATED if the session must log in first.
+  Result<SessionUser> user_of(uint64_t session) const {
+    SessionUser user;
+    if (!has_logins()) return user;
+    kvh_error error = detail::make_error();
+    KVHOST_TRY(detail::read_status(
+        table_->user_of(table_->self, session, &user.group, detail::string_sink(user.name), &error),
+        &error));
+    return user;
+  }
+  bool is_logged_in(uint64_t session) const { return user_of(session).has_value(); }
+  // For what a transport does without the store. `rights` is KVH_RIGHT_…, or 0 for any user.
+  Status authorize(uint64_t session, uint32_t rights, std::string_view action) const {
+    if (!has_logins()) return {};
+    kvh_error error = detail::make_error();
+    return detail::read_status(
+        table_->authorize(table_->self, session, rights, detail::to_bytes(action), &error), &error);
   }
 
   // on_entries(EntryView) for each key in order, then on_done(Status).
@@ -265,6 +311,7 @@ class Store {
     }
     if (range.reverse) raw.flags |= KVH_RANGE_REVERSE;
     if (range.keys_only) raw.flags |= KVH_RANGE_KEYS_ONLY;
+    if (range.granted_only) raw.flags |= KVH_RANGE_GRANTED_ONLY;
     uint64_t cursor = 0;
     return opened(cursor, [&](kvh_error* error) {
       return table_->cursor_open(table_->self, &abi_call, &raw, &cursor, error);
@@ -316,6 +363,16 @@ class Store {
     if (code != KVH_OK) return detail::read_status(code, &error);
     return json;
   }
+  // The same for a client's session, whose rights are checked, or for KVH_NO_CLIENT.
+  Result<std::string> session_info(uint64_t session, std::string_view section) const {
+    if (!has_logins()) return info(section);
+    std::string json;
+    kvh_error error = detail::make_error();
+    const int32_t code = table_->session_info(table_->self, session, detail::to_bytes(section),
+                                              detail::string_sink(json), &error);
+    if (code != KVH_OK) return detail::read_status(code, &error);
+    return json;
+  }
   // The time that decides expiry, in Unix milliseconds; 0 if the host does not know or report it.
   uint64_t now_ms() const {
     return KVH_HAS(table_, kvh_store, now_ms) ? table_->now_ms(table_->self) : 0;
@@ -326,6 +383,7 @@ class Store {
   }
 
  private:
+  bool has_logins() const { return KVH_HAS(table_, kvh_store, session_info); }
   template <typename OnEntry, typename OnDone, typename Start>
   static void start_entries(OnEntry on_entry, OnDone on_done, Start&& start) {
     using State = detail::PendingCall<OnEntry, OnDone>;

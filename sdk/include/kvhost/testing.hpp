@@ -16,6 +16,7 @@
 // load_plugin().
 #pragma once
 
+#include "kvhost/testing/authenticator_under_test.hpp"
 #include "kvhost/testing/check.hpp"
 #include "kvhost/testing/fake_host.hpp"
 #include "kvhost/testing/fake_state_machine.hpp"

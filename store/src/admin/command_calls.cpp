@@ -115,6 +115,10 @@ int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh
   CallTime time;
   const auto admitted = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
+    // The options of a policy may hold secrets, so they stay out of the audit log.
+    const bool is_shown = to_view(name) != "compaction-use" && to_view(arguments) != "{}";
+    KVHOST_TRY(core.authorizer.use_rights(call->session, KVH_RIGHT_ADMIN, to_view(name),
+                                          is_shown ? to_view(arguments) : ""));
     if (!is_for_cluster(core, to_view(name)) && !is_admin_command(to_view(name))) {
       return unknown_command(to_view(name), core.ordering != nullptr);
     }

@@ -117,9 +117,26 @@ json::object replication_json(StoreCore& core) {
     const NodeFindings found = core.node->findings();
     out["feature_level"] = found.feature_level;
     out["members_with_other_limits"] = foreign_text(found.members_with_other_limits);
+    out["members_with_other_access"] = foreign_text(found.members_with_other_access);
   }
   out["status"] = embedded(core.ordering->status());
   return out;
+}
+
+json::object security_json(StoreCore& core) {
+  const NodeFindings found = core.node == nullptr ? NodeFindings() : core.node->findings();
+  const auto now_s = static_cast<int64_t>(engine::system_clock().wall_ms() / 1000);
+  json::array certificates;
+  for (const CertificateExpiry& certificate : found.certificates) {
+    certificates.push_back(json::object{{"use", certificate.use},
+                                        {"file", foreign_text(certificate.file)},
+                                        {"expires_in_seconds", certificate.expires_at_s - now_s}});
+  }
+  return {{"mode", core.settings.requires_login    ? "authenticated"
+                   : core.settings.allows_insecure ? "insecure"
+                                                   : "protected"},
+          {"certificates", std::move(certificates)},
+          {"dropped_audit_events", found.dropped_audit_events}};
 }
 
 json::array transports_json(StoreCore& core) {
@@ -140,6 +157,7 @@ Result<json::value> status(StoreCore& core, engine::Engine* engine) {
   out["engine"] = engine == nullptr ? json::value(nullptr) : engine_summary(*engine);
   out["replication"] = replication_json(core);
   out["transports"] = transports_json(core);
+  out["security"] = security_json(core);
   out["sessions"] = core.counters->sessions.load();
   out["pending_calls"] = core.pending.size();
   return json::value(std::move(out));
@@ -176,14 +194,16 @@ Result<json::value> config(StoreCore& core, engine::Engine*) {
 struct Section {
   std::string_view name;
   Result<json::value> (*tell)(StoreCore& core, engine::Engine* engine);
+  uint32_t rights;
 };
-constexpr std::array<Section, 7> kSections = {{{"config", &config},
-                                               {"health", &health},
-                                               {"lsm", &lsm},
-                                               {"plugins", &plugins},
-                                               {"ready", &ready},
-                                               {"stats", &stats},
-                                               {"status", &status}}};
+// "lsm" shows keys, and "config" shows the grants of all roles.
+constexpr std::array<Section, 7> kSections = {{{"config", &config, KVH_RIGHT_ADMIN},
+                                               {"health", &health, 0},
+                                               {"lsm", &lsm, KVH_RIGHT_ADMIN},
+                                               {"plugins", &plugins, KVH_RIGHT_MONITOR},
+                                               {"ready", &ready, 0},
+                                               {"stats", &stats, KVH_RIGHT_MONITOR},
+                                               {"status", &status, KVH_RIGHT_MONITOR}}};
 
 Result<json::value> tell(StoreCore& core, std::string_view name) {
   for (const auto& section : kSections) {
@@ -196,6 +216,13 @@ Result<json::value> tell(StoreCore& core, std::string_view name) {
 }
 
 }  // namespace
+
+uint32_t rights_for_section(std::string_view name) {
+  for (const auto& section : kSections) {
+    if (section.name == name) return section.rights;
+  }
+  return KVH_RIGHT_MONITOR;
+}
 
 int32_t tell_info(StoreCore& core, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error) {
   const Result<json::value> told = tell(core, to_view(section));

@@ -51,7 +51,8 @@ std::string Members::report() const {
                                                     {"wall_ms", engine::system_clock().wall_ms()},
                                                     {"max_key", limits_.key},
                                                     {"max_value", limits_.value},
-                                                    {"max_batch", limits_.batch}});
+                                                    {"max_batch", limits_.batch},
+                                                    {"access", access_digest_.load()}});
 }
 
 Status Members::take_report(std::string_view id, std::string_view report) {
@@ -70,6 +71,7 @@ Status Members::take_report(std::string_view id, std::string_view report) {
     peer.cluster_level = number("cluster_level");
     peer.offset_ms = static_cast<int64_t>(number("wall_ms")) - peer.heard_ms;
     peer.limits = {number("max_key"), number("max_value"), number("max_batch")};
+    if (is_valid && fields.get_object().contains("access")) peer.access_digest = number("access");
     if (!is_valid) {
       return {StatusCode::PROTOCOL_ERROR,
               "the version and limits reported by " + std::string(id) + " cannot be decoded"};
@@ -180,11 +182,19 @@ Status Members::admit(std::string_view batch) const {
 }
 
 std::string Members::with_other_limits() const {
+  return members_where([&](const Peer& peer) { return peer.limits.value_or(limits_) != limits_; });
+}
+
+std::string Members::with_other_access() const {
+  return members_where([&](const Peer& peer) { return peer.access_digest != access_digest_; });
+}
+
+std::string Members::members_where(const std::function<bool(const Peer&)>& differs) const {
   const std::lock_guard lock(mutex_);
   std::string ids;
   for (const std::string& id : others_.value_or(std::vector<std::string>())) {
     const auto peer = peers_.find(id);
-    if (peer == peers_.end() || peer->second.limits.value_or(limits_) == limits_) continue;
+    if (peer == peers_.end() || !differs(peer->second)) continue;
     ids += (ids.empty() ? "" : ", ") + id;
   }
   return ids;

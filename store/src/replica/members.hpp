@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -56,6 +57,10 @@ class Members {
   Status admit(std::string_view batch) const;
   // The members whose limits differ from this node's, separated by commas.
   std::string with_other_limits() const;
+  // A digest of this node's users and roles, or 0 without authentication.
+  void set_access_digest(uint64_t digest) { access_digest_ = digest; }
+  // The members whose users or roles differ from this node's, separated by commas.
+  std::string with_other_access() const;
 
  private:
   struct Peer {
@@ -65,14 +70,17 @@ class Members {
     // Its wall time minus our boot time. Empty for a release that reports nothing.
     std::optional<int64_t> offset_ms;
     std::optional<MemberLimits> limits;
+    uint64_t access_digest = 0;
   };
   // Null unless the member has reported recently. Requires the mutex.
   const Peer* recent(const std::string& id, int64_t now_ms) const;
   void compare_limits();
+  std::string members_where(const std::function<bool(const Peer&)>& differs) const;
 
   GuardedClock& clock_;
   const MemberLimits limits_;
   std::atomic<uint64_t> level_{1};
+  std::atomic<uint64_t> access_digest_{0};
   std::atomic<bool> have_other_limits_{false};
 
   mutable std::mutex mutex_;

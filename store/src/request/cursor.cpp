@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "kvhost/detail/boundary.hpp"
 #include "request/entry_ttl.hpp"
 
 namespace kvhost::host {
@@ -29,10 +28,6 @@ void CursorPage::seal() {
   }
 }
 
-std::string_view CursorPage::first_key() const {
-  return rows_.empty() ? std::string_view() : detail::to_view(rows_.front().key);
-}
-
 void Cursor::open(engine::Engine& engine, std::shared_ptr<const engine::Snapshot> snapshot,
                   uint64_t now_ms) {
   snapshot_ = snapshot != nullptr ? std::move(snapshot) : engine.snapshot();
@@ -42,35 +37,35 @@ void Cursor::open(engine::Engine& engine, std::shared_ptr<const engine::Snapshot
 Result<CursorPage> Cursor::read_page(engine::Engine& engine, uint64_t max_rows,
                                      uint64_t max_bytes) {
   CursorPage page;
-  if (is_used_up_) return page;
   engine::ReadOptions options;
   options.snapshot = snapshot_.get();
   options.now_ms = opened_ms_;
-  KVHOST_TRY_ASSIGN(const auto rows, engine.iterator(options, range_));
-  if (next_key_) {
-    reverse_ ? rows->seek_for_prev(*next_key_) : rows->seek(*next_key_);
-  } else {
-    reverse_ ? rows->seek_to_last() : rows->seek_to_first();
-  }
   const uint64_t now_ms = engine.now_ms();
-  while (rows->valid() && page.rows().size() < max_rows) {
-    const std::string_view key = rows->key();
-    const std::string_view value = keys_only_ ? std::string_view() : rows->value();
-    if (!page.rows().empty() && page.bytes() + key.size() + value.size() > max_bytes) break;
-    page.add(key, value, rows->version(), rows->expires_at_ms(), now_ms);
-    reverse_ ? rows->prev() : rows->next();
+  Position at = next_;
+  for (; at.finished_ranges < ranges_.size(); at = {at.finished_ranges + 1, std::nullopt}) {
+    const KeyInterval& range =
+        ranges_[reverse_ ? ranges_.size() - 1 - at.finished_ranges : at.finished_ranges];
+    KVHOST_TRY_ASSIGN(const auto rows, engine.iterator(options, {space_, range.start, range.end}));
+    if (at.key) {
+      reverse_ ? rows->seek_for_prev(*at.key) : rows->seek(*at.key);
+    } else {
+      reverse_ ? rows->seek_to_last() : rows->seek_to_first();
+    }
+    while (rows->valid() && page.rows().size() < max_rows) {
+      const std::string_view key = rows->key();
+      const std::string_view value = keys_only_ ? std::string_view() : rows->value();
+      if (!page.rows().empty() && page.bytes() + key.size() + value.size() > max_bytes) break;
+      page.add(key, value, rows->version(), rows->expires_at_ms(), now_ms);
+      reverse_ ? rows->prev() : rows->next();
+    }
+    KVHOST_TRY(rows->status());
+    if (!rows->valid()) continue;
+    at.key = rows->key();
+    break;
   }
-  KVHOST_TRY(rows->status());
-  if (rows->valid()) next_key_ = rows->key();
-  is_used_up_ = !rows->valid();
+  previous_ = std::exchange(next_, std::move(at));
   page.seal();
   return page;
-}
-
-void Cursor::unread(const CursorPage& page) {
-  if (page.rows().empty()) return;
-  next_key_ = page.first_key();
-  is_used_up_ = false;
 }
 
 }  // namespace kvhost::host

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "access/permissions.hpp"
 #include "kvhost/abi/store.h"
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/result.hpp"
@@ -29,7 +30,6 @@ class CursorPage {
   // Points the rows at the bytes; after the last add().
   void seal();
   const std::vector<kvh_entry>& rows() const { return rows_; }
-  std::string_view first_key() const;
   uint64_t bytes() const { return bytes_.size(); }
 
  private:
@@ -40,8 +40,11 @@ class CursorPage {
 
 class Cursor {
  public:
-  Cursor(engine::Range range, bool reverse, bool keys_only, ByteReservation key_bytes)
-      : range_(std::move(range)),
+  // `ranges` are disjoint and in ascending order.
+  Cursor(uint32_t space, std::vector<KeyInterval> ranges, bool reverse, bool keys_only,
+         ByteReservation key_bytes)
+      : space_(space),
+        ranges_(std::move(ranges)),
         reverse_(reverse),
         keys_only_(keys_only),
         key_bytes_(std::move(key_bytes)) {}
@@ -50,6 +53,8 @@ class Cursor {
   void open(engine::Engine& engine, std::shared_ptr<const engine::Snapshot> snapshot = nullptr,
             uint64_t now_ms = 0);
   bool is_open() const { return snapshot_ != nullptr; }
+  uint32_t space() const { return space_; }
+  const std::vector<KeyInterval>& ranges() const { return ranges_; }
 
   // False while another page is being read.
   bool try_begin() { return !busy_.exchange(true, std::memory_order_acquire); }
@@ -57,20 +62,24 @@ class Cursor {
 
   // The next rows: at least one unless the range is used up.
   Result<CursorPage> read_page(engine::Engine& engine, uint64_t max_rows, uint64_t max_bytes);
-  // Puts the cursor back to before `page`, which nobody got.
-  void unread(const CursorPage& page);
+  // Puts the cursor back to before the last page, which nobody got.
+  void unread() { next_ = previous_; }
 
  private:
-  const engine::Range range_;
+  const uint32_t space_;
+  const std::vector<KeyInterval> ranges_;
   const bool reverse_;
   const bool keys_only_;
   const ByteReservation key_bytes_;
   std::atomic<bool> busy_{false};
   std::shared_ptr<const engine::Snapshot> snapshot_;
   uint64_t opened_ms_ = 0;
-  // Where the next page begins; empty before the first.
-  std::optional<std::string> next_key_;
-  bool is_used_up_ = false;
+  struct Position {
+    std::size_t finished_ranges = 0;
+    std::optional<std::string> key;  // empty at the beginning of a range
+  };
+  Position next_;
+  Position previous_;  // where the last page began
 };
 
 }  // namespace kvhost::host

@@ -13,12 +13,17 @@ namespace {
 
 using detail::to_view;
 
-engine::Range to_range(uint32_t space, const kvh_range& range) {
-  engine::Range made;
-  made.space = space;
-  made.start = to_view(range.start);
-  if ((range.flags & KVH_RANGE_TO_END) == 0) made.end = std::string(to_view(range.end));
-  return made;
+// What a cursor over `range` may read in this session.
+Result<std::vector<KeyInterval>> permitted_ranges(const StoreCore& core, const kvh_call& call,
+                                                  const kvh_range& range) {
+  std::vector<KeyInterval> ranges(1);
+  ranges[0].start = to_view(range.start);
+  if ((range.flags & KVH_RANGE_TO_END) == 0) ranges[0].end = to_view(range.end);
+  if ((range.flags & KVH_RANGE_GRANTED_ONLY) != 0) {
+    return core.authorizer.granted_parts(call.session, call.space, ranges[0]);
+  }
+  KVHOST_TRY(core.authorizer.check_ranges(call.session, call.space, ranges));
+  return ranges;
 }
 
 class PendingPage final : public PendingCall {
@@ -88,7 +93,7 @@ class PendingPage final : public PendingCall {
       const Result<CursorPage> page = read();
       if (!page) return give_up(page.error());
       const bool mine = take();
-      if (!mine) cursor_->unread(*page);
+      if (!mine) cursor_->unread();
       cursor_->end();
       if (!mine) return;
       core_.counters->operations(OperationKind::kScan, 1);
@@ -127,7 +132,11 @@ Result<PageRequest> check_page(const StoreCore& core, const kvh_call& call, uint
                                              std::to_string(core.settings.max_rows) + " rows");
   }
   PageRequest page;
+  KVHOST_TRY(core.authorizer.check_rights(call.session, 0, "scan"));
   KVHOST_TRY_ASSIGN(page.cursor, core.sessions.cursor(call.session, cursor));
+  // The grants may have shrunk since the cursor was opened.
+  KVHOST_TRY(
+      core.authorizer.check_ranges(call.session, page.cursor->space(), page.cursor->ranges()));
   page.max_rows = max_rows;
   page.max_bytes = max_bytes == 0 ? core.settings.default_page_bytes
                                   : std::min(max_bytes, core.settings.max_page_bytes);
@@ -163,6 +172,7 @@ int32_t open_snapshot(StoreCore& core, const kvh_call* call, uint64_t* snapshot,
   CallTime time;
   const auto opened = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
+    KVHOST_TRY(core.authorizer.check_rights(call->session, 0, "snapshot"));
     if (core.ordering != nullptr && call->read_level > KVH_READ_LOCAL) {
       return {StatusCode::NOT_SUPPORTED,
               "on a replicated node, a snapshot shows only this node's data; use read level local"};
@@ -183,10 +193,11 @@ int32_t open_cursor(StoreCore& core, const kvh_call* call, const kvh_range* rang
   const auto opened = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY(check_range(core.settings, range));
+    KVHOST_TRY_ASSIGN(auto ranges, permitted_ranges(core, *call, *range));
     KVHOST_TRY_ASSIGN(const uint32_t level, core.resolve_level(call->read_level));
     KVHOST_TRY_ASSIGN(auto key_bytes, core.reserve_keys(2 * (range->start.size + range->end.size)));
     auto made = std::make_shared<Cursor>(
-        to_range(call->space, *range), (range->flags & KVH_RANGE_REVERSE) != 0,
+        call->space, std::move(ranges), (range->flags & KVH_RANGE_REVERSE) != 0,
         (range->flags & KVH_RANGE_KEYS_ONLY) != 0, std::move(key_bytes));
     engine::Engine& engine = *core.engine.load(std::memory_order_acquire);
     if (call->snapshot != 0) {

@@ -19,6 +19,12 @@ struct TransportFacts {
   std::string info_json;  // one JSON object; may be empty
 };
 
+struct CertificateExpiry {
+  std::string use;  // server, client_ca, peer or peer_ca
+  std::string file;
+  int64_t expires_at_s = 0;  // Unix time
+};
+
 struct NodeFindings {
   // The system clock minus the store's time, and how much of that is tolerated.
   int64_t clock_skew_ms = 0;
@@ -26,6 +32,9 @@ struct NodeFindings {
   uint64_t feature_level = 1;
   std::string members_with_other_limits;
   uint64_t dropped_log_lines = 0;
+  uint64_t dropped_audit_events = 0;
+  std::string members_with_other_access{};
+  std::vector<CertificateExpiry> certificates{};
 };
 
 class NodeView {

@@ -263,6 +263,7 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
   const auto admitted = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY(check_read(core.settings, keys, count));
+    KVHOST_TRY(core.authorizer.check_read(*call, keys, count));
     if (call->snapshot != 0) {
       KVHOST_TRY_ASSIGN(snapshot, core.sessions.snapshot(call->session, call->snapshot));
     }

@@ -20,7 +20,7 @@ Status SessionTable::not_open(uint64_t session) {
               " is not open; use a session returned by session_open that has not been closed"};
 }
 
-Result<uint64_t> SessionTable::open() {
+Result<uint64_t> SessionTable::open(SessionClient client) {
   const std::lock_guard lock(mutex_);
   uint32_t index = 0;
   if (!free_.empty()) {
@@ -39,17 +39,20 @@ Result<uint64_t> SessionTable::open() {
   }
   Slot& opened = *slot(index);
   const uint64_t id = (++opened.generation << kIndexBits) | index;
+  const std::lock_guard slot_lock(opened.mutex);
+  opened.client = std::move(client);
   opened.id.store(id, std::memory_order_release);
   counters_->sessions.fetch_add(1, std::memory_order_relaxed);
   return id;
 }
 
-void SessionTable::clear(Slot& cleared) {
+void SessionTable::clear_if(Slot& cleared, const std::function<bool(Slot&)>& decide) {
   // Destroyed after the lock is let go: giving back a snapshot may do work.
   std::map<uint64_t, SnapshotRef> snapshots;
   std::map<uint64_t, CursorRef> cursors;
   {
     const std::lock_guard lock(cleared.mutex);
+    if (!decide(cleared)) return;
     snapshots.swap(cleared.snapshots);
     cursors.swap(cleared.cursors);
   }
@@ -61,23 +64,32 @@ void SessionTable::clear(Slot& cleared) {
 void SessionTable::close(uint64_t session) {
   Slot* const closed = slot(session);
   if (closed == nullptr) return;
-  {
-    // The resources' lock: none is added to a session that is closed.
-    const std::lock_guard lock(closed->mutex);
+  bool was_open = false;
+  clear_if(*closed, [&](Slot& locked) {
     uint64_t expected = session;
-    if (session == 0 || !closed->id.compare_exchange_strong(expected, 0)) return;
-  }
-  clear(*closed);
+    was_open = session != 0 && locked.id.compare_exchange_strong(expected, 0);
+    if (was_open) locked.client = {};
+    return was_open;
+  });
+  if (!was_open) return;
   counters_->sessions.fetch_sub(1, std::memory_order_relaxed);
   const std::lock_guard lock(mutex_);
   free_.push_back(static_cast<uint32_t>(session & ((uint64_t{1} << kIndexBits) - 1)));
 }
 
 void SessionTable::clear_resources() {
+  clear_all_if([](Slot& /*slot*/) { return true; });
+}
+
+void SessionTable::visit_clients(const std::function<bool(SessionClient&)>& visit) {
+  clear_all_if([&](Slot& locked) { return locked.id != 0 && visit(locked.client); });
+}
+
+void SessionTable::clear_all_if(const std::function<bool(Slot&)>& decide) {
   for (auto& place : chunks_) {
     Chunk* chunk = place.load(std::memory_order_acquire);
     if (chunk == nullptr) return;
-    for (Slot& each : *chunk) clear(each);
+    for (Slot& each : *chunk) clear_if(each, decide);
   }
 }
 

@@ -10,12 +10,14 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <vector>
 
+#include "access/session_client.hpp"
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/result.hpp"
 #include "request/cursor.hpp"
@@ -32,11 +34,26 @@ class SessionTable {
   SessionTable(const SessionTable&) = delete;
   SessionTable& operator=(const SessionTable&) = delete;
 
-  Result<uint64_t> open();
+  Result<uint64_t> open(SessionClient client);
   void close(uint64_t session);
   // Gives back every resource; the sessions stay open.
   void clear_resources();
   Status check(uint64_t session) const { return is_open(session) ? Status() : not_open(session); }
+  static Status not_open(uint64_t session);
+
+  // Calls `use(SessionClient&)` under the session's mutex. Returns false if it is not open.
+  template <typename Use>
+  bool with_client(uint64_t session, Use use) {
+    Slot* const owner = slot(session);
+    if (owner == nullptr) return false;
+    const std::lock_guard lock(owner->mutex);
+    if (!is_open(session)) return false;
+    use(owner->client);
+    return true;
+  }
+  // The same for every open session. A session for which `visit` returns true loses its snapshots
+  // and cursors.
+  void visit_clients(const std::function<bool(SessionClient&)>& visit);
 
   using SnapshotRef = std::shared_ptr<const engine::Snapshot>;
   using CursorRef = std::shared_ptr<Cursor>;
@@ -56,6 +73,7 @@ class SessionTable {
     std::atomic<uint64_t> id{0};  // 0: free
     uint64_t generation = 0;
     mutable std::mutex mutex;
+    SessionClient client;
     uint64_t next_resource = 1;
     std::map<uint64_t, SnapshotRef> snapshots;
     std::map<uint64_t, CursorRef> cursors;
@@ -67,10 +85,11 @@ class SessionTable {
     const Slot* found = session == 0 ? nullptr : slot(session);
     return found != nullptr && found->id.load(std::memory_order_acquire) == session;
   }
-  static Status not_open(uint64_t session);
   // Counts one more resource of the slot and of the table.
   Status reserve(const Slot& slot);
-  void clear(Slot& slot);
+  // Releases the resources, if `decide(slot)` returns true under the slot's mutex.
+  void clear_if(Slot& slot, const std::function<bool(Slot&)>& decide);
+  void clear_all_if(const std::function<bool(Slot&)>& decide);
 
   const StoreSettings& settings_;
   const std::shared_ptr<StoreCounters> counters_;

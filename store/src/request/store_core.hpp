@@ -9,21 +9,22 @@
 #include <cstdint>
 #include <memory>
 
+#include "access/authorizer.hpp"
+#include "idempotency/request_id_sweep.hpp"
+#include "idempotency/request_ids.hpp"
 #include "kvhost/abi/store.h"
 #include "kvhost/engine/engine.hpp"
-#include "runtime/executor_service.hpp"
-#include "runtime/timer_service.hpp"
 #include "request/activity_count.hpp"
 #include "request/byte_reservation.hpp"
 #include "request/node_view.hpp"
 #include "request/ordering.hpp"
 #include "request/pending_table.hpp"
 #include "request/request_checks.hpp"
-#include "idempotency/request_id_sweep.hpp"
-#include "idempotency/request_ids.hpp"
 #include "request/session_table.hpp"
 #include "request/store_counters.hpp"
 #include "request/store_settings.hpp"
+#include "runtime/executor_service.hpp"
+#include "runtime/timer_service.hpp"
 
 namespace kvhost::host {
 
@@ -85,6 +86,8 @@ class StoreCore {
   const std::shared_ptr<StoreCounters> counters;
   const std::shared_ptr<RequestIds> ids;
   SessionTable sessions;
+  Logins logins{sessions};
+  const Authorizer authorizer{settings, sessions, logins};
   PendingTable pending;
   // Work that touches the engine or this, beside what the engine itself does.
   ActivityCount work;
@@ -112,6 +115,11 @@ int32_t start_page(StoreCore& core, const kvh_call* call, uint64_t cursor, uint6
                    uint64_t max_bytes, kvh_entry_sink sink, kvh_done done, kvh_error* error);
 int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh_bytes arguments,
                       kvh_bytes_sink sink, kvh_done done, kvh_error* error);
+// With `is_delayed`, a failure is answered after a pause that grows with the client's failures.
+int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentials, bool is_delayed,
+                    kvh_done done, kvh_error* error);
+// The KVH_RIGHT_… that a section needs. 0 means that it needs no login either.
+uint32_t rights_for_section(std::string_view name);
 int32_t tell_info(StoreCore& core, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error);
 
 }  // namespace kvhost::host

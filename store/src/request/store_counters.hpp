@@ -26,8 +26,9 @@ enum class RequestKind : uint8_t {
   kScan,
   kSnapshot,
   kCommand,
+  kLogin,
 };
-inline constexpr std::size_t kRequestKinds = 10;
+inline constexpr std::size_t kRequestKinds = 11;
 std::string_view request_kind_name(RequestKind kind);
 
 // Single operations, also those inside batches and multi-gets.

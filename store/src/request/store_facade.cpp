@@ -8,8 +8,17 @@
 namespace kvhost::host {
 
 StoreFacade::StoreFacade(StoreSettings settings, TimerService& timer, ExecutorService& executor)
-    : core_(std::make_unique<StoreCore>(std::move(settings), timer, executor)),
-      table_(make_store_table(*core_)) {}
+    : core_(std::make_unique<StoreCore>(std::move(settings), timer, executor)) {
+  add_table();
+}
+
+void StoreFacade::attach_access(AccessHooks& hooks) { core_->logins.attach(hooks); }
+
+void StoreFacade::set_policy(std::shared_ptr<const AccessPolicy> policy) {
+  core_->logins.set_policy(std::move(policy));
+}
+
+void StoreFacade::end_expired_logins() { core_->logins.end_expired(); }
 
 StoreFacade::~StoreFacade() {
   stop();

@@ -11,17 +11,20 @@
 #pragma once
 
 #include <chrono>
+#include <list>
 #include <memory>
 
+#include "access/access_policy.hpp"
 #include "kvhost/abi/store.h"
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/store.hpp"
-#include "runtime/executor_service.hpp"
-#include "runtime/timer_service.hpp"
 #include "request/node_view.hpp"
 #include "request/ordering.hpp"
 #include "request/store_counters.hpp"
 #include "request/store_settings.hpp"
+#include "request/store_table.hpp"
+#include "runtime/executor_service.hpp"
+#include "runtime/timer_service.hpp"
 
 namespace kvhost::host {
 
@@ -37,8 +40,16 @@ class StoreFacade {
   StoreFacade& operator=(const StoreFacade&) = delete;
 
   // For ServiceOffer::store; good at once, though calls are refused until serve().
-  const kvh_store* table() const { return &table_; }
-  Store store() const { return Store(&table_); }
+  const kvh_store* table() const { return &tables_.front().table; }
+  Store store() const { return Store(table()); }
+  // A further table, for one transport. It lives as long as the facade.
+  StoreTable& add_table() { return tables_.emplace_back(*core_); }
+
+  // Before the first session. `hooks` must outlive the facade's last call.
+  void attach_access(AccessHooks& hooks);
+  // Any thread. See Logins.
+  void set_policy(std::shared_ptr<const AccessPolicy> policy);
+  void end_expired_logins();
 
   // `ordering` is null without a replication strategy; `node` may be null in tests.
   void attach(engine::Engine& engine, Ordering* ordering, NodeView* node);
@@ -59,7 +70,7 @@ class StoreFacade {
 
  private:
   std::unique_ptr<StoreCore> core_;
-  kvh_store table_;
+  std::list<StoreTable> tables_;
 };
 
 }  // namespace kvhost::host

@@ -38,6 +38,10 @@ struct StoreSettings {
   std::chrono::milliseconds request_id_ttl = std::chrono::hours(1);
   uint64_t max_request_ids = 100'000;
 
+  bool requires_login = false;
+  // Without authentication, serve clients on other machines too.
+  bool allows_insecure = false;
+
   std::string backup_dir;  // absolute; where checkpoints go
 };
 

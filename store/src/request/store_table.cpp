@@ -1,16 +1,19 @@
 #include "request/store_table.hpp"
 
+#include <future>
 #include <new>
 #include <string>
 
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/store.hpp"
 #include "request/request_checks.hpp"
 #include "request/store_core.hpp"
 
 namespace kvhost::host {
 namespace {
 
-StoreCore& core_of(void* self) { return *static_cast<StoreCore*>(self); }
+StoreCore& core_of(void* self) { return static_cast<StoreTable*>(self)->core; }
+bool is_exposed(void* self) { return static_cast<StoreTable*>(self)->is_exposed; }
 
 // What a throw becomes: the request fails, the node goes on.
 template <typename Body>
@@ -27,6 +30,27 @@ int32_t shielded(kvh_error* error, Body&& body) noexcept {
   }
 }
 
+void log_in_by_certificate(StoreCore& core, uint64_t session) {
+  const kvh_call call = Call{session}.to_abi();
+  const kvh_done ignore{[](void*, int32_t, const kvh_error*) noexcept {}, nullptr};
+  start_login(core, &call, {}, false, ignore, nullptr);
+}
+
+SessionClient client_of(const StoreCore& core, const kvh_session_info& info) {
+  SessionClient client;
+  client.transport = detail::to_view(info.transport);
+  client.peer = detail::to_view(info.peer);
+  AccessHooks* const hooks = core.logins.hooks();
+  if (!core.settings.requires_login || hooks == nullptr ||
+      !KVH_COVERS(&info, kvh_session_info, flags) || info.connection == nullptr) {
+    return client;
+  }
+  client.connection = info.connection;
+  client.flags = info.flags;
+  client.certificate_name = hooks->certificate_name(info.connection);
+  return client;
+}
+
 int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session,
                      kvh_error* error) noexcept {
   return shielded(error, [&] {
@@ -35,8 +59,13 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
         return {StatusCode::INVALID_ARGUMENT,
                 "session_open: the kvh_session_info is missing or too small"};
       }
-      KVHOST_TRY(core_of(self).check_serving());
-      KVHOST_TRY_ASSIGN(*session, core_of(self).sessions.open());
+      StoreCore& core = core_of(self);
+      SessionClient client = client_of(core, *info);
+      KVHOST_TRY(core.authorizer.check_peer(client, is_exposed(self)));
+      KVHOST_TRY(core.check_serving());
+      const bool has_certificate = !client.certificate_name.empty();
+      KVHOST_TRY_ASSIGN(*session, core.sessions.open(std::move(client)));
+      if (has_certificate) detail::swallowed([&] { log_in_by_certificate(core, *session); });
       return {};
     };
     return detail::write_status(error, opened());
@@ -47,14 +76,62 @@ void session_close(void* self, uint64_t session) noexcept {
   detail::swallowed([&] { core_of(self).sessions.close(session); });
 }
 
-int32_t authenticate(void* self, uint64_t session, kvh_bytes, kvh_bytes,
+int32_t authenticate(void* self, uint64_t session, kvh_bytes user, kvh_bytes secret,
                      kvh_error* error) noexcept {
   return shielded(error, [&] {
-    const Status known = core_of(self).sessions.check(session);
-    if (!known.is_ok()) return detail::write_status(error, known);
-    return detail::write_error(
-        error, KVH_NOT_SUPPORTED,
-        "authentication is not supported yet; this node does not require credentials");
+    std::promise<Status> answer;
+    std::future<Status> answered = answer.get_future();
+    auto on_done = [answer = std::move(answer)](Status status) mutable {
+      answer.set_value(std::move(status));
+    };
+    using State = detail::PendingCall<std::nullptr_t, decltype(on_done)>;
+    const kvh_call call = Call{session}.to_abi();
+    // A delay would block the caller's thread, and with it the transport's other clients.
+    detail::start_call(std::unique_ptr<State>(new State{nullptr, std::move(on_done)}),
+                       [&](State& state, kvh_error* failure) {
+                         return start_login(core_of(self), &call,
+                                            {detail::to_view(user), detail::to_view(secret)}, false,
+                                            state.to_done(), failure);
+                       });
+    return detail::write_status(error, answered.get());
+  });
+}
+
+int32_t log_in(void* self, const kvh_call* call, kvh_bytes user, kvh_bytes secret, kvh_done done,
+               kvh_error* error) noexcept {
+  return shielded(error, [&] {
+    return start_login(core_of(self), call, {detail::to_view(user), detail::to_view(secret)}, true,
+                       done, error);
+  });
+}
+
+void log_out(void* self, uint64_t session) noexcept {
+  detail::swallowed([&] {
+    bool has_certificate = false;
+    core_of(self).sessions.with_client(session, [&](SessionClient& client) {
+      client.principal = nullptr;
+      has_certificate = !client.certificate_name.empty();
+    });
+    if (has_certificate) log_in_by_certificate(core_of(self), session);
+  });
+}
+
+int32_t user_of(void* self, uint64_t session, uint64_t* group, kvh_bytes_sink name,
+                kvh_error* error) noexcept {
+  return shielded(error, [&]() -> int32_t {
+    const auto principal = core_of(self).authorizer.principal(session);
+    if (!principal) return detail::write_status(error, principal.error());
+    *group = *principal ? (*principal)->group : 0;
+    if (*principal) detail::send(name, (*principal)->identity.user);
+    return KVH_OK;
+  });
+}
+
+int32_t authorize(void* self, uint64_t session, uint32_t rights, kvh_bytes action,
+                  kvh_error* error) noexcept {
+  return shielded(error, [&] {
+    return detail::write_status(
+        error, core_of(self).authorizer.use_rights(session, rights, detail::to_view(action)));
   });
 }
 
@@ -104,7 +181,26 @@ int32_t command(void* self, const kvh_call* call, kvh_bytes name, kvh_bytes argu
   });
 }
 int32_t info(void* self, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error) noexcept {
-  return shielded(error, [&] { return tell_info(core_of(self), section, sink, error); });
+  return shielded(error, [&] {
+    StoreCore& core = core_of(self);
+    const bool is_public = rights_for_section(detail::to_view(section)) == 0;
+    const Status allowed = is_public ? Status() : core.authorizer.check_anonymous(is_exposed(self));
+    return allowed ? tell_info(core, section, sink, error) : detail::write_status(error, allowed);
+  });
+}
+int32_t session_info(void* self, uint64_t session, kvh_bytes section, kvh_bytes_sink sink,
+                     kvh_error* error) noexcept {
+  return shielded(error, [&] {
+    StoreCore& core = core_of(self);
+    const uint32_t rights = rights_for_section(detail::to_view(section));
+    Status allowed;
+    if (rights != 0 && session != KVH_NO_CLIENT) {
+      allowed = core.sessions.check(session);
+      if (allowed)
+        allowed = core.authorizer.check_rights(session, rights, detail::to_view(section));
+    }
+    return allowed ? tell_info(core, section, sink, error) : detail::write_status(error, allowed);
+  });
 }
 void cancel(void* self, uint64_t session, uint64_t token) noexcept {
   detail::swallowed([&] { core_of(self).pending.cancel(session, token); });
@@ -112,10 +208,9 @@ void cancel(void* self, uint64_t session, uint64_t token) noexcept {
 
 }  // namespace
 
-kvh_store make_store_table(StoreCore& core) {
-  kvh_store table{};
+StoreTable::StoreTable(StoreCore& store_core) : core(store_core) {
   table.size = sizeof(kvh_store);
-  table.self = &core;
+  table.self = this;
   table.session_open = &session_open;
   table.session_close = &session_close;
   table.authenticate = &authenticate;
@@ -133,7 +228,11 @@ kvh_store make_store_table(StoreCore& core) {
     engine::Engine* const engine = core_of(self).engine.load(std::memory_order_acquire);
     return engine == nullptr ? 0 : engine->now_ms();
   };
-  return table;
+  table.log_in = &log_in;
+  table.log_out = &log_out;
+  table.user_of = &user_of;
+  table.authorize = &authorize;
+  table.session_info = &session_info;
 }
 
 }  // namespace kvhost::host

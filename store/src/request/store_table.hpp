@@ -1,5 +1,10 @@
-// The C table over a StoreCore: thunks that let no exception out.
+// The C table of the store, as one transport gets it.
+//
+// Threads:   any.
+// Lifetime:  borrows the core.
 #pragma once
+
+#include <atomic>
 
 #include "kvhost/abi/store.h"
 
@@ -7,7 +12,15 @@ namespace kvhost::host {
 
 class StoreCore;
 
-// Borrows the core.
-kvh_store make_store_table(StoreCore& core);
+struct StoreTable {
+  explicit StoreTable(StoreCore& store_core);
+  StoreTable(const StoreTable&) = delete;
+  StoreTable& operator=(const StoreTable&) = delete;
+
+  StoreCore& core;
+  // Whether the transport listens beyond loopback, so that protected mode applies to its clients.
+  std::atomic<bool> is_exposed{false};
+  kvh_store table{};
+};
 
 }  // namespace kvhost::host

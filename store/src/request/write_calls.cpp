@@ -105,12 +105,13 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
   CallTime time;
   uint64_t bytes = 0;
   RequestKind kind = RequestKind::kBatch;
+  std::string user;
   const auto admitted = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY_ASSIGN(bytes, check_write(core.settings, input));
     kind = kind_of(input);
     bytes += kWriteOverheadBytes;
-    return {};
+    return core.authorizer.check_write(*call, input, user);
   };
   if (const Status status = admitted(); !status.is_ok()) {
     return core.answer(kind, time.started_ns, status, error);
@@ -118,6 +119,10 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
   count_operations(input, *core.counters);
   kvh_call timed = *call;
   timed.deadline_ns = time.deadline_ns;
+  // One user must not see or block the request ids of another. No user name contains a zero byte.
+  if (!user.empty()) {
+    timed.request_id = detail::to_bytes((user += '\0') += detail::to_view(call->request_id));
+  }
   const PendingFacts facts{
       kind, call->session, call->token, time.deadline_ns + kGraceNs, time.started_ns, done};
   bool is_pending = false;

@@ -1,4 +1,5 @@
 /* One function per table that takes the typed pointer: abidiff cannot see a table behind a void*. */
+#include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/host.h"
 #include "kvhost/abi/journal.h"
@@ -46,5 +47,6 @@ PROBE(kvh_job)
 PROBE(kvh_pressure)
 PROBE(kvh_job_report)
 PROBE(kvh_exporter)
+PROBE(kvh_authenticator)
 PROBE(kvh_registry)
 PROBE(kvh_family)

@@ -26,18 +26,21 @@ const std::vector<Layer>& layers() {
   static const std::string sdk = "sdk/include";
   static const std::string core = "core/include";
   static const std::string support = "support/include";
+  static const std::string tls = "tls/include";
   static const std::vector<Layer> list = {
       {"sdk", {}, {"boost/", "openssl/"}},
       {"core", {sdk}, {"boost/", "openssl/"}},
       {"support", {sdk}, {"openssl/"}},
       {"store", {sdk, support, core}, {"boost/asio", "openssl/"}},
-      {"net", {sdk, support}, {}},
-      {"host", {sdk, support, core, "store/src", "net/include"}, {}},
-      {"client", {sdk, support}, {}},
+      {"tls", {sdk}, {"boost/"}},
+      {"net", {sdk, support, tls}, {"openssl/"}},
+      {"host", {sdk, support, core, tls, "store/src", "net/include"}, {"openssl/"}},
+      {"client", {sdk, support, tls}, {"openssl/"}},
       {"kvctl/templates", {sdk}, {}},
       {"kvctl",
-       {sdk, "sdk/conformance", support, core, "host/include", "net/include", "client/include"},
-       {}},
+       {sdk, "sdk/conformance", support, core, "host/include", "net/include", "client/include", tls,
+        "plugins/auth/static"},
+       {"openssl/"}},
       // The microbenchmarks measure private classes.
       {"bench/micro", {sdk, support, "core", "bench", "plugins/transport-resp"}, {}},
       {"bench", {sdk, support, core, "client/include"}, {}},
@@ -160,7 +163,8 @@ TEST_CASE("layering: the libraries that one file alone may know") {
                                                     {"spdlog/", "host/src/logging/"},
                                                     {"prometheus/", "plugins/metrics-prometheus/"}};
   for (const auto& file : sources()) {
-    if (file.is_under("tests")) continue;
+    // The SDK's wrapper configures TOML++ for the host and for plugins that read TOML files.
+    if (file.is_under("tests") || file.path == "sdk/include/kvhost/toml.hpp") continue;
     for (const auto& line : file.lines) {
       for (const auto& [prefix, home] : homes) {
         const std::string target = included(line);

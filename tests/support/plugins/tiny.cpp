@@ -140,6 +140,7 @@ class TinyTransport final : public kvhost::Transport {
 
 class TinyExporter final : public kvhost::Exporter {
  public:
+  static constexpr auto kOptions = kvhost::options(kvhost::address("listen").doc("is ignored"));
   static kvhost::Result<std::unique_ptr<TinyExporter>> create(kvhost::Context&,
                                                               const kvhost::Config&) {
     return std::make_unique<TinyExporter>();

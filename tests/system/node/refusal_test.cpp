@@ -199,15 +199,30 @@ TEST_CASE("a plugin of clang and libc++ runs in this host") {
   CHECK(node.wait().exit_code == 0);
 }
 
-TEST_CASE("listening beyond this machine needs the operator's word") {
+TEST_CASE("listening beyond this machine needs allow_insecure if nothing guards the port") {
   const NodeFolder folder;
-  for (const char* listen : {"0.0.0.0:0", ":0", "[::]:0"}) {
-    folder.write_tiny("", "", "listen = \"" + std::string(listen) + "\"");
-    CHECK(says(refusal(folder, 78), "allow_insecure = true"));
+  folder.write_tiny();
+  for (const std::string listen : {"0.0.0.0:0", ":0", "[::]:0"}) {
+    std::vector<std::string> arguments = {"--config",
+                                          "node.toml",
+                                          "--check-config",
+                                          "--set",
+                                          "metrics.plugin=tiny-exporter",
+                                          "--set",
+                                          "metrics.listen=" + listen};
+    const auto refused = NodeProcess(folder.path(), arguments).wait();
+    CHECK(refused.exit_code == 78);
+    CHECK(says(refused.err, "allow_insecure = true"));
+    arguments.insert(arguments.end(), {"--set", "security.allow_insecure=true"});
+    CHECK(NodeProcess(folder.path(), arguments).wait().exit_code == 0);
   }
+}
+
+TEST_CASE("a transport may listen beyond this machine, in protected mode") {
+  const NodeFolder folder;
   folder.write_tiny("", "", "listen = \"0.0.0.0:0\"");
-  NodeProcess node(folder.path(),
-                   {"--config", "node.toml", "--set", "security.allow_insecure=true"});
+  NodeProcess node(folder.path(), {"--config", "node.toml"});
+  REQUIRE(node.prints("protected mode: tiny-line serves only clients on this machine"));
   REQUIRE(node.prints("tiny-line listens on 0.0.0.0:"));
   node.send(SIGTERM);
   CHECK(node.wait().exit_code == 0);

@@ -18,7 +18,7 @@ endfunction()
 
 kvhost_add_package_test("the first hour of docs/PLUGINS.md" first_hour.sh
   ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR}/docs/PLUGINS.md)
-foreach(kind transport replication metrics)
+foreach(kind transport replication metrics authenticator)
   kvhost_add_package_test("a new project of kind ${kind}" new_project.sh ${kind})
 endforeach()
 kvhost_add_package_test("the examples" examples.sh ${PROJECT_SOURCE_DIR}/examples)

@@ -33,6 +33,11 @@ expect IGNORES_STRIDES newer-tree 'stride'
 source=$(dirname "$source")/unfit_strategy.cpp
 expect LONELY partition 'was acknowledged but was applied 0 times'
 expect HASTY partition 'was reported as not executed, but was applied'
+
+source=$(dirname "$source")/unfit_authenticator.cpp
+expect ACCEPTS_EMPTY wrong-credentials 'was accepted'
+expect QUOTES_SECRET wrong-credentials 'contains the secret'
+expect FORGETS_LOGIN logins-end '0 times'
 source=$3
 
 # Who ends kvctl ends the check that it runs: a plugin that hangs is not left behind.

@@ -214,6 +214,8 @@ class KvctlScript {
     // The engine notes how far its log has come when it has a quiet moment.
     static const std::regex kEdits("(\\bmanifest_records\"?: ?)[0-9]+");
     std::string masked = std::regex_replace(text, kTime, "TIME");
+    static const std::regex kToken("kvh_[-_A-Za-z0-9]{40,}");
+    masked = std::regex_replace(masked, kToken, "TOKEN");
     masked = std::regex_replace(masked, kEdits, "$1EDITS");
     masked = std::regex_replace(masked, kLong, "NUMBER");
     return std::regex_replace(masked, kBytes, "$1BYTES");

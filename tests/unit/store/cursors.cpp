@@ -115,19 +115,20 @@ TEST_CASE("a page that was unread comes again") {
   StoreFixture node;
   for (const char* key : {"a", "b", "c", "d", "e"}) node.put(key, "v");
   for (const bool reverse : {false, true}) {
-    Cursor cursor({0, "", std::nullopt}, reverse, false,
+    Cursor cursor(0, {{"", std::nullopt}}, reverse, false,
                   *ByteReservation::take(std::make_shared<StoreCounters>(),
                                          &StoreCounters::held_key_bytes, 0, 0, ""));
     cursor.open(*node.engine);
     REQUIRE(cursor.read_page(*node.engine, 1, 100).has_value());
     const auto lost = cursor.read_page(*node.engine, 2, 100);
     REQUIRE(lost->rows().size() == 2);
-    cursor.unread(*lost);
+    cursor.unread();
     const auto again = cursor.read_page(*node.engine, 10, 100);
     CHECK(again->rows().size() == 4);
-    CHECK(again->first_key() == lost->first_key());
-    cursor.unread(*again);
-    cursor.unread(*cursor.read_page(*node.engine, 10, 100));
+    CHECK(detail::to_view(again->rows()[0].key) == detail::to_view(lost->rows()[0].key));
+    cursor.unread();
+    REQUIRE(cursor.read_page(*node.engine, 10, 100).has_value());
+    cursor.unread();
     CHECK(cursor.read_page(*node.engine, 10, 100)->rows().size() == 4);
     CHECK(cursor.read_page(*node.engine, 10, 100)->rows().empty());
   }

@@ -174,10 +174,10 @@ TEST_CASE("sessions and what they hold are bounded, and closing gives back") {
         StatusCode::INVALID_ARGUMENT);
 }
 
-TEST_CASE("nobody authenticates yet") {
+TEST_CASE("a node without an authenticator refuses credentials") {
   StoreFixture node;
   const Status status = node.store().authenticate(node.session, "me", "secret");
-  check_refusal(status, StatusCode::NOT_SUPPORTED, "not supported yet");
+  check_refusal(status, StatusCode::NOT_SUPPORTED, "has no authenticator");
 }
 
 }  // namespace kvhost::host::testing

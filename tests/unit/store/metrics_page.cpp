@@ -40,6 +40,11 @@ struct Observed {
     process.set_plugins([] {
       return std::vector<PluginMetric>{{"org.x", "1.0", "kvhost.compaction/1", "tiered", 3}};
     });
+    process.set_findings([] {
+      NodeFindings found;
+      found.certificates.push_back({"server", "server.crt", 2'000'000'000});
+      return found;
+    });
     registry.add_source(&engine);
     registry.add_source(&process);
     registry.add_source(&replication);

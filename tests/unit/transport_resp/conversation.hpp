@@ -23,7 +23,7 @@ class Conversation {
         host(store.table()),
         server(Context(host.table()), *store.table(), resp::RespOptions{}),
         store_session_(*Store(store.table()).open_session("resp", "test")),
-        loop(server, store_session_, [] {}),
+        loop(server, [] {}),
         session(loop, server.clients.add("peer", "here", 1), store_session_) {
     server.settings.output_limit = 1 << 20;
   }

@@ -61,5 +61,5 @@ TEST_CASE("resp listings: INFO that is given up remembers no count") {
   with.session.abandon();
   with.settle();
   CHECK(with.session.in_flight() == 0);
-  CHECK_FALSE(with.server.keyspace.recall(steady_ns(), 0));
+  CHECK_FALSE(with.server.keyspace.recall(steady_ns(), 0, 0));
 }

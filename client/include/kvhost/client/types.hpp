@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,6 +15,8 @@
 #include "kvhost/store.hpp"
 
 namespace kvhost::client {
+
+class Tls;
 
 struct ClientOptions {
   // "HOST:PORT"; tried in order, and again from the next one when a connection is lost.
@@ -25,8 +28,10 @@ struct ClientOptions {
   // Unanswered requests on one connection; the node may allow fewer. At the limit calls wait.
   uint32_t max_in_flight = 1024;
   std::string name = "kvhost-client";  // in the node's log
-  std::string user;                    // with a secret: every connection authenticates
-  std::string secret;
+  // If either is set, every connection logs in. A token needs no user name.
+  std::string user;
+  std::string secret;                // a token or a password
+  std::shared_ptr<const Tls> tls{};  // from load_tls() in tls.hpp; null for plain text
 };
 
 // The circumstances of one call.

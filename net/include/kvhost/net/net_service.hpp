@@ -4,6 +4,7 @@
 // Lifetime:  outlives every listener.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -11,16 +12,24 @@
 
 #include "kvhost/abi/net.h"
 #include "kvhost/context.hpp"
+#include "kvhost/tls/context.hpp"
 
 namespace kvhost::net {
 
+class Admission;
 class MemoryBudget;
 struct Tenant;
+
+// For connections that have not finished their TLS handshake and their login.
+struct LoginLimits {
+  std::chrono::nanoseconds timeout = std::chrono::seconds(10);
+  uint64_t max_pending = 512;
+};
 
 class NetService {
  public:
   // `memory_bytes` bounds the buffered input and output of all connections together.
-  explicit NetService(uint64_t memory_bytes);
+  explicit NetService(uint64_t memory_bytes, LoginLimits limits = {});
   ~NetService();
   NetService(const NetService&) = delete;
   NetService& operator=(const NetService&) = delete;
@@ -28,12 +37,23 @@ class NetService {
   // The table for the transport `name`. It takes the log, the metrics and the number of I/O threads
   // from `context`, which must outlive the transport's listeners.
   const kvh_net* table_for(const std::string& name, const Context& context);
+  // Whether a listener has been created through a table from table_for().
+  static bool has_listened(const kvh_net* table);
+  // Any thread. Later handshakes use `context`. Call it before a component that uses TLS listens.
+  void set_tls(const tls::Context& context);
+
+  // For the store: any thread, until the transport releases the connection.
+  static std::string certificate_name(kvh_net_connection* connection);
+  static void note_login(kvh_net_connection* connection);
+  static void end_login(kvh_net_connection* connection);
+
   // Any thread but a loop's. Blocks until the connections can buffer a reply of this size, or
   // returns false at `deadline_ns` of the steady clock.
   bool admit_reply(uint64_t bytes, uint64_t deadline_ns);
 
  private:
   const std::unique_ptr<MemoryBudget> budget_;
+  const std::unique_ptr<Admission> admission_;
   std::vector<std::unique_ptr<Tenant>> tenants_;
 };
 

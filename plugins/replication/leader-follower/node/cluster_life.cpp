@@ -194,6 +194,13 @@ void ClusterNode::make_parts() {
       machine_, log_, options_.checkpoint_rate);
 }
 
+Status ClusterNode::reload_tls() {
+  if (!options_.tls.is_used()) return {};
+  KVHOST_TRY_ASSIGN(auto tls, tls_context(options_.tls));
+  boost::asio::post(loop_, [this, tls = std::move(tls)] { mesh_->set_tls(tls); });
+  return {};
+}
+
 void ClusterNode::make_mesh(const std::shared_ptr<boost::asio::ssl::context>& tls) {
   MeshSettings settings;
   settings.node_id = node_.node_id;
@@ -204,6 +211,7 @@ void ClusterNode::make_mesh(const std::shared_ptr<boost::asio::ssl::context>& tl
       std::max(machine_.facts().memory_bytes / 4, kSmallestOutputBytes);
   settings.link.silence = std::max<Nanos>(options_.peer_timeout * 2, 2 * kSecond);
   settings.tls = tls;
+  if (tls == nullptr && !node_.allow_insecure) settings.only_from = options_.members.nodes;
   mesh_ = std::make_unique<Mesh>(
       loop_, std::move(settings), log_,
       Mesh::Callbacks{

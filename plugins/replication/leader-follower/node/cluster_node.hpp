@@ -42,6 +42,8 @@ class ClusterNode {
 
   Status start();
   void stop();
+  // Later connections use the files as they are now. After a failure, the earlier ones stay in use.
+  Status reload_tls();
   void propose(const kvh_call& call, std::span<const std::string_view> batches, ProposalDone done);
   void read(const kvh_call& call, BarrierDone done);
   void command(const kvh_call& call, std::string_view name, std::string_view arguments,

@@ -28,7 +28,9 @@ Mesh::Mesh(asio::io_context& loop, MeshSettings settings, Log log, Callbacks cal
       log_(log),
       callbacks_(std::move(callbacks)),
       acceptor_(loop),
-      accept_pause_(loop) {}
+      accept_pause_(loop) {
+  if (settings_.only_from) filter_.emplace(loop, *settings_.only_from);
+}
 
 Status Mesh::listen() {
   KVHOST_TRY_ASSIGN(ListeningSocket listening, listen_on(settings_.listen));
@@ -44,7 +46,13 @@ void Mesh::accept() {
     if (is_closed_) return;
     if (!failure && all_.size() < kMostLinks) {
       const std::string peer = peer_address(socket.native_handle());
-      adopt(std::move(socket), false, peer, "");
+      const auto source = socket.remote_endpoint(failure).address();
+      if (!filter_ || filter_->admits(source)) {
+        adopt(std::move(socket), false, peer, "");
+      } else if (!failure) {
+        say_once("protected mode", "refused a connection from " + source.to_string(),
+                 "without TLS, the replication port accepts only the addresses of known peers");
+      }
       return accept();
     }
     accept_pause_.expires_after(kAcceptPause);
@@ -57,6 +65,7 @@ void Mesh::accept() {
 // ---- dialing
 
 void Mesh::set_targets(const std::vector<Member>& targets) {
+  if (filter_) filter_->set_members(targets);
   std::set<std::string> wanted;
   for (const Member& member : targets) {
     if (member.id == settings_.node_id) continue;
@@ -272,6 +281,7 @@ void Mesh::close() {
   error_code ignored;
   acceptor_.close(ignored);
   accept_pause_.cancel();
+  if (filter_) filter_->close();
   for (auto& [id, dialer] : dialers_) {
     dialer.timer->cancel();
     dialer.resolver->cancel();

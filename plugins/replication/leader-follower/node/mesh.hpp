@@ -11,12 +11,14 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "kvhost/context.hpp"
 #include "node/link.hpp"
+#include "node/peer_filter.hpp"
 #include "protocol/members.hpp"
 
 namespace kvhost::leader_follower {
@@ -26,6 +28,8 @@ struct MeshSettings {
   std::string listen;
   LinkSettings link;
   std::shared_ptr<boost::asio::ssl::context> tls;
+  // In protected mode: the nodes that may connect, besides loopback and the current targets.
+  std::optional<std::vector<Member>> only_from;
 };
 
 class Mesh {
@@ -47,6 +51,7 @@ class Mesh {
   void start();
   // Whom to dial, this node not among them.
   void set_targets(const std::vector<Member>& targets);
+  void set_tls(std::shared_ptr<boost::asio::ssl::context> tls) { settings_.tls = std::move(tls); }
   void send(NodeKey to, const Message& message);
   uint64_t queued_bytes(NodeKey peer) const;
   void drop(NodeKey peer, const Status& why);
@@ -75,12 +80,13 @@ class Mesh {
   void say_once(const std::string& about, const std::string& where, const std::string& cause);
 
   boost::asio::io_context& loop_;
-  const MeshSettings settings_;
+  MeshSettings settings_;
   const Log log_;
   const Callbacks callbacks_;
   boost::asio::ip::tcp::acceptor acceptor_;
   boost::asio::steady_timer accept_pause_;
   std::string address_;
+  std::optional<PeerFilter> filter_;
   std::map<std::string, Dialer> dialers_;
   std::map<NodeKey, std::shared_ptr<Link>> links_;  // up
   std::set<std::shared_ptr<Link>> all_;

@@ -80,6 +80,9 @@ typedef struct kvh_node {
   uint64_t request_timeout_ns;
   uint32_t allow_insecure;    /* 1: listening beyond loopback without authentication is allowed */
   uint32_t reserved;
+  /* Since ABI 1.1. */
+  uint32_t requires_login; /* 1: the node has an authenticator */
+  uint32_t uses_tls;       /* 1: the network service encrypts this component's connections */
 } kvh_node;
 
 /* ---- timer/1. */

@@ -10,6 +10,9 @@
  *           queued output of all its connections.
  * Lifetime: a connection's handle is valid from `opened` until the transport calls `release`, which
  *           it must do once, during or after `closed`. Calls on a closed connection do nothing.
+ * Security: the host does the TLS handshake before `opened`, and the transport sees only plain text.
+ *           On a node with authentication, pass the connection to kvh_store.session_open, or it is
+ *           closed at the login deadline.
  * Times:    nanoseconds of CLOCK_MONOTONIC.
  */
 #ifndef KVHOST_ABI_NET_H
@@ -21,7 +24,7 @@
 extern "C" {
 #endif
 
-#define KVH_SERVICE_NET "kvhost.net/1" /* transports */
+#define KVH_SERVICE_NET "kvhost.net/1" /* transports, and exporters if TLS is set up */
 
 typedef struct kvh_net_listener kvh_net_listener;
 typedef struct kvh_net_loop kvh_net_loop;
@@ -54,11 +57,15 @@ typedef struct kvh_net_peer {
   kvh_bytes local_address; /* the address that the client connected to */
   int32_t descriptor;      /* for diagnostics only: never read, write or close it */
   uint32_t reserved;
+  /* With is_over_limit: the text for the client, if the cause is not the connection limit. */
+  kvh_bytes refusal;
 } kvh_net_peer;
 
 #define KVH_NET_IDLE 1u           /* idle_timeout_ns; reported again after each further period */
 #define KVH_NET_READ_TIMEOUT 2u   /* read_timeout_ns; the connection closes after the callback */
 #define KVH_NET_INPUT_TOO_LONG 3u /* max_input_bytes; the connection closes after the callback */
+#define KVH_NET_LOGIN_TIMEOUT 4u  /* the client has not logged in; the connection closes likewise */
+#define KVH_NET_LOGIN_ENDED 5u    /* its login was revoked or has expired; it closes likewise */
 
 /* A transport's callbacks. `state` is what `opened` returned. Only `opened`, `received` and
  * `closed` are required. Where a callback says what happens without it, it may be null. */

@@ -79,6 +79,12 @@ typedef struct kvh_component {
 
 /* The component brings a language runtime with threads of its own. */
 #define KVH_COMPONENT_FOREIGN_RUNTIME 1u
+/* A strategy or exporter may listen beyond loopback without allow_insecure, because it restricts its
+ * own port or serves nothing confidential. Since ABI 1.1. */
+#define KVH_COMPONENT_GUARDS_PORT 2u
+/* Every reload calls `reconfigure`, even if no option has changed, so that the component can read its
+ * files again. Since ABI 1.1. */
+#define KVH_COMPONENT_RELOADS_FILES 4u
 
 typedef struct kvh_plugin {
   uint32_t size;

@@ -24,7 +24,7 @@
   X( 3, CONDITION_FAILED,    "condition-failed",    0, 412, "ERR",        6,  1, "A condition of the write was not met; nothing was written.", "Read the current state of the key before deciding whether to retry.") \
   X( 4, NOT_A_NUMBER,        "not-a-number",        0, 409, "ERR",        1,  1, "The stored value is not a 64-bit decimal integer, or the sum would overflow.", "Increment only keys that hold integers, and keep the sum within 64 bits.") \
   X( 5, TOO_LARGE,           "too-large",           0, 413, "ERR",        1,  1, "A key, value or request is larger than this node accepts.", "Send a smaller request, or raise the limit that was exceeded, such as [engine] max_value_size.") \
-  X( 6, UNAUTHENTICATED,     "unauthenticated",     0, 401, "NOAUTH",     1,  1, "The request needs valid credentials.", "Authenticate first.") \
+  X( 6, UNAUTHENTICATED,     "unauthenticated",     0, 401, "NOAUTH",     1,  1, "The request needs valid credentials.", "Log in with a valid token, password or client certificate.") \
   X( 7, FORBIDDEN,           "forbidden",           0, 403, "NOPERM",     1,  1, "The operation is not permitted.", "Check the setting or permission that the error message names.") \
   X( 8, NOT_SUPPORTED,       "not-supported",       0, 400, "ERR",        1, 78, "This node, plugin or version does not support the request.", "Use the alternative that the error message suggests, if there is one.") \
   X( 9, UNKNOWN_ROUTE,       "unknown-route",       0, 404, "ERR",        1,  1, "The route or command does not exist.", "Check the name against the protocol's documentation.") \

@@ -7,6 +7,7 @@
 #ifndef KVHOST_ABI_STORE_H
 #define KVHOST_ABI_STORE_H
 
+#include "kvhost/abi/net.h"
 #include "kvhost/abi/types.h"
 
 #ifdef __cplusplus
@@ -108,6 +109,8 @@ typedef struct kvh_result_sink {
 #define KVH_RANGE_TO_END 1u    /* `end` is not given: to the end of the space */
 #define KVH_RANGE_REVERSE 2u   /* from the end backwards */
 #define KVH_RANGE_KEYS_ONLY 4u /* values come empty */
+/* Skips the keys that the session may not read, instead of failing. Since ABI 1.1. */
+#define KVH_RANGE_GRANTED_ONLY 8u
 
 typedef struct kvh_range {
   uint32_t size;
@@ -120,8 +123,24 @@ typedef struct kvh_session_info {
   uint32_t size;
   uint32_t reserved;
   kvh_bytes transport; /* the component's name */
-  kvh_bytes peer;      /* "127.0.0.1:40312", for logs */
+  kvh_bytes peer;      /* "127.0.0.1:40312"; protected mode refuses any but a loopback address */
+  /* Since ABI 1.1. The client's connection, or null. The store logs the client in with its
+   * certificate, lifts its login deadline, and closes it when the login is revoked or expires. Do
+   * not release it before the session is closed. */
+  kvh_net_connection* connection;
+  uint64_t flags; /* KVH_SESSION_… */
 } kvh_session_info;
+
+/* The protocol sends credentials with every request, so the connection outlives a login. */
+#define KVH_SESSION_PER_REQUEST 1u
+
+/* ---- rights, for what is not a key. Since ABI 1.1. */
+#define KVH_RIGHT_MONITOR 1u /* see the node's state, but no keys */
+#define KVH_RIGHT_ADMIN 2u   /* change the node, or see the keys of all users; includes MONITOR */
+#define KVH_RIGHT_SCRIPT 4u  /* run scripts */
+
+/* In place of a session in session_info: the plugin asks for itself, and shows no client the text. */
+#define KVH_NO_CLIENT UINT64_MAX
 
 /* ---- change events (a later round fills the slots) */
 typedef struct kvh_watch_event {
@@ -141,11 +160,13 @@ typedef struct kvh_store {
   uint32_t reserved;
   void* self;
 
-  /* A session is one client's connection. Fails with KVH_DRAINING, KVH_STARTING, KVH_OVERLOADED. */
+  /* A session is one client's connection. Fails with KVH_DRAINING, KVH_STARTING, KVH_OVERLOADED,
+   * or KVH_FORBIDDEN in protected mode. */
   int32_t (*session_open)(void* self, const kvh_session_info* info, uint64_t* session,
                           kvh_error* error) KVH_NOEXCEPT;
   /* Snapshots, cursors and watches of the session go with it. */
   void (*session_close)(void* self, uint64_t session) KVH_NOEXCEPT;
+  /* Like log_in, but blocks while a password is checked. */
   int32_t (*authenticate)(void* self, uint64_t session, kvh_bytes user, kvh_bytes secret,
                           kvh_error* error) KVH_NOEXCEPT;
 
@@ -183,13 +204,38 @@ typedef struct kvh_store {
   int32_t (*command)(void* self, const kvh_call* call, kvh_bytes name, kvh_bytes arguments,
                      kvh_bytes_sink sink, kvh_done done, kvh_error* error) KVH_NOEXCEPT;
   /* What the node knows, as a JSON text: "health", "ready", "status", "stats", "lsm", "plugins",
-   * "config". KVH_UNKNOWN_ROUTE for another name. May lock, never waits for the disk. */
+   * "config". KVH_UNKNOWN_ROUTE for another name. May lock, never waits for the disk. With
+   * authentication, or beyond loopback in protected mode, it answers only "health" and "ready". */
   int32_t (*info)(void* self, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error) KVH_NOEXCEPT;
   /* Hastens the `done` of the pending call with this token; never skips it. */
   void (*cancel)(void* self, uint64_t session, uint64_t token) KVH_NOEXCEPT;
   /* The store's time in Unix milliseconds, which decides expiry. It differs from this machine's clock
    * when that is wrong; 0 if it is not known yet. Since ABI 1.1. */
   uint64_t (*now_ms)(void* self) KVH_NOEXCEPT;
+
+  /* The rest is since ABI 1.1. With authentication, every call on data fails with
+   * KVH_UNAUTHENTICATED until its session has logged in, and with KVH_FORBIDDEN outside the user's
+   * grants. */
+
+  /* `user` may be empty. A failure is delayed, and leaves the session's earlier login in place.
+   * KVH_NOT_SUPPORTED on a node without authentication. */
+  int32_t (*log_in)(void* self, const kvh_call* call, kvh_bytes user, kvh_bytes secret,
+                    kvh_done done, kvh_error* error) KVH_NOEXCEPT;
+  /* Returns the session to the state in which it was opened. */
+  void (*log_out)(void* self, uint64_t session) KVH_NOEXCEPT;
+  /* Sends the user's name, or fails with KVH_UNAUTHENTICATED. Sessions with the same `group` have
+   * the same permissions, so their requests may be combined. Without authentication, the name is
+   * empty and the group is 0. */
+  int32_t (*user_of)(void* self, uint64_t session, uint64_t* group, kvh_bytes_sink name,
+                     kvh_error* error) KVH_NOEXCEPT;
+  /* For what a transport does by itself, such as a shutdown. `rights` is KVH_RIGHT_…, or 0 for any
+   * user. `action` names the request in the error and the audit log. */
+  int32_t (*authorize)(void* self, uint64_t session, uint32_t rights, kvh_bytes action,
+                       kvh_error* error) KVH_NOEXCEPT;
+  /* Like info, for a session. "lsm" and "config" need KVH_RIGHT_ADMIN, "health" and "ready" nothing,
+   * and the other sections KVH_RIGHT_MONITOR. */
+  int32_t (*session_info)(void* self, uint64_t session, kvh_bytes section, kvh_bytes_sink sink,
+                          kvh_error* error) KVH_NOEXCEPT;
 } kvh_store;
 
 #ifdef __cplusplus

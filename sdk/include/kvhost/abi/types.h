@@ -84,6 +84,10 @@ typedef struct kvh_bytes_sink {
 #define KVH_READ_LEADER 2u
 #define KVH_READ_LINEARIZABLE 3u
 
+/* The call combines several requests. If it is denied, the caller repeats them one at a time, so
+ * this denial is not audited. Since ABI 1.1. */
+#define KVH_CALL_COMBINED 1u
+
 /* The circumstances of one request. */
 typedef struct kvh_call {
   uint32_t size;

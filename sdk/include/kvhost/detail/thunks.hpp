@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "kvhost/abi/plugin.h"
+#include "kvhost/authenticator.hpp"
 #include "kvhost/compaction.hpp"
 #include "kvhost/config.hpp"
 #include "kvhost/context.hpp"
@@ -258,6 +259,37 @@ struct ExporterThunks {
     });
   }
   static constexpr kvh_exporter kTable = {sizeof(kvh_exporter), 0, &attach, &addresses<T>};
+};
+
+// ---- authenticator
+
+template <typename T>
+struct AuthenticatorThunks {
+  static int32_t authenticate(void* self, const kvh_credentials* raw, kvh_identity_sink sink,
+                              kvh_done done, kvh_error* error) noexcept {
+    return guarded(error, "authenticate", [&]() -> int32_t {
+      Instance<T>::of(self).authenticate(
+          {to_view(raw->user), to_view(raw->secret), to_view(raw->certificate_name)},
+          LoginDone(sink, done));
+      return KVH_PENDING;
+    });
+  }
+  static int32_t refresh(void* self, const kvh_identity* earlier, kvh_identity_sink sink) noexcept {
+    return guarded(nullptr, "refresh", [&]() -> int32_t {
+      const auto current = Instance<T>::of(self).refresh(Identity::from(*earlier));
+      if (!current) return KVH_UNAUTHENTICATED;
+      current->send(sink);
+      return KVH_OK;
+    });
+  }
+  static int32_t fingerprint(void* self, kvh_bytes_sink sink) noexcept {
+    return guarded(nullptr, "fingerprint", [&]() -> int32_t {
+      send(sink, Instance<T>::of(self).fingerprint());
+      return KVH_OK;
+    });
+  }
+  static constexpr kvh_authenticator kTable = {sizeof(kvh_authenticator), 0, &authenticate,
+                                               &refresh, &fingerprint};
 };
 
 // ---- replication

@@ -112,7 +112,8 @@ class FakeNet {
                             detail::to_bytes("127.0.0.1:40000"),
                             detail::to_bytes(to.address),
                             -1,
-                            0};
+                            0,
+                            {}};
     link.state = to.handler.opened(to.self, to.loop_state,
                                    reinterpret_cast<kvh_net_connection*>(&link), &peer);
     link.is_closing = link.is_closing || is_refused;

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "kvhost/store.hpp"
+#include "kvhost/testing/fake_logins.hpp"
 #include "kvhost/testing/model_data.hpp"
 
 namespace kvhost::testing {
@@ -97,6 +98,14 @@ class FakeStore {
   void refuse_sessions(Status status) {
     const std::lock_guard lock(mutex_);
     session_refusal_ = std::move(status);
+  }
+
+  // ---- logins
+  // With a user, sessions must log in before their reads, writes, scans and commands. Every user
+  // can use all keys. Also set FakeHost::node().requires_login.
+  void add_user(const std::string& name, const std::string& secret, uint32_t rights = 0) {
+    const std::lock_guard lock(mutex_);
+    logins_.add_user(name, secret, rights);
   }
 
   // ---- pending calls
@@ -210,6 +219,7 @@ class FakeStore {
       return {StatusCode::INVALID_ARGUMENT,
               "session " + std::to_string(call.session) + " is not open"};
     }
+    KVHOST_TRY(logins_.authorize(call.session, 0));
     if (failures_.empty()) return {};
     Status failure = failures_.front();
     failures_.pop_front();
@@ -313,12 +323,14 @@ class FakeStore {
   }
 
   void fill_table();
+  void fill_login_slots();
 
   Completion completion_;
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   bool stopping_ = false;
   FakeData data_;
+  FakeLogins logins_;
   std::deque<Task> tasks_;
   std::deque<Status> failures_;
   Status session_refusal_;
@@ -333,6 +345,40 @@ class FakeStore {
   kvh_store table_{};
   std::thread worker_;
 };
+
+inline void FakeStore::fill_login_slots() {
+  table_.authenticate = [](void* self, uint64_t session, kvh_bytes user, kvh_bytes secret,
+                           kvh_error* error) noexcept {
+    const std::lock_guard lock(of(self).mutex_);
+    return detail::write_status(
+        error, of(self).logins_.log_in(session, detail::to_view(user), detail::to_view(secret)));
+  };
+  table_.log_in = [](void* self, const kvh_call* call, kvh_bytes user, kvh_bytes secret, kvh_done,
+                     kvh_error* error) noexcept {
+    return of(self).table_.authenticate(self, call->session, user, secret, error);
+  };
+  table_.log_out = [](void* self, uint64_t session) noexcept {
+    const std::lock_guard lock(of(self).mutex_);
+    of(self).logins_.log_out(session);
+  };
+  table_.user_of = [](void* self, uint64_t session, uint64_t* group, kvh_bytes_sink name,
+                      kvh_error* error) noexcept {
+    const std::lock_guard lock(of(self).mutex_);
+    const SessionUser user = of(self).logins_.user_of(session);
+    *group = user.group;
+    detail::send(name, user.name);
+    return detail::write_status(error, of(self).logins_.authorize(session, 0));
+  };
+  table_.authorize = [](void* self, uint64_t session, uint32_t rights, kvh_bytes,
+                        kvh_error* error) noexcept {
+    const std::lock_guard lock(of(self).mutex_);
+    return detail::write_status(error, of(self).logins_.authorize(session, rights));
+  };
+  table_.session_info = [](void* self, uint64_t, kvh_bytes section, kvh_bytes_sink sink,
+                           kvh_error* error) noexcept {
+    return of(self).table_.info(self, section, sink, error);
+  };
+}
 
 inline void FakeStore::fill_table() {
   table_.size = sizeof(kvh_store);
@@ -355,11 +401,7 @@ inline void FakeStore::fill_table() {
     std::erase_if(store.cursors_, [&](auto& cursor) { return cursor.second.session == session; });
     std::erase_if(store.snapshots_, [&](auto& pinned) { return pinned.second.first == session; });
   };
-  table_.authenticate = [](void*, uint64_t, kvh_bytes, kvh_bytes,
-                           kvh_error* error) noexcept -> int32_t {
-    return detail::write_error(error, KVH_NOT_SUPPORTED,
-                               "this store does not support authentication");
-  };
+  fill_login_slots();
   table_.read = [](void* self, const kvh_call* call, const kvh_bytes* keys, uint64_t count,
                    kvh_entry_sink sink, kvh_done done, kvh_error* error) noexcept -> int32_t {
     auto& store = of(self);

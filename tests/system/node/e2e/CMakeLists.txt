@@ -24,3 +24,15 @@ if(TARGET kvctl AND NOT KVHOST_SANITIZED)
     endif()
   endforeach()
 endif()
+
+if(TARGET kvctl AND NOT KVHOST_SANITIZED)
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/static.toml
+    "file = \"${PROJECT_SOURCE_DIR}/tests/data/users/v1.toml\"\n")
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/jwt.toml
+    "key_file = \"${PROJECT_SOURCE_DIR}/tests/data/fuzz/jwt/key\"\n")
+  foreach(name static jwt)
+    if(TARGET auth-${name})
+      kvhost_validate_plugin(auth-${name} --options ${CMAKE_CURRENT_BINARY_DIR}/${name}.toml)
+    endif()
+  endforeach()
+endif()

@@ -159,6 +159,15 @@ func kvr_replay(host *C.kvr_host, dataDir *C.char, size C.uint64_t, out *C.kvr_e
 	return 0
 }
 
+//export kvr_reload_tls
+func kvr_reload_tls(handle C.uint64_t, out *C.kvr_error) (code C.int32_t) {
+	defer guarded("reload", out, &code)
+	if err := nodeOf(handle).ReloadTLS(); err != nil {
+		return failed(out, err)
+	}
+	return 0
+}
+
 //export kvr_status
 func kvr_status(handle C.uint64_t, out *C.kvr_buffer) { fill(out, nodeOf(handle).Status()) }
 

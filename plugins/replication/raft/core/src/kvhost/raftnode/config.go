@@ -32,6 +32,7 @@ type Config struct {
 	TLSCA             string        `json:"tls_ca"`
 	TLSCert           string        `json:"tls_cert"`
 	TLSKey            string        `json:"tls_key"`
+	KnownPeersOnly    bool          `json:"known_peers_only"` // protected mode
 	LogRetention      uint64        `json:"log_retention"`
 	LogCache          uint64        `json:"log_cache"`
 	SnapshotRate      uint64        `json:"snapshot_rate"`

@@ -1,7 +1,6 @@
 package raftnode
 
 import (
-	"crypto/tls"
 	"fmt"
 	"net/http"
 	"path"
@@ -12,6 +11,7 @@ import (
 
 	"go.etcd.io/etcd/etcdserver/api/rafthttp"
 	stats "go.etcd.io/etcd/etcdserver/api/v2stats"
+	"go.etcd.io/etcd/pkg/transport"
 	"go.etcd.io/etcd/pkg/types"
 	"go.etcd.io/etcd/raft/raftpb"
 )
@@ -59,14 +59,12 @@ func (l *links) open(key uint64, name string) (*link, error) {
 		return there, nil
 	}
 	n := l.n
-	info := n.tlsInfo
-	info.AllowedHostname = name
-	t := &rafthttp.Transport{Logger: n.zap, DialTimeout: time.Second, TLSInfo: info, ID: types.ID(n.raftID),
+	t := &rafthttp.Transport{Logger: n.zap, DialTimeout: time.Second, ID: types.ID(n.raftID),
 		URLs:      types.MustNewURLs([]string{n.config.url(n.peerAddress())}),
 		ClusterID: types.ID(n.identity.transportCluster()), Raft: &raftPort{n, l.r, key},
 		ServerStats: stats.NewServerStats("", ""), LeaderStats: l.stats, ErrorC: l.r.errorc}
 	if err := t.Start(); err != nil {
-		return nil, &Error{CodeConfigError, "cannot set up TLS between peers: " + err.Error()}
+		return nil, &Error{CodeInternal, "cannot set up the connection to a peer: " + err.Error()}
 	}
 	// The transport offers no way to configure its two clients.
 	for _, field := range []string{"streamRt", "pipelineRt"} {
@@ -74,11 +72,18 @@ func (l *links) open(key uint64, name string) (*link, error) {
 		if client.Type() != reflect.TypeOf(&http.Transport{}) {
 			return nil, &Error{CodeInternal, "internal error: etcd's transport uses an unexpected HTTP client type"}
 		}
-		(*http.Transport)(client.UnsafePointer()).Proxy = nil
+		n.configureClient((*http.Transport)(client.UnsafePointer()), name)
 	}
 	made := &link{t, t.Handler()}
 	l.all[key] = made
 	return made, nil
+}
+
+func (n *Node) configureClient(client *http.Transport, node string) {
+	client.Proxy = nil // peers are reached directly, whatever HTTP_PROXY says
+	if n.config.tls() {
+		n.peerTLS.secure(client, node)
+	}
 }
 
 func (l *links) find(member uint64) *link {
@@ -196,19 +201,11 @@ func (c *clients) to(node string) (*http.Client, error) {
 	if there := c.all[node]; there != nil {
 		return there, nil
 	}
-	trip, err := rafthttp.NewRoundTripper(c.n.tlsInfo, time.Second)
+	trip, err := rafthttp.NewRoundTripper(transport.TLSInfo{}, time.Second)
 	if err != nil {
-		return nil, &Error{CodeConfigError, "cannot set up TLS between peers: " + err.Error()}
+		return nil, &Error{CodeInternal, "cannot set up the connection to a peer: " + err.Error()}
 	}
-	trip.(*http.Transport).Proxy = nil // peers are reached directly, whatever HTTP_PROXY says
-	if c.n.config.tls() {
-		trip.(*http.Transport).TLSClientConfig.VerifyConnection = func(state tls.ConnectionState) error {
-			if why := misnamed(state.PeerCertificates[0], node); why != "" {
-				return fmt.Errorf("%s", why)
-			}
-			return nil
-		}
-	}
+	c.n.configureClient(trip.(*http.Transport), node)
 	made := &http.Client{Transport: trip}
 	c.all[node] = made
 	return made, nil

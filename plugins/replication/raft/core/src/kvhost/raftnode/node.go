@@ -15,7 +15,6 @@ import (
 	"kvhost/raftlog"
 
 	"go.etcd.io/etcd/pkg/fileutil"
-	"go.etcd.io/etcd/pkg/transport"
 	"go.etcd.io/etcd/raft"
 	"go.etcd.io/etcd/raft/raftpb"
 	"go.uber.org/zap"
@@ -49,7 +48,8 @@ type Node struct {
 	listensSince time.Time
 	server       *http.Server
 	clients      clients
-	tlsInfo      transport.TLSInfo
+	peerTLS      peerTLS
+	peerFilter   peerFilter
 
 	stopc   chan struct{}
 	life    context.Context // ends with stopc
@@ -126,12 +126,8 @@ func New(configText []byte, host Host) (*Node, error) {
 		return nil, err
 	}
 	n.zap = newZapLogger(host)
-	if n.config.tls() {
-		n.tlsInfo = transport.TLSInfo{CertFile: n.config.TLSCert, KeyFile: n.config.TLSKey,
-			TrustedCAFile: n.config.TLSCA, ClientCertAuth: true, SkipClientSANVerify: true, Logger: n.zap}
-		if _, err := n.tlsInfo.ClientConfig(); err != nil {
-			return nil, &Error{CodeConfigError, "cannot set up TLS between peers: " + err.Error()}
-		}
+	if err := n.ReloadTLS(); err != nil {
+		return nil, err
 	}
 	n.life, n.die = context.WithCancel(context.Background())
 	n.moves = newMoves(n)

@@ -139,28 +139,15 @@ func (n *Node) listen() error {
 		}
 		return &Error{code, fmt.Sprintf("cannot listen for peers on %s: %v", n.config.Listen, err)}
 	}
-	if _, err := n.clients.to(n.config.NodeID); err != nil { // tells at once of files that are no good
-		listener.Close()
-		return err
-	}
 	n.listener, n.listensSince = listener, time.Now()
 	n.server = &http.Server{Handler: http.HandlerFunc(n.serve), ErrorLog: newHTTPLog(n.host),
 		ReadHeaderTimeout: 5 * time.Second, MaxHeaderBytes: 64 << 10}
 	if n.config.tls() {
-		if n.server.TLSConfig, err = n.tlsInfo.ServerConfig(); err != nil {
-			listener.Close()
-			return &Error{CodeConfigError, "cannot set up TLS between peers: " + err.Error()}
-		}
+		listener = n.peerTLS.wrap(listener)
 	}
 	n.host.Log(LogInfo, "listening for peers on "+listener.Addr().String())
 	n.goRun("listener", func() {
-		var err error
-		if n.config.tls() {
-			err = n.server.ServeTLS(listener, "", "")
-		} else {
-			err = n.server.Serve(listener)
-		}
-		if err != http.ErrServerClosed && !n.isStopping() {
+		if err := n.server.Serve(listener); err != http.ErrServerClosed && !n.isStopping() {
 			n.host.Fatal("the listener for peers failed: " + err.Error())
 		}
 	})
@@ -168,6 +155,14 @@ func (n *Node) listen() error {
 }
 
 func (n *Node) serve(w http.ResponseWriter, r *http.Request) {
+	if n.config.KnownPeersOnly && !n.peerFilter.admits(n.life, r.RemoteAddr, n.targets()) {
+		const why = "without TLS, the replication port accepts only the addresses of known peers"
+		source, _, _ := net.SplitHostPort(r.RemoteAddr)
+		n.problem("protected mode", "refused a connection from "+source+": "+why)
+		w.Header().Set("Connection", "close")
+		http.Error(w, why, http.StatusUnauthorized)
+		return
+	}
 	n.mu.Lock()
 	running := n.raft
 	if running == nil && strings.HasPrefix(r.URL.Path, rafthttp.RaftStreamPrefix) {

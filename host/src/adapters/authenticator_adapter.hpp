@@ -1,0 +1,43 @@
+// An authenticator plugin, as the store uses it.
+//
+// Threads:   authenticate() on any; the rest on the control thread.
+// Lifetime:  logins in flight share it. retire() destroys the plugin's instance, so the last owner
+//            may be any thread.
+// Errors:    DRAINING after retire(). A plugin that ends a login twice, late or never is contained.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+
+#include "access/access_policy.hpp"
+#include "plugin/component_instance.hpp"
+#include "request/activity_count.hpp"
+
+namespace kvhost::host {
+
+class AuthenticatorAdapter final : public IdentitySource {
+ public:
+  explicit AuthenticatorAdapter(std::unique_ptr<ComponentInstance> instance)
+      : name_(instance->name()), instance_(std::move(instance)) {}
+
+  const std::string& name() const override { return name_; }
+  void authenticate(const Credentials& credentials, Done done) override;
+  std::optional<Identity> refresh(const Identity& earlier) override;
+  std::string fingerprint() const;
+
+  // Only before retire().
+  ComponentInstance& instance() const { return *instance_; }
+  // Returns after every login has ended.
+  void retire();
+
+ private:
+  const kvh_authenticator* table() const { return instance_->table<kvh_authenticator>(); }
+
+  const std::string name_;
+  std::unique_ptr<ComponentInstance> instance_;
+  ActivityCount calls_;
+  std::atomic<bool> is_retired_{false};
+};
+
+}  // namespace kvhost::host

@@ -1,0 +1,163 @@
+// user add, list, remove and rotate. They edit a users file and contact no node.
+#include <fcntl.h>
+#include <sys/file.h>
+#include <termios.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <functional>
+
+#include "command_table.hpp"
+#include "kvhost/abi/authenticator.h"
+#include "kvhost/read_file.hpp"
+#include "private_file.hpp"
+#include "secrets.hpp"
+#include "text.hpp"
+#include "users_file.hpp"
+
+namespace kvhost::kvctl {
+namespace {
+
+using users::User;
+
+std::string users_path(const Invocation& call) {
+  return call.option("file").value_or("users.toml");
+}
+
+// One line of stdin, which a terminal does not echo.
+Result<std::string> ask_password(Invocation& call, const char* prompt) {
+  termios before{};
+  const bool is_typed = call.streams.in_is_terminal && ::tcgetattr(STDIN_FILENO, &before) == 0;
+  if (is_typed) {
+    termios silent = before;
+    silent.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+    ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent);
+    call.streams.err << prompt << std::flush;
+  }
+  std::string line;
+  std::getline(call.streams.in, line);
+  if (is_typed) {
+    ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
+    call.streams.err << '\n';
+  }
+  if (line.size() > KVH_MAX_SECRET_BYTES) {
+    return call.usage("the password is longer than " + exact_size_text(KVH_MAX_SECRET_BYTES));
+  }
+  auto password = bare_secret(line, "the password on stdin");
+  if (!password) return call.usage(password.error().message());
+  return password;
+}
+
+// Gives the user the credential that the options select, and returns the token, if it is one.
+Result<std::string> set_credential(Invocation& call, User& user) {
+  if (call.has("password") && call.has("certificate")) {
+    return call.usage("give either --password or --certificate, not both");
+  }
+  if (call.has("certificate")) return std::string();
+  if (!call.has("password")) {
+    std::string token = users::new_token();
+    user.token_sha256 = users::sha256(token);
+    return token;
+  }
+  KVHOST_TRY_ASSIGN(const std::string password, ask_password(call, "Password: "));
+  if (call.streams.in_is_terminal && ask_password(call, "Repeat it: ").value_or("") != password) {
+    return Status(StatusCode::INVALID_ARGUMENT, "the two passwords differ; nothing was changed");
+  }
+  KVHOST_TRY_ASSIGN(user.password_argon2id, users::hash_password(password));
+  return std::string();
+}
+
+// Replaces the user that the first argument names with what `change` makes of it.
+Status edit_user(Invocation& call, bool is_new,
+                 const std::function<std::optional<User>(User)>& change) {
+  const std::string& name = call.arguments[0];
+  std::error_code failure;
+  const std::filesystem::path path =
+      std::filesystem::weakly_canonical(std::filesystem::absolute(users_path(call)), failure);
+  // The file is replaced by a rename, so concurrent edits lock its directory.
+  const ScopedFd lock(::open(path.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (lock.is_open()) ::flock(lock.get(), LOCK_EX);
+  std::string text(users::kEmptyFile);
+  if (!is_new || (std::filesystem::exists(path, failure) && file_size(path, failure) != 0)) {
+    KVHOST_TRY_ASSIGN(text, read_file(users_path(call), users::kMaxFileBytes));
+  }
+  KVHOST_TRY_ASSIGN(const std::vector<User> all, users::parse_users(text, users_path(call)));
+  const auto old = std::ranges::find(all, name, &User::name);
+  if (is_new && old != all.end()) {
+    return {StatusCode::CONFLICT, users_path(call) + " already has a user \"" + name +
+                                      "\"; `kvctl user rotate` replaces a token or password"};
+  }
+  if (!is_new && old == all.end()) {
+    return {StatusCode::INVALID_ARGUMENT,
+            users_path(call) + " has no user \"" + printable(name) + "\""};
+  }
+  KVHOST_TRY_ASSIGN(text,
+                    users::with_user(text, users_path(call), name, change(is_new ? User() : *old)));
+  return write_private_file(path, text);
+}
+
+void report_change(Invocation& call, const std::string& token) {
+  boost::json::object members{{"user", call.arguments[0]}};
+  if (!token.empty()) members["token"] = token;
+  if (!token.empty() || call.format != Format::kText) call.print(token, members);
+  call.streams.err << "Updated " << users_path(call)
+                   << ". Copy it to every node, and send each node SIGHUP.\n";
+}
+
+}  // namespace
+
+Status run_user_add(Invocation& call) {
+  User user{call.arguments[0], call.list_option("role")};
+  if (user.roles.empty()) return call.usage("user add needs --role ROLE");
+  Status valid = users::check_name(user.name).with_context("NAME");
+  for (const std::string& role : user.roles) {
+    if (valid.is_ok()) valid = users::check_name(role).with_context("--role");
+  }
+  if (!valid.is_ok()) return call.usage(valid.message());
+  KVHOST_TRY_ASSIGN(const std::string token, set_credential(call, user));
+  KVHOST_TRY(edit_user(call, true, [&](const User& /*none*/) { return user; }));
+  report_change(call, token);
+  return {};
+}
+
+Status run_user_rotate(Invocation& call) {
+  User fresh{call.arguments[0]};
+  KVHOST_TRY_ASSIGN(const std::string token, set_credential(call, fresh));
+  KVHOST_TRY(edit_user(call, false, [&](User old) {
+    fresh.roles = std::move(old.roles);
+    return fresh;
+  }));
+  report_change(call, token);
+  return {};
+}
+
+Status run_user_remove(Invocation& call) {
+  KVHOST_TRY(edit_user(call, false, [](const User& /*old*/) { return std::nullopt; }));
+  report_change(call, "");
+  return {};
+}
+
+Status run_user_list(Invocation& call) {
+  KVHOST_TRY_ASSIGN(const std::string text, read_file(users_path(call), users::kMaxFileBytes));
+  KVHOST_TRY_ASSIGN(const std::vector<User> all, users::parse_users(text, users_path(call)));
+  std::vector<std::vector<std::string>> rows = {{"USER", "ROLES", "LOGIN"}};
+  boost::json::array list;
+  for (const User& user : all) {
+    const char* const login = !user.token_sha256.empty()        ? "token"
+                              : !user.password_argon2id.empty() ? "password"
+                                                                : "certificate";
+    std::string roles;
+    for (const std::string& role : user.roles) roles += (roles.empty() ? "" : ",") + role;
+    rows.push_back({user.name, roles, login});
+    list.push_back(boost::json::object{
+        {"name", user.name}, {"roles", boost::json::value_from(user.roles)}, {"login", login}});
+  }
+  if (call.format == Format::kJson) {
+    call.streams.out << boost::json::serialize(boost::json::object{{"users", list}}) << '\n';
+  } else {
+    call.streams.out << table(rows);
+  }
+  return {};
+}
+
+}  // namespace kvhost::kvctl

@@ -1,0 +1,2 @@
+add_subdirectory(jwt)
+add_subdirectory(static)

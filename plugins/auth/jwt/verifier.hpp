@@ -1,0 +1,48 @@
+// Verifies JSON Web Tokens against public keys, with one fixed algorithm.
+//
+// Threads:   any; immutable.
+// Errors:    no message quotes the token.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kvhost/authenticator.hpp"
+
+namespace kvhost::jwt {
+
+struct Rules {
+  std::string algorithm;  // RS256, ES256, …
+  std::string issuer;
+  std::string audience;
+  std::string user_claim = "sub";
+  std::string roles_claim = "roles";
+  std::chrono::milliseconds leeway{0};
+};
+
+class Verifier {
+ public:
+  explicit Verifier(Rules rules) : rules_(std::move(rules)) {}
+
+  // Adds every public key or certificate in `pem`. CONFIG_ERROR if one does not fit the algorithm.
+  Status add_keys(std::string_view pem);
+  // NOT_SUPPORTED if the text is not a JWT, and UNAUTHENTICATED if the JWT is not acceptable.
+  Result<Identity> verify(std::string_view token, uint64_t now_ms) const;
+  // Whether the key and the rules that produced an identity's stamp are still in force.
+  bool knows(const std::string& stamp) const;
+  std::string fingerprint() const;
+
+ private:
+  struct Key {
+    std::string pem;
+    std::string stamp;
+  };
+
+  Rules rules_;
+  std::vector<Key> keys_;
+};
+
+}  // namespace kvhost::jwt

@@ -1,0 +1,95 @@
+package raftnode
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net"
+	"net/http"
+	"os"
+	"sync/atomic"
+	"time"
+)
+
+const handshakePatience = 5 * time.Second
+
+// peerTLS holds this node's certificate and the cluster's authorities. Every handshake uses what was
+// last loaded successfully. etcd's own TLS setup reads the authorities only once, and fails handshakes
+// while a certificate file is being replaced.
+type peerTLS struct {
+	current atomic.Pointer[tls.Config]
+}
+
+func loadPeerTLS(c *Config) (*tls.Config, error) {
+	certificate, err := tls.LoadX509KeyPair(c.TLSCert, c.TLSKey)
+	if err != nil {
+		return nil, err
+	}
+	text, err := os.ReadFile(c.TLSCA)
+	if err != nil {
+		return nil, err
+	}
+	authorities := x509.NewCertPool()
+	if !authorities.AppendCertsFromPEM(text) {
+		return nil, errors.New(c.TLSCA + " holds no PEM certificate")
+	}
+	return &tls.Config{
+		MinVersion:             tls.VersionTLS12,
+		Certificates:           []tls.Certificate{certificate},
+		RootCAs:                authorities,
+		ClientCAs:              authorities,
+		ClientAuth:             tls.RequireAndVerifyClientCert,
+		SessionTicketsDisabled: true,
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return &certificate, nil
+		},
+	}, nil
+}
+
+// ReloadTLS reads the certificate files again. If that fails, the earlier ones stay in use. Open
+// connections are not affected.
+func (n *Node) ReloadTLS() error {
+	if !n.config.tls() {
+		return nil
+	}
+	loaded, err := loadPeerTLS(&n.config)
+	if err != nil {
+		return &Error{CodeConfigError, "cannot set up TLS between peers: " + err.Error()}
+	}
+	n.peerTLS.current.Store(loaded)
+	return nil
+}
+
+func (p *peerTLS) wrap(listener net.Listener) net.Listener {
+	return tls.NewListener(listener, &tls.Config{
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return p.current.Load(), nil },
+	})
+}
+
+// secure makes the transport accept only a certificate that names both the dialed host and the node.
+func (p *peerTLS) secure(transport *http.Transport, node string) {
+	dial := transport.Dial // it applies etcd's read and write timeouts
+	transport.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		config := p.current.Load().Clone()
+		config.ServerName, _, _ = net.SplitHostPort(address)
+		config.VerifyConnection = func(state tls.ConnectionState) error {
+			if why := misnamed(state.PeerCertificates[0], node); why != "" {
+				return errors.New(why)
+			}
+			return nil
+		}
+		plain, err := dial(network, address)
+		if err != nil {
+			return nil, err
+		}
+		ctx, cancel := context.WithTimeout(ctx, handshakePatience)
+		defer cancel()
+		connection := tls.Client(plain, config)
+		if err := connection.HandshakeContext(ctx); err != nil {
+			plain.Close()
+			return nil, err
+		}
+		return connection, nil
+	}
+}

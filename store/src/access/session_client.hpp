@@ -1,0 +1,34 @@
+// Who is behind a session.
+//
+// Threads:   a SessionClient is guarded by its session's mutex. A Principal is immutable.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "access/permissions.hpp"
+#include "kvhost/authenticator.hpp"
+
+namespace kvhost::host {
+
+// A user who has logged in. Sessions with the same identity share one.
+struct Principal {
+  uint64_t group;  // unique, and never 0
+  std::string authenticator;
+  Identity identity;
+  Permissions permissions;
+  bool has_known_role;
+};
+
+struct SessionClient {
+  std::string transport;
+  std::string peer;
+  std::string certificate_name;
+  kvh_net_connection* connection = nullptr;
+  uint64_t flags = 0;  // KVH_SESSION_…
+  std::shared_ptr<const Principal> principal;
+  const char* end_of_login = nullptr;  // why `principal` was taken away
+};
+
+}  // namespace kvhost::host

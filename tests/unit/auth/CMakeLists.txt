@@ -1,0 +1,5 @@
+if(TARGET auth-static)
+  kvhost_add_test(test_auth FOLDERS . LIBRARIES kvhost_users_file ${CMAKE_DL_LIBS})
+  target_compile_definitions(test_auth PRIVATE "STATIC_PLUGIN=\"$<TARGET_FILE:auth-static>\"")
+  add_dependencies(test_auth auth-static)
+endif()

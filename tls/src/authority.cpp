@@ -1,0 +1,114 @@
+#include "kvhost/tls/authority.hpp"
+
+#include <arpa/inet.h>
+
+#include <utility>
+
+#include "openssl.hpp"
+
+namespace kvhost::tls {
+namespace {
+
+using Extensions = std::vector<std::pair<int, std::string>>;
+
+// A machine whose clock is somewhat behind must accept a new certificate.
+constexpr long kBackdatingSeconds = 3600;
+constexpr int kSerialBits = 127;
+
+template <typename Write>
+std::string to_pem(Write write) {
+  const Owned<BIO> output(BIO_new(BIO_s_mem()));
+  if (!output || write(output.get()) != 1) return {};
+  char* bytes = nullptr;
+  const long size = BIO_get_mem_data(output.get(), &bytes);
+  return {bytes, static_cast<std::size_t>(size)};
+}
+
+bool describe(X509* certificate, const std::string& name, int days) {
+  const Owned<BIGNUM> serial(BN_new());
+  return serial && BN_rand(serial.get(), kSerialBits, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&
+         BN_to_ASN1_INTEGER(serial.get(), X509_get_serialNumber(certificate)) != nullptr &&
+         X509_set_version(certificate, X509_VERSION_3) == 1 &&
+         X509_gmtime_adj(X509_getm_notBefore(certificate), -kBackdatingSeconds) != nullptr &&
+         X509_time_adj_ex(X509_getm_notAfter(certificate), days, 0, nullptr) != nullptr &&
+         X509_NAME_add_entry_by_NID(X509_get_subject_name(certificate), NID_commonName,
+                                    MBSTRING_UTF8,
+                                    reinterpret_cast<const unsigned char*>(name.data()),
+                                    static_cast<int>(name.size()), -1, 0) == 1;
+}
+
+// Without an issuer, the certificate signs itself.
+Result<KeyPair> create(const std::string& name, int days, const Extensions& extensions,
+                       X509* issuer, EVP_PKEY* issuer_key) {
+  const Owned<EVP_PKEY> key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
+  const Owned<X509> certificate(X509_new());
+  if (issuer == nullptr) {
+    issuer = certificate.get();
+    issuer_key = key.get();
+  }
+  bool is_ok = key && certificate && describe(certificate.get(), name, days) &&
+               X509_set_pubkey(certificate.get(), key.get()) == 1 &&
+               X509_set_issuer_name(certificate.get(), X509_get_subject_name(issuer)) == 1;
+  X509V3_CTX context{};
+  X509V3_set_ctx(&context, issuer, certificate.get(), nullptr, nullptr, 0);
+  for (const auto& [nid, value] : extensions) {
+    if (!is_ok) break;
+    const Owned<X509_EXTENSION> extension(
+        X509V3_EXT_conf_nid(nullptr, &context, nid, value.c_str()));
+    is_ok = extension && X509_add_ext(certificate.get(), extension.get(), -1) == 1;
+  }
+  KeyPair pair;
+  if (is_ok && X509_sign(certificate.get(), issuer_key, EVP_sha256()) != 0) {
+    pair.certificate = to_pem([&](BIO* out) { return PEM_write_bio_X509(out, certificate.get()); });
+    pair.key = to_pem([&](BIO* out) {
+      return PEM_write_bio_PrivateKey(out, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+    });
+  }
+  if (!pair.certificate.empty() && !pair.key.empty()) return pair;
+  return Status(StatusCode::INVALID_ARGUMENT,
+                "cannot create a certificate for \"" + name + "\": " + take_error());
+}
+
+bool is_ip_address(const std::string& host) {
+  in6_addr address{};
+  return ::inet_pton(AF_INET, host.c_str(), &address) == 1 ||
+         ::inet_pton(AF_INET6, host.c_str(), &address) == 1;
+}
+
+Owned<BIO> reader_of(const std::string& text) {
+  return Owned<BIO>(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
+}
+
+}  // namespace
+
+Result<KeyPair> create_authority(const std::string& name, int days) {
+  return create(name, days,
+                {{NID_basic_constraints, "critical,CA:TRUE"},
+                 {NID_key_usage, "critical,keyCertSign,cRLSign"},
+                 {NID_subject_key_identifier, "hash"}},
+                nullptr, nullptr);
+}
+
+Result<KeyPair> issue_certificate(const KeyPair& authority, const std::string& name,
+                                  const std::vector<std::string>& hosts, int days) {
+  const Owned<X509> issuer(
+      PEM_read_bio_X509(reader_of(authority.certificate).get(), nullptr, nullptr, nullptr));
+  const Owned<EVP_PKEY> issuer_key(
+      PEM_read_bio_PrivateKey(reader_of(authority.key).get(), nullptr, nullptr, nullptr));
+  if (!issuer || !issuer_key) {
+    return Status(StatusCode::INVALID_ARGUMENT, "cannot read the authority: " + take_error());
+  }
+  Extensions extensions = {{NID_basic_constraints, "critical,CA:FALSE"},
+                           {NID_key_usage, "critical,digitalSignature"},
+                           {NID_ext_key_usage, "serverAuth,clientAuth"},
+                           {NID_subject_key_identifier, "hash"},
+                           {NID_authority_key_identifier, "keyid"}};
+  std::string names;
+  for (const std::string& host : hosts) {
+    names.append(names.empty() ? "" : ",").append(is_ip_address(host) ? "IP:" : "DNS:") += host;
+  }
+  if (!names.empty()) extensions.emplace_back(NID_subject_alt_name, names);
+  return create(name, days, extensions, issuer.get(), issuer_key.get());
+}
+
+}  // namespace kvhost::tls

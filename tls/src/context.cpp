@@ -1,0 +1,75 @@
+#include "kvhost/tls/context.hpp"
+
+#include "kvhost/tls/certificates.hpp"
+#include "openssl.hpp"
+
+namespace kvhost::tls {
+namespace {
+
+// Without this callback, OpenSSL would ask for the password on the terminal.
+int copy_password(char* buffer, int capacity, int /*is_writing*/, void* password) {
+  return static_cast<int>(
+      static_cast<const std::string*>(password)->copy(buffer, static_cast<std::size_t>(capacity)));
+}
+
+Status load_key(SSL_CTX* context, const Files& files) {
+  KVHOST_TRY(check_readable(files.key));
+  const Owned<BIO> input(BIO_new_file(files.key.path.c_str(), "r"));
+  std::string password = files.key_password;
+  const Owned<EVP_PKEY> key(
+      input ? PEM_read_bio_PrivateKey(input.get(), nullptr, &copy_password, &password) : nullptr);
+  const bool matches = key && SSL_CTX_use_PrivateKey(context, key.get()) == 1 &&
+                       SSL_CTX_check_private_key(context) == 1;
+  ERR_clear_error();
+  if (matches) return {};
+  return files.key.error(key ? "this key does not belong to " + files.certificate.path
+                             : "the file holds no PEM private key, or the key is encrypted and its "
+                               "password is missing or wrong");
+}
+
+}  // namespace
+
+Result<Context> Context::load(const Files& files) {
+  Context made;
+  made.context_ = {SSL_CTX_new(TLS_method()), &SSL_CTX_free};
+  SSL_CTX* const context = made.get();
+  if (context == nullptr) return Status(StatusCode::INTERNAL, "OpenSSL: " + take_error());
+  SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+  // A resumed session would skip the check against authorities that were reloaded since.
+  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
+  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(context, 0);
+  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  if (!files.certificate.path.empty()) {
+    KVHOST_TRY(first_expiry(files.certificate).status());
+    if (SSL_CTX_use_certificate_chain_file(context, files.certificate.path.c_str()) != 1) {
+      return files.certificate.error(take_error());
+    }
+    KVHOST_TRY(load_key(context, files));
+  }
+  if (!files.authorities.path.empty()) {
+    KVHOST_TRY(first_expiry(files.authorities).status());
+    if (SSL_CTX_load_verify_file(context, files.authorities.path.c_str()) != 1) {
+      return files.authorities.error(take_error());
+    }
+  }
+  return made;
+}
+
+Result<Context> Context::for_server(const Files& files, bool requires_client_certificate) {
+  KVHOST_TRY_ASSIGN(Context made, load(files));
+  if (!files.authorities.path.empty()) {
+    const int required = requires_client_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
+    SSL_CTX_set_verify(made.get(), SSL_VERIFY_PEER | required, nullptr);
+  }
+  return made;
+}
+
+Result<Context> Context::for_client(const Files& files) {
+  KVHOST_TRY_ASSIGN(Context made, load(files));
+  if (files.authorities.path.empty()) SSL_CTX_set_default_verify_paths(made.get());
+  SSL_CTX_set_verify(made.get(), SSL_VERIFY_PEER, nullptr);
+  return made;
+}
+
+}  // namespace kvhost::tls
