@@ -72,6 +72,7 @@ void check_wrong_credentials(const Subject& subject, Report& report) {
 void check_logins_end(const Subject& subject, Report& report) {
   with_authenticator(subject, report, [&](auto& authenticator, testing::FakeHost& /*host*/) {
     std::vector<testing::PendingLogin*> logins;
+    logins.reserve(200);
     for (int i = 0; i < 200; ++i) {
       logins.push_back(&authenticator.begin({"root", "wrong-" + std::to_string(i)}));
     }

@@ -1,10 +1,11 @@
 #include "support/units.hpp"
 
+#include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <limits>
 #include <span>
+#include <utility>
 
 namespace kvhost::support {
 namespace {
@@ -16,7 +17,7 @@ struct Unit {
 
 constexpr int64_t kKibi = 1024;
 constexpr int64_t kKilo = 1000;
-// Largest first within a system: format_* takes the first that divides.
+// Largest first within a system.
 constexpr std::array kSizeUnits = {
     Unit{"TiB", kKibi* kKibi* kKibi* kKibi},
     Unit{"GiB", kKibi* kKibi* kKibi},
@@ -73,60 +74,128 @@ Result<int64_t> multiply(std::string_view whole, std::string_view fraction, int6
   return value;
 }
 
-Result<int64_t> parse(std::string_view text, std::span<const Unit> units) {
-  std::size_t digits = 0;
-  while (digits < text.size() && is_digit(text[digits])) ++digits;
-  std::size_t end = digits;
-  if (end < text.size() && text[end] == '.') {
-    ++end;
-    while (end < text.size() && is_digit(text[end])) ++end;
+std::string lower_case(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return lower;
+}
+
+// The case does not matter, and the final B is optional: "mb", "Mi", "k".
+bool is_size_unit(std::string_view name, std::string_view written) {
+  const std::string unit = lower_case(name);
+  return lower_case(written) == unit || lower_case(written) + "b" == unit;
+}
+
+bool is_duration_unit(std::string_view name, std::string_view written) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kWords = {
+      {{"day", "d"},
+       {"hour", "h"},
+       {"hr", "h"},
+       {"minute", "m"},
+       {"min", "m"},
+       {"second", "s"},
+       {"sec", "s"},
+       {"millisecond", "ms"},
+       {"\u00b5s", "us"},
+       {"\u03bcs", "us"}}};
+  if (written == "M") return false;  // Other tools read it as a month.
+  const std::string lower = lower_case(written);
+  return lower == name || std::ranges::any_of(kWords, [&](const auto& word) {
+           return word.second == name &&
+                  (lower == word.first || lower == std::string(word.first) + "s");
+         });
+}
+
+void skip_spaces(std::string_view& text) {
+  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+}
+
+std::string_view take_while(std::string_view& text, bool (*fits)(char)) {
+  const std::string_view taken(text.begin(), std::ranges::find_if_not(text, fits));
+  text.remove_prefix(taken.size());
+  return taken;
+}
+
+struct Term {
+  std::string_view whole;
+  std::string_view fraction;
+  const Unit* unit = nullptr;
+};
+
+// Removes one number and its unit from the front of `text`.
+Result<Term> take_term(std::string_view& text, std::span<const Unit> units,
+                       bool (*is_unit)(std::string_view name, std::string_view written)) {
+  Term term;
+  skip_spaces(text);
+  term.whole = take_while(text, &is_digit);
+  const bool has_point = text.starts_with('.');
+  if (has_point) {
+    text.remove_prefix(1);
+    term.fraction = take_while(text, &is_digit);
   }
-  if (digits == 0 || end == digits + 1) {
+  if (term.whole.empty() || (has_point && term.fraction.empty())) {
     return Status(StatusCode::INVALID_ARGUMENT, "it does not begin with a number");
   }
-  const auto fraction =
-      end == digits ? std::string_view() : text.substr(digits + 1, end - digits - 1);
-  auto unit_text = text.substr(end);
-  while (!unit_text.empty() && unit_text.front() == ' ') unit_text.remove_prefix(1);
-  for (const auto& unit : units) {
-    if (unit.name == unit_text) return multiply(text.substr(0, digits), fraction, unit.factor);
-  }
-  if (unit_text.empty()) {
+  skip_spaces(text);
+  const std::string_view written =
+      take_while(text, [](char c) { return !is_digit(c) && c != ' '; });
+  skip_spaces(text);
+  if (written.empty()) {
     return Status(StatusCode::INVALID_ARGUMENT,
                   "the unit is missing; valid units are " + names(units));
   }
+  for (const Unit& unit : units) {
+    if (is_unit(unit.name, written)) return Term{term.whole, term.fraction, &unit};
+  }
   return Status(
       StatusCode::INVALID_ARGUMENT,
-      "\"" + std::string(unit_text) + "\" is not a valid unit; valid units are " + names(units));
+      "\"" + std::string(written) + "\" is not a valid unit; valid units are " + names(units));
+}
+
+// Adds up terms such as "1m30s", counting in steps of `step_ns`.
+Result<int64_t> sum_of_terms(std::string_view text, int64_t step_ns) {
+  int64_t sum = 0;
+  const Unit* previous = nullptr;
+  do {
+    KVHOST_TRY_ASSIGN(const Term term, take_term(text, kDurationUnits, &is_duration_unit));
+    if (previous != nullptr && term.unit->factor >= previous->factor) {
+      return Status(StatusCode::INVALID_ARGUMENT, "write larger units first, as in 1m30s");
+    }
+    previous = term.unit;
+    const int64_t factor = term.unit->factor;
+    KVHOST_TRY_ASSIGN(int64_t part, multiply(term.whole, term.fraction,
+                                             factor < step_ns ? factor : factor / step_ns));
+    if (factor < step_ns) part = part / step_ns + (part % step_ns != 0 ? 1 : 0);
+    if (part > std::numeric_limits<int64_t>::max() - sum) {
+      return Status(StatusCode::INVALID_ARGUMENT, "the number is too large");
+    }
+    sum += part;
+  } while (!text.empty());
+  return sum;
 }
 
 }  // namespace
 
-Result<int64_t> parse_size(std::string_view text) { return parse(text, kSizeUnits); }
+Result<int64_t> parse_size(std::string_view text) {
+  KVHOST_TRY_ASSIGN(const Term term, take_term(text, kSizeUnits, &is_size_unit));
+  if (text.empty()) return multiply(term.whole, term.fraction, term.unit->factor);
+  return Status(StatusCode::INVALID_ARGUMENT, "a size has only one number and one unit");
+}
 
-Result<int64_t> parse_duration(std::string_view text) { return parse(text, kDurationUnits); }
+Result<int64_t> parse_duration(std::string_view text) { return sum_of_terms(text, 1); }
 
 std::optional<std::chrono::milliseconds> parse_milliseconds(std::string_view text) {
-  int64_t number = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (parsed.ec != std::errc() || number < 0) return std::nullopt;
-  text.remove_prefix(static_cast<std::size_t>(parsed.ptr - text.data()));
-  for (const auto& unit : kDurationUnits) {
-    const int64_t factor = unit.factor / 1'000'000;
-    if (factor == 0 || unit.name != (text.empty() ? "s" : text)) continue;
-    if (number > std::numeric_limits<int64_t>::max() / factor) break;
-    return std::chrono::milliseconds(number * factor);
-  }
-  return std::nullopt;
+  const bool is_bare = text.find_first_not_of("0123456789.") == std::string_view::npos;
+  const auto sum = sum_of_terms(std::string(text) + (is_bare ? "s" : ""), 1'000'000);
+  return sum ? std::optional(std::chrono::milliseconds(*sum)) : std::nullopt;
 }
 
 std::string format_size(int64_t bytes) {
+  Unit largest = kSizeUnits.back();
   for (const auto& unit : kSizeUnits) {
-    if (bytes >= unit.factor && bytes % unit.factor == 0) {
-      return std::to_string(bytes / unit.factor) + std::string(unit.name);
-    }
+    if (bytes != 0 && bytes % unit.factor == 0 && unit.factor > largest.factor) largest = unit;
   }
-  return std::to_string(bytes) + "B";
+  return std::to_string(bytes / largest.factor) + std::string(largest.name);
 }
 
 std::string format_duration(int64_t nanoseconds) {

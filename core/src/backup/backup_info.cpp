@@ -122,7 +122,7 @@ class InfoReader {
     const auto checksum = number_in(view.substr(first + 1, second - first - 1), 16);
     BackupFile file;
     file.name = view.substr(second + 1);
-    if (!bytes || !checksum) return wrong("file BYTES CHECKSUM NAME", text);
+    if (!bytes || !checksum) return wrong("a line of the form \"file BYTES CHECKSUM NAME\"", text);
     if (!is_file_name(file.name)) return wrong("the name of a database file", file.name);
     if (!names_.insert(file.name).second) return wrong("each file to be listed once", file.name);
     file.bytes = *bytes;

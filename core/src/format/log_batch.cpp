@@ -114,8 +114,9 @@ std::optional<Effect> LogBatchDecoder::next() {
 
 void LogBatchDecoder::fail(std::string_view expected) {
   failure_ = "resolved batch, offset " + std::to_string(from_.position()) + ": expected " +
-             std::string(expected) + ", found " + std::to_string(from_.remaining()) +
-             " bytes that do not match";
+             std::string(expected) +
+             ", found invalid or truncated data (bytes left: " + std::to_string(from_.remaining()) +
+             ")";
 }
 
 Status LogBatchDecoder::status() const {

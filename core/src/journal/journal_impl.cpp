@@ -1,11 +1,13 @@
 #include "journal/journal_impl.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "base/thread_name.hpp"
 #include "file/passing_error.hpp"
 #include "journal/journal_reader.hpp"
+#include "kvhost/engine/shared_histogram.hpp"
 #include "kvhost/size_text.hpp"
 #include "log/log_format.hpp"
 
@@ -270,7 +272,12 @@ void JournalImpl::commit(Changes& changes) {
     if (!appended.is_ok()) break;
     written = end;
   }
+  const auto sync_began = std::chrono::steady_clock::now();
   const Status synced = log_->sync();
+  if (options_.syncs != nullptr) {
+    const std::chrono::nanoseconds took = std::chrono::steady_clock::now() - sync_began;
+    options_.syncs->record(static_cast<uint64_t>(took.count()));
+  }
   if (synced.is_ok()) log_->note_durable();
   const bool is_full = is_passing(appended) && synced.is_ok();
   const Status& failure = synced.is_ok() ? appended : synced;

@@ -52,8 +52,8 @@ Status JournalImpl::store_meta(const JournalMeta& meta) {
   }
   // Whoever could not sync once is not believed again.
   if (!is_passing(stored)) {
-    meta_failure_ =
-        stored.with_context("the journal refuses metadata updates after an earlier failure");
+    meta_failure_ = stored.with_context(
+        "cannot update the journal's metadata, because an earlier update failed");
   }
   return stored;
 }

@@ -28,6 +28,9 @@ struct ComponentPage {
 // with its value, those without one commented out.
 std::string default_config_page(const NodeSettings& settings,
                                 const std::vector<ComponentPage>& components);
+// A node.toml with the values that are in effect. Each secret is replaced by a comment.
+std::string effective_config_page(const NodeSettings& settings,
+                                  const std::vector<ComponentPage>& components);
 // The part of such a file that belongs to one component.
 std::string component_options_page(std::string_view name, std::string_view kind,
                                    std::string_view doc, const Schema& options);

@@ -19,7 +19,12 @@ void Diagnostics::add(SourcePlace place, std::string text) {
   items_.push_back({std::move(place), std::move(text)});
 }
 
+void Diagnostics::warn(SourcePlace place, std::string text) {
+  warnings_.push_back({std::move(place), std::move(text)});
+}
+
 void Diagnostics::append(Diagnostics other) {
+  for (auto& warning : other.warnings_) warnings_.push_back(std::move(warning));
   for (auto& item : other.items_) items_.push_back(std::move(item));
 }
 

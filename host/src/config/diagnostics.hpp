@@ -22,6 +22,9 @@ struct Diagnostic {
 class Diagnostics {
  public:
   void add(SourcePlace place, std::string text);
+  // A warning does not prevent the start, and does not count for empty().
+  void warn(SourcePlace place, std::string text);
+  const std::vector<Diagnostic>& warnings() const { return warnings_; }
   void append(Diagnostics other);
   bool empty() const { return items_.empty(); }
   const std::vector<Diagnostic>& items() const { return items_; }
@@ -30,6 +33,7 @@ class Diagnostics {
 
  private:
   std::vector<Diagnostic> items_;
+  std::vector<Diagnostic> warnings_;
 };
 
 }  // namespace kvhost::host

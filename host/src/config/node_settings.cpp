@@ -9,6 +9,7 @@
 #include "config/did_you_mean.hpp"
 #include "config/embedded_texts.hpp"
 #include "config/node_schema.hpp"
+#include "config/option_path.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -159,7 +160,10 @@ class SettingsReader {
     const auto& base =
         path.place.command_line ? settings_.command_line_directory : settings_.base_directory;
     for (auto& directory : path.strings) {
-      directory = (std::filesystem::path(base) / directory).lexically_normal().string();
+      const auto found =
+          resolve_path(directory.empty() ? "." : directory, base, path.place, diagnostics_);
+      if (!found) complain(path.place, "[node] plugin_path: " + found.error().message() + ".");
+      directory = found.value_or(directory);
     }
     settings_.plugin_path = path.strings;
     node.put("plugin_path", std::move(path));

@@ -1,11 +1,11 @@
 // validate_options of option_values.hpp: a table against its schema.
 #include <cmath>
 #include <cstdlib>
-#include <filesystem>
 #include <string>
 #include <vector>
 
 #include "config/did_you_mean.hpp"
+#include "config/option_path.hpp"
 #include "config/option_text.hpp"
 #include "config/option_values.hpp"
 #include "kvhost/read_file.hpp"
@@ -13,13 +13,6 @@
 
 namespace kvhost::host {
 namespace {
-
-std::string absolute_path(const std::string& path, const std::string& base) {
-  if (path.empty()) return path;
-  auto absolute = (std::filesystem::path(base) / path).lexically_normal().string();
-  if (absolute.size() > 1 && absolute.ends_with('/')) absolute.pop_back();
-  return absolute;
-}
 
 // What somebody who wrote a bare number for a size or duration probably meant.
 std::string measured_guess(const OptionSchema& option, int64_t number) {
@@ -84,6 +77,12 @@ class Validator {
     diagnostics_.add(place, context_.section + " " + path + ": " + text);
   }
 
+  Result<std::string> path_of(const std::string& written, const SourcePlace& place) const {
+    return resolve_path(
+        written, place.command_line ? context_.command_line_directory : context_.base_directory,
+        place, diagnostics_);
+  }
+
   static const ConfigValue* find_path(const ConfigValue& table, std::string_view path) {
     const auto dot = path.find('.');
     if (dot == std::string_view::npos) return table.find(path);
@@ -142,7 +141,7 @@ class Validator {
     // read_schema has checked that defaults parse.
     if (auto parsed = parse_option_text(option, option.default_text)) value = std::move(*parsed);
     if (option.type == OptionType::kPath) {
-      value.string = absolute_path(value.string, context_.base_directory);
+      value.string = path_of(value.string, {}).value_or(value.string);
     }
     return value;
   }
@@ -192,9 +191,8 @@ class Validator {
     }
     const std::string& name = only->value.text;
     if (only->key == "file") {
-      return read_secret_file(absolute_path(name, only->value.place.command_line
-                                                      ? context_.command_line_directory
-                                                      : context_.base_directory));
+      KVHOST_TRY_ASSIGN(const std::string path, path_of(name, only->value.place));
+      return read_secret_file(path);
     }
     const char* const text = std::getenv(name.c_str());
     if (text != nullptr) return bare_secret(text, "the environment variable " + name);
@@ -216,9 +214,7 @@ class Validator {
     KVHOST_TRY_ASSIGN(auto value, read_scalar(option, found));
     KVHOST_TRY(check_bounds(option, value));
     if (option.type == OptionType::kPath) {
-      value.string =
-          absolute_path(value.string, found.place.command_line ? context_.command_line_directory
-                                                               : context_.base_directory);
+      KVHOST_TRY_ASSIGN(value.string, path_of(value.string, found.place));
     }
     return value;
   }

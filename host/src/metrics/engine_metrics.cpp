@@ -81,6 +81,25 @@ void request_families(const StoreCounters& store, std::vector<MetricFamily>& out
   out.push_back(std::move(requests));
 }
 
+void transport_families(const StoreCounters& store, std::vector<MetricFamily>& out) {
+  MetricFamily& requests =
+      family(out, kCounter, "kvhost_transport_requests_total",
+             "Completed store requests, by transport, operation and status code.",
+             {"transport", "operation", "status"});
+  const std::vector<std::string> transports = store.transport_names();
+  for (std::size_t transport = 0; transport < transports.size(); ++transport) {
+    for (std::size_t i = 0; i < kRequestKinds; ++i) {
+      const auto kind = static_cast<RequestKind>(i);
+      for (std::size_t code = 0; code < kStatusCodes; ++code) {
+        const uint64_t count = store.requests(transport, kind, code);
+        if (count == 0) continue;
+        requests.add(number(count), {transports[transport], std::string(request_kind_name(kind)),
+                                     std::string(kStatusTable[code].name)});
+      }
+    }
+  }
+}
+
 void store_families(const StoreCounters& store, std::vector<MetricFamily>& out) {
   const auto gauge = [&](const char* name, const char* help, uint64_t value) {
     family(out, kGauge, name, help).add(number(value));
@@ -117,7 +136,8 @@ void log_families(const Statistics& all, std::vector<MetricFamily>& out) {
   counter("kvhost_wal_written_bytes_total", "Bytes written to the WAL.", all.wal_bytes_written);
   counter("kvhost_wal_records_total", "Records written to the WAL.", all.wal_records);
   family(out, kGauge, "kvhost_wal_segments", "WAL segments in use.").add(number(all.wal_segments));
-  histogram(out, "kvhost_wal_sync_duration_seconds", "Duration of WAL syncs.")
+  histogram(out, "kvhost_wal_sync_duration_seconds",
+            "Duration of syncs of the WAL or, in a cluster, of the replication log.")
       .samples.push_back(histogram_sample(all.wal_sync_duration, {}));
 }
 
@@ -252,9 +272,11 @@ void error_families(const Status& fault, std::vector<MetricFamily>& out) {
 }  // namespace
 
 void EngineMetrics::collect(std::vector<MetricFamily>& out) {
-  const Statistics all = engine_.statistics();
+  Statistics all = engine_.statistics();
+  if (add_log_syncs_) add_log_syncs_(all.wal_sync_duration);
   original_families(all, store_, out);
   request_families(store_, out);
+  transport_families(store_, out);
   store_families(store_, out);
   memory_families(all, out);
   log_families(all, out);

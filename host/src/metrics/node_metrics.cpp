@@ -1,10 +1,12 @@
 #include "metrics/node_metrics.hpp"
 
 #include <dirent.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <memory>
 #include <utility>
 
@@ -31,6 +33,18 @@ uint64_t open_files() {
   while (readdir(directory.get()) != nullptr) ++entries;
   // Not counted: ".", ".." and the directory that is being read.
   return entries > 3 ? entries - 3 : 0;
+}
+
+double cpu_seconds() {
+  timespec used{};
+  ::clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
+  return static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) / 1e9;
+}
+
+double max_open_files() {
+  rlimit limit{};
+  ::getrlimit(RLIMIT_NOFILE, &limit);
+  return static_cast<double>(limit.rlim_cur);
 }
 
 }  // namespace
@@ -77,7 +91,21 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
   out.push_back(std::move(info));
   out.push_back(std::move(faults));
 
+  family(MetricType::kGauge, "kvhost_node_ready",
+         "1 while the node can serve reads and writes; the same as /v1/ready.", {})
+      .add(is_ready_() ? 1 : 0);
   const NodeFindings found = findings_();
+  family(MetricType::kGauge, "kvhost_disk_free_bytes",
+         "Free space on the file system of the data directory, in bytes.", {})
+      .add(static_cast<double>(found.disk_free_bytes));
+  family(MetricType::kGauge, "kvhost_disk_size_bytes",
+         "Size of the file system of the data directory, in bytes.", {})
+      .add(static_cast<double>(found.disk_size_bytes));
+  family(MetricType::kGauge, "kvhost_backup_last_success_timestamp_seconds",
+         "The Unix time of the last successful `kvctl backup create` on this node, or 0 if there "
+         "was none.",
+         {})
+      .add(static_cast<double>(found.last_backup_ms) / 1000);
   family(MetricType::kGauge, "kvhost_clock_skew_seconds",
          "How far the system clock is ahead of the clock that the store uses for key expiry; "
          "negative if it is behind.",
@@ -109,6 +137,12 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
       .add(static_cast<double>(resident_bytes()));
   family(MetricType::kGauge, "kvhost_process_open_files", "Open file descriptors.", {})
       .add(static_cast<double>(open_files()));
+  family(MetricType::kGauge, "kvhost_process_max_open_files", "The limit on open file descriptors.",
+         {})
+      .add(max_open_files());
+  family(MetricType::kCounter, "kvhost_process_cpu_seconds_total",
+         "CPU time that the process has used, in user and kernel mode.", {})
+      .add(cpu_seconds());
   const std::chrono::duration<double> uptime = std::chrono::steady_clock::now() - started_;
   family(MetricType::kGauge, "kvhost_process_uptime_seconds", "Time since the process started.", {})
       .add(uptime.count());

@@ -35,6 +35,7 @@ class NodeMetrics final : public MetricsSource {
   void set_plugins(std::function<std::vector<PluginMetric>()> plugins);
   // Before the first collection.
   void set_findings(std::function<NodeFindings()> findings) { findings_ = std::move(findings); }
+  void set_readiness(std::function<bool()> is_ready) { is_ready_ = std::move(is_ready); }
   void collect(std::vector<MetricFamily>& out) override;
 
  private:
@@ -44,6 +45,7 @@ class NodeMetrics final : public MetricsSource {
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   std::mutex mutex_;
   std::function<std::vector<PluginMetric>()> plugins_;
+  std::function<bool()> is_ready_ = [] { return false; };
   std::function<NodeFindings()> findings_ = [] { return NodeFindings(); };
 };
 

@@ -1,5 +1,6 @@
 #include "metrics/replication_metrics.hpp"
 
+#include <algorithm>
 #include <array>
 #include <boost/json.hpp>
 #include <optional>
@@ -99,6 +100,25 @@ MetricFamily role_family(const json::object& status, uint32_t told_role) {
   return roles;
 }
 
+// A follower may still name a leader to which it has lost its connection.
+bool has_leader(const json::object& status, const Ordering& ordering) {
+  if (ordering.facts().role == KVH_ROLE_LEADER) return true;
+  const std::string leader = text_of(status, "leader");
+  if (leader.empty()) return !status.contains("leader") && ordering.leader_hint().has_value();
+  const json::value* const peers = status.if_contains("peers");
+  return peers == nullptr || !peers->is_array() ||
+         std::ranges::none_of(peers->get_array(), [&](const json::value& peer) {
+           return peer.is_object() && text_of(peer.get_object(), "id") == leader &&
+                  number_of(peer.get_object(), "connected") == 0;
+         });
+}
+
+json::object status_of(const Ordering& ordering) {
+  boost::system::error_code failure;
+  json::value parsed = json::parse(ordering.status(), failure);
+  return parsed.is_object() ? std::move(parsed.get_object()) : json::object();
+}
+
 void add_peers(const json::object& status, std::vector<MetricFamily>& out) {
   const json::value* const peers = status.if_contains("peers");
   for (const PeerMetric& metric : kPeerMetrics) {
@@ -137,10 +157,28 @@ void add_own(const ReplicaFacts& facts, std::vector<MetricFamily>& out) {
 
 }  // namespace
 
-void ReplicationMetrics::collect(std::vector<MetricFamily>& out) {
+void ReplicationMetrics::add_log_syncs(engine::DurationHistogram& total) const {
+  const json::object status = status_of(ordering_);
+  const json::value* const syncs = status.if_contains("log_syncs");
+  const json::value* const counts =
+      syncs != nullptr && syncs->is_object() ? syncs->get_object().if_contains("counts") : nullptr;
+  if (counts == nullptr || !counts->is_array()) return;
   boost::system::error_code failure;
-  const json::value told = json::parse(ordering_.status(), failure);
-  const json::object status = !failure && told.is_object() ? told.get_object() : json::object();
+  for (std::size_t i = 0; i < std::min(counts->get_array().size(), total.counts.size()); ++i) {
+    const auto count = counts->get_array()[i].to_number<uint64_t>(failure);
+    total.counts[i] += count;
+    total.count += count;
+  }
+  if (const json::value* const sum = syncs->get_object().if_contains("sum_ns")) {
+    total.sum_ns += sum->to_number<uint64_t>(failure);
+  }
+}
+
+void ReplicationMetrics::collect(std::vector<MetricFamily>& out) {
+  const json::object status = status_of(ordering_);
+  out.push_back(family("kvhost_replication_has_leader",
+                       "1 while this node is the leader or is connected to the leader.", kGauge));
+  out.back().add(has_leader(status, ordering_) ? 1 : 0);
   const ReplicaFacts facts = ordering_.facts();
   out.push_back(role_family(status, facts.role));
   for (const StatusMetric& metric : kStatusMetrics) {

@@ -6,6 +6,7 @@
 // Errors:    a member that the strategy's status lacks, or has in another type, is left out.
 #pragma once
 
+#include "kvhost/engine/statistics.hpp"
 #include "metrics/metric_family.hpp"
 #include "request/ordering.hpp"
 
@@ -15,6 +16,8 @@ class ReplicationMetrics final : public MetricsSource {
  public:
   explicit ReplicationMetrics(const Ordering& ordering) : ordering_(ordering) {}
   void collect(std::vector<MetricFamily>& out) override;
+  // Adds the member "log_syncs" of the strategy's status, if there is one.
+  void add_log_syncs(engine::DurationHistogram& total) const;
 
  private:
   const Ordering& ordering_;

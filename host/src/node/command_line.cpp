@@ -6,6 +6,7 @@
 
 #include "config/command_aliases.hpp"
 #include "config/did_you_mean.hpp"
+#include "support/user_path.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -24,6 +25,7 @@ po::options_description main_options() {
       ("config", po::value<std::string>()->value_name("FILE"), "the configuration file (default: the built-in configuration)")
       ("set", po::value<std::vector<std::string>>()->value_name("SECTION.KEY=VALUE")->composing(), "set one option, overriding the file; can be repeated")
       ("check-config", "check the configuration, report every error, and exit")
+      ("print-config", "print the effective configuration without its secrets, and exit")
       ("print-default-config", "print a configuration file with every option, and exit")
       ("print-config-reference", "print the configuration reference as Markdown, and exit")
       ("list-plugins", "list the plugin files found, and exit")
@@ -96,6 +98,7 @@ Result<CommandMode> mode_of(const po::variables_map& given) {
       {"help", CommandMode::kHelp},
       {"version", CommandMode::kVersion},
       {"check-config", CommandMode::kCheckConfig},
+      {"print-config", CommandMode::kPrintConfig},
       {"print-default-config", CommandMode::kPrintDefaultConfig},
       {"print-config-reference", CommandMode::kPrintConfigReference},
       {"list-plugins", CommandMode::kListPlugins},
@@ -152,7 +155,10 @@ Result<CommandLine> parse_command_line(const std::vector<std::string>& arguments
     if (command.json && command.mode != CommandMode::kListPlugins) {
       return usage("--json requires --list-plugins");
     }
-    if (given.count("config") != 0) command.request.file = given["config"].as<std::string>();
+    if (given.count("config") != 0) {
+      KVHOST_TRY_ASSIGN(const auto file, support::expand_path(given["config"].as<std::string>()));
+      command.request.file = file.path;
+    }
     KVHOST_TRY_ASSIGN(command.request.arguments, set_arguments(parsed));
     return command;
   } catch (const po::too_many_positional_options_error&) {

@@ -16,6 +16,7 @@ namespace kvhost::host {
 enum class CommandMode : uint8_t {
   kRun,
   kCheckConfig,
+  kPrintConfig,
   kPrintDefaultConfig,
   kPrintConfigReference,
   kListPlugins,

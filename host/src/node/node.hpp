@@ -73,6 +73,10 @@ class Node final : public NodeView {
   NodeFindings findings() const override;
   bool is_expelled() const override { return found_.is_expelled.load(std::memory_order_relaxed); }
   Status accept_clock() override;
+  Status note_backup() override;
+  std::map<std::string, std::string> member_endpoints() const override {
+    return members_.endpoints();
+  }
   bool admit_reply(uint64_t bytes, uint64_t deadline_ns) override {
     return services_.net().admit_reply(bytes, deadline_ns);
   }
@@ -128,6 +132,7 @@ class Node final : public NodeView {
   const ConfigRequest request_;
   NodeSettings settings_;
   const std::string node_id_;
+  const std::string backup_dir_;
   NodePlan plan_;
   PluginRegistry registry_;
   std::set<std::string> doubted_files_;  // told of in the log once
@@ -136,6 +141,7 @@ class Node final : public NodeView {
   Members members_;
   WatchFindings found_;
   HostServices services_;
+  engine::SharedHistogram journal_syncs_;
   JournalService journals_;
   NodeSecurity security_;
   std::unique_ptr<SecurityState> first_security_;  // until start_security()

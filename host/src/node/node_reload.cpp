@@ -148,9 +148,11 @@ void Node::reload() {
     security_.audit(
         {.event = "reload", .is_ok = false, .detail = diagnostics.to_status().message()});
     for (const auto& item : diagnostics.items()) node_log_.error(item.to_string());
+    found_.has_last_reload_failed = true;
     node_log_.error("reloading the configuration failed; nothing was changed");
     return;
   }
+  found_.has_last_reload_failed = false;
   security_.apply(std::move(reload.security), facade_);
   security_.audit({.event = "reload", .detail = joined(reload.taken)});
   settings_ = std::move(reload.settings);

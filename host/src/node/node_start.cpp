@@ -7,6 +7,7 @@
 #include "kvhost/abi/transport.h"
 #include "kvhost/address.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "node/backup_stamp.hpp"
 #include "node/node.hpp"
 #include "node/strategy_record.hpp"
 #include "plugin/plugin_library.hpp"
@@ -86,13 +87,15 @@ Node::Node(NodeParts parts, Log& log, ControlQueue& control)
       request_(std::move(parts.request)),
       settings_(std::move(parts.settings)),
       node_id_(settings_.id),
+      backup_dir_(settings_.backup_dir),
       plan_(std::move(parts.plan)),
       registry_(std::move(parts.registry)),
       clock_(settings_.max_clock_leap),
       members_(clock_, {settings_.engine.max_key_size, settings_.engine.max_value_size,
                         settings_.engine.max_batch_size}),
       services_(service_settings(settings_), log),
-      journals_(engine::posix_file_system(), settings_.data_dir + "/journals", engine_log_),
+      journals_(engine::posix_file_system(), settings_.data_dir + "/journals", engine_log_,
+                {.syncs = &journal_syncs_}),
       security_(log, services_, members_),
       facade_(store_settings(settings_), services_.timer(), services_.executor()) {}
 
@@ -122,6 +125,7 @@ Status Node::run_up() {
       *engine_, clock_, members_, ordering_.get(), settings_.data_dir, node_log_, found_, facade_});
   facade_.serve();
   for (auto& transport : transports_) KVHOST_TRY(start_transport(*transport));
+  members_.set_transports(transports());
   log_exposure();
   KVHOST_TRY(start_exporter());
   publish_pages();
@@ -232,8 +236,15 @@ Status Node::open_engine() {
                : error;
   }
   engine_ = std::move(*engine);
-  engine_metrics_ = std::make_unique<EngineMetrics>(*engine_, facade_.counters());
+  engine_metrics_ = std::make_unique<EngineMetrics>(*engine_, facade_.counters(),
+                                                    [this](engine::DurationHistogram& total) {
+                                                      journal_syncs_.add_to(total);
+                                                      if (replication_metrics_ != nullptr)
+                                                        replication_metrics_->add_log_syncs(total);
+                                                    });
+  found_.last_backup_ms = last_backup_ms(settings_.backup_dir);
   node_metrics_ = std::make_unique<NodeMetrics>(KVHOST_VERSION, settings_.id, services_.executor());
+  node_metrics_->set_readiness([this] { return facade_.is_ready(); });
   node_metrics_->set_findings([this] { return findings(); });
   node_metrics_->set_plugins([this] {
     const uint64_t faults = engine_->statistics().policy_faults;
@@ -252,6 +263,14 @@ Status Node::open_engine() {
 }
 
 Status Node::start_replication() {
+  // The first reports go out before the transports listen, so they carry the configured addresses.
+  std::vector<TransportFacts> configured;
+  for (const auto& transport : transports_) {
+    const OptionValue* const listen = transport->plan.values.find("listen");
+    if (listen == nullptr || listen->string.ends_with(":0")) continue;
+    configured.push_back({transport->plan.component.name, {listen->string}, {}});
+  }
+  members_.set_transports(configured);
   if (replication_ != nullptr) {
     auto& instance = *replication_->instance;
     auto& files = engine::posix_file_system();

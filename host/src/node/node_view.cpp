@@ -7,6 +7,7 @@
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/transport.h"
 #include "kvhost/detail/boundary.hpp"
+#include "node/backup_stamp.hpp"
 #include "node/node.hpp"
 #include "plugin/plugin_report.hpp"
 
@@ -85,8 +86,18 @@ std::vector<std::string> Node::not_ready_reasons() const {
 NodeFindings Node::findings() const {
   NodeFindings found{found_.clock_skew_ms, clock_.max_leap_ms(), members_.level(),
                      members_.with_other_limits(), log_.dropped_lines()};
+  found.has_last_reload_failed = found_.has_last_reload_failed;
+  found.disk_free_bytes = found_.disk_free_bytes;
+  found.disk_size_bytes = found_.disk_size_bytes;
+  found.last_backup_ms = found_.last_backup_ms;
   security_.add_findings(found);
   return found;
+}
+
+Status Node::note_backup() {
+  KVHOST_TRY(stamp_backup(backup_dir_));
+  found_.last_backup_ms = last_backup_ms(backup_dir_);
+  return {};
 }
 
 Status Node::accept_clock() {

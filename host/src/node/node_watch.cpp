@@ -51,6 +51,11 @@ void NodeWatch::look() {
   }
   if (knows_time_) check_clock();
   with_.store.end_expired_logins();
+  std::error_code failure;
+  const std::filesystem::space_info disk = std::filesystem::space(with_.data_dir, failure);
+  if (failure) return;
+  with_.findings.disk_free_bytes = disk.available;
+  with_.findings.disk_size_bytes = disk.capacity;
 }
 
 void NodeWatch::check_clock() {

@@ -27,6 +27,11 @@ struct WatchFindings {
   std::atomic<int64_t> clock_skew_ms{0};
   // The cluster has removed or rejected this node.
   std::atomic<bool> is_expelled{false};
+  std::atomic<bool> has_last_reload_failed{false};
+  // Of the file system that holds the data directory.
+  std::atomic<uint64_t> disk_free_bytes{0};
+  std::atomic<uint64_t> disk_size_bytes{0};
+  std::atomic<uint64_t> last_backup_ms{0};
 };
 
 class NodeWatch {

@@ -8,6 +8,7 @@
 #include "node/command_line.hpp"
 #include "node/node.hpp"
 #include "node/offline.hpp"
+#include "node/service_manager.hpp"
 #include "node/signals.hpp"
 
 namespace kvhost::host {
@@ -35,10 +36,26 @@ int report(const Console& console, const Diagnostics& diagnostics) {
   return status_info(StatusCode::CONFIG_ERROR).kvhost_exit;
 }
 
+void report_warnings(const Console& console, const Diagnostics& diagnostics) {
+  for (const Diagnostic& warning : diagnostics.warnings()) {
+    console.err << "kvhost: warning: " << warning.to_string() << "\n";
+  }
+}
+
+int print_config(const Console& console, const CommandLine& command) {
+  Diagnostics diagnostics;
+  const auto parts = prepare_node(command.request, diagnostics);
+  if (!parts || !diagnostics.empty()) return report(console, diagnostics);
+  report_warnings(console, diagnostics);
+  console.out << effective_config_page(parts->settings, parts->plan.pages());
+  return 0;
+}
+
 int check_config(const Console& console, const CommandLine& command) {
   Diagnostics diagnostics;
   auto parts = prepare_node(command.request, diagnostics);
   if (!parts || !diagnostics.empty()) return report(console, diagnostics);
+  report_warnings(console, diagnostics);
   const auto log = Log::to_stderr(LogLevel::kError, parts->settings.log_format);
   const Status checked = Node::check(std::move(*parts), *log);
   if (!checked) return report(console, checked);
@@ -103,6 +120,7 @@ int serve(const Console& console, const CommandLine& command) {
   const auto log = Log::to_stderr(parts->settings.log_level, parts->settings.log_format);
   const FlushAtQuickExit last_lines(*log);
   ComponentLog node_log(*log, "node");
+  for (const Diagnostic& warning : diagnostics.warnings()) node_log.warning(warning.to_string());
   ControlQueue control;
   std::unique_ptr<Node> node;
   constexpr auto kStopGrace = std::chrono::seconds(15);
@@ -129,8 +147,10 @@ int serve(const Console& console, const CommandLine& command) {
   if (!started) return report(console, started.error());
   node = std::move(*started);
   announce(console, *node, node_log);
+  notify_service_manager("READY=1");
   control.run();
 
+  notify_service_manager("STOPPING=1");
   node_log.info("stopping");
   const Status stopped = node->shut_down(std::chrono::steady_clock::now() + node->drain_timeout());
   node.reset();
@@ -156,6 +176,8 @@ int run_program(const std::vector<std::string>& arguments, std::ostream& out, st
       return 0;
     case CommandMode::kCheckConfig:
       return check_config(console, *command);
+    case CommandMode::kPrintConfig:
+      return print_config(console, *command);
     case CommandMode::kPrintDefaultConfig:
     case CommandMode::kPrintConfigReference:
       return print_page(console, *command);

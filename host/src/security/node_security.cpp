@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "idempotency/request_record.hpp"
+#include "kvhost/address.hpp"
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/tls/certificates.hpp"
 
@@ -23,12 +24,32 @@ Status load_client_tls(SecurityState& state) {
   KVHOST_TRY_ASSIGN(state.tls,
                     tls::Context::for_server(settings.tls, settings.require_client_cert));
   KVHOST_TRY(note_expiry(state, "server", settings.tls.certificate));
+  if (!tls::has_alternative_name(settings.tls.certificate, "").value_or(true)) {
+    state.certificates.back().flaw = "has no subjectAltName, which most clients require";
+  }
   return note_expiry(state, "client_ca", settings.tls.authorities);
+}
+
+// Open connections hide such a flaw until the next reconnect. It is not an error, because the peers
+// may trust other authorities than this node does.
+std::string flaw_of_peer_certificate(const tls::Files& files, const OptionValues& options,
+                                     const std::string& node_id) {
+  if (!tls::has_signer_in(files.certificate, files.authorities).value_or(true)) {
+    return "is not signed by an authority in tls_ca, so peers will reject it";
+  }
+  const OptionValue* const option = options.find("address");
+  const auto address = Address::parse(option == nullptr ? "" : option->string);
+  for (const std::string& name : {node_id, address ? address->host : node_id}) {
+    if (tls::has_alternative_name(files.certificate, name).value_or(true)) continue;
+    return "lacks " + name + " in its subjectAltName, so peers will reject it";
+  }
+  return {};
 }
 
 // The strategy loads these files itself. Checking them here first keeps a reload from failing
 // halfway.
-Status check_peer_tls(SecurityState& state, const OptionValues& options) {
+Status check_peer_tls(SecurityState& state, const OptionValues& options,
+                      const std::string& node_id) {
   const auto file = [&](const std::string& option) {
     const OptionValue* const value = options.find(option);
     return tls::File{"[replication.options] " + option, value == nullptr ? "" : value->string};
@@ -39,6 +60,7 @@ Status check_peer_tls(SecurityState& state, const OptionValues& options) {
   }
   KVHOST_TRY(note_expiry(state, "peer_ca", files.authorities));
   KVHOST_TRY(note_expiry(state, "peer", files.certificate));
+  state.certificates.back().flaw = flaw_of_peer_certificate(files, options, node_id);
   KVHOST_TRY(tls::Context::for_server(files, true).status());
   const tls::File& client_ca = state.settings.tls.authorities;
   if (client_ca.path.empty()) return {};
@@ -100,8 +122,12 @@ std::unique_ptr<SecurityState> NodeSecurity::load(
     if (!status.is_ok()) diagnostics.add(place, status.message());
   };
   Status files = load_client_tls(*state);
-  if (replication != nullptr && files.is_ok()) files = check_peer_tls(*state, *replication);
+  if (replication != nullptr && files.is_ok())
+    files = check_peer_tls(*state, *replication, settings.id);
   if (!files.is_ok()) report(place_of_named_option(files, values, replication), files);
+  for (const CertificateExpiry& certificate : state->certificates) {
+    if (!certificate.flaw.empty()) log_.error(certificate.file + " " + certificate.flaw);
+  }
   report(values.at("audit.file").place, AuditLog::check(state->settings.audit_file));
   for (const PlannedComponent& planned : authenticators) {
     const std::size_t errors = diagnostics.items().size();

@@ -97,11 +97,9 @@ Status Authorizer::check_anonymous(bool is_exposed) const {
 Status Authorizer::check_read(const kvh_call& call, const kvh_bytes* keys, uint64_t count) const {
   return check(call.session, "read", is_audited(call), [&](const PrincipalRef& principal) {
     const KeySet& readable = principal->permissions.readable(call.space);
-    for (uint64_t i = 0; i < count; ++i) {
-      const std::string_view key = detail::to_view(keys[i]);
-      if (!readable.contains(key)) return missing_key("read", call.space, key);
-    }
-    return std::string();
+    const kvh_bytes* const denied = readable.first_missing({keys, count});
+    if (denied == nullptr) return std::string();
+    return missing_key("read", call.space, detail::to_view(*denied));
   });
 }
 

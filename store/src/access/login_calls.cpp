@@ -171,8 +171,7 @@ int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentia
     return {};
   };
   const Status status = started();
-  return status.is_ok() ? KVH_PENDING
-                        : core.answer(RequestKind::kLogin, time.started_ns, status, error);
+  return status.is_ok() ? KVH_PENDING : core.answer(RequestKind::kLogin, time, status, error);
 }
 
 }  // namespace kvhost::host

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kvhost/detail/boundary.hpp"
+
 namespace kvhost::host {
 namespace {
 
@@ -39,6 +41,18 @@ const KeyInterval* KeySet::interval_of(std::string_view key) const {
   if (after == intervals_.begin()) return nullptr;
   const KeyInterval& candidate = *std::prev(after);
   return !candidate.end || key < *candidate.end ? &candidate : nullptr;
+}
+
+const kvh_bytes* KeySet::first_missing(std::span<const kvh_bytes> keys) const {
+  // The keys of one request usually share a prefix, which saves most searches.
+  const KeyInterval* last = nullptr;
+  for (const kvh_bytes& bytes : keys) {
+    const std::string_view key = detail::to_view(bytes);
+    if (last != nullptr && key >= last->start && (!last->end || key < *last->end)) continue;
+    last = interval_of(key);
+    if (last == nullptr) return &bytes;
+  }
+  return nullptr;
 }
 
 bool KeySet::covers(std::string_view start, std::optional<std::string_view> end) const {

@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,6 +43,8 @@ class KeySet {
   explicit KeySet(std::vector<std::string> prefixes);
 
   bool contains(std::string_view key) const { return interval_of(key) != nullptr; }
+  // The first of the keys that is not in the set, or null.
+  const kvh_bytes* first_missing(std::span<const kvh_bytes> keys) const;
   // An empty range is covered if its start is.
   bool covers(std::string_view start, std::optional<std::string_view> end) const;
   // The parts of the range that are in the set, in ascending order.

@@ -42,6 +42,12 @@ Answer accept_clock(CommandScope scope, std::string_view text) {
   return json::object{{"advanced_ms", scope.engine.now_ms() - before_ms}};
 }
 
+Answer note_backup(CommandScope scope, std::string_view text) {
+  KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse("backup-done", text, {}));
+  if (scope.core.node != nullptr) KVHOST_TRY(scope.core.node->note_backup());
+  return json::object{};
+}
+
 Answer compact(CommandScope scope, std::string_view text) {
   KVHOST_TRY_ASSIGN(const auto arguments,
                     CommandArguments::parse(
@@ -127,7 +133,8 @@ struct Command {
   std::string_view name;
   Answer (*run)(CommandScope scope, std::string_view arguments);
 };
-constexpr std::array<Command, 8> kCommands = {{{"checkpoint", &checkpoint},
+constexpr std::array<Command, 9> kCommands = {{{"backup-done", &note_backup},
+                                               {"checkpoint", &checkpoint},
                                                {"clock-accept", &accept_clock},
                                                {"compact", &compact},
                                                {"compaction-use", &use_compaction},

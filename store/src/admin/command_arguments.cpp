@@ -13,6 +13,7 @@ Result<CommandArguments> CommandArguments::parse(std::string_view command, std::
   arguments.command_ = command;
   if (text.empty()) return arguments;
   boost::system::error_code failure;
+  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // a byte-order mark
   json::value value = json::parse({text.data(), text.size()}, failure);
   if (failure || !value.is_object()) {
     return Status(StatusCode::INVALID_ARGUMENT,

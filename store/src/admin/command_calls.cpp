@@ -139,7 +139,7 @@ int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh
     status = go(core, command);
     if (status.is_ok()) return KVH_PENDING;
   }
-  return core.answer(RequestKind::kCommand, time.started_ns, status, error);
+  return core.answer(RequestKind::kCommand, time, status, error);
 }
 
 }  // namespace kvhost::host

@@ -5,10 +5,11 @@
 #include <utility>
 #include <vector>
 
-#include "kvhost/detail/boundary.hpp"
-#include "support/line_text.hpp"
 #include "admin/engine_json.hpp"
+#include "kvhost/detail/boundary.hpp"
+#include "kvhost/utf8.hpp"
 #include "request/store_core.hpp"
+#include "support/line_text.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -96,8 +97,14 @@ json::object node_json(StoreCore& core) {
     const NodeFindings found = core.node->findings();
     out["clock_skew_ms"] = found.clock_skew_ms;
     out["max_clock_leap_ms"] = found.max_clock_leap_ms;
+    out["last_reload_failed"] = found.has_last_reload_failed;
+    out["disk_free_bytes"] = found.disk_free_bytes;
+    out["disk_size_bytes"] = found.disk_size_bytes;
+    out["last_backup_ms"] = found.last_backup_ms;
   }
   out["state"] = state_name(core.state.load());
+  // Distinguishes two nodes with the same id from one node with two addresses.
+  out["instance"] = std::to_string(core.opened_ns);
   out["uptime_seconds"] = (monotonic_ns() - core.opened_ns) / 1'000'000'000;
   return out;
 }
@@ -118,8 +125,14 @@ json::object replication_json(StoreCore& core) {
     out["feature_level"] = found.feature_level;
     out["members_with_other_limits"] = foreign_text(found.members_with_other_limits);
     out["members_with_other_access"] = foreign_text(found.members_with_other_access);
+    json::object& endpoints = out["member_endpoints"].emplace_object();
+    for (const auto& [id, text] : core.node->member_endpoints()) {
+      if (is_utf8(id)) endpoints[id] = embedded(text);
+    }
   }
-  out["status"] = embedded(core.ordering->status());
+  json::value& status = out["status"] = embedded(core.ordering->status());
+  // Raw buckets are of no use to a reader, and the metrics show them.
+  if (status.is_object()) status.get_object().stable_erase("log_syncs");
   return out;
 }
 
@@ -130,6 +143,7 @@ json::object security_json(StoreCore& core) {
   for (const CertificateExpiry& certificate : found.certificates) {
     certificates.push_back(json::object{{"use", certificate.use},
                                         {"file", foreign_text(certificate.file)},
+                                        {"flaw", foreign_text(certificate.flaw)},
                                         {"expires_in_seconds", certificate.expires_at_s - now_s}});
   }
   return {{"mode", core.settings.requires_login    ? "authenticated"
@@ -216,6 +230,8 @@ Result<json::value> tell(StoreCore& core, std::string_view name) {
 }
 
 }  // namespace
+
+bool is_ready(StoreCore& core) { return not_ready_reasons(core, core.engine.load()).empty(); }
 
 uint32_t rights_for_section(std::string_view name) {
   for (const auto& section : kSections) {

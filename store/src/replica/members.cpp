@@ -6,6 +6,7 @@
 
 #include "kvhost/engine/write_batch.hpp"
 #include "kvhost/size_text.hpp"
+#include "kvhost/utf8.hpp"
 #include "request/request_checks.hpp"
 
 namespace kvhost::host {
@@ -14,6 +15,8 @@ namespace {
 constexpr int64_t kReportLifetimeMs = 10'000;
 // Nodes that are not members report too, for example before they are added.
 constexpr std::size_t kMostStrangers = 256;
+// A report may have 1 KiB.
+constexpr std::size_t kMostEndpointBytes = 600;
 
 // A batch version that is not listed here needs the newest level.
 uint64_t level_of_batch(std::string_view batch) {
@@ -45,14 +48,43 @@ Status check_member_limits(const std::string& id, const MemberLimits& limits,
 
 }  // namespace
 
+void Members::set_transports(const std::vector<TransportFacts>& transports) {
+  const std::lock_guard lock(mutex_);
+  own_endpoints_.clear();
+  std::size_t bytes = 0;
+  for (const TransportFacts& transport : transports) {
+    if (transport.addresses.empty() || !is_utf8(transport.addresses[0])) continue;
+    bytes +=
+        boost::json::serialize(boost::json::array{transport.name, transport.addresses[0]}).size();
+    if (bytes <= kMostEndpointBytes)
+      own_endpoints_.try_emplace(transport.name, transport.addresses[0]);
+  }
+}
+
+std::map<std::string, std::string> Members::endpoints() const {
+  const std::lock_guard lock(mutex_);
+  std::map<std::string, std::string> all;
+  for (const std::string& id : others_.value_or(std::vector<std::string>())) {
+    const auto peer = peers_.find(id);
+    if (peer != peers_.end() && !peer->second.endpoints.empty()) all[id] = peer->second.endpoints;
+  }
+  return all;
+}
+
 std::string Members::report() const {
+  boost::json::object endpoints;
+  {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [transport, address] : own_endpoints_) endpoints[transport] = address;
+  }
   return boost::json::serialize(boost::json::object{{"level", kFeatureLevel},
                                                     {"cluster_level", level()},
                                                     {"wall_ms", engine::system_clock().wall_ms()},
                                                     {"max_key", limits_.key},
                                                     {"max_value", limits_.value},
                                                     {"max_batch", limits_.batch},
-                                                    {"access", access_digest_.load()}});
+                                                    {"access", access_digest_.load()},
+                                                    {"endpoints", endpoints}});
 }
 
 Status Members::take_report(std::string_view id, std::string_view report) {
@@ -75,6 +107,9 @@ Status Members::take_report(std::string_view id, std::string_view report) {
     if (!is_valid) {
       return {StatusCode::PROTOCOL_ERROR,
               "the version and limits reported by " + std::string(id) + " cannot be decoded"};
+    }
+    if (const auto* const endpoints = fields.get_object().if_contains("endpoints")) {
+      peer.endpoints = boost::json::serialize(*endpoints);
     }
   }
   if (peer.level < level()) {

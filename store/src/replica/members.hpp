@@ -18,6 +18,7 @@
 
 #include "kvhost/status.hpp"
 #include "replica/guarded_clock.hpp"
+#include "request/node_view.hpp"
 
 namespace kvhost::host {
 
@@ -61,6 +62,9 @@ class Members {
   void set_access_digest(uint64_t digest) { access_digest_ = digest; }
   // The members whose users or roles differ from this node's, separated by commas.
   std::string with_other_access() const;
+  void set_transports(const std::vector<TransportFacts>& transports);
+  // For each other member that has reported them: its transports' addresses, as a JSON object.
+  std::map<std::string, std::string> endpoints() const;
 
  private:
   struct Peer {
@@ -71,6 +75,7 @@ class Members {
     std::optional<int64_t> offset_ms;
     std::optional<MemberLimits> limits;
     uint64_t access_digest = 0;
+    std::string endpoints;
   };
   // Null unless the member has reported recently. Requires the mutex.
   const Peer* recent(const std::string& id, int64_t now_ms) const;
@@ -86,6 +91,7 @@ class Members {
   mutable std::mutex mutex_;
   std::optional<std::vector<std::string>> others_;
   std::map<std::string, Peer, std::less<>> peers_;
+  std::map<std::string, std::string> own_endpoints_;
   bool has_had_majority_ = false;
 };
 

@@ -184,7 +184,7 @@ int32_t open_snapshot(StoreCore& core, const kvh_call* call, uint64_t* snapshot,
     return {};
   };
   const Status status = opened();
-  return core.answer(RequestKind::kSnapshot, time.started_ns, status, error);
+  return core.answer(RequestKind::kSnapshot, time, status, error);
 }
 
 int32_t open_cursor(StoreCore& core, const kvh_call* call, const kvh_range* range, uint64_t* cursor,
@@ -211,7 +211,7 @@ int32_t open_cursor(StoreCore& core, const kvh_call* call, const kvh_range* rang
   };
   const Status status = opened();
   if (status.is_ok()) return KVH_OK;
-  return core.answer(RequestKind::kScan, time.started_ns, status, error);
+  return core.answer(RequestKind::kScan, time, status, error);
 }
 
 int32_t start_page(StoreCore& core, const kvh_call* call, uint64_t cursor, uint64_t max_rows,
@@ -229,7 +229,7 @@ int32_t start_page(StoreCore& core, const kvh_call* call, uint64_t cursor, uint6
         "cursor " + std::to_string(cursor) + " is in use by another call; read one page at a time"};
   };
   if (const Status status = admitted(); !status.is_ok()) {
-    return core.answer(RequestKind::kScan, time.started_ns, status, error);
+    return core.answer(RequestKind::kScan, time, status, error);
   }
   const PendingFacts facts{RequestKind::kScan, call->session,   call->token,
                            time.deadline_ns,   time.started_ns, done};
@@ -247,7 +247,7 @@ int32_t start_page(StoreCore& core, const kvh_call* call, uint64_t cursor, uint6
   }
   if (started.is_ok()) return KVH_PENDING;
   request.cursor->end();
-  return core.answer(RequestKind::kScan, time.started_ns, started, error);
+  return core.answer(RequestKind::kScan, time, started, error);
 }
 
 }  // namespace kvhost::host

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +24,7 @@ struct CertificateExpiry {
   std::string use;  // server, client_ca, peer or peer_ca
   std::string file;
   int64_t expires_at_s = 0;  // Unix time
+  std::string flaw{};        // why clients or peers will probably reject it
 };
 
 struct NodeFindings {
@@ -35,6 +37,10 @@ struct NodeFindings {
   uint64_t dropped_audit_events = 0;
   std::string members_with_other_access{};
   std::vector<CertificateExpiry> certificates{};
+  bool has_last_reload_failed = false;
+  uint64_t disk_free_bytes = 0;
+  uint64_t disk_size_bytes = 0;
+  uint64_t last_backup_ms = 0;  // Unix time; 0 = none is known
 };
 
 class NodeView {
@@ -57,6 +63,10 @@ class NodeView {
   virtual bool is_expelled() const { return false; }
   // Makes the store follow the system clock after a leap.
   virtual Status accept_clock() { return {}; }
+  // Records that a backup of this node has just been verified. May block.
+  virtual Status note_backup() { return {}; }
+  // See Members::endpoints().
+  virtual std::map<std::string, std::string> member_endpoints() const { return {}; }
   // Blocks until the node can buffer a large reply, or returns false at the deadline.
   virtual bool admit_reply(uint64_t /*bytes*/, uint64_t /*deadline_ns*/) { return true; }
 };

@@ -76,7 +76,7 @@ void PendingTable::remove(PendingCall& call) {
 }
 
 void PendingTable::count(const PendingFacts& facts, int32_t status) {
-  counters_->request_done(facts.kind, status, monotonic_ns() - facts.started_ns);
+  counters_->request_done(facts.session, facts.kind, status, monotonic_ns() - facts.started_ns);
 }
 
 template <typename Select>

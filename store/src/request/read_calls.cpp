@@ -244,12 +244,13 @@ int32_t go_pending(StoreCore& core, const PendingFacts& facts, const kvh_call& c
   const bool barrier = snapshot == nullptr && core.needs_barrier(level);
   uint64_t bytes = count * sizeof(KeyRef);
   for (uint64_t i = 0; i < count; ++i) bytes += keys[i].size;
+  const CallTime time{facts.started_ns, facts.deadline_ns, facts.session};
   auto reserved = core.reserve_keys(bytes);
-  if (!reserved) return core.answer(facts.kind, facts.started_ns, reserved.error(), error);
+  if (!reserved) return core.answer(facts.kind, time, reserved.error(), error);
   const auto read = CallRef<PendingRead>::adopt(new PendingRead(
       core, facts, call, level, keys, count, std::move(snapshot), sink, std::move(*reserved)));
   const Status started = start_pending(core, read, barrier);
-  return started.is_ok() ? KVH_PENDING : core.answer(facts.kind, facts.started_ns, started, error);
+  return started.is_ok() ? KVH_PENDING : core.answer(facts.kind, time, started, error);
 }
 
 }  // namespace
@@ -271,7 +272,7 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
     return {};
   };
   if (const Status status = admitted(); !status.is_ok()) {
-    return core.answer(kind, time.started_ns, status, error);
+    return core.answer(kind, time, status, error);
   }
   core.counters->operations(OperationKind::kGet, count);
   if (snapshot != nullptr || !core.needs_barrier(level)) {
@@ -281,7 +282,7 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
         count == 1 ? read_one(view, to_view(keys[0]), true, sink, nullptr)
                    : read_many(view, to_refs(call->space, keys, count), true, sink, nullptr);
     if (!step || *step == Step::kAnswered) {
-      return core.answer(kind, time.started_ns, step.status(), error);
+      return core.answer(kind, time, step.status(), error);
     }
   }
   const PendingFacts facts{kind, call->session, call->token, time.deadline_ns, time.started_ns,

@@ -21,6 +21,7 @@ Status SessionTable::not_open(uint64_t session) {
 }
 
 Result<uint64_t> SessionTable::open(SessionClient client) {
+  const uint64_t transport = counters_->transport_number(client.transport);
   const std::lock_guard lock(mutex_);
   uint32_t index = 0;
   if (!free_.empty()) {
@@ -38,7 +39,8 @@ Result<uint64_t> SessionTable::open(SessionClient client) {
     ++used_;
   }
   Slot& opened = *slot(index);
-  const uint64_t id = (++opened.generation << kIndexBits) | index;
+  const uint64_t id =
+      ((++opened.generation * kCountedTransports + transport) << kIndexBits) | index;
   const std::lock_guard slot_lock(opened.mutex);
   opened.client = std::move(client);
   opened.id.store(id, std::memory_order_release);

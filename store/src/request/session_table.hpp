@@ -65,7 +65,7 @@ class SessionTable {
   void close_cursor(uint64_t session, uint64_t id);
 
  private:
-  static constexpr uint64_t kIndexBits = 20;
+  static constexpr uint64_t kIndexBits = kSessionIndexBits;
   static constexpr std::size_t kChunk = 256;
   static constexpr std::size_t kChunks = (std::size_t{1} << kIndexBits) / kChunk;
 

@@ -33,6 +33,7 @@ Status StoreCore::check_calls_go_on() const {
 Status StoreCore::admit(const kvh_call* call, CallTime& time) const {
   time.started_ns = monotonic_ns();
   KVHOST_TRY(check_call(call));
+  time.session = call->session;
   KVHOST_TRY(check_calls_go_on());
   KVHOST_TRY(sessions.check(call->session));
   time.deadline_ns =
@@ -46,9 +47,10 @@ Status StoreCore::admit(const kvh_call* call, CallTime& time) const {
   return {};
 }
 
-int32_t StoreCore::answer(RequestKind kind, uint64_t started_ns, const Status& status,
+int32_t StoreCore::answer(RequestKind kind, const CallTime& time, const Status& status,
                           kvh_error* error) const {
-  counters->request_done(kind, static_cast<int32_t>(status.code()), monotonic_ns() - started_ns);
+  counters->request_done(time.session, kind, static_cast<int32_t>(status.code()),
+                         monotonic_ns() - time.started_ns);
   return detail::write_status(error, status);
 }
 

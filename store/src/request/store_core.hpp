@@ -34,6 +34,7 @@ enum class StoreState : uint8_t { kStarting, kReady, kDraining, kStopped };
 struct CallTime {
   uint64_t started_ns = 0;
   uint64_t deadline_ns = 0;
+  uint64_t session = 0;  // for the counters
 };
 
 // Gets what a submitted batch came to: exactly once, on any thread, maybe inside submit(). Keeps
@@ -63,7 +64,7 @@ class StoreCore {
   // Everything that makes a call acceptable before its own arguments are looked at.
   Status admit(const kvh_call* call, CallTime& time) const;
   // Counts an answer that is given inside the call, and hands it over.
-  int32_t answer(RequestKind kind, uint64_t started_ns, const Status& status,
+  int32_t answer(RequestKind kind, const CallTime& time, const Status& status,
                  kvh_error* error) const;
 
   // The level that a read is served at: DEFAULT becomes the strongest that there is.
@@ -121,5 +122,7 @@ int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentia
 // The KVH_RIGHT_… that a section needs. 0 means that it needs no login either.
 uint32_t rights_for_section(std::string_view name);
 int32_t tell_info(StoreCore& core, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error);
+// What the section "ready" says.
+bool is_ready(StoreCore& core);
 
 }  // namespace kvhost::host

@@ -1,5 +1,9 @@
 #include "request/store_counters.hpp"
 
+#include <algorithm>
+
+#include "kvhost/utf8.hpp"
+
 namespace kvhost::host {
 
 std::string_view request_kind_name(RequestKind kind) {
@@ -22,12 +26,29 @@ StoreCounters::Shard& StoreCounters::mine() {
   return shards_[shard];
 }
 
-void StoreCounters::request_done(RequestKind kind, int32_t status, uint64_t duration_ns) {
+std::size_t StoreCounters::transport_number(std::string_view name) {
+  const std::lock_guard lock(names_mutex_);
+  const auto number = static_cast<std::size_t>(std::ranges::find(transport_names_, name) -
+                                               transport_names_.begin());
+  if (number < transport_names_.size()) return number;
+  if (number == kCountedTransports || name.empty() || !is_utf8(name)) return 0;
+  transport_names_.emplace_back(name);
+  return number;
+}
+
+std::vector<std::string> StoreCounters::transport_names() const {
+  const std::lock_guard lock(names_mutex_);
+  return transport_names_;
+}
+
+void StoreCounters::request_done(uint64_t session, RequestKind kind, int32_t status,
+                                 uint64_t duration_ns) {
   Shard& shard = mine();
   const auto row = static_cast<std::size_t>(kind);
   const auto code = static_cast<std::size_t>(status);
   const std::size_t column = code < kStatusCodes ? code : std::size_t{KVH_INTERNAL};
-  shard.requests[row][column].fetch_add(1, std::memory_order_relaxed);
+  const std::size_t transport = (session >> kSessionIndexBits) % kCountedTransports;
+  shard.requests[transport][row][column].fetch_add(1, std::memory_order_relaxed);
   shard.durations[row].record(duration_ns);
 }
 
@@ -37,8 +58,16 @@ void StoreCounters::operations(OperationKind kind, uint64_t count) {
 
 uint64_t StoreCounters::requests(RequestKind kind, std::size_t status) const {
   uint64_t sum = 0;
+  for (std::size_t i = 0; i < kCountedTransports; ++i) sum += requests(i, kind, status);
+  return sum;
+}
+
+uint64_t StoreCounters::requests(std::size_t transport, RequestKind kind,
+                                 std::size_t status) const {
+  uint64_t sum = 0;
   for (const Shard& shard : shards_) {
-    sum += shard.requests[static_cast<std::size_t>(kind)][status].load(std::memory_order_relaxed);
+    sum += shard.requests[transport][static_cast<std::size_t>(kind)][status].load(
+        std::memory_order_relaxed);
   }
   return sum;
 }

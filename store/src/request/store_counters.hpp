@@ -7,7 +7,10 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <mutex>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "kvhost/abi/status.h"
 #include "kvhost/engine/shared_histogram.hpp"
@@ -38,13 +41,21 @@ std::string_view operation_kind_name(OperationKind kind);
 
 inline constexpr std::size_t kStatusCodes = kStatusTable.size();
 
+// A session id holds the number of its transport, so counting a request needs no lookup.
+inline constexpr std::size_t kCountedTransports = 16;
+inline constexpr uint64_t kSessionIndexBits = 20;
+
 class StoreCounters {
  public:
   // A request of `kind` ended with `status` (KVH_…) after `duration_ns`.
-  void request_done(RequestKind kind, int32_t status, uint64_t duration_ns);
+  void request_done(uint64_t session, RequestKind kind, int32_t status, uint64_t duration_ns);
+  // The number under which a transport is counted. Number 0, "other", takes any excess.
+  std::size_t transport_number(std::string_view name);
+  std::vector<std::string> transport_names() const;
   void operations(OperationKind kind, uint64_t count);
 
   uint64_t requests(RequestKind kind, std::size_t status) const;
+  uint64_t requests(std::size_t transport, RequestKind kind, std::size_t status) const;
   uint64_t operations(OperationKind kind) const;
   engine::DurationHistogram durations(RequestKind kind) const;
 
@@ -59,14 +70,17 @@ class StoreCounters {
  private:
   using Counter = std::atomic<uint64_t>;
   static constexpr std::size_t kShards = 8;
+  using ByKindAndStatus = std::array<std::array<Counter, kStatusCodes>, kRequestKinds>;
   struct alignas(64) Shard {
-    std::array<std::array<Counter, kStatusCodes>, kRequestKinds> requests{};
+    std::array<ByKindAndStatus, kCountedTransports> requests{};
     std::array<engine::SharedHistogram, kRequestKinds> durations{};
     std::array<Counter, kOperationKinds> operations{};
   };
   Shard& mine();
 
   std::array<Shard, kShards> shards_{};
+  mutable std::mutex names_mutex_;
+  std::vector<std::string> transport_names_{"other"};
 };
 
 }  // namespace kvhost::host

@@ -12,6 +12,8 @@ StoreFacade::StoreFacade(StoreSettings settings, TimerService& timer, ExecutorSe
   add_table();
 }
 
+bool StoreFacade::is_ready() const { return host::is_ready(*core_); }
+
 void StoreFacade::attach_access(AccessHooks& hooks) { core_->logins.attach(hooks); }
 
 void StoreFacade::set_policy(std::shared_ptr<const AccessPolicy> policy) {

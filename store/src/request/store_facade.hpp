@@ -67,6 +67,7 @@ class StoreFacade {
   void stop();
 
   StoreCounters& counters();
+  bool is_ready() const;
 
  private:
   std::unique_ptr<StoreCore> core_;

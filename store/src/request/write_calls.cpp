@@ -114,7 +114,7 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
     return core.authorizer.check_write(*call, input, user);
   };
   if (const Status status = admitted(); !status.is_ok()) {
-    return core.answer(kind, time.started_ns, status, error);
+    return core.answer(kind, time, status, error);
   }
   count_operations(input, *core.counters);
   kvh_call timed = *call;
@@ -128,7 +128,7 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
   bool is_pending = false;
   const Status status = go(core, {timed, input, bytes, facts, sink}, is_pending);
   if (status.is_ok() && is_pending) return KVH_PENDING;
-  return core.answer(kind, time.started_ns, status, error);
+  return core.answer(kind, time, status, error);
 }
 
 }  // namespace kvhost::host

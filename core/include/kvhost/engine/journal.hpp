@@ -45,6 +45,8 @@ struct JournalSlice {
   std::vector<std::shared_ptr<const void>> pins;
 };
 
+class SharedHistogram;
+
 struct JournalOptions {
   // Bytes per segment file, a multiple of 4096; an entry that does not fit gets one of its own
   // size.
@@ -56,6 +58,8 @@ struct JournalOptions {
   // Changes nothing on disk. A corrupt journal opens with the entries before the corruption, and
   // close() returns the CORRUPTION.
   bool is_read_only = false;
+  // If set, it records the duration of each sync. It must outlive the journal.
+  SharedHistogram* syncs = nullptr;
 };
 
 class Journal {

@@ -2,8 +2,8 @@
  *
  * An authenticator decides only who a client is. The store decides what the client may do.
  *
- * Reload:   on SIGHUP the host creates and starts a new instance, and stops the old one only if that
- *           succeeds. So read files in `create`. The host never calls `reconfigure`.
+ * Reload:   on SIGHUP the host creates and starts a new instance, and stops the old one only if
+ *           that succeeds. So read files in `create`. The host never calls `reconfigure`.
  * Lifetime: `stop` returns after every `done` has been called.
  * Secrets:  must not appear in an error, a log line or a stamp.
  */

@@ -10,7 +10,7 @@
  *           queued output of all its connections.
  * Lifetime: a connection's handle is valid from `opened` until the transport calls `release`, which
  *           it must do once, during or after `closed`. Calls on a closed connection do nothing.
- * Security: the host does the TLS handshake before `opened`, and the transport sees only plain text.
+ * Security: the host does the TLS handshake before `opened`, so the transport sees plain text.
  *           On a node with authentication, pass the connection to kvh_store.session_open, or it is
  *           closed at the login deadline.
  * Times:    nanoseconds of CLOCK_MONOTONIC.
@@ -64,7 +64,7 @@ typedef struct kvh_net_peer {
 #define KVH_NET_IDLE 1u           /* idle_timeout_ns; reported again after each further period */
 #define KVH_NET_READ_TIMEOUT 2u   /* read_timeout_ns; the connection closes after the callback */
 #define KVH_NET_INPUT_TOO_LONG 3u /* max_input_bytes; the connection closes after the callback */
-#define KVH_NET_LOGIN_TIMEOUT 4u  /* the client has not logged in; the connection closes likewise */
+#define KVH_NET_LOGIN_TIMEOUT 4u  /* the client has not logged in; it closes likewise */
 #define KVH_NET_LOGIN_ENDED 5u    /* its login was revoked or has expired; it closes likewise */
 
 /* A transport's callbacks. `state` is what `opened` returned. Only `opened`, `received` and

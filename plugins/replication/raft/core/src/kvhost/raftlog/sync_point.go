@@ -57,9 +57,11 @@ func readSyncPoint(dir string, metadata []byte) (syncPoint, error) {
 
 // check fails if a log that was read back has less than the point.
 func (p syncPoint) check(hard raftpb.HardState, last uint64, terms *termRuns) error {
-	if term := terms.at(p.commit); p.commit > last || term != 0 && p.commitTerm != 0 && term != p.commitTerm {
-		return fmt.Errorf("the log ends at entry %d, but entry %d of term %d had been synced to disk",
-			last, p.commit, p.commitTerm)
+	if p.commit > last {
+		return fmt.Errorf("entries are missing: the log ends at entry %d, but entry %d had been synced to disk", last, p.commit)
+	}
+	if term := terms.at(p.commit); term != 0 && p.commitTerm != 0 && term != p.commitTerm {
+		return fmt.Errorf("entry %d has term %d, but it had been synced to disk with term %d", p.commit, term, p.commitTerm)
 	}
 	if p.term > hard.Term || p.term == hard.Term && p.vote != 0 && p.vote != hard.Vote {
 		return fmt.Errorf("the log ends in term %d, but a later vote or term (term %d) had been synced to disk",

@@ -285,8 +285,8 @@ func chooseFounder(all []hello) (founder, why string) {
 			"empty the data directories of the others"
 	}
 	if len(holders) > 1 && len(seeds) == 1 {
-		return "", strings.Join(holders, " and ") + " already hold data, and " + seeds[0] + " is the seed of the new cluster: " +
-			"empty the data directories of the others"
+		return "", "only " + seeds[0] + ", the seed of the new cluster, may hold data, but " + strings.Join(holders, " and ") +
+			" already hold data; empty the data directory of every node except " + seeds[0]
 	}
 	if len(holders) > 1 && len(candidates) > 1 {
 		return "", strings.Join(holders, " and ") + " already hold data: choose the node whose data the cluster should keep, " +

@@ -49,6 +49,7 @@ type Node struct {
 	server       *http.Server
 	clients      clients
 	peerTLS      peerTLS
+	syncTimes    syncTimes
 	peerFilter   peerFilter
 
 	stopc   chan struct{}

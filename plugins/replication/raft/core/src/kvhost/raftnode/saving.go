@@ -54,8 +54,12 @@ func (n *Node) save(r *runningRaft, rd raft.Ready) bool {
 				return false
 			}
 		}
+		began := time.Now()
 		if err := r.log.Save(piece.hard, piece.entries); err != nil {
 			n.host.Fatal(err.Error())
+		}
+		if len(piece.entries) > 0 {
+			n.syncTimes.record(time.Since(began))
 		}
 	}
 	return true

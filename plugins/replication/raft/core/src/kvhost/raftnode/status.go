@@ -51,6 +51,8 @@ type nodeStatus struct {
 	Obstacle          string       `json:"obstacle,omitempty"`   // why writes are not carried out now
 	Corruption        string       `json:"corruption,omitempty"` // of this replica's tables
 	Peers             []peerStatus `json:"peers"`
+
+	LogSyncs syncHistogram `json:"log_syncs"`
 }
 
 func roleName(role int) string {
@@ -76,7 +78,7 @@ func lastBatch(log *raftlog.Log, applied uint64) uint64 {
 // Status is one JSON object.
 func (n *Node) Status() []byte {
 	s := nodeStatus{Strategy: "raft", ClusterID: n.config.ClusterID, Node: n.config.NodeID, RaftID: raftIDText(n.raftID),
-		PendingProposals: n.moves.count(), Peers: []peerStatus{}}
+		PendingProposals: n.moves.count(), Peers: []peerStatus{}, LogSyncs: n.syncTimes.read()}
 	n.mu.Lock()
 	isRefused, formed := n.refusal != nil, n.formed
 	_, s.Obstacle = n.unfitLocked()
@@ -140,7 +142,11 @@ func (n *Node) fillStatus(s *nodeStatus) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s.Formation = n.identity.Formation
+	saved, _, _ := r.log.InitialState()
 	s.Role, s.Term = roleName(n.role), n.term
+	if s.Term == 0 { // Raft reports a term only when it changes.
+		s.Term = saved.Term
+	}
 	s.FirstIndex, _ = r.log.FirstIndex()
 	s.LastIndex, _ = r.log.LastIndex()
 	s.DurableIndex = durable.Index
