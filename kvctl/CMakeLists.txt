@@ -26,16 +26,17 @@ foreach(kind compaction transport replication metrics authenticator)
   list(APPEND templates ${generated}/${kind}_template.cpp)
 endforeach()
 
-file(GLOB KVCTL_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)
+find_library(HIREDIS_LIBRARY hiredis REQUIRED)
+file(GLOB_RECURSE KVCTL_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)
 add_library(kvhost_kvctl STATIC ${KVCTL_SOURCES} ${templates})
-kvhost_unity(kvhost_kvctl APART src/cluster_view.cpp src/repair_command.cpp ${templates})
+kvhost_unity(kvhost_kvctl BY_FOLDER APART src/cluster_view.cpp src/repair_command.cpp ${templates})
 kvhost_optimize(kvhost_kvctl RELEASE -O1 DEV -Og)
 target_include_directories(kvhost_kvctl PUBLIC src)
 target_compile_definitions(kvhost_kvctl PRIVATE KVHOST_VERSION="${PROJECT_VERSION}")
 target_link_libraries(kvhost_kvctl
   PUBLIC kvhost::client kvhost::sdk Boost::json
   PRIVATE kvhost_warnings kvhost::conformance kvhost::core kvhost::host kvhost::support
-    kvhost::tls kvhost_users_file Boost::program_options)
+    kvhost::tls kvhost_users_file Boost::program_options ${HIREDIS_LIBRARY})
 
 add_executable(kvctl main.cpp)
 target_link_libraries(kvctl PRIVATE kvhost_kvctl kvhost::host kvhost_warnings)

@@ -1,4 +1,5 @@
 // The program kvctl.
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <iostream>
@@ -24,5 +25,8 @@ int main(int count, char** arguments) {
   streams.in_is_terminal = ::isatty(STDIN_FILENO) == 1;
   streams.out_is_terminal = ::isatty(STDOUT_FILENO) == 1;
   streams.err_is_terminal = ::isatty(STDERR_FILENO) == 1;
+  if (winsize size{}; ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col >= 20) {
+    streams.columns = size.ws_col;
+  }
   return kvhost::kvctl::run(std::vector<std::string>(arguments + 1, arguments + count), streams);
 }

@@ -149,6 +149,12 @@ Status run_backup_create(Invocation& call) {
                      << removed.message() << '\n';
   }
   if (!info) return info.error();
+  KVHOST_TRY_ASSIGN(auto* const client, call.client());
+  // The node shows the time in a metric. Version 0.1.0 does not know this command.
+  const Status noted = client->command("backup-done", "{}").status();
+  if (!noted.is_ok() && noted.code() != StatusCode::UNKNOWN_ROUTE) {
+    call.streams.err << "kvctl: the node has not recorded the backup: " << noted.message() << '\n';
+  }
   show_info(call, root + "/" + name, *info);
   return {};
 }
@@ -175,7 +181,7 @@ Status run_backup_list(Invocation& call) {
   if (call.format == Format::kJson) {
     call.streams.out << json::serialize(list) << '\n';
   } else {
-    call.streams.out << table(rows);
+    call.print_table(rows);
   }
   return {};
 }

@@ -9,6 +9,7 @@
 #include "command_table.hpp"
 #include "kvhost/size_text.hpp"
 #include "text.hpp"
+#include "transfer/text_input.hpp"
 
 namespace kvhost::kvctl {
 
@@ -177,7 +178,8 @@ Status failed_conditions(const client::WriteResult& result) {
 }  // namespace
 
 Status run_batch(Invocation& call) {
-  KVHOST_TRY_ASSIGN(const auto text, read_text(call));
+  KVHOST_TRY_ASSIGN(auto saved, read_text(call));
+  KVHOST_TRY_ASSIGN(const auto text, decode_text(std::move(saved), call.arguments[0]));
   KVHOST_TRY_ASSIGN(const auto batch, parse_batch(text));
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   KVHOST_TRY_ASSIGN(const auto result, client->write(batch));

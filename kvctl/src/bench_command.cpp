@@ -8,6 +8,7 @@
 #include "command_table.hpp"
 #include "kvhost/size_text.hpp"
 #include "support/latency_histogram.hpp"
+#include "support/units.hpp"
 
 namespace kvhost::kvctl {
 
@@ -47,6 +48,9 @@ Result<Load> load_of(Invocation& call) {
   Load load;
   KVHOST_TRY_ASSIGN(load.seconds, bounded(call, "seconds", load.seconds, 0, 3600));
   KVHOST_TRY_ASSIGN(load.keys, bounded(call, "keys", load.keys, 1, 1'000'000'000));
+  if (const auto size = support::parse_size(call.option("value-size").value_or(""))) {
+    call.options["value-size"] = std::to_string(*size);
+  }
   KVHOST_TRY_ASSIGN(load.value_size, bounded(call, "value-size", load.value_size, 0, 1 << 20));
   KVHOST_TRY_ASSIGN(load.read_percent, bounded(call, "reads", load.read_percent, 0, 100));
   KVHOST_TRY_ASSIGN(load.in_flight, bounded(call, "in-flight", load.in_flight, 1, 1024));

@@ -80,9 +80,29 @@ Status verdict(const std::vector<Digest>& digests) {
             "node, remove it from the cluster, and add an empty node with a new id"};
   }
   if (told == digests.size()) return {};
+  if (has(digests, StatusCode::FORBIDDEN) && told == 0) return digests.front().failure;
   return {StatusCode::NO_QUORUM,
           std::to_string(told) + " of " + std::to_string(digests.size()) +
-              " endpoints returned a digest of their data, so the check is incomplete"};
+              " members returned a digest of their data, so the check is incomplete"};
+}
+
+// An operator who lists several endpoints asks for a comparison of those. Other members are
+// compared too, but they do not fail the check if they are down.
+void excuse_unlisted_members(Invocation& call, const std::vector<Member>& members,
+                             std::vector<Digest>& digests) {
+  const auto is_listed = [&call](const Member& member) {
+    return std::ranges::count(call.endpoints, member.endpoint) != 0;
+  };
+  if (std::ranges::count_if(members, is_listed) < 2) return;
+  std::vector<Digest> required;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (is_listed(members[i]) || members[i].reached()) {
+      required.push_back(digests[i]);
+    } else {
+      call.streams.err << "kvctl: " << members[i].node() << " was not compared\n";
+    }
+  }
+  digests = std::move(required);
 }
 
 void show(Invocation& call, const std::vector<Member>& members, const std::vector<Digest>& digests,
@@ -107,25 +127,22 @@ void show(Invocation& call, const std::vector<Member>& members, const std::vecto
   if (call.format == Format::kJson) {
     call.streams.out << json::serialize(json::object{{"index", index}, {"nodes", list}}) << '\n';
   } else {
-    call.streams.out << table(rows);
+    call.print_table(rows);
   }
 }
 
 }  // namespace
 
 Status run_cluster_check(Invocation& call) {
-  auto members = look_at_cluster(call);
-  if (best_member(members, {}) == nullptr) {
-    return members.empty() ? Status(StatusCode::CONNECTION_FAILED, "no endpoint was given")
-                           : members.front().failure;
-  }
+  // For all rounds together.
+  const auto timeout = call.has("timeout") ? call.timeout : std::chrono::milliseconds(300'000);
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  auto members = look_at_cluster(call, call.timeout / 2);
+  if (best_member(members, {}) == nullptr) return nobody_answers(members);
   const bool is_replicated = std::any_of(members.begin(), members.end(), [](const Member& member) {
     return member.reached() && member.strategy() != "none";
   });
   if (!is_replicated) return nobody_replicates();
-  // For all rounds together.
-  const auto timeout = call.has("timeout") ? call.timeout : std::chrono::milliseconds(300'000);
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
   // Records that expire while the digests are made count as gone on every node; clocks differ.
   const uint64_t expiry_margin_ms = 2 * static_cast<uint64_t>(timeout.count());
   std::vector<Digest> digests;
@@ -140,15 +157,23 @@ Status run_cluster_check(Invocation& call) {
       now_ms = std::max(now_ms, member.now_ms());
     }
     if (has(digests, StatusCode::COMPACTED)) index += uint64_t{64} << (3 * round);
-    const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
-        deadline - std::chrono::steady_clock::now());
-    if (round > 0 && left.count() <= 0) break;
-    digests = ask_all(members, index, now_ms + expiry_margin_ms, left);
+    digests = ask_all(members, index, now_ms + expiry_margin_ms, time_until(deadline));
+    if (round + 1 == kRounds || std::chrono::steady_clock::now() >= deadline) break;
     if (!has(digests, StatusCode::COMPACTED) && !has(digests, StatusCode::DEADLINE_EXCEEDED)) break;
-    members = look_at_cluster(call);
+    members = look_at_cluster(call, std::min(call.timeout, time_until(deadline)) / 2);
   }
   show(call, members, digests, index);
+  excuse_unlisted_members(call, members, digests);
   Status found = verdict(digests);
+  if (found.is_ok() && members.size() == 1 && members[0].role() == "leader") {
+    call.streams.err << "kvctl: the node names no other member, so nothing was compared\n";
+    return {};
+  }
+  if (found.is_ok() && members.size() == 1) {
+    return {StatusCode::NO_QUORUM,
+            "the node is not the leader and names no other member, so nothing was compared; list "
+            "all members with --endpoint"};
+  }
   if (index != 0 || found.code() != StatusCode::CORRUPTION) return found;
   return {StatusCode::NO_QUORUM,
           "the cluster has not formed yet, so its nodes cannot be compared; `kvctl health` shows "

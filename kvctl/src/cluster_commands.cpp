@@ -1,6 +1,7 @@
 // cluster status, promote, transfer-leader, add, remove.
 #include "cluster_view.hpp"
 #include "command_table.hpp"
+#include "json_path.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -9,14 +10,16 @@ namespace json = boost::json;
 
 namespace {
 
-Status nobody_answers(const std::vector<Member>& members) {
-  return members.empty() ? Status(StatusCode::CONNECTION_FAILED, "no endpoint was given")
-                         : members.front().failure;
-}
-
 std::vector<std::string> row_of(const Member& member) {
   if (!member.reached()) {
-    return {member.endpoint, "-", "-", "-", "-", "-", "-", member.failure.message()};
+    return {member.endpoint,
+            member.node().empty() ? "-" : member.node(),
+            "-",
+            "-",
+            "-",
+            "-",
+            "-",
+            member.failure.message()};
   }
   const std::string term = member.told("term");
   return {member.endpoint,
@@ -32,21 +35,13 @@ std::vector<std::string> row_of(const Member& member) {
 // Peers as the leader sees them; empty when it does not tell.
 std::vector<std::vector<std::string>> peer_rows(const Member& member) {
   std::vector<std::vector<std::string>> rows;
-  const json::value* const peers = member.strategy_status().if_contains("peers");
-  if (peers == nullptr || !peers->is_array()) return rows;
-  for (const json::value& peer : peers->get_array()) {
-    if (!peer.is_object()) continue;
-    std::vector<std::string> row;
+  for (const json::value* const peer : member.peers()) {
+    std::vector<std::string>& row = rows.emplace_back();
     for (const char* const name : {"id", "address", "connected", "lag"}) {
-      const json::value* const found = peer.get_object().if_contains(name);
-      if (found == nullptr) {
-        row.emplace_back("-");
-      } else {
-        row.push_back(found->is_string() ? std::string(found->get_string())
-                                         : json::serialize(*found));
-      }
+      const std::string text = text_at(*peer, {name});
+      row.push_back(text.empty() ? "-" : text);
     }
-    rows.push_back(std::move(row));
+    if (text_at(*peer, {"connected"}) == "false") row.back() = "-";
   }
   return rows;
 }
@@ -54,7 +49,7 @@ std::vector<std::vector<std::string>> peer_rows(const Member& member) {
 json::array all_as_json(const std::vector<Member>& members) {
   json::array list;
   for (const Member& member : members) {
-    json::object one{{"endpoint", member.endpoint}};
+    json::object one{{"endpoint", member.endpoint}, {"node", member.node()}};
     if (member.reached()) {
       one["status"] = member.status;
     } else {
@@ -69,12 +64,18 @@ void show_status(Invocation& call, const std::vector<Member>& members) {
   std::vector<std::vector<std::string>> rows{
       {"ENDPOINT", "NODE", "ROLE", "TERM", "COMMIT", "APPLIED", "LAST", "LEADER"}};
   for (const Member& member : members) rows.push_back(row_of(member));
-  call.streams.out << table(rows);
+  call.print_table(rows);
   for (const Member& member : members) {
     auto peers = peer_rows(member);
     if (member.role() != "leader" || peers.empty()) continue;
     peers.insert(peers.begin(), {"PEER", "ADDRESS", "CONNECTED", "LAG"});
-    call.streams.out << "\npeers as seen by " << member.node() << "\n" << table(peers);
+    call.streams.out << "\npeers as seen by " << member.node() << "\n";
+    call.print_table(peers);
+  }
+  for (const Member& member : members) {
+    if (member.told("obstacle") == "-") continue;
+    call.streams.out << "\nwarning: " << member.node()
+                     << " refuses writes: " << member.told("obstacle") << "\n";
   }
   for (const Member& member : members) {
     const std::string others = member.members_with_other_access();
@@ -88,17 +89,24 @@ void show_status(Invocation& call, const std::vector<Member>& members) {
 // Sends a command of the strategy's to where it can be carried out, and prints its answer.
 Status order_cluster(Invocation& call, const std::string& name, json::object arguments,
                      const std::string& preferred_node) {
-  auto members = look_at_cluster(call);
+  const auto deadline = std::chrono::steady_clock::now() + call.timeout;
+  auto members = look_at_cluster(call, call.timeout / 2);
   Member* const member = best_member(members, preferred_node);
   if (member == nullptr) return nobody_answers(members);
   if (member->strategy() == "none") return nobody_replicates();
   client::CallOptions options;
   // A change of members waits for a quorum: only --timeout shortens it.
-  options.timeout = call.has("timeout") ? call.timeout : std::chrono::milliseconds(60'000);
-  KVHOST_TRY_ASSIGN(const auto text, member->client->command("cluster-" + name,
-                                                             json::serialize(arguments), options));
+  options.timeout = call.has("timeout") ? time_until(deadline) : std::chrono::milliseconds(60'000);
+  const auto text = member->client->command("cluster-" + name, json::serialize(arguments), options);
+  if (!text) {
+    // A change that waits for a quorum fails with a timeout, which does not name the cause.
+    const std::string obstacle = member->told("obstacle");
+    if (text.error().code() != StatusCode::OUTCOME_UNKNOWN || obstacle == "-") return text.error();
+    return {StatusCode::OUTCOME_UNKNOWN,
+            text.error().message() + ". The node was not ready: " + obstacle};
+  }
   boost::system::error_code failure;
-  json::value answer = json::parse(text, failure);
+  json::value answer = json::parse(*text, failure);
   if (failure || !answer.is_object()) answer = json::object();
   if (call.format == Format::kJson) {
     call.streams.out << json::serialize(answer) << '\n';
@@ -112,13 +120,13 @@ Status order_cluster(Invocation& call, const std::string& name, json::object arg
 }  // namespace
 
 Status run_cluster_status(Invocation& call) {
-  const auto members = look_at_cluster(call);
+  const auto members = look_at_cluster(call, call.timeout);
   bool is_led = false;
   bool is_replicated = false;
   bool is_anyone_there = false;
   for (const Member& member : members) {
     is_anyone_there = is_anyone_there || member.reached();
-    is_led = is_led || member.role() == "leader" || !member.leader().empty();
+    is_led = is_led || !member.leader().empty();
     is_replicated = is_replicated || (!member.strategy().empty() && member.strategy() != "none");
   }
   if (!is_anyone_there) return nobody_answers(members);
@@ -128,8 +136,16 @@ Status run_cluster_status(Invocation& call) {
     show_status(call, members);
   }
   if (!is_replicated) return nobody_replicates();
-  return is_led ? Status()
-                : Status(StatusCode::NO_QUORUM, "none of the reachable nodes knows of a leader");
+  if (!is_led) return {StatusCode::NO_QUORUM, "none of the reachable nodes knows of a leader"};
+  // A leader that has lost its quorum may keep its role.
+  Status quorum;
+  for (const Member& member : members) {
+    if (member.role() != "leader") continue;
+    const std::string obstacle = member.told("obstacle");
+    if (obstacle.find("quorum") == std::string::npos) return {};
+    quorum = {StatusCode::NO_QUORUM, member.node() + ": " + obstacle};
+  }
+  return quorum;
 }
 
 Status run_cluster_promote(Invocation& call) {

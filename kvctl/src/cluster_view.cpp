@@ -1,6 +1,12 @@
 #include "cluster_view.hpp"
 
+#include <algorithm>
+#include <future>
+#include <set>
 #include <utility>
+
+#include "json_path.hpp"
+#include "kvhost/address.hpp"
 
 namespace kvhost::kvctl {
 
@@ -8,85 +14,164 @@ namespace json = boost::json;
 
 namespace {
 
-// The member at a path of names; null when it is not there.
-const json::value* member_of(const json::object& from, std::initializer_list<const char*> path) {
-  const json::object* at = &from;
-  const json::value* found = nullptr;
-  for (const char* const name : path) {
-    if (at == nullptr) return nullptr;
-    found = at->if_contains(name);
-    if (found == nullptr) return nullptr;
-    at = found->is_object() ? &found->get_object() : nullptr;
+using Clock = std::chrono::steady_clock;
+
+Member look_at(Result<client::ClientOptions> options, Member member, Clock::time_point deadline) {
+  if (!member.failure.is_ok()) return member;
+  if (options) {
+    options->endpoints = {member.endpoint};
+    options->connect_timeout =
+        std::min(client::ClientOptions().connect_timeout, time_until(deadline));
   }
-  return found;
-}
-
-std::string text_of(const json::value* value) {
-  if (value == nullptr || value->is_null()) return {};
-  if (value->is_string()) return std::string(value->get_string());
-  return json::serialize(*value);
-}
-
-uint64_t number_of(const json::value* value) {
-  boost::system::error_code failure;
-  const uint64_t number = value == nullptr ? 0 : value->to_number<uint64_t>(failure);
-  return failure ? 0 : number;
-}
-
-Member look_at(Invocation& call, const std::string& endpoint) {
-  Member member;
-  member.endpoint = endpoint;
-  auto options = call.client_options();
-  if (options) options->endpoints = {endpoint};
   auto connected = options ? client::Client::connect(std::move(*options)) : options.error();
   if (!connected) {
     member.failure = connected.error();
     return member;
   }
   member.client = std::make_unique<client::Client>(std::move(*connected));
-  const auto text = member.client->info("status");
-  boost::system::error_code failure;
-  json::value value = text ? json::parse(*text, failure) : json::value();
-  if (!text) {
-    member.failure = text.error();
-  } else if (failure || !value.is_object()) {
+  auto status = ask_section(*member.client, "status", time_until(deadline));
+  const std::string id = status ? text_at(*status, {"node", "id"}) : "";
+  if (!status) {
+    member.failure = status.error();
+  } else if (!status->is_object()) {
     member.failure = Status(StatusCode::PROTOCOL_ERROR, "the node's status is not a JSON object");
+  } else if (!member.expected_node.empty() && id != member.expected_node) {
+    member.failure =
+        Status(StatusCode::CONNECTION_FAILED, "another node, " + id + ", answers at this address");
   } else {
-    member.status = std::move(value.get_object());
+    member.status = std::move(*status);
   }
   return member;
 }
 
+// Works out where the tcp transport of one of `source`'s peers can be reached from here.
+Member peer_to_ask(const Member& source, const json::value& peer) {
+  Member member;
+  member.expected_node = text_at(peer, {"id"});
+  member.endpoint = "-";
+  auto address = Address::parse(text_at(
+      source.status, {"replication", "member_endpoints", member.expected_node.c_str(), "tcp"}));
+  if (!address) {
+    member.failure = {StatusCode::CONNECTION_FAILED,
+                      text_at(peer, {"connected"}) == "false"
+                          ? "its address is unknown, because it is not connected to the cluster"
+                          : "its address is unknown; add its tcp transport to --endpoint"};
+    return member;
+  }
+  const auto peer_host = Address::parse(text_at(peer, {"address"}));
+  const auto source_host = Address::parse(source.endpoint);
+  if (address->host.empty() || address->host == "0.0.0.0" || address->host == "::") {
+    // Peers that reach each other through loopback share the machine of the source.
+    const bool is_beside_source = !peer_host || peer_host->is_loopback();
+    const auto& host =
+        is_beside_source && source_host && !source_host->is_loopback() ? source_host : peer_host;
+    if (host) address->host = host->host;
+  }
+  member.endpoint = address->to_string();
+  return member;
+}
+
+// Drops the second entry for a node, such as that of an endpoint that has two names.
+void drop_duplicates(std::vector<Member>& members) {
+  std::set<std::string> reached;
+  for (const Member& member : members) {
+    if (member.reached()) reached.insert(member.node());
+  }
+  std::set<std::string> seen;
+  std::erase_if(members, [&](const Member& member) {
+    if (!member.reached()) return reached.contains(member.expected_node);
+    const std::string instance = text_at(member.status, {"node", "instance"});
+    return !seen.insert(instance.empty() ? member.endpoint : member.node() + " " + instance).second;
+  });
+}
+
+uint64_t count_at(const json::value& from, JsonPath path) {
+  const json::value* const value = member_of(from, path);
+  boost::system::error_code failure;
+  return value == nullptr ? 0 : value->to_number<uint64_t>(failure);
+}
+
 }  // namespace
 
-std::string Member::node() const { return text_of(member_of(status, {"node", "id"})); }
-std::string Member::strategy() const {
-  return text_of(member_of(status, {"replication", "strategy"}));
+std::string Member::node() const {
+  return reached() ? text_at(status, {"node", "id"}) : expected_node;
 }
-std::string Member::role() const { return text_of(member_of(status, {"replication", "role"})); }
-std::string Member::leader() const { return text_of(member_of(status, {"replication", "leader"})); }
+std::string Member::strategy() const { return text_at(status, {"replication", "strategy"}); }
+std::string Member::role() const { return text_at(status, {"replication", "role"}); }
 std::string Member::members_with_other_access() const {
-  return text_of(member_of(status, {"replication", "members_with_other_access"}));
+  return text_at(status, {"replication", "members_with_other_access"});
 }
 uint64_t Member::applied_index() const {
-  return number_of(member_of(status, {"replication", "applied_index"}));
+  return count_at(status, {"replication", "applied_index"});
 }
-uint64_t Member::now_ms() const { return number_of(member_of(status, {"engine", "now_ms"})); }
+uint64_t Member::now_ms() const { return count_at(status, {"engine", "now_ms"}); }
 
-const json::object& Member::strategy_status() const {
-  static const json::object kNothing;
-  const json::value* const found = member_of(status, {"replication", "status"});
-  return found != nullptr && found->is_object() ? found->get_object() : kNothing;
+std::string Member::leader() const {
+  if (role() == "leader") return text_at(status, {"node", "id"});
+  std::string id = text_at(status, {"replication", "status", "leader"});
+  for (const json::value* const peer : peers()) {
+    if (text_at(*peer, {"id"}) == id && text_at(*peer, {"connected"}) == "false") return {};
+  }
+  return id.empty() ? text_at(status, {"replication", "leader"}) : id;
+}
+
+std::vector<const json::value*> Member::peers() const {
+  std::vector<const json::value*> others;
+  for (const json::value& peer : array_at(status, {"replication", "status", "peers"})) {
+    if (text_at(peer, {"id"}) != text_at(status, {"node", "id"})) others.push_back(&peer);
+  }
+  return others;
 }
 
 std::string Member::told(const char* name) const {
-  const std::string text = text_of(member_of(strategy_status(), {name}));
+  const std::string text = text_at(status, {"replication", "status", name});
   return text.empty() ? "-" : text;
 }
 
-std::vector<Member> look_at_cluster(Invocation& call) {
+std::chrono::milliseconds time_until(Clock::time_point deadline) {
+  return std::max(std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now()),
+                  std::chrono::milliseconds(1));
+}
+
+std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds timeout) {
+  const Clock::time_point deadline = Clock::now() + timeout;
+  const Result<client::ClientOptions> options = call.client_options();
   std::vector<Member> members;
-  for (const std::string& endpoint : call.endpoints) members.push_back(look_at(call, endpoint));
+  std::vector<std::future<Member>> answers;
+  const auto ask = [&](Member member) {
+    Member& waiting = members.emplace_back();
+    waiting.endpoint = member.endpoint;
+    waiting.expected_node = member.expected_node;
+    answers.push_back(
+        std::async(std::launch::async, &look_at, options, std::move(member), deadline));
+  };
+  // A peer is asked as soon as any node has named it, so a node that hangs delays no other.
+  const auto ask_peer = [&](Member peer) {
+    for (Member& known : members) {
+      if (known.endpoint == peer.endpoint && known.endpoint != "-") {
+        if (known.expected_node.empty()) known.expected_node = peer.expected_node;
+        if (!known.reached() || known.node() == peer.expected_node) return;
+      }
+      if (known.node() == peer.expected_node && (known.endpoint != "-" || peer.endpoint == "-"))
+        return;
+    }
+    ask(std::move(peer));
+  };
+  for (const std::string& endpoint : call.endpoints) ask({endpoint, {}, nullptr, {}, {}});
+  for (std::size_t done = 0, i = 0; done < answers.size(); i = (i + 1) % answers.size()) {
+    if (!answers[i].valid() ||
+        answers[i].wait_for(std::chrono::milliseconds(1)) != std::future_status::ready)
+      continue;
+    ++done;
+    const std::string expected_node = members[i].expected_node;
+    members[i] = answers[i].get();
+    members[i].expected_node = expected_node;
+    std::vector<Member> peers;
+    for (const json::value* const peer : members[i].peers())
+      peers.push_back(peer_to_ask(members[i], *peer));
+    for (Member& peer : peers) ask_peer(std::move(peer));
+  }
+  drop_duplicates(members);
   return members;
 }
 
@@ -100,6 +185,11 @@ Member* best_member(std::vector<Member>& members, const std::string& node) {
     if (any == nullptr) any = &member;
   }
   return leader != nullptr ? leader : any;
+}
+
+Status nobody_answers(const std::vector<Member>& members) {
+  return members.empty() ? Status(StatusCode::CONNECTION_FAILED, "no endpoint was given")
+                         : members.front().failure;
 }
 
 Status nobody_replicates() {

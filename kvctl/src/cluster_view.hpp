@@ -1,9 +1,11 @@
-// What the endpoints that were given say about their cluster, each asked by itself.
+// Asks every member of a cluster for its status: the given endpoints, and the members that they
+// name.
 //
-// Threads:   one; endpoints are asked one after the other, digests all at once.
+// Threads:   one. The members are asked concurrently.
 #pragma once
 
 #include <boost/json.hpp>
+#include <chrono>
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,29 +15,35 @@
 namespace kvhost::kvctl {
 
 struct Member {
-  std::string endpoint;
+  std::string endpoint;                    // "-" if it is not known
+  std::string expected_node;               // the id under which another member has named it
   std::unique_ptr<client::Client> client;  // null when it cannot be reached
   Status failure;
-  boost::json::object status;  // the node's section "status"
+  boost::json::value status;  // the node's section "status"
 
   bool reached() const { return client != nullptr && failure.is_ok(); }
   std::string node() const;
   std::string strategy() const;
   std::string role() const;
-  // Where clients reach the leader, as this node has it.
   std::string members_with_other_access() const;
+  // The leader's id, or else its address. Empty unless this node is the leader or connected to it.
   std::string leader() const;
+  // The other members, as the strategy lists them.
+  std::vector<const boost::json::value*> peers() const;
   uint64_t applied_index() const;
   uint64_t now_ms() const;
   // A member of the strategy's own status, as text; "-" when it is not there.
   std::string told(const char* name) const;
-  const boost::json::object& strategy_status() const;
 };
 
-std::vector<Member> look_at_cluster(Invocation& call);
+std::chrono::milliseconds time_until(std::chrono::steady_clock::time_point deadline);
+
+// Returns each node once, with the given endpoints first.
+std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds timeout);
 // The endpoint whose node has this id, else the leader, else the first that answers; null: none
 // does.
 Member* best_member(std::vector<Member>& members, const std::string& node);
+Status nobody_answers(const std::vector<Member>& members);
 // What a command for clusters answers where there is none.
 Status nobody_replicates();
 

@@ -43,6 +43,8 @@ std::string group_help_text(const std::string& group);
 std::string help_text(const CommandSpec& command);
 // docs/reference/kvctl.md
 std::string reference_page();
+// kvctl(1), in roff.
+std::string manual_page();
 // A script for the shell, or nothing for a shell that is not known.
 std::string completion_script(std::string_view shell);
 // The known name nearest to `wrong`; empty when none is near.
@@ -60,6 +62,7 @@ Status run_export(Invocation&);
 Status run_status(Invocation&);
 Status run_health(Invocation&);
 Status run_stats(Invocation&);
+Status run_top(Invocation&);
 Status run_doctor(Invocation&);
 Status run_watch(Invocation&);
 Status run_plugin_reload(Invocation&);

@@ -53,7 +53,7 @@ class RowPrinter {
   }
   void finish() {
     if (call_.format == Format::kJson) call_.streams.out << "]}\n";
-    if (call_.format == Format::kTable) call_.streams.out << table(rows_);
+    if (call_.format == Format::kTable) call_.print_table(rows_);
   }
 
  private:
@@ -75,6 +75,31 @@ Result<client::Range> range_of(Invocation& call) {
   range.reverse = call.has("reverse");
   range.keys_only = call.has("keys-only");
   return range;
+}
+
+Status delete_prefix(Invocation& call, const std::string& prefix) {
+  // An unset variable in a script must not delete everything.
+  if (prefix.empty()) return call.usage("--prefix is empty, which would delete all keys");
+  const client::Range range = client::Range::with_prefix(prefix);
+  client::WriteBatch batch;
+  batch.erase_range(range.start, range.end);
+  KVHOST_TRY_ASSIGN(auto* const client, call.client());
+  client::Range probe = range;
+  probe.keys_only = true;
+  client::ScanOptions first_key;
+  first_key.max_rows = 1;
+  KVHOST_TRY_ASSIGN(const auto page, client->scan(probe, first_key));
+  KVHOST_TRY_ASSIGN(const auto result, client->write(batch));
+  if (page.rows.empty()) {
+    call.streams.err << "kvctl: no key had the prefix \"" << printable(prefix) << "\""
+                     << (prefix.ends_with('*') ? "; a prefix is not a pattern, so omit the *\n"
+                                               : "\n");
+  }
+  json::object members;
+  put_bytes(members, "prefix", prefix);
+  members["version"] = result.version;
+  call.print("OK", members);
+  return {};
 }
 
 }  // namespace
@@ -104,8 +129,9 @@ Status run_put(Invocation& call) {
 
 Status run_get(Invocation& call) {
   const std::string& key = call.arguments[0];
+  KVHOST_TRY_ASSIGN(const auto options, call.read_options());
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
-  KVHOST_TRY_ASSIGN(const auto entry, client->get(key));
+  KVHOST_TRY_ASSIGN(const auto entry, client->get(key, options));
   if (!entry) return absent(key);
   if (call.has("raw")) {
     call.streams.out << entry->value;
@@ -120,6 +146,10 @@ Status run_get(Invocation& call) {
 }
 
 Status run_delete(Invocation& call) {
+  if (call.has("prefix") != call.arguments.empty()) {
+    return call.usage("delete needs either KEY or --prefix P");
+  }
+  if (const auto prefix = call.option("prefix")) return delete_prefix(call, *prefix);
   const std::string& key = call.arguments[0];
   client::EraseOptions options;
   options.want_existed = true;
@@ -138,12 +168,13 @@ Status run_scan(Invocation& call) {
   KVHOST_TRY_ASSIGN(auto range, range_of(call));
   KVHOST_TRY_ASSIGN(const auto limit, call.integer_option("limit"));
   if (limit && *limit < 1) return call.usage("--limit: expected 1 or more");
+  KVHOST_TRY_ASSIGN(const auto read_options, call.read_options());
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   RowPrinter printer(call, range.keys_only);
   int64_t left = limit.value_or(INT64_MAX);
   std::optional<client::Range> next = std::move(range);
   while (next && left > 0) {
-    client::ScanOptions options;
+    client::ScanOptions options{read_options};
     options.max_rows = static_cast<uint32_t>(std::min<int64_t>(left, 1000));
     KVHOST_TRY_ASSIGN(auto page, client->scan(*next, options));
     for (const auto& row : page.rows) printer.add(row);

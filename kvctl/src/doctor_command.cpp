@@ -1,9 +1,12 @@
 // doctor: what is wrong with a node, in the order in which one would look, and what to do about it.
+#include <algorithm>
 #include <cmath>
 #include <string>
 #include <vector>
 
+#include "cluster_view.hpp"
 #include "command_table.hpp"
+#include "json_path.hpp"
 #include "kvhost/size_text.hpp"
 #include "text.hpp"
 
@@ -17,65 +20,32 @@ namespace {
 constexpr double kUsualStalls = 0.01;
 
 constexpr double kRenewalDays = 30;
+// A disk counts as almost full if it is below both limits.
+constexpr double kLeastFreeShare = 0.05;
+constexpr double kLeastFreeBytes = 256 << 20;
 
 struct Finding {
   std::string check;
   std::string found;
   std::string remedy;  // empty: all is well
+  bool is_examined = true;
 };
-
-const json::value* member_of(const json::value& from, std::initializer_list<const char*> path) {
-  const json::value* at = &from;
-  for (const char* const name : path) {
-    at = at->is_object() ? at->get_object().if_contains(name) : nullptr;
-    if (at == nullptr) return nullptr;
-  }
-  return at;
-}
-
-double number_at(const json::value& from, std::initializer_list<const char*> path) {
-  const json::value* const value = member_of(from, path);
-  if (value == nullptr || !value->is_number()) return 0;
-  boost::system::error_code failure;
-  return value->to_number<double>(failure);
-}
-
-// A value as prose: array elements are joined, and an error object is reduced to its message.
-std::string text_of(const json::value& value) {
-  if (value.is_string()) return std::string(value.get_string());
-  if (!value.is_structured()) return json::serialize(value);
-  if (const auto* message = member_of(value, {"message"})) return text_of(*message);
-  std::string text;
-  const auto append = [&](const std::string& part) { text += (text.empty() ? "" : "; ") + part; };
-  if (value.is_array()) {
-    for (const auto& element : value.get_array()) append(text_of(element));
-  } else {
-    for (const auto& member : value.get_object()) {
-      append(std::string(member.key()) + ": " + text_of(member.value()));
-    }
-  }
-  return text;
-}
-
-std::string text_at(const json::value& from, std::initializer_list<const char*> path) {
-  const json::value* const value = member_of(from, path);
-  if (value == nullptr || value->is_null()) return {};
-  return text_of(*value);
-}
 
 class Examination {
  public:
-  explicit Examination(Invocation& call) : call_(call) {}
+  Examination(const Member& member, std::chrono::steady_clock::time_point deadline)
+      : member_(member), deadline_(deadline) {}
 
   Status run() {
     KVHOST_TRY_ASSIGN(const auto ready, ask("ready"));
-    KVHOST_TRY_ASSIGN(const auto status, ask("status"));
+    const json::value& status = member_.status;
     KVHOST_TRY_ASSIGN(const auto stats, ask("stats"));
     KVHOST_TRY_ASSIGN(const auto plugins, ask("plugins"));
     add("connection", "the node responds", {});
     look_at_readiness(ready);
     look_at_writes(status, stats);
     look_at_clock(status);
+    look_at_disk(status);
     look_at_data(stats);
     look_at_compaction(status, stats);
     look_at_replication(status);
@@ -88,15 +58,9 @@ class Examination {
  private:
   // A section that this node does not have is an empty one.
   Result<json::value> ask(std::string_view section) {
-    KVHOST_TRY_ASSIGN(auto* const client, call_.client());
-    const auto text = client->info(section);
-    if (!text && text.error().code() == StatusCode::UNKNOWN_ROUTE) return json::value();
-    if (!text) return text.error();
-    boost::system::error_code failure;
-    json::value value = json::parse(*text, failure);
-    if (!failure) return value;
-    return Status(StatusCode::PROTOCOL_ERROR,
-                  "the node's response is not valid JSON: " + failure.message());
+    auto value = ask_section(*member_.client, section, time_until(deadline_));
+    if (!value && value.error().code() == StatusCode::UNKNOWN_ROUTE) return json::value();
+    return value;
   }
   void add(std::string check, std::string found, std::string remedy) {
     findings_.push_back({std::move(check), std::move(found), std::move(remedy)});
@@ -150,10 +114,24 @@ class Examination {
     add("clock", by + " ahead of the store's clock",
         "correct the system clock; if it is already correct, see `kvctl help clock accept`");
   }
+  void look_at_disk(const json::value& status) {
+    const double size = number_at(status, {"node", "disk_size_bytes"});
+    const double free = number_at(status, {"node", "disk_free_bytes"});
+    if (size == 0) return;
+    add("disk", rounded_size_text(static_cast<uint64_t>(free)) + " free",
+        free < std::min(kLeastFreeShare * size, kLeastFreeBytes)
+            ? "free some space on the disk of the data directory"
+            : "");
+  }
   void look_at_data(const json::value& stats) {
-    add_count("damage", number_at(stats, {"engine", "scrub_damaged_tables"}), "corrupt table",
-              "found by scrubbing",
-              "restore from a backup or another node, or stop the node and run `kvctl repair`");
+    const double damaged = number_at(stats, {"engine", "scrub_damaged_tables"});
+    if (damaged == 0 && number_at(stats, {"engine", "scrub_runs"}) == 0) {
+      findings_.push_back(
+          {"damage", "not examined: `kvctl scrub` has not run since startup", {}, false});
+    } else {
+      add_count("damage", damaged, "corrupt table", "found by scrubbing",
+                "restore from a backup or another node, or stop the node and run `kvctl repair`");
+    }
     double corrupt_requests = 0;
     if (const auto* requests = member_of(stats, {"store", "requests"});
         requests != nullptr && requests->is_object()) {
@@ -192,21 +170,38 @@ class Examination {
       add("limits", "size limits differ on " + others,
           "give all members the same [engine] max_key_size and max_value_size");
     }
-    const json::value* const peers = member_of(status, {"replication", "status", "peers"});
-    if (peers == nullptr || !peers->is_array())
-      return add("peers", "not reported by " + strategy, {});
-    if (peers->get_array().empty()) return add("peers", "none known", {});
-    std::string away;
-    for (const auto& peer : peers->get_array()) {
-      const json::value* const connected = member_of(peer, {"connected"});
-      if (connected == nullptr || !connected->is_bool() || connected->get_bool()) continue;
-      away += (away.empty() ? "" : ", ") + text_at(peer, {"id"});
+    if (!member_.leader().empty()) {
+      add("leader", member_.leader(), {});
+    } else if (member_of(status, {"replication", "status", "leader"}) != nullptr) {
+      add("leader", "none is known",
+          "start a majority of the members; if they are lost for good, see `kvctl help cluster "
+          "recover`");
     }
-    add("peers", away.empty() ? "all connected" : "not connected: " + away,
-        away.empty() ? ""
-                     : "check that they are running and reachable; see `kvctl cluster status`");
+    look_at_peers();
+  }
+  void look_at_peers() {
+    std::string away;
+    bool is_complete = true;
+    for (const json::value* const peer : member_.peers()) {
+      const std::string connected = text_at(*peer, {"connected"});
+      is_complete = is_complete && !connected.empty();
+      if (connected == "false") away += (away.empty() ? "" : ", ") + text_at(*peer, {"id"});
+    }
+    if (!away.empty()) {
+      add("peers", "not connected: " + away,
+          "check that they are running and reachable; see `kvctl cluster status`");
+    } else if (!is_complete || member_.peers().empty()) {
+      findings_.push_back(
+          {"peers", "not examined: the node reports no connections to peers", {}, false});
+    } else {
+      add("peers", "all connected", {});
+    }
   }
   void look_at_security(const json::value& status) {
+    if (text_at(status, {"node", "last_reload_failed"}) == "true") {
+      add("reload", "the last reload failed, so the node still uses its earlier files",
+          "see the node's log for the error, correct it, and send SIGHUP again");
+    }
     const std::string others = text_at(status, {"replication", "members_with_other_access"});
     if (!others.empty()) {
       add("access", "the users or roles differ on " + others,
@@ -219,6 +214,10 @@ class Examination {
     const json::value* const certificates = member_of(status, {"security", "certificates"});
     if (certificates == nullptr || !certificates->is_array()) return;
     for (const json::value& certificate : certificates->get_array()) {
+      if (const std::string flaw = text_at(certificate, {"flaw"}); !flaw.empty()) {
+        add("certificate", text_at(certificate, {"file"}) + " " + flaw,
+            "issue the certificate again, and send the node SIGHUP");
+      }
       const double days = number_at(certificate, {"expires_in_seconds"}) / 86'400;
       add("certificate",
           text_at(certificate, {"file"}) +
@@ -241,23 +240,59 @@ class Examination {
         failed.empty() ? "" : "run `kvctl plugin inspect` on each file");
   }
 
-  Invocation& call_;
+  const Member& member_;
+  const std::chrono::steady_clock::time_point deadline_;
   std::vector<Finding> findings_;
 };
+
+// Returns the problems of a member other than the one that was asked first, or one line if it has
+// none.
+std::vector<Finding> findings_of_other(const Member& member,
+                                       std::chrono::steady_clock::time_point deadline) {
+  const std::string name = member.node().empty() ? member.endpoint : member.node();
+  Examination examination(member, deadline);
+  const Status examined = member.reached() ? examination.run() : member.failure;
+  if (examined.message().find("certificate") != std::string::npos) {
+    return {{name, examined.message(), "check the member's server certificate"}};
+  }
+  // A member in protected mode refuses kvctl although it is healthy. A dead one shows under
+  // "peers".
+  if (!examined.is_ok()) return {{name, "not examined: " + examined.message(), {}, false}};
+  std::vector<Finding> problems;
+  for (const Finding& finding : examination.findings()) {
+    if (!finding.remedy.empty())
+      problems.push_back({name + " " + finding.check, finding.found, finding.remedy});
+  }
+  if (problems.empty()) problems.push_back({name, "the same checks found no problem", {}});
+  return problems;
+}
 
 }  // namespace
 
 Status run_doctor(Invocation& call) {
-  Examination examination(call);
+  const auto deadline = std::chrono::steady_clock::now() + call.timeout;
+  // A member that hangs must leave time to examine the others.
+  const std::vector<Member> members = look_at_cluster(call, call.timeout * 2 / 3);
+  const auto first = std::ranges::find_if(members, &Member::reached);
+  if (first == members.end()) return nobody_answers(members);
+  Examination examination(*first, deadline);
   KVHOST_TRY(examination.run());
+  std::vector<Finding> findings = examination.findings();
+  for (const Member& member : members) {
+    if (&member != &*first)
+      std::ranges::move(findings_of_other(member, deadline), std::back_inserter(findings));
+  }
   std::size_t wrong = 0;
   json::array list;
   std::vector<std::vector<std::string>> rows = {{"", "CHECK", "FOUND"}};
-  for (const auto& [check, found, remedy] : examination.findings()) {
+  for (const auto& [check, found, remedy, is_examined] : findings) {
     wrong += remedy.empty() ? 0 : 1;
-    list.push_back(json::object{
-        {"check", check}, {"ok", remedy.empty()}, {"found", found}, {"remedy", remedy}});
-    rows.push_back({remedy.empty() ? "ok" : "!!", check, found});
+    list.push_back(json::object{{"check", check},
+                                {"ok", remedy.empty()},
+                                {"found", found},
+                                {"remedy", remedy},
+                                {"examined", is_examined}});
+    rows.push_back({!is_examined ? "--" : remedy.empty() ? "ok" : "!!", check, found});
     // On its own line, so that one long finding does not widen every row.
     if (!remedy.empty()) rows.push_back({"", "", "what to do: " + remedy});
   }
@@ -265,7 +300,7 @@ Status run_doctor(Invocation& call) {
     call.streams.out << json::serialize(json::object{{"healthy", wrong == 0}, {"findings", list}})
                      << '\n';
   } else {
-    call.streams.out << table(rows);
+    call.print_table(rows);
   }
   call.special_exit = wrong == 0 ? 0 : 1;
   return {};

@@ -9,8 +9,8 @@ namespace kvhost::kvctl {
 
 namespace {
 
-constexpr std::string_view kGroups[] = {"data",    "node",    "cluster", "backups",
-                                        "offline", "plugins", "tools"};
+constexpr std::string_view kGroups[] = {"data",    "node",    "cluster", "security",
+                                        "backups", "offline", "plugins", "tools"};
 
 std::string option_text(const OptionSpec& option) {
   std::string text = "--" + std::string(option.name);
@@ -146,6 +146,10 @@ std::string reference_page() {
 }
 
 Status run_help(Invocation& call) {
+  if (call.has("man")) {
+    call.streams.out << manual_page();
+    return {};
+  }
   if (call.arguments.empty()) {
     call.streams.out << help_text();
     return {};

@@ -121,7 +121,8 @@ Status run_inspect_wal(Invocation& call) {
     call.streams.out << json::serialize(facts) << '\n';
   } else {
     put_facts(call, facts);
-    call.streams.out << '\n' << table(rows);
+    call.streams.out << '\n';
+    call.print_table(rows);
   }
   return {};
 }
@@ -152,16 +153,21 @@ Status run_inspect_sst(Invocation& call) {
     return {};
   }
   put_facts(call, facts);
-  call.streams.out << '\n' << table(block_rows(info));
+  call.streams.out << '\n';
+  call.print_table(block_rows(info));
   if (!info.range_tombstones.empty()) {
     Rows ranges = {{"DELETED FROM", "UP TO", "SEQUENCE"}};
     for (const auto& range : info.range_tombstones) {
       ranges.push_back(
           {printable(range.start), printable(range.end), std::to_string(range.sequence)});
     }
-    call.streams.out << '\n' << table(ranges);
+    call.streams.out << '\n';
+    call.print_table(ranges);
   }
-  if (call.has("records")) call.streams.out << '\n' << table(rows);
+  if (call.has("records")) {
+    call.streams.out << '\n';
+    call.print_table(rows);
+  }
   return {};
 }
 

@@ -1,11 +1,15 @@
 #include "invocation.hpp"
 
+#include <algorithm>
+#include <boost/algorithm/string/trim.hpp>
 #include <charconv>
 #include <iterator>
 
+#include "json_path.hpp"
 #include "kvhost/client/tls.hpp"
 #include "kvhost/read_file.hpp"
 #include "support/units.hpp"
+#include "terminal.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -39,7 +43,10 @@ Result<client::ClientOptions> Invocation::client_options() const {
   };
   client::ClientOptions made;
   made.endpoints = endpoints;
-  made.connect_timeout = std::min(timeout, made.connect_timeout);
+  // The timeout covers the attempts on all endpoints together.
+  const auto count = std::max<int64_t>(1, std::ssize(endpoints));
+  made.connect_timeout =
+      std::clamp(timeout / count, std::chrono::milliseconds(1), made.connect_timeout);
   made.request_timeout = timeout;
   made.name = "kvctl";
   made.user = setting("user", "KVCTL_USER");
@@ -47,6 +54,11 @@ Result<client::ClientOptions> Invocation::client_options() const {
     KVHOST_TRY_ASSIGN(made.secret, read_secret_file(*file));
   } else {
     made.secret = bare_secret(streams.variable("KVCTL_TOKEN"), {}).value_or("");
+  }
+  // Pasting often adds spaces. They can be part of a password, but not of a token.
+  if (const std::string bare = boost::algorithm::trim_copy(made.secret);
+      bare.starts_with("kvh_") || bare.starts_with("eyJ")) {
+    made.secret = bare;
   }
   const client::TlsOptions tls{setting("cacert", "KVCTL_CACERT"), setting("cert", "KVCTL_CERT"),
                                setting("key", "KVCTL_KEY")};
@@ -88,10 +100,45 @@ Result<std::optional<std::chrono::milliseconds>> Invocation::duration_option(
   const auto duration = support::parse_milliseconds(*text);
   if (!duration || duration->count() == 0) {
     return usage("--" + name +
-                 ": expected a positive duration such as 60s, 500ms, 5m or 1h, found \"" + *text +
-                 "\"");
+                 ": expected a positive duration such as 60s, 500ms, 1m30s or 1h, found \"" +
+                 *text + "\"");
   }
   return duration;
+}
+
+Result<client::CallOptions> Invocation::read_options() {
+  static const std::map<std::string, ReadLevel> kLevels = {
+      {"local", ReadLevel::kLocal},
+      {"leader", ReadLevel::kLeader},
+      {"linearizable", ReadLevel::kLinearizable}};
+  client::CallOptions made;
+  const auto name = option("consistency");
+  if (!name) return made;
+  if (!kLevels.contains(*name)) {
+    return usage("--consistency: expected local, leader or linearizable, found \"" + *name + "\"");
+  }
+  made.read_level = kLevels.at(*name);
+  return made;
+}
+
+Result<boost::json::value> Invocation::section(std::string_view name) {
+  KVHOST_TRY_ASSIGN(auto* const node, client());
+  return ask_section(*node, name, timeout);
+}
+
+std::string Invocation::reasons_for_not_ready() {
+  constexpr std::chrono::milliseconds kPromptly{300};
+  if (!client_) return {};
+  return text_at(ask_section(*client_, "ready", kPromptly).value_or(nullptr), {"reasons"});
+}
+
+void Invocation::print_table(const std::vector<std::vector<std::string>>& rows) {
+  constexpr std::size_t kPipedWidth = 160;
+  if (streams.out_is_terminal || format == Format::kTable) {
+    streams.out << fitted_table(rows, streams.out_is_terminal ? streams.columns : kPipedWidth);
+  } else {
+    streams.out << table(rows);
+  }
 }
 
 Result<std::string> Invocation::argument_or_input(std::size_t index) {
@@ -113,7 +160,7 @@ void Invocation::print(std::string_view text, const boost::json::object& members
       rows[0].push_back(cell[0]);
       rows[1].push_back(cell[1]);
     }
-    streams.out << table(rows);
+    print_table(rows);
   } else {
     streams.out << text << '\n';
   }

@@ -48,6 +48,9 @@ class Invocation {
   Result<std::optional<int64_t>> integer_option(const std::string& name);
   Result<std::optional<std::chrono::milliseconds>> duration_option(const std::string& name);
 
+  // With the read level of --consistency.
+  Result<client::CallOptions> read_options();
+
   // The argument, or all of stdin for "-".
   Result<std::string> argument_or_input(std::size_t index);
 
@@ -56,6 +59,14 @@ class Invocation {
 
   // Prints a small result in the format that was asked for: `text` as it is, or the members.
   void print(std::string_view text, const boost::json::object& members);
+  // On a terminal and with --output table, the table has a limited width.
+  void print_table(const std::vector<std::vector<std::string>>& rows);
+  // Whether the output is for a person, rather than for a program.
+  bool is_read_by_person() const { return format == Format::kText && streams.out_is_terminal; }
+  // Asks the node for a section of its information, such as "status".
+  Result<boost::json::value> section(std::string_view name);
+  // Why the node is not ready, if it is connected and answers promptly. Otherwise empty.
+  std::string reasons_for_not_ready();
 
  private:
   std::unique_ptr<client::Client> client_;

@@ -5,6 +5,7 @@
 
 #include "command_table.hpp"
 #include "lsm_picture.hpp"
+#include "node_screens.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -13,25 +14,13 @@ namespace json = boost::json;
 
 namespace {
 
-Result<json::value> ask(Invocation& call, std::string_view section) {
-  KVHOST_TRY_ASSIGN(auto* const client, call.client());
-  KVHOST_TRY_ASSIGN(const auto text, client->info(section));
-  boost::system::error_code failure;
-  json::value value = json::parse(text, failure);
-  if (failure) {
-    return Status(StatusCode::PROTOCOL_ERROR,
-                  "the node's response is not valid JSON: " + failure.message());
-  }
-  return value;
-}
-
 void show(Invocation& call, const json::value& value) {
   if (call.format == Format::kJson) {
     call.streams.out << json::serialize(value) << '\n';
   } else if (call.format == Format::kTable) {
     auto rows = flatten(value);
     rows.insert(rows.begin(), {"NAME", "VALUE"});
-    call.streams.out << table(rows);
+    call.print_table(rows);
   } else {
     call.streams.out << flat_text(value);
   }
@@ -95,7 +84,7 @@ Status watch_stats(Invocation& call) {
       std::unique_lock lock(mutex);
       never.wait_for(lock, pause);
     }
-    KVHOST_TRY_ASSIGN(const auto value, ask(call, "stats"));
+    KVHOST_TRY_ASSIGN(const auto value, call.section("stats"));
     if (call.format == Format::kJson || i == 0) {
       show(call, value);
       call.streams.out << std::flush;
@@ -111,13 +100,13 @@ Status watch_stats(Invocation& call) {
 }  // namespace
 
 Status run_status(Invocation& call) {
-  KVHOST_TRY_ASSIGN(const auto value, ask(call, "status"));
-  show(call, value);
+  KVHOST_TRY_ASSIGN(const auto value, call.section("status"));
+  call.is_read_by_person() ? call.print_table(status_rows(value)) : show(call, value);
   return {};
 }
 
 Status run_health(Invocation& call) {
-  KVHOST_TRY_ASSIGN(const auto ready, ask(call, "ready"));
+  KVHOST_TRY_ASSIGN(const auto ready, call.section("ready"));
   const auto* const is_ready =
       ready.is_object() ? ready.get_object().if_contains("ready") : nullptr;
   const bool serves = is_ready != nullptr && is_ready->is_bool() && is_ready->get_bool();
@@ -141,17 +130,23 @@ Status run_health(Invocation& call) {
 }
 
 Status run_stats(Invocation& call) {
-  if (call.has("watch")) return watch_stats(call);
+  if (call.has("watch")) return call.is_read_by_person() ? run_top(call) : watch_stats(call);
   if (call.has("interval") || call.has("count")) {
     return call.usage("--interval and --count require --watch");
   }
-  KVHOST_TRY_ASSIGN(const auto value, ask(call, "stats"));
-  show(call, value);
+  KVHOST_TRY_ASSIGN(const auto value, call.section("stats"));
+  if (!call.is_read_by_person()) {
+    show(call, value);
+    return {};
+  }
+  call.print_table(request_rows(value));
+  call.streams.out << '\n';
+  call.print_table(engine_rows(value));
   return {};
 }
 
 Status run_lsm(Invocation& call) {
-  KVHOST_TRY_ASSIGN(const auto value, ask(call, "lsm"));
+  KVHOST_TRY_ASSIGN(const auto value, call.section("lsm"));
   if (call.format == Format::kText) {
     call.streams.out << lsm_picture(value);
   } else {

@@ -52,7 +52,7 @@ Status run_plugin_list(Invocation& call) {
                                                      : host::PluginListFormat::kJson;
     KVHOST_TRY_ASSIGN(const auto list, host::list_plugins(std::nullopt, format));
     if (call.format == Format::kTable) {
-      call.streams.out << table(plugin_rows(json::parse(list)));
+      call.print_table(plugin_rows(json::parse(list)));
     } else {
       call.streams.out << list << (call.format == Format::kJson ? "\n" : "");
     }
@@ -67,7 +67,7 @@ Status run_plugin_list(Invocation& call) {
   boost::system::error_code failure;
   const json::value list = json::parse(answer, failure);
   if (failure) return {StatusCode::PROTOCOL_ERROR, "the node's response is not valid JSON"};
-  call.streams.out << table(plugin_rows(list));
+  call.print_table(plugin_rows(list));
   return {};
 }
 

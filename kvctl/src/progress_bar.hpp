@@ -7,8 +7,10 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "streams.hpp"
+#include "terminal.hpp"
 
 namespace kvhost::kvctl {
 
@@ -17,25 +19,28 @@ class ProgressBar {
   // `total` 0: not known.
   ProgressBar(Streams& streams, std::string what, uint64_t total)
       : streams_(streams), what_(std::move(what)), total_(total) {}
-  ~ProgressBar() {
-    if (is_drawn_) streams_.err << "\r\033[K" << std::flush;
-  }
+  ~ProgressBar() { erase(); }
   ProgressBar(const ProgressBar&) = delete;
   ProgressBar& operator=(const ProgressBar&) = delete;
+
+  void erase() {
+    if (std::exchange(is_drawn_, false)) TerminalFilter::control(streams_.err, "\r\033[K");
+  }
 
   void at(uint64_t done, uint64_t entries) {
     const auto now = std::chrono::steady_clock::now();
     if (!streams_.err_is_terminal || now - last_ < std::chrono::milliseconds(100)) return;
     last_ = now;
+    erase();
     is_drawn_ = true;
-    streams_.err << '\r' << what_ << ' ';
+    streams_.err << what_ << ' ';
     if (total_ != 0) {
       constexpr uint64_t kWidth = 30;
       const uint64_t filled = done >= total_ ? kWidth : kWidth * done / total_;
       streams_.err << '[' << std::string(filled, '#') << std::string(kWidth - filled, '.') << "] "
                    << 100 * done / total_ << "% ";
     }
-    streams_.err << entries << (entries == 1 ? " entry" : " entries") << "\033[K" << std::flush;
+    streams_.err << entries << (entries == 1 ? " entry" : " entries") << std::flush;
   }
 
  private:

@@ -4,8 +4,11 @@
 #include <boost/program_options.hpp>
 #include <map>
 #include <optional>
+#include <sstream>
 
 #include "command_table.hpp"
+#include "support/user_path.hpp"
+#include "terminal.hpp"
 
 namespace kvhost::kvctl {
 
@@ -18,8 +21,8 @@ constexpr int kUsageExit = 64;
 int complain(Streams& streams, std::string_view code, const std::string& message,
              std::string_view remedy, int exit_code) {
   const bool colour = streams.err_is_terminal && streams.variable("NO_COLOR").empty();
-  streams.err << (colour ? "\033[1;31mkvctl:\033[0m " : "kvctl: ") << code << ": " << message
-              << '\n';
+  TerminalFilter::control(streams.err, colour ? "\033[1;31mkvctl:\033[0m " : "kvctl: ");
+  streams.err << code << ": " << message << '\n';
   if (!remedy.empty()) streams.err << "  " << remedy << '\n';
   return exit_code;
 }
@@ -149,8 +152,9 @@ Status read_options(Invocation& call, const CommandSpec& command,
         for (std::size_t i = 2; i < option.value.size(); ++i) {
           call.arguments.push_back(option.value[i]);
         }
-      } else if (option.string_key == "role" && call.has("role")) {
-        call.options["role"] += "," + option.value.at(0);
+      } else if ((option.string_key == "role" || option.string_key == "ignore") &&
+                 call.has(option.string_key)) {
+        call.options[option.string_key] += "," + option.value.at(0);
       } else {
         call.options[option.string_key] = option.value.empty() ? "" : option.value[0];
       }
@@ -196,10 +200,47 @@ Status check_arguments(Invocation& call, const CommandSpec& command) {
   return call.usage(std::string(command.name) + " " + problem);
 }
 
+// A shell does not expand a path in quotes, after "=" or in a variable.
+Status expand_paths(Invocation& call, const CommandSpec& command) {
+  std::vector<std::string*> paths;
+  const auto is_path = [](std::string_view name) {
+    return name == "FILE" || name == "[FILE]" || name == "BACKUP" || name.ends_with("DIR");
+  };
+  std::istringstream names{std::string(command.arguments)};
+  for (std::string& argument : call.arguments) {
+    if (std::string name; names >> name && is_path(name)) paths.push_back(&argument);
+  }
+  for (const auto* options : {&command.options, &global_options()}) {
+    for (const OptionSpec& option : *options) {
+      const auto given = call.options.find(std::string(option.name));
+      if (given != call.options.end() && is_path(option.value)) paths.push_back(&given->second);
+    }
+  }
+  for (const char* const name : {"KVCTL_CACERT", "KVCTL_CERT", "KVCTL_KEY"}) {
+    paths.push_back(&call.streams.environment[name]);
+  }
+  for (std::string* const path : paths) {
+    const auto found = support::expand_path(*path);
+    if (!found) return found.error().with_context(*path);
+    if (!found->warning.empty()) call.streams.err << "kvctl: " << found->warning << '\n';
+    *path = found->path;
+  }
+  return {};
+}
+
+// A request that waits for a quorum fails with a timeout, which does not name the cause.
+std::string cause_of_timeout(Invocation& call, const Status& status) {
+  const bool is_late = status.code() == StatusCode::DEADLINE_EXCEEDED ||
+                       status.code() == StatusCode::OUTCOME_UNKNOWN;
+  const std::string reasons = is_late ? call.reasons_for_not_ready() : "";
+  return reasons.empty() ? "" : "The node is not ready: " + reasons;
+}
+
 std::string_view remedy_for(const Status& status) {
   const auto says = [&](const char* text) {
     return status.message().find(text) != std::string::npos;
   };
+  if (says("NOAUTH")) return "Put the Redis password into the URL, or set REDISCLI_AUTH.";
   if (says("requires a login")) return "Pass --token-file FILE, or set KVCTL_TOKEN.";
   if (says("requires TLS")) return "Pass --cacert FILE, or set KVCTL_CACERT.";
   if (says("requires a client certificate")) return "Pass --cert FILE and --key FILE.";
@@ -215,12 +256,11 @@ Status carry_out(Invocation& call, const CommandSpec& command,
   }
   KVHOST_TRY(read_globals(call));
   KVHOST_TRY(check_arguments(call, command));
+  KVHOST_TRY(expand_paths(call, command));
   return command.run(call);
 }
 
-}  // namespace
-
-int run(const std::vector<std::string>& arguments, Streams& streams) {
+int run_command_line(const std::vector<std::string>& arguments, Streams& streams) {
   const Split found = split(arguments);
   if (!found.unknown_option.empty()) {
     return complain(streams, "usage", unknown_option("kvctl", {}, found.unknown_option),
@@ -252,13 +292,36 @@ int run(const std::vector<std::string>& arguments, Streams& streams) {
     return complain(streams, "usage", status.message(), usage_line(*found.command), kUsageExit);
   }
   if (!status.is_ok()) {
-    return complain(streams, status.info().name, status.message(), remedy_for(status),
+    // After an unknown outcome, the usual advice about retries still matters.
+    std::string advice = cause_of_timeout(call, status);
+    if (advice.empty() || status.code() == StatusCode::OUTCOME_UNKNOWN) {
+      advice += (advice.empty() ? "" : "\n  ") + std::string(remedy_for(status));
+    }
+    return complain(streams, status.info().name, status.message(), advice,
                     status.info().kvctl_exit);
   }
   if (!streams.out) {
     return complain(streams, "io-error", "cannot write to stdout", "", 5);
   }
   return call.special_exit;
+}
+
+}  // namespace
+
+int run(const std::vector<std::string>& arguments, Streams& streams) {
+  TerminalFilter out_filter(streams.out);
+  TerminalFilter err_filter(streams.err);
+  std::ostream filtered_out(&out_filter);
+  std::ostream filtered_err(&err_filter);
+  Streams safe{streams.in,
+               streams.out_is_terminal ? filtered_out : streams.out,
+               streams.err_is_terminal ? filtered_err : streams.err,
+               streams.environment,
+               streams.out_is_terminal,
+               streams.err_is_terminal,
+               streams.in_is_terminal,
+               streams.columns};
+  return run_command_line(arguments, safe);
 }
 
 }  // namespace kvhost::kvctl

@@ -20,12 +20,12 @@ struct Streams {
   bool out_is_terminal = false;
   bool err_is_terminal = false;
   bool in_is_terminal = false;
+  std::size_t columns = 80;  // of the terminal
 
   std::string variable(const std::string& name) const {
     const auto at = environment.find(name);
     return at == environment.end() ? std::string() : at->second;
   }
-  bool may_colour() const { return out_is_terminal && variable("NO_COLOR").empty(); }
 };
 
 }  // namespace kvhost::kvctl

@@ -69,7 +69,7 @@ Result<std::string> set_credential(Invocation& call, User& user) {
 
 // Replaces the user that the first argument names with what `change` makes of it.
 Status edit_user(Invocation& call, bool is_new,
-                 const std::function<std::optional<User>(User)>& change) {
+                 const std::function<Result<std::optional<User>>(User)>& change) {
   const std::string& name = call.arguments[0];
   std::error_code failure;
   const std::filesystem::path path =
@@ -91,9 +91,18 @@ Status edit_user(Invocation& call, bool is_new,
     return {StatusCode::INVALID_ARGUMENT,
             users_path(call) + " has no user \"" + printable(name) + "\""};
   }
-  KVHOST_TRY_ASSIGN(text,
-                    users::with_user(text, users_path(call), name, change(is_new ? User() : *old)));
-  return write_private_file(path, text);
+  KVHOST_TRY_ASSIGN(const std::optional<User> changed, change(is_new ? User() : *old));
+  KVHOST_TRY_ASSIGN(text, users::with_user(text, users_path(call), name, changed));
+  KVHOST_TRY(write_private_file(path, text));
+  const auto is_other_root = [&name](const User& user) {
+    return user.name != name && std::ranges::count(user.roles, "root") != 0;
+  };
+  if (all.empty()) {
+    call.streams.err << "This is the first user in " << path.string() << ".\n";
+  } else if (!changed && std::ranges::none_of(all, is_other_root)) {
+    call.streams.err << "Warning: no user in this file has the role root.\n";
+  }
+  return {};
 }
 
 void report_change(Invocation& call, const std::string& token) {
@@ -115,7 +124,7 @@ Status run_user_add(Invocation& call) {
   }
   if (!valid.is_ok()) return call.usage(valid.message());
   KVHOST_TRY_ASSIGN(const std::string token, set_credential(call, user));
-  KVHOST_TRY(edit_user(call, true, [&](const User& /*none*/) { return user; }));
+  KVHOST_TRY(edit_user(call, true, [&](const User& /*none*/) { return std::optional(user); }));
   report_change(call, token);
   return {};
 }
@@ -123,16 +132,21 @@ Status run_user_add(Invocation& call) {
 Status run_user_rotate(Invocation& call) {
   User fresh{call.arguments[0]};
   KVHOST_TRY_ASSIGN(const std::string token, set_credential(call, fresh));
-  KVHOST_TRY(edit_user(call, false, [&](User old) {
+  KVHOST_TRY(edit_user(call, false, [&](User old) -> Result<std::optional<User>> {
+    if (!token.empty() && old.token_sha256.empty()) {
+      return call.usage("user \"" + old.name +
+                        "\" has no token. To set a password, pass --password. To "
+                        "give the user a token, remove the user and add it again");
+    }
     fresh.roles = std::move(old.roles);
-    return fresh;
+    return std::optional(fresh);
   }));
   report_change(call, token);
   return {};
 }
 
 Status run_user_remove(Invocation& call) {
-  KVHOST_TRY(edit_user(call, false, [](const User& /*old*/) { return std::nullopt; }));
+  KVHOST_TRY(edit_user(call, false, [](const User& /*old*/) { return std::optional<User>(); }));
   report_change(call, "");
   return {};
 }
@@ -155,7 +169,7 @@ Status run_user_list(Invocation& call) {
   if (call.format == Format::kJson) {
     call.streams.out << boost::json::serialize(boost::json::object{{"users", list}}) << '\n';
   } else {
-    call.streams.out << table(rows);
+    call.print_table(rows);
   }
   return {};
 }

@@ -12,14 +12,14 @@ write_script "$work/mocks/dpkg-query" 'case "$*" in *" cmake") echo "ii ";; *) e
 printf 'ID=debian\nVERSION_ID="12"\n' >"$KVHOST_OS_RELEASE"
 succeeds "$install_deps" --node
 prints '^apt-get install .* ninja-build make .* libspdlog-dev '
-does_not_print 'cmake|redis|clang|catch2|iptables|strace'
+does_not_print 'cmake|[ -]redis|clang|catch2|iptables|strace'
 [[ $(grep -m 1 -E 'ninja-build|^apt-get' "$work/out") != apt-get* ]] || fail "apt-get ran unannounced"
 
 succeeds "$install_deps" liblua5.4-dev
 prints '^apt-get install .* ninja-build .* redis-tools .* liblua5.4-dev$'
 succeeds "$install_deps" --lint
 prints '^apt-get install .* clang-tidy '
-does_not_print redis
+does_not_print '[ -]redis'
 fails "$install_deps" --nodes
 does_not_print apt-get
 

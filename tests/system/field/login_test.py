@@ -49,7 +49,7 @@ class Logins(SecureFieldTest):
         self.assertEqual([tcp.reply()[0], tcp.reply()[0]], [OK, OK])
 
         secret = self.folder / "token"
-        secret.write_bytes(b"\xef\xbb\xbf" + token("alice").encode() + b"\r\n")
+        secret.write_bytes(b"\xef\xbb\xbf" + token("alice").encode() + b"  \r\n \n")
         self.assertEqual(node.kvctl("--token-file", secret, "get", "orders/1").stdout, "v\n")
         self.assertIn("KVCTL_TOKEN", node.kvctl("get", "orders/1", check=False).stderr)
         self.assertEqual(node.kvctl("health").returncode, 0)

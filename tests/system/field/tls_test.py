@@ -1,6 +1,7 @@
 """TLS for clients, metrics and peers, and the files that `kvctl init` writes."""
 import contextlib
 import os
+import signal
 import re
 import shutil
 import socket
@@ -322,6 +323,21 @@ class RaftInit(TlsFieldTest):
             self.assertEqual(subprocess.check_output(
                 ["node", "-e", IOREDIS, self.nodes[2].host, "21002", ca, secret],
                 timeout=PATIENCE_S), b"hello\n")
+
+    def test_doctor_reports_renewals_that_would_fail_later(self):
+        directory, _ = self.initialize(2)
+        command = (f"export KVCTL_TOKEN=$(cat '{directory}/root.token'); kvctl doctor --cacert "
+                   f"'{directory}/ca.crt' --endpoint {self.nodes[0].host}:21001")
+        wait_until(lambda: self.shell(command).returncode == 0, "the cluster is healthy")
+        files = directory / "node2"
+        for source, expected in (
+                (["server.crt"], "!!  node2 reload"),
+                (["server.crt", "server.key"], "is not signed by an authority in tls_ca")):
+            for name in source:
+                (files / name.replace("server", "peer")).write_bytes((files / name).read_bytes())
+            self.nodes[1].process.send_signal(signal.SIGHUP)
+            wait_until(lambda: expected in self.shell(command).stdout, f"doctor says {expected}")
+        self.assertNotIn("reload ", self.shell(command).stdout)
 
     def test_one_node_without_security(self):
         directory, printed = self.initialize(1, "--no-security")

@@ -27,6 +27,7 @@ namespace kvhost::kvctl {
 struct ImportBatch {
   client::WriteBatch puts;
   std::vector<std::string> keys;
+  uint32_t space = 0;
 
   void put(std::string_view key, std::string_view value, std::chrono::milliseconds ttl) {
     puts.put(key, value, ttl);
@@ -45,6 +46,8 @@ class ImportWriter {
   // `place` tells where they stand: "FILE:1-100".
   Status write(ImportBatch batch, std::string place);
   Status finish();
+  // Waits for all answers, and returns the number of puts that the node has confirmed.
+  uint64_t written_rows();
 
  private:
   struct Sent {
@@ -75,6 +78,7 @@ class ImportWriter {
   std::deque<Sent> sent_;
   std::size_t sent_bytes_ = 0;
   bool has_failed_ = false;
+  uint64_t written_rows_ = 0;
 };
 
 }  // namespace kvhost::kvctl

@@ -1,4 +1,4 @@
-#include "import_writer.hpp"
+#include "transfer/import_writer.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -65,11 +65,18 @@ Status ImportWriter::finish() {
   return has_failed_ ? repeat(lock) : Status();
 }
 
+uint64_t ImportWriter::written_rows() {
+  std::unique_lock lock(mutex_);
+  wait_for_answers(lock);
+  return written_rows_;
+}
+
 std::string ImportWriter::new_request_id() { return id_prefix_ + std::to_string(++last_id_); }
 
 client::CallOptions ImportWriter::options_of(const Sent& sent) const {
   client::CallOptions options;
   options.timeout = timeout_;
+  options.space = sent.batch.space;
   options.request_id = sent.request_id;
   return options;
 }
@@ -79,6 +86,7 @@ void ImportWriter::take_answer(Sent& sent, const Status& status) {
   sent.is_answered = true;
   sent.status = status;
   if (!status.is_ok()) has_failed_ = true;
+  if (status.is_ok()) written_rows_ += sent.batch.keys.size();
   while (!sent_.empty() && sent_.front().is_answered && sent_.front().status.is_ok()) {
     sent_bytes_ -= sent_.front().batch.puts.bytes();
     sent_.pop_front();
@@ -117,7 +125,10 @@ Status ImportWriter::write_in_order(std::unique_lock<std::mutex>& lock, Sent& se
       keys.begin(), keys.end(), [&](const std::string& key) { return rewritten.contains(key); });
   if (sent.status.is_ok() && !is_overwritten) return {};
   // Under its old id: it is carried out once, even if the first attempt was, or still will be.
-  if (!sent.status.is_ok()) KVHOST_TRY(send_again(lock, sent));
+  if (!sent.status.is_ok()) {
+    KVHOST_TRY(send_again(lock, sent));
+    written_rows_ += keys.size();
+  }
   if (is_overwritten) {
     sent.request_id = new_request_id();
     KVHOST_TRY(send_again(lock, sent));

@@ -1,0 +1,51 @@
+// import: chooses the source, and passes its rows to an Importer.
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <system_error>
+
+#include "command_table.hpp"
+#include "transfer/importer.hpp"
+
+namespace kvhost::kvctl {
+namespace {
+
+Status import_text(Invocation& call, std::istream& in, uint64_t bytes, std::size_t rows_per_batch) {
+  KVHOST_TRY_ASSIGN(auto* const client, call.client());
+  TextInput input(in, call.arguments[0]);
+  Importer importer(call, *client, rows_per_batch, &input, bytes);
+  const int first = input.peek_past_space();
+  const bool is_json = first == '{' || first == '[' || first == TextInput::kEnd;
+  const Status reading = is_json ? read_json_rows(input, importer) : read_csv_rows(input, importer);
+  return importer.finish(input.failure().is_ok() ? reading : input.failure());
+}
+
+}  // namespace
+
+Status run_import(Invocation& call) {
+  KVHOST_TRY_ASSIGN(const auto given, call.integer_option("batch"));
+  if (given && (*given < 1 || *given > 10'000)) return call.usage("--batch: expected 1 to 10000");
+  const auto rows_per_batch = static_cast<std::size_t>(given.value_or(100));
+  if (call.has("from") != call.arguments.empty()) {
+    return call.usage("import needs either FILE or --from URL");
+  }
+  if (const auto url = call.option("from")) {
+    KVHOST_TRY_ASSIGN(auto* const client, call.client());
+    Importer importer(call, *client, rows_per_batch, nullptr, 0);
+    return importer.finish(
+        read_redis_rows(*url, call.streams.variable("REDISCLI_AUTH"), call.timeout, importer));
+  }
+  const std::string& path = call.arguments[0];
+  if (path == "-") return import_text(call, call.streams.in, 0, rows_per_batch);
+  if (path.starts_with("redis://")) return call.usage("to import from Redis, use --from URL");
+  std::ifstream file(path, std::ios::binary);
+  if (!file) {
+    return {StatusCode::IO_ERROR,
+            path + ": cannot be opened: " + std::generic_category().message(errno)};
+  }
+  std::error_code is_pipe;
+  const uint64_t bytes = std::filesystem::file_size(path, is_pipe);
+  return import_text(call, file, is_pipe ? 0 : bytes, rows_per_batch);
+}
+
+}  // namespace kvhost::kvctl

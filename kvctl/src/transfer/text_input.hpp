@@ -1,0 +1,59 @@
+// Reads text as editors and spreadsheets save it: UTF-8 with or without a byte-order mark, or
+// UTF-16 with one. The caller always gets UTF-8.
+//
+// Threads:   one.
+// Lifetime:  borrows the stream.
+#pragma once
+
+#include <cstdint>
+#include <istream>
+#include <optional>
+#include <string>
+
+#include "kvhost/result.hpp"
+
+namespace kvhost::kvctl {
+
+// `encoding` is a name that iconv knows. Returns nothing if `text` is not valid in it.
+std::optional<std::string> to_utf8(std::string text, const char* encoding);
+// Removes a byte-order mark, and converts UTF-16.
+Result<std::string> decode_text(std::string text, const std::string& name);
+
+class TextInput {
+ public:
+  static constexpr int kEnd = -1;
+
+  TextInput(std::istream& in, std::string name);
+
+  int peek() {
+    return at_ < buffer_.size() || refill() ? static_cast<unsigned char>(buffer_[at_]) : kEnd;
+  }
+  int get() {
+    const int byte = peek();
+    if (byte == kEnd) return byte;
+    ++at_;
+    if (byte == '\n' || (byte == '\r' && peek() != '\n')) ++line_;
+    return byte;
+  }
+  // Skips white space, and returns the next byte without consuming it.
+  int peek_past_space();
+
+  // "FILE:LINE" of the next byte.
+  std::string place() const { return name_ + ":" + std::to_string(line_); }
+  uint64_t bytes_read() const { return bytes_read_; }
+  // Why the input ended early, if it did.
+  const Status& failure() const { return failure_; }
+
+ private:
+  bool refill();
+
+  std::istream& in_;
+  const std::string name_;
+  std::string buffer_;
+  std::size_t at_ = 0;
+  uint64_t line_ = 1;
+  uint64_t bytes_read_ = 0;
+  Status failure_;
+};
+
+}  // namespace kvhost::kvctl

@@ -1,0 +1,93 @@
+"""doctor, cluster status and cluster check, given the endpoint of only one member."""
+import json
+import signal
+import time
+
+from nodes import FieldTest, kvctl, wait_until
+
+
+def ask(node, *command, timeout="5s"):
+    return kvctl("--endpoint", node.endpoint, "--timeout", timeout, *command, check=False)
+
+
+class OneEndpoint:
+    def healthy_cluster(self):
+        nodes = self.members(3)
+        # A member that listens on all addresses is found through its replication address.
+        nodes[2].config["transport"][0]["options.listen"] = "0.0.0.0:0"
+        leader = self.leader(self.start(nodes))
+        leader.put("k")
+        follower = next(node for node in nodes[:2] if node is not leader)
+        wait_until(lambda: ask(follower, "cluster", "check").returncode == 0, "the check passes")
+        return nodes, leader, follower
+
+    def test_a_follower_finds_all_members_and_names_the_leader(self):
+        nodes, leader, follower = self.healthy_cluster()
+        status = ask(follower, "cluster", "status")
+        self.assertEqual(status.returncode, 0, status.stderr)
+        for node in nodes:
+            self.assertRegex(status.stdout, rf"{node.id} +(leader|follower) .* {leader.id}\n")
+        twice = f"{follower.endpoint},{follower.endpoint}"
+        digests = json.loads(kvctl("--endpoint", twice, "cluster", "check", "--output",
+                                   "json").stdout)["nodes"]
+        self.assertEqual(sorted(one["node"] for one in digests), [node.id for node in nodes])
+        doctor = ask(follower, "doctor")
+        self.assertRegex(doctor.stdout, rf"ok +leader +{leader.id}")
+        self.assertRegex(doctor.stdout, r"-- +damage +not examined")
+        self.assertEqual(doctor.stdout.count("found no problem"), 2)
+
+    def test_the_members_are_known_as_soon_as_the_cluster_is_ready(self):
+        status = ask(self.cluster(3)[1], "cluster", "status")
+        self.assertNotIn("add its tcp transport", status.stdout)
+
+    def test_a_restarted_follower_shows_its_term(self):
+        _, _, follower = self.healthy_cluster()
+        follower.stop()
+        follower.start().wait_ready()
+        self.assertGreater(follower.status()["replication"]["status"]["term"], 0)
+
+    def test_a_member_that_hangs_fails_the_check_and_delays_no_command(self):
+        nodes, leader, follower = self.healthy_cluster()
+        asked, frozen = (follower, nodes[2]) if leader is not nodes[2] else nodes[:2]
+        frozen.process.send_signal(signal.SIGSTOP)
+        started = time.monotonic()
+        check = ask(asked, "cluster", "check", timeout="1s")
+        self.assertEqual(check.returncode, 7, check.stdout)
+        self.assertIn("2 of 3 members", check.stderr)
+        self.assertRegex(ask(asked, "cluster", "status", timeout="1s").stdout, f"{frozen.id} +- ")
+        self.assertRegex(ask(asked, "doctor", timeout="2s").stdout, f"-- +{frozen.id} +not exam")
+        self.assertLess(time.monotonic() - started, 30, "a command ignored its timeout")
+
+    def test_a_lost_quorum_is_named(self):
+        nodes, leader, _ = self.healthy_cluster()
+        for node in set(nodes) - {leader}:
+            node.kill()
+        wait_until(lambda: not leader.is_ready(), "the node notices")
+        for command in ("put k v", "get k", "scan", "delete k", "export -", "cluster status",
+                        "cluster check", "doctor", "health", f"cluster remove {nodes[1].id}"):
+            with self.subTest(command):
+                done = ask(leader, *command.split(), timeout="1s")
+                self.assertNotEqual(done.returncode, 0, done.stdout)
+                self.assertRegex(done.stdout + done.stderr, "quorum|majority")
+
+    def test_peers_that_never_started_are_not_reported_as_connected(self):
+        node = self.members(3)[0].start()
+        wait_until(node.status, "the node answers")
+        doctor = ask(node, "doctor")
+        self.assertEqual(doctor.returncode, 1)
+        self.assertNotRegex(doctor.stdout, "ok +peers")
+        self.assertEqual(ask(node, "cluster", "check").returncode, 7)
+
+    def test_doctor_reports_a_problem_of_another_member(self):
+        nodes = self.members(3)
+        nodes[2].shift_clock(3600)
+        self.start(nodes)
+        wait_until(lambda: "!!  node3 clock" in ask(nodes[1], "doctor").stdout, "doctor sees it")
+
+
+class RaftOneEndpoint(OneEndpoint, FieldTest):
+    strategy = "raft"
+
+
+class LeaderFollowerOneEndpoint(OneEndpoint, FieldTest):
+    strategy = "leader-follower"
