@@ -1,9 +1,20 @@
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 
+file(GLOB console CONFIGURE_DEPENDS console/*.html console/*.css console/*.js console/*.svg)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${console})
+foreach(file IN LISTS console)
+  cmake_path(GET file FILENAME name)
+  file(READ ${file} text)
+  string(APPEND CONSOLE_FILES "    {\"${name}\", R\"~~~~(${text})~~~~\"},\n")
+endforeach()
+set(console_source ${CMAKE_CURRENT_BINARY_DIR}/console_files.cpp)
+configure_file(api/console_files.cpp.in ${console_source} @ONLY)
+
 # Everything but the entry, so that tests use the classes themselves.
 file(GLOB sources CONFIGURE_DEPENDS text/*.cpp message/*.cpp api/*.cpp session/*.cpp net/*.cpp)
-add_library(transport_http STATIC ${sources})
-kvhost_unity(transport_http APART api/json_body.cpp api/range_query.cpp session/leader_redirect.cpp)
+add_library(transport_http STATIC ${sources} ${console_source})
+kvhost_unity(transport_http APART api/json_body.cpp api/range_query.cpp session/leader_redirect.cpp
+  ${console_source})
 target_include_directories(transport_http PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(transport_http PUBLIC
   BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)

@@ -68,6 +68,18 @@ Response not_found(const Target& target) {
                        : path + " is not a route; use /v1/kv/… for keys that begin with v1/"});
 }
 
+// Only a browser is sent on from "/". Other clients have probably lost their key.
+std::optional<Response> redirect_to_console(const Request& head, std::string_view path) {
+  const bool is_browser = head.header_list("Accept").find("text/html") != std::string::npos;
+  if (!head.is_safe() || (path != "/v1/console" && (path != "/" || !is_browser)))
+    return std::nullopt;
+  Response response;
+  response.status = 302;
+  response.content_type = {};
+  response.add("Location", "/v1/console/");
+  return response;
+}
+
 Status check_parameters(const Target& target, const Route& route) {
   for (const auto& [name, value] : target.query) {
     const bool known = std::any_of(
@@ -179,7 +191,8 @@ Admission admit(const Request& head, const Limits& limits) {
   RouteMatch match = match_route(head.method(), admission.target.path);
   if (match.route == nullptr) {
     if (match.allow.empty()) {
-      admission.refusal = not_found(admission.target);
+      admission.refusal = redirect_to_console(head, admission.target.path);
+      if (!admission.refusal) admission.refusal = not_found(admission.target);
     } else {
       admission.refusal = problem(
           {StatusCode::METHOD_NOT_ALLOWED, "this path supports only the methods " + match.allow});

@@ -22,5 +22,7 @@ void show_section(const ExchangePtr& exchange);  // the path's last word names i
 void show_ready(const ExchangePtr& exchange);
 void show_openapi(const ExchangePtr& exchange);
 void run_command(const ExchangePtr& exchange);
+// console.cpp
+void show_console_file(const ExchangePtr& exchange);
 
 }  // namespace kvhost::http

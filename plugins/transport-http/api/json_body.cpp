@@ -57,6 +57,7 @@ Result<uint64_t> ttl_from_seconds(double seconds, std::string_view what) {
 }
 
 Result<JsonBody> JsonBody::parse(std::string_view text) {
+  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // a byte-order mark
   if (text.empty()) {
     return invalid("the body is empty; expected a JSON object such as {\"value\": \"text\"}");
   }

@@ -36,19 +36,20 @@ constexpr std::string_view kSchemas = R"({
   "version":{"type":"integer"}}},
 "Batch":{"type":"object","additionalProperties":false,"properties":{
   "if":{"type":"array","items":{"type":"object","properties":{
-    "key":{"type":"string"},"version":{"type":"integer"},"absent":{"type":"boolean"},
-    "value":{"type":"string"}}}},
+    "key":{"type":"string"},"key_base64":{"type":"string"},"version":{"type":"integer"},
+    "absent":{"type":"boolean"},"value":{"type":"string"},"value_base64":{"type":"string"}}}},
   "ops":{"type":"array","items":{"type":"object","required":["op"],"properties":{
     "op":{"enum":["put","delete","delete_range","incr"]},"key":{"type":"string"},
     "value":{"type":"string"},"ttl":{"type":"number"},"start":{"type":"string"},
-    "end":{"type":"string"},"by":{"type":"integer"}}}}}},
+    "end":{"type":"string"},"key_base64":{"type":"string"},"value_base64":{"type":"string"},
+    "start_base64":{"type":"string"},"end_base64":{"type":"string"},"by":{"type":"integer"}}}}}},
 "BatchResult":{"type":"object","required":["version","results"],"properties":{
   "version":{"type":"integer"},
   "results":{"type":"array","items":{"type":"object","properties":{
     "version":{"type":"integer"},"value":{"type":"integer"},"deleted":{"type":"boolean"}}}}}},
 "Health":{"type":"object"},
 "Ready":{"type":"object","required":["ready"],"properties":{"ready":{"type":"boolean"}}},
-"Section":{"type":"object"},
+"Section":{"type":"object","additionalProperties":true},
 "Problem":{"type":"object","required":["title","status","code","detail","remedy"],"properties":{
   "type":{"type":"string"},"title":{"type":"string"},"status":{"type":"integer"},
   "code":{"type":"string"},"detail":{"type":"string"},"remedy":{"type":"string"},
@@ -85,14 +86,47 @@ json::array parameters_of(const Route& route) {
   return list;
 }
 
+json::object error_responses(const Route& route) {
+  json::object responses;
+  const auto add = [&](bool applies, const char* status, const char* description) {
+    if (!applies) return;
+    responses[status] =
+        json::object{{"description", description},
+                     {"content", content_of("application/problem+json", "Problem")}};
+  };
+  const bool writes = route.method != "GET";
+  const bool has_key = route.pattern.find("{key}") != std::string_view::npos;
+  add(true, "400", "The request is not valid.");
+  add(!route.is_public(), "401", "The credentials are missing or wrong.");
+  add(true, "403", "The client may not make this request.");
+  add(route.pattern.ends_with('}') && route.method != "PUT", "404",
+      "The key, command or file does not exist.");
+  add(has_key || route.body == BodyKind::kBatch, "412", "A condition was not met.");
+  add(route.body != BodyKind::kNone, "413", "The request is too large.");
+  add(route.uses_store, "429", "The node is overloaded. Nothing was executed.");
+  add(route.uses_store, "503", "The node cannot serve the request now. Nothing was executed.");
+  add(route.uses_store, "504", "The deadline passed. A write may have been applied.");
+  add(writes, "507", "The disk is full. Nothing was executed.");
+  add(true, "default", "An error. Its code is one of kvhost's status codes.");
+  if (has_key && !writes)
+    responses["304"] = json::object{{"description", "The ETag is still current."}};
+  if (route.response_schema == "Ready") {
+    responses["503"] = json::object{{"description", "The node is not ready."},
+                                    {"content", content_of("application/json", "Ready")}};
+  }
+  return responses;
+}
+
 json::object operation_of(const Route& route) {
   json::object operation;
+  operation["operationId"] = text(route.operation_id);
   operation["summary"] = text(route.summary);
   operation["parameters"] = parameters_of(route);
   if (!route.request_schema.empty()) {
     json::object content = content_of("application/json", route.request_schema);
     if (route.body == BodyKind::kValue) content["application/octet-stream"] = json::object();
-    operation["requestBody"] = json::object{{"content", std::move(content)}};
+    operation["requestBody"] = json::object{{"required", route.body != BodyKind::kSmallJson},
+                                            {"content", std::move(content)}};
   }
   if (route.is_public()) operation["security"] = json::array();
   json::object done{{"description", "Done."}};
@@ -102,9 +136,11 @@ json::object operation_of(const Route& route) {
     if (route.response_schema == "Page") content["application/x-ndjson"] = json::object();
     done["content"] = std::move(content);
   }
-  json::object failed{{"description", "An error. Its code is one of kvhost's status codes."},
-                      {"content", content_of("application/problem+json", "Problem")}};
-  operation["responses"] = json::object{{"200", std::move(done)}, {"default", std::move(failed)}};
+  if (route.pattern == "/v1/openapi.json")
+    done["content"] = content_of("application/json", "Section");
+  json::object responses = error_responses(route);
+  responses["200"] = std::move(done);
+  operation["responses"] = std::move(responses);
   return operation;
 }
 

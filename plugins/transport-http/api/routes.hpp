@@ -26,6 +26,7 @@ struct Parameter {
 struct Route {
   std::string_view method;  // GET stands for HEAD too
   std::string_view pattern;
+  std::string_view operation_id;  // generated clients name their functions after it
   std::string_view summary;
   void (*handler)(const ExchangePtr&);
   BodyKind body = BodyKind::kNone;
@@ -34,8 +35,11 @@ struct Route {
   std::string_view request_schema;  // names in openapi.json's components; may be empty
   std::string_view response_schema;
 
-  // Load balancers must be able to ask without credentials.
-  bool is_public() const { return pattern == "/v1/health" || pattern == "/v1/ready"; }
+  bool is_console() const { return pattern.starts_with("/v1/console"); }
+  // Load balancers must be able to ask without credentials, and the console shows the login form.
+  bool is_public() const {
+    return pattern == "/v1/health" || pattern == "/v1/ready" || is_console();
+  }
 };
 
 std::span<const Route> routes();

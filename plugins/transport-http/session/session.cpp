@@ -314,6 +314,11 @@ bool HttpSession::emit() {
       front->head_sent_ = true;
       if (front->response_.streamed && front->request_.is_http_1_0()) input_over_ = true;
       const bool last = exchanges_.size() == 1 && input_over_;
+      // A script has its own login form, and a browser would cover it with a dialog for Basic.
+      if (front->response_.status == 401 && front->request_.has_header("X-Requested-With")) {
+        std::erase_if(front->response_.headers,
+                      [](const auto& header) { return header.second.starts_with("Basic "); });
+      }
       output(head_text(front->response_, {front->request_.is_http_1_0(), !last, front->request_id_,
                                           service_.date()}));
       if (!front->request_.is_head()) output(std::move(front->response_.body));

@@ -43,14 +43,15 @@ class Walk(SecureFieldTest):
 
         def walk(user):
             return {(method, path): http(
-                method, path.format(key=PRIVATE, command="sync"), user and bearer(token(user)),
+                method, path.format(key=PRIVATE, command="sync", file=""),
+                user and bearer(token(user)),
                 bodies.get(method, bodies.get(path))).status for method, path in routes}
 
         def allowed(user, refusal):
             statuses = walk(user)
             self.assertLessEqual(set(statuses.values()), {200, refusal}, statuses)
             return {path for (_, path), status in statuses.items() if status == 200}
-        public = {"/v1/health", "/v1/ready"}
+        public = {"/v1/health", "/v1/ready", "/v1/console/{file}"}
         any_user = public | {"/v1/openapi.json"}
         monitor = any_user | {"/v1/status", "/v1/stats", "/v1/plugins"}
         self.assertEqual(allowed(None, 401), public)

@@ -1,0 +1,67 @@
+// Calls the node's public HTTP API. The credentials last until the browser tab is closed.
+
+const STORAGE_KEY = "kvhost-authorization";
+const TIMEOUT_MS = 15000;
+
+export class ApiError extends Error {
+  /**
+   * @param {number} status The HTTP status, or 0 if the node did not answer.
+   * @param {string} message
+   */
+  constructor(status, message) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** @type {(text: string) => string} */
+export const base64 = (text) =>
+  btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(""));
+
+/** @type {(user: string, secret: string) => void} */
+export function logIn(user, secret) {
+  sessionStorage.setItem(STORAGE_KEY, `Basic ${base64(`${user}:${secret}`)}`);
+}
+
+export const logOut = () => sessionStorage.removeItem(STORAGE_KEY);
+export const isLoggedIn = () => sessionStorage.getItem(STORAGE_KEY) !== null;
+
+/** @type {(error: unknown) => string} */
+export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
+
+/**
+ * Sends a GET, or a POST if there is a body. A version can exceed the range of exact JavaScript
+ * numbers, so it is a string in the body and in the result.
+ * @param {string} path The part after /v1/.
+ * @param {object} [body]
+ * @returns {Promise<any>}
+ */
+export async function call(path, body) {
+  const headers = new Headers({ Accept: "application/json", "X-Requested-With": "kvhost-console" });
+  const authorization = sessionStorage.getItem(STORAGE_KEY);
+  if (authorization) headers.set("Authorization", authorization);
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(), TIMEOUT_MS);
+  let status;
+  let answer;
+  try {
+    const response = await fetch(`../${path}`, {
+      method: body ? "POST" : "GET",
+      body: body && JSON.stringify(body).replace(/([{,]"version":)"(\d+)"/g, "$1$2"),
+      headers,
+      cache: "no-store",
+      redirect: "manual",
+      signal: timeout.signal,
+    });
+    status = response.type === "opaqueredirect" ? 307 : response.status;
+    const text = status === 307 ? "{}" : await response.text();
+    answer = JSON.parse(text.replace(/([{,]"version":)(\d+)/g, '$1"$2"'));
+  } catch (error) {
+    throw new ApiError(0, `The node does not answer.${body ? " The change may have been applied." : ""}`);
+  } finally {
+    clearTimeout(timer);
+  }
+  if (status === 307) throw new ApiError(status, "Only the leader's console can do this.");
+  if (status === 200 || "ready" in answer) return answer;
+  throw new ApiError(status, answer.detail || answer.title);
+}

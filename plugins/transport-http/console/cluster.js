@@ -1,0 +1,30 @@
+// The members of the cluster, as this node sees them.
+import { count, make, part, say, table } from "./dom.js";
+
+/** @type {(status: any) => void} */
+export function showCluster({ node, replication }) {
+  if (replication.strategy === "none") {
+    say("cluster-note", "This node is standalone. It does not replicate its data.");
+    return part("members").replaceChildren();
+  }
+  const { leader, term, commit_index: committed, peers = [] } = replication.status;
+  const isLeader = replication.role === "leader";
+  say("cluster-note", `${replication.strategy}, term ${term}. ` +
+    (isLeader ? "The lag is the number of log entries that a member lacks."
+      : leader ? `Only the leader, ${leader}, knows the lag of the other members.`
+        : "No leader is known."));
+  /** @type {(peer: any) => (Node | string)[]} */
+  const peerRow = (peer) => [
+    peer.id,
+    peer.id === leader ? "leader" : peer.role === "learner" || peer.state === "joining" ? "learner" : "follower",
+    peer.connected ? make("span", "good", "connected") : make("span", "bad", "not connected"),
+    "lag" in peer ? count(peer.lag) : "–",
+    peer.problem || peer.address,
+  ];
+  const ownLag = isLeader ? 0 : Math.max(0, committed - replication.applied_index || 0);
+  const rows = [
+    [node.id, replication.role, "this node", count(ownLag), ""],
+    ...peers.filter((/** @type {any} */ peer) => peer.id !== node.id).map(peerRow),
+  ].sort((a, b) => String(a[0]).localeCompare(String(b[0])));
+  part("members").replaceChildren(table(["Node", "Role", "Connection", "Lag", "Address or problem"], rows));
+}
