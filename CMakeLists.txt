@@ -6,6 +6,8 @@ option(KVHOST_BUILD_TESTS "Build the tests" ON)
 option(KVHOST_CORE_ONLY "Build sdk and core alone" OFF)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
+# The parts for developers name their own component, "sdk".
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME node)
 include(GNUInstallDirs)
 include(Toolchain)
 include(Warnings)
@@ -30,4 +32,5 @@ endif()
 
 if(NOT KVHOST_CORE_ONLY)
   include(Install)
+  include(Package)
 endif()

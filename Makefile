@@ -1,4 +1,4 @@
 # Each target runs the script of the same name.
-.PHONY: build run test lint bench
-build run test lint bench:
+.PHONY: build run test lint bench package install
+build run test lint bench package install:
 	./scripts/$@

@@ -18,5 +18,6 @@ target_link_libraries(kvhost_client PUBLIC kvhost::sdk Threads::Threads
   PRIVATE $<BUILD_INTERFACE:kvhost_tcp_wire> $<BUILD_INTERFACE:kvhost_warnings>
     $<BUILD_INTERFACE:kvhost_tls> $<INSTALL_INTERFACE:$<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>>)
 
-install(TARGETS kvhost_client EXPORT kvhost-targets ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})
-install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+install(TARGETS kvhost_client EXPORT kvhost-targets ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
+  COMPONENT sdk)
+install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT sdk)

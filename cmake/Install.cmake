@@ -23,14 +23,15 @@ endforeach()
 
 # The SDK: find_package(kvhost) gives kvhost::sdk and kvhost_add_plugin().
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/kvhost)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/sdk/include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/sdk/include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT sdk)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/sdk/conformance DESTINATION ${CMAKE_INSTALL_DATADIR}/kvhost
-  FILES_MATCHING PATTERN "*.hpp" PATTERN "*.cpp" PATTERN "*.md")
+  COMPONENT sdk FILES_MATCHING PATTERN "*.hpp" PATTERN "*.cpp" PATTERN "*.md")
 install(TARGETS kvhost_sdk EXPORT kvhost-targets)
 # The manual, and the examples that the plugin guide refers to.
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR})
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/kvhost)
-install(EXPORT kvhost-targets NAMESPACE kvhost:: DESTINATION ${package_dir})
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/kvhost COMPONENT sdk)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/deploy/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/kvhost)
+install(EXPORT kvhost-targets NAMESPACE kvhost:: DESTINATION ${package_dir} COMPONENT sdk)
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/kvhost-config.cmake.in
   ${CMAKE_BINARY_DIR}/kvhost-config.cmake INSTALL_DESTINATION ${package_dir})
 write_basic_package_version_file(${CMAKE_BINARY_DIR}/kvhost-config-version.cmake
@@ -38,4 +39,4 @@ write_basic_package_version_file(${CMAKE_BINARY_DIR}/kvhost-config-version.cmake
 install(FILES ${CMAKE_BINARY_DIR}/kvhost-config.cmake
   ${CMAKE_BINARY_DIR}/kvhost-config-version.cmake
   ${PROJECT_SOURCE_DIR}/cmake/Plugin.cmake ${PROJECT_SOURCE_DIR}/cmake/plugin.version
-  DESTINATION ${package_dir})
+  DESTINATION ${package_dir} COMPONENT sdk)

@@ -1,0 +1,123 @@
+# Prometheus alert rules for kvhost. They expect the scrape job to be named "kvhost".
+groups:
+  - name: kvhost
+    rules:
+      - alert: KvhostDown
+        expr: up{job="kvhost"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+          runbook: RUNBOOK.md#kvhostdown
+      - alert: KvhostNotReady
+        expr: kvhost_node_ready == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot serve requests."
+          runbook: RUNBOOK.md#kvhostnotready
+      - alert: KvhostNoLeader
+        expr: kvhost_replication_has_leader == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no leader."
+          runbook: RUNBOOK.md#kvhostnoleader
+      - alert: KvhostPeerDisconnected
+        expr: kvhost_replication_peer_connected == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach {{ $labels.peer }}."
+          runbook: RUNBOOK.md#kvhostpeerdisconnected
+      - alert: KvhostReplicaLagging
+        expr: kvhost_replication_peer_lag_entries > 100000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.peer }} is far behind its leader."
+          runbook: RUNBOOK.md#kvhostreplicalagging
+      - alert: KvhostLeaderUnstable
+        expr: increase(kvhost_replication_leader_changes_total[15m]) > 4
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader of {{ $labels.instance }} keeps changing."
+          runbook: RUNBOOK.md#kvhostleaderunstable
+      - alert: KvhostDiskAlmostFull
+        expr: kvhost_disk_free_bytes / kvhost_disk_size_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is more than 90 % full."
+          runbook: RUNBOOK.md#kvhostdiskalmostfull
+      - alert: KvhostDiskFull
+        expr: kvhost_node_ready == 0 and kvhost_disk_free_bytes < 256 * 1024 * 1024
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes, and its disk is full."
+          runbook: RUNBOOK.md#kvhostdiskfull
+      - alert: KvhostCorruption
+        expr: >-
+          kvhost_scrub_damaged_tables_total > 0
+          or kvhost_compaction_excluded_tables > 0
+          or on (job, instance) sum by (job, instance) (kvhost_store_requests_total{status="corruption"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has corrupt data."
+          runbook: RUNBOOK.md#kvhostcorruption
+      - alert: KvhostSlowSyncs
+        expr: histogram_quantile(0.99, rate(kvhost_wal_sync_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Log syncs on {{ $labels.instance }} are slow."
+          runbook: RUNBOOK.md#kvhostslowsyncs
+      - alert: KvhostWritesStalled
+        expr: sum without (reason) (rate(kvhost_write_stall_seconds_total[5m])) > 0.2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes on {{ $labels.instance }} wait for compaction."
+          runbook: RUNBOOK.md#kvhostwritesstalled
+      - alert: KvhostPolicyQuarantined
+        expr: kvhost_compaction_policy_quarantined == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The compaction policy of {{ $labels.instance }} has failed."
+          runbook: RUNBOOK.md#kvhostpolicyquarantined
+      - alert: KvhostFileLimitNear
+        expr: kvhost_process_open_files / kvhost_process_max_open_files > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is running out of file descriptors."
+          runbook: RUNBOOK.md#kvhostfilelimitnear
+      - alert: KvhostClockSkew
+        expr: abs(kvhost_clock_skew_seconds) > 30
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The system clock of {{ $labels.instance }} is wrong."
+          runbook: RUNBOOK.md#kvhostclockskew
+      - alert: KvhostBackupOld
+        expr: time() - max by (job) (kvhost_backup_last_success_timestamp_seconds) > 2 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "No node of {{ $labels.job }} has been backed up for two days."
+          runbook: RUNBOOK.md#kvhostbackupold
+      - alert: KvhostCertificateExpiring
+        expr: kvhost_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires within 30 days."
+          runbook: RUNBOOK.md#kvhostcertificateexpiring
+      - alert: KvhostAuditEventsDropped
+        expr: increase(kvhost_audit_dropped_events_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped audit events."
+          runbook: RUNBOOK.md#kvhostauditeventsdropped
