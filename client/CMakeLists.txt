@@ -4,7 +4,7 @@ add_subdirectory(wire)
 # installed kvhost::client is one file that needs only the SDK's headers.
 add_library(kvhost_client STATIC
   src/channel.cpp src/client.cpp src/client_impl.cpp src/cursor.cpp src/endpoints.cpp
-  src/replies.cpp src/socket.cpp src/tls_link.cpp src/write_batch.cpp
+  src/replies.cpp src/socket.cpp src/tls_link.cpp src/watch.cpp src/write_batch.cpp
   $<TARGET_OBJECTS:kvhost_tcp_wire> $<TARGET_OBJECTS:kvhost_tls>)
 # An object of its own, so that a program without TLS does not need OpenSSL.
 kvhost_unity(kvhost_client APART src/tls_link.cpp)

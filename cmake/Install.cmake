@@ -32,6 +32,7 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/kvhost COMPONENT sdk)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/deploy/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/kvhost)
 install(EXPORT kvhost-targets NAMESPACE kvhost:: DESTINATION ${package_dir} COMPONENT sdk)
+install(EXPORT kvhost-engine-targets NAMESPACE kvhost:: DESTINATION ${package_dir} COMPONENT sdk)
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/kvhost-config.cmake.in
   ${CMAKE_BINARY_DIR}/kvhost-config.cmake INSTALL_DESTINATION ${package_dir})
 write_basic_package_version_file(${CMAKE_BINARY_DIR}/kvhost-config-version.cmake

@@ -14,7 +14,17 @@ target_include_directories(kvhost_core
   PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
   PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src)
 target_link_libraries(kvhost_core PUBLIC kvhost::sdk Threads::Threads
-  PRIVATE kvhost_warnings PkgConfig::LZ4 PkgConfig::ZSTD PkgConfig::XXHASH)
+  PRIVATE $<BUILD_INTERFACE:kvhost_warnings> $<BUILD_INTERFACE:PkgConfig::LZ4>
+    $<BUILD_INTERFACE:PkgConfig::ZSTD> $<BUILD_INTERFACE:PkgConfig::XXHASH>
+    $<INSTALL_INTERFACE:kvhost::engine_libraries>)
+
+add_library(kvhost::engine ALIAS kvhost_core)
+set_target_properties(kvhost_core PROPERTIES EXPORT_NAME engine)
+if(NOT KVHOST_CORE_ONLY)
+  install(TARGETS kvhost_core EXPORT kvhost-engine-targets ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
+    COMPONENT sdk)
+  install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT sdk)
+endif()
 
 include(CheckCXXSymbolExists)
 set(CMAKE_REQUIRED_LIBRARIES PkgConfig::XXHASH)

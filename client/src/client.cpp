@@ -5,21 +5,11 @@
 #include "client_impl.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/size_text.hpp"
+#include "watch_impl.hpp"
 
 namespace kvhost::client {
 
 namespace {
-
-// Views the range.
-tcp::RangeMessage view_of(const Range& range) {
-  tcp::RangeMessage message;
-  message.start = range.start;
-  if (range.end) message.end = *range.end;
-  if (!range.end) message.flags |= KVH_RANGE_TO_END;
-  if (range.reverse) message.flags |= KVH_RANGE_REVERSE;
-  if (range.keys_only) message.flags |= KVH_RANGE_KEYS_ONLY;
-  return message;
-}
 
 // Where the page after one that ends with `last` begins.
 Range after(const Range& range, const std::string& last) {
@@ -102,6 +92,21 @@ Result<Cursor> Client::open_cursor(const Range& range, const CallOptions& option
                                        },
                                        to_handle, &channel));
   return Cursor(channel, id, options.timeout.value_or(impl_->endpoints.options().request_timeout));
+}
+
+Result<KeyCount> Client::count(const Range& range, const CallOptions& options) {
+  return impl_->call(
+      options, Effect::kRead,
+      [&](auto& encoder, uint64_t id, const auto& context) {
+        encoder.count(id, context, view_of(range));
+      },
+      to_count);
+}
+
+Result<Watch> Client::watch(const Range& range, const WatchOptions& options) {
+  auto watch = std::make_unique<Watch::Impl>(impl_->endpoints, range, options);
+  KVHOST_TRY(watch->open());
+  return Watch(std::move(watch));
 }
 
 Result<uint64_t> Client::open_snapshot(const CallOptions& options) {

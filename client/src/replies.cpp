@@ -1,5 +1,6 @@
 #include "replies.hpp"
 
+#include "kvhost/byte_reader.hpp"
 #include "kvhost/size_text.hpp"
 #include "wire/reply.hpp"
 
@@ -24,6 +25,16 @@ Status wrong_count(std::size_t found) {
 }
 
 }  // namespace
+
+tcp::RangeMessage view_of(const Range& range) {
+  tcp::RangeMessage message;
+  message.start = range.start;
+  if (range.end) message.end = *range.end;
+  if (!range.end) message.flags |= KVH_RANGE_TO_END;
+  if (range.reverse) message.flags |= KVH_RANGE_REVERSE;
+  if (range.keys_only) message.flags |= KVH_RANGE_KEYS_ONLY;
+  return message;
+}
 
 Result<std::optional<Entry>> to_entry(const Result<tcp::Frame>& reply) {
   KVHOST_TRY_ASSIGN(const auto frame, checked(reply));
@@ -81,6 +92,14 @@ Result<WriteResult> to_write_result(const Result<tcp::Frame>& reply) {
 Result<uint64_t> to_handle(const Result<tcp::Frame>& reply) {
   KVHOST_TRY_ASSIGN(const auto frame, checked(reply));
   return tcp::decode_handle_reply(frame);
+}
+
+Result<KeyCount> to_count(const Result<tcp::Frame>& reply) {
+  KVHOST_TRY_ASSIGN(const auto frame, checked(reply));
+  ByteReader reader(frame.payload);
+  const KeyCount count{reader.u64("keys"), reader.u64("keys with TTL"), reader.u8("exact") != 0};
+  KVHOST_TRY(reader.finish("count reply"));
+  return count;
 }
 
 Result<std::string> to_text(const Result<tcp::Frame>& reply) {

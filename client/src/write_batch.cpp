@@ -42,6 +42,11 @@ WriteBatch& WriteBatch::increment(std::string_view key, int64_t by) {
   return *this;
 }
 
+WriteBatch& WriteBatch::expire(std::string_view key, std::chrono::milliseconds ttl) {
+  add(KVH_OP_EXPIRE, 0, key, {}).ttl_ms = ttl.count() > 0 ? static_cast<uint64_t>(ttl.count()) : 0;
+  return *this;
+}
+
 WriteBatch& WriteBatch::require_absent(std::string_view key) {
   return require(KVH_IF_ABSENT, key, 0, {});
 }
@@ -64,13 +69,7 @@ void WriteBatch::clear() {
 Range Range::with_prefix(std::string_view prefix) {
   Range range;
   range.start = prefix;
-  // The first key after all that begin with the prefix: its last byte that can grow, grown.
-  std::string end(prefix);
-  while (!end.empty() && static_cast<unsigned char>(end.back()) == 0xff) end.pop_back();
-  if (!end.empty()) {
-    end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
-    range.end = std::move(end);
-  }
+  range.end = prefix_end(prefix);
   return range;
 }
 

@@ -21,9 +21,9 @@ enum class Opcode : uint16_t {
   kCursorOpen = 0x15,
   kCursorNext = 0x16,
   kCursorClose = 0x17,
+  kCount = 0x18,
   kCommand = 0x20,
   kInfo = 0x21,
-  // Reserved for change events; a version 1 server answers NOT_SUPPORTED.
   kWatchOpen = 0x30,
   kWatchCredit = 0x31,
   kWatchClose = 0x32,
@@ -52,8 +52,12 @@ inline constexpr auto kRequestOpcodes = std::to_array<OpcodeName>({
     {Opcode::kCursorOpen, "cursor_open"},
     {Opcode::kCursorNext, "cursor_next"},
     {Opcode::kCursorClose, "cursor_close"},
+    {Opcode::kCount, "count"},
     {Opcode::kCommand, "command"},
     {Opcode::kInfo, "info"},
+    {Opcode::kWatchOpen, "watch_open"},
+    {Opcode::kWatchCredit, "watch_credit"},
+    {Opcode::kWatchClose, "watch_close"},
 });
 // Where the opcode stands in kRequestOpcodes; its size for a number that is not there.
 constexpr std::size_t request_index(uint16_t opcode) {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "kvhost/abi/store.h"
+#include "kvhost/detail/boundary.hpp"
 #include "kvhost/result.hpp"
 #include "wire/frame.hpp"
 
@@ -42,6 +43,10 @@ struct RangeMessage {
   uint8_t flags = 0;  // KVH_RANGE_…
   std::string_view start;
   std::string_view end;
+
+  kvh_range to_abi() const {
+    return {sizeof(kvh_range), flags, detail::to_bytes(start), detail::to_bytes(end)};
+  }
 };
 
 class RequestEncoder {
@@ -67,6 +72,12 @@ class RequestEncoder {
   void command(uint64_t id, const RequestContext& context, std::string_view name,
                std::string_view arguments);
   void info(uint64_t id, std::string_view section);
+  void count(uint64_t id, const RequestContext& context, const RangeMessage& range);
+  // `from` is a version or KVH_WATCH_NOW.
+  void watch_open(uint64_t id, const RequestContext& context, const RangeMessage& range,
+                  uint64_t from);
+  void watch_credit(uint64_t id, uint64_t watch);
+  void watch_close(uint64_t id, uint64_t watch);
 
  private:
   FrameWriter begin(Opcode opcode, uint64_t id, const RequestContext& context);
@@ -80,8 +91,9 @@ struct DecodedRequest {
   std::vector<kvh_bytes> keys;            // read
   std::vector<kvh_op> ops;                // write
   std::vector<kvh_condition> conditions;  // write
-  RangeMessage range;                     // scan, cursor_open
-  uint64_t handle = 0;                    // a snapshot, a cursor, or the request to cancel
+  RangeMessage range;                     // scan, cursor_open, count, watch_open
+  uint64_t from = 0;                      // watch_open
+  uint64_t handle = 0;                    // a snapshot, cursor or watch, or the request to cancel
   uint32_t max_rows = 0;                  // scan, cursor_next; 0 = the server's choice
   uint32_t max_bytes = 0;
   std::string_view name;  // command, info section, user

@@ -80,9 +80,10 @@ kvh_op read_op(ByteReader& reader) {
   op.key = detail::to_bytes(reader.counted32("op key"));
   switch (op.type) {
     case KVH_OP_PUT:
+    case KVH_OP_EXPIRE:
       if ((flags & kOpHasTtl) != 0) op.ttl_ms = read_time(reader, "ttl");
       if ((flags & kOpHasExpiry) != 0) op.expires_at_ms = read_time(reader, "expires at");
-      op.value = detail::to_bytes(reader.counted32("op value"));
+      if (op.type == KVH_OP_PUT) op.value = detail::to_bytes(reader.counted32("op value"));
       break;
     case KVH_OP_DELETE:
       break;
@@ -93,7 +94,7 @@ kvh_op read_op(ByteReader& reader) {
       op.by = reader.i64("by");
       break;
     default:
-      reader.refuse("op type", "must be 1, 2, 3 or 4");
+      reader.refuse("op type", "must be 1, 2, 3, 4 or 5");
   }
   return op;
 }
@@ -158,6 +159,11 @@ void read_body(Opcode opcode, ByteReader& reader, DecodedRequest& request) {
       request.range = read_range(reader);
       read_limits(reader, request);
       break;
+    case Opcode::kWatchOpen:
+      request.range = read_range(reader);
+      request.from = reader.u64("from");
+      break;
+    case Opcode::kCount:
     case Opcode::kCursorOpen:
       request.range = read_range(reader);
       break;
@@ -168,6 +174,8 @@ void read_body(Opcode opcode, ByteReader& reader, DecodedRequest& request) {
     case Opcode::kCancel:
     case Opcode::kSnapshotClose:
     case Opcode::kCursorClose:
+    case Opcode::kWatchCredit:
+    case Opcode::kWatchClose:
       request.handle = reader.u64("handle");
       break;
     case Opcode::kCommand:

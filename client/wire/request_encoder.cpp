@@ -45,14 +45,15 @@ void write_range(ByteWriter& writer, const RangeMessage& range) {
 
 void write_op(ByteWriter& writer, const kvh_op& op) {
   uint8_t flags = static_cast<uint8_t>(op.flags & kOpStoreFlags);
-  if (op.type == KVH_OP_PUT && op.ttl_ms != 0) flags |= kOpHasTtl;
-  if (op.type == KVH_OP_PUT && op.expires_at_ms != 0) flags |= kOpHasExpiry;
+  const bool has_expiry = op.type == KVH_OP_PUT || op.type == KVH_OP_EXPIRE;
+  if (has_expiry && op.ttl_ms != 0) flags |= kOpHasTtl;
+  if (has_expiry && op.expires_at_ms != 0) flags |= kOpHasExpiry;
   writer.u8(static_cast<uint8_t>(op.type));
   writer.u8(flags);
   writer.counted32(detail::to_view(op.key));
+  if ((flags & kOpHasTtl) != 0) writer.u64(op.ttl_ms);
+  if ((flags & kOpHasExpiry) != 0) writer.u64(op.expires_at_ms);
   if (op.type == KVH_OP_PUT) {
-    if ((flags & kOpHasTtl) != 0) writer.u64(op.ttl_ms);
-    if ((flags & kOpHasExpiry) != 0) writer.u64(op.expires_at_ms);
     writer.counted32(detail::to_view(op.value));
   } else if (op.type == KVH_OP_DELETE_RANGE) {
     if ((flags & KVH_OP_TO_END) == 0) writer.counted32(detail::to_view(op.value));
@@ -165,6 +166,28 @@ void RequestEncoder::info(uint64_t id, std::string_view section) {
   auto writer = begin(Opcode::kInfo, id, {});
   writer.counted32(section);
   writer.finish();
+}
+
+void RequestEncoder::count(uint64_t id, const RequestContext& context, const RangeMessage& range) {
+  auto writer = begin(Opcode::kCount, id, context);
+  write_range(writer, range);
+  writer.finish();
+}
+
+void RequestEncoder::watch_open(uint64_t id, const RequestContext& context,
+                                const RangeMessage& range, uint64_t from) {
+  auto writer = begin(Opcode::kWatchOpen, id, context);
+  write_range(writer, range);
+  writer.u64(from);
+  writer.finish();
+}
+
+void RequestEncoder::watch_credit(uint64_t id, uint64_t watch) {
+  handle_only(Opcode::kWatchCredit, id, watch);
+}
+
+void RequestEncoder::watch_close(uint64_t id, uint64_t watch) {
+  handle_only(Opcode::kWatchClose, id, watch);
 }
 
 }  // namespace kvhost::tcp

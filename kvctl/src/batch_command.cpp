@@ -109,8 +109,8 @@ Status add_op(client::WriteBatch& batch, const json::object& object, const std::
     batch.erase_range(start, end ? std::optional<std::string_view>(*end) : std::nullopt);
     return {};
   }
-  if (name != "put" && name != "delete" && name != "incr") {
-    return wrong(place, "\"op\" must be put, delete, delete_range or incr");
+  if (name != "put" && name != "delete" && name != "incr" && name != "expire") {
+    return wrong(place, "\"op\" must be put, delete, delete_range, incr or expire");
   }
   KVHOST_TRY_ASSIGN(const auto key, needed(object, "key", place));
   if (name == "put") {
@@ -119,6 +119,10 @@ Status add_op(client::WriteBatch& batch, const json::object& object, const std::
     KVHOST_TRY_ASSIGN(const auto value, needed(object, "value", place));
     KVHOST_TRY_ASSIGN(const auto ttl, ttl_of(object, place));
     batch.put(key, value, ttl);
+  } else if (name == "expire") {
+    KVHOST_TRY(check_members(object, place, {"op", "key", "key_base64", "ttl"}));
+    KVHOST_TRY_ASSIGN(const auto ttl, ttl_of(object, place));
+    batch.expire(key, ttl);
   } else if (name == "delete") {
     KVHOST_TRY(check_members(object, place, {"op", "key", "key_base64"}));
     batch.erase(key, true);

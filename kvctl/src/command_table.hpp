@@ -32,7 +32,8 @@ struct CommandSpec {
 
 const std::vector<CommandSpec>& command_table();
 const std::vector<OptionSpec>& global_options();
-// The rows of the table for init and user.
+// Parts of the table.
+std::vector<CommandSpec> data_commands();
 std::vector<CommandSpec> security_commands();
 
 // `kvctl put KEY VALUE [--ttl DURATION] …`
@@ -56,6 +57,8 @@ Status run_get(Invocation&);
 Status run_delete(Invocation&);
 Status run_scan(Invocation&);
 Status run_incr(Invocation&);
+Status run_count(Invocation&);
+Status run_expire(Invocation&);
 Status run_batch(Invocation&);
 Status run_import(Invocation&);
 Status run_export(Invocation&);
@@ -66,6 +69,7 @@ Status run_top(Invocation&);
 Status run_doctor(Invocation&);
 Status run_watch(Invocation&);
 Status run_plugin_reload(Invocation&);
+Status run_service(Invocation&);
 Status run_lsm(Invocation&);
 Status run_flush(Invocation&);
 Status run_compact(Invocation&);

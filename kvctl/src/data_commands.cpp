@@ -1,4 +1,4 @@
-// put, get, delete, scan, incr.
+// put, get, delete, scan, count, expire, incr.
 #include "command_table.hpp"
 #include "text.hpp"
 
@@ -62,20 +62,6 @@ class RowPrinter {
   uint64_t count_ = 0;
   std::vector<std::vector<std::string>> rows_;
 };
-
-Result<client::Range> range_of(Invocation& call) {
-  const auto prefix = call.option("prefix");
-  const auto start = call.option("start");
-  const auto end = call.option("end");
-  if (prefix && (start || end)) return call.usage("--prefix cannot be used with --start or --end");
-  client::Range range;
-  if (prefix) range = client::Range::with_prefix(*prefix);
-  if (start) range.start = *start;
-  if (end) range.end = *end;
-  range.reverse = call.has("reverse");
-  range.keys_only = call.has("keys-only");
-  return range;
-}
 
 Status delete_prefix(Invocation& call, const std::string& prefix) {
   // An unset variable in a script must not delete everything.
@@ -165,7 +151,7 @@ Status run_delete(Invocation& call) {
 }
 
 Status run_scan(Invocation& call) {
-  KVHOST_TRY_ASSIGN(auto range, range_of(call));
+  KVHOST_TRY_ASSIGN(auto range, call.range_options());
   KVHOST_TRY_ASSIGN(const auto limit, call.integer_option("limit"));
   if (limit && *limit < 1) return call.usage("--limit: expected 1 or more");
   KVHOST_TRY_ASSIGN(const auto read_options, call.read_options());
@@ -182,6 +168,33 @@ Status run_scan(Invocation& call) {
     next = std::move(page.next);
   }
   printer.finish();
+  return {};
+}
+
+Status run_count(Invocation& call) {
+  KVHOST_TRY_ASSIGN(const auto range, call.range_options());
+  KVHOST_TRY_ASSIGN(auto* const client, call.client());
+  KVHOST_TRY_ASSIGN(const KeyCount count, client->count(range));
+  const bool is_marked = !count.is_exact && call.is_read_by_person();
+  call.print(
+      (is_marked ? "about " : "") + std::to_string(count.keys),
+      {{"keys", count.keys}, {"keys_with_ttl", count.keys_with_ttl}, {"exact", count.is_exact}});
+  return {};
+}
+
+Status run_expire(Invocation& call) {
+  const std::string& key = call.arguments[0];
+  std::chrono::milliseconds ttl{0};
+  if (call.arguments[1] != "never") {
+    KVHOST_TRY_ASSIGN(ttl, call.duration_of("expire", call.arguments[1]));
+  }
+  KVHOST_TRY_ASSIGN(auto* const client, call.client());
+  KVHOST_TRY_ASSIGN(const auto result, client->write(client::WriteBatch().expire(key, ttl)));
+  if (result.items.empty() || !result.items[0].existed) return absent(key);
+  json::object members;
+  put_bytes(members, "key", key);
+  members["version"] = result.version;
+  call.print("OK", members);
   return {};
 }
 

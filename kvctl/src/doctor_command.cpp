@@ -232,6 +232,10 @@ class Examination {
     std::string failed;
     if (list != nullptr && list->is_array()) {
       for (const auto& plugin : list->get_array()) {
+        if (text_at(plugin, {"state"}) == "changed") {
+          add("plugin file", text_at(plugin, {"file"}) + " differs from the code that runs",
+              "run `kvctl plugin reload`; a replication strategy needs a restart of the node");
+        }
         if (text_at(plugin, {"state"}) != "failed") continue;
         failed += (failed.empty() ? "" : ", ") + text_at(plugin, {"file"});
       }
@@ -307,16 +311,4 @@ Status run_doctor(Invocation& call) {
 }
 
 // Reserved names: scripts that use them learn what does instead.
-Status run_watch(Invocation&) {
-  return {StatusCode::NOT_SUPPORTED,
-          "watch is not supported yet; poll with scan and compare the versions to find changes"};
-}
-
-Status run_plugin_reload(Invocation& call) {
-  return {StatusCode::NOT_SUPPORTED,
-          "plugin reload " + call.arguments[0] +
-              " is not supported yet, because a loaded library cannot be replaced. Restart the "
-              "node, or give the new policy a different name and run `kvctl compaction use NAME`"};
-}
-
 }  // namespace kvhost::kvctl

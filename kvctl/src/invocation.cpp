@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <boost/algorithm/string/trim.hpp>
 #include <charconv>
+#include <condition_variable>
 #include <iterator>
+#include <mutex>
 
 #include "json_path.hpp"
 #include "kvhost/client/tls.hpp"
@@ -97,13 +99,16 @@ Result<std::optional<std::chrono::milliseconds>> Invocation::duration_option(
     const std::string& name) {
   const auto text = option(name);
   if (!text) return std::optional<std::chrono::milliseconds>();
-  const auto duration = support::parse_milliseconds(*text);
-  if (!duration || duration->count() == 0) {
-    return usage("--" + name +
-                 ": expected a positive duration such as 60s, 500ms, 1m30s or 1h, found \"" +
-                 *text + "\"");
-  }
-  return duration;
+  KVHOST_TRY_ASSIGN(const auto duration, duration_of("--" + name, *text));
+  return std::optional(duration);
+}
+
+Result<std::chrono::milliseconds> Invocation::duration_of(const std::string& place,
+                                                          const std::string& text) {
+  const auto duration = support::parse_milliseconds(text);
+  if (duration && duration->count() != 0) return *duration;
+  return usage(place + ": expected a positive duration such as 60s, 500ms, 1m30s or 1h, found \"" +
+               text + "\"");
 }
 
 Result<client::CallOptions> Invocation::read_options() {
@@ -164,6 +169,50 @@ void Invocation::print(std::string_view text, const boost::json::object& members
   } else {
     streams.out << text << '\n';
   }
+}
+
+Result<client::Range> Invocation::range_options() {
+  const auto prefix = option("prefix");
+  const auto start = option("start");
+  const auto end = option("end");
+  if (prefix && (start || end)) return usage("--prefix cannot be used with --start or --end");
+  client::Range range;
+  if (prefix) range = client::Range::with_prefix(*prefix);
+  if (start) range.start = *start;
+  if (end) range.end = *end;
+  range.reverse = has("reverse");
+  range.keys_only = has("keys-only");
+  return range;
+}
+
+void Invocation::show(const boost::json::value& value) {
+  if (format == Format::kJson) {
+    streams.out << boost::json::serialize(value) << '\n';
+  } else if (format == Format::kTable) {
+    auto rows = flatten(value);
+    rows.insert(rows.begin(), {"NAME", "VALUE"});
+    print_table(rows);
+  } else {
+    streams.out << flat_text(value);
+  }
+}
+
+Result<boost::json::value> Invocation::run_on_node(std::string_view name,
+                                                   const boost::json::object& members) {
+  KVHOST_TRY_ASSIGN(auto* const node, client());
+  client::CallOptions slow;
+  slow.timeout = has("timeout") ? timeout : std::chrono::minutes(10);
+  KVHOST_TRY_ASSIGN(const auto text, node->command(name, boost::json::serialize(members), slow));
+  boost::system::error_code failure;
+  boost::json::value answer = boost::json::parse(text, failure);
+  if (failure || !answer.is_object()) answer = boost::json::object();
+  return answer;
+}
+
+void pause_until(std::chrono::steady_clock::time_point time) {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable().wait_until(lock, time, [] { return false; });
 }
 
 }  // namespace kvhost::kvctl

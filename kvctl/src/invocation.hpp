@@ -47,6 +47,10 @@ class Invocation {
   // INVALID_ARGUMENT and exit code 64 for text that is none.
   Result<std::optional<int64_t>> integer_option(const std::string& name);
   Result<std::optional<std::chrono::milliseconds>> duration_option(const std::string& name);
+  // `place` names the argument in the error.
+  Result<std::chrono::milliseconds> duration_of(const std::string& place, const std::string& text);
+  // The range of --prefix, --start, --end, --reverse and --keys-only.
+  Result<client::Range> range_options();
 
   // With the read level of --consistency.
   Result<client::CallOptions> read_options();
@@ -59,12 +63,16 @@ class Invocation {
 
   // Prints a small result in the format that was asked for: `text` as it is, or the members.
   void print(std::string_view text, const boost::json::object& members);
+  // Prints any document, with one line for each leaf unless the format is JSON.
+  void show(const boost::json::value& value);
   // On a terminal and with --output table, the table has a limited width.
   void print_table(const std::vector<std::vector<std::string>>& rows);
   // Whether the output is for a person, rather than for a program.
   bool is_read_by_person() const { return format == Format::kText && streams.out_is_terminal; }
   // Asks the node for a section of its information, such as "status".
   Result<boost::json::value> section(std::string_view name);
+  // Runs an administrator's command, which may take long, and returns the node's answer.
+  Result<boost::json::value> run_on_node(std::string_view name, const boost::json::object& members);
   // Why the node is not ready, if it is connected and answers promptly. Otherwise empty.
   std::string reasons_for_not_ready();
 
@@ -73,6 +81,8 @@ class Invocation {
   bool is_usage_error_ = false;
 };
 
+// For commands that sample at intervals.
+void pause_until(std::chrono::steady_clock::time_point time);
 std::optional<int64_t> parse_integer(std::string_view text);
 // Leaves out empty items.
 std::vector<std::string> split_at_commas(const std::string& text);

@@ -1,9 +1,8 @@
 // status, health, stats and the administrator's commands.
-#include <condition_variable>
 #include <map>
-#include <mutex>
 
 #include "command_table.hpp"
+#include "json_path.hpp"
 #include "lsm_picture.hpp"
 #include "node_screens.hpp"
 #include "text.hpp"
@@ -14,36 +13,20 @@ namespace json = boost::json;
 
 namespace {
 
-void show(Invocation& call, const json::value& value) {
-  if (call.format == Format::kJson) {
-    call.streams.out << json::serialize(value) << '\n';
-  } else if (call.format == Format::kTable) {
-    auto rows = flatten(value);
-    rows.insert(rows.begin(), {"NAME", "VALUE"});
-    call.print_table(rows);
-  } else {
-    call.streams.out << flat_text(value);
-  }
-}
-
 // A command of the node's; prints its answer.
 Status order(Invocation& call, std::string_view name, const json::object& arguments) {
-  KVHOST_TRY_ASSIGN(auto* const client, call.client());
-  client::CallOptions options;
-  // Work on the disk takes its time: only --timeout shortens it.
-  options.timeout = call.has("timeout") ? call.timeout : std::chrono::milliseconds(600'000);
-  KVHOST_TRY_ASSIGN(const auto text, client->command(name, json::serialize(arguments), options));
-  boost::system::error_code failure;
-  json::value answer = json::parse(text, failure);
-  if (failure || !answer.is_object()) answer = json::object();
+  KVHOST_TRY_ASSIGN(json::value answer, call.run_on_node(name, arguments));
   if (call.format == Format::kText) {
-    call.streams.out << "OK\n";
+    const std::string note = text_at(answer, {"note"});
+    call.streams.out << (note.empty() ? "OK" : note) << '\n';
     auto& members = answer.get_object();
+    members.stable_erase("note");
+    members.stable_erase("jobs");
     members.stable_erase("command");
     members.stable_erase("done");
     if (!members.empty()) call.streams.out << flat_text(answer);
   } else {
-    show(call, answer);
+    call.show(answer);
   }
   return {};
 }
@@ -76,17 +59,12 @@ Status watch_stats(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto interval, call.duration_option("interval"));
   KVHOST_TRY_ASSIGN(const auto count, call.integer_option("count"));
   const auto pause = interval.value_or(std::chrono::milliseconds(1000));
-  std::mutex mutex;
-  std::condition_variable never;
   std::map<std::string, double> before;
   for (int64_t i = 0; !count || i < *count; ++i) {
-    if (i != 0) {
-      std::unique_lock lock(mutex);
-      never.wait_for(lock, pause);
-    }
+    if (i != 0) pause_until(std::chrono::steady_clock::now() + pause);
     KVHOST_TRY_ASSIGN(const auto value, call.section("stats"));
     if (call.format == Format::kJson || i == 0) {
-      show(call, value);
+      call.show(value);
       call.streams.out << std::flush;
     } else {
       show_changes(call, value, before, std::chrono::duration<double>(pause).count());
@@ -101,7 +79,7 @@ Status watch_stats(Invocation& call) {
 
 Status run_status(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto value, call.section("status"));
-  call.is_read_by_person() ? call.print_table(status_rows(value)) : show(call, value);
+  call.is_read_by_person() ? call.print_table(status_rows(value)) : call.show(value);
   return {};
 }
 
@@ -111,7 +89,7 @@ Status run_health(Invocation& call) {
       ready.is_object() ? ready.get_object().if_contains("ready") : nullptr;
   const bool serves = is_ready != nullptr && is_ready->is_bool() && is_ready->get_bool();
   if (call.format != Format::kText) {
-    show(call, ready);
+    call.show(ready);
   } else {
     call.streams.out << (serves ? "ready\n" : "not ready\n");
   }
@@ -136,7 +114,7 @@ Status run_stats(Invocation& call) {
   }
   KVHOST_TRY_ASSIGN(const auto value, call.section("stats"));
   if (!call.is_read_by_person()) {
-    show(call, value);
+    call.show(value);
     return {};
   }
   call.print_table(request_rows(value));
@@ -150,7 +128,7 @@ Status run_lsm(Invocation& call) {
   if (call.format == Format::kText) {
     call.streams.out << lsm_picture(value);
   } else {
-    show(call, value);
+    call.show(value);
   }
   return {};
 }

@@ -1,8 +1,9 @@
-// plugin list and new.
+// plugin list, reload and new.
 #include <filesystem>
 #include <fstream>
 
 #include "command_table.hpp"
+#include "json_path.hpp"
 #include "kvhost/host/plugin_list.hpp"
 #include "plugin_template.hpp"
 #include "text.hpp"
@@ -68,6 +69,21 @@ Status run_plugin_list(Invocation& call) {
   const json::value list = json::parse(answer, failure);
   if (failure) return {StatusCode::PROTOCOL_ERROR, "the node's response is not valid JSON"};
   call.print_table(plugin_rows(list));
+  return {};
+}
+
+Status run_plugin_reload(Invocation& call) {
+  json::object arguments;
+  if (!call.arguments.empty()) arguments["name"] = call.arguments[0];
+  KVHOST_TRY_ASSIGN(const json::value answer, call.run_on_node("plugin-reload", arguments));
+  std::string text;
+  for (const json::value& change : array_at(answer, {"changes"}))
+    (text += text_at(change, {})) += '\n';
+  for (const json::value& change : array_at(answer, {"needs_restart"})) {
+    text.append("needs a restart of the node: ").append(text_at(change, {})) += '\n';
+  }
+  call.print(text.empty() ? "no plugin file has changed" : text.substr(0, text.size() - 1),
+             answer.get_object());
   return {};
 }
 

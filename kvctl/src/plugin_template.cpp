@@ -42,11 +42,10 @@ struct Template {
   std::string_view kind;
   std::span<const TemplateFile> (*files)();
 };
-constexpr Template kTemplates[] = {{"compaction", &compaction_template},
-                                   {"transport", &transport_template},
-                                   {"replication", &replication_template},
-                                   {"metrics", &metrics_template},
-                                   {"authenticator", &authenticator_template}};
+constexpr Template kTemplates[] = {
+    {"compaction", &compaction_template},       {"transport", &transport_template},
+    {"replication", &replication_template},     {"metrics", &metrics_template},
+    {"authenticator", &authenticator_template}, {"service", &service_template}};
 
 bool is_component_name(std::string_view name) {
   return !name.empty() && name.size() <= 64 && name[0] >= 'a' && name[0] <= 'z' &&
@@ -97,9 +96,10 @@ Result<std::vector<ProjectFile>> new_plugin_project(std::string_view kind, std::
   const auto* const found = std::find_if(std::begin(kTemplates), std::end(kTemplates),
                                          [&](const Template& one) { return one.kind == kind; });
   if (found == std::end(kTemplates)) {
-    return Status(StatusCode::INVALID_ARGUMENT,
-                  "unknown plugin kind \"" + std::string(kind) +
-                      "\"; expected compaction, transport, replication, metrics or authenticator");
+    return Status(
+        StatusCode::INVALID_ARGUMENT,
+        "unknown plugin kind \"" + std::string(kind) +
+            "\"; expected compaction, transport, replication, metrics, authenticator or service");
   }
   if (!is_component_name(name)) {
     return Status(StatusCode::INVALID_ARGUMENT,

@@ -9,6 +9,7 @@
 #include "kvhost/host/plugin_file.hpp"
 #include "kvhost/net/net_service.hpp"
 #include "kvhost/size_text.hpp"
+#include "kvhost/testing/temporary_folder.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -92,6 +93,14 @@ Status run_plugin_validate(Invocation& call) {
   if (call.has("options")) {
     KVHOST_TRY_ASSIGN(subject.options, host::read_option_file(*call.option("options")));
   }
+  if (const auto samples = call.option("samples")) {
+    KVHOST_TRY_ASSIGN(const host::OptionTexts texts, host::read_option_file(*samples));
+    auto parsed = conformance::parse_samples(texts);
+    if (!parsed) return parsed.error().with_context(*samples);
+    subject.samples = std::move(*parsed);
+  }
+  const testing::TemporaryFolder scratch;
+  subject.scratch_directory = scratch.path();
   std::vector<CheckResult> results;
   const auto add = [&](CheckResult result) {
     tell(result, call);

@@ -1,6 +1,4 @@
 // top: the node's status and its current rates, redrawn until the user interrupts it.
-#include <thread>
-
 #include "command_table.hpp"
 #include "node_screens.hpp"
 #include "terminal.hpp"
@@ -19,7 +17,7 @@ Status run_top(Invocation& call) {
   for (int64_t shown = 0; call.streams.out && (!count || shown < *count); ++shown) {
     // The ticks are regular, however long the node takes to answer.
     tick = std::max(tick + interval.value_or(std::chrono::seconds(1)), Clock::now());
-    std::this_thread::sleep_until(tick);
+    pause_until(tick);
     Result<boost::json::value> stats = call.section("stats");
     const Clock::time_point now = Clock::now();
     const Result<boost::json::value> status = stats ? call.section("status") : stats;

@@ -1,10 +1,10 @@
 #include "listener.hpp"
 
+#include <fcntl.h>
+
 #include <algorithm>
 #include <future>
 #include <utility>
-
-#include "kvhost/listen.hpp"
 
 namespace kvhost::net {
 namespace {
@@ -28,13 +28,32 @@ std::vector<std::unique_ptr<Loop>> make_loops(Endpoint& endpoint, const kvh_net_
 
 }  // namespace
 
-Listener::Listener(const Tenant& tenant, const kvh_net_listen& request)
-    : endpoint_{tenant, sized_copy(request.handler), request.self,
+Listener::Listener(Tenant& tenant, const kvh_net_listen& request)
+    : tenant_(tenant),
+      endpoint_{tenant, sized_copy(request.handler), request.self,
                 sized_copy(request.limits).max_connections},
       loops_(make_loops(endpoint_, request)),
       acceptor_(loops_[0]->context()),
       pause_(loops_[0]->context()),
-      drain_deadline_(loops_[0]->context()) {}
+      drain_deadline_(loops_[0]->context()) {
+  tenant_.listeners.push_back(this);
+}
+
+Listener::~Listener() {
+  stop();
+  std::erase(tenant_.listeners, this);
+}
+
+Result<ListeningSocket> Listener::open_socket() const {
+  for (const Tenant* const predecessor : tenant_.predecessors) {
+    for (const Listener* const old : predecessor->listeners) {
+      if (old->descriptor_ < 0 || old->requested_address_ != requested_address_) continue;
+      ScopedFd shared(::fcntl(old->descriptor_, F_DUPFD_CLOEXEC, 0));
+      if (shared.is_open()) return ListeningSocket{std::move(shared), old->address_, old->is_v6_};
+    }
+  }
+  return listen_on(requested_address_);
+}
 
 Result<std::string> Listener::listen(const std::string& address) {
   const kvh_net_handler& handler = endpoint_.handler;
@@ -42,17 +61,41 @@ Result<std::string> Listener::listen(const std::string& address) {
     return Status(StatusCode::PLUGIN_ERROR,
                   "a network handler must implement opened, received and closed");
   }
-  KVHOST_TRY_ASSIGN(ListeningSocket listening, listen_on(address));
+  requested_address_ = address;
+  KVHOST_TRY_ASSIGN(ListeningSocket listening, open_socket());
   acceptor_.assign(listening.is_v6 ? boost::asio::ip::tcp::v6() : boost::asio::ip::tcp::v4(),
                    listening.fd.get());
-  listening.fd.release();
+  descriptor_ = listening.fd.release();
+  is_v6_ = listening.is_v6;
   for (const auto& loop : loops_) KVHOST_TRY(loop->create_state());
   address_ = listening.address;
   return address_;
 }
 
+void Listener::begin_accepting() {
+  loops_[0]->run([this] { accept(); });
+}
+
+void Listener::stop_accepting() {
+  descriptor_ = -1;
+  // A client may have been accepted already. Its handler runs before the second of these.
+  loops_[0]->run([this, hold = hold_handle()] {
+    close_acceptor();
+    loops_[0]->run([hold] {});
+  });
+}
+
+std::shared_ptr<void> Listener::hold_handle() {
+  ++endpoint_.handles;
+  return {nullptr, [this](void* /*nothing*/) { --endpoint_.handles; }};
+}
+
+void Listener::abort_connections() {
+  for (const auto& loop : loops_) loop->run([&loop] { loop->abort_connections(); });
+}
+
 void Listener::start() {
-  accept();
+  if (tenant_.predecessors.empty()) accept();
   for (; started_ < loops_.size(); ++started_) loops_[started_]->start(started_);
   endpoint_.tenant.log.info("listening on " + address_ +
                             (endpoint_.tenant.uses_tls ? " with TLS" : ""));
@@ -62,13 +105,15 @@ void Listener::accept() {
   if (!acceptor_.is_open()) return;
   Loop& loop = *loops_[next_loop_++ % loops_.size()];
   acceptor_.async_accept(loop.context(), [this, &loop](error_code failure, Socket socket) {
-    if (!acceptor_.is_open()) return;
+    // A client that was accepted just before the acceptor closed is served too.
     if (!failure) {
       is_failing_ = false;
       accept();
-      return loop.run(
-          [&loop, socket = std::move(socket)]() mutable { loop.adopt(std::move(socket)); });
+      return loop.run([&loop, hold = hold_handle(), socket = std::move(socket)]() mutable {
+        loop.adopt(std::move(socket));
+      });
     }
+    if (!acceptor_.is_open()) return;
     // The process is probably out of descriptors, and other connections must close first.
     pause_.set(steady_ns() + kAcceptPauseNs, [this] { accept(); });
     if (std::exchange(is_failing_, true)) return;
@@ -89,6 +134,7 @@ void Listener::close_acceptor() {
 }
 
 void Listener::drain(uint64_t deadline_ns, kvh_done done) {
+  descriptor_ = -1;
   drained_ = done;
   is_drain_open_ = true;
   if (started_ == 0) return finish_drain();
@@ -116,6 +162,7 @@ void Listener::finish_drain() {
 }
 
 void Listener::stop() {
+  descriptor_ = -1;
   if (std::exchange(started_, 0) != 0) {
     loops_[0]->run([this] {
       close_acceptor();

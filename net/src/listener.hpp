@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "kvhost/listen.hpp"
 #include "kvhost/result.hpp"
 #include "loop.hpp"
 
@@ -20,8 +21,8 @@ namespace kvhost::net {
 
 class Listener final : public kvh_net_listener {
  public:
-  Listener(const Tenant& tenant, const kvh_net_listen& request);
-  ~Listener() { stop(); }
+  Listener(Tenant& tenant, const kvh_net_listen& request);
+  ~Listener();
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
 
@@ -33,14 +34,28 @@ class Listener final : public kvh_net_listener {
   void drain(uint64_t deadline_ns, kvh_done done);
   void stop();
 
+  // For a handover. The listening socket stays open if a successor shares it.
+  void begin_accepting();
+  void stop_accepting();
+  void abort_connections();
+  uint64_t handles() const { return endpoint_.handles; }
+
  private:
+  Result<ListeningSocket> open_socket() const;
+  // Counts as a connection while a client is on its way to a loop.
+  std::shared_ptr<void> hold_handle();
   void accept();
   void close_acceptor();
   void finish_drain();
 
+  Tenant& tenant_;
   Endpoint endpoint_;
   std::vector<std::unique_ptr<Loop>> loops_;
+  std::string requested_address_;
   std::string address_;
+  // The control thread's view of the acceptor. It is -1 once that is told to close.
+  int descriptor_ = -1;
+  bool is_v6_ = false;
   std::size_t started_ = 0;
 
   // The first loop's.

@@ -119,6 +119,7 @@ void Loop::adopt(Socket socket) {
   }
   const auto connection = std::make_shared<Connection>(*this, std::move(socket));
   connections_.emplace(connection.get(), connection);
+  ++endpoint_.handles;
   ++sockets_;
   connection->open();
   if (is_draining_) connection->drain();
@@ -152,10 +153,14 @@ void Loop::drain(std::function<void()> drained) {
   for (const auto& [connection, owner] : connections_) connection->drain();
 }
 
-void Loop::stop() {
+void Loop::abort_connections() {
   begin_turn();
-  is_stopping_ = true;
   for (const auto& [connection, owner] : connections_) connection->abort();
+}
+
+void Loop::stop() {
+  is_stopping_ = true;
+  abort_connections();
 }
 
 }  // namespace kvhost::net

@@ -47,6 +47,7 @@ class Loop final : public kvh_net_loop {
   void set_limits(const kvh_net_limits& limits);
   // Calls `drained` once, when no socket is open.
   void drain(std::function<void()> drained);
+  void abort_connections();
   void stop();
 
   boost::asio::io_context& context() { return context_; }
@@ -69,7 +70,7 @@ class Loop final : public kvh_net_loop {
   void note_served(int change) { served_ += static_cast<std::size_t>(change); }
   void note_socket_closed() { --sockets_; }
   // Only from the connection's settle().
-  void forget(Connection& connection) { connections_.erase(&connection); }
+  void forget(Connection& connection) { endpoint_.handles -= connections_.erase(&connection); }
 
   // The connections that have not finished their handshake and login, oldest first. Beyond the
   // limit, adding one closes the oldest.

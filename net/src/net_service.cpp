@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <utility>
 
 #include "connection.hpp"
 #include "listener.hpp"
@@ -12,6 +13,7 @@ namespace {
 Listener& of(kvh_net_listener* handle) { return static_cast<Listener&>(*handle); }
 Loop& of(kvh_net_loop* handle) { return static_cast<Loop&>(*handle); }
 Connection& of(kvh_net_connection* handle) { return static_cast<Connection&>(*handle); }
+Tenant& of(const kvh_net* table) { return *static_cast<Tenant*>(table->self); }
 
 // Asio throws when the process is out of descriptors or threads.
 template <typename Body>
@@ -110,8 +112,30 @@ NetService::NetService(uint64_t memory_bytes, LoginLimits limits)
 
 NetService::~NetService() = default;
 
-bool NetService::has_listened(const kvh_net* table) {
-  return static_cast<const Tenant*>(table->self)->has_listened;
+bool NetService::has_listened(const kvh_net* table) { return of(table).has_listened; }
+
+void NetService::prepare_handover(const kvh_net* successor,
+                                  const std::vector<const kvh_net*>& predecessors) {
+  for (const kvh_net* const table : predecessors) of(successor).predecessors.push_back(&of(table));
+}
+
+void NetService::finish_handover(const kvh_net* successor) {
+  if (std::exchange(of(successor).predecessors, {}).empty()) return;
+  for (Listener* const listener : of(successor).listeners) listener->begin_accepting();
+}
+
+void NetService::stop_accepting(const kvh_net* table) {
+  for (Listener* const listener : of(table).listeners) listener->stop_accepting();
+}
+
+void NetService::abort_connections(const kvh_net* table) {
+  for (Listener* const listener : of(table).listeners) listener->abort_connections();
+}
+
+uint64_t NetService::unreleased_connections(const kvh_net* table) {
+  uint64_t count = 0;
+  for (const Listener* const listener : of(table).listeners) count += listener->handles();
+  return count;
 }
 
 void NetService::set_tls(const tls::Context& context) { admission_->set_tls(context); }

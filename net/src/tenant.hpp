@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include "kvhost/abi/net.h"
 #include "kvhost/context.hpp"
@@ -55,6 +56,8 @@ class Admission {
   tls::Context tls_;
 };
 
+class Listener;
+
 struct Tenant {
   std::string name;
   uint32_t threads;
@@ -66,6 +69,10 @@ struct Tenant {
   bool requires_login;
   bool has_listened;
   kvh_net table;
+  // The control thread's.
+  std::vector<Listener*> listeners{};
+  // Not empty during a handover. The tenant listens on their sockets, and does not accept yet.
+  std::vector<const Tenant*> predecessors{};
 };
 
 struct Endpoint {
@@ -74,6 +81,8 @@ struct Endpoint {
   void* const self;
   std::atomic<uint64_t> max_connections{0};
   std::atomic<uint64_t> connections{0};
+  // Connections that exist in any state, including closed ones that are not released.
+  std::atomic<uint64_t> handles{0};
   std::size_t loops = 1;
 };
 

@@ -1,7 +1,7 @@
 # Everything but the entry function, so that tests serve in process.
 add_library(kvhost_tcp_server STATIC
   connection.cpp request_runner.cpp session.cpp store_call.cpp tcp_metrics.cpp
-  tcp_transport.cpp)
+  tcp_transport.cpp watch_table.cpp)
 kvhost_unity(kvhost_tcp_server)
 target_include_directories(kvhost_tcp_server PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 # One library's unique symbols must not tie it to another's (see kvhost_add_plugin).

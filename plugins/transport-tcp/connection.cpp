@@ -105,7 +105,8 @@ Status Connection::open_box(const NetPeer& peer) {
     store.close_session(store_session);
     throw;
   }
-  runner_.emplace(box_, environment_.metrics, environment_.max_frame_bytes());
+  runner_.emplace(box_, environment_.metrics, environment_.max_frame_bytes(),
+                  options_.max_in_flight / 2);
   check_login();
   return {};
 }
@@ -149,6 +150,7 @@ void Connection::on_writable(uint64_t sent_bytes) {
 void Connection::on_wake() {
   if (box_->has_lost_reply()) return abort();
   if (!session_.wants_input()) reading_since_ns_ = net_loop().now_ns();
+  runner_->watches().collect();
   auto ready = box_->take(std::move(ready_spare_));
   session_.reply(ready.frames, ready.count);
   keep_if_small(ready_spare_, std::move(ready.frames));
@@ -173,6 +175,7 @@ void Connection::work() {
          "partially received requests across all connections exceed input_limit; try again later"});
     count_input();
   }
+  if (runner_) attend_watches();
   if (session_.has_output()) {
     std::string output = session_.take_output(std::move(spare_));
     send(output);
@@ -195,9 +198,17 @@ bool Connection::count_input() {
   const uint64_t held = session_.input_bytes() > kSmallInput ? session_.input_bytes() : 0;
   const uint64_t before = std::exchange(counted_input_, held);
   if (held == before) return true;
-  set_held(held, 0);
+  set_held(held, counted_events_);
   const uint64_t all = environment_.large_input.fetch_add(held - before) + held - before;
   return held < before || all <= std::max(options_.input_limit, environment_.max_frame_bytes());
+}
+
+void Connection::attend_watches() {
+  WatchTable& watches = runner_->watches();
+  if (is_draining_ || !session_.is_open()) watches.drain();
+  if (std::exchange(counted_events_, watches.held_bytes()) != watches.held_bytes()) {
+    set_held(counted_input_, counted_events_);
+  }
 }
 
 uint64_t Connection::deadline_ns() const {

@@ -70,6 +70,7 @@ class Connection final : public NetConnection {
   void work();
   void run_requests();
   bool count_input();
+  void attend_watches();
   // 0 if the client may be silent.
   uint64_t deadline_ns() const;
 
@@ -85,6 +86,7 @@ class Connection final : public NetConnection {
   std::string spare_;
   std::string ready_spare_;
   uint64_t counted_input_ = 0;
+  uint64_t counted_events_ = 0;
   bool is_draining_ = false;
   uint64_t opened_ns_ = 0;
   uint64_t reading_since_ns_ = 0;  // since when the session has been waiting for more input

@@ -37,6 +37,7 @@ class ReplyBox {
   const kvh_store& store() const { return store_; }
   uint64_t session() const { return session_; }
 
+  void wake() const { wake_(); }
   void put(std::string_view frame) {
     {
       const std::lock_guard lock(mutex_);

@@ -8,8 +8,11 @@
 namespace kvhost::tcp {
 
 RequestRunner::RequestRunner(std::shared_ptr<ReplyBox> box, TcpMetrics& metrics,
-                             uint64_t max_frame_bytes)
-    : box_(std::move(box)), metrics_(metrics), max_frame_bytes_(max_frame_bytes) {}
+                             uint64_t max_frame_bytes, std::size_t max_watches)
+    : box_(std::move(box)),
+      metrics_(metrics),
+      max_frame_bytes_(max_frame_bytes),
+      watches_(*box_, metrics, max_frame_bytes, max_watches) {}
 
 std::optional<std::string_view> RequestRunner::run(const Frame& frame) {
   if (!idle_) idle_ = std::make_unique<StoreCall>(box_, metrics_, max_frame_bytes_);
@@ -20,7 +23,12 @@ std::optional<std::string_view> RequestRunner::run(const Frame& frame) {
     idle_->finish_error(decoded);
     return idle_->frame();
   }
-  if (!start(*idle_, static_cast<Opcode>(frame.opcode), frame.request_id)) {
+  const auto opcode = static_cast<Opcode>(frame.opcode);
+  if (opcode >= Opcode::kWatchOpen && opcode <= Opcode::kWatchClose) {
+    watches_.run(opcode, frame.request_id, decoder_.request());
+    return std::nullopt;
+  }
+  if (!start(*idle_, opcode, frame.request_id)) {
     // While it is pending it owns itself, and may be gone already.
     (void)idle_.release();
     return std::nullopt;
@@ -57,6 +65,8 @@ bool RequestRunner::start(StoreCall& call, Opcode opcode, uint64_t id) {
       return call.scan(around, request);
     case Opcode::kCursorNext:
       return call.cursor_next(around, request);
+    case Opcode::kCount:
+      return call.count(around, request);
     case Opcode::kCommand:
       return call.command(around, request);
     case Opcode::kAuthenticate:
@@ -91,6 +101,7 @@ bool RequestRunner::finish_quick(StoreCall& call, Opcode opcode) {
       break;
     case Opcode::kCancel:
       store.cancel(store.self, session, request.handle);
+      watches_.cancel(request.handle);
       break;
     case Opcode::kSnapshotOpen:
       code = store.snapshot_open(store.self, &around, &handle, &error);
@@ -99,9 +110,7 @@ bool RequestRunner::finish_quick(StoreCall& call, Opcode opcode) {
       store.snapshot_close(store.self, session, request.handle);
       break;
     case Opcode::kCursorOpen: {
-      const kvh_range range{sizeof(kvh_range), request.range.flags,
-                            detail::to_bytes(request.range.start),
-                            detail::to_bytes(request.range.end)};
+      const kvh_range range = request.range.to_abi();
       code = store.cursor_open(store.self, &around, &range, &handle, &error);
       break;
     }

@@ -14,17 +14,20 @@
 #include "reply_box.hpp"
 #include "store_call.hpp"
 #include "tcp_metrics.hpp"
+#include "watch_table.hpp"
 #include "wire/request.hpp"
 
 namespace kvhost::tcp {
 
 class RequestRunner {
  public:
-  RequestRunner(std::shared_ptr<ReplyBox> box, TcpMetrics& metrics, uint64_t max_frame_bytes);
+  RequestRunner(std::shared_ptr<ReplyBox> box, TcpMetrics& metrics, uint64_t max_frame_bytes,
+                std::size_t max_watches);
 
   // The reply, if it is ready at once; it lives until the next run(). Nothing: it will arrive in
   // the box.
   std::optional<std::string_view> run(const Frame& frame);
+  WatchTable& watches() { return watches_; }
 
  private:
   // True when `call` holds the reply; false when it is pending and owns itself.
@@ -38,6 +41,7 @@ class RequestRunner {
   RequestDecoder decoder_;
   std::unique_ptr<StoreCall> idle_;  // kept for its memory
   uint64_t now_ns_ = 0;
+  WatchTable watches_;
 };
 
 }  // namespace kvhost::tcp

@@ -24,11 +24,6 @@ uint64_t byte_limit(uint32_t asked, uint64_t max_frame_bytes) {
   return std::min<uint64_t>(asked == 0 ? kUsualScanBytes : asked, max_frame_bytes / 2);
 }
 
-kvh_range to_range(const RangeMessage& range) {
-  return {sizeof(kvh_range), range.flags, detail::to_bytes(range.start),
-          detail::to_bytes(range.end)};
-}
-
 }  // namespace
 
 uint64_t monotonic_ns() {
@@ -143,6 +138,24 @@ bool StoreCall::cursor_next(const kvh_call& call, const DecodedRequest& request)
                 &error);
 }
 
+bool StoreCall::count(const kvh_call& call, const DecodedRequest& request) {
+  const kvh_key_count_sink sink{[](void* ctx, const kvh_key_count* count) KVH_NOEXCEPT {
+                                  auto& self = *static_cast<StoreCall*>(ctx);
+                                  detail::kept(self.thrown_, [&] {
+                                    ByteWriter writer(self.text_);
+                                    writer.u64(count->keys);
+                                    writer.u64(count->keys_with_ttl);
+                                    writer.u8(count->is_exact != 0 ? 1 : 0);
+                                  });
+                                },
+                                this};
+  const kvh_range range = request.range.to_abi();
+  kvh_error error = detail::make_error();
+  const kvh_store& store = box_->store();
+  return settle(store.estimate_keys(store.self, &call, &range, sink, {&on_done, this}, &error),
+                &error);
+}
+
 bool StoreCall::command(const kvh_call& call, const DecodedRequest& request) {
   const kvh_bytes_sink sink{[](void* ctx, kvh_bytes piece) KVH_NOEXCEPT -> int32_t {
                               auto& self = *static_cast<StoreCall*>(ctx);
@@ -172,7 +185,7 @@ bool StoreCall::scan(const kvh_call& call, const DecodedRequest& request) {
   scan_ = Scan{};
   scan_->max_rows = row_limit(request.max_rows);
   scan_->max_bytes = byte_limit(request.max_bytes, max_frame_bytes_);
-  const kvh_range range = to_range(request.range);
+  const kvh_range range = request.range.to_abi();
   const kvh_store& store = box_->store();
   kvh_error error = detail::make_error();
   const int32_t code = store.cursor_open(store.self, &call, &range, &scan_->cursor, &error);
@@ -242,8 +255,7 @@ void StoreCall::complete(int32_t code, const kvh_error* error) {
   if (rows_) {
     const bool is_read = opcode_ == static_cast<uint16_t>(Opcode::kRead);
     rows_->finish(scan_ ? scan_->has_more : !is_read && rows_->rows() != 0);
-  } else if (opcode_ == static_cast<uint16_t>(Opcode::kCommand) ||
-             opcode_ == static_cast<uint16_t>(Opcode::kAuthenticate)) {
+  } else if (opcode_ != static_cast<uint16_t>(Opcode::kWrite)) {
     finish_text(text_);
     return;
   } else if (frame_.empty()) {

@@ -34,6 +34,7 @@ class StoreCall {
   bool write(const kvh_call& call, const DecodedRequest& request);
   bool scan(const kvh_call& call, const DecodedRequest& request);
   bool cursor_next(const kvh_call& call, const DecodedRequest& request);
+  bool count(const kvh_call& call, const DecodedRequest& request);
   bool command(const kvh_call& call, const DecodedRequest& request);
   bool log_in(const kvh_call& call, const DecodedRequest& request);
 

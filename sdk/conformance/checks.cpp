@@ -5,6 +5,7 @@
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
+#include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
 #include "table_checks.hpp"
 
@@ -60,6 +61,10 @@ const std::vector<Check>& all_checks() {
        &check_same_plan},
       {"converges", "compaction stops once the tree receives no more writes", KVH_KIND_COMPACTION,
        seconds(180), &check_convergence},
+      {"bounded-runs", "1000 flushes never leave more than 100 sorted runs", KVH_KIND_COMPACTION,
+       seconds(180), &check_bounded_runs},
+      {"manual", "a manual compaction merges runs and then ends", KVH_KIND_COMPACTION, seconds(120),
+       &check_manual_compaction},
       {"newer-tree", "the policy accepts larger structs and unknown events from a newer host",
        KVH_KIND_COMPACTION, seconds(120), &check_newer_tree},
       {"large-tree", "a plan for a tree of 20000 files is ready before the deadline",
@@ -67,6 +72,8 @@ const std::vector<Check>& all_checks() {
       {"listening",
        "listens on the address it reports, reports a port in use, and releases its port on stop",
        KVH_KIND_TRANSPORT, seconds(120), &check_listening},
+      {"samples", "sends the expected reply to each of the author's sample requests",
+       KVH_KIND_TRANSPORT, seconds(180), &check_samples},
       {"malformed", "survives malformed input without leaking sessions", KVH_KIND_TRANSPORT,
        seconds(180), &check_malformed_input},
       {"segments", "replies do not depend on how the input is split into packets or pipelined",
@@ -75,6 +82,12 @@ const std::vector<Check>& all_checks() {
        &check_drain},
       {"stop", "stops under load while store calls are in flight", KVH_KIND_TRANSPORT, seconds(180),
        &check_stop_under_load},
+      {"commands", "every command has help, and returns a JSON object or an error with a message",
+       KVH_KIND_SERVICE, seconds(120), &check_service_commands},
+      {"service-stop",
+       "survives writes, store errors and leadership changes, drains in time, and leaves nothing "
+       "open",
+       KVH_KIND_SERVICE, seconds(120), &check_service_stop},
       {"wrong-credentials", "refuses random, empty and malformed secrets, and reveals none of them",
        KVH_KIND_AUTHENTICATOR, seconds(180), &check_wrong_credentials},
       {"logins-end", "every login has ended exactly once when stop returns", KVH_KIND_AUTHENTICATOR,

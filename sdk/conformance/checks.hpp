@@ -14,9 +14,19 @@
 #include <vector>
 
 #include "kvhost/abi/net.h"
+#include "kvhost/result.hpp"
 #include "kvhost/testing/fake_config.hpp"
 
 namespace kvhost::conformance {
+
+// A request to a transport and the reply that its author expects.
+struct Sample {
+  std::string request;
+  std::string reply;
+  bool is_part = false;  // the reply only has to contain `reply`
+};
+// Takes the flattened entries of a file of [[sample]] tables.
+Result<std::vector<Sample>> parse_samples(const testing::Values& entries);
 
 // The component that is looked at.
 struct Subject {
@@ -30,6 +40,8 @@ struct Subject {
   // Makes a network service with real sockets for the component's host. The checks of a transport
   // need it, unless the transport opens its own sockets.
   std::function<std::shared_ptr<const kvh_net>(const kvh_host*)> make_net;
+  std::vector<Sample> samples;
+  std::string scratch_directory;  // for required options that are paths
 };
 
 class Report {

@@ -74,10 +74,11 @@ std::string text_of(const Plan& plan) {
 
 // Carries out plans until there is nothing to do. What loses data needs its owner's leave, and is
 // left out.
-Status come_to_rest(CompactionUnderTest& policy, TestTree& tree) {
+Status come_to_rest(CompactionUnderTest& policy, TestTree& tree,
+                    TreeEventType event = TreeEventType::kFlushDone) {
   constexpr int kMostRounds = 3000;
   for (int round = 0; round < kMostRounds; ++round) {
-    KVHOST_TRY_ASSIGN(auto plan, policy.plan(tree, {{TreeEventType::kFlushDone, 0, {}, {}}}));
+    KVHOST_TRY_ASSIGN(auto plan, policy.plan(tree, {{event, 0, {}, {}}}));
     std::erase_if(plan.jobs, [](const Job& job) { return job.type == JobType::kDropOldestLossy; });
     if (plan.jobs.empty()) return {};
     // The engine puts off what an earlier job of the plan has made impossible.
@@ -183,6 +184,43 @@ void check_convergence(const Subject& subject, Report& report) {
       }
     }
     report.note("at most " + count_text(most_runs, "run") + " after compaction settled");
+  });
+}
+
+void check_bounded_runs(const Subject& subject, Report& report) {
+  constexpr int kFlushes = 1000;
+  constexpr std::size_t kMostRuns = 100;
+  with_policy(subject, report, [&](CompactionUnderTest& policy) {
+    TestTree tree;
+    std::size_t most_runs = 0;
+    for (int flush = 1; flush <= kFlushes; ++flush) {
+      tree.flush("a", "z");
+      if (const Status rested = come_to_rest(policy, tree); !rested)
+        return report.fail(rested.message());
+      most_runs = std::max(most_runs, tree.runs.size());
+      if (most_runs <= kMostRuns) continue;
+      return report.fail(std::to_string(flush) + " flushes left " + count_text(most_runs, "run") +
+                         ", and the policy plans no merge; every read must search all runs");
+    }
+    report.note("at most " + count_text(most_runs, "run"));
+  });
+}
+
+void check_manual_compaction(const Subject& subject, Report& report) {
+  with_policy(subject, report, [&](CompactionUnderTest& policy) {
+    TestTree tree;
+    Status status;
+    for (int flush = 0; flush < 100 && status && tree.runs.size() < 2; ++flush) {
+      tree.flush("a", "z");
+      status = come_to_rest(policy, tree);
+    }
+    const std::size_t before = tree.runs.size();
+    if (status) status = come_to_rest(policy, tree, TreeEventType::kManual);
+    if (!status) return report.fail(status.message());
+    if (before > 1 && tree.runs.size() >= before) {
+      report.skip(
+          "the policy ignores the event kManual, so `kvctl compact` will say that it did nothing");
+    }
   });
 }
 

@@ -11,15 +11,22 @@ namespace kvhost::conformance {
 void check_legal_jobs(const Subject&, Report&);
 void check_same_plan(const Subject&, Report&);
 void check_convergence(const Subject&, Report&);
+void check_bounded_runs(const Subject&, Report&);
+void check_manual_compaction(const Subject&, Report&);
 void check_newer_tree(const Subject&, Report&);
 void check_large_tree(const Subject&, Report&);
 
 // Transports, over their real port with a store in memory.
 void check_listening(const Subject&, Report&);
+void check_samples(const Subject&, Report&);
 void check_malformed_input(const Subject&, Report&);
 void check_segmented_input(const Subject&, Report&);
 void check_drain(const Subject&, Report&);
 void check_stop_under_load(const Subject&, Report&);
+
+// Services.
+void check_service_commands(const Subject&, Report&);
+void check_service_stop(const Subject&, Report&);
 
 // Authenticators.
 void check_wrong_credentials(const Subject&, Report&);

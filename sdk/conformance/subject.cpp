@@ -26,6 +26,8 @@ testing::Values values_for(const Subject& subject, const kvh_component& descript
       values[path] = "127.0.0.1:0";
     } else if ((option.flags & KVH_OPTION_REQUIRED) != 0 && option.type == KVH_OPTION_STRING) {
       values[path] = "conformance";
+    } else if ((option.flags & KVH_OPTION_REQUIRED) != 0 && option.type == KVH_OPTION_PATH) {
+      values[path] = subject.scratch_directory;
     }
   }
   for (const auto& [path, text] : subject.options) values[path] = text;

@@ -10,6 +10,7 @@
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
+#include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
 #include "process_facts.hpp"
 #include "pure_entry.hpp"
@@ -50,6 +51,11 @@ void check_kind_table(const kvh_component& row, Report& report) {
   } else if (kind == KVH_KIND_AUTHENTICATOR) {
     const auto* table = static_cast<const kvh_authenticator*>(row.table);
     require(KVH_HAS(table, kvh_authenticator, authenticate), "authenticate");
+  } else if (kind == KVH_KIND_SERVICE) {
+    const auto* table = static_cast<const kvh_service*>(row.table);
+    require(KVH_COVERS(table, kvh_service, command_stride) &&
+                (table->command_count == 0 || KVH_HAS(table, kvh_service, run)),
+            "run");
   } else if (kind == KVH_KIND_EXPORTER) {
     const auto* table = static_cast<const kvh_exporter*>(row.table);
     require(KVH_HAS(table, kvh_exporter, attach), "attach");

@@ -26,9 +26,9 @@ using testing::TransportUnderTest;
 
 // What speakers of many protocols say first. At least one of them is understood by most transports;
 // the others are malformed input to them.
-const std::vector<std::string>& greetings() {
+std::vector<std::string> greetings_for(const Subject& subject) {
   using namespace std::string_literals;
-  static const std::vector<std::string> all = {
+  std::vector<std::string> all = {
       "GET /apple HTTP/1.1\r\nHost: conformance\r\n\r\n",
       "PUT /apple HTTP/1.1\r\nHost: conformance\r\nContent-Length: 14\r\n\r\n{\"value\": \"1\"}",
       "*2\r\n$3\r\nGET\r\n$5\r\napple\r\n",
@@ -42,6 +42,7 @@ const std::vector<std::string>& greetings() {
       "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"s,
       "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
   };
+  for (const Sample& sample : subject.samples) all.push_back(sample.request);
   return all;
 }
 
@@ -67,11 +68,11 @@ const std::vector<std::string>& malformed() {
 }
 
 // A transport at work with all that it needs.
-class Service {
+class RunningTransport {
  public:
-  static std::unique_ptr<Service> start(const Subject& subject, Report& report,
-                                        Completion completion = Completion::kThread) {
-    std::unique_ptr<Service> service(new Service(completion));
+  static std::unique_ptr<RunningTransport> start(const Subject& subject, Report& report,
+                                                 Completion completion = Completion::kThread) {
+    std::unique_ptr<RunningTransport> service(new RunningTransport(completion));
     const kvh_component* const descriptor = load_subject(subject, report);
     if (descriptor == nullptr) return nullptr;
     if (subject.make_net) service->net = subject.make_net(service->host.table());
@@ -111,7 +112,7 @@ class Service {
   std::string address;
 
  private:
-  explicit Service(Completion completion) : store(completion) {}
+  explicit RunningTransport(Completion completion) : store(completion) {}
 };
 
 // Figures differ from reply to reply (versions, dates, ids): each run of digits counts as one, and
@@ -157,7 +158,7 @@ std::string beginning(const std::string& text) {
 }  // namespace
 
 void check_listening(const Subject& subject, Report& report) {
-  auto service = Service::start(subject, report);
+  auto service = RunningTransport::start(subject, report);
   if (!service) return;
   report.expect(TestClient::connect(service->address).has_value(),
                 "nothing is listening on " + service->address);
@@ -183,8 +184,44 @@ void check_listening(const Subject& subject, Report& report) {
   report.expect(!TestClient::connect(address), "the port is still open after stop");
 }
 
+void check_samples(const Subject& subject, Report& report) {
+  if (subject.samples.empty())
+    return report.skip("the protocol itself was not tested; pass --samples FILE");
+  for (const bool is_bytewise : {false, true}) {
+    auto service = RunningTransport::start(subject, report,
+                                           is_bytewise ? Completion::kAtOnce : Completion::kThread);
+    if (!service) return;
+    std::optional<TestClient> client;
+    for (const Sample& sample : subject.samples) {
+      // Some protocols close the connection after a reply.
+      if (!client || client->is_closed_by_peer(milliseconds(1))) {
+        auto connected = TestClient::connect(service->address);
+        if (!connected) return report.fail(connected.error().message());
+        client.emplace(std::move(*connected));
+      }
+      const std::size_t piece = is_bytewise ? 1 : sample.request.size();
+      for (std::size_t at = 0; at < sample.request.size(); at += piece) {
+        client->send(std::string_view(sample.request).substr(at, piece));
+      }
+      std::string reply = client->read(sample.reply.size(), seconds(5));
+      reply += client->read_all(milliseconds(100));
+      if (sample.is_part && reply.find(sample.reply) == std::string::npos)
+        reply += client->read_all(seconds(2));
+      if (sample.is_part ? reply.find(sample.reply) != std::string::npos : reply == sample.reply)
+        continue;
+      return report.fail(beginning(sample.request) + (is_bytewise ? ", sent byte by byte," : "") +
+                         " got " + beginning(reply) + "; expected " +
+                         (sample.is_part ? "it to contain " : "") + beginning(sample.reply));
+    }
+    client.reset();
+    service->transport->component().stop();
+  }
+  report.note(count_text(subject.samples.size(), "sample"));
+}
+
 void check_malformed_input(const Subject& subject, Report& report) {
-  auto service = Service::start(subject, report);
+  const std::vector<std::string> greetings = greetings_for(subject);
+  auto service = RunningTransport::start(subject, report);
   if (!service) return;
   std::mt19937_64 random(subject.seed);
   constexpr int kClients = 150;
@@ -193,7 +230,7 @@ void check_malformed_input(const Subject& subject, Report& report) {
     if (!client)
       return report.fail("the transport stopped accepting connections after client " +
                          std::to_string(i));
-    const auto& list = random() % 2 == 0 ? greetings() : malformed();
+    const auto& list = random() % 2 == 0 ? greetings : malformed();
     std::string input = list[random() % list.size()];
     for (std::size_t flips = random() % 4; flips > 0; --flips) {
       input[random() % input.size()] = static_cast<char>(random());
@@ -225,12 +262,14 @@ void check_malformed_input(const Subject& subject, Report& report) {
 }
 
 void check_segmented_input(const Subject& subject, Report& report) {
+  // The replies to an author's samples may depend on the requests before them.
+  const std::vector<std::string> greetings = greetings_for({});
   constexpr std::size_t kRepeats = 10;
-  auto service = Service::start(subject, report);
+  auto service = RunningTransport::start(subject, report);
   if (!service) return;
   (void)service->store.put("apple", "1");
   int understood = 0;
-  for (const auto& input : greetings()) {
+  for (const auto& input : greetings) {
     const std::string whole = replies(service->address, input, input.size(), 0);
     const std::string cut = replies(service->address, input, 1, whole.size());
     report.expect(without_figures(whole) == without_figures(cut),
@@ -251,19 +290,20 @@ void check_segmented_input(const Subject& subject, Report& report) {
                       " got different replies than when sent one at a time");
   }
   service->transport->component().stop();
-  report.note(std::to_string(understood) + " of " + std::to_string(greetings().size()) +
-              " sample requests were tested with pipelining");
+  report.note(std::to_string(understood) + " of " + std::to_string(greetings.size()) +
+              " generic requests were tested with pipelining");
 }
 
 void check_drain(const Subject& subject, Report& report) {
-  auto service = Service::start(subject, report);
+  const std::vector<std::string> greetings = greetings_for(subject);
+  auto service = RunningTransport::start(subject, report);
   if (!service) return;
   std::vector<TestClient> clients;
   for (int i = 0; i < 10; ++i) {
     auto client = TestClient::connect(service->address);
     if (!client)
       return report.fail("the transport did not accept a connection: " + client.error().message());
-    const auto& input = greetings()[static_cast<std::size_t>(i) % greetings().size()];
+    const auto& input = greetings[static_cast<std::size_t>(i) % greetings.size()];
     // Some have sent half a request, some nothing.
     if (i % 2 == 0) client->send(std::string_view(input).substr(0, input.size() / 2));
     clients.push_back(std::move(*client));
@@ -280,8 +320,9 @@ void check_drain(const Subject& subject, Report& report) {
 }
 
 void check_stop_under_load(const Subject& subject, Report& report) {
+  const std::vector<std::string> greetings = greetings_for(subject);
   for (const Completion completion : {Completion::kThread, Completion::kManual}) {
-    auto service = Service::start(subject, report, completion);
+    auto service = RunningTransport::start(subject, report, completion);
     if (!service) return;
     std::atomic<bool> is_over{false};
     std::vector<std::thread> clients;
@@ -292,7 +333,7 @@ void check_stop_under_load(const Subject& subject, Report& report) {
           auto client = TestClient::connect(service->address);
           if (!client) return;
           for (int k = 0; k < 20 && !is_over; ++k) {
-            if (!client->send(greetings()[next++ % greetings().size()], milliseconds(50))) break;
+            if (!client->send(greetings[next++ % greetings.size()], milliseconds(50))) break;
             (void)client->read(1, milliseconds(5));
           }
         }

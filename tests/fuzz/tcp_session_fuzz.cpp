@@ -43,7 +43,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   TcpMetrics metrics(Context(host.table()).metrics());
   const uint64_t id = *Store(store.table()).open_session("tcp", "fuzz");
   auto box = std::make_shared<ReplyBox>(*store.table(), id, [] {});
-  RequestRunner runner(box, metrics, 1 << 20);
+  RequestRunner runner(box, metrics, 1 << 20, 4);
   Session session({}, {1 << 20, 16, 1 << 20});
   while (!bytes.empty() && session.wants_input()) {
     const auto piece = bytes.substr(0, step);

@@ -48,6 +48,10 @@ inline void draw_op(Random& random, WriteBatch& batch) {
     case 0:
       return batch.erase(space, key, flags);
     case 1:
+      if (random.one_in(3))
+        return batch.expire(
+            space, key,
+            random.one_in(3) ? Expiry::never() : Expiry::after_ms(1 + random.below(5000)));
       return batch.increment(space, key, static_cast<int64_t>(random.below(9)) - 4);
     case 2:
       if (random.one_in(3)) {

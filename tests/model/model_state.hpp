@@ -89,6 +89,7 @@ class ModelState {
     const ModelKey key{op.space, std::string(op.key)};
     const ModelRecord* const old = find(op.space, op.key, now_ms);
     const bool tells = (op.flags & kWantExisted) != 0 || op.type == OpType::kIncrement ||
+                       op.type == OpType::kExpire ||
                        (op.type == OpType::kPut && op.expiry.kind == Expiry::Kind::kKeepOld);
     result.existed = tells && old != nullptr;
     switch (op.type) {
@@ -111,6 +112,10 @@ class ModelState {
         return true;
       case OpType::kIncrement:
         return increment(op, key, old, result);
+      case OpType::kExpire:
+        if (old != nullptr)
+          records_[key] = {old->value, result.version, expiry(op.expiry, old, now_ms)};
+        return true;
     }
     return false;
   }

@@ -1,6 +1,7 @@
 #include "kvhost/engine/backup.hpp"
 
 #include <algorithm>
+#include <map>
 
 #include "backup/checked_copy.hpp"
 #include "file/file_tree.hpp"
@@ -31,13 +32,16 @@ Result<BackupInfo> read_info(FileSystem& files, const std::string& backup) {
   return decode_backup_info(text, path);
 }
 
+std::string table_entry(const TableFile& file) {
+  return std::string(kTablesDirectory) + "/" + table_name(file.number());
+}
+
 // The files that make up the database in `source`, CURRENT last: a copy that breaks off is none.
 Result<std::vector<std::string>> files_of(FileSystem& files, const std::string& source,
                                           const ManifestState& manifest) {
   std::vector<std::string> names;
-  manifest.version->for_each_file([&](const SortedRun&, const TableFilePtr& file) {
-    names.push_back(std::string(kTablesDirectory) + "/" + table_name(file->number()));
-  });
+  manifest.version->for_each_file(
+      [&](const SortedRun&, const TableFilePtr& file) { names.push_back(table_entry(*file)); });
   const std::string log = log_path(source);
   KVHOST_TRY_ASSIGN(const bool has_log, files.exists(log));
   if (has_log) {
@@ -72,13 +76,55 @@ Status damaged(const VerifyReport& report, const std::string& what) {
   return {StatusCode::CORRUPTION, what + ": " + report.damage.front().problem};
 }
 
+// An earlier backup whose tables a new one may share.
+struct BackupBase {
+  std::string directory;
+  std::function<bool()> is_cancelled;
+  uint64_t linked_bytes = 0;
+};
+
+// The base's entries for those tables of `wanted` that it has too, by name. The identity shows that
+// it is the same table, because another database uses the same file numbers.
+std::map<std::string, BackupFile> shared_tables(FileSystem& files, const std::string& base,
+                                                const Version& wanted) {
+  std::map<std::string, BackupFile> shared;
+  if (base.empty()) return shared;
+  const auto info = read_info(files, base);
+  const auto manifest = read_manifest_state(files, base);
+  if (!info || !manifest || !manifest->damage.is_ok()) return shared;
+  std::map<std::string, FileIdentity> identities;
+  manifest->version->for_each_file([&](const SortedRun&, const TableFilePtr& file) {
+    identities[table_entry(*file)] = file->metadata().identity;
+  });
+  for (const BackupFile& file : info->files) shared[file.name] = file;
+  std::map<std::string, BackupFile> same;
+  wanted.for_each_file([&](const SortedRun&, const TableFilePtr& file) {
+    const auto known = identities.find(table_entry(*file));
+    if (known == identities.end() || known->second != file->metadata().identity) return;
+    same.insert(shared.extract(known->first));
+  });
+  return same;
+}
+
 Result<BackupInfo> fill(FileSystem& files, const std::string& source, const std::string& partial,
-                        BackupInfo info) {
+                        BackupInfo info, BackupBase& base) {
   KVHOST_TRY_ASSIGN(const ManifestState manifest, read_manifest_state(files, source));
   KVHOST_TRY(manifest.damage);
   KVHOST_TRY(make_folders(files, partial));
   KVHOST_TRY_ASSIGN(const auto names, files_of(files, source, manifest));
+  const auto shared = shared_tables(files, base.directory, *manifest.version);
   for (const std::string& name : names) {
+    if (base.is_cancelled && base.is_cancelled()) {
+      return Status(StatusCode::CANCELLED, "the backup was cancelled");
+    }
+    if (const auto old = shared.find(name); old != shared.end()) {
+      const std::string path = base.directory + "/" + name;
+      if (compare_with(files, path, old->second) && files.link(path, partial + "/" + name)) {
+        info.files.push_back(old->second);
+        base.linked_bytes += old->second.bytes;
+        continue;
+      }
+    }
     KVHOST_TRY_ASSIGN(const CopiedBytes copied,
                       copy_counting(files, source + "/" + name, partial + "/" + name));
     info.files.push_back({name, copied.bytes, copied.checksum});
@@ -135,11 +181,9 @@ Status move_up(FileSystem& files, const std::string& partial, const std::string&
   return files.remove_directory(partial);
 }
 
-}  // namespace
-
-Result<BackupInfo> create_backup(FileSystem& files, const std::string& source,
-                                 const std::string& root, const std::string& name,
-                                 uint64_t created_at_ms) {
+Result<BackupInfo> write_backup(FileSystem& files, const std::string& source,
+                                const std::string& root, const std::string& name,
+                                uint64_t created_at_ms, BackupBase& base) {
   KVHOST_TRY(check_backup_name(name));
   KVHOST_TRY(check_is_database(files, source));
   const std::string path = root + "/" + name;
@@ -158,13 +202,42 @@ Result<BackupInfo> create_backup(FileSystem& files, const std::string& source,
   BackupInfo info;
   info.name = name;
   info.created_at_ms = created_at_ms;
-  auto made = fill(files, source, partial, std::move(info));
+  auto made = fill(files, source, partial, std::move(info), base);
   Status failure = made.status();
   if (failure.is_ok()) failure = publish(files, partial, path);
   if (failure.is_ok()) return made;
   // What cannot be removed now is removed by the next attempt.
   static_cast<void>(remove_file_tree(files, partial));
   return failure.with_context("backup " + path);
+}
+
+}  // namespace
+
+Result<BackupInfo> create_backup(FileSystem& files, const std::string& source,
+                                 const std::string& root, const std::string& name,
+                                 uint64_t created_at_ms) {
+  BackupBase none;
+  return write_backup(files, source, root, name, created_at_ms, none);
+}
+
+Result<IncrementalBackup> create_incremental_backup(FileSystem& files, const std::string& source,
+                                                    const std::string& root,
+                                                    const std::string& name, uint64_t created_at_ms,
+                                                    const std::function<bool()>& is_cancelled) {
+  BackupBase base{{}, is_cancelled};
+  KVHOST_TRY_ASSIGN(const ManifestState manifest, read_manifest_state(files, source));
+  KVHOST_TRY(manifest.damage);
+  auto earlier = list_backups(files, root).value_or(std::vector<BackupEntry>());
+  std::ranges::sort(earlier, std::greater(),
+                    [](const auto& one) { return one.info.created_at_ms; });
+  // Several nodes may share the directory.
+  for (const BackupEntry& entry : earlier) {
+    if (shared_tables(files, root + "/" + entry.name, *manifest.version).empty()) continue;
+    base.directory = root + "/" + entry.name;
+    break;
+  }
+  KVHOST_TRY_ASSIGN(BackupInfo info, write_backup(files, source, root, name, created_at_ms, base));
+  return IncrementalBackup{std::move(info), base.linked_bytes};
 }
 
 Result<std::vector<BackupEntry>> list_backups(FileSystem& files, const std::string& root) {

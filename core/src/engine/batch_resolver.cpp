@@ -24,6 +24,9 @@ constexpr std::size_t kWindow = 64;
 constexpr std::size_t kShortestOp = 4;
 // A buffer that one huge batch has blown up is not kept.
 constexpr std::size_t kKeptBuffer = std::size_t{8} << 20;
+// A batch whose expiry changes copy more than this is refused. Replicas must agree on the outcome,
+// so the limit is not an option. It is above the largest value and below the largest WAL record.
+constexpr uint64_t kMostBytesWithCopies = uint64_t{576} << 20;
 
 uint64_t saturating_add(uint64_t a, uint64_t b) {
   return a > std::numeric_limits<uint64_t>::max() - b ? std::numeric_limits<uint64_t>::max()
@@ -46,8 +49,8 @@ std::size_t most_ops(uint32_t counted, std::string_view batch) {
 }
 
 bool reads_old(const BatchOp& op) {
-  return op.type == OpType::kIncrement || (op.flags & kWantExisted) != 0 ||
-         op.expiry.kind == Expiry::Kind::kKeepOld;
+  return op.type == OpType::kIncrement || op.type == OpType::kExpire ||
+         (op.flags & kWantExisted) != 0 || op.expiry.kind == Expiry::Kind::kKeepOld;
 }
 
 Status more_than_counted(uint32_t ops) {
@@ -102,6 +105,7 @@ Result<WriteResult> BatchResolver::resolve(std::string_view batch, uint64_t now_
   KVHOST_TRY(check_size("a batch", batch.size(), limits_.batch));
   KVHOST_TRY_ASSIGN(const auto header, write_batch_format::read_header(batch));
   now_ms_ = now_ms;
+  batch_bytes_ = batch.size();
   forget_ahead();
   WriteResult result;
   result.ops.reserve(most_ops(header.ops, batch));
@@ -307,28 +311,33 @@ Status BatchResolver::carry_out(const BatchOp& op, WriteResult& result) {
       break;
     case OpType::kIncrement:
       KVHOST_TRY(increment(op, op_result, result.outcome));
-      if (!result.outcome) return Status::ok();
+      break;
+    case OpType::kExpire:
+      KVHOST_TRY(expire(op, op_result, result.outcome));
       break;
   }
+  if (!result.outcome) return Status::ok();
   op_result.version = next_sequence_;
   note_last_effect(start);
   return Status::ok();
 }
 
+uint64_t BatchResolver::expiry_time(Expiry expiry, uint64_t old_ms) const {
+  if (expiry.kind == Expiry::Kind::kNone) return 0;
+  if (expiry.kind == Expiry::Kind::kKeepOld) return old_ms;
+  const uint64_t base_ms = expiry.kind == Expiry::Kind::kAfter ? now_ms_ : 0;
+  // 0 means never, so the first millisecond stands for anything before it.
+  return std::max<uint64_t>(1, saturating_add(base_ms, expiry.value_ms));
+}
+
 Status BatchResolver::put(const BatchOp& op, WriteResult& result) {
-  uint64_t expires_at_ms = 0;
-  const bool keeps_old = op.expiry.kind == Expiry::Kind::kKeepOld;
-  if ((op.flags & kWantExisted) != 0 || keeps_old) {
+  uint64_t old_ms = 0;
+  if (reads_old(op)) {
     KVHOST_TRY_ASSIGN(const auto old, current(op.space, op.key));
     result.ops.back().existed = old.found();
-    if (keeps_old) expires_at_ms = old.expires_at_ms;
+    old_ms = old.expires_at_ms;
   }
-  // 0 means never, so the first millisecond stands for anything before it.
-  if (op.expiry.kind == Expiry::Kind::kAfter) {
-    expires_at_ms = std::max<uint64_t>(1, saturating_add(now_ms_, op.expiry.value_ms));
-  } else if (op.expiry.kind == Expiry::Kind::kAt) {
-    expires_at_ms = std::max<uint64_t>(1, op.expiry.value_ms);
-  }
+  const uint64_t expires_at_ms = expiry_time(op.expiry, old_ms);
   std::string_view value = op.value;
   if ((op.flags & kAppendAnswers) != 0) {
     answers_buffer_.assign(value);
@@ -386,6 +395,37 @@ Status BatchResolver::increment(const BatchOp& op, OpResult& result, Status& out
   encoder_.put(op.space, op.key, {digits, static_cast<std::size_t>(end - digits)},
                old.expires_at_ms);
   ++counts_.increments;
+  return Status::ok();
+}
+
+// The effect is a put of the old value, so the WAL and the tables need no new kind of record.
+Status BatchResolver::expire(const BatchOp& op, OpResult& result, Status& outcome) {
+  KVHOST_TRY_ASSIGN(const auto old, current(op.space, op.key));
+  result.existed = old.found();
+  if (!old.found()) {
+    encoder_.nothing();
+    return Status::ok();
+  }
+  // The old value may lie in the buffer, which is about to grow.
+  const std::string value(old.value.view());
+  batch_bytes_ += value.size();
+  if (batch_bytes_ > kMostBytesWithCopies) {
+    outcome = {StatusCode::TOO_LARGE, "the values whose TTL the batch changes exceed " +
+                                          exact_size_text(kMostBytesWithCopies) +
+                                          " in total; nothing was written"};
+    return Status::ok();
+  }
+  if (!extents_.empty() && buffer_.size() > limits_.batch) {
+    return {StatusCode::OVERLOADED, "too many large values are being rewritten with a new TTL"};
+  }
+  expected_bytes_ += value.size();
+  if (expected_bytes_ > buffer_.capacity()) {
+    if (tracks_pending_) pending_.clear();
+    tracks_pending_ = false;
+    buffer_.reserve(std::max(expected_bytes_, 2 * buffer_.capacity()));
+  }
+  encoder_.put(op.space, op.key, value, expiry_time(op.expiry, old.expires_at_ms));
+  ++counts_.puts;
   return Status::ok();
 }
 

@@ -80,6 +80,8 @@ class BatchResolver {
   Status erase(const BatchOp& op, OpResult& result);
   void erase_range(const BatchOp& op);
   Status increment(const BatchOp& op, OpResult& result, Status& outcome);
+  Status expire(const BatchOp& op, OpResult& result, Status& outcome);
+  uint64_t expiry_time(Expiry expiry, uint64_t old_ms) const;
   void note_last_effect(std::size_t start);
   void catch_up();
   void abandon();
@@ -89,6 +91,8 @@ class BatchResolver {
 
   std::string buffer_;
   std::size_t expected_bytes_ = 0;
+  // The batch's own size, plus the values that its expiry changes have copied.
+  uint64_t batch_bytes_ = 0;
   LogBatchEncoder encoder_{buffer_};
   std::vector<Extent> extents_;
   std::vector<std::string_view> payloads_;

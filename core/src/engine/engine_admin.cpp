@@ -5,6 +5,7 @@
 #include "engine/engine_impl.hpp"
 #include "engine/memory_guard.hpp"
 #include "format/space_key.hpp"
+#include "kvhost/engine/change_history.hpp"
 #include "verify/manifest_rewrite.hpp"
 
 namespace kvhost::engine {
@@ -46,7 +47,10 @@ Status EngineImpl::advance_sequence() {
   VersionEdit edit;
   edit.reserved_sequence = sequence_after_loss(last_sequence(), clock_.wall_ms());
   const Status reserved = versions_->log_and_apply(edit).status();
-  if (reserved) visible_.store(*edit.reserved_sequence, std::memory_order_release);
+  if (reserved) {
+    const SequenceNumber before = visible_.exchange(*edit.reserved_sequence);
+    if (environment_.history != nullptr) environment_.history->reset(before, last_sequence());
+  }
   queue_.give_up_lead();
   return reserved;
 }

@@ -46,6 +46,7 @@ class EngineImpl final : public Engine, private CompactionHost {
   std::unique_ptr<Snapshot> snapshot() override;
   Result<std::unique_ptr<Iterator>> iterator(const ReadOptions& options,
                                              const Range& range) override;
+  Result<KeyEstimate> estimate_keys(const Range& range) override;
 
   Result<WriteResult> write(const WriteOptions& options, const WriteBatch& batch) override;
   void write_async(const WriteOptions& options, const WriteBatch& batch,
@@ -141,6 +142,7 @@ class EngineImpl final : public Engine, private CompactionHost {
 
   MemoryBudget budget_;
   BlockCache cache_;
+  BudgetCharge history_charge_;
   BackgroundErrors errors_;
   StatisticsCounters counters_;
   LogTime log_time_;

@@ -4,6 +4,7 @@
 #include "base/thread_name.hpp"
 #include "engine/engine_impl.hpp"
 #include "file/passing_error.hpp"
+#include "kvhost/engine/change_history.hpp"
 #include "kvhost/size_text.hpp"
 #include "version/file_names.hpp"
 
@@ -105,6 +106,10 @@ Status EngineImpl::recover() {
                     replay_log(files_, versions_->directory(), state, *memtables_, *flusher_));
   // Numbers up to the reserved mark may have been seen by somebody before a power cut.
   visible_.store(std::max(replayed.last_sequence, state.reserved_sequence));
+  if (ChangeHistory* const history = environment_.history) {
+    history_charge_ = BudgetCharge(&budget_, MemoryCategory::kOther, history->capacity_bytes());
+    history->reset(replayed.last_sequence, visible_.load());
+  }
   log_time_.restore(replayed.last_now_ms, has_log() || options_.starts_at_wall_clock);
   {
     MutexLock lock(position_mutex_);
@@ -169,7 +174,7 @@ Status EngineImpl::note_durable_log() {
 void EngineImpl::build_write_path() {
   commit_ = std::make_unique<GroupCommit>(
       GroupCommit::Dependencies{*reads_, log_time_, wal_.get(), *memtables_, errors_, *reserve_,
-                                counters_, visible_},
+                                counters_, visible_, environment_.history},
       SizeLimits{options_.max_key_size, options_.max_value_size, options_.max_batch_size},
       options_.wal_sync == WalSync::kAlways);
   compaction_ = std::make_unique<CompactionDriver>(

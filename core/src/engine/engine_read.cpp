@@ -2,6 +2,7 @@
 #include "engine/engine_impl.hpp"
 #include "engine/engine_key.hpp"
 #include "engine/iterator_source.hpp"
+#include "engine/key_sampler.hpp"
 #include "engine/memory_guard.hpp"
 
 namespace kvhost::engine {
@@ -38,6 +39,16 @@ Result<std::unique_ptr<Iterator>> EngineImpl::iterator(const ReadOptions& option
     const uint64_t now = options.now_ms != 0 ? options.now_ms : log_time_.now();
     count(counters_.reads().iterators);
     return make_db_iterator(std::move(state), *tables_, range, sequence, now, options.fill_cache);
+  });
+}
+
+Result<KeyEstimate> EngineImpl::estimate_keys(const Range& range) {
+  const EngineUse in_use = use();
+  if (!in_use) return refuse_closed();
+  return or_out_of_memory([&] {
+    // The state is pinned before the number is taken, as in iterator().
+    const SuperVersionPtr state = super_versions_.share();
+    return estimate_live_keys(state, *tables_, range, last_sequence(), log_time_.now());
   });
 }
 

@@ -4,6 +4,7 @@
 #include "engine/memory_guard.hpp"
 #include "engine/memtable_insert.hpp"
 #include "format/write_batch_format.hpp"
+#include "kvhost/engine/change_history.hpp"
 
 namespace kvhost::engine {
 
@@ -120,6 +121,11 @@ void GroupCommit::publish(std::span<const std::string_view> payloads,
     last_group_bytes_ += payload.size();
   }
   with_.visible.store(resolver.next_sequence() - 1, std::memory_order_release);
+  // A watcher that reads a key after its event must find the change.
+  if (with_.history != nullptr && !payloads.empty()) {
+    for (const std::string_view payload : payloads) with_.history->append(payload);
+    with_.history->publish(resolver.next_sequence() - 1);
+  }
   resolver.release_payloads();
 }
 

@@ -34,6 +34,7 @@ class GroupCommit {
     SequenceReserve& reserve;
     StatisticsCounters& counters;
     std::atomic<SequenceNumber>& visible;
+    ChangeHistory* history;  // may be null
   };
 
   GroupCommit(const Dependencies& dependencies, SizeLimits limits, bool always_syncs)

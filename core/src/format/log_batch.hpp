@@ -77,6 +77,11 @@ class LogBatchEncoder {
   uint32_t effects_ = 0;
 };
 
+// The sequence number of the last effect of a valid payload.
+inline SequenceNumber last_sequence_of(std::string_view payload) {
+  return load_fixed64(payload.data() + 1) + load_fixed32(payload.data() + 17) - 1;
+}
+
 class LogBatchDecoder {
  public:
   // Reads the header; check status() before anything else.

@@ -38,6 +38,14 @@ inline std::string_view user_key_of(std::string_view engine_key) {
   return engine_key.substr(is_short ? 1 : kMaxSpacePrefix);
 }
 
+// Requires a key made by space_key().
+inline uint32_t space_of_key(std::string_view engine_key) {
+  uint32_t space = static_cast<uint8_t>(engine_key.front());
+  if (space < kOneByteSpaces) return space;
+  for (const char byte : engine_key.substr(1, 4)) space = space << 8 | static_cast<uint8_t>(byte);
+  return space;
+}
+
 // The exclusive end of a space's range, as an engine key.
 inline std::string space_end_key(uint32_t space) {
   if (space == UINT32_MAX) return std::string(1, static_cast<char>(kOneByteSpaces + 1));

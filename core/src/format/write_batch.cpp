@@ -35,6 +35,15 @@ void begin_condition(std::string& bytes, ConditionType type, uint32_t space, std
               key);
 }
 
+void require_format(std::string& bytes, uint8_t version) {
+  if (static_cast<uint8_t>(bytes[0]) < version) bytes[0] = static_cast<char>(version);
+}
+
+void append_expiry(std::string& bytes, Expiry expiry) {
+  bytes.push_back(static_cast<char>(expiry.kind));
+  if (wire::expiry_has_value(expiry.kind)) append_varint64(bytes, expiry.value_ms);
+}
+
 constexpr uint64_t zigzag(int64_t value) {
   return (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63);
 }
@@ -50,11 +59,10 @@ void WriteBatch::clear() {
 
 void WriteBatch::put(uint32_t space, std::string_view key, std::string_view value, Expiry expiry,
                      uint8_t flags) {
-  if ((flags & kAppendAnswers) != 0) bytes_[0] = static_cast<char>(wire::kVersionWithAnswers);
+  if ((flags & kAppendAnswers) != 0) require_format(bytes_, wire::kVersionWithAnswers);
   begin_op(bytes_, OpType::kPut, space, key);
   bytes_.push_back(static_cast<char>(flags));
-  bytes_.push_back(static_cast<char>(expiry.kind));
-  if (wire::expiry_has_value(expiry.kind)) append_varint64(bytes_, expiry.value_ms);
+  append_expiry(bytes_, expiry);
   append_length_prefixed(bytes_, value);
 }
 
@@ -73,6 +81,12 @@ void WriteBatch::erase_range(uint32_t space, std::string_view start,
 void WriteBatch::increment(uint32_t space, std::string_view key, int64_t by) {
   begin_op(bytes_, OpType::kIncrement, space, key);
   append_varint64(bytes_, zigzag(by));
+}
+
+void WriteBatch::expire(uint32_t space, std::string_view key, Expiry expiry) {
+  require_format(bytes_, wire::kVersionWithExpire);
+  begin_op(bytes_, OpType::kExpire, space, key);
+  append_expiry(bytes_, expiry);
 }
 
 void WriteBatch::require_absent(uint32_t space, std::string_view key) {

@@ -16,15 +16,20 @@ Status malformed(uint64_t offset, std::string_view expected, std::string found) 
                                       std::string(expected) + ", found " + std::move(found)};
 }
 
+bool read_expiry(Decoder& from, Expiry& expiry) {
+  const uint8_t kind = from.fixed8();
+  if (kind > static_cast<uint8_t>(Expiry::Kind::kKeepOld)) return false;
+  expiry.kind = static_cast<Expiry::Kind>(kind);
+  if (wire::expiry_has_value(expiry.kind)) expiry.value_ms = from.varint64();
+  return true;
+}
+
 // Reads what follows the key of an operation. False: a byte that names no known choice.
 bool read_op_rest(Decoder& from, BatchOp& op) {
   switch (op.type) {
     case OpType::kPut: {
       op.flags = from.fixed8();
-      const uint8_t kind = from.fixed8();
-      if (kind > static_cast<uint8_t>(Expiry::Kind::kKeepOld)) return false;
-      op.expiry.kind = static_cast<Expiry::Kind>(kind);
-      if (wire::expiry_has_value(op.expiry.kind)) op.expiry.value_ms = from.varint64();
+      if (!read_expiry(from, op.expiry)) return false;
       op.value = from.length_prefixed();
       break;
     }
@@ -41,14 +46,16 @@ bool read_op_rest(Decoder& from, BatchOp& op) {
     case OpType::kIncrement:
       op.by = unzigzag(from.varint64());
       break;
+    case OpType::kExpire:
+      return read_expiry(from, op.expiry);
   }
   const uint8_t known = op.type == OpType::kPut ? kWantExisted | kAppendAnswers : kWantExisted;
   return (op.flags & ~known) == 0;
 }
 
-bool is_op(uint8_t tag) {
-  return tag >= static_cast<uint8_t>(OpType::kPut) &&
-         tag <= static_cast<uint8_t>(OpType::kIncrement);
+bool is_op(uint8_t tag, uint8_t version) {
+  const OpType last = version < wire::kVersionWithExpire ? OpType::kIncrement : OpType::kExpire;
+  return tag >= static_cast<uint8_t>(OpType::kPut) && tag <= static_cast<uint8_t>(last);
 }
 
 bool is_condition(uint8_t tag) {
@@ -64,10 +71,10 @@ Result<wire::Header> wire::read_header(std::string_view batch_bytes) {
     return malformed(0, "a header of 9 bytes", std::to_string(batch_bytes.size()) + " bytes");
   }
   const auto version = static_cast<uint8_t>(batch_bytes[0]);
-  if (version != kVersion && version != kVersionWithAnswers) {
+  if (version < kVersion || version > kVersionWithExpire) {
     return Status(
         StatusCode::FORMAT_UNSUPPORTED,
-        "batch, offset 0: expected format version 1 or 2, found " + std::to_string(version));
+        "batch, offset 0: expected format version 1, 2 or 3, found " + std::to_string(version));
   }
   return Header{load_fixed32(batch_bytes.data() + kOpCountAt),
                 load_fixed32(batch_bytes.data() + kConditionCountAt)};
@@ -90,7 +97,7 @@ WriteBatch::Reader::Reader(std::string_view batch_bytes)
 Result<bool> WriteBatch::Reader::next() {
   if (rest_.size() == size_) {
     if (auto header = wire::read_header(rest_); !header) return header.error();
-    may_append_ = static_cast<uint8_t>(rest_[0]) == wire::kVersionWithAnswers;
+    version_ = static_cast<uint8_t>(rest_[0]);
     rest_.remove_prefix(wire::kHeaderSize);
   }
   op_.reset();
@@ -100,13 +107,13 @@ Result<bool> WriteBatch::Reader::next() {
   const uint64_t offset = size_ - rest_.size();
   Decoder from(rest_);
   const uint8_t tag = from.fixed8();
-  if (!is_op(tag) && !is_condition(tag)) {
+  if (!is_op(tag, version_) && !is_condition(tag)) {
     return malformed(offset, "the tag of an operation or condition", "byte " + std::to_string(tag));
   }
   const uint32_t space = from.varint32();
   const std::string_view key = from.length_prefixed();
   bool known = true;
-  if (is_op(tag)) {
+  if (is_op(tag, version_)) {
     op_.emplace();
     op_->type = static_cast<OpType>(tag);
     op_->space = space;
@@ -114,7 +121,7 @@ Result<bool> WriteBatch::Reader::next() {
     known = read_op_rest(from, *op_);
     // Answers go into one put, behind everything that has one.
     const bool appends = (op_->flags & kAppendAnswers) != 0;
-    if (has_appended_ || (appends && !may_append_)) known = false;
+    if (has_appended_ || (appends && version_ < wire::kVersionWithAnswers)) known = false;
     has_appended_ = has_appended_ || appends;
   } else {
     condition_.emplace();

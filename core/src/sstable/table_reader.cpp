@@ -104,6 +104,8 @@ std::string TableReader::key_at(uint64_t offset) const {
   return fences.blocks() == 0 ? std::string() : fences.fence(fences.block_at(offset));
 }
 
+std::string TableReader::fence(std::size_t block) const { return file_->fences().fence(block); }
+
 std::size_t TableReader::resident_bytes() const { return file_->resident_bytes(); }
 Status TableReader::verify_all() const { return verify_table(*file_); }
 

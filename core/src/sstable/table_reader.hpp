@@ -107,6 +107,8 @@ class TableReader {
   const std::string& path() const;
   // A key that about `offset` bytes of the data lie below; empty for the very first.
   std::string key_at(uint64_t offset) const;
+  // Keys from this block on are at or above the result. Empty for the first block.
+  std::string fence(std::size_t block) const;
   // Filter, fences, range tombstones.
   std::size_t resident_bytes() const;
 

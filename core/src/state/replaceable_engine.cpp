@@ -9,6 +9,7 @@
 #include "base/thread_name.hpp"
 #include "file/file_tree.hpp"
 #include "file/passing_error.hpp"
+#include "kvhost/engine/change_history.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "state/held_state.hpp"
 #include "version/file_names.hpp"
@@ -69,6 +70,9 @@ class Replaceable final : public ReplaceableEngine {
     KVHOST_TRY_ASSIGN(auto iterator, state->engine->iterator(inner(options), range));
     return std::unique_ptr<Iterator>(
         std::make_unique<HeldIterator>(std::move(state), std::move(iterator)));
+  }
+  Result<KeyEstimate> estimate_keys(const Range& range) override {
+    return current()->engine->estimate_keys(range);
   }
 
   Result<WriteResult> write(const WriteOptions& options, const WriteBatch& batch) override {
@@ -212,13 +216,21 @@ Status Replaceable::replace(const std::string& directory) {
   // The checksums of a transfer prove only that the files arrived as the sender had them.
   const Status verified = check_state_blocks(files_, directory);
   auto next = verified ? open_state(directory, environment) : Result<HeldStatePointer>(verified);
+  // Opening the new state has moved the history to its version.
+  const auto restore_history = [&] {
+    if (environment.history != nullptr)
+      environment.history->reset(last_sequence(), last_sequence());
+  };
   if (!next) {
+    if (verified) restore_history();
     static_cast<void>(remove_file_tree(files_, directory));
     return next.error().with_context("opening the data received from another node");
   }
   (*next)->engine->advance_time(now_ms());
   watch_durable(*next);
-  return switch_to(*next);
+  Status switched = switch_to(*next);
+  if (!switched) restore_history();
+  return switched;
 }
 
 Status Replaceable::switch_to(const HeldStatePointer& next) {

@@ -34,6 +34,7 @@ std::string default_cell(const OptionSchema& option) {
 void append_rows(std::string& page, const Schema& schema, const std::string& above) {
   for (const auto& option : schema) {
     std::string notes = option.doc;
+    if (!option.alias.empty()) notes += "; also named " + code(option.alias);
     if (option.reloadable) notes += (notes.empty() ? "" : " — ") + std::string("reloadable");
     if (option.secret) notes += (notes.empty() ? "" : " — ") + std::string("secret");
     page += "| " + code(above + option.path) + " | " + cell(option.expected()) + " | " +
@@ -57,7 +58,9 @@ json::object to_json(const Schema& schema, const OptionValues& values) {
   json::object object;
   for (const auto& option : schema) {
     const auto* value = values.find(option.path);
-    if (value != nullptr && value->is_set) object[option.path] = to_json(option, *value);
+    if (value == nullptr || !value->is_set) continue;
+    object[option.path] = to_json(option, *value);
+    if (!option.alias.empty()) object[option.alias] = to_json(option, *value);
   }
   return object;
 }
@@ -107,7 +110,10 @@ std::string config_reference_page(const std::vector<ComponentPage>& components) 
       "against the working directory if it is given on the command line. An address is "
       "`HOST:PORT`, `[IPV6]:PORT` or `:PORT`. `:PORT` listens on all IPv4 interfaces and "
       "`[::]:PORT` on IPv6 too; port 0 picks a free port. SIGHUP applies changes to *reloadable* "
-      "options, either all of them or none. Other options need a restart.\n\n"
+      "options, either all of them or none. Other options need a restart, except those of a "
+      "service, "
+      "which SIGHUP replaces. SIGHUP also adds and removes transports, exporters and services, and "
+      "switches the compaction policy.\n\n"
       "A *secret* option can also be written as `{ file = \"PATH\" }` or `{ env = \"NAME\" }`. Its "
       "value is never printed.\n\n"
       "Any key can be set on the command line: `--set engine.memory=512MiB`, `--set "
@@ -149,7 +155,9 @@ std::string config_as_json(const NodeSettings& settings,
   // What has no page (no plugin, or not loaded) is shown by its name.
   root["compaction"] = json::object{{"plugin", settings.compaction.plugin}};
   root["replication"] = json::object{{"plugin", settings.replication.plugin}};
-  root["metrics"] = json::object{{"plugin", settings.metrics.plugin}};
+  root["metrics"] =
+      json::object{{"plugin", settings.exporters.empty() ? "none" : settings.exporters[0].plugin}};
+  json::array exporters;
   json::array transports;
   for (const auto& component : components) {
     json::object object{{"plugin", component.name}};
@@ -162,8 +170,12 @@ std::string config_as_json(const NodeSettings& settings,
         object[member.key()] = std::move(member.value());
       }
     }
-    if (section.name == kAuthenticatorSection) {
-      json::value& list = root["security"].as_object()["authenticator"];
+    if (section.name == "metrics") {
+      if (exporters.empty()) root["metrics"] = object;
+      exporters.push_back(std::move(object));
+    } else if (section.name == kAuthenticatorSection || section.name == "service") {
+      json::value& list = section.name == "service" ? root["service"]
+                                                    : root["security"].as_object()["authenticator"];
       (list.is_array() ? list.get_array() : list.emplace_array()).push_back(std::move(object));
     } else if (section.repeated) {
       transports.push_back(std::move(object));
@@ -176,6 +188,7 @@ std::string config_as_json(const NodeSettings& settings,
       transports.push_back(json::object{{"plugin", transport.plugin}});
     }
   }
+  if (exporters.size() > 1) root["exporters"] = std::move(exporters);
   root["transport"] = std::move(transports);
   return json::serialize(root);
 }

@@ -105,6 +105,9 @@ std::string default_config_page(const NodeSettings& settings,
       page += "# [[" + section.name +
               "]]\n# plugin = \"static\"\n# options = { file = \"users.toml\" }\n";
     }
+    if (!any && section.name == "service") {
+      page += "# [[service]]\n# plugin = \"backup\"\n# options = { directory = \"backups\" }\n";
+    }
     if (!any && section.may_be_none) page += "[" + section.name + "]\nplugin = \"none\"\n";
   }
   return page;

@@ -39,9 +39,11 @@ std::string effective_config_page(const NodeSettings& settings,
   }
   for (const auto& section : component_sections()) {
     const std::size_t before = page.size();
+    const bool is_repeated = section.repeated || std::ranges::count(components, section.name,
+                                                                    &ComponentPage::section) > 1;
     for (const ComponentPage& component : components) {
       if (component.section != section.name) continue;
-      page += section.repeated ? "\n[[" + section.name + "]]\n" : "\n[" + section.name + "]\n";
+      page += is_repeated ? "\n[[" + section.name + "]]\n" : "\n[" + section.name + "]\n";
       page += "plugin = " + toml_string(component.name) + "\n";
       page += own_lines(section.name, section.own_options);
       page +=

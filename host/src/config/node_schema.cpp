@@ -8,6 +8,7 @@
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
+#include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
 #include "kvhost/options.hpp"
 
@@ -36,6 +37,12 @@ constexpr auto kNodeOptions = kvhost::options(
         .max("1h")
         .reloadable()
         .doc("how long shutdown (SIGTERM) waits for requests in flight"),
+    kvhost::duration("handover_timeout", "5m")
+        .min("0s")
+        .max("30d")
+        .reloadable()
+        .doc("after a transport has been replaced, how long its open connections may keep using "
+             "the old code before they are drained"),
     kvhost::duration("max_clock_leap", "1m")
         .min("100ms")
         .doc("the largest forward jump of the system clock that a running node follows. A larger "
@@ -86,6 +93,12 @@ constexpr auto kEngineOptions = kvhost::options(
         .max("512MiB")
         .doc("the maximum size of a value"));
 
+constexpr auto kWatchOptions = kvhost::options(
+    kvhost::size("history", "64MiB")
+        .doc("the memory for recent changes, from which a watch can resume; 0B turns watches off. "
+             "It is part of [engine] memory, and at most a quarter of it. The default is capped at "
+             "a sixteenth"));
+
 constexpr auto kCompactionOptions =
     kvhost::options(kvhost::boolean("allow_lossy_drop", false)
                         .doc("allow the compaction policy to delete the oldest live data to stay "
@@ -120,6 +133,7 @@ const std::vector<SectionSchema>& host_sections() {
   static const auto* const kSections = new std::vector<SectionSchema>{
       make_section("node", "General settings of the node.", kNodeOptions),
       make_section("engine", "The storage engine.", kEngineOptions),
+      make_section("watch", "The history of changes.", kWatchOptions),
       make_section("security", "TLS, roles and the audit log.", kSecurityOptions),
   };
   return *kSections;
@@ -151,10 +165,17 @@ const std::vector<ComponentSection>& component_sections() {
        {}},
       {"metrics",
        "The exporter that publishes the node's metrics to a monitoring system. Use \"none\" to "
-       "disable it.",
+       "disable it. To run several exporters, write `[[metrics]]` once for each.",
        KVH_KIND_EXPORTER,
        false,
        true,
+       {}},
+      {"service",
+       "A service, which runs in the background and has no client port. Add one section for each "
+       "service.",
+       KVH_KIND_SERVICE,
+       true,
+       false,
        {}},
       {kAuthenticatorSection,
        "An authenticator, which checks the credentials of clients. With at least one, every client "

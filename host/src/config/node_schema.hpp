@@ -17,7 +17,7 @@ struct SectionSchema {
   Schema options;
 };
 
-// [node], [engine], [security].
+// [node], [engine], [watch], [security].
 const std::vector<SectionSchema>& host_sections();
 const Schema& section_schema(std::string_view name);
 

@@ -29,6 +29,7 @@ class SettingsReader {
     for (const auto& section : host_sections()) read_section(section, *root);
     fill_node();
     fill_engine();
+    fill_watch();
     for (const auto& section : component_sections()) read_components(section, *root);
     return std::move(settings_);
   }
@@ -169,6 +170,7 @@ class SettingsReader {
     node.put("plugin_path", std::move(path));
     settings_.request_timeout = node.duration("request_timeout");
     settings_.drain_timeout = node.duration("drain_timeout");
+    settings_.handover_timeout = node.duration("handover_timeout");
     settings_.max_clock_leap = node.duration("max_clock_leap");
     settings_.io_threads = static_cast<uint32_t>(node.integer("io_threads"));
     settings_.log_level = log_level_of(node.string("log_level"));
@@ -221,10 +223,32 @@ class SettingsReader {
                                        engine.max_batch_size, kLargestBatch);
   }
 
+  void fill_watch() {
+    auto& given = settings_.sections.find("watch")->second;
+    OptionValue history = given.at("history");
+    const auto memory = static_cast<int64_t>(settings_.engine.memory);
+    if (!history.given) {
+      history.integer = std::min(history.integer, memory / 16);
+      given.put("history", history);
+    } else if (history.integer > memory / 4 || (history.integer != 0 && history.integer < 4096)) {
+      complain(history.place,
+               "[watch] history: must be 0B, or between 4KiB and a quarter of [engine] memory, "
+               "which is " +
+                   std::to_string(memory >> 20) + "MiB.");
+    }
+    settings_.history_bytes = static_cast<uint64_t>(history.integer);
+  }
+
+  std::vector<ComponentSettings>& list_of(const ComponentSection& section) {
+    if (section.name == kAuthenticatorSection) return settings_.authenticators;
+    if (section.name == "service") return settings_.services;
+    return section.name == "metrics" ? settings_.exporters : settings_.transports;
+  }
+
   void read_components(const ComponentSection& section, const ConfigValue& root) {
     const auto* found = root.find(section.name);
     if (found == nullptr) return;
-    if (section.repeated) {
+    if (section.repeated || (section.name == "metrics" && found->type == ConfigType::kArray)) {
       if (found->type != ConfigType::kArray) {
         complain(found->place, "[" + section.name + "]: write [[" + section.name +
                                    "]], in double brackets, once for each " +
@@ -233,8 +257,7 @@ class SettingsReader {
       }
       for (const auto& item : found->items) {
         if (auto component = read_component(section, item)) {
-          (section.name == kAuthenticatorSection ? settings_.authenticators : settings_.transports)
-              .push_back(std::move(*component));
+          list_of(section).push_back(std::move(*component));
         }
       }
       return;
@@ -245,7 +268,7 @@ class SettingsReader {
     if (!component) return;
     if (section.name == "compaction") settings_.compaction = std::move(*component);
     if (section.name == "replication") settings_.replication = std::move(*component);
-    if (section.name == "metrics") settings_.metrics = std::move(*component);
+    if (section.name == "metrics") settings_.exporters.push_back(std::move(*component));
   }
 
   // Takes the host's own keys out of a component's section.

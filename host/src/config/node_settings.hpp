@@ -42,6 +42,7 @@ struct NodeSettings {
   std::vector<std::string> plugin_path;
   std::chrono::nanoseconds request_timeout{};
   std::chrono::nanoseconds drain_timeout{};
+  std::chrono::nanoseconds handover_timeout{};
   std::chrono::nanoseconds max_clock_leap{};
   uint32_t io_threads = 1;
   engine::LogLevel log_level = engine::LogLevel::kInfo;
@@ -49,11 +50,13 @@ struct NodeSettings {
 
   SecuritySettings security;
   engine::Options engine;
+  uint64_t history_bytes = 0;
 
   ComponentSettings compaction;
   ComponentSettings replication;
-  ComponentSettings metrics;
   std::vector<ComponentSettings> transports;
+  std::vector<ComponentSettings> exporters;
+  std::vector<ComponentSettings> services;
   std::vector<ComponentSettings> authenticators;
 
   // The host's own sections by name ("node", "engine", "security"), for reload and `info config`.

@@ -70,12 +70,15 @@ Result<Schema> read_rows(const kvh_option* options, uint64_t count, uint64_t str
 
 Result<OptionSchema> read_row(const kvh_option& row, std::string_view owner, int depth) {
   OptionSchema option;
-  for (const kvh_bytes& text : {row.path, row.unit, row.default_value, row.min, row.max, row.doc}) {
+  const kvh_bytes alias = KVH_COVERS(&row, kvh_option, alias) ? row.alias : kvh_bytes{};
+  for (const kvh_bytes& text :
+       {row.path, row.unit, row.default_value, row.min, row.max, row.doc, alias}) {
     if (!is_readable(text))
       return author_bug(owner, "", "a string has a length but a null pointer");
   }
   option.path = to_view(row.path);
-  if (!is_path(option.path)) {
+  option.alias = to_view(alias);
+  if (!is_path(option.path) || (!option.alias.empty() && !is_path(option.alias))) {
     return author_bug(owner, option.path, "a name may contain only a-z, digits, '_', '-' and '.'");
   }
   if (!is_known_type(row.type)) {
@@ -133,7 +136,8 @@ Result<Schema> read_rows(const kvh_option* options, uint64_t count, uint64_t str
                             " bytes exceeds the stride of " + std::to_string(stride) + " bytes");
     }
     KVHOST_TRY_ASSIGN(auto option, read_row(row, owner, depth));
-    if (find_option(schema, option.path) != nullptr) {
+    if (find_option(schema, option.path) != nullptr ||
+        find_option(schema, option.alias) != nullptr) {
       return author_bug(owner, option.path, "it is declared twice");
     }
     schema.push_back(std::move(option));
@@ -235,7 +239,7 @@ std::string toml_string(std::string_view text) {
 
 const OptionSchema* find_option(const Schema& schema, std::string_view path) {
   for (const auto& option : schema) {
-    if (option.path == path) return &option;
+    if (option.path == path || (option.alias == path && !path.empty())) return &option;
   }
   return nullptr;
 }

@@ -34,6 +34,7 @@ struct OptionSchema {
   bool secret = false;
   bool required = false;
   std::string path;  // "fanout", or "tls.cert" for a member of a table
+  std::string alias;  // another path for the same option; may be empty
   std::string unit;
   std::string default_text;  // as written in a file, without quotes; empty = no default
   std::string min_text;
@@ -60,6 +61,7 @@ Result<Schema> read_schema(const kvh_option* options, uint64_t count, uint64_t s
 // `text` as a basic TOML string, quotes included.
 std::string toml_string(std::string_view text);
 
+// By its path or its alias.
 const OptionSchema* find_option(const Schema& schema, std::string_view path);
 
 }  // namespace kvhost::host

@@ -58,12 +58,21 @@ class Setter {
     auto parts = split_at_dots(argument_.key);
     ConfigValue* table = &root_;
     std::size_t first = 0;
-    if (parts.front() == "transport") {
+    const std::string section = parts.front();
+    ConfigValue* const given = root_.find(section);
+    const bool is_exporter_list = section == "metrics" && given != nullptr &&
+                                  given->type == ConfigType::kArray && !given->items.empty();
+    if (is_exporter_list && (parts.size() < 3 || parts[1] == "options")) {
+      // Without a name, it means the first exporter.
+      insert_options(parts, 1);
+      table = &given->items.front();
+      first = 1;
+    } else if (section == "transport" || section == "service" || is_exporter_list) {
       if (parts.size() < 3) {
-        complain("specify which transport: transport.NAME.options.KEY=VALUE");
+        complain("specify which " + section + ": " + section + ".NAME.options.KEY=VALUE");
         return;
       }
-      table = transport(parts[1]);
+      table = named_item(section, parts[1]);
       first = 2;
     } else if (is_component_section(parts.front())) {
       insert_options(parts, 1);
@@ -75,12 +84,12 @@ class Setter {
  private:
   void complain(std::string text) { diagnostics_.add(place_, std::move(text)); }
 
-  ConfigValue* transport(const std::string& name) {
-    auto* list = root_.find("transport");
+  ConfigValue* named_item(const std::string& section, const std::string& name) {
+    auto* list = root_.find(section);
     if (list == nullptr) {
       ConfigValue empty = make_table(place_);
       empty.type = ConfigType::kArray;
-      list = &root_.set("transport", place_, std::move(empty));
+      list = &root_.set(section, place_, std::move(empty));
     }
     if (list->type != ConfigType::kArray) return nullptr;  // reported where sections are read
     ConfigValue* found = nullptr;
@@ -89,7 +98,7 @@ class Setter {
       if (plugin == nullptr || plugin->type != ConfigType::kString) continue;
       if (plugin->text != name && short_name(plugin->text) != name) continue;
       if (found != nullptr) {
-        complain("the configuration has more than one [[transport]] named \"" + name +
+        complain("the configuration has more than one [[" + section + "]] named \"" + name +
                  "\"; set their options in the file");
         return nullptr;
       }

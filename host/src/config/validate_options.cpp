@@ -65,7 +65,7 @@ class Validator {
     OptionValues values;
     if (table != nullptr) check_unknown(schema, *table, "", above);
     for (const auto& option : schema) {
-      const auto* found = table == nullptr ? nullptr : find_path(*table, option.path);
+      const auto* found = table == nullptr ? nullptr : find_given(*table, option, above);
       values.put(option.path, found == nullptr ? absent_value(option, above, place)
                                                : given_value(option, *found, above));
     }
@@ -89,6 +89,21 @@ class Validator {
     const auto* inner = table.find(path.substr(0, dot));
     if (inner == nullptr || inner->type != ConfigType::kTable) return nullptr;
     return find_path(*inner, path.substr(dot + 1));
+  }
+
+  const ConfigValue* find_given(const ConfigValue& table, const OptionSchema& option,
+                                const std::string& above) {
+    const ConfigValue* const by_name = find_path(table, option.path);
+    const ConfigValue* const by_alias =
+        option.alias.empty() ? nullptr : find_path(table, option.alias);
+    if (by_name == nullptr || by_alias == nullptr) return by_name != nullptr ? by_name : by_alias;
+    // The command line overrides the file, whichever name each of them uses.
+    if (by_name->place.command_line == by_alias->place.command_line) {
+      complain(
+          by_alias->place, above + option.alias,
+          "this is another name for " + option.path + ", which is set too. Remove one of them.");
+    }
+    return by_alias->place.command_line ? by_alias : by_name;
   }
 
   void check_unknown(const Schema& schema, const ConfigValue& table, const std::string& prefix,

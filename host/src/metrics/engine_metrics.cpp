@@ -107,6 +107,10 @@ void store_families(const StoreCounters& store, std::vector<MetricFamily>& out) 
   gauge("kvhost_store_sessions", "Open sessions (client connections).", store.sessions);
   gauge("kvhost_store_snapshots", "Snapshots held by clients.", store.snapshots);
   gauge("kvhost_store_cursors", "Cursors held by clients.", store.cursors);
+  gauge("kvhost_store_watches", "Open watches.", store.watches);
+  family(out, kCounter, "kvhost_store_compacted_watches_total",
+         "Watches that ended because the changes they needed had left the history.")
+      .add(number(store.compacted_watches));
   gauge("kvhost_store_write_in_flight_bytes", "Total size of the writes in flight, in bytes.",
         store.in_flight_write_bytes);
   family(out, kCounter, "kvhost_store_duplicate_requests_total",

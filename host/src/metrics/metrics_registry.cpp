@@ -6,7 +6,6 @@
 
 #include "kvhost/engine/statistics.hpp"
 #include "metrics/metric_series.hpp"
-#include "metrics/metrics_tables.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -68,8 +67,7 @@ struct MetricsRegistry::Family {
   std::map<std::vector<std::string>, std::unique_ptr<MetricSeries>> series;
 };
 
-MetricsRegistry::MetricsRegistry()
-    : metrics_table_(make_metrics_table(*this)), registry_table_(make_registry_table(*this)) {}
+MetricsRegistry::MetricsRegistry() : registry_table_(make_registry_table(*this)) {}
 
 MetricsRegistry::~MetricsRegistry() = default;
 
@@ -107,23 +105,29 @@ Result<uint64_t> MetricsRegistry::family(const MetricFamily& wanted) {
 }
 
 MetricSeries* MetricsRegistry::series(uint64_t handle,
-                                      std::span<const std::string_view> label_values) {
+                                      std::span<const std::string_view> label_values,
+                                      const void* user) {
   std::vector<std::string> key(label_values.begin(), label_values.end());
   const std::lock_guard lock(mutex_);
   if (handle == 0 || handle > families_.size()) return nullptr;
   Family& family = *families_[handle - 1];
   if (family.shape.label_names.size() != key.size()) return nullptr;
   if (const auto found = family.series.find(key); found != family.series.end()) {
+    users_[found->second.get()].insert(user);
     return found->second.get();
   }
   if (family.series.size() >= kMaxSeriesPerFamily) return nullptr;
   auto made = std::make_unique<MetricSeries>(handle, family.shape.type, family.shape.bounds, key);
+  users_[made.get()] = {user};
   return family.series.emplace(std::move(key), std::move(made)).first->second.get();
 }
 
-void MetricsRegistry::retire(MetricSeries* series) {
+void MetricsRegistry::retire(MetricSeries* series, const void* user) {
   if (series == nullptr) return;
   const std::lock_guard lock(mutex_);
+  users_[series].erase(user);
+  if (!users_[series].empty()) return;
+  users_.erase(series);
   auto& all = families_[series->family() - 1]->series;
   if (const auto found = all.find(series->label_values()); found != all.end()) all.erase(found);
 }

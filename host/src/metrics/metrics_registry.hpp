@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -22,6 +23,7 @@
 #include "kvhost/abi/metrics.h"
 #include "kvhost/result.hpp"
 #include "metrics/metric_family.hpp"
+#include "metrics/metrics_tables.hpp"
 
 namespace kvhost::host {
 
@@ -44,8 +46,9 @@ class MetricsRegistry {
   // The handle of the family, the same for the same shape; samples of `shape` are ignored.
   Result<uint64_t> family(const MetricFamily& shape);
   // Null for a wrong number of labels, an unknown family, or past the limit.
-  MetricSeries* series(uint64_t family, std::span<const std::string_view> label_values);
-  void retire(MetricSeries* series);
+  MetricSeries* series(uint64_t family, std::span<const std::string_view> label_values,
+                       const void* user = nullptr);
+  void retire(MetricSeries* series, const void* user = nullptr);
 
   // Asked at every collection, before the registered families: a name of a source wins.
   void add_source(MetricsSource* source);
@@ -54,7 +57,7 @@ class MetricsRegistry {
   // Everything as of now, sorted by name.
   std::vector<MetricFamily> snapshot();
 
-  const kvh_metrics* metrics_table() const { return &metrics_table_; }
+  const kvh_metrics* metrics_table() const { return &own_user_.table; }
   const kvh_registry* registry_table() const { return &registry_table_; }
 
  private:
@@ -63,9 +66,10 @@ class MetricsRegistry {
   std::mutex mutex_;
   std::vector<std::unique_ptr<Family>> families_;
   std::map<std::string, uint64_t, std::less<>> by_name_;
+  std::map<const MetricSeries*, std::set<const void*>> users_;
   std::mutex sources_mutex_;
   std::vector<MetricsSource*> sources_;
-  kvh_metrics metrics_table_;
+  MetricsUser own_user_{*this};
   kvh_registry registry_table_;
 };
 

@@ -14,7 +14,7 @@ namespace {
 using detail::to_bytes;
 using detail::to_view;
 
-MetricsRegistry& registry_of(void* self) { return *static_cast<MetricsRegistry*>(self); }
+MetricsRegistry& registry_of(void* self) { return static_cast<MetricsUser*>(self)->registry; }
 MetricSeries* series_of(void* series) { return static_cast<MetricSeries*>(series); }
 
 uint64_t family(void* self, const kvh_family_info* info, kvh_error* error) noexcept {
@@ -50,7 +50,7 @@ void* series(void* self, uint64_t family, const kvh_bytes* values, uint64_t coun
     if (count > kMaxLabels) return;
     std::vector<std::string_view> labels;
     for (uint64_t i = 0; i < count; ++i) labels.push_back(to_view(values[i]));
-    found = registry_of(self).series(family, labels);
+    found = registry_of(self).series(family, labels, self);
   });
   return found;
 }
@@ -65,7 +65,7 @@ void observe(void*, void* series, double value) noexcept {
   if (series != nullptr) series_of(series)->observe(value);
 }
 void retire(void* self, void* series) noexcept {
-  detail::swallowed([&] { registry_of(self).retire(series_of(series)); });
+  detail::swallowed([&] { registry_of(self).retire(series_of(series), self); });
 }
 
 // One family in the C form; borrows it.
@@ -103,7 +103,7 @@ class AbiFamily {
 
 int32_t collect(void* self, kvh_family_sink sink, kvh_error* error) noexcept {
   return detail::guarded(error, "metrics.collect", [&]() -> int32_t {
-    for (const auto& family : registry_of(self).snapshot()) {
+    for (const auto& family : static_cast<MetricsRegistry*>(self)->snapshot()) {
       const AbiFamily abi(family);
       if (sink.fn(sink.ctx, &abi.abi()) != 0) break;
     }
@@ -113,9 +113,9 @@ int32_t collect(void* self, kvh_family_sink sink, kvh_error* error) noexcept {
 
 }  // namespace
 
-kvh_metrics make_metrics_table(MetricsRegistry& registry) {
-  return {sizeof(kvh_metrics), 0, &registry, &family, &series, &add, &set, &observe, &retire};
-}
+MetricsUser::MetricsUser(MetricsRegistry& shared)
+    : registry(shared),
+      table{sizeof(kvh_metrics), 0, this, &family, &series, &add, &set, &observe, &retire} {}
 
 kvh_registry make_registry_table(MetricsRegistry& registry) {
   return {sizeof(kvh_registry), 0, &registry, &collect};

@@ -102,9 +102,7 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
          "Size of the file system of the data directory, in bytes.", {})
       .add(static_cast<double>(found.disk_size_bytes));
   family(MetricType::kGauge, "kvhost_backup_last_success_timestamp_seconds",
-         "The Unix time of the last successful `kvctl backup create` on this node, or 0 if there "
-         "was none.",
-         {})
+         "The Unix time of the last successful backup of this node, or 0 if there was none.", {})
       .add(static_cast<double>(found.last_backup_ms) / 1000);
   family(MetricType::kGauge, "kvhost_clock_skew_seconds",
          "How far the system clock is ahead of the clock that the store uses for key expiry; "

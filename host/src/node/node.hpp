@@ -1,8 +1,8 @@
 // A running node: configuration → plugins → engine → store → compaction, replication, transports,
-// exporter; and back down in order.
+// exporters, services; and back down in order.
 //
 // Start:     every component is created before the data is opened, so that a wrong option costs
-//            nothing; then engine, store, replication, transports, exporter.
+//            nothing; then engine, store, replication, transports, exporters, services.
 // Stop:      transports stop taking work, what was taken ends, then everything in reverse.
 // Threads:   the control thread, but for the NodeView part, which any thread may call.
 // Lifetime:  the destructor stops what runs.
@@ -13,12 +13,11 @@
 #include <atomic>
 #include <memory>
 #include <mutex>
-#include <set>
 #include <string>
 #include <vector>
 
-#include "adapters/compaction_adapter.hpp"
 #include "adapters/replication_adapter.hpp"
+#include "kvhost/engine/change_history.hpp"
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/engine/replaceable_engine.hpp"
 #include "logging/log.hpp"
@@ -28,7 +27,7 @@
 #include "node/control_queue.hpp"
 #include "node/node_plan.hpp"
 #include "node/node_watch.hpp"
-#include "plugin/component_instance.hpp"
+#include "node/part_changes.hpp"
 #include "request/node_view.hpp"
 #include "request/store_facade.hpp"
 #include "security/node_security.hpp"
@@ -57,8 +56,8 @@ class Node final : public NodeView {
   std::vector<ListeningAddress> addresses() const;
   std::chrono::nanoseconds drain_timeout() const { return settings_.drain_timeout; }
 
-  // Reads the configuration again and takes over what is reloadable: all of it or nothing. What
-  // cannot be taken over is named in the log.
+  // Reads the configuration and the plugin files again, and applies all changes or none. The log
+  // names the changes that need a restart.
   void reload();
   // Drains at most until `deadline`, then stops and closes everything. Safe to repeat.
   Status shut_down(TimePoint deadline);
@@ -70,6 +69,8 @@ class Node final : public NodeView {
   std::string plugins_json() const override;
   std::string config_json() const override;
   Status use_compaction(std::string_view name, std::string_view options) override;
+  Result<std::string> reload_plugins(std::string_view name) override;
+  Result<std::string> call_service(std::string_view path, std::string_view arguments) override;
   NodeFindings findings() const override;
   bool is_expelled() const override { return found_.is_expelled.load(std::memory_order_relaxed); }
   Status accept_clock() override;
@@ -82,21 +83,10 @@ class Node final : public NodeView {
   }
 
  private:
-  // A component as it was planned, and its living instance.
-  struct Part {
-    PlannedComponent plan;
-    std::unique_ptr<ComponentInstance> instance;
-    std::shared_ptr<CompactionAdapter> policy;  // compaction only
-    StoreTable* store = nullptr;                // transports only
-    const kvh_net* encrypted_net = nullptr;     // a transport that must listen through it
-  };
-
   Node(NodeParts parts, Log& log, ControlQueue& control);
 
   Status run_up();
   Status create_parts(NodePlan plan);
-  Result<std::unique_ptr<Part>> create_part(PlannedComponent plan, const ServiceOffer& offer,
-                                            Diagnostics& diagnostics);
   Status start_security();
   Status open_engine();
   // The data, as the strategy needs it: replaceable where there is one.
@@ -107,23 +97,20 @@ class Node final : public NodeView {
   void begin_replication();
   void judge_log(TimePoint deadline);
   void end_replication();
-  Status start_part(Part& part);
   Status start_replication();
-  Status start_transport(Part& transport);
-  void log_exposure();
-  Status start_exporter();
+  Status start_parts(std::string_view kind);
   void publish_pages();
+  // Five times a second: passes the leadership on to the services, and retires old parts.
+  void look_after_parts();
 
-  void stop_part(std::unique_ptr<Part>& part, TimePoint deadline);
+  void rescan_plugins();
+  NodeSettings plan_reload(const NodeSettings& fresh, PartChanges& changes,
+                           Diagnostics& diagnostics);
+  std::unique_ptr<SecurityState> load_security(const NodeSettings& settings, PartChanges& changes,
+                                               Diagnostics& diagnostics);
+  void commit(PartChanges& changes);
+  Result<std::string> replace_changed_plugins(const std::string& name);
   Status switch_compaction(const std::string& name, const std::string& options);
-  void forget_retired_policies();
-  void leave_behind_if_held(std::unique_ptr<Part>& part);
-
-  std::vector<Part*> parts() const;
-  struct Reload;
-  bool plan_reload(Reload& reload, Diagnostics& diagnostics);
-  bool load_security(Reload& reload, Diagnostics& diagnostics);
-  bool apply_reload(Reload& reload, Diagnostics& diagnostics);
 
   Log& log_;
   ControlQueue& control_;
@@ -133,9 +120,9 @@ class Node final : public NodeView {
   NodeSettings settings_;
   const std::string node_id_;
   const std::string backup_dir_;
+  const std::string base_directory_;
   NodePlan plan_;
   PluginRegistry registry_;
-  std::set<std::string> doubted_files_;  // told of in the log once
 
   GuardedClock clock_;
   Members members_;
@@ -145,14 +132,14 @@ class Node final : public NodeView {
   JournalService journals_;
   NodeSecurity security_;
   std::unique_ptr<SecurityState> first_security_;  // until start_security()
+  engine::ChangeHistory history_;
   StoreFacade facade_;
-  std::unique_ptr<Part> compaction_;
+  PartFactory factory_;
   std::unique_ptr<Part> replication_;
-  std::vector<std::unique_ptr<Part>> transports_;
-  std::atomic<std::size_t> listening_{0};  // so many of them have been started
-  std::unique_ptr<Part> exporter_;
-  // Policies that were switched away, kept until the engine has let go of them.
-  std::vector<std::unique_ptr<Part>> retired_;
+  std::vector<std::unique_ptr<Part>> unstarted_;
+  RunningParts running_;
+  const CompactionPolicy* engine_policy_ = nullptr;
+  std::atomic<bool> is_look_posted_{false};
   // Of the data directory, where the engine's own is that of a state in it.
   std::unique_ptr<engine::FileLock> data_lock_;
   std::unique_ptr<engine::Engine> engine_;
@@ -174,7 +161,8 @@ class Node final : public NodeView {
 
   // What other threads are shown.
   mutable std::mutex pages_mutex_;
-  std::string plugins_json_;
+  PluginRegistry shown_registry_;
+  std::vector<LoadedComponent> shown_components_;
   std::string config_json_;
   std::vector<PluginMetric> plugin_metrics_;
   // Faults that the engine had counted when the policy at work came: those of others.

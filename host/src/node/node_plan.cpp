@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "config/address.hpp"
 #include "config/node_schema.hpp"
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/replication.h"
+#include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
 
 namespace kvhost::host {
@@ -63,7 +65,17 @@ void check_distinct_addresses(const NodePlan& plan, Diagnostics& diagnostics) {
   };
   if (plan.replication) check(*plan.replication);
   for (const auto& transport : plan.transports) check(transport);
-  if (plan.metrics) check(*plan.metrics);
+  for (const auto& exporter : plan.exporters) check(exporter);
+}
+
+// Commands and private keys are found by the service's name.
+void check_distinct_services(const NodePlan& plan, Diagnostics& diagnostics) {
+  std::set<std::string> names;
+  for (const PlannedComponent& service : plan.services) {
+    if (names.insert(service.component.name).second) continue;
+    diagnostics.add(service.place, "[[service]] plugin: \"" + service.component.name +
+                                       "\" is configured twice. A node runs each service once.");
+  }
 }
 
 ComponentPage page_of(const PlannedComponent& planned) {
@@ -87,13 +99,13 @@ bool has_peer_tls(const OptionValues& options) {
   return certificate != nullptr && !certificate->string.empty();
 }
 
-std::vector<PlannedComponent> plan_authenticators(const NodeSettings& settings,
-                                                  PluginRegistry& registry,
-                                                  Diagnostics& diagnostics) {
+std::vector<PlannedComponent> plan_components(const NodeSettings& settings,
+                                              const std::vector<ComponentSettings>& components,
+                                              PluginRegistry& registry, Diagnostics& diagnostics) {
   std::vector<PlannedComponent> all;
-  for (const auto& authenticator : settings.authenticators) {
-    if (authenticator.is_none()) continue;
-    auto planned = plan_component(settings, authenticator, registry, diagnostics);
+  for (const auto& component : components) {
+    if (component.is_none()) continue;
+    auto planned = plan_component(settings, component, registry, diagnostics);
     if (planned) all.push_back(std::move(*planned));
   }
   return all;
@@ -105,7 +117,8 @@ std::vector<ComponentPage> NodePlan::pages() const {
   for (const auto& other : alternatives) pages.push_back(page_of(other));
   if (replication) pages.push_back(page_of(*replication));
   for (const auto& transport : transports) pages.push_back(page_of(transport));
-  if (metrics) pages.push_back(page_of(*metrics));
+  for (const auto& exporter : exporters) pages.push_back(page_of(exporter));
+  for (const auto& service : services) pages.push_back(page_of(service));
   for (const auto& authenticator : authenticators) pages.push_back(page_of(authenticator));
   return pages;
 }
@@ -130,6 +143,7 @@ std::optional<PlannedComponent> plan_component(const NodeSettings& settings,
   planned.context = settings.context_of(component);
   planned.section = section;
   planned.place = component.place;
+  planned.settings = component;
   planned.values =
       validate_options(planned.component.options, component.options ? &*component.options : nullptr,
                        planned.context, component.place, diagnostics);
@@ -146,11 +160,11 @@ NodePlan plan_node(const NodeSettings& settings, PluginRegistry& registry,
   };
   plan.compaction = plan_one(settings.compaction);
   plan.replication = plan_one(settings.replication);
-  for (const auto& transport : settings.transports) {
-    if (auto planned = plan_one(transport)) plan.transports.push_back(std::move(*planned));
-  }
-  plan.metrics = plan_one(settings.metrics);
-  plan.authenticators = plan_authenticators(settings, registry, diagnostics);
+  plan.transports = plan_components(settings, settings.transports, registry, diagnostics);
+  plan.exporters = plan_components(settings, settings.exporters, registry, diagnostics);
+  plan.services = plan_components(settings, settings.services, registry, diagnostics);
+  plan.authenticators = plan_components(settings, settings.authenticators, registry, diagnostics);
+  check_distinct_services(plan, diagnostics);
   check_distinct_addresses(plan, diagnostics);
   return plan;
 }
@@ -167,6 +181,7 @@ void plan_alternatives(const NodeSettings& settings, PluginRegistry& registry, N
       if (component.kind == KVH_KIND_AUTHENTICATOR) {
         names.emplace_back("[[security.authenticator]]", component.name);
       }
+      if (component.kind == KVH_KIND_SERVICE) names.emplace_back("[[service]]", component.name);
       if (component.kind == KVH_KIND_REPLICATION) {
         names.emplace_back("[replication]", component.name);
       }

@@ -25,6 +25,7 @@ struct PlannedComponent {
   SourcePlace place;    // of the name
   // The host has added the option `tls` to this transport.
   bool has_host_tls_option = false;
+  ComponentSettings settings{};  // what it was planned from
 
   // `flag` is one of KVH_COMPONENT_….
   bool has_flag(uint32_t flag) const { return (component.descriptor->flags & flag) != 0; }
@@ -35,11 +36,12 @@ struct PlannedComponent {
 struct NodePlan {
   std::optional<PlannedComponent> compaction;
   std::optional<PlannedComponent> replication;
-  std::optional<PlannedComponent> metrics;
   std::vector<PlannedComponent> transports;
+  std::vector<PlannedComponent> exporters;
+  std::vector<PlannedComponent> services;
   std::vector<PlannedComponent> authenticators;
-  // Policies, strategies and authenticators that could be chosen instead; for the reference page
-  // alone.
+  // Policies, strategies, services and authenticators that could be chosen instead; for the
+  // reference page alone.
   std::vector<PlannedComponent> alternatives;
 
   std::vector<ComponentPage> pages() const;
@@ -50,9 +52,9 @@ struct NodePlan {
 NodePlan plan_node(const NodeSettings& settings, PluginRegistry& registry,
                    Diagnostics& diagnostics);
 
-std::vector<PlannedComponent> plan_authenticators(const NodeSettings& settings,
-                                                  PluginRegistry& registry,
-                                                  Diagnostics& diagnostics);
+std::vector<PlannedComponent> plan_components(const NodeSettings& settings,
+                                              const std::vector<ComponentSettings>& components,
+                                              PluginRegistry& registry, Diagnostics& diagnostics);
 
 // Whether a strategy's options turn TLS on between peers.
 bool has_peer_tls(const OptionValues& options);

@@ -1,42 +1,33 @@
-// SIGHUP: the part of the configuration that a running node can take over.
-#include <set>
+// What changes a running node: SIGHUP, `plugin reload` and `compaction use`.
+#include <algorithm>
+#include <boost/json.hpp>
 
+#include "config/config_file.hpp"
 #include "config/node_schema.hpp"
+#include "kvhost/abi/metrics.h"
+#include "kvhost/abi/service.h"
+#include "kvhost/abi/transport.h"
 #include "node/node.hpp"
+#include "plugin/plugin_library.hpp"
 
 namespace kvhost::host {
-
-// What a reload will do, once it is known that all of it can be done.
-struct Node::Reload {
-  NodeSettings settings;
-  struct Change {
-    Part* part;
-    OptionValues before;
-    OptionValues after;
-  };
-  std::vector<Change> changes;
-  std::unique_ptr<SecurityState> security;
-  std::vector<std::string> taken;          // "[node] log_level"
-  std::vector<std::string> needs_restart;  // "[engine] memory"
-};
-
 namespace {
 
-// Keeps the old values of everything but reloadable options, and says which are which.
-OptionValues merge(const Schema& schema, const OptionValues& before, const OptionValues& after,
-                   const std::string& section, std::vector<std::string>& taken,
-                   std::vector<std::string>& needs_restart) {
-  OptionValues merged = before;
-  for (const auto& path : changed_options(before, after)) {
-    const auto* option = find_option(schema, path);
-    if (option != nullptr && option->reloadable) {
-      merged.put(path, after.at(path));
-      taken.push_back(section + " " + path);
-    } else {
-      needs_restart.push_back(section + " " + path);
-    }
+// Lines of TOML, or the inline table that fits on a command line: `{ fanout = 8, max_runs = 9 }`.
+Result<ConfigValue> parse_given_options(const std::string& text) {
+  const bool is_inline = text.find_first_not_of(" \t\n") != std::string::npos &&
+                         text[text.find_first_not_of(" \t\n")] == '{';
+  auto parsed =
+      parse_config_text(is_inline ? "options = " + text : text, "compaction use --options");
+  if (!parsed) return Status(StatusCode::INVALID_ARGUMENT, parsed.error().message());
+  if (!is_inline) return std::move(*parsed);
+  auto* const table = parsed->find("options");
+  if (parsed->members.size() == 1 && table != nullptr && table->type == ConfigType::kTable) {
+    return std::move(*table);
   }
-  return merged;
+  return Status(StatusCode::INVALID_ARGUMENT,
+                "compaction use --options: expected lines of TOML or one inline table, found \"" +
+                    text + "\"");
 }
 
 std::string joined(const std::vector<std::string>& words) {
@@ -45,125 +36,249 @@ std::string joined(const std::vector<std::string>& words) {
   return text;
 }
 
+bool has_changed_on_disk(const LoadedComponent& component) {
+  return plugin_content_hash(component.file) != component.content_hash;
+}
+
+bool is_named(const PluginManifest& manifest, const std::string& component,
+              const std::string& name) {
+  return name.empty() || name == component || name == manifest.id ||
+         name == manifest.id + "/" + component;
+}
+
+Status check_is_installed(const PluginRegistry& registry, const std::string& name) {
+  for (const PluginCandidate& candidate : registry.candidates()) {
+    if (!candidate.manifest) continue;
+    for (const ManifestComponent& component : candidate.manifest->components) {
+      if (!is_named(*candidate.manifest, component.name, name)) continue;
+      if (candidate.state != CandidateState::kFailed) return {};
+      return {StatusCode::PLUGIN_INCOMPATIBLE, candidate.path + ": " + candidate.reason};
+    }
+  }
+  return {StatusCode::INVALID_ARGUMENT,
+          "no readable plugin file provides \"" + name +
+              "\"; `kvctl plugin list` shows the files that were found"};
+}
+
 }  // namespace
 
-bool Node::plan_reload(Reload& reload, Diagnostics& diagnostics) {
-  auto fresh = read_node_settings(request_, diagnostics);
-  if (!fresh) return false;
-  reload.settings = settings_;
+void Node::rescan_plugins() {
+  registry_ = PluginRegistry::scan(PluginRegistry::search_path(settings_.plugin_path));
+}
+
+// Returns the settings that will be in force.
+NodeSettings Node::plan_reload(const NodeSettings& fresh, PartChanges& changes,
+                               Diagnostics& diagnostics) {
+  NodeSettings next = settings_;
   for (const auto& section : host_sections()) {
-    auto& kept = reload.settings.sections.find(section.name)->second;
-    kept = merge(section.options, kept, fresh->sections.find(section.name)->second,
-                 "[" + section.name + "]", reload.taken, reload.needs_restart);
+    auto& kept = next.sections.find(section.name)->second;
+    kept = changes.merge(section.options, kept, fresh.sections.find(section.name)->second,
+                         "[" + section.name + "]");
   }
-  if (fresh->engine.allow_lossy_drop != settings_.engine.allow_lossy_drop) {
-    reload.needs_restart.push_back("[compaction] allow_lossy_drop");
+  if (fresh.engine.allow_lossy_drop != settings_.engine.allow_lossy_drop) {
+    changes.needs_restart.emplace_back("[compaction] allow_lossy_drop");
   }
-  reload.settings.log_level = fresh->log_level;
-  reload.settings.drain_timeout = fresh->drain_timeout;
-  if (diagnostics.empty() && (fresh->security.has_tls() != settings_.security.has_tls() ||
-                              fresh->authenticators.empty() != settings_.authenticators.empty())) {
+  if (diagnostics.empty() && (fresh.security.has_tls() != settings_.security.has_tls() ||
+                              fresh.authenticators.empty() != settings_.authenticators.empty())) {
     diagnostics.add({}, "[security]: turning TLS or authentication on or off requires a restart");
   }
-  reload.settings.security = fresh->security;
-  reload.settings.security.allow_insecure = settings_.security.allow_insecure;
-  reload.settings.authenticators = fresh->authenticators;
-  const auto plan_part = [&](Part* part, ComponentSettings& known,
-                             const ComponentSettings& wanted) {
-    if (known.plugin != wanted.plugin) {
-      reload.needs_restart.push_back(known.section + " plugin");
-      return;
-    }
-    if (part == nullptr) return;
-    // A policy that an administrator put in keeps its own options.
-    if (part->plan.component.name != known.plugin &&
-        part->plan.component.plugin_id + "/" + part->plan.component.name != known.plugin) {
-      return;
-    }
-    const auto& schema = part->plan.component.options;
-    const auto& before = part->instance->values();
-    const auto after = validate_options(schema, wanted.options ? &*wanted.options : nullptr,
-                                        part->plan.context, wanted.place, diagnostics);
-    const std::size_t taken = reload.taken.size();
-    auto merged = merge(schema, before, after, part->plan.context.section, reload.taken,
-                        reload.needs_restart);
-    if (reload.taken.size() != taken || part->plan.has_flag(KVH_COMPONENT_RELOADS_FILES)) {
-      reload.changes.push_back({part, before, std::move(merged)});
-    }
-    known.options = wanted.options;
-  };
-  plan_part(compaction_.get(), reload.settings.compaction, fresh->compaction);
-  plan_part(replication_.get(), reload.settings.replication, fresh->replication);
-  plan_part(exporter_.get(), reload.settings.metrics, fresh->metrics);
-  if (fresh->transports.size() != transports_.size()) {
-    reload.needs_restart.push_back("[[transport]]");
-  } else {
-    for (std::size_t i = 0; i < transports_.size(); ++i) {
-      plan_part(transports_[i].get(), reload.settings.transports[i], fresh->transports[i]);
+  next.log_level = fresh.log_level;
+  next.drain_timeout = fresh.drain_timeout;
+  next.handover_timeout = fresh.handover_timeout;
+  next.security = fresh.security;
+  next.security.allow_insecure = settings_.security.allow_insecure;
+  next.authenticators = fresh.authenticators;
+  next.compaction = fresh.compaction;
+  next.transports = fresh.transports;
+  next.exporters = fresh.exporters;
+  next.services = fresh.services;
+
+  if (fresh.replication.plugin != settings_.replication.plugin) {
+    changes.needs_restart.emplace_back("[replication] plugin");
+  } else if (replication_ != nullptr) {
+    const PlannedComponent& plan = replication_->plan;
+    const auto& options = fresh.replication.options;
+    changes.plan_options(*replication_,
+                         validate_options(plan.component.options, options ? &*options : nullptr,
+                                          plan.context, fresh.replication.place, diagnostics));
+    if (has_changed_on_disk(plan.component)) {
+      changes.needs_restart.push_back("the new file of " + plan.component.name);
     }
   }
-  return diagnostics.empty();
+  NodeSettings replaceable = next;
+  replaceable.replication = {};
+  replaceable.authenticators.clear();
+  // A policy that an administrator has chosen stays, until the file names another one.
+  for (const Part* const policy : running_.of_kind(KVH_KIND_COMPACTION)) {
+    if (fresh.compaction.plugin == settings_.compaction.plugin &&
+        policy->plan.settings.plugin != settings_.compaction.plugin) {
+      replaceable.compaction = policy->plan.settings;
+    }
+  }
+  NodePlan plan = plan_node(replaceable, registry_, diagnostics);
+  if (!diagnostics.empty()) return next;
+  if (plan.compaction) changes.plan_kind(KVH_KIND_COMPACTION, {std::move(*plan.compaction)});
+  changes.plan_kind(KVH_KIND_TRANSPORT, std::move(plan.transports));
+  changes.plan_kind(KVH_KIND_EXPORTER, std::move(plan.exporters));
+  changes.plan_kind(KVH_KIND_SERVICE, std::move(plan.services));
+  return next;
 }
 
-bool Node::load_security(Reload& reload, Diagnostics& diagnostics) {
-  const auto authenticators = plan_authenticators(reload.settings, registry_, diagnostics);
-  if (!diagnostics.empty()) return false;
-  const OptionValues* replication = replication_ ? &replication_->instance->values() : nullptr;
-  for (const auto& change : reload.changes) {
-    if (change.part == replication_.get()) replication = &change.after;
+// Returns null after adding to the diagnostics.
+std::unique_ptr<SecurityState> Node::load_security(const NodeSettings& settings,
+                                                   PartChanges& changes, Diagnostics& diagnostics) {
+  const auto authenticators =
+      plan_components(settings, settings.authenticators, registry_, diagnostics);
+  if (!diagnostics.empty()) return nullptr;
+  auto state =
+      security_.load(settings, authenticators,
+                     replication_ ? &changes.options_of(*replication_) : nullptr, diagnostics);
+  if (state == nullptr) return nullptr;
+  if (const Status started = NodeSecurity::start(*state); !started) {
+    diagnostics.add({}, started.message());
+    return nullptr;
   }
-  reload.security = security_.load(reload.settings, authenticators, replication, diagnostics);
-  if (reload.security == nullptr) return false;
-  const Status started = NodeSecurity::start(*reload.security);
-  if (!started) diagnostics.add({}, started.message());
-  if (!reload.security->certificates.empty()) reload.taken.emplace_back("certificates");
-  if (!authenticators.empty()) reload.taken.emplace_back("users");
-  return started.is_ok();
+  if (!state->certificates.empty()) changes.applied.emplace_back("certificates");
+  if (!authenticators.empty()) changes.applied.emplace_back("users");
+  return state;
 }
 
-bool Node::apply_reload(Reload& reload, Diagnostics& diagnostics) {
-  for (std::size_t i = 0; i < reload.changes.size(); ++i) {
-    auto& change = reload.changes[i];
-    const Status taken =
-        change.part->instance->reconfigure(change.after, change.part->plan.context, diagnostics);
-    if (taken) continue;
-    if (diagnostics.empty()) diagnostics.add(change.part->plan.place, taken.message());
-    while (i-- > 0) {
-      auto& undone = reload.changes[i];
-      Diagnostics ignored;
-      const Status back =
-          undone.part->instance->reconfigure(undone.before, undone.part->plan.context, ignored);
-      if (!back) node_log_.error("cannot restore the previous options: " + back.message());
-    }
-    return false;
+void Node::commit(PartChanges& changes) {
+  changes.commit();
+  for (const Part* const part : running_.of_kind(KVH_KIND_COMPACTION)) {
+    if (std::exchange(engine_policy_, part->policy.get()) == part->policy.get()) continue;
+    const uint64_t faults = engine_->statistics().policy_faults;
+    engine_->set_policy(part->policy, part->plan.settings.plugin);
+    node_log_.info("the compaction policy is now " + part->plan.component.describe());
+    const std::lock_guard lock(pages_mutex_);
+    earlier_policy_faults_ = faults;
   }
-  return true;
+  members_.set_transports(transports());
+  look_after_parts();
+  publish_pages();
 }
 
 void Node::reload() {
   Diagnostics diagnostics;
-  Reload reload;
-  if (!plan_reload(reload, diagnostics) || !load_security(reload, diagnostics) ||
-      !apply_reload(reload, diagnostics)) {
+  PartChanges changes(running_, factory_, node_log_);
+  rescan_plugins();
+  std::optional<NodeSettings> next = read_node_settings(request_, diagnostics);
+  if (next) next = plan_reload(*next, changes, diagnostics);
+  auto security = diagnostics.empty() ? load_security(*next, changes, diagnostics) : nullptr;
+  found_.has_last_reload_failed = security == nullptr || !changes.prepare(diagnostics);
+  if (found_.has_last_reload_failed) {
     security_.audit(
         {.event = "reload", .is_ok = false, .detail = diagnostics.to_status().message()});
+    publish_pages();
     for (const auto& item : diagnostics.items()) node_log_.error(item.to_string());
-    found_.has_last_reload_failed = true;
     node_log_.error("reloading the configuration failed; nothing was changed");
     return;
   }
-  found_.has_last_reload_failed = false;
-  security_.apply(std::move(reload.security), facade_);
-  security_.audit({.event = "reload", .detail = joined(reload.taken)});
-  settings_ = std::move(reload.settings);
+  security_.apply(std::move(security), facade_);
+  security_.audit({.event = "reload", .detail = joined(changes.applied)});
+  settings_ = std::move(*next);
   log_.set_level(settings_.log_level);
-  publish_pages();
-  node_log_.info(reload.taken.empty() ? "reloaded: no reloadable option has changed"
-                                      : "reloaded: " + joined(reload.taken));
-  if (!reload.needs_restart.empty()) {
+  commit(changes);
+  node_log_.info(changes.applied.empty() ? "reloaded: no reloadable option has changed"
+                                         : "reloaded: " + joined(changes.applied));
+  if (!changes.needs_restart.empty()) {
     node_log_.warning("these changes take effect only after a restart: " +
-                      joined(reload.needs_restart));
+                      joined(changes.needs_restart));
   }
+}
+
+Result<std::string> Node::reload_plugins(std::string_view name) {
+  std::string answer;
+  KVHOST_TRY(control_.call([&]() -> Status {
+    KVHOST_TRY_ASSIGN(answer, replace_changed_plugins(std::string(name)));
+    return {};
+  }));
+  return answer;
+}
+
+Result<std::string> Node::replace_changed_plugins(const std::string& name) {
+  Diagnostics diagnostics;
+  PartChanges changes(running_, factory_, node_log_);
+  rescan_plugins();
+  publish_pages();
+  bool is_running = name.empty();
+  const auto is_wanted = [&](const LoadedComponent& component) {
+    const bool has_name = is_named(component.manifest, component.name, name);
+    is_running = is_running || has_name;
+    return has_name;
+  };
+  for (Part* const part : running_.of_kind({})) {
+    if (!is_wanted(part->plan.component)) continue;
+    auto next = plan_component(settings_, part->plan.settings, registry_, diagnostics);
+    if (next && next->component.descriptor != part->plan.component.descriptor) {
+      changes.plan_swap(part, std::move(next));
+    }
+  }
+  if (replication_ != nullptr && is_wanted(replication_->plan.component) &&
+      has_changed_on_disk(replication_->plan.component)) {
+    changes.needs_restart.push_back("the new file of " + replication_->plan.component.name);
+  }
+  bool has_new_authenticator = false;
+  for (const ComponentInstance* const authenticator : security_.authenticators()) {
+    if (!is_wanted(authenticator->component()) ||
+        !has_changed_on_disk(authenticator->component())) {
+      continue;
+    }
+    has_new_authenticator = true;
+    changes.applied.push_back("replaced " + authenticator->name());
+  }
+  if (!is_running) KVHOST_TRY(check_is_installed(registry_, name));
+  auto security = has_new_authenticator ? load_security(settings_, changes, diagnostics) : nullptr;
+  if (!diagnostics.empty() || !changes.prepare(diagnostics)) {
+    const Status failure(StatusCode::PLUGIN_INCOMPATIBLE,
+                         "nothing was replaced, and the old code keeps running: " +
+                             diagnostics.to_status().message());
+    publish_pages();
+    node_log_.error(failure.message());
+    return failure;
+  }
+  if (!name.empty() && changes.applied.empty() && !changes.needs_restart.empty()) {
+    return Status(StatusCode::NOT_SUPPORTED,
+                  "restart the node to load " + joined(changes.needs_restart));
+  }
+  if (security != nullptr) security_.apply(std::move(security), facade_);
+  commit(changes);
+  if (!changes.applied.empty()) node_log_.info("reloaded: " + joined(changes.applied));
+  return boost::json::serialize(
+      boost::json::object{{"changes", boost::json::value_from(changes.applied)},
+                          {"needs_restart", boost::json::value_from(changes.needs_restart)}});
+}
+
+Status Node::use_compaction(std::string_view name, std::string_view options) {
+  return control_.call([this, name = std::string(name), options = std::string(options)] {
+    return switch_compaction(name, options);
+  });
+}
+
+Status Node::switch_compaction(const std::string& name, const std::string& options) {
+  ComponentSettings chosen;
+  chosen.section = "[compaction]";
+  chosen.plugin = name;
+  chosen.place.source = std::make_shared<const std::string>("compaction use " + name);
+  // The file's options belong to the policy that it names.
+  if (name == settings_.compaction.plugin) chosen = settings_.compaction;
+  if (!options.empty()) {
+    KVHOST_TRY_ASSIGN(chosen.options, parse_given_options(options));
+    chosen.options_place = chosen.options->place;
+  }
+  Diagnostics diagnostics;
+  PartChanges changes(running_, factory_, node_log_);
+  rescan_plugins();
+  auto planned = plan_component(settings_, chosen, registry_, diagnostics);
+  publish_pages();
+  if (!diagnostics.empty()) {
+    return {StatusCode::INVALID_ARGUMENT, diagnostics.to_status().message()};
+  }
+  const std::vector<Part*> current = running_.of_kind(KVH_KIND_COMPACTION);
+  changes.plan_swap(current.empty() ? nullptr : current.front(), std::move(planned));
+  KVHOST_TRY(changes.prepare(diagnostics));
+  commit(changes);
+  return {};
 }
 
 }  // namespace kvhost::host

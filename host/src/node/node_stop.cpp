@@ -1,6 +1,7 @@
 // The way down of node.hpp.
-#include <thread>
-
+#include "kvhost/abi/metrics.h"
+#include "kvhost/abi/service.h"
+#include "kvhost/abi/transport.h"
 #include "node/node.hpp"
 
 namespace kvhost::host {
@@ -11,48 +12,24 @@ Node::~Node() {
   }
 }
 
-void Node::stop_part(std::unique_ptr<Part>& part, TimePoint deadline) {
-  if (part == nullptr) return;
-  if (const Status drained = part->instance->finish_drain(deadline); !drained) {
-    node_log_.warning(drained.message());
-  }
-  part->instance->stop(deadline);
-}
-
-// A policy that still sits in plan() is neither stopped nor destroyed: its thread may come back at
-// any moment, and nobody waits for it.
-void Node::leave_behind_if_held(std::unique_ptr<Part>& part) {
-  if (part == nullptr) return;
-  // One that was merely at work comes back within a moment.
-  const auto moment = std::chrono::steady_clock::now() + std::chrono::milliseconds(100);
-  while (part->policy.use_count() > 1 && std::chrono::steady_clock::now() < moment) {
-    std::this_thread::yield();
-  }
-  if (part->policy.use_count() <= 1) return;
-  node_log_.warning(part->plan.component.describe() +
-                    " has not returned from plan(); shutting down without waiting for it");
-  static auto* const kLeftBehind = new std::vector<std::unique_ptr<Part>>;
-  kLeftBehind->push_back(std::move(part));
-}
-
 Status Node::shut_down(TimePoint deadline) {
   if (is_down_) return {};
   is_down_ = true;
-  for (auto& transport : transports_) {
-    if (const Status begun = transport->instance->begin_drain(deadline); !begun) {
-      node_log_.warning(begun.message());
-    }
+  // After a failed start, one of these may be running.
+  for (const auto& part : unstarted_) {
+    if (part != nullptr) part->instance->stop(deadline);
   }
+  running_.begin_drain(KVH_KIND_TRANSPORT, deadline);
   facade_.begin_drain();
-  for (auto& transport : transports_) transport->instance->await_drain(deadline);
+  running_.await_drain(KVH_KIND_TRANSPORT, deadline);
+  // The services drain after the clients, so that they see the last write.
+  running_.begin_drain(KVH_KIND_SERVICE, deadline);
+  running_.await_drain(KVH_KIND_SERVICE, deadline);
   facade_.finish_drain(deadline);
-  for (auto& transport : transports_) stop_part(transport, deadline);
-  if (exporter_ != nullptr) {
-    if (const Status begun = exporter_->instance->begin_drain(deadline); !begun) {
-      node_log_.warning(begun.message());
-    }
-  }
-  stop_part(exporter_, deadline);
+  running_.stop(KVH_KIND_TRANSPORT, deadline);
+  running_.stop(KVH_KIND_SERVICE, deadline);
+  running_.begin_drain(KVH_KIND_EXPORTER, deadline);
+  running_.stop(KVH_KIND_EXPORTER, deadline);
   if (engine_metrics_ != nullptr) {
     services_.metrics().remove_source(engine_metrics_.get());
     services_.metrics().remove_source(node_metrics_.get());
@@ -65,8 +42,11 @@ Status Node::shut_down(TimePoint deadline) {
     if (const Status begun = replication_->instance->begin_drain(deadline); !begun) {
       node_log_.warning(begun.message());
     }
+    if (const Status drained = replication_->instance->finish_drain(deadline); !drained) {
+      node_log_.warning(drained.message());
+    }
+    replication_->instance->stop(deadline);
   }
-  stop_part(replication_, deadline);
   if (ordering_ != nullptr) ordering_->stopped();
   journals_.close_all();
   facade_.stop();
@@ -82,16 +62,9 @@ Status Node::shut_down(TimePoint deadline) {
   engine_metrics_.reset();
   node_metrics_.reset();
   engine_.reset();
-  for (auto& retired : retired_) leave_behind_if_held(retired);
-  leave_behind_if_held(compaction_);
-  for (auto& retired : retired_) stop_part(retired, deadline);
-  stop_part(compaction_, deadline);
-  listening_ = 0;
-  transports_.clear();
-  exporter_.reset();
+  running_.destroy_all(deadline);
+  unstarted_.clear();
   replication_.reset();
-  retired_.clear();
-  compaction_.reset();
   return closed;
 }
 

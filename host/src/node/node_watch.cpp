@@ -51,6 +51,7 @@ void NodeWatch::look() {
   }
   if (knows_time_) check_clock();
   with_.store.end_expired_logins();
+  with_.after_look();
   std::error_code failure;
   const std::filesystem::space_info disk = std::filesystem::space(with_.data_dir, failure);
   if (failure) return;

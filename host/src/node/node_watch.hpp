@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <functional>
 #include <list>
 #include <mutex>
 #include <string>
@@ -45,6 +46,7 @@ class NodeWatch {
     ComponentLog& log;
     WatchFindings& findings;
     StoreFacade& store;
+    std::function<void()> after_look;
   };
 
   explicit NodeWatch(Parts parts);

@@ -42,10 +42,11 @@ Result<std::string> plugin_options_page(const std::string& file) {
   KVHOST_TRY_ASSIGN(const auto manifest, read_plugin_manifest(file));
   KVHOST_TRY(check_plugin_abi(manifest));
   KVHOST_TRY(check_plugin_file(file));
-  KVHOST_TRY_ASSIGN(const kvh_plugin* plugin, load_plugin_library(file));
+  KVHOST_TRY_ASSIGN(const LoadedLibrary library, load_plugin_library(file));
   std::string page;
   for (const auto& offered : manifest.components) {
-    KVHOST_TRY_ASSIGN(const auto component, read_component(*plugin, manifest, file, offered));
+    KVHOST_TRY_ASSIGN(const auto component,
+                      read_component(*library.plugin, manifest, file, offered));
     page +=
         component_options_page(component.name, component.kind, component.doc, component.options);
   }

@@ -89,6 +89,7 @@ Result<PluginFile> read_plugin_file(const std::string& path) {
       facts.needed.push_back({name, search.find(name)});
     }
     facts.searched = search.directories();
+    facts.origin_directories = search.origin_directories();
     return facts;
   });
 }

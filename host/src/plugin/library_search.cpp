@@ -36,7 +36,11 @@ void LibrarySearch::add_list(const std::string& list, const std::string& origin)
     const auto end = std::min(list.find(':', begin), list.size());
     std::string directory = list.substr(begin, end - begin);
     for (const std::string mark : {"${ORIGIN}", "$ORIGIN"}) {
-      if (directory.starts_with(mark)) directory = origin + directory.substr(mark.size());
+      if (!directory.starts_with(mark)) continue;
+      // The last step removes a trailing slash.
+      directory =
+          (fs::path(origin + directory.substr(mark.size())) / "x").lexically_normal().parent_path();
+      origin_directories_.push_back(directory);
     }
     if (!directory.empty()) add(directory);
     begin = end + 1;

@@ -18,6 +18,8 @@ class LibrarySearch {
   // The path of the library, or nothing.
   std::string find(const std::string& name) const;
   const std::vector<std::string>& directories() const { return directories_; }
+  // Those that are relative to the file.
+  const std::vector<std::string>& origin_directories() const { return origin_directories_; }
 
  private:
   void add_list(const std::string& list, const std::string& origin);
@@ -25,6 +27,7 @@ class LibrarySearch {
   void add(const std::string& directory);
 
   std::vector<std::string> directories_;
+  std::vector<std::string> origin_directories_;
 };
 
 }  // namespace kvhost::host

@@ -8,8 +8,9 @@
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
+#include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
-#include "kvhost/detail/boundary.hpp"
+#include "kvhost/detail/component_checks.hpp"
 #include "plugin/load_error.hpp"
 
 namespace kvhost::host {
@@ -78,6 +79,41 @@ Status check_table(const LoadedComponent& component) {
     if (!KVH_HAS(table, kvh_replication, attach)) return missing("attach");
     if (!KVH_HAS(table, kvh_replication, propose)) return missing("propose");
     if (!KVH_HAS(table, kvh_replication, read_barrier)) return missing("read_barrier");
+  } else if (component.kind == KVH_KIND_SERVICE) {
+    const auto* table = static_cast<const kvh_service*>(component.table);
+    if (!KVH_COVERS(table, kvh_service, run)) return missing("run");
+    if (table->command_count != 0 && table->run == nullptr) return missing("run");
+  }
+  return {};
+}
+
+Result<Schema> read_options(const kvh_option* options, uint64_t count, uint64_t stride,
+                            const std::string& owner) {
+  auto schema = read_schema(options, count, stride, owner);
+  if (schema) return schema;
+  // What to do comes from the catalogue.
+  std::string words = schema.error().message();
+  words.erase(std::min(words.size(), words.find(". This is a bug in the plugin")));
+  return load_error(LoadCause::kBadOptions, words);
+}
+
+Status read_commands(LoadedComponent& service) {
+  const auto& table = *static_cast<const kvh_service*>(service.table);
+  if (table.command_count != 0 && (table.commands == nullptr || table.command_count > 1000 ||
+                                   table.command_stride < sizeof(kvh_service_command))) {
+    return bug("the commands of " + service.name + " cannot be read");
+  }
+  for (uint64_t i = 0; i < table.command_count; ++i) {
+    const kvh_service_command row = detail::strided(table.commands, table.command_stride, i);
+    KVHOST_TRY(check_texts({row.name, row.help}, "a command of " + service.name));
+    const std::string name(to_view(row.name));
+    if (!detail::is_short_name(name) ||
+        std::ranges::count(service.commands, name, &ServiceCommandSchema::name) != 0) {
+      return bug("the command name \"" + name + "\" is invalid or declared twice");
+    }
+    KVHOST_TRY_ASSIGN(Schema arguments, read_options(row.arguments, row.argument_count,
+                                                     row.argument_stride, "command " + name));
+    service.commands.push_back({name, std::string(to_view(row.help)), std::move(arguments)});
   }
   return {};
 }
@@ -109,15 +145,11 @@ Result<LoadedComponent> read_component(const kvh_plugin& plugin, const PluginMan
     component.doc = to_view(row.doc);
     component.table = row.table;
     component.descriptor = &row;
-    auto options = read_schema(row.options, row.option_count, row.option_stride, component.name);
-    if (!options) {
-      // What to do comes from the catalogue.
-      std::string words = options.error().message();
-      words.erase(std::min(words.size(), words.find(". This is a bug in the plugin")));
-      return load_error(LoadCause::kBadOptions, words);
-    }
-    component.options = std::move(*options);
+    component.manifest = manifest;
+    KVHOST_TRY_ASSIGN(component.options, read_options(row.options, row.option_count,
+                                                      row.option_stride, component.name));
     KVHOST_TRY(check_table(component));
+    if (component.kind == KVH_KIND_SERVICE) KVHOST_TRY(read_commands(component));
     return component;
   }
   return bug("its manifest declares " + wanted.kind + " " + wanted.name +

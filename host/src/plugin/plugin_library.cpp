@@ -3,16 +3,19 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <boost/dll/shared_library.hpp>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
 #include <map>
-#include <memory>
+#include <mutex>
 #include <string_view>
+#include <tuple>
 
+#include "idempotency/request_record.hpp"
 #include "kvhost/host/plugin_file.hpp"
+#include "kvhost/read_file.hpp"
 #include "plugin/load_error.hpp"
+#include "plugin/private_library.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -31,29 +34,15 @@ bool is_trusted_owner(const struct stat& facts) {
   return facts.st_uid == 0 || facts.st_uid == geteuid();
 }
 
-// Never destroyed, so that nothing is unmapped at exit either.
-std::map<std::string, boost::dll::shared_library>& libraries() {
-  static auto* const kLibraries = new std::map<std::string, boost::dll::shared_library>();
-  return *kLibraries;
-}
-
-// What dlerror() said, without what Boost.DLL puts around it.
-std::string loader_words(std::string text) {
-  constexpr std::string_view kBefore = "(dlerror system message: ";
-  const auto begin = text.find(kBefore);
-  const auto end = text.rfind("):");
-  if (begin == std::string::npos || end == std::string::npos || end < begin) return text;
-  return text.substr(begin + kBefore.size(), end - begin - kBefore.size());
-}
-
-// The loader's own words, or better ones when it is a library that is missing.
-Status link_failure(const std::string& path, const char* words) {
-  if (const auto file = read_plugin_file(path)) {
-    const Status libraries = check_needed_libraries(*file);
-    if (!libraries.is_ok()) return libraries;
-  }
-  return load_error(LoadCause::kLinkFailed,
-                    "the dynamic loader cannot load it: " + loader_words(words));
+Result<PluginEntry*> map_plugin(const std::string& path, std::string_view bytes, bool is_first) {
+  // The file may have been overwritten since it was scanned.
+  KVHOST_TRY(find_plugin_manifest(bytes).status());
+  auto entry = map_private_copy(path, bytes);
+  // A container may have no writable directory, or forbid executable memory files.
+  if (!entry && is_first) entry = map_in_place(path);
+  if (entry) return entry;
+  if (const auto file = read_plugin_file(path)) KVHOST_TRY(check_needed_libraries(*file));
+  return entry;
 }
 
 }  // namespace
@@ -106,25 +95,39 @@ std::string plugin_file_doubt(const std::string& path) {
   return {};
 }
 
-Result<const kvh_plugin*> load_plugin_library(const std::string& path) {
-  using Entry = const kvh_plugin*();
-  try {
-    auto& loaded = libraries();
-    auto found = loaded.find(path);
-    if (found == loaded.end()) {
-      boost::dll::shared_library library(
-          boost::dll::fs::path(path),
-          boost::dll::load_mode::rtld_now | boost::dll::load_mode::rtld_local);
-      found = loaded.emplace(path, std::move(library)).first;
-    }
-    const kvh_plugin* plugin = found->second.get<Entry>(KVH_ENTRY_SYMBOL)();
-    if (plugin == nullptr) {
-      return load_error(LoadCause::kNoTable, KVH_ENTRY_SYMBOL "() returned NULL");
-    }
-    return plugin;
-  } catch (const std::exception& thrown) {
-    return link_failure(path, thrown.what());
+Result<LoadedLibrary> load_plugin_library(const std::string& given_path) {
+  // By path and content hash.
+  static std::map<std::string, std::map<uint64_t, PluginEntry*>> entries;
+  const std::string path = std::filesystem::absolute(given_path).lexically_normal();
+  const auto bytes = read_file(path, kMaxPluginBytes);
+  if (!bytes) return load_error(LoadCause::kUnreadable, bytes.error().message());
+  const uint64_t hash = fingerprint_of(*bytes);
+  auto& versions = entries[path];
+  if (!versions.contains(hash)) {
+    KVHOST_TRY_ASSIGN(PluginEntry* const entry, map_plugin(path, *bytes, versions.empty()));
+    versions[hash] = entry;
   }
+  const kvh_plugin* const plugin = versions[hash]();
+  if (plugin == nullptr) {
+    return load_error(LoadCause::kNoTable, KVH_ENTRY_SYMBOL "() returned NULL");
+  }
+  return LoadedLibrary{plugin, hash};
+}
+
+uint64_t plugin_content_hash(const std::string& path) {
+  using Stamp = std::tuple<ino_t, off_t, time_t, long>;
+  static std::mutex mutex;
+  static std::map<std::string, std::pair<Stamp, uint64_t>> known;
+  struct stat facts {};
+  if (stat(path.c_str(), &facts) != 0) return 0;
+  const Stamp stamp{facts.st_ino, facts.st_size, facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec};
+  const std::lock_guard lock(mutex);
+  auto& [known_stamp, hash] = known[path];
+  if (std::exchange(known_stamp, stamp) != stamp) {
+    const auto bytes = read_file(path, kMaxPluginBytes);
+    hash = bytes ? fingerprint_of(*bytes) : 0;
+  }
+  return hash;
 }
 
 }  // namespace kvhost::host

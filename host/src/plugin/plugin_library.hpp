@@ -1,10 +1,11 @@
-// A plugin's shared library, mapped. The only user of Boost.DLL.
+// A plugin's shared library, checked and mapped.
 //
-// Threads:   the control thread.
+// Threads:   the control thread; plugin_content_hash() on any.
 // Lifetime:  a library that was loaded is never unmapped: its code may still be on some stack.
 // Errors:    PLUGIN_INCOMPATIBLE, with the loader's own words.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "kvhost/abi/plugin.h"
@@ -16,7 +17,14 @@ namespace kvhost::host {
 // there is nothing. A group that may write a plugin has the rights of this process.
 std::string plugin_file_doubt(const std::string& path);
 
-// Maps `path` (absolute) and calls its entry function. The same path is mapped once.
-Result<const kvh_plugin*> load_plugin_library(const std::string& path);
+struct LoadedLibrary {
+  const kvh_plugin* plugin = nullptr;
+  uint64_t content_hash = 0;
+};
+// Maps a private copy of `path` and calls its entry function. The same content of a path is mapped
+// once.
+Result<LoadedLibrary> load_plugin_library(const std::string& path);
+// Of the file as it is now, or 0 if it cannot be read. An unchanged file is not read again.
+uint64_t plugin_content_hash(const std::string& path);
 
 }  // namespace kvhost::host

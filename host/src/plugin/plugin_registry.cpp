@@ -8,6 +8,7 @@
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
+#include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
 #include "kvhost/host/plugin_file.hpp"
 #include "plugin/load_error.hpp"
@@ -44,6 +45,8 @@ std::string_view to_string(CandidateState state) {
       return "available";
     case CandidateState::kLoaded:
       return "loaded";
+    case CandidateState::kChanged:
+      return "changed";
     case CandidateState::kSkipped:
       return "skipped";
     case CandidateState::kFailed:
@@ -58,6 +61,7 @@ std::string kind_text(std::string_view kind) {
   if (kind == KVH_KIND_REPLICATION) return "a replication strategy";
   if (kind == KVH_KIND_AUTHENTICATOR) return "an authenticator";
   if (kind == KVH_KIND_EXPORTER) return "a metrics exporter";
+  if (kind == KVH_KIND_SERVICE) return "a service";
   return "a component of kind " + std::string(kind);
 }
 
@@ -201,7 +205,7 @@ Result<LoadedComponent> PluginRegistry::load(std::string_view kind, std::string_
     return Status(StatusCode::PLUGIN_INCOMPATIBLE, file + ": " + candidate.reason);
   }
   const auto plugin = load_plugin_library(candidate.path);
-  auto component = plugin ? read_component(**plugin, *candidate.manifest, candidate.path,
+  auto component = plugin ? read_component(*plugin->plugin, *candidate.manifest, candidate.path,
                                            *matches.front().component)
                           : Result<LoadedComponent>(plugin.error());
   if (!component) {
@@ -210,7 +214,21 @@ Result<LoadedComponent> PluginRegistry::load(std::string_view kind, std::string_
     return Status(component.error().code(), file + ": " + candidate.reason);
   }
   candidate.state = CandidateState::kLoaded;
+  component->content_hash = plugin->content_hash;
   return component;
+}
+
+void PluginRegistry::show_as_running(const LoadedComponent& component) {
+  auto found = std::ranges::find(candidates_, component.file, &PluginCandidate::path);
+  if (found == candidates_.end()) found = candidates_.emplace(found);
+  // Another component of the file may run older code.
+  if (found->state == CandidateState::kChanged) return;
+  *found = {component.file, CandidateState::kLoaded, {}, component.manifest};
+  if (plugin_content_hash(component.file) == component.content_hash) return;
+  const auto on_disk = read_plugin_manifest(component.file);
+  found->state = CandidateState::kChanged;
+  found->reason = "the file differs from the running code: " +
+                  (on_disk ? "it holds " + on_disk->name_and_version() : on_disk.error().message());
 }
 
 }  // namespace kvhost::host

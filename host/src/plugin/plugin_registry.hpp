@@ -21,6 +21,7 @@ namespace kvhost::host {
 enum class CandidateState : uint8_t {
   kAvailable,  // its manifest is sound; nothing asked for it yet
   kLoaded,
+  kChanged,  // the running code differs from the file
   kSkipped,  // a shared library that is no plugin
   kFailed,   // cannot be used; `reason` says why
 };
@@ -49,6 +50,9 @@ class PluginRegistry {
 
   // The component `name` ("tiered" or "org.example.tiered/tiered") of a kind, mapped and checked.
   Result<LoadedComponent> load(std::string_view kind, std::string_view name);
+
+  // Shows the file of a running component as loaded, or as changed if its content now differs.
+  void show_as_running(const LoadedComponent& component);
 
   const std::vector<PluginCandidate>& candidates() const { return candidates_; }
   const std::vector<SearchedDirectory>& directories() const { return directories_; }

@@ -52,7 +52,8 @@ Result<std::string> plugin_sample_config(const std::string& file) {
   std::error_code error;
   const auto path = std::filesystem::canonical(file, error);
   KVHOST_TRY(check_plugin_file(path.string()));
-  KVHOST_TRY_ASSIGN(const kvh_plugin* plugin, load_plugin_library(path.string()));
+  KVHOST_TRY_ASSIGN(const LoadedLibrary library, load_plugin_library(path.string()));
+  const kvh_plugin* const plugin = library.plugin;
   std::string page = "# " + manifest.name_and_version() +
                      " with every option.\n[node]\nplugin_path = [" +
                      toml_string(path.parent_path().string()) + "]\n";

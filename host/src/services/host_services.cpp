@@ -25,8 +25,8 @@ LogLevel to_level(uint32_t level) {
 
 // The tables of one component; their strings are those of the settings and of `name`.
 struct HostServices::ComponentTables {
-  ComponentTables(std::string component, Log& component_log)
-      : name(std::move(component)), log(component_log) {}
+  ComponentTables(std::string component, Log& component_log, MetricsRegistry& registry)
+      : name(std::move(component)), log(component_log), metrics(registry) {}
 
   std::string name;
   Log& log;
@@ -34,7 +34,7 @@ struct HostServices::ComponentTables {
   kvh_node node_table{};
   const kvh_timer* timer = nullptr;
   const kvh_executor* executor = nullptr;
-  const kvh_metrics* metrics = nullptr;
+  MetricsUser metrics;
   const kvh_store* store = nullptr;
   const kvh_journal* journal = nullptr;
   const kvh_net* net = nullptr;
@@ -45,7 +45,7 @@ struct HostServices::ComponentTables {
     if (id == KVH_SERVICE_NODE) return &node_table;
     if (id == KVH_SERVICE_TIMER) return timer;
     if (id == KVH_SERVICE_EXECUTOR) return executor;
-    if (id == KVH_SERVICE_METRICS) return metrics;
+    if (id == KVH_SERVICE_METRICS) return &metrics.table;
     if (id == KVH_SERVICE_STORE) return store;
     if (id == KVH_SERVICE_JOURNAL) return journal;
     if (id == KVH_SERVICE_NET) return net;
@@ -78,12 +78,11 @@ HostServices::HostServices(ServiceSettings settings, Log& log)
 HostServices::~HostServices() { stop(); }
 
 const kvh_host& HostServices::host_for(std::string name, const ServiceOffer& offer) {
-  tables_.push_back(std::make_unique<ComponentTables>(std::move(name), log_));
+  tables_.push_back(std::make_unique<ComponentTables>(std::move(name), log_, metrics_));
   ComponentTables& tables = *tables_.back();
   tables.fill_log();
   tables.timer = timer_.table();
   tables.executor = executor_.table();
-  tables.metrics = metrics_.metrics_table();
   tables.store = offer.store;
   tables.journal = offer.journal;
   tables.node_table = {sizeof(kvh_node),
@@ -108,7 +107,7 @@ const kvh_host& HostServices::host_for(std::string name, const ServiceOffer& off
                    if (id == nullptr) return nullptr;
                    return static_cast<const ComponentTables*>(self)->service(id);
                  }};
-  if (offer.store != nullptr || offer.uses_tls) {
+  if ((offer.store != nullptr && !offer.is_service) || offer.uses_tls) {
     tables.net = net_.table_for(tables.name, Context(&tables.host));
   }
   return tables.host;

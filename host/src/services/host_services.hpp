@@ -42,9 +42,10 @@ struct ServiceSettings {
 // What one component gets beyond log, node, timer, executor and metrics.
 struct ServiceOffer {
   uint32_t io_threads = 1;               // its share of [node] io_threads
-  const kvh_store* store = nullptr;      // for transports, which also get the network
+  const kvh_store* store = nullptr;      // for transports and services
   const kvh_journal* journal = nullptr;  // for replication strategies
   bool uses_tls = false;                 // it gets the network, with [security.tls]
+  bool is_service = false;               // it gets the store without the network
 };
 
 class HostServices {

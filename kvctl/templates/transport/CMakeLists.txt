@@ -16,4 +16,4 @@ add_executable(@NAME@_test test/@IDENTIFIER@_test.cpp src/@IDENTIFIER@.cpp)
 target_link_libraries(@NAME@_test PRIVATE kvhost::sdk)
 add_test(NAME @NAME@ COMMAND @NAME@_test)
 # What every plugin of its kind has to stand: `kvctl plugin validate @NAME@.so`.
-kvhost_validate_plugin(@NAME@)
+kvhost_validate_plugin(@NAME@ --samples ${CMAKE_CURRENT_SOURCE_DIR}/samples.toml)

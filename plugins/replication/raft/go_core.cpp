@@ -11,6 +11,10 @@
 #include <filesystem>
 #include <mutex>
 #include <string>
+#include <vector>
+
+#include "kvhost/private_copy.hpp"
+#include "kvhost/read_file.hpp"
 
 namespace kvhost::raft {
 namespace {
@@ -66,7 +70,13 @@ Status open(GoCore& core) {
   const std::string path = (folder / kFileName).string();
   KVHOST_TRY(check_entry(folder.string()));
   KVHOST_TRY(check_entry(path));
-  void* const library = load_with_slack(path);
+  // Installing a new version must not overwrite the running code. The copy stays open, so that no
+  // other library gets its name.
+  KVHOST_TRY_ASSIGN(const std::string bytes, read_file(path, uint64_t{1} << 30));
+  static std::vector<PrivateCopy> copies;
+  if (auto copy = PrivateCopy::of(kFileName, bytes)) copies.push_back(std::move(*copy));
+  void* library = copies.empty() ? nullptr : load_with_slack(copies.back().path());
+  if (library == nullptr) library = load_with_slack(path);
   if (library == nullptr) return {StatusCode::PLUGIN_INCOMPATIBLE, dlerror()};
   KVHOST_TRY(find(library, "kvr_create", core.create));
   KVHOST_TRY(find(library, "kvr_start", core.start));

@@ -1,6 +1,9 @@
 #include "raft_options.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
+
+#include "kvhost/address.hpp"
 
 namespace kvhost::raft {
 
@@ -10,8 +13,10 @@ std::string core_config(const Config& config, const NodeInfo& node) {
   json::array peers;
   for (std::size_t i = 0; i < config.count("peers"); ++i) {
     const std::string peer = Config::element("peers", i);
-    peers.push_back(json::object{{"id", config.string(peer + ".id")},
-                                 {"address", config.string(peer + ".address")}});
+    const std::string address = config.string(peer + ".address");
+    std::string id = config.string(peer + ".id");
+    if (const auto parts = Address::parse(address); parts && id.empty()) id = parts->host;
+    peers.push_back(json::object{{"id", id}, {"address", address}});
   }
   return json::serialize(json::object{
       {"node_id", node.node_id},
@@ -28,9 +33,9 @@ std::string core_config(const Config& config, const NodeInfo& node) {
       {"tls_cert", config.string("tls_cert")},
       {"tls_key", config.string("tls_key")},
       {"known_peers_only", !node.allow_insecure && config.string("tls_cert").empty()},
-      {"log_retention", config.bytes("log_retention")},
+      {"log_retention", std::max(config.bytes("log_retention"), uint64_t{1} << 20)},
       {"log_cache", config.bytes("log_cache")},
-      {"snapshot_rate", config.bytes("snapshot_rate")},
+      {"snapshot_rate", config.bytes("checkpoint_rate")},
   });
 }
 

@@ -9,14 +9,13 @@
 
 namespace kvhost::raft {
 
-inline constexpr auto kPeerOptions =
-    kvhost::options(kvhost::string("id").required().doc("the peer's [node] id"),
-                    kvhost::address("address").required().doc(
-                        "the address on which the peer listens for replication"));
+inline constexpr auto kPeerOptions = kvhost::options(
+    kvhost::string("id").doc("the peer's [node] id (default: the host part of its address)"),
+    kvhost::address("address").required().doc(
+        "the address on which the peer listens for replication"));
 
 inline constexpr auto kRaftOptions = kvhost::options(
-    kvhost::string("cluster_id")
-        .required()
+    kvhost::string("cluster_id", "kvhost")
         .doc("the name of the cluster; it must be the same on all nodes"),
     kvhost::address("listen", "127.0.0.1:10001")
         .doc("the address to listen on for connections from peers"),
@@ -30,6 +29,7 @@ inline constexpr auto kRaftOptions = kvhost::options(
              "waits to be added to one"),
     kvhost::boolean("forward", true).doc("whether followers forward requests to the leader"),
     kvhost::duration("heartbeat_interval", "50ms")
+        .alias("heartbeat")
         .min("5ms")
         .max("10s")
         .doc("the interval between heartbeats from the leader"),
@@ -43,14 +43,15 @@ inline constexpr auto kRaftOptions = kvhost::options(
         .doc("this node's certificate, which must be issued for the node's id"),
     kvhost::file_path("tls_key").doc("the private key for tls_cert"),
     kvhost::size("log_retention", "256MiB")
-        .min("1MiB")
+        .alias("retain_log")
         .doc("how much log to keep for lagging followers; a follower that is further behind "
-             "receives a snapshot"),
+             "receives a checkpoint. At least 1 MiB is kept"),
     kvhost::size("log_cache", "64MiB")
         .min("64KiB")
         .doc("the memory for caching the newest log entries; at most 65536 entries are cached"),
-    kvhost::size("snapshot_rate", "64MiB")
-        .doc("the rate limit for sending snapshots, in bytes per second; 0 means no limit"));
+    kvhost::size("checkpoint_rate", "64MiB")
+        .alias("snapshot_rate")
+        .doc("the rate limit for sending checkpoints, in bytes per second; 0 means no limit"));
 
 std::string core_config(const Config& config, const NodeInfo& node);
 

@@ -10,7 +10,7 @@
 namespace kvhost::http {
 namespace {
 
-enum class OpKind { kPut, kDelete, kDeleteRange, kIncrement };
+enum class OpKind { kPut, kDelete, kDeleteRange, kIncrement, kExpire };
 
 Status invalid(std::string text) { return {StatusCode::INVALID_ARGUMENT, std::move(text)}; }
 
@@ -83,15 +83,16 @@ class BatchReader {
   Status read_op(const JsonBody::Object& row, const std::string& place) {
     const auto* op = row.if_contains("op");
     if (op == nullptr || !op->is_string()) {
-      return invalid("\"" + place + "op\" must be put, delete, delete_range or incr");
+      return invalid("\"" + place + "op\" must be put, delete, delete_range, incr or expire");
     }
     const std::string_view name(op->get_string().data(), op->get_string().size());
     if (name == "put") return read_put(row, place);
     if (name == "delete") return read_delete(row, place);
     if (name == "delete_range") return read_delete_range(row, place);
     if (name == "incr") return read_increment(row, place);
+    if (name == "expire") return read_expire(row, place);
     return invalid("\"" + place + "op\" is \"" + std::string(name) +
-                   "\"; expected put, delete, delete_range or incr");
+                   "\"; expected put, delete, delete_range, incr or expire");
   }
 
   Status read_put(const JsonBody::Object& row, const std::string& place) {
@@ -128,6 +129,14 @@ class BatchReader {
     kinds.push_back(OpKind::kIncrement);
     return {};
   }
+  Status read_expire(const JsonBody::Object& row, const std::string& place) {
+    KVHOST_TRY(JsonBody::check_members(row, place, {"op", "key", "key_base64", "ttl"}));
+    KVHOST_TRY_ASSIGN(const auto key, json_.required_bytes(row, place, "key"));
+    KVHOST_TRY_ASSIGN(const auto ttl_ms, JsonBody::ttl_ms(row, place));
+    write.expire(key, ttl_ms);
+    kinds.push_back(OpKind::kExpire);
+    return {};
+  }
 
   JsonBody& json_;
 };
@@ -139,6 +148,9 @@ std::string results_text(const std::vector<OpKind>& kinds, const WriteReply& rep
     text += i == 0 ? "{" : ",{";
     if (kinds[i] == OpKind::kDelete) {
       text += item.existed != 0 ? "\"deleted\":true," : "\"deleted\":false,";
+    }
+    if (kinds[i] == OpKind::kExpire) {
+      text += item.existed != 0 ? "\"existed\":true," : "\"existed\":false,";
     }
     if (kinds[i] == OpKind::kIncrement) text += "\"value\":" + std::to_string(item.number) + ',';
     text += "\"version\":" + std::to_string(item.version) + '}';

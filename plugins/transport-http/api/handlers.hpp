@@ -8,15 +8,23 @@
 
 namespace kvhost::http {
 
+struct OwnedEntry;
+
 // key_handlers.cpp
 void put_key(const ExchangePtr& exchange);
 void get_key(const ExchangePtr& exchange);
+void respond_with_entry(Exchange& exchange, OwnedEntry entry);
 void delete_key(const ExchangePtr& exchange);
 void increment_key(const ExchangePtr& exchange);
 // batch_handler.cpp
 void apply_batch(const ExchangePtr& exchange);
 // range_handler.cpp
 void read_range(const ExchangePtr& exchange);
+void count_range(const ExchangePtr& exchange);
+// watch_handler.cpp
+void watch_range(const ExchangePtr& exchange);
+// wait_handler.cpp
+void wait_for_key(const ExchangePtr& exchange);
 // node_handlers.cpp
 void show_section(const ExchangePtr& exchange);  // the path's last word names it
 void show_ready(const ExchangePtr& exchange);

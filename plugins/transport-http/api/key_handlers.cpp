@@ -113,30 +113,32 @@ void put_key(const ExchangePtr& exchange) {
 }
 
 void get_key(const ExchangePtr& exchange) {
+  if (exchange->request().target.parameter("wait")) return wait_for_key(exchange);
   store_read(exchange, exchange->key(),
              [](const ExchangePtr& done, Status status, OwnedEntry entry) {
-               if (!status.is_ok()) return done->fail(status);
-               if (!entry.found) return done->fail(no_such_key());
-               const auto type = accepted_type(done->request(), {kOctetStream, kJson});
-               const uint64_t version = entry.version;
-               if (!is_required_version(done->request(), version)) {
-                 return done->fail(
-                     {StatusCode::CONDITION_FAILED, "the key's version does not match If-Match"},
-                     {0, ",\"version\":" + std::to_string(version)});
-               }
-               if (is_known_version(done->request(), version)) {
-                 Response same;
-                 same.status = 304;
-                 same.add("ETag", entity_tag(version));
-                 same.add("Vary", "Accept");
-                 return done->respond(std::move(same));
-               }
-               Response response =
-                   type == kOctetStream ? entry_as_bytes(entry) : entry_as_json(done->key(), entry);
-               response.add("ETag", entity_tag(version));
-               response.add("Vary", "Accept");
-               done->respond(std::move(response));
+               status.is_ok() ? respond_with_entry(*done, std::move(entry)) : done->fail(status);
              });
+}
+
+void respond_with_entry(Exchange& exchange, OwnedEntry entry) {
+  if (!entry.found) return exchange.fail(no_such_key());
+  const uint64_t version = entry.version;
+  if (!is_required_version(exchange.request(), version)) {
+    return exchange.fail(
+        {StatusCode::CONDITION_FAILED, "the key's version does not match If-Match"},
+        {0, ",\"version\":" + std::to_string(version)});
+  }
+  Response response;
+  if (is_known_version(exchange.request(), version)) {
+    response.status = 304;
+  } else if (accepted_type(exchange.request(), {kOctetStream, kJson}) == kOctetStream) {
+    response = entry_as_bytes(entry);
+  } else {
+    response = entry_as_json(exchange.key(), entry);
+  }
+  response.add("ETag", entity_tag(version));
+  response.add("Vary", "Accept");
+  exchange.respond(std::move(response));
 }
 
 void delete_key(const ExchangePtr& exchange) {

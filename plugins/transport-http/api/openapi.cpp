@@ -28,7 +28,17 @@ constexpr std::string_view kSchemas = R"({
   "ttl":{"type":"number","description":"seconds left; absent when the key does not expire"}}},
 "Page":{"type":"object","required":["items"],"properties":{
   "items":{"type":"array","items":{"$ref":"#/components/schemas/Entry"}},
+  "version":{"type":"integer","description":"of the state that was read; watch from it"},
   "next_cursor":{"type":"string","description":"absent on the last page"}}},
+"Count":{"type":"object","required":["keys","keys_with_ttl","exact"],"properties":{
+  "keys":{"type":"integer"},"keys_with_ttl":{"type":"integer"},"exact":{"type":"boolean"}}},
+"Event":{"type":"object","required":["type"],"properties":{
+  "type":{"enum":["put","delete","delete_range","progress","error"]},
+  "key":{"type":"string"},"key_base64":{"type":"string"},"value":{"type":"string"},
+  "value_base64":{"type":"string"},"end":{"type":"string"},"end_base64":{"type":"string"},
+  "version":{"type":"integer"},"expires_at_ms":{"type":"integer"},
+  "more":{"const":true,"description":"another event of the same batch follows"},
+  "error":{"$ref":"#/components/schemas/Problem"}}},
 "Increment":{"type":"object","additionalProperties":false,"properties":{
   "by":{"type":"integer","default":1}}},
 "Number":{"type":"object","required":["value","version"],"properties":{
@@ -39,14 +49,15 @@ constexpr std::string_view kSchemas = R"({
     "key":{"type":"string"},"key_base64":{"type":"string"},"version":{"type":"integer"},
     "absent":{"type":"boolean"},"value":{"type":"string"},"value_base64":{"type":"string"}}}},
   "ops":{"type":"array","items":{"type":"object","required":["op"],"properties":{
-    "op":{"enum":["put","delete","delete_range","incr"]},"key":{"type":"string"},
+    "op":{"enum":["put","delete","delete_range","incr","expire"]},"key":{"type":"string"},
     "value":{"type":"string"},"ttl":{"type":"number"},"start":{"type":"string"},
     "end":{"type":"string"},"key_base64":{"type":"string"},"value_base64":{"type":"string"},
     "start_base64":{"type":"string"},"end_base64":{"type":"string"},"by":{"type":"integer"}}}}}},
 "BatchResult":{"type":"object","required":["version","results"],"properties":{
   "version":{"type":"integer"},
   "results":{"type":"array","items":{"type":"object","properties":{
-    "version":{"type":"integer"},"value":{"type":"integer"},"deleted":{"type":"boolean"}}}}}},
+    "version":{"type":"integer"},"value":{"type":"integer"},"deleted":{"type":"boolean"},
+    "existed":{"type":"boolean"}}}}}},
 "Health":{"type":"object"},
 "Ready":{"type":"object","required":["ready"],"properties":{"ready":{"type":"boolean"}}},
 "Section":{"type":"object","additionalProperties":true},
@@ -54,6 +65,7 @@ constexpr std::string_view kSchemas = R"({
   "type":{"type":"string"},"title":{"type":"string"},"status":{"type":"integer"},
   "code":{"type":"string"},"detail":{"type":"string"},"remedy":{"type":"string"},
   "version":{"type":"integer","description":"with 412: the key's version, 0 = absent"},
+  "oldest_version":{"type":"integer","description":"with 410: the oldest valid value of from"},
   "failed":{"type":"array","items":{"type":"object","properties":{
     "index":{"type":"integer"},"version":{"type":"integer"}}}}}}
 })";
@@ -101,6 +113,8 @@ json::object error_responses(const Route& route) {
   add(true, "403", "The client may not make this request.");
   add(route.pattern.ends_with('}') && route.method != "PUT", "404",
       "The key, command or file does not exist.");
+  add(route.response_schema == "Event", "410",
+      "The history no longer reaches back to the version.");
   add(has_key || route.body == BodyKind::kBatch, "412", "A condition was not met.");
   add(route.body != BodyKind::kNone, "413", "The request is too large.");
   add(route.uses_store, "429", "The node is overloaded. Nothing was executed.");
@@ -134,6 +148,10 @@ json::object operation_of(const Route& route) {
     json::object content = content_of("application/json", route.response_schema);
     if (route.response_schema == "Entry") content["application/octet-stream"] = json::object();
     if (route.response_schema == "Page") content["application/x-ndjson"] = json::object();
+    if (route.response_schema == "Event") {
+      content = content_of("application/x-ndjson", "Event");
+      content["text/event-stream"] = json::object();
+    }
     done["content"] = std::move(content);
   }
   if (route.pattern == "/v1/openapi.json")

@@ -1,4 +1,4 @@
-// GET /v1/kv: one page as JSON, or all rows as a stream of JSON lines.
+// GET /v1/kv: one page as JSON, or all rows as a stream of JSON lines. GET /v1/count.
 #include <algorithm>
 #include <limits>
 #include <memory>
@@ -54,6 +54,7 @@ class OpenCursor {
   OpenCursor& operator=(const OpenCursor&) = delete;
   ~OpenCursor() { store_.close_cursor(session_, id_); }
   uint64_t id() const { return id_; }
+  std::string version() const { return std::to_string(store_.cursor_version(session_, id_)); }
 
  private:
   const Store store_;
@@ -75,13 +76,8 @@ void fetch(const ExchangePtr& exchange, const OpenCursor& cursor, bool keys_only
 }
 
 Result<std::shared_ptr<OpenCursor>> open_cursor(const Exchange& exchange, const RangeQuery& query) {
-  RangeRequest range;
-  range.start = query.start;
-  if (query.end) range.end = *query.end;
-  range.reverse = query.reverse;
-  range.keys_only = query.keys_only;
   const Store& store = exchange.service().store;
-  KVHOST_TRY_ASSIGN(const uint64_t id, store.open_cursor(exchange.call(), range));
+  KVHOST_TRY_ASSIGN(const uint64_t id, store.open_cursor(exchange.call(), query.range()));
   return std::make_shared<OpenCursor>(store, exchange.call().session, id);
 }
 
@@ -117,9 +113,10 @@ class Page : public std::enable_shared_from_this<Page> {
     go_on(exchange);
   }
   void finish(const ExchangePtr& exchange, bool more) {
-    cursor_.reset();
     Response response;
-    response.body = "{\"items\":[" + body_ + ']';
+    response.body = "{\"items\":[" + body_ + "],\"version\":" + cursor_->version();
+    response.add("Kvhost-Version", cursor_->version());
+    cursor_.reset();
     if (more) response.body += ",\"next_cursor\":\"" + next_cursor() + '"';
     response.body += '}';
     response.add("Vary", "Accept");
@@ -185,6 +182,7 @@ class RowStream : public std::enable_shared_from_this<RowStream> {
     Response head;
     head.content_type = kNdjson;
     head.add("Vary", "Accept");
+    head.add("Kvhost-Version", cursor_->version());
     exchange->begin_stream(std::move(head));
   }
   // Once rows were sent the status cannot change: the last line tells, and the stream breaks off.
@@ -205,7 +203,6 @@ class RowStream : public std::enable_shared_from_this<RowStream> {
 void read_range(const ExchangePtr& exchange) {
   auto query = RangeQuery::parse(exchange->request().target);
   if (!query) return exchange->fail(query.error());
-  if (query->is_empty()) query->end = query->start;
   auto cursor = open_cursor(*exchange, *query);
   if (!cursor) return exchange->fail(cursor.error());
   if (accepted_type(exchange->request(), {kNdjson, kJson}) == kNdjson) {
@@ -213,6 +210,20 @@ void read_range(const ExchangePtr& exchange) {
   } else {
     std::make_shared<Page>(std::move(*query), std::move(*cursor))->go_on(exchange);
   }
+}
+
+void count_range(const ExchangePtr& exchange) {
+  const auto query = RangeQuery::parse(exchange->request().target);
+  if (!query) return exchange->fail(query.error());
+  store_count(exchange, query->range(),
+              [](const ExchangePtr& done, const Status& status, KeyCount count) {
+                if (!status.is_ok()) return done->fail(status);
+                Response response;
+                response.body = "{\"keys\":" + std::to_string(count.keys) +
+                                ",\"keys_with_ttl\":" + std::to_string(count.keys_with_ttl) +
+                                ",\"exact\":" + (count.is_exact ? "true}" : "false}");
+                done->respond(std::move(response));
+              });
 }
 
 }  // namespace kvhost::http

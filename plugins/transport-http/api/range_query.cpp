@@ -3,6 +3,7 @@
 #include <charconv>
 #include <string_view>
 
+#include "kvhost/store.hpp"
 #include "text/range_cursor.hpp"
 
 namespace kvhost::http {
@@ -21,15 +22,6 @@ Result<bool> flag(const Target& target, std::string_view name) {
   if (!text || *text == "false" || *text == "0") return false;
   if (text->empty() || *text == "true" || *text == "1") return true;
   return invalid("the parameter \"" + std::string(name) + "\" must be true or false");
-}
-
-// The first key above all that begin with `prefix`; none for one of 0xff bytes alone.
-std::optional<std::string> end_of_prefix(std::string_view prefix) {
-  std::string end(prefix);
-  while (!end.empty() && static_cast<unsigned char>(end.back()) == 0xff) end.pop_back();
-  if (end.empty()) return std::nullopt;
-  end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
-  return end;
 }
 
 void raise_start(RangeQuery& query, std::string_view start) {
@@ -79,7 +71,7 @@ Result<RangeQuery> RangeQuery::parse(const Target& target) {
   KVHOST_TRY_ASSIGN(query.keys_only, flag(target, "keys_only"));
   if (const auto prefix = given(target, "prefix")) {
     raise_start(query, *prefix);
-    if (const auto end = end_of_prefix(*prefix)) lower_end(query, *end);
+    if (const auto end = prefix_end(*prefix)) lower_end(query, *end);
   }
   if (const auto start = given(target, "start")) raise_start(query, *start);
   if (const auto end = given(target, "end")) lower_end(query, *end);

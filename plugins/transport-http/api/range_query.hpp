@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "kvhost/result.hpp"
+#include "kvhost/store.hpp"
 #include "text/target.hpp"
 
 namespace kvhost::http {
@@ -23,6 +23,11 @@ struct RangeQuery {
   // What the cursor leaves of prefix, start and end together. An empty parameter is an absent one.
   static Result<RangeQuery> parse(const Target& target);
   bool is_empty() const { return end && *end <= start; }
+  // Borrows from the query. An end before the start gives an empty range.
+  RangeRequest range() const {
+    return {start, is_empty() ? std::string_view(start) : std::optional<std::string_view>(end),
+            reverse, keys_only};
+  }
 };
 
 inline constexpr uint64_t kDefaultRangeLimit = 100;

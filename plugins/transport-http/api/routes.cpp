@@ -28,13 +28,24 @@ constexpr std::array kPutParameters = {kTtl, kIfMatch, kIfNoneMatch, kTimeout, k
 constexpr std::array kGetParameters = {
     Parameter{"If-None-Match", "header", "string",
               "a previously returned ETag; the response is 304 if it is still current"},
+    Parameter{"wait", "query", "string",
+              "how long to wait for the key to differ from If-None-Match, such as 30s"},
     kConsistency, kTimeout};
 constexpr std::array kWriteParameters = {kIfMatch, kIfNoneMatch, kTimeout, kIdempotency};
 constexpr std::array kBatchParameters = {kTimeout, kIdempotency};
+constexpr Parameter kPrefix{"prefix", "query", "string", "only keys with this prefix"};
+constexpr Parameter kStart{"start", "query", "string", "the start of the range (inclusive)"};
+constexpr Parameter kEnd{"end", "query", "string", "the end of the range (exclusive)"};
+constexpr std::array kCountParameters = {kPrefix, kStart, kEnd, kTimeout};
+constexpr std::array kWatchParameters = {
+    kPrefix, kStart, kEnd,
+    Parameter{"from", "query", "integer",
+              "send the changes after this version (default: the newest)"},
+    Parameter{"Last-Event-ID", "header", "integer", "overrides from"}};
 constexpr std::array kRangeParameters = {
-    Parameter{"prefix", "query", "string", "only keys with this prefix"},
-    Parameter{"start", "query", "string", "the start of the range (inclusive)"},
-    Parameter{"end", "query", "string", "the end of the range (exclusive)"},
+    kPrefix,
+    kStart,
+    kEnd,
     Parameter{"limit", "query", "integer",
               "the number of rows per page, 1 to 10000 (default: 100)"},
     Parameter{"cursor", "query", "string", "the next_cursor value from the previous page"},
@@ -127,6 +138,10 @@ constexpr auto kRoutes = std::to_array<Route>({
     {"GET", "/v1/kv", "listKeys",
      "Lists a range in key order; with application/x-ndjson, streams the whole range", read_range,
      BodyKind::kNone, true, kRangeParameters, "", "Page"},
+    {"GET", "/v1/count", "countKeys", "Counts the keys of a range; a large range is estimated",
+     count_range, BodyKind::kNone, true, kCountParameters, "", "Count"},
+    {"GET", "/v1/watch", "watchKeys", "Streams the changes of a range", watch_range,
+     BodyKind::kNone, true, kWatchParameters, "", "Event"},
     {"POST", "/v1/kv/{key}/incr", "incrementKey", "Increments a decimal integer", increment_key,
      BodyKind::kSmallJson, true, kWriteParameters, "Increment", "Number"},
     {"GET", "/v1/kv/{key}", "getKey",

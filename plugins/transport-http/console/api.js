@@ -29,6 +29,36 @@ export const isLoggedIn = () => sessionStorage.getItem(STORAGE_KEY) !== null;
 /** @type {(error: unknown) => string} */
 export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
 
+/** @type {(type: string) => Headers} */
+function headersFor(type) {
+  const headers = new Headers({ Accept: type, "X-Requested-With": "kvhost-console" });
+  const authorization = sessionStorage.getItem(STORAGE_KEY);
+  if (authorization) headers.set("Authorization", authorization);
+  return headers;
+}
+
+/**
+ * Resolves when the range has changed or the watch has ended. EventSource cannot send credentials.
+ * @param {string} query The parameters of /v1/watch.
+ * @param {AbortSignal} signal
+ * @returns {Promise<number>} The HTTP status.
+ */
+export async function nextChange(query, signal) {
+  const headers = headersFor("application/x-ndjson");
+  const response = await fetch(`../watch?${query}`, { headers, cache: "no-store", signal });
+  if (!response.ok || !response.body) return response.status;
+  const reader = response.body.getReader();
+  const decoder = new TextDecoder();
+  let text = "";
+  while (!/"type":"(put|delete)/.test(text)) {
+    const { done, value } = await reader.read();
+    if (done) break;
+    text = text.slice(-20) + decoder.decode(value);
+  }
+  await reader.cancel();
+  return response.status;
+}
+
 /**
  * Sends a GET, or a POST if there is a body. A version can exceed the range of exact JavaScript
  * numbers, so it is a string in the body and in the result.
@@ -37,9 +67,7 @@ export const messageOf = (error) => (error instanceof Error ? error.message : St
  * @returns {Promise<any>}
  */
 export async function call(path, body) {
-  const headers = new Headers({ Accept: "application/json", "X-Requested-With": "kvhost-console" });
-  const authorization = sessionStorage.getItem(STORAGE_KEY);
-  if (authorization) headers.set("Authorization", authorization);
+  const headers = headersFor("application/json");
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), TIMEOUT_MS);
   let status;

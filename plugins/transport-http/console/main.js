@@ -2,7 +2,7 @@
 import { ApiError, call, isLoggedIn, logIn, logOut, messageOf } from "./api.js";
 import { showCluster } from "./cluster.js";
 import { find, part, say } from "./dom.js";
-import { searchKeys } from "./keys.js";
+import { searchKeys, stopWatching } from "./keys.js";
 import { noteEvents, showLsm } from "./lsm.js";
 import { chartRates, showOverview } from "./overview.js";
 import { showPlugins } from "./plugins.js";
@@ -39,6 +39,7 @@ function showView() {
   part("login").hidden = !needsLogin;
   part("views").hidden = needsLogin;
   part("log-out").hidden = !isLoggedIn();
+  stopWatching();
   if (needsLogin) part("login-secret").focus();
   else if (currentView() === "keys") searchKeys();
 }

@@ -16,6 +16,7 @@ inline constexpr std::string_view kJson = "application/json";
 inline constexpr std::string_view kProblemJson = "application/problem+json";
 inline constexpr std::string_view kOctetStream = "application/octet-stream";
 inline constexpr std::string_view kNdjson = "application/x-ndjson";
+inline constexpr std::string_view kEventStream = "text/event-stream";
 
 struct Response {
   int status = 200;

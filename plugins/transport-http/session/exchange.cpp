@@ -46,6 +46,21 @@ Result<ReadLevel> read_level_from(std::optional<std::string_view> text) {
 
 }  // namespace
 
+class Exchange::Wake final : public Task {
+ public:
+  Wake(std::shared_ptr<HttpSession> session, std::weak_ptr<Exchange> exchange)
+      : session_(std::move(session)), exchange_(std::move(exchange)) {}
+  void run() override {
+    session_->continue_with([this] {
+      if (const ExchangePtr exchange = exchange_.lock()) exchange->wake();
+    });
+  }
+
+ private:
+  const std::shared_ptr<HttpSession> session_;
+  const std::weak_ptr<Exchange> exchange_;
+};
+
 Exchange::Exchange(std::shared_ptr<HttpSession> session, Request request, const Route* route,
                    std::string capture)
     : session_(std::move(session)),
@@ -78,7 +93,8 @@ Status Exchange::prepare_call() {
 
 void Exchange::respond(Response response) {
   response_ = std::move(response);
-  answered_ = complete_ = true;
+  answered_ = true;
+  set_complete();
   session_->note_answer(*this);
 }
 
@@ -117,9 +133,31 @@ void Exchange::send(std::string_view piece) {
 
 void Exchange::finish_stream() {
   if (!request_.is_head() && !request_.is_http_1_0()) pieces_.emplace_back("0\r\n\r\n");
-  complete_ = true;
+  set_complete();
 }
 
-void Exchange::break_off() { broken_ = complete_ = true; }
+void Exchange::break_off() {
+  broken_ = true;
+  set_complete();
+}
+
+void Exchange::set_complete() {
+  complete_ = true;
+  more_ = nullptr;
+  waiter_.reset();
+  wakes_at_.reset();
+}
+
+std::function<void()> Exchange::waker() {
+  return [session = session_, self = weak_from_this()] {
+    session->service().loop.post(std::make_unique<Wake>(session, self));
+  };
+}
+
+void Exchange::wake() {
+  // The time that a client chose to wait is not latency.
+  arrived_ = service().loop.now();
+  if (const std::shared_ptr<Waiter> waiter = waiter_) waiter->on_wake(shared_from_this());
+}
 
 }  // namespace kvhost::http

@@ -10,6 +10,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -24,6 +25,18 @@ namespace kvhost::http {
 class HttpSession;
 class Service;
 struct Route;
+class Exchange;
+
+// The state of a response that waits for changes. The exchange owns it until the response is
+// complete or the client has gone.
+class Waiter {
+ public:
+  virtual ~Waiter() = default;
+  // Follows a call of the exchange's waker, or the time that was given to wake_at().
+  virtual void on_wake(const std::shared_ptr<Exchange>& exchange) = 0;
+  // The connection is ending, so the response must complete soon. It may be called repeatedly.
+  virtual void on_drain() = 0;
+};
 
 class Exchange : public std::enable_shared_from_this<Exchange> {
  public:
@@ -58,8 +71,17 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   // Calls `more` once when the client has taken most of what was sent.
   void when_writable(std::function<void()> more) { more_ = std::move(more); }
 
+  void wait(std::shared_ptr<Waiter> waiter) { waiter_ = std::move(waiter); }
+  void wake_at(TimePoint time) { wakes_at_ = time; }
+  // Any thread may call the result. Only the waiter may keep it.
+  std::function<void()> waker();
+
  private:
   friend class HttpSession;
+  class Wake;
+
+  void wake();
+  void set_complete();
 
   const std::shared_ptr<HttpSession> session_;
   std::shared_ptr<StoreSession> store_session_;  // closes before `session_` releases the connection
@@ -77,6 +99,8 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   Response response_;
   std::deque<std::string> pieces_;
   std::function<void()> more_;
+  std::shared_ptr<Waiter> waiter_;
+  std::optional<TimePoint> wakes_at_;
 };
 
 using ExchangePtr = std::shared_ptr<Exchange>;

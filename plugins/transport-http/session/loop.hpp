@@ -15,7 +15,7 @@ using TimePoint = std::chrono::steady_clock::time_point;
 
 class Task : public NetTask {
  public:
-  virtual ~Task() = default;
+  ~Task() override = default;
   virtual void run() = 0;
 
  private:

@@ -73,6 +73,7 @@ void HttpSession::close() {
       service_.store.cancel(exchange->call_.session, exchange->call_.token);
     }
     exchange->more_ = nullptr;
+    exchange->waiter_.reset();
   }
   exchanges_.clear();
   output_.clear();
@@ -83,8 +84,18 @@ void HttpSession::refuse(const Status& status, int http_status) {
   pump();
 }
 
+void HttpSession::wake_due_exchanges() {
+  for (const ExchangePtr& exchange : std::vector(exchanges_.begin(), exchanges_.end())) {
+    if (!exchange->wakes_at_ || service_.loop.now() < *exchange->wakes_at_) continue;
+    exchange->wakes_at_.reset();
+    exchange->wake();
+    pump();
+  }
+}
+
 void HttpSession::tick() {
-  const auto due = deadline();
+  wake_due_exchanges();
+  const auto due = client_deadline();
   if (!due || service_.loop.now() < *due || closed_) return;
   if (unwritten_bytes_ != 0 && *due == write_progress_ + service_.limits.write_timeout) {
     aborted_ = finished_ = true;
@@ -120,11 +131,20 @@ HttpSession::Held HttpSession::held() const {
   for (const auto& exchange : exchanges_) {
     if (!exchange->started_) bytes.input += exchange->request_.body().size();
     if (!exchange->head_sent_) bytes.output += exchange->response_.body.size();
+    for (const std::string& piece : exchange->pieces_) bytes.output += piece.size();
   }
   return bytes;
 }
 
 std::optional<TimePoint> HttpSession::deadline() const {
+  std::optional<TimePoint> due = client_deadline();
+  for (const auto& exchange : exchanges_) {
+    if (exchange->wakes_at_ && (!due || exchange->wakes_at_ < due)) due = exchange->wakes_at_;
+  }
+  return due;
+}
+
+std::optional<TimePoint> HttpSession::client_deadline() const {
   if (closed_ || aborted_) return std::nullopt;
   std::optional<TimePoint> due;
   if (unwritten_bytes_ != 0) due = write_progress_ + service_.limits.write_timeout;
@@ -178,6 +198,10 @@ void HttpSession::pump() {
     progress = parse();
     dispatch();
     progress = emit() || progress;
+  }
+  // A client that has closed its side has usually gone.
+  for (const auto& exchange : exchanges_) {
+    if (exchange->waiter_ && (draining_ || input_ended_)) exchange->waiter_->on_drain();
   }
   emit_continue();
   note_phase();

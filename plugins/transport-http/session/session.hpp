@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -72,6 +73,18 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   void note_answer(const Exchange& exchange);
   // Goes on after a store call was completed on the loop.
   void resume();
+  // Runs a task's `step` and resumes. An exception aborts the connection.
+  template <typename Step>
+  void continue_with(Step step) {
+    const auto self = shared_from_this();
+    try {
+      step();
+      if (!closed_) resume();
+    } catch (const std::exception&) {
+      abort();
+      note_change();
+    }
+  }
   void note_change() {
     if (changed_) changed_();
   }
@@ -80,6 +93,8 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   enum class Phase { kIdle, kHead, kBody };
   class LoginAnswer;
 
+  std::optional<TimePoint> client_deadline() const;
+  void wake_due_exchanges();
   bool may_begin_request() const;
   bool parse();
   void take_head();

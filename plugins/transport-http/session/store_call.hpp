@@ -7,7 +7,6 @@
 #pragma once
 
 #include <atomic>
-#include <exception>
 #include <memory>
 #include <optional>
 #include <string>
@@ -37,14 +36,7 @@ class StoreCall final : public Task {
 
   // Posted: on the loop, outside of any other call.
   void run() override {
-    const auto session = exchange_->session().shared_from_this();
-    try {
-      go_on();
-      if (!session->closed()) session->resume();
-    } catch (const std::exception&) {
-      session->abort();
-      session->note_change();
-    }
+    exchange_->session().continue_with([this] { go_on(); });
   }
 
  private:
@@ -114,6 +106,20 @@ void store_next_rows(const ExchangePtr& exchange, uint64_t cursor, uint64_t max_
             exchange->call(), cursor, max_rows, max_bytes,
             [&rows](const EntryView& view) { rows.add(view); },
             [done](Status status) { done(std::move(status)); });
+      },
+      std::move(then));
+}
+
+template <typename Then>
+void store_count(const ExchangePtr& exchange, const RangeRequest& range, Then then) {
+  StoreCall<KeyCount, Then>::begin(
+      exchange,
+      [&](KeyCount& count, auto done) {
+        exchange->service().store.estimate_keys(exchange->call(), range,
+                                                [&count, done](Status status, KeyCount answer) {
+                                                  count = answer;
+                                                  done(std::move(status));
+                                                });
       },
       std::move(then));
 }

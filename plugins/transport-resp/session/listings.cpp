@@ -17,14 +17,6 @@ namespace kvhost::resp {
 
 namespace {
 
-// The smallest key that does not begin with `prefix`; nothing where there is none.
-std::optional<std::string> after_prefix(std::string prefix) {
-  while (!prefix.empty() && static_cast<unsigned char>(prefix.back()) == 0xff) prefix.pop_back();
-  if (prefix.empty()) return std::nullopt;
-  prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
-  return prefix;
-}
-
 class KeysListing final : public Listing {
  public:
   KeysListing(uint32_t space, std::string_view pattern) : space_(space), pattern_(pattern) {}
@@ -32,7 +24,7 @@ class KeysListing final : public Listing {
   std::optional<SpaceWalk::Range> next_range() override {
     if (std::exchange(is_begun_, true)) return std::nullopt;
     std::string prefix = glob_prefix(pattern_);
-    auto end = after_prefix(prefix);
+    auto end = prefix_end(prefix);
     return SpaceWalk::Range{space_, std::move(prefix), std::move(end), false};
   }
   bool on_page(const std::vector<SpaceWalk::Row>& rows) override {
@@ -192,6 +184,7 @@ class InfoListing final : public Listing {
     for (const auto& row : rows) count.ends += row.ends ? 1 : 0;
     return count.keys < kMaxCountedKeys;
   }
+  KeyspaceCount* wanted_estimate() override { return &counts_[space_ - 1]; }
   void reply(ReplyWriter& reply) override {
     Server& server = session_.server();
     if (is_counted_) {
@@ -286,15 +279,21 @@ class ListingFlight final : public Task {
         failure_ = walk_.open(*range);
         continue;
       }
-      if (!walk_.next(listing_->page_rows(), *this)) return false;
+      if (!(estimated_ != nullptr ? walk_.estimate(*this)
+                                  : walk_.next(listing_->page_rows(), *this)))
+        return false;
       take_page();
     }
   }
   void take_page() {
     failure_ = walk_.status();
-    const bool goes_on =
-        failure_.is_ok() && !walk_.rows().empty() && listing_->on_page(walk_.rows());
-    if (!goes_on) walk_.close();
+    if (KeyspaceCount* const count = std::exchange(estimated_, nullptr)) {
+      *count = {walk_.count().keys, walk_.count().keys_with_ttl};
+    } else if (failure_.is_ok() && !walk_.rows().empty()) {
+      if (listing_->on_page(walk_.rows())) return;
+      estimated_ = listing_->wanted_estimate();
+    }
+    if (estimated_ == nullptr) walk_.close();
   }
   void finish() {
     std::unique_ptr<ListingFlight> self(this);
@@ -318,6 +317,7 @@ class ListingFlight final : public Task {
   const int protocol_;
   const uint64_t slot_;
   bool has_page_ = false;  // that was not looked at
+  KeyspaceCount* estimated_ = nullptr;
   Status failure_;
 };
 
@@ -379,7 +379,7 @@ void reply_from_view(Session& session, const Command& command, Arguments words, 
       const auto page = std::min<std::size_t>(rows.size(), listing->page_rows());
       const std::vector<SpaceWalk::Row> shown(rows.begin(),
                                               rows.begin() + static_cast<std::ptrdiff_t>(page));
-      if (!listing->on_page(shown)) break;
+      if (!listing->on_page(shown) && listing->wanted_estimate() == nullptr) break;
       rows.erase(rows.begin(), rows.begin() + static_cast<std::ptrdiff_t>(page));
     }
   }

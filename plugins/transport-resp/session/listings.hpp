@@ -2,7 +2,7 @@
 //
 // Threads:   the I/O thread.
 // Cost:      DBSIZE and KEYS read every key; RANDOMKEY three; SCAN a page; INFO counts up to a
-// limit.
+//            limit and estimates beyond it.
 #pragma once
 
 #include <memory>
@@ -26,6 +26,9 @@ class Listing {
   virtual uint64_t page_rows() const { return 4096; }
   // False: no more of this range.
   virtual bool on_page(const std::vector<SpaceWalk::Row>& rows) = 0;
+  // After on_page() has returned false: where to put an estimate for the whole space, if it wants
+  // one.
+  virtual KeyspaceCount* wanted_estimate() { return nullptr; }
   virtual void reply(ReplyWriter& reply) = 0;
 };
 

@@ -57,6 +57,23 @@ bool SpaceWalk::next(uint64_t max_rows, Task& task) {
   return true;
 }
 
+bool SpaceWalk::estimate(Task& task) {
+  task_ = &task;
+  const kvh_call call = call_of(store_session_, space_);
+  const kvh_range all{sizeof(all), KVH_RANGE_TO_END | KVH_RANGE_GRANTED_ONLY, {}, {}};
+  const kvh_key_count_sink sink{[](void* ctx, const kvh_key_count* count)
+                                    KVH_NOEXCEPT { static_cast<SpaceWalk*>(ctx)->count_ = *count; },
+                                this};
+  const kvh_store& store = loop_.server.store;
+  kvh_error error = detail::make_error();
+  ++loop_.in_flight;
+  const int32_t code = store.estimate_keys(store.self, &call, &all, sink, {&on_done, this}, &error);
+  if (code == KVH_PENDING) return false;
+  --loop_.in_flight;
+  ended(code, &error);
+  return true;
+}
+
 void SpaceWalk::ended(int32_t code, const kvh_error* error) {
   status_ = detail::read_status(code, error);
   if (!thrown_.is_ok()) status_ = std::exchange(thrown_, {});

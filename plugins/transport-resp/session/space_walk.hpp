@@ -36,11 +36,14 @@ class SpaceWalk {
   Status open(const Range& range);
   // Reads on. True: the page is there. False: `task` is posted when it is.
   bool next(uint64_t max_rows, Task& task);
+  // Estimates the number of keys in the whole space. It completes like next().
+  bool estimate(Task& task);
   void close();
   bool is_open() const { return cursor_ != 0; }
 
   // An empty page of an OK walk is its end.
   const std::vector<Row>& rows() const { return rows_; }
+  const kvh_key_count& count() const { return count_; }
   const Status& status() const { return status_; }
 
  private:
@@ -55,6 +58,7 @@ class SpaceWalk {
   uint32_t space_ = 0;
   Task* task_ = nullptr;
   std::vector<Row> rows_;
+  kvh_key_count count_{};
   Status status_;
   Status thrown_;  // by on_rows
 };

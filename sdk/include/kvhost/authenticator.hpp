@@ -15,6 +15,7 @@
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/compaction.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/detail/options_probe.hpp"
 
 namespace kvhost {
 
@@ -100,6 +101,8 @@ class LoginDone {
 
 class Authenticator {
  public:
+  KVHOST_OPTIONS_PROBE(kOptions);
+
   virtual ~Authenticator() = default;
   virtual Status start() { return {}; }
   // Returns after every login has ended.

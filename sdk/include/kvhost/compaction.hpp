@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "kvhost/abi/compaction.h"
+#include "kvhost/detail/options_probe.hpp"
 #include "kvhost/result.hpp"
 
 namespace kvhost {
@@ -147,6 +148,8 @@ struct JobReport {
 
 class CompactionPolicy {
  public:
+  KVHOST_OPTIONS_PROBE(kOptions);
+
   virtual ~CompactionPolicy() = default;
   // The jobs worth doing now. A pure decision: no I/O, no waiting, done before `deadline`.
   virtual Result<Plan> plan(const TreeView& tree, std::span<const TreeEvent> events,

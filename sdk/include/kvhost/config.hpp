@@ -66,7 +66,8 @@ class Config {
     kvh_value value{};
     value.size = sizeof(kvh_value);
     if (config_->get(config_->self, detail::to_bytes(path), &value) != KVH_OK) {
-      throw std::logic_error("option \"" + std::string(path) + "\" is not declared in kOptions");
+      throw std::logic_error("option \"" + std::string(path) +
+                             "\" is not declared in a public kOptions");
     }
     if (types.size() == 0) return value;
     for (const uint32_t type : types) {

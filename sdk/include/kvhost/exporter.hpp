@@ -14,6 +14,7 @@
 #include "kvhost/compaction.hpp"
 #include "kvhost/config.hpp"
 #include "kvhost/context.hpp"
+#include "kvhost/detail/options_probe.hpp"
 #include "kvhost/result.hpp"
 
 namespace kvhost {
@@ -107,6 +108,8 @@ class Registry {
 
 class Exporter {
  public:
+  KVHOST_OPTIONS_PROBE(kOptions);
+
   virtual ~Exporter() = default;
   virtual Status start() { return {}; }
   // Begins to show `registry`.

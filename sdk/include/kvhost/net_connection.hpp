@@ -31,7 +31,7 @@ class NetTask : private kvh_net_task {
   NetTask()
       : kvh_net_task{[](kvh_net_task* task) noexcept { static_cast<NetTask*>(task)->on_loop(); },
                      nullptr} {}
-  ~NetTask() = default;
+  virtual ~NetTask() = default;
 
  private:
   friend class NetLoop;

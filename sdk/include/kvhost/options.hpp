@@ -9,6 +9,7 @@
 #pragma once
 
 #include <array>
+#include <concepts>
 #include <cstdint>
 #include <string_view>
 
@@ -61,6 +62,8 @@ struct Option {
   std::size_t choice_count = 0;
   const Option* nested = nullptr;
   std::size_t nested_count = 0;
+  std::string_view alias_path{};
+  bool has_cut_bound = false;  // KVHOST_PLUGIN reports it
 
   template <typename Change>
   constexpr Option with(Change change) const {
@@ -74,6 +77,14 @@ struct Option {
   }
   constexpr Option max(int64_t bound) const {
     return with([&](Option& o) { o.max_text = OptionText(bound); });
+  }
+  template <std::floating_point Number>
+  constexpr Option min(Number bound) const {
+    return min(static_cast<int64_t>(bound)).noting_fraction(bound);
+  }
+  template <std::floating_point Number>
+  constexpr Option max(Number bound) const {
+    return max(static_cast<int64_t>(bound)).noting_fraction(bound);
   }
   constexpr Option min(std::string_view bound) const {
     return with([&](Option& o) { o.min_text = OptionText(bound); });
@@ -95,6 +106,17 @@ struct Option {
   }
   constexpr Option required() const {
     return with([](Option& o) { o.flag_bits |= KVH_OPTION_REQUIRED; });
+  }
+  // A second key that a file may use for this option, such as an earlier name.
+  constexpr Option alias(std::string_view other) const {
+    return with([&](Option& o) { o.alias_path = other; });
+  }
+
+ private:
+  constexpr Option noting_fraction(long double bound) const {
+    return with([&](Option& o) {
+      o.has_cut_bound |= bound != static_cast<long double>(static_cast<int64_t>(bound));
+    });
   }
 };
 
@@ -217,6 +239,7 @@ inline OptionTable::OptionTable(const Option* first, std::size_t count)
     row.min = to_bytes(option.min_text.view());
     row.max = to_bytes(option.max_text.view());
     row.doc = to_bytes(option.doc_text);
+    row.alias = to_bytes(option.alias_path);
     if (option.choice_count != 0) {
       choices_[i] = new kvh_bytes[option.choice_count];
       for (std::size_t c = 0; c < option.choice_count; ++c) {

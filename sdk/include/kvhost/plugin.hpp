@@ -6,7 +6,7 @@
 // A component class T has
 //   static constexpr auto kOptions = kvhost::options(…);      (may be left out: no options)
 //   static Result<std::unique_ptr<T>> create(Context&, const Config&);
-// and derives from CompactionPolicy, Transport, Replication, Exporter or Authenticator.
+// and derives from CompactionPolicy, Transport, Replication, Exporter, Authenticator or Service.
 //
 // KVHOST_PLUGIN also writes the manifest into an ELF section, so that the host and
 // `kvctl plugin inspect` read it without running code.
@@ -20,11 +20,14 @@
 #include "kvhost/compaction.hpp"
 #include "kvhost/config.hpp"
 #include "kvhost/context.hpp"
+#include "kvhost/detail/component_checks.hpp"
+#include "kvhost/detail/service_thunks.hpp"
 #include "kvhost/detail/thunks.hpp"
 #include "kvhost/exporter.hpp"
 #include "kvhost/journal.hpp"
 #include "kvhost/options.hpp"
 #include "kvhost/replication.hpp"
+#include "kvhost/service.hpp"
 #include "kvhost/store.hpp"
 #include "kvhost/transport.hpp"
 
@@ -48,13 +51,8 @@ namespace detail {
 
 template <typename T>
 const OptionTable& option_table() {
-  if constexpr (requires { T::kOptions; }) {
-    static const OptionTable table(T::kOptions.items.data(), T::kOptions.items.size());
-    return table;
-  } else {
-    static const OptionTable table(nullptr, 0);
-    return table;
-  }
+  static const OptionTable table(options_of<T>().data(), options_of<T>().size());
+  return table;
 }
 
 template <typename T>
@@ -81,6 +79,32 @@ kvh_component build_component(const ComponentSpec& spec, const void* table) {
     component.reconfigure = &reconfigure<T>;
   }
   return component;
+}
+
+// After a failed check it instantiates nothing else, so that the check's message is the only error.
+template <typename T, template <typename> typename Thunks, bool kIsOfKind>
+constexpr ComponentSpec make_spec(ComponentSpec spec) {
+  static_assert(kIsOfKind,
+                "kvhost: this class is not of the kind that KVHOST_PLUGIN names; derive it "
+                "publicly from the kind's base class");
+  if constexpr (kIsOfKind) {
+    if constexpr (check_component<T>()) {
+      spec.build = [](const ComponentSpec& built) {
+        if constexpr (requires { Thunks<T>::table(); }) {
+          return build_component<T>(built, Thunks<T>::table());
+        } else {
+          return build_component<T>(built, &Thunks<T>::kTable);
+        }
+      };
+    }
+  }
+  return spec;
+}
+
+template <std::size_t N>
+constexpr bool has_valid_names(const std::array<ComponentSpec, N>& components) {
+  return std::all_of(components.begin(), components.end(),
+                     [](const ComponentSpec& spec) { return is_short_name(spec.name); });
 }
 
 constexpr std::size_t number_length(uint32_t number) {
@@ -164,35 +188,41 @@ struct PluginTable {
 
 template <typename T>
 constexpr ComponentSpec compaction(std::string_view name, std::string_view doc = {}) {
-  return {KVH_KIND_COMPACTION, name, doc, 0, [](const ComponentSpec& spec) {
-            return detail::build_component<T>(spec, &detail::CompactionThunks<T>::kTable);
-          }};
+  constexpr bool kIsOfKind = requires(T & object, const TreeView& tree) { object.pressure(tree); };
+  return detail::make_spec<T, detail::CompactionThunks, kIsOfKind>(
+      {KVH_KIND_COMPACTION, name, doc});
 }
 template <typename T>
 constexpr ComponentSpec transport(std::string_view name, std::string_view doc = {}) {
-  return {KVH_KIND_TRANSPORT, name, doc, 0, [](const ComponentSpec& spec) {
-            return detail::build_component<T>(spec, &detail::TransportThunks<T>::kTable);
-          }};
+  constexpr bool kIsOfKind = requires(T & object) { object.info(); };
+  return detail::make_spec<T, detail::TransportThunks, kIsOfKind>({KVH_KIND_TRANSPORT, name, doc});
 }
 template <typename T>
 constexpr ComponentSpec authenticator(std::string_view name, std::string_view doc = {}) {
-  return {KVH_KIND_AUTHENTICATOR, name, doc, 0, [](const ComponentSpec& spec) {
-            return detail::build_component<T>(spec, &detail::AuthenticatorThunks<T>::kTable);
-          }};
+  constexpr bool kIsOfKind = requires(T & object) { object.fingerprint(); };
+  return detail::make_spec<T, detail::AuthenticatorThunks, kIsOfKind>(
+      {KVH_KIND_AUTHENTICATOR, name, doc});
 }
 template <typename T>
 constexpr ComponentSpec exporter(std::string_view name, std::string_view doc = {},
                                  uint32_t flags = 0) {
-  return {KVH_KIND_EXPORTER, name, doc, flags, [](const ComponentSpec& spec) {
-            return detail::build_component<T>(spec, &detail::ExporterThunks<T>::kTable);
-          }};
+  constexpr bool kIsOfKind = requires(T & object, Registry registry) { object.attach(registry); };
+  return detail::make_spec<T, detail::ExporterThunks, kIsOfKind>(
+      {KVH_KIND_EXPORTER, name, doc, flags});
 }
 template <typename T>
 constexpr ComponentSpec replication(std::string_view name, std::string_view doc = {},
                                     uint32_t flags = 0) {
-  return {KVH_KIND_REPLICATION, name, doc, flags, [](const ComponentSpec& spec) {
-            return detail::build_component<T>(spec, &detail::ReplicationThunks<T>::kTable);
-          }};
+  constexpr bool kIsOfKind = requires(T & object) { object.traits(); };
+  return detail::make_spec<T, detail::ReplicationThunks, kIsOfKind>(
+      {KVH_KIND_REPLICATION, name, doc, flags});
+}
+template <typename T>
+constexpr ComponentSpec service(std::string_view name, std::string_view doc = {},
+                                uint32_t flags = 0) {
+  constexpr bool kIsOfKind = std::derived_from<T, Service>;
+  return detail::make_spec<T, detail::ServiceThunks, kIsOfKind>(
+      {KVH_KIND_SERVICE, name, doc, flags});
 }
 
 }  // namespace kvhost
@@ -200,6 +230,10 @@ constexpr ComponentSpec replication(std::string_view name, std::string_view doc 
 #define KVHOST_PLUGIN(id, version, ...)                                                        \
   namespace {                                                                                  \
   constexpr auto kvhost_plugin_components = ::kvhost::detail::component_list(__VA_ARGS__);     \
+  static_assert(::kvhost::detail::has_valid_names(kvhost_plugin_components),                   \
+                "kvhost: a component's name must have 1 to 64 of a-z, 0-9 and -");             \
+  static_assert(::kvhost::detail::is_short_name(id, "._"),                                     \
+                "kvhost: a plugin's id must have 1 to 64 of a-z, 0-9, -, _ and .");            \
   __attribute__((section(KVH_MANIFEST_SECTION), used)) constexpr auto kvhost_plugin_manifest = \
       ::kvhost::detail::manifest<::kvhost::detail::manifest_length(                            \
           id, version, kvhost_plugin_components)>(id, version, kvhost_plugin_components);      \

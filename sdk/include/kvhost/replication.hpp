@@ -18,6 +18,7 @@
 #include "kvhost/compaction.hpp"
 #include "kvhost/config.hpp"
 #include "kvhost/context.hpp"
+#include "kvhost/detail/options_probe.hpp"
 #include "kvhost/result.hpp"
 #include "kvhost/store.hpp"
 
@@ -257,6 +258,8 @@ class CommandDone {
 //   static Status replay_log(const std::string& data_dir, const kvh_journal*, StateMachine);
 class Replication {
  public:
+  KVHOST_OPTIONS_PROBE(kOptions);
+
   virtual ~Replication() = default;
   // KVH_TRAIT_…; pure.
   virtual uint64_t traits() const = 0;

@@ -79,6 +79,13 @@ class WriteRequest {
     add(KVH_OP_DELETE_RANGE, end ? 0 : KVH_OP_TO_END, start, end.value_or(std::string_view()));
   }
   void increment(std::string_view key, int64_t by) { add(KVH_OP_INCREMENT, 0, key, {}).by = by; }
+  // Changes only the TTL of an existing key; 0 removes the TTL. Needs ABI 1.1.
+  void expire(std::string_view key, uint64_t ttl_ms) {
+    add(KVH_OP_EXPIRE, 0, key, {}).ttl_ms = ttl_ms;
+  }
+  void expire_at(std::string_view key, uint64_t expires_at_ms) {
+    add(KVH_OP_EXPIRE, 0, key, {}).expires_at_ms = expires_at_ms;
+  }
 
   void require_absent(std::string_view key) { require(KVH_IF_ABSENT, key, 0, {}); }
   void require_present(std::string_view key) { require(KVH_IF_PRESENT, key, 0, {}); }
@@ -118,6 +125,27 @@ struct RangeRequest {
   bool reverse = false;
   bool keys_only = false;
   bool granted_only = false;  // skips the keys that the session may not read, instead of failing
+
+  kvh_range to_abi() const {
+    return {sizeof(kvh_range),
+            (end ? 0 : KVH_RANGE_TO_END) | (reverse ? KVH_RANGE_REVERSE : 0) |
+                (keys_only ? KVH_RANGE_KEYS_ONLY : 0) | (granted_only ? KVH_RANGE_GRANTED_ONLY : 0),
+            detail::to_bytes(start), detail::to_bytes(end.value_or(std::string_view()))};
+  }
+};
+
+// The first key after all keys that begin with `prefix`, or nothing if there is no such key.
+inline std::optional<std::string> prefix_end(std::string_view prefix) {
+  std::string end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
+  if (end.empty()) return std::nullopt;
+  end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
+  return end;
+}
+
+struct KeyCount {
+  uint64_t keys = 0;
+  uint64_t keys_with_ttl = 0;
+  bool is_exact = false;
 };
 
 struct SessionUser {
@@ -188,6 +216,7 @@ class Store {
     return Store(table);
   }
   explicit Store(const kvh_store* table) : table_(table) {}
+  const kvh_store* table() const { return table_; }
 
   Result<uint64_t> open_session(std::string_view transport, std::string_view peer) const {
     return open_session(transport, peer, nullptr);
@@ -303,15 +332,7 @@ class Store {
 
   Result<uint64_t> open_cursor(const Call& call, const RangeRequest& range) const {
     const kvh_call abi_call = call.to_abi();
-    kvh_range raw{sizeof(kvh_range), 0, detail::to_bytes(range.start), {nullptr, 0}};
-    if (range.end) {
-      raw.end = detail::to_bytes(*range.end);
-    } else {
-      raw.flags |= KVH_RANGE_TO_END;
-    }
-    if (range.reverse) raw.flags |= KVH_RANGE_REVERSE;
-    if (range.keys_only) raw.flags |= KVH_RANGE_KEYS_ONLY;
-    if (range.granted_only) raw.flags |= KVH_RANGE_GRANTED_ONLY;
+    const kvh_range raw = range.to_abi();
     uint64_t cursor = 0;
     return opened(cursor, [&](kvh_error* error) {
       return table_->cursor_open(table_->self, &abi_call, &raw, &cursor, error);
@@ -330,6 +351,39 @@ class Store {
   }
   void close_cursor(uint64_t session, uint64_t cursor) const {
     table_->cursor_close(table_->self, session, cursor);
+  }
+  // The version of the cursor's state, once next_rows() has succeeded. 0 before ABI 1.1.
+  uint64_t cursor_version(uint64_t session, uint64_t cursor) const {
+    if (!KVH_HAS(table_, kvh_store, cursor_version)) return 0;
+    return table_->cursor_version(table_->self, session, cursor);
+  }
+
+  // on_done(Status, KeyCount). Counts a small range and samples a large one.
+  template <typename OnDone>
+  void estimate_keys(const Call& call, const RangeRequest& range, OnDone on_done) const {
+    if (!KVH_HAS(table_, kvh_store, estimate_keys)) {
+      return on_done(Status(StatusCode::NOT_SUPPORTED, "counting keys needs plugin ABI 1.1"),
+                     KeyCount());
+    }
+    struct State {
+      OnDone on_done;
+      KeyCount count;
+      static void take(void* ctx, const kvh_key_count* raw) noexcept {
+        static_cast<State*>(ctx)->count = {raw->keys, raw->keys_with_ttl, raw->is_exact != 0};
+      }
+      static void done(void* ctx, int32_t code, const kvh_error* error) noexcept {
+        std::unique_ptr<State> self(static_cast<State*>(ctx));
+        detail::swallowed([&] { self->on_done(detail::read_status(code, error), self->count); });
+      }
+    };
+    const kvh_call abi_call = call.to_abi();
+    const kvh_range raw = range.to_abi();
+    detail::start_call(std::unique_ptr<State>(new State{std::move(on_done), {}}),
+                       [&](State& state, kvh_error* error) {
+                         return table_->estimate_keys(table_->self, &abi_call, &raw,
+                                                      {&State::take, &state},
+                                                      {&State::done, &state}, error);
+                       });
   }
 
   // on_done(Status, std::string json).

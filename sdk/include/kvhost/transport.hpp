@@ -17,6 +17,7 @@
 #include "kvhost/compaction.hpp"
 #include "kvhost/config.hpp"
 #include "kvhost/context.hpp"
+#include "kvhost/detail/options_probe.hpp"
 #include "kvhost/result.hpp"
 #include "kvhost/store.hpp"
 
@@ -24,6 +25,8 @@ namespace kvhost {
 
 class Transport {
  public:
+  KVHOST_OPTIONS_PROBE(kOptions);
+
   virtual ~Transport() = default;
   // Listens. ADDRESS_IN_USE when the port is taken.
   virtual Status start() = 0;

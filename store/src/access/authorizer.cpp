@@ -24,6 +24,8 @@ std::string quoted_key(std::string_view key) {
 }
 
 std::string in_space(uint32_t space) {
+  if (space == KVH_SERVICE_SPACE)
+    return " in the space of services, where its keys begin with its name and a slash";
   return space == 0 ? "" : " in space " + std::to_string(space);
 }
 
@@ -57,7 +59,7 @@ bool is_audited(const kvh_call& call) { return (call.flags & KVH_CALL_COMBINED) 
 template <typename Rule>
 Status Authorizer::check(uint64_t session, std::string_view action, bool is_audited,
                          Rule rule) const {
-  if (!settings_.requires_login) return {};
+  if (!settings_.requires_login && !is_service_session(session)) return {};
   Status denial;
   const bool is_open = sessions_.with_client(session, [&](const SessionClient& client) {
     const PrincipalRef& principal = client.principal;
@@ -125,8 +127,9 @@ Status Authorizer::check_write(const kvh_call& call, const WriteInput& input,
 }
 
 Status Authorizer::check_ranges(uint64_t session, uint32_t space,
-                                const std::vector<KeyInterval>& ranges) const {
-  return check(session, "scan", true, [&](const PrincipalRef& principal) {
+                                std::span<const KeyInterval> ranges,
+                                std::string_view action) const {
+  return check(session, action, true, [&](const PrincipalRef& principal) {
     for (const KeyInterval& range : ranges) {
       if (!principal->permissions.readable(space).covers(range.start, range.end)) {
         return missing_range("read", space, range.start, range.end);

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,8 +32,8 @@ class Authorizer {
   Status check_read(const kvh_call& call, const kvh_bytes* keys, uint64_t count) const;
   // Sets `user`, which stays empty without authentication, if the call has a request id.
   Status check_write(const kvh_call& call, const WriteInput& input, std::string& user) const;
-  Status check_ranges(uint64_t session, uint32_t space,
-                      const std::vector<KeyInterval>& ranges) const;
+  Status check_ranges(uint64_t session, uint32_t space, std::span<const KeyInterval> ranges,
+                      std::string_view action = "scan") const;
   // The parts of `range` that the session may read.
   Result<std::vector<KeyInterval>> granted_parts(uint64_t session, uint32_t space,
                                                  const KeyInterval& range) const;

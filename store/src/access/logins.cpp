@@ -95,7 +95,7 @@ void Logins::set_policy(PolicyRef policy) {
   principals_.clear();
   std::unordered_map<uint64_t, PrincipalRef> successors;  // by group
   sessions_.visit_clients([&](SessionClient& client) {
-    if (!client.principal) return false;
+    if (!client.principal || !client.service.empty()) return false;
     PrincipalRef successor;
     detail::swallowed([&] {
       const auto [known, is_new] = successors.try_emplace(client.principal->group);

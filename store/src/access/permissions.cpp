@@ -97,6 +97,12 @@ const Role& Permissions::root() {
   return kRoot;
 }
 
+Permissions Permissions::of_service(const std::string& name) {
+  Permissions all({&root()});
+  all.private_keys_ = KeySet({name + "/"});
+  return all;
+}
+
 uint32_t right_named(std::string_view name) {
   for (const auto& [known, bit] : kRights) {
     if (known == name) return bit;

@@ -60,15 +60,22 @@ class Permissions {
  public:
   explicit Permissions(const std::vector<const Role*>& roles);
   static const Role& root();
+  // Everything, and the keys under the service's name in KVH_SERVICE_SPACE.
+  static Permissions of_service(const std::string& name);
 
-  // `space` must be below kClientSpaces.
-  const KeySet& readable(uint32_t space) const { return readable_[space]; }
-  const KeySet& writable(uint32_t space) const { return writable_[space]; }
+  // `space` must be below kClientSpaces, or KVH_SERVICE_SPACE.
+  const KeySet& readable(uint32_t space) const {
+    return space == KVH_SERVICE_SPACE ? private_keys_ : readable_[space];
+  }
+  const KeySet& writable(uint32_t space) const {
+    return space == KVH_SERVICE_SPACE ? private_keys_ : writable_[space];
+  }
   uint32_t rights() const { return rights_; }
 
  private:
   std::array<KeySet, kClientSpaces> readable_;
   std::array<KeySet, kClientSpaces> writable_;
+  KeySet private_keys_;
   uint32_t rights_ = 0;
 };
 

@@ -25,6 +25,7 @@ struct SessionClient {
   std::string transport;
   std::string peer;
   std::string certificate_name;
+  std::string service;  // the name of the service that has opened the session, if one has
   kvh_net_connection* connection = nullptr;
   uint64_t flags = 0;  // KVH_SESSION_…
   std::shared_ptr<const Principal> principal;

@@ -3,9 +3,11 @@
 #include <array>
 #include <boost/json.hpp>
 #include <filesystem>
+#include <optional>
 #include <system_error>
 #include <utility>
 
+#include "admin/backup_command.hpp"
 #include "admin/command_arguments.hpp"
 #include "request/store_core.hpp"
 
@@ -59,10 +61,18 @@ Answer compact(CommandScope scope, std::string_view text) {
   if (start || end || space != 0) {
     range = engine::Range{static_cast<uint32_t>(space), start.value_or(""), std::move(end)};
   }
-  const uint64_t before = scope.engine.statistics().table_bytes;
+  const engine::Statistics before = scope.engine.statistics();
   KVHOST_TRY(scope.engine.compact(range));
-  return json::object{{"table_bytes_before", before},
-                      {"table_bytes_after", scope.engine.statistics().table_bytes}};
+  const engine::Statistics after = scope.engine.statistics();
+  json::object answer{{"table_bytes_before", before.table_bytes},
+                      {"table_bytes_after", after.table_bytes},
+                      {"jobs", after.compactions - before.compactions}};
+  if (after.compactions == before.compactions) {
+    answer["note"] = "nothing was compacted: the policy " + after.policy_name +
+                     " planned no job, so the range is already compact or the policy ignores "
+                     "manual compactions";
+  }
+  return answer;
 }
 
 // A relative path without "..", so that it stays below backup_dir.
@@ -116,32 +126,50 @@ Answer scrub(CommandScope scope, std::string_view text) {
       {"tables", report.tables}, {"bytes", report.bytes}, {"damaged", std::move(damaged)}};
 }
 
+Status not_attached(const std::string& command) {
+  return {StatusCode::NOT_SUPPORTED, command + ": this store is not attached to a node"};
+}
+
 Answer use_compaction(CommandScope scope, std::string_view text) {
   KVHOST_TRY_ASSIGN(const auto arguments,
                     CommandArguments::parse("compaction-use", text, {"name", "options"}));
   KVHOST_TRY_ASSIGN(const std::string name, arguments.required_text("name"));
   KVHOST_TRY_ASSIGN(const auto options, arguments.text("options"));
-  if (scope.core.node == nullptr) {
-    return Status(StatusCode::NOT_SUPPORTED,
-                  "compaction-use: this store is not attached to a node");
-  }
+  if (scope.core.node == nullptr) return not_attached("compaction-use");
   KVHOST_TRY(scope.core.node->use_compaction(name, options.value_or("")));
   return json::object{{"policy", scope.engine.statistics().policy_name}};
+}
+
+Answer reload_plugins(CommandScope scope, std::string_view text) {
+  KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse("plugin-reload", text, {"name"}));
+  KVHOST_TRY_ASSIGN(const auto name, arguments.text("name"));
+  if (scope.core.node == nullptr) return not_attached("plugin-reload");
+  KVHOST_TRY_ASSIGN(const std::string answer, scope.core.node->reload_plugins(name.value_or("")));
+  return json::parse(answer).as_object();
+}
+
+// For "service" and "service/…", the part after the slash.
+std::optional<std::string_view> service_path(std::string_view name) {
+  constexpr std::string_view kPrefix = "service/";
+  if (name == "service") return std::string_view();
+  return name.starts_with(kPrefix) ? std::optional(name.substr(kPrefix.size())) : std::nullopt;
 }
 
 struct Command {
   std::string_view name;
   Answer (*run)(CommandScope scope, std::string_view arguments);
 };
-constexpr std::array<Command, 9> kCommands = {{{"backup-done", &note_backup},
-                                               {"checkpoint", &checkpoint},
-                                               {"clock-accept", &accept_clock},
-                                               {"compact", &compact},
-                                               {"compaction-use", &use_compaction},
-                                               {"flush", &flush},
-                                               {"resume", &resume},
-                                               {"scrub", &scrub},
-                                               {"sync", &sync}}};
+constexpr std::array<Command, 11> kCommands = {{{"backup", &run_backup_command},
+                                                {"backup-done", &note_backup},
+                                                {"checkpoint", &checkpoint},
+                                                {"clock-accept", &accept_clock},
+                                                {"compact", &compact},
+                                                {"compaction-use", &use_compaction},
+                                                {"flush", &flush},
+                                                {"plugin-reload", &reload_plugins},
+                                                {"resume", &resume},
+                                                {"scrub", &scrub},
+                                                {"sync", &sync}}};
 
 const Command* find_command(std::string_view name) {
   for (const auto& command : kCommands) {
@@ -152,16 +180,26 @@ const Command* find_command(std::string_view name) {
 
 }  // namespace
 
-bool is_admin_command(std::string_view name) { return find_command(name) != nullptr; }
+bool is_admin_command(std::string_view name) {
+  return find_command(name) != nullptr || service_path(name);
+}
 
-bool takes_hours(std::string_view name) {
-  return name == "scrub" || name == "compact" || name == "cluster-digest";
+uint32_t lane_of_command(std::string_view name) {
+  if (service_path(name)) return kLaneServices;
+  const bool takes_hours =
+      name == "scrub" || name == "compact" || name == "cluster-digest" || name == "backup";
+  return takes_hours ? kLaneHours : KVH_LANE_BACKGROUND;
+}
+
+bool has_secret_arguments(std::string_view name) {
+  return name == "compaction-use" || service_path(name);
 }
 
 Status unknown_command(std::string_view name, bool has_strategy) {
   std::string message =
       "unknown command \"" + std::string(name.substr(0, 100)) + "\"; the commands are";
   for (const auto& command : kCommands) message += " " + std::string(command.name);
+  message += " service/NAME/COMMAND";
   message += has_strategy
                  ? ", and " + std::string(kClusterPrefix) + "… for the replication strategy"
                  : std::string();
@@ -170,6 +208,10 @@ Status unknown_command(std::string_view name, bool has_strategy) {
 
 Result<std::string> run_admin_command(CommandScope scope, std::string_view name,
                                       std::string_view arguments) {
+  if (const auto path = service_path(name)) {
+    if (scope.core.node == nullptr) return not_attached("service");
+    return scope.core.node->call_service(*path, arguments);
+  }
   const uint64_t started = monotonic_ns();
   KVHOST_TRY_ASSIGN(json::object answer, find_command(name)->run(scope, arguments));
   json::object whole;

@@ -12,6 +12,7 @@
 
 namespace kvhost::host {
 
+class PendingCall;
 class StoreCore;
 
 // What a command works on. The engine is kept from the begin on: the store may let go of it
@@ -19,11 +20,14 @@ class StoreCore;
 struct CommandScope {
   engine::Engine& engine;
   StoreCore& core;
+  const PendingCall& call;
 };
 
 bool is_admin_command(std::string_view name);
-// It reads or writes all of the data: shorter commands must not wait behind it.
-bool takes_hours(std::string_view name);
+// The executor's lane for a command. Short commands must not wait behind those that take hours.
+uint32_t lane_of_command(std::string_view name);
+// Whether the arguments may hold secrets, which must stay out of the audit log.
+bool has_secret_arguments(std::string_view name);
 // Names that the strategy gets: "cluster-promote" is its "promote".
 inline constexpr std::string_view kClusterPrefix = "cluster-";
 Status unknown_command(std::string_view name, bool has_strategy);

@@ -46,7 +46,7 @@ class PendingCommand final : public PendingCall {
   Status go_to_lane() {
     ref();
     const Status posted = core_.post(
-        takes_hours(name_) ? kLaneHours : KVH_LANE_BACKGROUND, core_.commands,
+        lane_of_command(name_), core_.commands,
         [](void* ctx) noexcept {
           const auto self = CallRef<PendingCommand>::adopt(static_cast<PendingCommand*>(ctx));
           StoreCore& core = self->core_;
@@ -69,7 +69,7 @@ class PendingCommand final : public PendingCall {
       if (is_for_cluster(core_, name_)) return run_cluster_command();
       engine::Engine* const engine = core_.engine.load(std::memory_order_acquire);
       complete(engine == nullptr ? Result<std::string>(core_.check_serving())
-                                 : run_admin_command({*engine, core_}, name_, arguments_));
+                                 : run_admin_command({*engine, core_, *this}, name_, arguments_));
     } catch (const std::exception& thrown) {
       if (take()) finish(Status(StatusCode::INTERNAL, name_ + ": " + thrown.what()));
     }
@@ -115,8 +115,7 @@ int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh
   CallTime time;
   const auto admitted = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
-    // The options of a policy may hold secrets, so they stay out of the audit log.
-    const bool is_shown = to_view(name) != "compaction-use" && to_view(arguments) != "{}";
+    const bool is_shown = !has_secret_arguments(to_view(name)) && to_view(arguments) != "{}";
     KVHOST_TRY(core.authorizer.use_rights(call->session, KVH_RIGHT_ADMIN, to_view(name),
                                           is_shown ? to_view(arguments) : ""));
     if (!is_for_cluster(core, to_view(name)) && !is_admin_command(to_view(name))) {

@@ -40,21 +40,6 @@ json::value embedded(std::string_view text) {
   return failure ? foreign_text(text) : value;
 }
 
-// Why the strategy carries nothing out now, as far as it tells.
-std::optional<std::string> obstacle_of(const Ordering& ordering) {
-  const json::value status = embedded(ordering.status());
-  if (!status.is_object()) return std::nullopt;
-  const auto text_of = [&](const char* member) -> const json::string* {
-    const json::value* const value = status.get_object().if_contains(member);
-    return value == nullptr ? nullptr : value->if_string();
-  };
-  const json::string* const obstacle = text_of("obstacle");
-  if (obstacle != nullptr && !obstacle->empty()) return std::string(*obstacle);
-  const json::string* const leader = text_of("leader");
-  if (leader != nullptr && leader->empty()) return "no leader is known";
-  return std::nullopt;
-}
-
 std::vector<std::string> not_ready_reasons(StoreCore& core, engine::Engine* engine) {
   std::vector<std::string> reasons;
   if (const Status serving = core.check_serving(); !serving.is_ok()) {
@@ -230,6 +215,20 @@ Result<json::value> tell(StoreCore& core, std::string_view name) {
 }
 
 }  // namespace
+
+std::optional<std::string> obstacle_of(const Ordering& ordering) {
+  const json::value status = embedded(ordering.status());
+  if (!status.is_object()) return std::nullopt;
+  const auto text_of = [&](const char* member) -> const json::string* {
+    const json::value* const value = status.get_object().if_contains(member);
+    return value == nullptr ? nullptr : value->if_string();
+  };
+  const json::string* const obstacle = text_of("obstacle");
+  if (obstacle != nullptr && !obstacle->empty()) return std::string(*obstacle);
+  const json::string* const leader = text_of("leader");
+  if (leader != nullptr && leader->empty()) return "no leader is known";
+  return std::nullopt;
+}
 
 bool is_ready(StoreCore& core) { return not_ready_reasons(core, core.engine.load()).empty(); }
 

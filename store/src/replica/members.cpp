@@ -201,10 +201,13 @@ uint64_t Members::reachable_level(bool is_leader) const {
 }
 
 Status Members::admit(std::string_view batch) const {
-  if (const uint64_t needed = level_of_batch(batch); needed > level()) {
-    return {StatusCode::NOT_SUPPORTED,
-            "this write requires feature level " + std::to_string(needed) +
-                ", which some members do not support; upgrade kvhost on all members first"};
+  // In a new cluster, a follower may learn the level only with the leader's next report.
+  const uint64_t needed = level_of_batch(batch);
+  if (needed > level() && needed > reachable_level(/*is_leader=*/true)) {
+    return {StatusCode::NOT_SUPPORTED, "this write requires feature level " +
+                                           std::to_string(needed) +
+                                           ", which some members have not reported; start all "
+                                           "members, and upgrade kvhost on them"};
   }
   if (!have_other_limits_.load(std::memory_order_relaxed)) return {};
   const std::lock_guard lock(mutex_);

@@ -246,6 +246,9 @@ Result<engine::StateDigest> StateMachine::digest(const std::string& start,
                                                  uint64_t index, uint64_t now_ms) {
   std::vector<uint32_t> spaces;
   for (uint32_t space = 0; space < kClientSpaces; ++space) spaces.push_back(space);
+  if (place_.members == nullptr || place_.members->level() >= kServiceSpaceLevel) {
+    spaces.push_back(KVH_SERVICE_SPACE);
+  }
   spaces.push_back(kRequestIdSpace);
   KVHOST_TRY_ASSIGN(const auto snapshot, digest_points_.snapshot_at(index, kDigestPatience));
   return engine::digest_state(engine_, *snapshot, spaces, start, end, now_ms, &is_detached_);

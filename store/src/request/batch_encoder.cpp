@@ -41,6 +41,9 @@ void encode_op(uint32_t call_space, const kvh_op& op, engine::WriteBatch& batch)
           space, to_view(op.key),
           (op.flags & KVH_OP_TO_END) != 0 ? std::nullopt : std::optional(to_view(op.value)));
       break;
+    case KVH_OP_EXPIRE:
+      batch.expire(space, to_view(op.key), expiry_of(op));
+      break;
     default:
       batch.increment(space, to_view(op.key), op.by);
   }
@@ -77,6 +80,7 @@ RequestKind kind_of(const WriteInput& input) {
   if (input.op_count != 1) return RequestKind::kBatch;
   switch (input.op(0).type) {
     case KVH_OP_PUT:
+    case KVH_OP_EXPIRE:
       return RequestKind::kPut;
     case KVH_OP_DELETE:
       return RequestKind::kDelete;
@@ -88,8 +92,9 @@ RequestKind kind_of(const WriteInput& input) {
 }
 
 void count_operations(const WriteInput& input, StoreCounters& counters) {
-  uint64_t counts[KVH_OP_INCREMENT + 1] = {};
+  uint64_t counts[KVH_OP_EXPIRE + 1] = {};
   for (uint64_t i = 0; i < input.op_count; ++i) ++counts[input.op(i).type];
+  counts[KVH_OP_PUT] += counts[KVH_OP_EXPIRE];
   const auto tell = [&](uint32_t type, OperationKind kind) {
     if (counts[type] != 0) counters.operations(kind, counts[type]);
   };
@@ -102,7 +107,10 @@ void count_operations(const WriteInput& input, StoreCounters& counters) {
 bool has_own_answers(const WriteInput& input) {
   for (uint64_t i = 0; i < input.op_count; ++i) {
     const kvh_op& op = input.op(i);
-    if (op.type == KVH_OP_INCREMENT || (op.flags & KVH_OP_WANT_EXISTED) != 0) return true;
+    if (op.type == KVH_OP_INCREMENT || op.type == KVH_OP_EXPIRE ||
+        (op.flags & KVH_OP_WANT_EXISTED) != 0) {
+      return true;
+    }
   }
   return false;
 }

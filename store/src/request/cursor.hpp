@@ -53,6 +53,7 @@ class Cursor {
   void open(engine::Engine& engine, std::shared_ptr<const engine::Snapshot> snapshot = nullptr,
             uint64_t now_ms = 0);
   bool is_open() const { return snapshot_ != nullptr; }
+  uint64_t version() const { return is_open() ? snapshot_->sequence() : 0; }
   uint32_t space() const { return space_; }
   const std::vector<KeyInterval>& ranges() const { return ranges_; }
 

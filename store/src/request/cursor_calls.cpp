@@ -11,21 +11,6 @@
 namespace kvhost::host {
 namespace {
 
-using detail::to_view;
-
-// What a cursor over `range` may read in this session.
-Result<std::vector<KeyInterval>> permitted_ranges(const StoreCore& core, const kvh_call& call,
-                                                  const kvh_range& range) {
-  std::vector<KeyInterval> ranges(1);
-  ranges[0].start = to_view(range.start);
-  if ((range.flags & KVH_RANGE_TO_END) == 0) ranges[0].end = to_view(range.end);
-  if ((range.flags & KVH_RANGE_GRANTED_ONLY) != 0) {
-    return core.authorizer.granted_parts(call.session, call.space, ranges[0]);
-  }
-  KVHOST_TRY(core.authorizer.check_ranges(call.session, call.space, ranges));
-  return ranges;
-}
-
 class PendingPage final : public PendingCall {
  public:
   PendingPage(StoreCore& core, const PendingFacts& facts, SessionTable::CursorRef cursor,

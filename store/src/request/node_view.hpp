@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kvhost/status.hpp"
+#include "kvhost/result.hpp"
 
 namespace kvhost::host {
 
@@ -58,6 +58,17 @@ class NodeView {
   // table; empty: those of the file where it names this policy, else the defaults. May block (runs
   // on the background lane).
   virtual Status use_compaction(std::string_view name, std::string_view options) = 0;
+  // Replaces the running components whose files have changed, or only the one that `name` names.
+  // Returns a JSON object. May block.
+  virtual Result<std::string> reload_plugins(std::string_view /*name*/) {
+    return Status(StatusCode::NOT_SUPPORTED, "this store is not attached to a node");
+  }
+  // `path` is "", "NAME" or "NAME/COMMAND". The first two describe services, and the last one runs
+  // a command. Returns a JSON object. May block.
+  virtual Result<std::string> call_service(std::string_view /*path*/,
+                                           std::string_view /*arguments*/) {
+    return Status(StatusCode::NOT_SUPPORTED, "this store is not attached to a node");
+  }
   virtual NodeFindings findings() const { return {}; }
   // The cluster has removed or rejected this node, so its data is not kept up to date.
   virtual bool is_expelled() const { return false; }

@@ -4,6 +4,7 @@
 
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/size_text.hpp"
+#include "request/store_counters.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -45,18 +46,29 @@ Status check_put(const StoreSettings& settings, const kvh_op& op) {
   return {};
 }
 
-Status check_space(uint32_t space) {
-  if (space < kClientSpaces) return {};
+Status check_expire(const kvh_op& op) {
+  if ((op.ttl_ms != 0 && op.expires_at_ms != 0) || (op.flags & KVH_OP_KEEP_TTL) != 0) {
+    return invalid("expire: give either a TTL or an expiry time, and no keep-TTL flag");
+  }
+  if (op.ttl_ms <= kMaxTtlMs) return {};
+  return invalid("expire: the TTL is " + std::to_string(op.ttl_ms) + " ms; the limit is " +
+                 std::to_string(kMaxTtlMs) + " ms (a thousand years)");
+}
+
+Status check_space(uint32_t space, uint64_t session) {
+  if (space < kClientSpaces || (space == KVH_SERVICE_SPACE && is_service_session(session)))
+    return {};
   return invalid("key space " + std::to_string(space) + " is reserved; use 0 to " +
                  std::to_string(kClientSpaces - 1));
 }
 
 Status check_op(const StoreSettings& settings, const kvh_op& op) {
-  KVHOST_TRY(check_space(space_of(op.flags, 0)));
   KVHOST_TRY(check_key(settings, op.key));
   switch (op.type) {
     case KVH_OP_PUT:
       return check_put(settings, op);
+    case KVH_OP_EXPIRE:
+      return check_expire(op);
     case KVH_OP_DELETE:
     case KVH_OP_INCREMENT:
       return {};
@@ -68,7 +80,6 @@ Status check_op(const StoreSettings& settings, const kvh_op& op) {
 }
 
 Status check_condition(const StoreSettings& settings, const kvh_condition& condition) {
-  KVHOST_TRY(check_space(space_of(condition.type, 0)));
   KVHOST_TRY(check_key(settings, condition.key));
   switch (condition_kind(condition)) {
     case KVH_IF_ABSENT:
@@ -108,7 +119,7 @@ Status check_call(const kvh_call* call) {
     return invalid("the kvh_call is missing or smaller than " + std::to_string(sizeof(kvh_call)) +
                    " bytes");
   }
-  KVHOST_TRY(check_space(call->space));
+  KVHOST_TRY(check_space(call->space, call->session));
   if (call->read_level > KVH_READ_LINEARIZABLE) {
     return invalid("unknown read level " + std::to_string(call->read_level));
   }
@@ -167,16 +178,19 @@ kvh_condition WriteInput::condition(uint64_t index) const {
   return detail::strided(conditions, condition_stride, index);
 }
 
-Result<uint64_t> check_write(const StoreSettings& settings, const WriteInput& input) {
+Result<uint64_t> check_write(const StoreSettings& settings, uint64_t session,
+                             const WriteInput& input) {
   KVHOST_TRY(check_counts(settings, input));
   uint64_t bytes = 0;
   for (uint64_t i = 0; i < input.op_count; ++i) {
     const kvh_op& op = input.op(i);
+    KVHOST_TRY(check_space(space_of(op.flags, 0), session));
     KVHOST_TRY(check_op(settings, op));
     bytes += op.key.size + op.value.size;
   }
   for (uint64_t i = 0; i < input.condition_count; ++i) {
     const kvh_condition& condition = input.condition(i);
+    KVHOST_TRY(check_space(space_of(condition.type, 0), session));
     KVHOST_TRY(check_condition(settings, condition));
     bytes += condition.key.size + condition.value.size;
   }

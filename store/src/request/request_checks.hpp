@@ -45,6 +45,7 @@ struct WriteInput {
   kvh_condition condition(uint64_t index) const;
 };
 // The bytes of keys and values together.
-Result<uint64_t> check_write(const StoreSettings& settings, const WriteInput& input);
+Result<uint64_t> check_write(const StoreSettings& settings, uint64_t session,
+                             const WriteInput& input);
 
 }  // namespace kvhost::host

@@ -39,8 +39,8 @@ Result<uint64_t> SessionTable::open(SessionClient client) {
     ++used_;
   }
   Slot& opened = *slot(index);
-  const uint64_t id =
-      ((++opened.generation * kCountedTransports + transport) << kIndexBits) | index;
+  const uint64_t id = ((++opened.generation * kCountedTransports + transport) << kIndexBits) |
+                      index | (client.service.empty() ? 0 : kServiceSessionBit);
   const std::lock_guard slot_lock(opened.mutex);
   opened.client = std::move(client);
   opened.id.store(id, std::memory_order_release);

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 
 #include "access/authorizer.hpp"
 #include "idempotency/request_id_sweep.hpp"
@@ -25,6 +26,7 @@
 #include "request/store_settings.hpp"
 #include "runtime/executor_service.hpp"
 #include "runtime/timer_service.hpp"
+#include "watch/watch_hub.hpp"
 
 namespace kvhost::host {
 
@@ -89,11 +91,13 @@ class StoreCore {
   SessionTable sessions;
   Logins logins{sessions};
   const Authorizer authorizer{settings, sessions, logins};
+  WatchHub watches{settings, authorizer, *counters};
   PendingTable pending;
   // Work that touches the engine or this, beside what the engine itself does.
   ActivityCount work;
   // Administrators' commands, which only the end of the engine may end.
   ActivityCount commands;
+  std::mutex backup_mutex;
   RequestIdSweep id_sweep;
   const uint64_t opened_ns = monotonic_ns();
 
@@ -114,6 +118,13 @@ int32_t open_cursor(StoreCore& core, const kvh_call* call, const kvh_range* rang
                     kvh_error* error);
 int32_t start_page(StoreCore& core, const kvh_call* call, uint64_t cursor, uint64_t max_rows,
                    uint64_t max_bytes, kvh_entry_sink sink, kvh_done done, kvh_error* error);
+int32_t open_watch(StoreCore& core, const kvh_call* call, const kvh_range* range, uint64_t from,
+                   uint64_t credit, kvh_watch_sink sink, uint64_t* watch, kvh_error* error);
+int32_t start_estimate(StoreCore& core, const kvh_call* call, const kvh_range* range,
+                       kvh_key_count_sink sink, kvh_done done, kvh_error* error);
+// The parts of `range` that a cursor or an estimate may read in this session.
+Result<std::vector<KeyInterval>> permitted_ranges(const StoreCore& core, const kvh_call& call,
+                                                  const kvh_range& range);
 int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh_bytes arguments,
                       kvh_bytes_sink sink, kvh_done done, kvh_error* error);
 // With `is_delayed`, a failure is answered after a pause that grows with the client's failures.
@@ -122,6 +133,8 @@ int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentia
 // The KVH_RIGHT_… that a section needs. 0 means that it needs no login either.
 uint32_t rights_for_section(std::string_view name);
 int32_t tell_info(StoreCore& core, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error);
+// Why the strategy cannot execute requests now, if it reports a reason.
+std::optional<std::string> obstacle_of(const Ordering& ordering);
 // What the section "ready" says.
 bool is_ready(StoreCore& core);
 

@@ -30,8 +30,10 @@ enum class RequestKind : uint8_t {
   kSnapshot,
   kCommand,
   kLogin,
+  kWatch,
+  kCount,
 };
-inline constexpr std::size_t kRequestKinds = 11;
+inline constexpr std::size_t kRequestKinds = 13;
 std::string_view request_kind_name(RequestKind kind);
 
 // Single operations, also those inside batches and multi-gets.
@@ -44,6 +46,9 @@ inline constexpr std::size_t kStatusCodes = kStatusTable.size();
 // A session id holds the number of its transport, so counting a request needs no lookup.
 inline constexpr std::size_t kCountedTransports = 16;
 inline constexpr uint64_t kSessionIndexBits = 20;
+// It also shows whether the session belongs to a service.
+inline constexpr uint64_t kServiceSessionBit = uint64_t{1} << 62;
+constexpr bool is_service_session(uint64_t session) { return (session & kServiceSessionBit) != 0; }
 
 class StoreCounters {
  public:
@@ -63,6 +68,8 @@ class StoreCounters {
   std::atomic<uint64_t> sessions{0};
   std::atomic<uint64_t> snapshots{0};
   std::atomic<uint64_t> cursors{0};
+  std::atomic<uint64_t> watches{0};
+  std::atomic<uint64_t> compacted_watches{0};
   std::atomic<uint64_t> in_flight_write_bytes{0};
   std::atomic<uint64_t> held_key_bytes{0};
   std::atomic<uint64_t> duplicate_requests{0};

@@ -33,6 +33,12 @@ void StoreFacade::attach(engine::Engine& engine, Ordering* ordering, NodeView* n
   core_->engine.store(&engine, std::memory_order_release);
 }
 
+void StoreFacade::attach_history(engine::ChangeHistory& history) {
+  WatchHub::Obstacle obstacle;
+  if (core_->ordering != nullptr) obstacle = [this] { return obstacle_of(*core_->ordering); };
+  core_->watches.start(history, std::move(obstacle));
+}
+
 void StoreFacade::serve() { core_->state.store(StoreState::kReady, std::memory_order_release); }
 
 void StoreFacade::begin_drain() {
@@ -41,11 +47,13 @@ void StoreFacade::begin_drain() {
 
 void StoreFacade::finish_drain(TimePoint deadline) {
   core_->state.store(StoreState::kStopped, std::memory_order_release);
+  core_->watches.stop();
   core_->pending.drain(deadline);
 }
 
 void StoreFacade::stop() {
   core_->state.store(StoreState::kStopped, std::memory_order_release);
+  core_->watches.stop();
   core_->pending.stop();
   core_->work.wait();
   core_->sessions.clear_resources();

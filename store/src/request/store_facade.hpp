@@ -42,7 +42,7 @@ class StoreFacade {
   // For ServiceOffer::store; good at once, though calls are refused until serve().
   const kvh_store* table() const { return &tables_.front().table; }
   Store store() const { return Store(table()); }
-  // A further table, for one transport. It lives as long as the facade.
+  // A further table, for one transport or service. It lives as long as the facade.
   StoreTable& add_table() { return tables_.emplace_back(*core_); }
 
   // Before the first session. `hooks` must outlive the facade's last call.
@@ -53,6 +53,8 @@ class StoreFacade {
 
   // `ordering` is null without a replication strategy; `node` may be null in tests.
   void attach(engine::Engine& engine, Ordering* ordering, NodeView* node);
+  // Enables watches. `history` is the engine's, and must outlive the facade.
+  void attach_history(engine::ChangeHistory& history);
   void serve();
   // Refuses new sessions. Those that are open go on, so that a transport can carry out what it has
   // taken from its clients.

@@ -9,6 +9,9 @@
 
 namespace kvhost::host {
 
+// The folder in data_dir that a service's backup is copied from.
+inline constexpr const char* kBackupCheckpoint = ".backup-source";
+
 struct StoreSettings {
   uint64_t max_key_bytes = uint64_t{64} << 10;
   uint64_t max_value_bytes = uint64_t{64} << 20;
@@ -27,6 +30,9 @@ struct StoreSettings {
   uint32_t max_sessions = 65'536;
   uint32_t max_session_resources = 128;  // snapshots and cursors of one session
   uint32_t max_resources = 8'192;        // of all sessions
+  uint32_t max_watches = 65'536;
+  // Of large events that have been passed to watchers and not yet read by their clients.
+  uint64_t max_watch_overdraft_bytes = uint64_t{64} << 20;
   // Bytes of writes that are under way; one batch is taken whatever its size when there are none.
   uint64_t max_in_flight_write_bytes = uint64_t{256} << 20;
   // Calls that are pending at once, reads and writes.
@@ -42,6 +48,7 @@ struct StoreSettings {
   // Without authentication, serve clients on other machines too.
   bool allows_insecure = false;
 
+  std::string data_dir;    // absolute
   std::string backup_dir;  // absolute; where checkpoints go
 };
 

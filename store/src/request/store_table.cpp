@@ -61,6 +61,15 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
       }
       StoreCore& core = core_of(self);
       SessionClient client = client_of(core, *info);
+      client.service = static_cast<StoreTable*>(self)->service;
+      if (!client.service.empty()) {
+        client.principal =
+            std::make_shared<const Principal>(Principal{UINT64_MAX,
+                                                        "service",
+                                                        {"service:" + client.service, {}},
+                                                        Permissions::of_service(client.service),
+                                                        true});
+      }
       KVHOST_TRY(core.authorizer.check_peer(client, is_exposed(self)));
       KVHOST_TRY(core.check_serving());
       const bool has_certificate = !client.certificate_name.empty();
@@ -73,6 +82,7 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
 }
 
 void session_close(void* self, uint64_t session) noexcept {
+  detail::swallowed([&] { core_of(self).watches.close_session(session); });
   detail::swallowed([&] { core_of(self).sessions.close(session); });
 }
 
@@ -184,7 +194,9 @@ int32_t info(void* self, kvh_bytes section, kvh_bytes_sink sink, kvh_error* erro
   return shielded(error, [&] {
     StoreCore& core = core_of(self);
     const bool is_public = rights_for_section(detail::to_view(section)) == 0;
-    const Status allowed = is_public ? Status() : core.authorizer.check_anonymous(is_exposed(self));
+    const bool is_service = !static_cast<StoreTable*>(self)->service.empty();
+    const Status allowed =
+        is_public || is_service ? Status() : core.authorizer.check_anonymous(is_exposed(self));
     return allowed ? tell_info(core, section, sink, error) : detail::write_status(error, allowed);
   });
 }
@@ -204,6 +216,33 @@ int32_t session_info(void* self, uint64_t session, kvh_bytes section, kvh_bytes_
 }
 void cancel(void* self, uint64_t session, uint64_t token) noexcept {
   detail::swallowed([&] { core_of(self).pending.cancel(session, token); });
+}
+
+void fill_watch_slots(kvh_store& table) {
+  table.watch_open = [](void* self, const kvh_call* call, const kvh_range* range, uint64_t from,
+                        uint64_t credit, kvh_watch_sink sink, uint64_t* watch,
+                        kvh_error* error) noexcept {
+    return shielded(error, [&] {
+      return open_watch(core_of(self), call, range, from, credit, sink, watch, error);
+    });
+  };
+  table.watch_credit = [](void* self, uint64_t session, uint64_t watch, uint64_t credit) noexcept {
+    detail::swallowed([&] { core_of(self).watches.add_credit(session, watch, credit); });
+  };
+  table.watch_drain = [](void* self, uint64_t session, uint64_t watch) noexcept {
+    detail::swallowed([&] { core_of(self).watches.drain(session, watch); });
+  };
+  table.watch_close = [](void* self, uint64_t session, uint64_t watch) noexcept {
+    detail::swallowed([&] { core_of(self).watches.close(session, watch); });
+  };
+  table.cursor_version = [](void* self, uint64_t session, uint64_t cursor) noexcept {
+    uint64_t version = 0;
+    detail::swallowed([&] {
+      const auto open = core_of(self).sessions.cursor(session, cursor);
+      if (open) version = (*open)->version();
+    });
+    return version;
+  };
 }
 
 }  // namespace
@@ -233,6 +272,12 @@ StoreTable::StoreTable(StoreCore& store_core) : core(store_core) {
   table.user_of = &user_of;
   table.authorize = &authorize;
   table.session_info = &session_info;
+  table.estimate_keys = [](void* self, const kvh_call* call, const kvh_range* range,
+                           kvh_key_count_sink sink, kvh_done done, kvh_error* error) noexcept {
+    return shielded(error,
+                    [&] { return start_estimate(core_of(self), call, range, sink, done, error); });
+  };
+  fill_watch_slots(table);
 }
 
 }  // namespace kvhost::host

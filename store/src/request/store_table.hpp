@@ -1,10 +1,11 @@
-// The C table of the store, as one transport gets it.
+// The C table of the store, as one transport or service gets it.
 //
 // Threads:   any.
 // Lifetime:  borrows the core.
 #pragma once
 
 #include <atomic>
+#include <string>
 
 #include "kvhost/abi/store.h"
 
@@ -20,6 +21,8 @@ struct StoreTable {
   StoreCore& core;
   // Whether the transport listens beyond loopback, so that protected mode applies to its clients.
   std::atomic<bool> is_exposed{false};
+  // The name of the service that gets this table. Empty for a transport.
+  std::string service;
   kvh_store table{};
 };
 

@@ -108,7 +108,7 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
   std::string user;
   const auto admitted = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
-    KVHOST_TRY_ASSIGN(bytes, check_write(core.settings, input));
+    KVHOST_TRY_ASSIGN(bytes, check_write(core.settings, call->session, input));
     kind = kind_of(input);
     bytes += kWriteOverheadBytes;
     return core.authorizer.check_write(*call, input, user);

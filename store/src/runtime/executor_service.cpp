@@ -18,8 +18,9 @@ ExecutorService::ExecutorService(const ExecutorSettings& settings) {
                               : int32_t{KVH_INVALID_ARGUMENT};
             }};
   const std::array<LaneSettings, kLanes> lanes = {settings.read, settings.background,
-                                                  settings.hours};
-  const std::array<std::string, kLanes> names = {"kvhost-read", "kvhost-work", "kvhost-hours"};
+                                                  settings.hours, settings.services};
+  const std::array<std::string, kLanes> names = {"kvhost-read", "kvhost-work", "kvhost-hours",
+                                                 "kvhost-service"};
   for (uint32_t i = 0; i < kLanes; ++i) {
     Lane& lane = lanes_[i];
     lane.limit = lanes[i].queue_limit;

@@ -30,17 +30,20 @@ struct LaneSettings {
 
 // The host's own, beside those of the ABI: what may take hours holds nothing else up.
 inline constexpr uint32_t kLaneHours = KVH_LANE_BACKGROUND + 1;
+// The commands of services, which may wait for the other lanes.
+inline constexpr uint32_t kLaneServices = kLaneHours + 1;
 
 struct ExecutorSettings {
   LaneSettings read{4, 8192};
   LaneSettings background{2, 256};
   LaneSettings hours{2, 16};
+  LaneSettings services{3, 64};
 };
 
 class ExecutorService {
  public:
   using Task = void (*)(void* ctx) KVH_NOEXCEPT;
-  static constexpr uint32_t kLanes = kLaneHours + 1;
+  static constexpr uint32_t kLanes = kLaneServices + 1;
 
   explicit ExecutorService(const ExecutorSettings& settings);
   ~ExecutorService();

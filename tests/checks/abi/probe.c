@@ -7,6 +7,7 @@
 #include "kvhost/abi/net.h"
 #include "kvhost/abi/plugin.h"
 #include "kvhost/abi/replication.h"
+#include "kvhost/abi/service.h"
 #include "kvhost/abi/store.h"
 #include "kvhost/abi/transport.h"
 #include "kvhost/abi/types.h"
@@ -48,5 +49,6 @@ PROBE(kvh_pressure)
 PROBE(kvh_job_report)
 PROBE(kvh_exporter)
 PROBE(kvh_authenticator)
+PROBE(kvh_service)
 PROBE(kvh_registry)
 PROBE(kvh_family)

@@ -45,7 +45,7 @@ function(kvhost_add_page_test page)
 endfunction()
 
 kvhost_add_page_test(README.md)
-foreach(page CONCEPTS OPERATIONS BACKUP IMPORT MONITORING TUNING protocols/http protocols/resp)
+foreach(page CONCEPTS WATCH SERVICES OPERATIONS BACKUP IMPORT MONITORING TUNING protocols/http protocols/resp)
   kvhost_add_page_test(docs/${page}.md)
 endforeach()
 

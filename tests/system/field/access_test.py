@@ -43,7 +43,9 @@ class Walk(SecureFieldTest):
 
         def walk(user):
             return {(method, path): http(
-                method, path.format(key=PRIVATE, command="sync", file=""),
+                # The stream of a watch does not end.
+                "HEAD" if (path, user) == ("/v1/watch", "root") else method,
+                path.format(key=PRIVATE, command="sync", file=""),
                 user and bearer(token(user)),
                 bodies.get(method, bodies.get(path))).status for method, path in routes}
 
@@ -73,7 +75,9 @@ class Walk(SecureFieldTest):
                     "write": put_payload(PRIVATE), "scan": everything + limits,
                     "cursor_open": everything, "cursor_next": handle + limits,
                     "cursor_close": handle, "snapshot_open": b"", "snapshot_close": handle,
-                    "command": counted("sync") + counted("{}"), "info": counted("status")}
+                    "command": counted("sync") + counted("{}"), "info": counted("status"),
+                    "count": everything, "watch_open": everything + bytes(8),
+                    "watch_credit": struct.pack("<Q", 1), "watch_close": struct.pack("<Q", 1)}
         self.assertEqual(set(payloads) | {"authenticate"}, set(names))
 
         def walk(user):
@@ -82,8 +86,9 @@ class Walk(SecureFieldTest):
         self.assertEqual(set(walk(None).values()), {UNAUTHENTICATED})
         limited = walk("alice")
         self.assertEqual({name for name, code in limited.items() if code == FORBIDDEN},
-                         {"read", "write", "scan", "cursor_open", "command", "info"})
-        self.assertNotEqual(limited["cursor_next"], OK)
+                         {"read", "write", "scan", "cursor_open", "command", "info", "count",
+                          "watch_open"})
+        self.assertNotIn(OK, (limited["cursor_next"], limited["watch_credit"]))
         self.assert_untouched()
         self.assertEqual(set(walk("root").values()), {OK})
 

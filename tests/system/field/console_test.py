@@ -70,6 +70,19 @@ class Standalone(FieldTest):
         browser.wait_for("#keys-note", "deleted")
         self.assertEqual((node.get(".."), node.get("..new")), (None, "changed meanwhile"))
 
+    def test_the_key_browser_follows_changes(self):
+        node = self.node().start().wait_ready()
+        browser = open_console(self, node)
+        show(browser, "keys")
+        browser.wait_for("#keys-note", "No key")
+        node.put("first", "old")
+        browser.wait_for("#key-list", "first\told")
+        node.put("first", "new", ttl=3)
+        browser.wait_for("#key-list", "first\tnew")
+        browser.wait_for("#keys-note", "No key")
+        show(browser, "overview")
+        wait_until(lambda: node.metric("kvhost_store_watches") == 0, "the watch is closed")
+
     def test_the_tree_the_policy_and_the_theme(self):
         node = self.node({"compaction.plugin": "tiered"}).start().wait_ready()
         browser = open_console(self, node)

@@ -1,6 +1,6 @@
 // Clients at all nodes, and a network, processes and an operator that do their worst: histories are
-// linearizable, a retried increment counts once, every node accepts a write within 20 s of the last
-// fault, and all replicas are alike.
+// linearizable, a retried increment counts once, watchers see exactly the writes, every node
+// accepts a write within 20 s of the last fault, and all replicas are alike.
 //   KVHOST_NETNS_SECONDS=60 KVHOST_NETNS_SEED=7 test_netns "netns: raft with 5 nodes"
 // KVHOST_NETNS_REPORT names a file that a line of JSON is added to.
 #include "faults.hpp"
@@ -122,6 +122,7 @@ void try_strategy(const std::string& strategy, int count, const std::string& fru
 
   Workload work(nodes, seed, is_frugal ? 8000 : 100);
   Faults faults(network, nodes, seed);
+  work.watchers().start();
   work.start();
   faults.run_for(length);
   failures += faults.problem();
@@ -129,12 +130,15 @@ void try_strategy(const std::string& strategy, int count, const std::string& fru
   work.finish();
   work.read_all();
   const std::string verdict = work.verdict();
+  const std::string watch_verdict = work.watchers().finish();
   const auto compared = nodes.check();
   report("{\"strategy\":\"" + strategy + "\",\"nodes\":" + std::to_string(count) +
          ",\"seed\":" + std::to_string(seed) + ",\"seconds\":" + std::to_string(length.count()) +
          ",\"faults\":" + as_json(faults.counts()) + ",\"operations\":" +
          std::to_string(work.operations()) + ",\"answered\":" + std::to_string(work.answered()) +
          ",\"increments\":" + std::to_string(work.increments()) +
+         ",\"watches\":" + std::to_string(work.watchers().watches()) +
+         ",\"events\":" + std::to_string(work.watchers().events()) +
          ",\"all_serve_after_ms\":" + std::to_string(alive.count()) +
          ",\"linearizable\":" + (verdict.empty() ? "true" : "false") +
          ",\"digests_equal\":" + (compared.exit_code == 0 ? "true" : "false") + "}");
@@ -142,6 +146,8 @@ void try_strategy(const std::string& strategy, int count, const std::string& fru
   INFO(failures << compared.out << compared.err);
   CHECK(faults.problem() == "");
   CHECK(verdict == "");
+  CHECK(watch_verdict == "");
+  CHECK(work.watchers().events() > 50);
   CHECK(alive <= kLivenessLimit);
   CHECK(compared.exit_code == 0);
   CHECK(work.answered() > 100);

@@ -161,7 +161,7 @@ bool Nodes::shift_clock(int node, milliseconds by) {
 
 std::optional<client::Client> Nodes::connect(int node, milliseconds patience) const {
   client::ClientOptions options;
-  options.endpoints = {network_.address(node) + ":9090"};
+  options.endpoints = {endpoint(node)};
   options.connect_timeout = std::min(patience, milliseconds(1000));
   options.request_timeout = patience;
   auto client = client::Client::connect(options);
@@ -194,7 +194,7 @@ std::string Nodes::command(int node, const std::string& command,
 host::testing::Finished Nodes::check() {
   std::string endpoints;
   for (int node = 0; node < count_; ++node) {
-    endpoints += (node == 0 ? "" : ",") + network_.address(node) + ":9090";
+    endpoints += (node == 0 ? "" : ",") + endpoint(node);
   }
   return host::testing::NodeProcess(
              directory_.path(), {"--endpoint", endpoints, "--timeout", "20s", "cluster", "check"},

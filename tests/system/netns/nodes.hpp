@@ -55,6 +55,7 @@ class Nodes {
   bool runs(int node) const { return processes_.contains(node); }
 
   std::optional<client::Client> connect(int node, std::chrono::milliseconds patience) const;
+  std::string endpoint(int node) const { return network_.address(node) + ":9090"; }
   // The node that says it leads; nobody when no one does.
   std::optional<int> leader() const;
   // An administrator's command at a node; its answer or error.

@@ -71,6 +71,7 @@ std::string Workload::pick_value(const std::string& key, int client, uint64_t nu
 
 History::Id Workload::begin(bool is_write, const std::string& key,
                             std::optional<std::string> value) {
+  if (is_write) watchers_.note_attempt({key, value});
   const std::lock_guard lock(mutex_);
   return is_write ? history_.begin_write(key, std::move(value), now())
                   : history_.begin_read(key, now());
@@ -107,12 +108,16 @@ void Workload::run_tcp(int home, uint64_t seed) {
     Status status;
     if (what == 0) {
       const auto id = begin(true, key, std::nullopt);
-      if (const auto erased = client->erase(key); !erased) status = erased.error();
+      const auto erased = client->erase(key);
+      if (erased) watchers_.note_acknowledged({key, std::nullopt}, erased->version);
+      status = erased.status();
       end_write(id, status);
     } else if (what < 16) {
       const std::string value = pick_value(key, number, i);
       const auto id = begin(true, key, value);
-      if (const auto version = client->put(key, value); !version) status = version.error();
+      const auto version = client->put(key, value);
+      if (version) watchers_.note_acknowledged({key, value}, *version);
+      status = version.status();
       end_write(id, status);
     } else {
       const auto id = begin(false, key, std::nullopt);
@@ -145,6 +150,8 @@ void Workload::run_http(int home, uint64_t seed) {
       continue;
     }
     if (answer.status == 200) {
+      watchers_.note_acknowledged({key, value},
+                                  std::stoull(answer.body.substr(answer.body.rfind(':') + 1)));
       end_write(id, Status());
     } else if (!answer.was_sent || (answer.status >= 400 && answer.status < 500) ||
                answer.status == 503 || answer.status == 507) {
@@ -161,6 +168,8 @@ void Workload::run_counter(uint64_t seed) {
     options.request_id = "increment-" + std::to_string(increments_);
     // It is repeated, at any node, until somebody has acknowledged it: also after the end, when all
     // is healed.
+    const Watchers::Write write{kCounter, std::to_string(increments_ + 1)};
+    watchers_.note_attempt(write);
     bool is_done = false;
     const auto limit = Clock::now() + seconds(60);
     std::string last = "no connection";
@@ -169,6 +178,7 @@ void Workload::run_counter(uint64_t seed) {
       if (!client) continue;
       const auto sum = client->increment(kCounter, 1, options);
       is_done = static_cast<bool>(sum);
+      if (sum) watchers_.note_acknowledged(write, sum->version);
       if (!sum) last = sum.error().to_string();
       // Whoever answers at last: it counts once, and the sum is the one that it made.
       if (sum && sum->value != static_cast<int64_t>(increments_) + 1 && counter_failure_.empty()) {

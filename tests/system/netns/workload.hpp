@@ -18,6 +18,7 @@
 
 #include "nodes.hpp"
 #include "support/linearizability.hpp"
+#include "watchers.hpp"
 
 namespace kvhost::testing {
 
@@ -39,6 +40,7 @@ class Workload {
   std::size_t operations() const { return history_.size(); }
   std::size_t answered() const { return history_.ended(); }
   uint64_t increments() const { return increments_; }
+  Watchers& watchers() { return watchers_; }
 
  private:
   void run_tcp(int home, uint64_t seed);
@@ -63,6 +65,7 @@ class Workload {
   std::vector<std::string> keys_;  // written, guarded by mutex_
   std::atomic<uint64_t> increments_{0};
   std::string counter_failure_;
+  Watchers watchers_{nodes_};
 };
 
 }  // namespace kvhost::testing

@@ -18,10 +18,13 @@ endfunction()
 
 kvhost_add_package_test("the first hour of docs/PLUGINS.md" first_hour.sh
   ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR}/docs/PLUGINS.md)
-foreach(kind transport replication metrics authenticator)
+foreach(kind transport replication metrics authenticator service)
   kvhost_add_package_test("a new project of kind ${kind}" new_project.sh ${kind})
 endforeach()
 kvhost_add_package_test("the examples" examples.sh ${PROJECT_SOURCE_DIR}/examples)
+kvhost_add_package_test("likely mistakes get one compile error" mistakes.sh)
+# One line for each released ABI.
+kvhost_add_package_test("plugins built with the SDK of ABI 1.0" released_sdk.sh ${PROJECT_SOURCE_DIR} 33c6cf5)
 kvhost_add_package_test("one plugin by three compilers" compilers.sh
   ${PROJECT_SOURCE_DIR}/examples/transport-finger/finger.cpp)
 kvhost_add_package_test("validate finds what is unfit" unfit.sh ${CMAKE_CURRENT_SOURCE_DIR}/unfit.cpp)

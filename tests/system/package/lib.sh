@@ -41,3 +41,22 @@ build_plugin() {
   "$@" -shared -Wl,--version-script="$(find "$prefix" -name plugin.version)" \
     -Wl,-z,defs -Wl,-z,now "$output.o" -o "$output"
 }
+
+# wait_for_text FILE PATTERN
+wait_for_text() {
+  for _ in $(seq 600); do
+    grep -q "$2" "$1" && return
+    sleep 0.1
+  done
+  cat "$1" >&2
+  fail "$1 does not contain $2"
+}
+
+# start_background_node CONFIG: sets KVCTL_ENDPOINT. All background jobs end with the test.
+start_background_node() {
+  trap 'kill -9 $(jobs -p) 2>/dev/null || true; rm -rf "$work"' EXIT
+  kvhost --config "$1" >"$work/node.log" 2>&1 &
+  wait_for_text "$work/node.log" '^ready'
+  KVCTL_ENDPOINT=$(sed -n 's/^tcp listens on //p' "$work/node.log")
+  export KVCTL_ENDPOINT
+}

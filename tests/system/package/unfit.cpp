@@ -35,6 +35,9 @@ class Unfit final : public kvhost::CompactionPolicy {
                                     std::span<const kvhost::TreeEvent>, kvhost::Deadline) override {
     kvhost::Plan plan;
     if (tree.runs.size() < 2) return plan;
+#ifdef NEVER_MERGES
+    return plan;
+#endif
     kvhost::Job job;
     job.reason = "there are two";
     std::size_t first = 0;

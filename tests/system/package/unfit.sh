@@ -27,6 +27,7 @@ expect TAKES_BUSY legal-jobs 'running job'
 expect PASSES_OLDER legal-jobs 'would change order with'
 expect MOODY same-plan 'for the same tree'
 expect NEVER_RESTS converges 'without a write'
+expect NEVER_MERGES bounded-runs 'plans no merge'
 expect IGNORES_STRIDES newer-tree 'stride'
 
 # A strategy of which each node goes its own way: nodes that do not agree are found.
@@ -38,6 +39,21 @@ source=$(dirname "$source")/unfit_authenticator.cpp
 expect ACCEPTS_EMPTY wrong-credentials 'was accepted'
 expect QUOTES_SECRET wrong-credentials 'contains the secret'
 expect FORGETS_LOGIN logins-end '0 times'
+
+# Each fault is one change to a new project.
+# expect_of_project KIND SED_SCRIPT WORDS [VALIDATE_OPTION…]
+expect_of_project() {
+  rm -rf "$work/faulty"
+  (cd "$work" && kvctl plugin new "$1" faulty >/dev/null)
+  sed -i "$2" "$work/faulty/src/faulty.cpp"
+  build_plugin "$work/faulty/src/faulty.cpp" "$work/faulty.so" "$compiler" -pthread
+  if kvctl plugin validate "$work/faulty.so" "${@:4}" >"$work/out" 2>&1; then fail "$2 passes"; fi
+  grep -q "$3" "$work/out" || { cat "$work/out"; fail "$2: nothing is said of '$3'"; }
+}
+samples=(--check samples --samples "$work/faulty/samples.toml")
+expect_of_project transport 's/if (entry.found) text/if (entry.found) std::abort(); &/' 'signal' "${samples[@]}"
+expect_of_project transport 's/"DELETED/"GONE/' 'got "GONE."; expected "DELETED."' "${samples[@]}"
+expect_of_project service 's/store_.close_session(call_.session);//' 'still has 1 session' --check service-stop
 source=$3
 
 # Who ends kvctl ends the check that it runs: a plugin that hangs is not left behind.

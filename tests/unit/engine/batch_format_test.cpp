@@ -175,9 +175,20 @@ TEST_CASE("a batch cut anywhere is refused") {
   CHECK_FALSE(WriteBatch::parse(whole + "x").has_value());
 }
 
+TEST_CASE("a batch with expire has version 3, as on its page") {
+  using namespace std::string_view_literals;
+  std::string fixture("\x03\x01\0\0\0\0\0\0\0\x05\0\x01k\x01\xe0\xd4\x03"sv);
+  WriteBatch batch;
+  batch.expire(0, "k", Expiry::after_ms(60'000));
+  CHECK(batch.bytes() == fixture);
+  CHECK(WriteBatch::parse(fixture).has_value());
+  fixture[0] = 2;
+  CHECK(WriteBatch::parse(fixture).error().code() == StatusCode::CORRUPTION);
+}
+
 TEST_CASE("a newer format version is told as such") {
   std::string bytes(everything().bytes());
-  bytes[0] = 3;
+  bytes[0] = 4;
   CHECK(WriteBatch::parse(bytes).error().code() == StatusCode::FORMAT_UNSUPPORTED);
 }
 

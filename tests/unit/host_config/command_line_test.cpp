@@ -65,7 +65,7 @@ TEST_CASE("the original's flags work with one dash and two, with = and without")
     CHECK(settings.id == "n9");
     CHECK(option_text(settings.transports[0], "listen") == "127.0.0.1:18080");
     CHECK(option_text(settings.transports[1], "listen") == "127.0.0.1:19090");
-    CHECK(option_text(settings.metrics, "listen") == "127.0.0.1:12112");
+    CHECK(option_text(settings.exporters.at(0), "listen") == "127.0.0.1:12112");
   }
 }
 

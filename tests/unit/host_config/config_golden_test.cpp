@@ -100,7 +100,7 @@ std::string output_of(const Case& one, const std::string& directory) {
     add(settings->compaction, "compaction");
     add(settings->replication, "replication");
     for (const auto& transport : settings->transports) add(transport, "transport");
-    add(settings->metrics, "metrics");
+    for (const auto& exporter : settings->exporters) add(exporter, "metrics");
   }
   std::string text = diagnostics.empty() ? broken_lines(config_as_json(*settings, pages))
                                          : diagnostics.to_status().message();

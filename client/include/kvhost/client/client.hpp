@@ -49,6 +49,28 @@ class Cursor {
   std::chrono::milliseconds timeout_{};
 };
 
+// The changes of a range, in order, once each and without gaps. When its node fails, the watch
+// resumes on the next endpoint.
+//
+// Threads:   one.
+// Lifetime:  it must be destroyed before its Client.
+class Watch {
+ public:
+  class Impl;
+  explicit Watch(std::unique_ptr<Impl> impl);
+  Watch(Watch&&) noexcept;
+  Watch& operator=(Watch&&) noexcept;
+  ~Watch();
+  // Returns whole batches, or nothing after `timeout`. COMPACTED means that no node has the changes
+  // after version() any more. After another error, a further call tries to resume.
+  Result<std::vector<Event>> next(std::chrono::milliseconds timeout);
+  // next() has returned every change up to this version.
+  uint64_t version() const;
+
+ private:
+  std::unique_ptr<Impl> impl_;
+};
+
 class Client {
  public:
   // Connects to the first endpoint that answers.
@@ -72,6 +94,9 @@ class Client {
   // One page; go on with ScanPage::next. Pages are of different states; a Cursor is of one.
   Result<ScanPage> scan(const Range& range, const ScanOptions& options = {});
   Result<Cursor> open_cursor(const Range& range, const CallOptions& options = {});
+  // Counts a small range and samples a large one, in the data of the connected node.
+  Result<KeyCount> count(const Range& range, const CallOptions& options = {});
+  Result<Watch> watch(const Range& range, const WatchOptions& options = {});
   // For CallOptions::snapshot. Lives until closed or until the connection is lost.
   Result<uint64_t> open_snapshot(const CallOptions& options = {});
   Status close_snapshot(uint64_t snapshot);

@@ -13,6 +13,7 @@
 
 #include "kvhost/result.hpp"
 #include "kvhost/store.hpp"
+#include "kvhost/watch.hpp"
 
 namespace kvhost::client {
 
@@ -72,6 +73,8 @@ class WriteBatch {
   // Without `end`: to the end of the space.
   WriteBatch& erase_range(std::string_view start, std::optional<std::string_view> end);
   WriteBatch& increment(std::string_view key, int64_t by);
+  // Changes only the TTL of an existing key; 0 removes the TTL.
+  WriteBatch& expire(std::string_view key, std::chrono::milliseconds ttl);
 
   WriteBatch& require_absent(std::string_view key);
   WriteBatch& require_present(std::string_view key);
@@ -110,7 +113,7 @@ class WriteBatch {
 };
 
 struct OpResult {
-  bool existed = false;  // where asked for, and for increments
+  bool existed = false;  // where asked for, and for increment and expire
   int64_t number = 0;    // of an increment: the sum
   uint64_t version = 0;
 };
@@ -151,6 +154,22 @@ struct ScanOptions : CallOptions {
 struct ScanPage {
   std::vector<Entry> rows;
   std::optional<Range> next;  // where to go on; none at the end
+};
+
+struct WatchOptions : CallOptions {
+  // The watch delivers what follows this version. By default it starts at the node's newest one.
+  std::optional<uint64_t> from{};
+  // Watch::next() fails when no node has served the watch for this long.
+  std::chrono::milliseconds reconnect_timeout{60'000};
+};
+struct Event {
+  EventType type = EventType::kPut;  // kPut, kDelete or kDeleteRange
+  std::string key;                   // kDeleteRange: the start
+  std::string value;
+  std::optional<std::string> end;  // kDeleteRange: exclusive; none = to the end of the space
+  uint64_t version = 0;
+  uint64_t expires_at_ms = 0;
+  bool is_last_of_batch = true;
 };
 
 // What the node said of itself in the handshake.

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -58,6 +59,18 @@ Status check_backup_name(std::string_view name);
 Result<BackupInfo> create_backup(FileSystem& files, const std::string& source,
                                  const std::string& root, const std::string& name,
                                  uint64_t created_at_ms);
+
+struct IncrementalBackup {
+  BackupInfo info;
+  uint64_t linked_bytes = 0;
+};
+// Like create_backup(), but a table that an earlier backup in `root` has intact becomes a hard link
+// to that copy. The result is a complete backup that does not depend on the earlier one. It fails
+// with CANCELLED if `is_cancelled` returns true between two files.
+Result<IncrementalBackup> create_incremental_backup(FileSystem& files, const std::string& source,
+                                                    const std::string& root,
+                                                    const std::string& name, uint64_t created_at_ms,
+                                                    const std::function<bool()>& is_cancelled);
 
 // What lies under `root`: an entry for each directory with a BACKUP file in it, by name.
 struct BackupEntry {

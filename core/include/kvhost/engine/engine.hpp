@@ -89,7 +89,7 @@ struct WriteOptions {
 };
 
 struct OpResult {
-  // Only where the operation asked by kWantExisted; increments always tell.
+  // Only where the operation asked by kWantExisted; increments and expiry changes always tell.
   bool existed = false;
   // kIncrement: the sum.
   int64_t number = 0;
@@ -98,7 +98,7 @@ struct OpResult {
 };
 
 struct WriteResult {
-  // OK, CONDITION_FAILED (nothing was written) or NOT_A_NUMBER (nothing was written).
+  // OK, or CONDITION_FAILED, NOT_A_NUMBER or TOO_LARGE, after which nothing was written.
   Status outcome;
   // The sequence number of the batch's last operation; for an empty batch the newest one.
   uint64_t version = 0;
@@ -135,6 +135,12 @@ struct Range {
   std::optional<std::string> end;  // exclusive; none = to the end of the space
 };
 
+struct KeyEstimate {
+  uint64_t keys = 0;
+  uint64_t keys_with_ttl = 0;
+  bool is_exact = false;
+};
+
 class Engine {
  public:
   // Opens the database in `directory`, or makes one where there is none (a directory with other
@@ -153,6 +159,11 @@ class Engine {
   // The keys of `range`; not positioned yet.
   virtual Result<std::unique_ptr<Iterator>> iterator(const ReadOptions& options,
                                                      const Range& range) = 0;
+  // Counts the live keys of a range exactly up to 10,000. Above that it samples a bounded number of
+  // blocks, and is usually within 5 %.
+  virtual Result<KeyEstimate> estimate_keys(const Range& /*range*/) {
+    return Status(StatusCode::NOT_SUPPORTED, "this engine does not support counting keys");
+  }
 
   // Returns when the batch is as safe as options and Options::wal_sync ask, and visible.
   // An error means that it was not executed, but for IO_ERROR of the log: then it may come back

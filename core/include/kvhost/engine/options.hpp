@@ -13,6 +13,8 @@
 
 namespace kvhost::engine {
 
+class ChangeHistory;
+
 enum class WalSync : uint8_t {
   kAlways,    // acknowledged = durable: the group's fdatasync has returned
   kInterval,  // acknowledged = in the kernel; durable at most wal_sync_interval later
@@ -62,6 +64,8 @@ struct Environment {
   // Decides on compactions; null: the built-in leveled decision of kvhost/policy/leveled.hpp.
   std::shared_ptr<CompactionPolicy> policy;
   std::string policy_name = "built-in";
+  // Receives every committed change, and counts against Options::memory. It may be null.
+  ChangeHistory* history = nullptr;
 };
 
 }  // namespace kvhost::engine

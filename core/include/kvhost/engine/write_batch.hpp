@@ -31,7 +31,13 @@ struct Expiry {
   static Expiry keep_old() { return {Kind::kKeepOld, 0}; }
 };
 
-enum class OpType : uint8_t { kPut = 1, kDelete = 2, kDeleteRange = 3, kIncrement = 4 };
+enum class OpType : uint8_t {
+  kPut = 1,
+  kDelete = 2,
+  kDeleteRange = 3,
+  kIncrement = 4,
+  kExpire = 5
+};
 enum class ConditionType : uint8_t { kAbsent = 1, kVersion = 2, kValue = 3, kPresent = 4 };
 
 // What an operation's result shall tell; each costs a read of the old record.
@@ -72,6 +78,8 @@ class WriteBatch {
   void erase_range(uint32_t space, std::string_view start, std::optional<std::string_view> end);
   // Adds to the decimal integer under `key` (absent counts as 0) and keeps its expiry.
   void increment(uint32_t space, std::string_view key, int64_t by);
+  // Changes the expiry of `key` if it exists. The key keeps its value and gets a new version.
+  void expire(uint32_t space, std::string_view key, Expiry expiry);
 
   // Conditions are judged together, before any operation, against the state that the batch meets.
   void require_absent(uint32_t space, std::string_view key);
@@ -103,7 +111,7 @@ class WriteBatch {
    private:
     std::string_view rest_;
     uint64_t size_ = 0;
-    bool may_append_ = false;
+    uint8_t version_ = 0;
     bool has_appended_ = false;
     std::optional<BatchOp> op_;
     std::optional<BatchCondition> condition_;

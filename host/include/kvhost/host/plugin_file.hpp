@@ -5,6 +5,7 @@
 // Errors:    those of plugin_manifest.hpp.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,8 @@
 #include "kvhost/result.hpp"
 
 namespace kvhost::host {
+
+inline constexpr uint64_t kMaxPluginBytes = uint64_t{2} << 30;
 
 struct NeededLibrary {
   std::string name;  // "libz.so.1"
@@ -24,6 +27,7 @@ struct PluginFile {
   std::vector<NeededLibrary> needed;
   std::vector<std::string> searched;  // the directories where libraries are looked for
   std::vector<std::string> exports;
+  std::vector<std::string> origin_directories;  // those of `searched` that $ORIGIN leads to
 };
 
 Result<PluginFile> read_plugin_file(const std::string& path);

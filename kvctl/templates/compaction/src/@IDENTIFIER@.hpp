@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <kvhost/plugin.hpp>
+#include <kvhost/policy/range_merge.hpp>
 #include <memory>
 #include <span>
 #include <string>
@@ -27,8 +28,15 @@ class @CLASS@ final : public kvhost::CompactionPolicy {
 
   // Looks for enough adjacent runs of one level, newest first, that no job is using.
   kvhost::Result<kvhost::Plan> plan(const kvhost::TreeView& tree,
-                                    std::span<const kvhost::TreeEvent> /*events*/,
+                                    std::span<const kvhost::TreeEvent> events,
                                     kvhost::Deadline /*deadline*/) override {
+    for (const auto& event : events) {
+      if (event.type != kvhost::TreeEventType::kManual) continue;
+      // `kvctl compact` repeats this event until the plan is empty.
+      kvhost::policy::PlanBuilder manual(tree);
+      kvhost::policy::merge_range(manual, event.start, event.end, 0);
+      return manual.take();
+    }
     kvhost::Plan plan;
     std::size_t first = 0;
     while (first < tree.runs.size()) {

@@ -39,6 +39,18 @@ class NetService {
   const kvh_net* table_for(const std::string& name, const Context& context);
   // Whether a listener has been created through a table from table_for().
   static bool has_listened(const kvh_net* table);
+
+  // A handover from one transport to another, on the control thread. After prepare_handover(), the
+  // successor shares the socket of a predecessor that listens on the same address, but it accepts
+  // no client before finish_handover().
+  static void prepare_handover(const kvh_net* successor,
+                               const std::vector<const kvh_net*>& predecessors);
+  static void finish_handover(const kvh_net* successor);
+  static void stop_accepting(const kvh_net* table);
+  static void abort_connections(const kvh_net* table);
+  // The connections that the transport has not released. While there are any, its stop() blocks.
+  static uint64_t unreleased_connections(const kvh_net* table);
+
   // Any thread. Later handshakes use `context`. Call it before a component that uses TLS listens.
   void set_tls(const tls::Context& context);
 

@@ -14,17 +14,17 @@ Nanos nanoseconds(const Config& config, std::string_view path) {
 
 // A value that was left at its default yields to the other one.
 Status read_retention(const Config& config, LeaderFollowerOptions& options) {
-  constexpr uint64_t kDefaultBytes = uint64_t{64} << 20;
+  constexpr uint64_t kDefaultBytes = uint64_t{256} << 20;
   constexpr uint64_t kDefaultMaxBytes = uint64_t{1} << 30;
-  options.retain_log = config.bytes("retain_log");
+  options.retain_log = config.bytes("log_retention");
   options.retain_log_max = config.bytes("retain_log_max");
   if (options.retain_log <= options.retain_log_max) return {};
-  if (config.line("retain_log") == 0 && options.retain_log == kDefaultBytes) {
+  if (config.line("log_retention") == 0 && options.retain_log == kDefaultBytes) {
     options.retain_log = options.retain_log_max;
   } else if (config.line("retain_log_max") == 0 && options.retain_log_max == kDefaultMaxBytes) {
     options.retain_log_max = options.retain_log;
   } else {
-    return config.fail("retain_log", "must not be larger than retain_log_max");
+    return config.fail("log_retention", "must not be larger than retain_log_max");
   }
   return {};
 }
@@ -85,7 +85,12 @@ Result<LeaderFollowerOptions> LeaderFollowerOptions::from(const Config& config,
     return config.fail("listen", listen.error().message());
   }
   options.advertise = config.string("advertise");
-  KVHOST_TRY_ASSIGN(options.members, members_of(config, node_id, options.listen));
+  const std::string given = config.string("address");
+  const std::string& address = given.empty() ? options.listen : given;
+  if (const auto parts = Address::parse(address); !parts) {
+    return config.fail("address", parts.error().message());
+  }
+  KVHOST_TRY_ASSIGN(options.members, members_of(config, node_id, address));
   options.leader = config.string("leader");
   if (options.leader.empty()) options.leader = options.members.nodes.front().id;
   if (!options.members.contains(node_key(options.leader))) {
@@ -93,11 +98,11 @@ Result<LeaderFollowerOptions> LeaderFollowerOptions::from(const Config& config,
   }
   if (config.string("bootstrap") == "existing") options.leader.clear();
   options.forward = config.boolean("forward");
-  options.heartbeat = nanoseconds(config, "heartbeat");
+  options.heartbeat = nanoseconds(config, "heartbeat_interval");
   options.peer_timeout = nanoseconds(config, "peer_timeout");
   options.resume_delay = nanoseconds(config, "resume_delay");
   if (options.heartbeat >= options.peer_timeout) {
-    return config.fail("heartbeat",
+    return config.fail("heartbeat_interval",
                        "must be shorter than peer_timeout, or an idle leader appears unreachable");
   }
   KVHOST_TRY(read_retention(config, options));

@@ -25,6 +25,8 @@ inline constexpr auto kLeaderFollowerOptions = kvhost::options(
         .doc("the name of the cluster; nodes with a different name are refused"),
     kvhost::address("listen", "127.0.0.1:10001")
         .doc("the address to listen on for connections from peers"),
+    kvhost::string("address").doc(
+        "the address at which peers reach this node, if it differs from `listen`"),
     kvhost::string("advertise")
         .doc("the URL (http://HOST:PORT) that clients are redirected to when this node is the "
              "leader"),
@@ -47,7 +49,8 @@ inline constexpr auto kLeaderFollowerOptions = kvhost::options(
         .doc("what a node without cluster data does: \"new\" lets the node named by `leader` form "
              "a new cluster, and \"existing\" waits to be added to one"),
     kvhost::boolean("forward", true).doc("whether followers forward requests to the leader"),
-    kvhost::duration("heartbeat", "100ms")
+    kvhost::duration("heartbeat_interval", "50ms")
+        .alias("heartbeat")
         .min("5ms")
         .max("10s")
         .doc("the interval between heartbeats from an idle leader"),
@@ -60,7 +63,8 @@ inline constexpr auto kLeaderFollowerOptions = kvhost::options(
         .max("10m")
         .doc("how long a restarted leader waits before it resumes leading, in case another node "
              "has been promoted"),
-    kvhost::size("retain_log", "64MiB")
+    kvhost::size("log_retention", "256MiB")
+        .alias("retain_log")
         .min("0B")
         .doc("how much log to keep so that a returning follower can catch up"),
     kvhost::size("retain_log_max", "1GiB")
@@ -68,6 +72,7 @@ inline constexpr auto kLeaderFollowerOptions = kvhost::options(
         .doc("the maximum amount of log to keep for a lagging follower; a follower that is further "
              "behind receives a checkpoint"),
     kvhost::size("checkpoint_rate", "64MiB")
+        .alias("snapshot_rate")
         .min("0B")
         .doc("the rate limit for sending checkpoints to followers, in bytes per second; 0 means no "
              "limit"),

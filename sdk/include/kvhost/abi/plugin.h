@@ -48,6 +48,7 @@ typedef struct kvh_option {
   const struct kvh_option* nested;
   uint64_t nested_count;
   uint64_t nested_stride;
+  kvh_bytes alias; /* another key for the same option; may be empty. Since ABI 1.1. */
 } kvh_option;
 
 /* One thing that a configuration can name. Lifecycle, all on the control thread:

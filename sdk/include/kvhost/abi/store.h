@@ -40,6 +40,9 @@ typedef struct kvh_entry_sink {
 #define KVH_OP_DELETE 2u
 #define KVH_OP_DELETE_RANGE 3u
 #define KVH_OP_INCREMENT 4u
+/* Sets the key's expiry to ttl_ms or expires_at_ms, or removes it if both are 0. The key keeps its
+ * value and gets a new version. An absent key stays absent. Since ABI 1.1. */
+#define KVH_OP_EXPIRE 5u
 
 #define KVH_OP_WANT_EXISTED 1u /* result tells whether the key was there: costs a read */
 #define KVH_OP_KEEP_TTL 2u     /* put keeps the ttl of the record that it replaces */
@@ -50,6 +53,10 @@ typedef struct kvh_entry_sink {
 #define KVH_OTHER_SPACE 0x100u
 #define KVH_SPACE_SHIFT 16u
 #define KVH_IN_SPACE(space) (KVH_OTHER_SPACE | ((uint32_t)(space) << KVH_SPACE_SHIFT))
+
+/* The key space of services. Clients cannot use it, and a service can use only the keys that begin
+ * with its own name and a slash. Since ABI 1.1. */
+#define KVH_SERVICE_SPACE 0xFFFFu
 
 typedef struct kvh_op {
   uint32_t type;
@@ -75,7 +82,7 @@ typedef struct kvh_condition {
 } kvh_condition;
 
 typedef struct kvh_op_result {
-  uint32_t existed; /* 0 or 1; only where asked for, and for increments */
+  uint32_t existed; /* 0 or 1; only where asked for, for increments and for KVH_OP_EXPIRE */
   uint32_t reserved;
   int64_t number; /* increment: the sum */
   uint64_t version;
@@ -142,14 +149,43 @@ typedef struct kvh_session_info {
 /* In place of a session in session_info: the plugin asks for itself, and shows no client the text. */
 #define KVH_NO_CLIENT UINT64_MAX
 
-/* ---- change events (a later round fills the slots) */
+/* ---- estimates. Since ABI 1.1. */
+typedef struct kvh_key_count {
+  uint32_t size;
+  uint32_t is_exact;
+  uint64_t keys;
+  uint64_t keys_with_ttl;
+} kvh_key_count;
+typedef struct kvh_key_count_sink {
+  void (*fn)(void* ctx, const kvh_key_count* count) KVH_NOEXCEPT;
+  void* ctx;
+} kvh_key_count_sink;
+
+/* ---- change events. Since ABI 1.1. */
+#define KVH_WATCH_PROGRESS 17u /* all events up to `version` have been delivered */
+#define KVH_WATCH_BEGIN 18u    /* the first event; the watch delivers what follows `version` */
+/* The last event, or the only one. `status` and `value` hold the error. With KVH_COMPACTED,
+ * `version` is the oldest version from which a watch can start. */
+#define KVH_WATCH_END 19u
+
+#define KVH_EVENT_MORE 1u   /* another event of the same batch follows in the same call */
+#define KVH_EVENT_TO_END 2u /* a range delete reaches to the end of the space */
+
+#define KVH_WATCH_NOW UINT64_MAX /* as from_version: this node's newest version */
+#define KVH_EVENT_COST 64u       /* an event uses this much credit, plus its key and value */
+
 typedef struct kvh_watch_event {
   uint32_t size;
-  uint32_t type; /* KVH_OP_PUT, KVH_OP_DELETE, or 16 = expiry */
-  kvh_bytes key;
-  kvh_bytes value;
+  uint32_t type;   /* KVH_OP_PUT, KVH_OP_DELETE, KVH_OP_DELETE_RANGE or KVH_WATCH_… */
+  kvh_bytes key;   /* range delete: the start, inclusive */
+  kvh_bytes value; /* range delete: the end, exclusive */
   uint64_t version;
+  uint64_t expires_at_ms; /* put: absolute, Unix; 0 = never */
+  uint32_t flags;         /* KVH_EVENT_… */
+  int32_t status;
 } kvh_watch_event;
+/* Called on a thread of the host, one call at a time, and must not block. The events are borrowed.
+ * A return other than 0 ends the watch with that status code. */
 typedef struct kvh_watch_sink {
   int32_t (*fn)(void* ctx, const kvh_watch_event* events, uint64_t count, uint64_t stride) KVH_NOEXCEPT;
   void* ctx;
@@ -193,18 +229,24 @@ typedef struct kvh_store {
                          kvh_error* error) KVH_NOEXCEPT;
   void (*cursor_close)(void* self, uint64_t session, uint64_t cursor) KVH_NOEXCEPT;
 
-  /* Optional. */
+  /* Null before ABI 1.1. Delivers the changes in the range whose versions are above from_version,
+   * in order, once each and without gaps. It sets *watch before the first call of the sink, which
+   * may come before watch_open returns. Changes are delivered while the credit is above 0, and one
+   * call of the sink may overdraw it. Close a watch even if it has ended. */
   int32_t (*watch_open)(void* self, const kvh_call* call, const kvh_range* range,
                         uint64_t from_version, uint64_t credit, kvh_watch_sink sink,
                         uint64_t* watch, kvh_error* error) KVH_NOEXCEPT;
+  /* Adds to the credit. */
   void (*watch_credit)(void* self, uint64_t session, uint64_t watch, uint64_t credit) KVH_NOEXCEPT;
+  /* Waits for a sink that is running on another thread, as session_close does, so do not hold a lock
+   * that the sink takes. The sink is not called afterwards. */
   void (*watch_close)(void* self, uint64_t session, uint64_t watch) KVH_NOEXCEPT;
 
   /* An administrator's command by name ("flush", "compact", …), arguments and answer as JSON texts. */
   int32_t (*command)(void* self, const kvh_call* call, kvh_bytes name, kvh_bytes arguments,
                      kvh_bytes_sink sink, kvh_done done, kvh_error* error) KVH_NOEXCEPT;
   /* What the node knows, as a JSON text: "health", "ready", "status", "stats", "lsm", "plugins",
-   * "config". KVH_UNKNOWN_ROUTE for another name. May lock, never waits for the disk. With
+   * "config". KVH_UNKNOWN_ROUTE for another name. Only "plugins" may read from the disk. With
    * authentication, or beyond loopback in protected mode, it answers only "health" and "ready". */
   int32_t (*info)(void* self, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error) KVH_NOEXCEPT;
   /* Hastens the `done` of the pending call with this token; never skips it. */
@@ -236,6 +278,16 @@ typedef struct kvh_store {
    * and the other sections KVH_RIGHT_MONITOR. */
   int32_t (*session_info)(void* self, uint64_t session, kvh_bytes section, kvh_bytes_sink sink,
                           kvh_error* error) KVH_NOEXCEPT;
+
+  /* Lets the watch catch up as credit arrives. It then delivers a progress mark and ends with
+   * KVH_DRAINING. */
+  void (*watch_drain)(void* self, uint64_t session, uint64_t watch) KVH_NOEXCEPT;
+  /* The version of the state that a cursor reads. It is known once a cursor_next has succeeded. A
+   * watch from this version delivers every change that the cursor does not show. */
+  uint64_t (*cursor_version)(void* self, uint64_t session, uint64_t cursor) KVH_NOEXCEPT;
+  /* Counts the keys of a range in this node's data. A large range is sampled. */
+  int32_t (*estimate_keys)(void* self, const kvh_call* call, const kvh_range* range,
+                           kvh_key_count_sink sink, kvh_done done, kvh_error* error) KVH_NOEXCEPT;
 } kvh_store;
 
 #ifdef __cplusplus

@@ -1,4 +1,4 @@
-// A kvhost.store/1 in memory, for the tests of transports: every slot works, and the test decides
+// A kvhost.store/1 in memory, for transports and services: every slot works, and the test decides
 // when and how calls complete.
 //
 //   FakeStore store;                               // answers inside the call
@@ -25,6 +25,7 @@
 
 #include "kvhost/store.hpp"
 #include "kvhost/testing/fake_logins.hpp"
+#include "kvhost/testing/fake_watches.hpp"
 #include "kvhost/testing/model_data.hpp"
 
 namespace kvhost::testing {
@@ -69,10 +70,14 @@ class FakeStore {
   // ---- the data, past the boundary
   uint64_t put(std::string_view key, std::string_view value, uint64_t ttl_ms = 0,
                uint32_t space = 0) {
-    const std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
     WriteReply reply;
     FakeOp op{KVH_OP_PUT, 0, std::string(key), std::string(value), ttl_ms};
-    return data_.apply(space, {op}, {}, reply).is_ok() ? reply.version : 0;
+    if (!data_.apply(space, {op}, {}, reply).is_ok()) return 0;
+    watches_.append(data_.changes, data_.version);
+    lock.unlock();
+    watches_.deliver();
+    return reply.version;
   }
   std::optional<std::string> get(std::string_view key, uint32_t space = 0) const {
     const std::lock_guard lock(mutex_);
@@ -86,6 +91,11 @@ class FakeStore {
   void advance(uint64_t ms) {
     const std::lock_guard lock(mutex_);
     data_.now_ms += ms;
+  }
+  // Drops the history, as a restart does. A watch from an earlier version gets COMPACTED.
+  void forget_history() {
+    watches_.forget_until(version());
+    watches_.deliver();
   }
 
   // ---- failures
@@ -148,6 +158,7 @@ class FakeStore {
     const std::lock_guard lock(mutex_);
     return snapshots_.size();
   }
+  std::size_t open_watches() const { return watches_.count(); }
 
   // ---- info and commands; set before use
   std::map<std::string, std::string, std::less<>> sections = {
@@ -175,6 +186,7 @@ class FakeStore {
     std::vector<FakeRow> rows;
     std::size_t next = 0;
     bool keys_only = false;
+    uint64_t version = 0;
   };
 
   static FakeStore& of(void* self) { return *static_cast<FakeStore*>(self); }
@@ -281,8 +293,10 @@ class FakeStore {
       } else {
         status = data_.apply(space, ops, conditions, reply);
         if (status.is_ok() && !request_id.empty()) applied_[request_id] = reply;
+        if (status.is_ok()) watches_.append(data_.changes, data_.version);
       }
     }
+    watches_.deliver();
     if (!status.is_ok() && status.code() != StatusCode::CONDITION_FAILED) return status;
     kvh_result result{};
     result.size = sizeof(result);
@@ -324,6 +338,7 @@ class FakeStore {
 
   void fill_table();
   void fill_login_slots();
+  void fill_watch_slots();
 
   Completion completion_;
   mutable std::mutex mutex_;
@@ -331,6 +346,7 @@ class FakeStore {
   bool stopping_ = false;
   FakeData data_;
   FakeLogins logins_;
+  FakeWatches watches_;
   std::deque<Task> tasks_;
   std::deque<Status> failures_;
   Status session_refusal_;
@@ -380,6 +396,31 @@ inline void FakeStore::fill_login_slots() {
   };
 }
 
+inline void FakeStore::fill_watch_slots() {
+  table_.watch_open = [](void* self, const kvh_call* call, const kvh_range* range, uint64_t from,
+                         uint64_t credit, kvh_watch_sink sink, uint64_t* watch,
+                         kvh_error* error) noexcept {
+    const Status allowed = of(self).note(*call);
+    if (from == KVH_WATCH_NOW) from = of(self).version();
+    if (allowed.is_ok()) of(self).watches_.open(*call, *range, from, credit, sink, watch);
+    return detail::write_status(error, allowed);
+  };
+  table_.watch_credit = [](void* self, uint64_t, uint64_t watch, uint64_t credit) noexcept {
+    of(self).watches_.update(watch, [&](auto& one) { one.credit += static_cast<int64_t>(credit); });
+  };
+  table_.watch_drain = [](void* self, uint64_t, uint64_t watch) noexcept {
+    of(self).watches_.update(watch, [](auto& one) { one.is_draining = true; });
+  };
+  table_.watch_close = [](void* self, uint64_t session, uint64_t watch) noexcept {
+    if (watch != 0) of(self).watches_.close(session, watch);
+  };
+  table_.cursor_version = [](void* self, uint64_t, uint64_t cursor) noexcept -> uint64_t {
+    const std::lock_guard lock(of(self).mutex_);
+    const auto found = of(self).cursors_.find(cursor);
+    return found == of(self).cursors_.end() ? 0 : found->second.version;
+  };
+}
+
 inline void FakeStore::fill_table() {
   table_.size = sizeof(kvh_store);
   table_.self = this;
@@ -396,12 +437,14 @@ inline void FakeStore::fill_table() {
   };
   table_.session_close = [](void* self, uint64_t session) noexcept {
     auto& store = of(self);
+    store.watches_.close(session, 0);
     const std::lock_guard lock(store.mutex_);
     store.sessions_.erase(session);
     std::erase_if(store.cursors_, [&](auto& cursor) { return cursor.second.session == session; });
     std::erase_if(store.snapshots_, [&](auto& pinned) { return pinned.second.first == session; });
   };
   fill_login_slots();
+  fill_watch_slots();
   table_.read = [](void* self, const kvh_call* call, const kvh_bytes* keys, uint64_t count,
                    kvh_entry_sink sink, kvh_done done, kvh_error* error) noexcept -> int32_t {
     auto& store = of(self);
@@ -458,8 +501,26 @@ inline void FakeStore::fill_table() {
                                data.range(call->space, detail::to_view(range->start),
                                           (range->flags & KVH_RANGE_TO_END) != 0 ? nullptr : &end,
                                           (range->flags & KVH_RANGE_REVERSE) != 0),
-                               0, (range->flags & KVH_RANGE_KEYS_ONLY) != 0};
+                               0, (range->flags & KVH_RANGE_KEYS_ONLY) != 0, data.version};
     return KVH_OK;
+  };
+  table_.estimate_keys = [](void* self, const kvh_call* call, const kvh_range* range,
+                            kvh_key_count_sink sink, kvh_done done,
+                            kvh_error* error) noexcept -> int32_t {
+    kvh_key_count count{sizeof(count), 1, 0, 0};
+    const std::string end = owned(range->end);
+    std::unique_lock lock(of(self).mutex_);
+    for (const FakeRow& row :
+         of(self).data_.range(call->space, detail::to_view(range->start),
+                              (range->flags & KVH_RANGE_TO_END) != 0 ? nullptr : &end, false)) {
+      ++count.keys;
+      count.keys_with_ttl += row.record.expires_at_ms != 0 ? 1 : 0;
+    }
+    lock.unlock();
+    return of(self).run(call, done, error, [sink, count] {
+      sink.fn(sink.ctx, &count);
+      return Status();
+    });
   };
   table_.cursor_next = [](void* self, const kvh_call* call, uint64_t cursor, uint64_t max_rows,
                           uint64_t max_bytes, kvh_entry_sink sink, kvh_done done,

@@ -9,6 +9,7 @@
 #include <charconv>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -44,9 +45,18 @@ struct FakeRow {
   std::string key;
   FakeRecord record;
 };
+struct FakeChange {
+  uint32_t type = 0;  // KVH_OP_PUT, KVH_OP_DELETE or KVH_OP_DELETE_RANGE
+  uint32_t space = 0;
+  std::string key;
+  std::optional<std::string> value;  // empty for a range delete without an end
+  uint64_t version = 0;
+  uint64_t expires_at_ms = 0;
+};
 
 class FakeData {
  public:
+  std::vector<FakeChange> changes;  // of the last apply() that returned OK
   uint64_t now_ms = 1'700'000'000'000;
   uint64_t version = 0;
 
@@ -71,6 +81,7 @@ class FakeData {
 
   Status apply(uint32_t space, const std::vector<FakeOp>& ops,
                const std::vector<FakeCondition>& conditions, WriteReply& reply) {
+    changes.clear();
     reply.now_ms = now_ms;
     reply.version = version;
     for (std::size_t i = 0; i < conditions.size(); ++i) check(space, conditions[i], i, reply);
@@ -135,12 +146,17 @@ class FakeData {
       record.value = std::to_string(number);
       if (found != nullptr) record.expires_at_ms = found->expires_at_ms;
     }
+    if (op.type == KVH_OP_EXPIRE && found != nullptr) record.value = found->value;
     result.version = record.version = ++version;
     if (op.type == KVH_OP_DELETE) {
+      changes.push_back({op.type, space, op.key, "", version});
       records_.erase({space, op.key});
     } else if (op.type == KVH_OP_DELETE_RANGE) {
+      changes.push_back({op.type, space, op.key, op.value, version});
+      if ((op.flags & KVH_OP_TO_END) != 0) changes.back().value.reset();
       erase_range(space, op);
-    } else {
+    } else if (op.type != KVH_OP_EXPIRE || found != nullptr) {
+      changes.push_back({KVH_OP_PUT, space, op.key, record.value, version, record.expires_at_ms});
       records_[{space, op.key}] = std::move(record);
     }
     reply.items.push_back(result);

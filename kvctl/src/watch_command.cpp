@@ -1,0 +1,53 @@
+// watch: prints changes as they happen.
+#include "command_table.hpp"
+#include "text.hpp"
+
+namespace kvhost::kvctl {
+namespace {
+
+std::string change_line(const client::Event& event, Format format) {
+  const bool is_range = event.type == EventType::kDeleteRange;
+  const std::string& value = event.end ? *event.end : event.value;
+  std::string line;
+  if (format == Format::kJson) {
+    append_event_json(line, {event.type, event.key, value, event.version, event.expires_at_ms,
+                             event.end.has_value(), event.is_last_of_batch});
+    return line;
+  }
+  line = std::to_string(event.version);
+  line += event.type == EventType::kPut ? "\tput\t" : is_range ? "\tdelete_range\t" : "\tdelete\t";
+  line += printable(event.key);
+  if (event.type == EventType::kPut || event.end) (line += '\t') += printable(value);
+  return line;
+}
+
+}  // namespace
+
+Status run_watch(Invocation& call) {
+  KVHOST_TRY_ASSIGN(const auto range, call.range_options());
+  KVHOST_TRY_ASSIGN(const auto from, call.integer_option("from"));
+  KVHOST_TRY_ASSIGN(const auto count, call.integer_option("count"));
+  if (from && *from < 0) return call.usage("--from: the version must not be negative");
+  if (count && *count < 1) return call.usage("--count: expected 1 or more");
+  client::WatchOptions options;
+  options.from = from;
+  KVHOST_TRY_ASSIGN(auto* const client, call.client());
+  KVHOST_TRY_ASSIGN(client::Watch watch, client->watch(range, options));
+  if (call.streams.err_is_terminal) {
+    call.streams.err << "watching for changes after version " << watch.version()
+                     << "; press Ctrl-C to stop\n";
+  }
+  for (int64_t left = count.value_or(INT64_MAX); left > 0;) {
+    const auto events = watch.next(std::chrono::hours(1));
+    if (!events)
+      return events.error().with_context("the watch ended after version " +
+                                         std::to_string(watch.version()));
+    for (const client::Event& event : *events) {
+      if (left-- > 0) call.streams.out << change_line(event, call.format) << '\n';
+    }
+    if (!call.streams.out.flush()) return {StatusCode::IO_ERROR, "cannot write to stdout"};
+  }
+  return {};
+}
+
+}  // namespace kvhost::kvctl

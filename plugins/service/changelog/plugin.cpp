@@ -1,0 +1,138 @@
+// The service changelog: writes the changes of some prefixes to JSON Lines files.
+#define KVHOST_PLUGIN_REQUIRES_MINOR 1
+#include "kvhost/plugin.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <thread>
+
+#include "follower.hpp"
+
+namespace kvhost::changelog {
+namespace {
+
+using std::chrono::milliseconds;
+
+class ChangelogService final : public Service {
+ public:
+  static constexpr auto kOptions =
+      options(file_path("directory").required().doc("the directory for the files and the position"),
+              strings("prefixes").doc("the key prefixes to record; empty records all keys"),
+              integer("space", 0)
+                  .min(0)
+                  .max(15)
+                  .doc("the key space, which Redis clients call the database"),
+              size("file_size", "64MiB").min("1KiB").doc("the size at which a new file is started"),
+              integer("keep_files", 0)
+                  .min(0)
+                  .unit("files")
+                  .doc("the number of files to retain; 0 retains all"));
+  static constexpr std::array kCommands = {ServiceCommand(
+      "status", "show the version up to which the files are complete, and any current error")};
+
+  static Result<std::unique_ptr<ChangelogService>> create(Context& context, const Config& config) {
+    KVHOST_TRY_ASSIGN(const Store store, Store::from(context));
+    Settings settings{config.string("directory"),
+                      static_cast<uint32_t>(config.integer("space")),
+                      {},
+                      config.bytes("file_size"),
+                      static_cast<uint64_t>(config.integer("keep_files"))};
+    std::vector<std::string> prefixes = config.strings("prefixes");
+    std::ranges::sort(prefixes);
+    for (std::string& prefix : prefixes) {
+      if (prefix.size() > context.node().max_key_bytes)
+        return config.fail("prefixes", "has a prefix that is longer than any key");
+      if (!settings.prefixes.empty() && prefix.starts_with(settings.prefixes.back())) continue;
+      settings.prefixes.push_back(std::move(prefix));
+    }
+    if (settings.prefixes.empty()) settings.prefixes.emplace_back();
+    return std::make_unique<ChangelogService>(context, store, std::move(settings));
+  }
+  ChangelogService(const Context& context, Store store, Settings settings)
+      : log_(context.log()),
+        failures_(context.metrics()
+                      .counter("kvhost_changelog_failures_total",
+                               "Attempts of the changelog that ended with an error.")
+                      .series()),
+        follower_(context, store, std::move(settings)) {}
+
+  Status start() override {
+    KVHOST_TRY(ChangeFiles::prepare(follower_.settings().directory));
+    thread_ = std::thread([this] { detail::swallowed([this] { follow(); }); });
+    return {};
+  }
+  void drain(Deadline /*deadline*/, std::function<void()> drained) override {
+    std::unique_lock lock(mutex_);
+    follower_.drain();
+    if (thread_.joinable() && !has_ended_) {
+      drained_ = std::move(drained);
+      return;
+    }
+    lock.unlock();
+    drained();
+  }
+  void stop(Deadline /*deadline*/) override {
+    follower_.drain();
+    if (thread_.joinable()) thread_.join();
+  }
+  Result<std::string> run(std::string_view /*command*/, const Config& /*arguments*/) override {
+    std::string answer = "{";
+    append_bytes_member(answer, "directory", follower_.settings().directory);
+    answer += R"(,"version":)" + std::to_string(follower_.position());
+    const std::lock_guard lock(mutex_);
+    if (!error_.empty() && error_position_ == follower_.position())
+      append_bytes_member(answer += ',', "error", error_);
+    return answer + '}';
+  }
+
+ private:
+  void follow() {
+    int locked_attempts = 0;
+    do {
+      Status status;
+      try {
+        status = follower_.run();
+      } catch (const std::exception& error) {
+        status = {StatusCode::IO_ERROR, error.what()};
+      }
+      // During a reload, the previous instance holds the lock until it has drained.
+      const bool is_handover = status.code() == StatusCode::LOCKED && ++locked_attempts < 100;
+      const bool is_expected = is_handover || status.code() == StatusCode::DRAINING ||
+                               status.code() == StatusCode::STARTING ||
+                               status.code() == StatusCode::COMPACTED;
+      if (!is_expected) report(status);
+      if (!follower_.is_draining()) follower_.wait(milliseconds(is_expected ? 50 : 1000));
+    } while (!follower_.is_draining());
+    std::unique_lock lock(mutex_);
+    has_ended_ = true;
+    const std::function<void()> drained = std::move(drained_);
+    lock.unlock();
+    if (drained) drained();
+  }
+  void report(const Status& status) {
+    failures_.add();
+    const std::lock_guard lock(mutex_);
+    if (error_ != status.message() || error_position_ != follower_.position()) {
+      log_.error("the changelog is paused and will retry: " + status.message());
+    }
+    error_ = status.message();
+    error_position_ = follower_.position();
+  }
+
+  const Log log_;
+  const Series failures_;
+  Follower follower_;
+  std::mutex mutex_;
+  std::function<void()> drained_;
+  bool has_ended_ = false;
+  std::string error_;  // is current until the position advances
+  uint64_t error_position_ = 0;
+  std::thread thread_;
+};
+
+}  // namespace
+}  // namespace kvhost::changelog
+
+KVHOST_PLUGIN("org.kvhost.service-changelog", "0.1.0",
+              kvhost::service<kvhost::changelog::ChangelogService>(
+                  "changelog", "writes the change stream to JSON Lines files"));

@@ -1,0 +1,132 @@
+// kvh_store.watch_open and estimate_keys.
+#include <new>
+#include <utility>
+
+#include "kvhost/detail/boundary.hpp"
+#include "request/store_core.hpp"
+
+namespace kvhost::host {
+namespace {
+
+KeyInterval interval_of(const kvh_range& range) {
+  KeyInterval interval{std::string(detail::to_view(range.start)), {}};
+  if ((range.flags & KVH_RANGE_TO_END) == 0) interval.end = detail::to_view(range.end);
+  return interval;
+}
+
+class PendingEstimate final : public PendingCall {
+ public:
+  PendingEstimate(StoreCore& core, const PendingFacts& facts, uint32_t space,
+                  std::vector<KeyInterval> ranges, ByteReservation key_bytes,
+                  kvh_key_count_sink sink)
+      : PendingCall(core.pending, facts),
+        core_(core),
+        space_(space),
+        ranges_(std::move(ranges)),
+        key_bytes_(std::move(key_bytes)),
+        sink_(sink) {}
+
+  Status abandoned(Abandon why) const override {
+    if (why == Abandon::kDeadline) {
+      return {StatusCode::DEADLINE_EXCEEDED, "the deadline passed before the keys were counted"};
+    }
+    if (why == Abandon::kCancelled)
+      return {StatusCode::CANCELLED, "the caller cancelled the count"};
+    return {StatusCode::DRAINING, "the node stopped before the keys were counted"};
+  }
+  // It does not use the read lane, where it would delay reads of single keys.
+  void start() {
+    ref();
+    const Status posted = core_.post(KVH_LANE_BACKGROUND, core_.work, &run, this);
+    if (posted.is_ok()) return;
+    if (take()) finish(posted);
+    unref();
+  }
+
+ private:
+  static void run(void* ctx) noexcept {
+    const auto self = CallRef<PendingEstimate>::adopt(static_cast<PendingEstimate*>(ctx));
+    kvh_key_count total{sizeof(total), 1, 0, 0};
+    Status status(StatusCode::OUT_OF_MEMORY, {});
+    detail::swallowed([&] { status = self->count(total); });
+    if (self->take()) {
+      if (status.is_ok()) self->sink_.fn(self->sink_.ctx, &total);
+      self->finish(status);
+    }
+    self->core_.work.leave();
+  }
+  Status count(kvh_key_count& total) const {
+    for (const KeyInterval& range : ranges_) {
+      if (is_taken()) break;
+      KVHOST_TRY_ASSIGN(const engine::KeyEstimate part,
+                        core_.engine.load()->estimate_keys({space_, range.start, range.end}));
+      total.keys += part.keys;
+      total.keys_with_ttl += part.keys_with_ttl;
+      if (!part.is_exact) total.is_exact = 0;
+    }
+    return {};
+  }
+
+  StoreCore& core_;
+  const uint32_t space_;
+  const std::vector<KeyInterval> ranges_;
+  const ByteReservation key_bytes_;
+  const kvh_key_count_sink sink_;
+};
+
+}  // namespace
+
+Result<std::vector<KeyInterval>> permitted_ranges(const StoreCore& core, const kvh_call& call,
+                                                  const kvh_range& range) {
+  std::vector<KeyInterval> ranges = {interval_of(range)};
+  if ((range.flags & KVH_RANGE_GRANTED_ONLY) != 0) {
+    return core.authorizer.granted_parts(call.session, call.space, ranges[0]);
+  }
+  KVHOST_TRY(core.authorizer.check_ranges(call.session, call.space, ranges));
+  return ranges;
+}
+
+int32_t open_watch(StoreCore& core, const kvh_call* call, const kvh_range* range, uint64_t from,
+                   uint64_t credit, kvh_watch_sink sink, uint64_t* watch, kvh_error* error) {
+  CallTime time;
+  const auto opened = [&]() -> Status {
+    KVHOST_TRY(core.admit(call, time));
+    KVHOST_TRY(check_range(core.settings, range));
+    KeyInterval keys = interval_of(*range);
+    KVHOST_TRY(core.authorizer.check_ranges(call->session, call->space, {&keys, 1}, "watch"));
+    if (sink.fn == nullptr || watch == nullptr || (range->flags & ~KVH_RANGE_TO_END) != 0) {
+      return {StatusCode::INVALID_ARGUMENT,
+              "a watch needs a sink, and its range cannot be reversed, keys-only or granted-only"};
+    }
+    if (keys.end && *keys.end <= keys.start) {
+      return {StatusCode::INVALID_ARGUMENT,
+              "the range of the watch is empty: its end must come after its start"};
+    }
+    KVHOST_TRY(core.resolve_level(KVH_READ_LOCAL).status());
+    return core.watches.open(*call, std::move(keys), from, credit, sink, *watch);
+  };
+  const Status status = opened();
+  return core.answer(RequestKind::kWatch, time, status, error);
+}
+
+int32_t start_estimate(StoreCore& core, const kvh_call* call, const kvh_range* range,
+                       kvh_key_count_sink sink, kvh_done done, kvh_error* error) {
+  CallTime time;
+  const auto started = [&]() -> Status {
+    KVHOST_TRY(core.admit(call, time));
+    KVHOST_TRY(check_range(core.settings, range));
+    KVHOST_TRY_ASSIGN(auto ranges, permitted_ranges(core, *call, *range));
+    KVHOST_TRY_ASSIGN(auto key_bytes, core.reserve_keys(range->start.size + range->end.size));
+    const PendingFacts facts{RequestKind::kCount, call->session,   call->token,
+                             time.deadline_ns,    time.started_ns, done};
+    const auto estimate = CallRef<PendingEstimate>::adopt(new PendingEstimate(
+        core, facts, call->space, std::move(ranges), std::move(key_bytes), sink));
+    KVHOST_TRY(core.pending.add(*estimate));
+    estimate->start();
+    return {};
+  };
+  const Status status = started();
+  return status.is_ok() ? KVH_PENDING : core.answer(RequestKind::kCount, time, status, error);
+}
+
+}  // namespace kvhost::host

@@ -1,0 +1,177 @@
+#include "watch/watch_dispatcher.hpp"
+
+#include <algorithm>
+
+#include "request/pending_call.hpp"
+
+namespace kvhost::host {
+namespace {
+
+// An unchanged position is repeated this often, so that clients can detect a dead connection.
+constexpr uint64_t kHeartbeatNs = 5'000'000'000;
+// A watcher that gets events does not need progress marks.
+constexpr uint64_t kQuietNs = 500'000'000;
+// A page of small changes costs less than this.
+constexpr int64_t kLargeDeliveryBytes = 1 << 20;
+
+}  // namespace
+
+uint64_t WatchDispatcher::position_of(const Watcher& watcher) const {
+  return watcher.is_behind ? watcher.position : std::max(watcher.position, position_);
+}
+
+void WatchDispatcher::attend(const WatcherRef& watcher) {
+  now_ns_ = monotonic_ns();
+  has_closed_watchers_ = has_closed_watchers_ || watcher->is_closed();
+  if (watcher->is_closed()) return;
+  if (std::exchange(watcher->has_begun, true)) return fall_behind(watcher, position_of(*watcher));
+  if (const Status kept = history_.check(watcher->position); !kept) return end(*watcher, kept);
+  index_.insert(watcher);
+  fall_behind(watcher, watcher->position);
+  watcher->add_mark(KVH_WATCH_BEGIN, watcher->position);
+  deliver(*watcher);
+}
+
+void WatchDispatcher::fall_behind(const WatcherRef& watcher, uint64_t position) {
+  watcher->position = position;
+  if (!std::exchange(watcher->is_behind, true)) behind_.push_back(watcher);
+}
+
+WatchDispatcher::Round WatchDispatcher::dispatch() {
+  now_ns_ = monotonic_ns();
+  if (std::exchange(has_closed_watchers_, false)) index_.erase_closed();
+  Round round = dispatch_new_page();
+  for (const WatcherRef& watcher : behind_) {
+    if (catch_up(watcher)) round = Round::kBusy;
+  }
+  std::erase_if(behind_, [](const WatcherRef& one) { return !one->is_behind || one->is_closed(); });
+  // A large batch must not stay in memory after the history has dropped it.
+  page_.pin = nullptr;
+  if (page_.changes.capacity() > 65'536) page_ = {};
+  return round;
+}
+
+WatchDispatcher::Round WatchDispatcher::dispatch_new_page() {
+  const uint64_t last = history_.last_version();
+  if (last == position_) return Round::kIdle;
+  if (index_.all().empty() || last < position_ || !history_.read(position_, page_)) {
+    // Each watcher finds out by its own read whether it can continue.
+    for (const WatcherRef& watcher : index_.all()) fall_behind(watcher, position_of(*watcher));
+    position_ = last;
+    return Round::kIdle;
+  }
+  for (const engine::Change& change : page_.changes) {
+    index_.find(change, [&](const WatcherRef& watcher) {
+      if (watcher->is_behind || watcher->is_closed()) return;
+      const bool is_first = !watcher->has_events();
+      watcher->add(change);
+      if (is_first && watcher->has_events()) matched_.push_back(watcher);
+    });
+  }
+  const Round round = matched_.empty() && page_.version >= last ? Round::kNoMatch : Round::kBusy;
+  for (const WatcherRef& watcher : matched_) {
+    if (!offer(*watcher)) {
+      fall_behind(watcher, position_of(*watcher));
+    } else if (watcher->credit <= 0) {
+      fall_behind(watcher, page_.version);
+    }
+  }
+  matched_.clear();
+  position_ = page_.version;
+  return round;
+}
+
+// Returns whether the watcher has advanced.
+bool WatchDispatcher::catch_up(const WatcherRef& watcher) {
+  if (watcher->is_closed() || watcher->credit <= 0) return false;
+  if (const Status read = history_.read(watcher->position, page_); !read) {
+    end(*watcher, read);
+    return false;
+  }
+  for (const engine::Change& change : page_.changes) watcher->add(change);
+  if (watcher->has_events() && !offer(*watcher)) return false;
+  watcher->position = page_.version;
+  if (watcher->position < position_) return true;
+  if (watcher->drain_version == Watcher::kNotDraining) {
+    watcher->is_behind = watcher->credit <= 0;
+  } else if (watcher->position >= watcher->drain_version) {
+    watcher->add_mark(KVH_WATCH_PROGRESS, watcher->position);
+    end(*watcher, {StatusCode::DRAINING,
+                   "the node is shutting down or reloading a plugin; resume the watch"});
+  }
+  return false;
+}
+
+bool WatchDispatcher::offer(Watcher& watcher) {
+  bool may_deliver = watcher.credit > 0;
+  if (may_deliver && watcher.queued_cost() >= kLargeDeliveryBytes) {
+    uint64_t overdraft = 0;
+    for (const WatcherRef& other : behind_) {
+      if (!other->is_closed()) overdraft += std::max<int64_t>(0, -other->credit);
+    }
+    may_deliver = overdraft < max_overdraft_bytes_;
+    is_short_of_memory_ = is_short_of_memory_ || !may_deliver;
+  }
+  may_deliver ? deliver(watcher) : watcher.drop_events();
+  return may_deliver;
+}
+
+void WatchDispatcher::deliver(Watcher& watcher) {
+  // The login may have ended, or its grants may have shrunk.
+  Status status =
+      authorizer_.check_ranges(watcher.session, watcher.space, {&watcher.range, 1}, "watch");
+  if (status.is_ok()) {
+    watcher.delivered_ns = now_ns_;
+    const int32_t code = watcher.deliver();
+    if (code == KVH_OK) return;
+    status = {code == KVH_OUT_OF_MEMORY ? StatusCode::OUT_OF_MEMORY : StatusCode::PLUGIN_ERROR,
+              "the receiver of the watch could not process its events"};
+  }
+  watcher.drop_events();
+  end(watcher, status);
+}
+
+void WatchDispatcher::end(Watcher& watcher, const Status& why) {
+  if (watcher.is_closed()) return;
+  const bool is_compacted = why.code() == StatusCode::COMPACTED;
+  if (is_compacted) ++counters_.compacted_watches;
+  watcher.add_mark(KVH_WATCH_END, is_compacted ? history_.oldest_version() : watcher.last_version(),
+                   why);
+  watcher.deliver();
+  watcher.close();
+  has_closed_watchers_ = true;
+}
+
+void WatchDispatcher::tick() {
+  now_ns_ = monotonic_ns();
+  const bool is_short_of_memory = std::exchange(is_short_of_memory_, false);
+  for (const WatcherRef& watcher : index_.all()) {
+    const uint64_t quiet_ns = now_ns_ - watcher->delivered_ns;
+    if (watcher->is_closed()) continue;
+    if (!watcher->is_behind) {
+      // A watcher that waits for a future version has made no progress.
+      const bool is_due =
+          watcher->position <= position_ && watcher->credit > 0 &&
+          quiet_ns >= (watcher->reported_version < position_ ? kQuietNs : kHeartbeatNs);
+      if (!is_due) continue;
+      watcher->add_mark(KVH_WATCH_PROGRESS, position_);
+      deliver(*watcher);
+    } else if (const Status kept = history_.check(watcher->position); !kept) {
+      end(*watcher, kept);
+    } else if (is_short_of_memory && quiet_ns >= kHeartbeatNs &&
+               watcher->credit < -kLargeDeliveryBytes / 2) {
+      end(*watcher, {StatusCode::OVERLOADED,
+                     "the watcher does not read its events, and other watchers need the memory"});
+    }
+  }
+}
+
+void WatchDispatcher::end_all(const Status& why) {
+  matched_.clear();
+  for (const WatcherRef& watcher : index_.all()) {
+    watcher->drop_events();
+    end(*watcher, why);
+  }
+}
+
+}  // namespace kvhost::host

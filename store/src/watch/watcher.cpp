@@ -1,0 +1,63 @@
+#include "watch/watcher.hpp"
+
+#include <algorithm>
+
+#include "kvhost/detail/boundary.hpp"
+
+namespace kvhost::host {
+
+void Watcher::add(const engine::Change& change) {
+  if (change.space != space || change.version <= position) return;
+  std::string_view key = change.key;
+  std::string_view value = change.value;
+  uint32_t type = change.type == engine::OpType::kPut ? KVH_OP_PUT : KVH_OP_DELETE;
+  uint32_t flags = 0;
+  if (change.type == engine::OpType::kDeleteRange) {
+    type = KVH_OP_DELETE_RANGE;
+    key = std::max<std::string_view>(key, range.start);
+    if (range.end && (!change.has_end || *range.end < value)) value = *range.end;
+    flags = change.has_end || range.end ? 0 : KVH_EVENT_TO_END;
+    if (flags == 0 && value <= key) return;
+  } else if (key < range.start || (range.end && key >= *range.end)) {
+    return;
+  }
+  if (std::exchange(last_batch_version_, change.batch_version) == change.batch_version &&
+      has_events()) {
+    events_.back().flags |= KVH_EVENT_MORE;
+  }
+  events_.push_back({sizeof(kvh_watch_event), type, detail::to_bytes(key), detail::to_bytes(value),
+                     change.version, change.expires_at_ms, flags, KVH_OK});
+  cost_ += KVH_EVENT_COST + key.size() + value.size();
+}
+
+void Watcher::add_mark(uint32_t type, uint64_t version, const Status& status) {
+  const kvh_bytes text = status.is_ok() ? kvh_bytes{} : detail::to_bytes(status.message());
+  events_.push_back({sizeof(kvh_watch_event), type, kvh_bytes{}, text, version, 0, 0,
+                     static_cast<int32_t>(status.code())});
+  cost_ += KVH_EVENT_COST + text.size;
+}
+
+void Watcher::drop_events() {
+  constexpr std::size_t kKeptEvents = 256;
+  if (events_.capacity() > kKeptEvents) std::vector<kvh_watch_event>().swap(events_);
+  events_.clear();
+  cost_ = 0;
+}
+
+int32_t Watcher::deliver() {
+  int32_t code = KVH_OK;
+  credit -= static_cast<int64_t>(cost_);
+  if (const std::lock_guard lock(sink_mutex_); !is_closed_) {
+    code = sink_.fn(sink_.ctx, events_.data(), events_.size(), sizeof(kvh_watch_event));
+  }
+  if (code == KVH_OK) reported_version = events_.back().version;
+  drop_events();
+  return code;
+}
+
+void Watcher::close() {
+  const std::lock_guard lock(sink_mutex_);
+  is_closed_ = true;
+}
+
+}  // namespace kvhost::host
