@@ -31,7 +31,7 @@ std::vector<Engine> find_engines(const fs::path& programs, std::vector<std::stri
                                  bool needs_lz4) {
   const bool wants_all = peers == std::vector<std::string>{"all"};
   if (wants_all || peers.empty()) {
-    peers = {"rocksdb-release", "rocksdb-debian"};
+    peers = {"rocksdb-newest", "rocksdb-release", "rocksdb-debian"};
     if (wants_all && !needs_lz4) peers.emplace_back("leveldb-debian");
     std::erase_if(peers,
                   [&](const auto& name) { return !fs::exists(engine(programs, name).worker); });

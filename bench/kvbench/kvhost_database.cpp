@@ -94,7 +94,6 @@ class KvhostDatabase final : public Database {
     options.memtable_size = settings.memtable_bytes;
     options.wal_sync = wal_sync(settings);
     options.compression = settings.compress ? kvhost::Codec::kLz4 : kvhost::Codec::kNone;
-    options.compaction_workers = 2;
     engine_ = must(engine::Engine::open(settings.directory, options, environment()), "open");
   }
   ~KvhostDatabase() override { must(engine_->close(), "close"); }

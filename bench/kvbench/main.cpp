@@ -1,11 +1,12 @@
 // kvbench: kvhost's engine and its peers, side by side, in interleaved rounds.
 //   kvbench [--only ROW,…] [--rounds N] [--full] [--keys N] [--dir DIRECTORY] [--peers NAME,…]
-//           [--list] [--lz4] [--json FILE] [--svg FILE] [--markdown FILE]
+//           [--list] [--synthetic] [--lz4] [--json FILE] [--svg FILE] [--markdown FILE]
 //   kvbench --merge FILE,… [--json FILE] [--svg FILE] [--markdown FILE]
 //   kvbench server --endpoint URL,… […]     a load on running servers, see server/
 // The workers (kvbench_worker_*) stand beside this program. Every round runs ours and the peers'
 // next to each other, the order turned from round to round; a ratio is that of one round, and what
 // is shown is the median of the ratios with the interval of its bootstrap.
+#include <algorithm>
 #include <boost/json.hpp>
 #include <boost/program_options.hpp>
 #include <filesystem>
@@ -32,7 +33,7 @@ struct Arguments {
   std::string json_file, svg_file, markdown_file;
   uint64_t keys = 0;
   int rounds = 5;
-  bool help = false, list = false, full = false, lz4 = false;
+  bool help = false, list = false, full = false, lz4 = false, synthetic = false;
 };
 
 po::options_description describe(Arguments& to) {
@@ -43,12 +44,15 @@ po::options_description describe(Arguments& to) {
   add("only", po::value(&to.only), "run only these rows or workloads (comma-separated)");
   add("rounds", po::value(&to.rounds), "the number of interleaved rounds (default: 5)");
   add("full", po::bool_switch(&to.full),
-      "run the full set: 10 M keys, more value sizes and more thread counts");
+      "use ten times the data; with --synthetic, 10 M keys and more value sizes and thread counts");
+  add("synthetic", po::bool_switch(&to.synthetic),
+      "run more workloads, on 16-byte keys and without compression");
   add("keys", po::value(&to.keys), "the number of keys in every row");
   add("dir", po::value(&to.directory), "create the databases under this directory (default: .)");
   add("peers", po::value(&to.peers),
-      "the engines to compare with: rocksdb-release (default), rocksdb-debian, leveldb-debian, or "
-      "all for these three. RocksDB variants: rocksdb-blob (BlobDB), rocksdb-lru (LRU cache), "
+      "the engines to compare with: rocksdb-newest, rocksdb-release, rocksdb-debian (default: the "
+      "first of these that is built), leveldb-debian, or "
+      "all. RocksDB variants: rocksdb-blob (BlobDB), rocksdb-lru (LRU cache), "
       "rocksdb-tuned (huge pages, a filter for memtables, a third job). kvhost with other "
       "compaction policies: kvhost-tiered, kvhost-lazy-leveled, kvhost-time-window. Any other NAME "
       "runs kvbench_worker_NAME from this program's directory");
@@ -93,7 +97,7 @@ int merge(const Arguments& given) {
 // The files are whole after every row: a run of hours may be cut short.
 int measure(const Arguments& given, const std::vector<Row>& rows) {
   const auto engines = find_engines(std::filesystem::canonical("/proc/self/exe").parent_path(),
-                                    split(given.peers), given.lz4);
+                                    split(given.peers), std::ranges::any_of(rows, &Row::lz4));
   Rounds rounds(given.directory, engines, given.rounds);
   const Machine machine = calibrate(rounds.directory().string());
   print_machine(machine);
@@ -130,10 +134,10 @@ int main_of_kvbench(int argc, char** argv) {
   }
   if (!given.merge.empty()) return merge(given);
   if (given.rounds < 1) throw std::invalid_argument("--rounds: expected at least 1");
-  std::vector<Row> rows = choose_rows(given.full, split(given.only));
+  std::vector<Row> rows = choose_rows(given.full, given.synthetic, split(given.only));
   for (Row& row : rows) {
     if (given.keys != 0) row.keys = given.keys;
-    row.lz4 = given.lz4;
+    row.lz4 = row.lz4 || given.lz4;
     if (given.list) std::cout << row.name << "\n";
   }
   return given.list ? 0 : measure(given, rows);

@@ -65,6 +65,39 @@ Row burst_of_fill() {
   return made;
 }
 
+// The shipped defaults, except that only the row fillsync syncs its writes.
+std::vector<Row> realistic_profile(uint64_t scale) {
+  std::vector<Row> rows;
+  for (const DataKind data : {DataKind::kJson, DataKind::kText}) {
+    const bool is_json = data == DataKind::kJson;
+    const auto add = [&](Row made, bool has_small_cache) {
+      made.name +=
+          std::string(has_small_cache ? "-smallcache" : "") + (is_json ? "-json" : "-text");
+      made.data = data;
+      made.lz4 = true;
+      made.keys = scale * (is_json ? 1'500'000 : 300'000);
+      made.value_bytes = is_json ? 64 : 800;
+      // Readers get a cache that holds all of the data, or about a tenth of it.
+      made.cache_mb =
+          made.workload.starts_with("fill") ? 768 : std::max<uint64_t>(768, 400 * scale);
+      if (has_small_cache) made.cache_mb = 24 * scale - 8;
+      made.memtable_mb = has_small_cache ? 2 : 64;
+      rows.push_back(made);
+    };
+    add(row("fillsustained", "fillsustained"), false);
+    for (const bool has_small_cache : {false, true}) {
+      add(steady("readrandom", 300'000), has_small_cache);
+      add(steady("seek20", is_json ? 100'000 : 40'000), has_small_cache);
+    }
+    add(row("readseq", "readseq"), true);
+    if (!is_json) continue;
+    add(steady("ycsba", 400'000), false);
+    add(steady("queue", 5000), false);
+    add(synced(8, 16000), false);
+  }
+  return rows;
+}
+
 std::vector<Row> quick_profile() {
   return {row("fillseq", "fillseq"),
           burst_of_fill(),
@@ -137,12 +170,16 @@ std::vector<Row> further_rows() {
 
 }  // namespace
 
-std::vector<Row> choose_rows(bool is_full, const std::vector<std::string>& only) {
+std::vector<Row> choose_rows(bool is_full, bool is_synthetic,
+                             const std::vector<std::string>& only) {
+  std::vector<Row> realistic = realistic_profile(is_full ? 10 : 1);
+  if (!is_synthetic && only.empty()) return realistic;
   std::vector<Row> rows = is_full ? on_ten_million_keys() : quick_profile();
   if (is_full || !only.empty()) {
     for (const Row& further : further_rows()) rows.push_back(further);
   }
   if (only.empty()) return rows;
+  if (!is_synthetic) rows.insert(rows.end(), realistic.begin(), realistic.end());
   std::vector<Row> chosen;
   for (const std::string& word : only) {
     const auto is_named = [&](const Row& one) { return one.name == word; };
@@ -152,7 +189,8 @@ std::vector<Row> choose_rows(bool is_full, const std::vector<std::string>& only)
     } else if (std::any_of(rows.begin(), rows.end(), runs_it)) {
       std::copy_if(rows.begin(), rows.end(), std::back_inserter(chosen), runs_it);
     } else {
-      throw std::invalid_argument("--only " + word + ": no such row; --full --list lists the rows");
+      throw std::invalid_argument(
+          "--only " + word + ": no such row; --list and --synthetic --full --list list the rows");
     }
   }
   return chosen;

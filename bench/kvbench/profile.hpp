@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "data_set.hpp"
+
 namespace kvbench {
 
 struct Row {
@@ -12,6 +14,7 @@ struct Row {
   std::string workload;  // a worker's workload
   uint64_t keys = 2'000'000;
   uint64_t value_bytes = 100;
+  DataKind data = DataKind::kSynthetic;
   uint32_t threads = 1;
   bool sync = false;
   bool lz4 = false;
@@ -24,10 +27,10 @@ struct Row {
   uint64_t memory_limit_mb = 0;
 };
 
-// The quick profile takes ≤ 15 minutes on two cores against one peer; the full one has its rows on
-// 10 M keys, and more values and threads. Each word of `only` picks the row of that name, else all
-// rows of that workload, also from those that only the full profile runs unasked; one that picks
-// none is a std::invalid_argument.
-std::vector<Row> choose_rows(bool is_full, const std::vector<std::string>& only);
+// The default profile has realistic data and takes at most 15 minutes on two cores against one
+// peer. The synthetic one has more workloads. With `is_full`, both have more data. Each word of
+// `only` picks the row of that name from either profile, or else all rows of that workload. A word
+// that picks none is a std::invalid_argument.
+std::vector<Row> choose_rows(bool is_full, bool is_synthetic, const std::vector<std::string>& only);
 
 }  // namespace kvbench

@@ -30,14 +30,15 @@ rocksdb::Options best_options(const Settings& settings) {
   rocksdb::BlockBasedTableOptions table;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10, false));
   table.whole_key_filtering = true;
-  table.format_version = 5;
   table.block_size = 4096;
   table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   if (is_set("KVBENCH_LRU")) {
     table.block_cache = rocksdb::NewLRUCache(settings.peer_cache_bytes());
   } else {
-    table.block_cache =
-        rocksdb::HyperClockCacheOptions(settings.peer_cache_bytes(), 4096 + 64).MakeSharedCache();
+    // Since version 9, the cache finds the size of its entries by itself.
+    table.block_cache = rocksdb::HyperClockCacheOptions(settings.peer_cache_bytes(),
+                                                        ROCKSDB_MAJOR >= 9 ? 0 : 4096 + 64)
+                            .MakeSharedCache();
   }
   table.cache_index_and_filter_blocks = false;  // resident
   table.prepopulate_block_cache =
@@ -76,9 +77,13 @@ rocksdb::Options best_options(const Settings& settings) {
 class RocksdbDatabase final : public Database {
  public:
   explicit RocksdbDatabase(const Settings& settings) {
+#if ROCKSDB_MAJOR >= 10
+    must(rocksdb::DB::Open(best_options(settings), settings.directory, &db_), "open");
+#else
     rocksdb::DB* opened = nullptr;
     must(rocksdb::DB::Open(best_options(settings), settings.directory, &opened), "open");
     db_.reset(opened);
+#endif
     write_.sync = settings.sync;
     read_.verify_checksums = true;
   }

@@ -31,6 +31,7 @@ std::vector<std::string> command(const Row& row, const Engine& engine, const cha
   };
   add("keys=", row.keys);
   add("value=", row.value_bytes);
+  add("data=", static_cast<int>(row.data));
   add("threads=", row.threads);
   add("operations=", row.operations);
   add("sync=", row.sync);
@@ -82,7 +83,8 @@ Rounds::~Rounds() {
 
 fs::path Rounds::place_of_loaded(const Row& row, const Engine& engine) const {
   return directory_ /
-         (engine.name + "-" + std::to_string(row.keys) + "-" + std::to_string(row.value_bytes));
+         (engine.name + "-" + std::to_string(row.keys) + "-" + std::to_string(row.value_bytes) +
+          "-" + std::to_string(static_cast<int>(row.data)));
 }
 
 // Made once for all rows of the same shape.
@@ -93,6 +95,7 @@ fs::path Rounds::loaded(const Row& row, const Engine& engine) const {
   filling.workload = "fillrandom";
   filling.keys = row.keys;
   filling.value_bytes = row.value_bytes;
+  filling.data = row.data;
   filling.lz4 = row.lz4;
   std::cerr << "  loading " << made.filename().string() << "\n";
   const fs::path begun = directory_ / "loading";

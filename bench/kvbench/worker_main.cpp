@@ -92,7 +92,7 @@ double per(uint64_t bytes, uint64_t of) {
 boost::json::object report(const RunPlan& plan, const RunOutcome& outcome, const Usage& before,
                            const Usage& after, uint64_t table_bytes) {
   const double operations = static_cast<double>(outcome.operations);
-  const uint64_t row_bytes = plan.value_bytes + 16;
+  const uint64_t row_bytes = DataSet(plan.data, plan.value_bytes).record_bytes();
   // Otherwise a part of the data is in memtables.
   const bool is_at_rest = writers(plan) == 0 || counts_settling(plan.workload);
   boost::json::array windows;
@@ -139,6 +139,7 @@ int main_of_worker(int argc, char** argv) {
   plan.keys = number(numbers, "keys", plan.keys);
   plan.operations = number(numbers, "operations", 0);
   plan.value_bytes = number(numbers, "value", plan.value_bytes);
+  plan.data = static_cast<DataKind>(number(numbers, "data", 0));
   plan.threads = static_cast<uint32_t>(number(numbers, "threads", 1));
   plan.seed = number(numbers, "seed", 1);
   plan.checks_values = number(numbers, "check", 1) != 0;

@@ -8,8 +8,6 @@
 #include <thread>
 #include <vector>
 
-#include "generator.hpp"
-
 namespace kvbench {
 namespace {
 
@@ -19,8 +17,8 @@ using SteadyClock = std::chrono::steady_clock;
 uint64_t hashed(uint64_t hash, uint64_t number) { return (hash + number) * 0x9e3779b97f4a7c15ULL; }
 
 // Checks the cursor's row; what stands for it in a hash.
-uint64_t checked_row(const Cursor& cursor, const Values& values) {
-  const uint64_t number = Key::number_of(cursor.key());
+uint64_t checked_row(const Cursor& cursor, const DataSet& values) {
+  const uint64_t number = values.number_of(cursor.key());
   const std::string_view value = cursor.value();
   if (!values.is_value_of(value, number)) give_up("a scanned value is wrong");
   return number + values.version_of(value);
@@ -30,7 +28,7 @@ uint64_t checked_row(const Cursor& cursor, const Values& values) {
 struct Worker {
   Database& database;
   const RunPlan& plan;
-  const Values& values;
+  const DataSet& values;
   uint32_t thread = 0;
   uint64_t first = 0;  // of its operations
   uint64_t last = 0;
@@ -55,19 +53,19 @@ struct Worker {
     latencies.record(end, end - start);
     done += keys;
   }
-  void put(const Key& key, std::string_view value) {
+  void put(const RecordKey& key, std::string_view value) {
     database.put(key.view(), value);
     ++written;
     written_bytes += key.view().size() + value.size();
   }
-  void erase(const Key& key) {
+  void erase(const RecordKey& key) {
     database.erase(key.view());
     ++written;
     written_bytes += key.view().size();
   }
   void read_row(const Cursor& cursor) { hash = hashed(hash, checked_row(cursor, values)); }
   // Reads the row of `key` and up to `nexts` after it.
-  void read_from(Cursor& cursor, const Key& key, uint64_t nexts) {
+  void read_from(Cursor& cursor, const RecordKey& key, uint64_t nexts) {
     cursor.seek(key.view());
     if (!cursor.valid() || cursor.key() != key.view()) give_up("a seek did not find its key");
     read_row(cursor);
@@ -81,9 +79,9 @@ struct Worker {
 
 class Checker final : public ValueVisitor {
  public:
-  Checker(const Values& values, std::vector<uint64_t> numbers)
+  Checker(const DataSet& values, std::vector<uint64_t> numbers)
       : values_(values), numbers_(std::move(numbers)) {}
-  explicit Checker(const Values& values) : values_(values), numbers_(1) {}
+  explicit Checker(const DataSet& values) : values_(values), numbers_(1) {}
   void expect(uint64_t number) { numbers_[0] = number; }
   void visit(std::size_t index, std::string_view value) override {
     if (!values_.is_value_of(value, numbers_[index])) give_up("a value is not what was written");
@@ -94,7 +92,7 @@ class Checker final : public ValueVisitor {
   uint64_t sum_of_versions() const { return versions_; }
 
  private:
-  const Values& values_;
+  const DataSet& values_;
   std::vector<uint64_t> numbers_;
   uint64_t seen_ = 0;
   uint64_t versions_ = 0;
@@ -103,9 +101,9 @@ class Checker final : public ValueVisitor {
 void fill(Worker& work, bool is_sequential) {
   std::string value;
   for (uint64_t i = work.first; i < work.last; ++i) {
-    const uint64_t number = key_number(i, is_sequential);
+    const uint64_t number = work.values.number(i, is_sequential);
     work.values.make(number, 1, value);
-    const Key key(number);
+    const RecordKey key = work.values.key(number);
     work.timed(1, [&] { work.put(key, value); });
   }
 }
@@ -114,9 +112,9 @@ void overwrite(Worker& work, bool is_zipfian) {
   Chooser chooser(work.plan.keys, is_zipfian, work.plan.seed * 1000 + work.thread);
   std::string value;
   for (uint64_t i = work.first; i < work.last; ++i) {
-    const uint64_t number = key_number(chooser.next(), false);
+    const uint64_t number = work.values.number(chooser.next());
     work.values.make(number, i + 2, value);
-    const Key key(number);
+    const RecordKey key = work.values.key(number);
     work.timed(1, [&] { work.put(key, value); });
   }
 }
@@ -125,8 +123,8 @@ void read_random(Worker& work, bool is_zipfian) {
   Chooser chooser(work.plan.keys, is_zipfian, work.plan.seed * 1000 + work.thread);
   Checker checker(work.values);
   for (uint64_t i = work.first; i < work.last; ++i) {
-    const uint64_t number = key_number(chooser.next(), false);
-    const Key key(number);
+    const uint64_t number = work.values.number(chooser.next());
+    const RecordKey key = work.values.key(number);
     checker.expect(number);
     work.timed(1, [&] {
       if (!work.database.get(key.view(), checker)) give_up("a key is missing");
@@ -139,7 +137,7 @@ void read_missing(Worker& work) {
   Checker checker(work.values);
   for (uint64_t i = work.first; i < work.last; ++i) {
     // Beside a key that is there, so that fences alone do not answer.
-    const Key key(key_number(chooser.next(), false) ^ 1);
+    const RecordKey key = work.values.key(work.values.missing_number(chooser.next()));
     work.timed(1, [&] { work.database.get(key.view(), checker); });
   }
   if (checker.seen() != 0) give_up("found a key that was never written");
@@ -150,11 +148,11 @@ void multi_get(Worker& work) {
   Chooser chooser(work.plan.keys, false, work.plan.seed * 1000 + work.thread);
   for (uint64_t i = work.first; i < work.last; i += kBatch) {
     std::vector<uint64_t> numbers;
-    std::vector<Key> keys;
+    std::vector<RecordKey> keys;
     std::vector<std::string_view> views;
-    for (std::size_t k = 0; k < kBatch; ++k) numbers.push_back(key_number(chooser.next(), false));
-    for (const uint64_t number : numbers) keys.emplace_back(number);
-    for (const Key& key : keys) views.push_back(key.view());
+    for (std::size_t k = 0; k < kBatch; ++k) numbers.push_back(work.values.number(chooser.next()));
+    for (const uint64_t number : numbers) keys.push_back(work.values.key(number));
+    for (const RecordKey& key : keys) views.push_back(key.view());
     Checker checker(work.values, numbers);
     work.timed(kBatch, [&] { work.database.multi_get(views, checker); });
     if (checker.seen() != kBatch) give_up("a key is missing");
@@ -179,8 +177,8 @@ void seek_random(Worker& work, uint64_t nexts, bool reuse) {
   Chooser chooser(work.plan.keys, false, work.plan.seed * 1000 + work.thread);
   auto cursor = work.database.cursor();
   for (uint64_t i = work.first; i < work.last; ++i) {
-    const uint64_t number = key_number(chooser.next(), false);
-    const Key key(number);
+    const uint64_t number = work.values.number(chooser.next());
+    const RecordKey key = work.values.key(number);
     work.timed(1, [&] {
       if (!reuse) cursor = work.database.cursor();
       work.read_from(*cursor, key, nexts);
@@ -194,9 +192,9 @@ void read_while_writing(Worker& work) {
     Chooser chooser(work.plan.keys, false, work.plan.seed * 1000 + work.thread);
     std::string value;
     for (uint64_t i = 0; !work.stop->load(std::memory_order_relaxed); ++i) {
-      const uint64_t number = key_number(chooser.next(), false);
+      const uint64_t number = work.values.number(chooser.next());
       work.values.make(number, i + 2, value);
-      work.put(Key(number), value);
+      work.put(work.values.key(number), value);
     }
     return;
   }
@@ -205,9 +203,31 @@ void read_while_writing(Worker& work) {
 
 void erase_random(Worker& work) {
   for (uint64_t i = work.first; i < work.last; ++i) {
-    const Key key(key_number(i, false));
+    const RecordKey key = work.values.key(work.values.number(i));
     work.timed(1, [&] { work.erase(key); });
   }
+}
+
+// Appends an item, reads the oldest one and deletes that. A hundred items are waiting.
+void serve_queue(Worker& work) {
+  constexpr uint64_t kWaiting = 100;
+  const auto item = [](uint64_t number) {
+    return RecordKey().add("~queue/").add_digits(number, 12);
+  };
+  std::string value;
+  for (uint64_t i = work.first; i < work.last + kWaiting; ++i) {
+    work.values.make(i, 1, value);
+    work.put(item(i), value);
+    if (i < kWaiting) continue;
+    work.timed(1, [&] {
+      const auto cursor = work.database.cursor();
+      cursor->seek("~queue/");
+      if (!cursor->valid() || cursor->key() != item(i - kWaiting).view())
+        give_up("the queue has the wrong head");
+    });
+    work.erase(item(i - kWaiting));
+  }
+  for (uint64_t i = 0; i < kWaiting; ++i) work.erase(item(work.last + i));
 }
 
 // YCSB's core workloads: shares of reads, updates, inserts, scans and read-modify-writes.
@@ -228,8 +248,8 @@ void ycsb(Worker& work, Mix mix) {
   for (uint64_t i = work.first; i < work.last; ++i) {
     const int dice = static_cast<int>(chooser.raw() % 100);
     const uint64_t number =
-        key_number(mix.prefers_latest ? by_age(chooser.rank()) : chooser.next(), false);
-    const Key key(number);
+        work.values.number(mix.prefers_latest ? by_age(chooser.rank()) : chooser.next());
+    const RecordKey key = work.values.key(number);
     checker.expect(number);
     const auto read = [&] {
       if (!work.database.get(key.view(), checker)) give_up("a key is missing");
@@ -243,9 +263,9 @@ void ycsb(Worker& work, Mix mix) {
     } else if (dice < mix.read + mix.update) {
       work.timed(1, update);
     } else if (dice < mix.read + mix.update + mix.insert) {
-      const uint64_t fresh = key_number(first_insert + inserted++, false);
+      const uint64_t fresh = work.values.number(first_insert + inserted++);
       work.values.make(fresh, 1, value);
-      work.timed(1, [&] { work.put(Key(fresh), value); });
+      work.timed(1, [&] { work.put(work.values.key(fresh), value); });
     } else if (dice < mix.read + mix.update + mix.insert + mix.scan) {
       const uint64_t nexts = chooser.raw() % 100;
       work.timed(1, [&] { work.read_from(*work.database.cursor(), key, nexts); });
@@ -290,12 +310,14 @@ const std::map<std::string, Workload>& workloads() {
       {"readreverse", {with(scan_all, true)}},
       {"seek", {with(seek_random, 0U, false), kReads, 0.25}},
       {"seek10", {with(seek_random, 10U, false), kReads, 0.25}},
+      {"seek20", {with(seek_random, 20U, false), kReads, 0.25}},
       {"seek100", {with(seek_random, 100U, false), kReads, 0.05}},
       {"seekreuse", {with(seek_random, 0U, true), kReads, 0.25}},
       {"seekreuse10", {with(seek_random, 10U, true), kReads, 0.25}},
       {"seekreuse100", {with(seek_random, 100U, true), kReads, 0.05}},
       {"readwhilewriting", {read_while_writing, kWrites, 0.5}},
       {"scandeleted", {with(scan_all, false), kWrites}},
+      {"queue", {serve_queue, kWrites, 0.01}},
       {"deleterandom", {erase_random, kWritesAndSettles, 0.5}},
       {"ycsba", {with(ycsb, Mix{50, 50, 0, 0, 0}), kWrites, 0.5}},
       {"ycsbb", {with(ycsb, Mix{95, 5, 0, 0, 0}), kWrites, 0.5}},
@@ -327,18 +349,18 @@ uint64_t live_keys(const RunPlan& plan) {
 }
 
 void load(Database& database, const RunPlan& plan) {
-  const Values values(plan.value_bytes);
+  const DataSet values(plan.data, plan.value_bytes);
   std::string value;
   for (uint64_t i = 0; i < plan.keys; ++i) {
-    const uint64_t number = key_number(i, false);
+    const uint64_t number = values.number(i);
     values.make(number, 1, value);
-    database.put(Key(number).view(), value);
+    database.put(values.key(number).view(), value);
   }
   database.settle();
 }
 
 void warm_up(Database& database, const RunPlan& plan) {
-  const Values values(plan.value_bytes);
+  const DataSet values(plan.data, plan.value_bytes);
   const auto cursor = database.cursor();
   uint64_t rows = 0;
   for (cursor->seek_to_first(); cursor->valid(); cursor->next(), ++rows) {
@@ -349,12 +371,13 @@ void warm_up(Database& database, const RunPlan& plan) {
 
 void prepare(Database& database, const RunPlan& plan) {
   if (plan.workload != "scandeleted") return;
-  for (uint64_t i = 0; i < plan.keys / 2; ++i) database.erase(Key(key_number(i, false)).view());
+  const DataSet values(plan.data, plan.value_bytes);
+  for (uint64_t i = 0; i < plan.keys / 2; ++i) database.erase(values.key(values.number(i)).view());
 }
 
 RunOutcome run(Database& database, const RunPlan& plan) {
   const Workload& workload = workloads().at(plan.workload);
-  const Values values(plan.value_bytes, plan.checks_values);
+  const DataSet values(plan.data, plan.value_bytes, plan.checks_values);
   const uint64_t total =
       plan.operations != 0
           ? plan.operations
@@ -394,12 +417,12 @@ RunOutcome run(Database& database, const RunPlan& plan) {
 uint64_t content_hash(Database& database, const RunPlan& plan) {
   // Which version of a key is the last then depends on how fast each thread was.
   const bool threads_race = plan.threads > 1 && !starts_empty(plan.workload);
-  const Values values(plan.value_bytes);
+  const DataSet values(plan.data, plan.value_bytes);
   const auto cursor = database.cursor();
   uint64_t hash = 0;
   for (cursor->seek_to_first(); cursor->valid(); cursor->next()) {
     const uint64_t row = checked_row(*cursor, values);
-    hash = hashed(hash, threads_race ? Key::number_of(cursor->key()) : row);
+    hash = hashed(hash, threads_race ? values.number_of(cursor->key()) : row);
   }
   return hash;
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "data_set.hpp"
 #include "database.hpp"
 #include "latency_recorder.hpp"
 
@@ -14,6 +15,7 @@ struct RunPlan {
   uint64_t keys = 2'000'000;
   uint64_t operations = 0;  // 0: the workload's own number
   std::size_t value_bytes = 100;
+  DataKind data = DataKind::kSynthetic;
   uint32_t threads = 1;
   uint64_t seed = 1;
   // False only where kvbench itself is compared with a benchmark that reads no value.

@@ -8,18 +8,11 @@ Result<CoveringTombstones> CoveringTombstones::collect(SuperVersionPtr state, Ta
                                                        std::string_view start,
                                                        std::string_view end) {
   CoveringTombstones result;
-  std::vector<RangeTombstone> in_memory;
   const auto add_memtable = [&](const MemtableUnit& unit) {
-    if (unit.table.range_tombstone_count() == 0) return;
-    for (const RangeTombstone& one : unit.table.range_tombstones()) {
-      if (one.start < end && start < one.end) in_memory.push_back(one);
-    }
+    if (unit.table.may_have_range_tombstones(start, end)) result.memtables_.push_back(&unit.table);
   };
   add_memtable(*state->active);
   for (const auto& unit : state->immutables) add_memtable(*unit);
-  if (!in_memory.empty()) {
-    result.sources_.push_back(std::make_shared<FragmentedRangeTombstones>(in_memory));
-  }
   for (const SortedRunPtr& run : state->version->runs()) {
     if (!run->has_range_deletes()) continue;
     for (const TableFilePtr& file : run->overlapping(start, end)) {
@@ -39,6 +32,8 @@ SequenceNumber CoveringTombstones::covering_sequence(std::string_view key,
   for (const auto& source : sources_) {
     newest = std::max(newest, source->covering_sequence(key, snapshot));
   }
+  for (const Memtable* memtable : memtables_)
+    newest = std::max(newest, memtable->max_covering_tombstone(key, snapshot));
   return newest;
 }
 

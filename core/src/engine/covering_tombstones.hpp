@@ -20,12 +20,13 @@ class CoveringTombstones {
   static Result<CoveringTombstones> collect(SuperVersionPtr state, TableCache& tables,
                                             std::string_view start, std::string_view end);
 
-  bool empty() const { return sources_.empty(); }
+  bool empty() const { return sources_.empty() && memtables_.empty(); }
   // The newest number not above `snapshot` of a tombstone that covers `key`; 0 = none.
   SequenceNumber covering_sequence(std::string_view key, SequenceNumber snapshot) const;
 
  private:
   SuperVersionPtr state_;
+  std::vector<const Memtable*> memtables_;
   std::vector<std::shared_ptr<const FragmentedRangeTombstones>> sources_;
 };
 

@@ -16,6 +16,11 @@ namespace {
 constexpr int kStepsBeforeSeek = 8;
 // A walk that has come so far is taken for a long one, which pays for what batches read in vain.
 constexpr uint32_t kStepsBeforeBatches = 12;
+// Hidden keys in a row after which the empty ranges are consulted, and after which a stretch is
+// worth reporting to them.
+constexpr uint32_t kKeysBeforeSkip = 4;
+constexpr uint32_t kKeysBetweenSkips = 16;
+constexpr uint32_t kKeysBeforeReport = 24;
 
 // Keys of one length follow each other mostly, and short ones take two loads.
 void copy_key(std::string_view key, std::string& to) {
@@ -46,10 +51,11 @@ bool DbIterator::is_expired(const Record& record) const {
   return record.expires_at_ms != 0 && record.expires_at_ms <= now_ms_;
 }
 
-bool DbIterator::is_live(const Record& record) const {
+bool DbIterator::is_live(const Record& record) {
   if (record.type != RecordType::kPut) return false;
   if (is_expired(record)) {
     source_.state->told_expiry->note(record.expires_at_ms);
+    expired_ms_ = std::max(expired_ms_, record.expires_at_ms);
     return false;
   }
   return source_.tombstones.empty() ||
@@ -60,9 +66,11 @@ template <typename Move>
 void DbIterator::move(Move&& make) {
   // No frame of memory_guard.hpp: a step must cost nothing where all is well.
   plain_steps_ = 0;
+  hidden_keys_ = 0;
   try {
     if (!failure_.is_ok()) failure_ = Status::ok();
     make();
+    if (hidden_keys_ >= kKeysBeforeReport) report_hidden_keys();
   } catch (const std::bad_alloc&) {
     failure_ = out_of_memory();
     is_valid_ = false;
@@ -100,7 +108,7 @@ void DbIterator::seek_for_prev(std::string_view key) {
     if (target.view() >= bounds_.end) {
       source_.records->seek_for_prev(bounds_.end, kMaxSequence);
     } else {
-      source_.records->seek_for_prev(target.view(), 0);
+      source_.records->seek_for_prev(std::string(target.view()) + '\0', kMaxSequence);
     }
     find_backward();
   });
@@ -125,18 +133,41 @@ void DbIterator::step_forward() {
   }
 }
 
+// Counts saved_key_ as hidden. Returns where an empty range around it ends in the direction of the
+// walk.
+std::optional<std::string> DbIterator::pass_hidden_key() {
+  if (++hidden_keys_ == 1) first_hidden_ = saved_key_;
+  if (hidden_keys_ >= kKeysBeforeReport) last_hidden_ = saved_key_;
+  if (hidden_keys_ % kKeysBetweenSkips != kKeysBeforeSkip) return std::nullopt;
+  return source_.state->empty_ranges->skip(saved_key_, is_forward_, {snapshot_, now_ms_},
+                                           expired_ms_);
+}
+
+void DbIterator::report_hidden_keys() {
+  if (!source_.records->status().is_ok()) return;
+  const auto [first, last] = std::minmax(first_hidden_, last_hidden_);
+  source_.state->empty_ranges->note_empty(first, last, {snapshot_, expired_ms_});
+}
+
 // From the first version of a key to the first live key.
 void DbIterator::find_forward() {
   is_valid_ = false;
-  while (!ahead_.empty() && !is_past_end(ahead_.front())) {
+  for (int newer = 0; !ahead_.empty() && !is_past_end(ahead_.front());) {
     if (ahead_.front().sequence > snapshot_) {
-      step_forward();
+      if (++newer % kStepsBeforeSeek != 0) {
+        step_forward();
+      } else {
+        saved_key_.assign(ahead_.front().key);
+        seek_forward(saved_key_, snapshot_);
+      }
     } else if (is_live(ahead_.front())) {
       is_valid_ = true;
       plain_steps_ = count_plain_steps();
       return;
     } else {
       pass_key_forward();
+      if (!source_.records->status().is_ok()) return;
+      if (const auto end = pass_hidden_key()) seek_forward(*end, kMaxSequence);
     }
   }
 }
@@ -163,42 +194,46 @@ void DbIterator::pass_key_forward() {
         !is_same_key(ahead_.front().key, saved_key_))
       return;
   }
-  // No record has the number 0: this is behind every version of the key.
-  seek_forward(saved_key_, 0);
+  // A seek to the key's oldest version would read every block that has one of its versions.
+  seek_forward(saved_key_ + '\0', kMaxSequence);
 }
 
-// From where the merged iterator stands (at the oldest version of a key) back to the next live key,
-// which is copied.
+// Returns whether the record is live, and copies it if so.
+bool DbIterator::save_if_live(const Record& record) {
+  if (!is_live(record)) return false;
+  saved_value_.assign(record.value);
+  saved_sequence_ = record.sequence;
+  saved_expires_at_ms_ = record.expires_at_ms;
+  return true;
+}
+
+// Moves from the oldest version of saved_key_ to the previous key. Returns whether saved_key_ is
+// live.
+bool DbIterator::pass_key_backward() {
+  RecordIterator& records = *source_.records;
+  const auto is_at_key = [&] { return records.valid() && records.record().key == saved_key_; };
+  bool is_shown = false;
+  for (int step = 0; step < kStepsBeforeSeek; ++step) {
+    if (records.record().sequence <= snapshot_) is_shown = save_if_live(records.record());
+    records.prev();
+    if (!is_at_key()) return is_shown;
+  }
+  records.seek(saved_key_, snapshot_);
+  is_shown = is_at_key() && save_if_live(records.record());
+  if (records.status().is_ok()) records.seek_for_prev(saved_key_, kMaxSequence);
+  return is_shown;
+}
+
 void DbIterator::find_backward() {
   RecordIterator& records = *source_.records;
   is_valid_ = false;
   while (records.valid() && records.record().key >= bounds_.start) {
     saved_key_.assign(records.record().key);
-    bool is_shown = false;
-    int steps = 0;
-    while (records.valid() && records.record().key == saved_key_) {
-      const Record& record = records.record();
-      if (record.sequence > snapshot_) {
-        // Only newer ones follow: leave them behind in one go where they are many.
-        if (++steps > kStepsBeforeSeek) {
-          records.seek_for_prev(saved_key_, kMaxSequence);
-          continue;
-        }
-      } else {
-        is_shown = is_live(record);
-        if (is_shown) {
-          saved_value_.assign(record.value);
-          saved_sequence_ = record.sequence;
-          saved_expires_at_ms_ = record.expires_at_ms;
-        }
-      }
-      records.prev();
-    }
+    const bool is_shown = pass_key_backward();
     if (!records.status().is_ok()) return;
-    if (is_shown) {
-      is_valid_ = true;
-      return;
-    }
+    is_valid_ = is_shown;
+    if (is_shown) return;
+    if (const auto start = pass_hidden_key()) records.seek_for_prev(*start, kMaxSequence);
   }
 }
 
@@ -211,7 +246,7 @@ void DbIterator::next() {
 void DbIterator::move_next() {
   KVHOST_ASSERT(is_valid_, "next() was called on an invalid iterator");
   move([&] {
-    is_forward_ ? pass_key_forward() : seek_forward(saved_key_, 0);
+    is_forward_ ? pass_key_forward() : seek_forward(saved_key_ + '\0', kMaxSequence);
     find_forward();
   });
 }

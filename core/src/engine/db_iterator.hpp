@@ -10,6 +10,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -64,8 +65,12 @@ class DbIterator final : public Iterator {
   std::size_t count_plain_steps() const;
   void find_backward();
   void pass_key_forward();
+  bool pass_key_backward();
+  bool save_if_live(const Record& record);
+  std::optional<std::string> pass_hidden_key();
+  void report_hidden_keys();
   bool is_expired(const Record& record) const;
-  bool is_live(const Record& record) const;
+  bool is_live(const Record& record);
   bool is_past_end(const Record& record) const;
 
   Source source_;
@@ -86,6 +91,11 @@ class DbIterator final : public Iterator {
   std::string saved_value_;
   SequenceNumber saved_sequence_ = 0;
   uint64_t saved_expires_at_ms_ = 0;
+  // The stretch of hidden keys that the current move has passed.
+  uint32_t hidden_keys_ = 0;
+  std::string first_hidden_;
+  std::string last_hidden_;
+  uint64_t expired_ms_ = 0;  // the latest expiry among all hidden keys
 };
 
 }  // namespace kvhost::engine

@@ -116,7 +116,7 @@ void GroupCommit::publish(std::span<const std::string_view> payloads,
   MemtableUnit& unit = with_.memtables.active();
   last_group_bytes_ = 0;
   for (const std::string_view payload : payloads) {
-    const auto inserted = insert_payload(payload, unit);
+    const auto inserted = insert_payload(payload, unit, with_.memtables.empty_ranges());
     KVHOST_ASSERT(inserted.has_value(), "a resolved batch is malformed");
     last_group_bytes_ += payload.size();
   }

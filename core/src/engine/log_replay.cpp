@@ -34,7 +34,7 @@ Result<ReplayedLog> replay_log(FileSystem& files, const std::string& directory,
       const Status flushed = flusher.flush_oldest();
       if (!flushed.is_ok() && !is_passing(flushed)) return flushed;
     }
-    const auto inserted = insert_payload(payload, memtables.active());
+    const auto inserted = insert_payload(payload, memtables.active(), memtables.empty_ranges());
     if (!inserted) return inserted.error().with_context("WAL record at " + to_string(position));
     replayed.last_sequence = header.first_sequence + header.effects - 1;
     replayed.last_now_ms = std::max(replayed.last_now_ms, header.now_ms);

@@ -53,10 +53,18 @@ SequenceNumber insert_in_windows(LogBatchDecoder& from, SequenceNumber sequence,
 
 }  // namespace
 
-Result<LogBatchHeader> insert_payload(std::string_view payload, MemtableUnit& unit) {
+Result<LogBatchHeader> insert_payload(std::string_view payload, MemtableUnit& unit,
+                                      EmptyRanges& empty_ranges) {
   LogBatchDecoder from(payload);
   KVHOST_TRY(from.status());
   SequenceNumber sequence = from.header().first_sequence;
+  if (from.header().effects != 0 &&
+      empty_ranges.begin_batch(sequence + from.header().effects - 1)) {
+    for (LogBatchDecoder again(payload); const auto effect = again.next();) {
+      if (effect->type == EffectType::kPut || effect->type == EffectType::kPutExpiring)
+        empty_ranges.note_put(effect->key);
+    }
+  }
   // Most batches have one effect, and pay for no window.
   if (from.header().effects > 1) {
     sequence = insert_in_windows(from, sequence, unit.table);

@@ -6,12 +6,14 @@
 
 #include <string_view>
 
+#include "engine/empty_ranges.hpp"
 #include "engine/memtable_unit.hpp"
 #include "format/log_batch.hpp"
 
 namespace kvhost::engine {
 
 // Also notes the batch's last sequence number and time in the unit. Returns the batch's header.
-Result<LogBatchHeader> insert_payload(std::string_view payload, MemtableUnit& unit);
+Result<LogBatchHeader> insert_payload(std::string_view payload, MemtableUnit& unit,
+                                      EmptyRanges& empty_ranges);
 
 }  // namespace kvhost::engine

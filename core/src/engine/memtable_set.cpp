@@ -25,6 +25,7 @@ void MemtableSet::install() noexcept {
   next->immutables = immutables_;
   next->version = versions_.current();
   next->told_expiry = told_expiry_;
+  next->empty_ranges = empty_ranges_;
   super_versions_.install(std::move(next));
 }
 

@@ -58,6 +58,7 @@ class MemtableSet {
   Usage usage() const;
   // By every reader of every super version.
   const ToldExpiry& told_expiry() const { return *told_expiry_; }
+  EmptyRanges& empty_ranges() { return *empty_ranges_; }
 
   // These wait until what they say holds, wake_all() is called, or `timeout` has passed.
   void wait_for_immutable(std::chrono::milliseconds timeout);
@@ -82,6 +83,7 @@ class MemtableSet {
   const std::shared_ptr<ArenaBlocks> recycled_;
   const BudgetCharge recycled_charge_;
   const std::shared_ptr<ToldExpiry> told_expiry_ = std::make_shared<ToldExpiry>();
+  const std::shared_ptr<EmptyRanges> empty_ranges_ = std::make_shared<EmptyRanges>();
 
   mutable Mutex mutex_;
   CondVar changed_;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/mutex.hpp"
+#include "engine/empty_ranges.hpp"
 #include "engine/memtable_unit.hpp"
 #include "engine/reader_epochs.hpp"
 #include "version/version.hpp"
@@ -36,8 +37,9 @@ struct SuperVersion : std::enable_shared_from_this<SuperVersion> {
   std::shared_ptr<MemtableUnit> active;
   std::vector<std::shared_ptr<MemtableUnit>> immutables;  // newest first
   VersionPtr version;
-  // The same one in all of them.
+  // These are the same in all of them.
   std::shared_ptr<ToldExpiry> told_expiry;
+  std::shared_ptr<EmptyRanges> empty_ranges;
 };
 
 using SuperVersionPtr = std::shared_ptr<const SuperVersion>;

@@ -59,6 +59,9 @@ class Memtable {
 
   // Both directions; sees at least what was added before it was made.
   std::unique_ptr<RadixIterator> iterator() const;
+  bool may_have_range_tombstones(std::string_view start, std::string_view end) const {
+    return range_tombstones_.may_overlap(start, end);
+  }
   // By number, lowest first.
   std::vector<RangeTombstone> range_tombstones() const { return range_tombstones_.tombstones(); }
 

@@ -46,25 +46,12 @@ void RadixIterator::seek_for_prev(std::string_view key, SequenceNumber sequence)
     seek_to_last();
     return;
   }
-  if (leaf_->key() == key) {
-    load_chain();
-    const auto after = std::partition_point(
-        chain_.begin(), chain_.end(),
-        [sequence](const KeyVersion* version) { return version->sequence() >= sequence; });
-    if (after != chain_.begin()) {
-      chain_at_ = static_cast<std::size_t>(after - chain_.begin()) - 1;
-      show(chain_[chain_at_]);
-      return;
-    }
-  }
-  prev_leaf();
-  take_oldest();
+  step_back(leaf_->key() == key ? sequence : UINT64_MAX);
 }
 
 void RadixIterator::next() {
   KVHOST_ASSERT(valid(), "next() was called on an invalid iterator");
   if (const KeyVersion* older = version_->older(); older != nullptr) {
-    if (chain_leaf_ == leaf_) ++chain_at_;
     show(older);
     return;
   }
@@ -91,15 +78,13 @@ std::span<const Record> RadixIterator::next_batch() {
 
 void RadixIterator::prev() {
   KVHOST_ASSERT(valid(), "prev() was called on an invalid iterator");
-  if (chain_leaf_ != leaf_) {
-    load_chain();
-    chain_at_ = static_cast<std::size_t>(std::find(chain_.begin(), chain_.end(), version_) -
-                                         chain_.begin());
-  }
-  if (chain_at_ > 0) {
-    show(chain_[--chain_at_]);
-    return;
-  }
+  step_back(version_->sequence() + 1);
+}
+
+// To the leaf's oldest version from `min_sequence` on, or else to the oldest of the previous leaf.
+void RadixIterator::step_back(SequenceNumber min_sequence) {
+  const KeyVersion* const newest = leaf_->newest.load(std::memory_order_acquire);
+  if (const KeyVersion* found = oldest_version_from(newest, min_sequence)) return show(found);
   prev_leaf();
   take_oldest();
 }
@@ -108,7 +93,6 @@ void RadixIterator::prev() {
 void RadixIterator::go_to_leaf_from(std::string_view key) {
   path_.clear();
   leaf_ = nullptr;
-  chain_leaf_ = nullptr;
   TreePointer at = tree_.root_.load(std::memory_order_acquire);
   std::size_t depth = 0;
   while (at != 0) {
@@ -190,7 +174,6 @@ void RadixIterator::prev_leaf() {
 }
 
 void RadixIterator::take_newest() {
-  chain_leaf_ = nullptr;
   if (leaf_ == nullptr) {
     show_nothing();
     return;
@@ -203,18 +186,7 @@ void RadixIterator::take_oldest() {
     show_nothing();
     return;
   }
-  load_chain();
-  chain_at_ = chain_.size() - 1;
-  show(chain_.back());
-}
-
-void RadixIterator::load_chain() {
-  chain_.clear();
-  for (const KeyVersion* at = leaf_->newest.load(std::memory_order_acquire); at != nullptr;
-       at = at->older()) {
-    chain_.push_back(at);
-  }
-  chain_leaf_ = leaf_;
+  show(oldest_version_from(leaf_->newest.load(std::memory_order_acquire), 0));
 }
 
 void RadixIterator::show(const KeyVersion* version) {

@@ -44,7 +44,7 @@ class RadixIterator final : public RecordIterator {
   void prev_leaf();
   void take_newest();
   void take_oldest();
-  void load_chain();
+  void step_back(SequenceNumber min_sequence);
   void show(const KeyVersion* version);
   void show_nothing() { current_ = nullptr; }
 
@@ -52,10 +52,6 @@ class RadixIterator final : public RecordIterator {
   std::vector<Step> path_;
   const Leaf* leaf_ = nullptr;
   const KeyVersion* version_ = nullptr;  // shown, while valid
-  // The leaf's versions, newest first, for walking back through them; of chain_leaf_.
-  std::vector<const KeyVersion*> chain_;
-  std::size_t chain_at_ = 0;
-  const Leaf* chain_leaf_ = nullptr;
   Record record_;
   std::vector<Record> batch_;
 };

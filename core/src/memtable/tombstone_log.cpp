@@ -36,6 +36,14 @@ SequenceNumber TombstoneLog::covering_sequence(std::string_view key,
   return newest;
 }
 
+bool TombstoneLog::may_overlap(std::string_view start, std::string_view end) const {
+  const Runs* runs = runs_.load(std::memory_order_acquire);
+  return runs != nullptr && std::ranges::any_of(*runs, [&](const FragmentedRangeTombstones* run) {
+           const std::size_t first = run->find_fragment(start);
+           return first < run->fragment_count() && run->fragment(first).start < end;
+         });
+}
+
 std::vector<RangeTombstone> TombstoneLog::tombstones() const {
   std::vector<RangeTombstone> all;
   const Runs* runs = runs_.load(std::memory_order_acquire);

@@ -29,6 +29,8 @@ class TombstoneLog {
 
   // The newest number not above `snapshot` of a tombstone that covers `key`; 0 = none.
   SequenceNumber covering_sequence(std::string_view key, SequenceNumber snapshot) const;
+  // False only if no tombstone reaches into [start, end).
+  bool may_overlap(std::string_view start, std::string_view end) const;
   // By number, lowest first.
   std::vector<RangeTombstone> tombstones() const;
   uint64_t count() const { return count_.load(std::memory_order_relaxed); }

@@ -100,4 +100,15 @@ inline const KeyVersion* visible_version(const KeyVersion* newest, SequenceNumbe
   return at;
 }
 
+// The oldest version at or below `newest` with a number of at least `min_sequence`, or null.
+inline const KeyVersion* oldest_version_from(const KeyVersion* newest,
+                                             SequenceNumber min_sequence) {
+  if (newest->sequence() < min_sequence) return nullptr;
+  const KeyVersion* at = newest;
+  while (at->older() != nullptr && at->older()->sequence() >= min_sequence) {
+    at = at->jump()->sequence() >= min_sequence ? at->jump() : at->older();
+  }
+  return at;
+}
+
 }  // namespace kvhost::engine

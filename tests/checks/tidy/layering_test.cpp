@@ -46,6 +46,8 @@ const std::vector<Layer>& layers() {
       {"bench", {sdk, support, core, "client/include"}, {}},
       {"plugins/transport-tcp", {sdk, "client/wire"}, {}},
       {"plugins", {sdk}, {}},
+      {"examples/client-mirror", {sdk, "client/include"}, {}},
+      {"examples/engine-embedded", {sdk, core}, {}},
       {"examples", {sdk}, {}},
   };
   return list;

@@ -72,7 +72,7 @@ class Cluster:
     def test_a_log_directory_that_disappears_is_noticed(self):
         node, = self.cluster(1)
         node.put("k")
-        wait_until(lambda: node.status()["replication"]["feature_level"] == 2, "it is watched")
+        wait_until(lambda: node.status()["replication"]["feature_level"] > 1, "it is watched")
         shutil.rmtree(node.data / ("raft" if self.strategy == "raft" else "journals"))
         wait_until(lambda: refuses_writes(node), "writes are refused")
 

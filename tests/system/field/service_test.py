@@ -68,7 +68,7 @@ class RaftServices(LeaderFollowerServices, FieldTest):
 
 class Backup(FieldTest):
     def backup_node(self, **options):
-        self.backups = self.folder / "backups"
+        self.backups = self.folder / "offsite"
         return self.node({"service": [{"plugin": "backup", "options": {
             "directory": str(self.backups)} | options}]}).start().wait_ready()
 

@@ -51,6 +51,8 @@ void Watchers::follow(client::Watch& watch) {
       if (event.version <= stretch.to)
         violation = "a watch went back to version " + std::to_string(event.version);
       stretch.to = event.version;
+      // The test writes these keys itself, to see when the cluster is available.
+      if (event.key.starts_with("alive")) continue;
       stretch.events[event.version] = {
           event.key, event.type == EventType::kPut ? std::optional(event.value) : std::nullopt};
     }

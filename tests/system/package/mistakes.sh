@@ -25,7 +25,7 @@ expect() {
   fi
 }
 expect 's/create(kvhost::Context&, /create(/' 'needs a public'
-expect 's/kvhost::service</kvhost::transport</' 'Transport'
+expect 's/kvhost::service</kvhost::transport</' 'not of the kind'
 expect 's/("mine"/("My Service"/' 'name'
 expect 's/"ratio"/"The Ratio"/' 'name'
 expect 's/min("1.1")/min(1.1)/' 'fractional bound'

@@ -169,7 +169,7 @@ TEST_CASE("options whose rows are too short or overlap are refused") {
   options[0].size = sizeof(kvh_option);
   row.option_stride = 16;
   CHECK(
-      says(policy.table.refusal(), "its struct size of 152 bytes exceeds the stride of 16 bytes"));
+      says(policy.table.refusal(), "its struct size of 168 bytes exceeds the stride of 16 bytes"));
   row.option_stride = sizeof(kvh_option);
   row.option_count = 2;
   CHECK(says(policy.table.refusal(), "declared twice"));

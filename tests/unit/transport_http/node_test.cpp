@@ -59,7 +59,7 @@ TEST_CASE("commands go through with their arguments") {
 
 TEST_CASE("unknown routes and wrong methods are told apart") {
   SessionHarness http;
-  for (const char* path : {"/v1/", "/v1/nope", "/v1/watch", "/v1/health/", "/%761/nope", "/"}) {
+  for (const char* path : {"/v1/", "/v1/nope", "/v1/watch/key", "/v1/health/", "/%761/nope", "/"}) {
     INFO(path);
     const auto answer = http.ask("GET", path);
     CHECK(answer.status == 404);

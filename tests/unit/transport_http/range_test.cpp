@@ -56,9 +56,9 @@ TEST_CASE("a range is in key order, its end exclusive") {
   CHECK(keys_of(http.ask("GET", "/v1/kv?start=c&end=a")).empty());
   CHECK(keys_of(http.ask("GET", "/v1/kv?prefix=&start=&end=&limit=&cursor=")).size() == 5);
   CHECK(http.ask("GET", "/v1/kv?prefix=ab").body ==
-        R"({"items":[{"key":"ab","value":"v","version":4}]})");
+        R"({"items":[{"key":"ab","value":"v","version":4}],"version":5})");
   CHECK(http.ask("GET", "/v1/kv?prefix=ab&keys_only").body ==
-        R"({"items":[{"key":"ab","version":4}]})");
+        R"({"items":[{"key":"ab","version":4}],"version":5})");
   CHECK(http.store.open_cursors() == 0);
 }
 

@@ -53,7 +53,7 @@ TEST_CASE(
   RawClient client(server.endpoint());
   client.greet();
   std::string bytes;
-  FrameWriter unknown(bytes, 0x30, 0, 7);
+  FrameWriter unknown(bytes, 0x60, 0, 7);
   unknown.finish();
   FrameWriter senseless(bytes, static_cast<uint16_t>(Opcode::kRead), 0, 8);
   senseless.u32(1000);

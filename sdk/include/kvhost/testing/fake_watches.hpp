@@ -98,14 +98,15 @@ class FakeWatches {
   static std::optional<kvh_watch_event> event_of(const Watcher& watcher, const FakeChange& change) {
     if (change.space != watcher.space || change.version <= watcher.position) return std::nullopt;
     const std::string_view key = std::max<std::string_view>(change.key, watcher.start);
-    std::optional<std::string_view> value = change.value;
+    const std::string* value = change.value ? &*change.value : nullptr;
     if (change.type == KVH_OP_DELETE_RANGE) {
-      if (watcher.end && (!value || *watcher.end < *value)) value = watcher.end;
+      if (watcher.end && (!value || *watcher.end < *value)) value = &*watcher.end;
       if (value && *value <= key) return std::nullopt;
     } else if (key != change.key || (watcher.end && key >= *watcher.end)) {
       return std::nullopt;
     }
-    kvh_watch_event event = mark(change.type, change.version, KVH_OK, value.value_or(""));
+    kvh_watch_event event =
+        mark(change.type, change.version, KVH_OK, value ? *value : std::string_view());
     event.key = detail::to_bytes(key);
     event.expires_at_ms = change.expires_at_ms;
     event.flags = KVH_EVENT_MORE | (value ? 0 : KVH_EVENT_TO_END);

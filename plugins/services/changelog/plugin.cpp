@@ -88,7 +88,9 @@ class ChangelogService final : public Service {
  private:
   void follow() {
     int locked_attempts = 0;
-    do {
+    // The last attempt begins after drain(), so that it writes what the store has by then.
+    for (bool is_last = false; !is_last;) {
+      is_last = follower_.is_draining();
       Status status;
       try {
         status = follower_.run();
@@ -102,7 +104,7 @@ class ChangelogService final : public Service {
                                status.code() == StatusCode::COMPACTED;
       if (!is_expected) report(status);
       if (!follower_.is_draining()) follower_.wait(milliseconds(is_expected ? 50 : 1000));
-    } while (!follower_.is_draining());
+    }
     std::unique_lock lock(mutex_);
     has_ended_ = true;
     const std::function<void()> drained = std::move(drained_);
