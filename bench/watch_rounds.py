@@ -34,8 +34,8 @@ def start_node(stack: contextlib.ExitStack, build: Path, folder: Path,
 def measure_cost(build: Path, work: Path, rounds: int, sync: str) -> None:
     with contextlib.ExitStack() as stack:
         servers = []
-        for name, options in (("off", "watch.history = 0"), ("history", ""), ("watchers", "")):
-            server, ports = start_node(stack, build, work / f"{name}-{sync}",
+        for name, options in (("off", 'watch.history = "0B"'), ("history", ""), ("watchers", "")):
+            server, ports = start_node(stack, build, work / name,
                                        f'engine.wal_sync = "{sync}"\n{options}')
             servers.append(server)
             measure(server, "set", 64, 600_000)
@@ -57,10 +57,14 @@ def measure_cost(build: Path, work: Path, rounds: int, sync: str) -> None:
         print(f"| {sync} | {statistics.median(rates['off']):,.0f} | {' | '.join(cells)} |")
 
 
-def measure_delivery(build: Path, work: Path, rounds: int) -> None:
-    subprocess.run(["go", "build", "-o", work / "watchload", "watchload"], check=True, timeout=600,
+def build_load(name: str, work: Path) -> None:
+    subprocess.run(["go", "build", "-o", work / name, name], check=True, timeout=600,
                    env=os.environ | {"GO111MODULE": "off", "GOPATH": os.pathsep.join(
                        [str(Path(__file__).resolve().parent / "cluster"), "/usr/share/gocode"])})
+
+
+def measure_delivery(build: Path, work: Path, rounds: int) -> None:
+    build_load("watchload", work)
     with contextlib.ExitStack() as stack:
         endpoints = {"kvhost": start_node(stack, build, work / "node", "")[1]["tcp"],
                      "etcd": free_port()}
@@ -94,7 +98,8 @@ def main() -> None:
         print("| `wal_sync` | SETs/s without a history | with the history "
               "| with 1,000 idle watchers |\n|---|--:|---|---|")
         for sync in ("always", "interval"):
-            measure_cost(arguments.build, Path(work), arguments.rounds, sync)
+            Path(work, sync).mkdir()
+            measure_cost(arguments.build, Path(work, sync), arguments.rounds, sync)
         print("\n| watchers | writers | events/s, kvhost/etcd | median latency, ms | p99, ms |")
         print("|--:|--:|--:|--:|--:|")
         measure_delivery(arguments.build, Path(work), 3)

@@ -2,11 +2,13 @@
 
 #include <poll.h>
 #include <pthread.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "kvhost/size_text.hpp"
@@ -59,11 +61,14 @@ Channel::Channel(Socket socket, std::string endpoint, tcp::ServerHello hello, st
                  const ClientOptions& options)
     : socket_(std::move(socket)),
       wake_(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)),
+      input_events_(::epoll_create1(EPOLL_CLOEXEC)),
       endpoint_(std::move(endpoint)),
       hello_(std::move(hello)),
       max_in_flight_(std::max<uint32_t>(1, std::min(options.max_in_flight, hello_.max_in_flight))),
-      input_(std::move(rest)),
-      thread_([this] { run(); }) {}
+      input_(std::move(rest)) {
+  watch_input(EPOLL_CTL_ADD, EPOLLIN);
+  thread_ = std::thread([this] { run(); });
+}
 
 Channel::~Channel() { stop(); }
 
@@ -133,12 +138,13 @@ OnReply Channel::take_back(uint64_t id, std::size_t begin) {
   return std::move(pending_.take(id)->done);
 }
 
-void Channel::after_submit(const Terms& terms, bool was_empty) {
+bool Channel::after_submit(const Terms& terms, bool was_empty) {
   const bool is_earliest = terms.deadline < next_expiry_;
   if (is_earliest) next_expiry_ = terms.deadline;
   const bool goes_now = terms.at_once && was_empty && send_some().is_ok() && unsent_bytes() == 0 &&
                         !socket_.link().has_unsent();
   if ((was_empty && !goes_now) || is_earliest) wake();
+  return goes_now;
 }
 
 // Sends what the socket takes. If it is broken, the channel's thread finds that too.
@@ -166,11 +172,64 @@ void Channel::wake() {
   [[maybe_unused]] const ssize_t written = ::write(wake_.descriptor(), &one, sizeof(one));
 }
 
+// ---- a caller that reads
+
+// If the kernel refuses, the connection ends, because its replies could go unnoticed.
+void Channel::watch_input(int operation, uint32_t events) {
+  epoll_event event{events, {}};
+  if (::epoll_ctl(input_events_.descriptor(), operation, socket_.descriptor(), &event) != 0)
+    ::shutdown(socket_.descriptor(), SHUT_RDWR);
+}
+
+bool Channel::take_over_reading() {
+  if (pending_.count() != 1 || is_reading_.exchange(true)) return false;
+  watch_input(EPOLL_CTL_MOD, 0);
+  return true;
+}
+
+// Returns nothing unless the next frame is the reply. The channel's thread deals with the rest.
+std::optional<tcp::Frame> Channel::await_frame(uint64_t id, TimePoint deadline) {
+  while (input_begin_ == 0) {
+    if (input_.size() >= tcp::kHeaderBytes) {
+      const auto header = tcp::decode_header(input_, kMaxFrameBytes);
+      if (!header || header->request_id != id || input_.size() > header->frame_bytes()) break;
+      if (input_.size() == header->frame_bytes())
+        return tcp::Frame{header->opcode, header->flags, id,
+                          std::string_view(input_).substr(tcp::kHeaderBytes)};
+    }
+    pollfd one{socket_.descriptor(), POLLIN, 0};
+    if (::poll(&one, 1, poll_timeout(deadline)) <= 0) break;
+    if (!socket_.link().receive(input_).is_ok()) {
+      ::shutdown(socket_.descriptor(), SHUT_RDWR);
+      break;
+    }
+  }
+  return std::nullopt;
+}
+
+void Channel::read_own_reply(uint64_t id, TimePoint deadline) {
+  if (const auto frame = await_frame(id, deadline)) {
+    std::unique_lock lock(mutex_);
+    const std::optional<PendingRequest> request = pending_.take(id);
+    const bool is_leaving = !is_usable();
+    lock.unlock();
+    room_.notify_one();
+    if (is_leaving) wake();
+    if (request) request->done(*frame);
+    input_.clear();
+    if (input_.capacity() > kKeptBytes) input_ = {};
+  }
+  const bool has_input = !input_.empty();
+  watch_input(EPOLL_CTL_MOD, EPOLLIN);
+  is_reading_ = false;
+  if (has_input) wake();
+}
+
 // ---- the channel's thread
 
 void Channel::run() {
   pthread_setname_np(pthread_self(), "kvhost-client");
-  bool goes_on = cut_frames();
+  bool goes_on = receive(false);
   while (goes_on) goes_on = wait_for_work();
   // The node may wait for it.
   ::shutdown(socket_.descriptor(), SHUT_RDWR);
@@ -198,22 +257,29 @@ bool Channel::wait_for_work() {
     until = next_expiry_;
   }
   room_.notify_all();
-  pollfd both[2] = {
-      {socket_.descriptor(), static_cast<short>(has_output ? POLLIN | POLLOUT : POLLIN), 0},
-      {wake_.descriptor(), POLLIN, 0}};
-  const int ready = ::poll(both, 2, until == TimePoint::max() ? -1 : poll_timeout(until));
-  if (ready > 0 && both[1].revents != 0) {
+  std::array<pollfd, 3> events = {
+      {{socket_.descriptor(), static_cast<short>(has_output ? POLLOUT : 0), 0},
+       {input_events_.descriptor(), POLLIN, 0},
+       {wake_.descriptor(), POLLIN, 0}}};
+  ::poll(events.data(), events.size(), until == TimePoint::max() ? -1 : poll_timeout(until));
+  if (events[2].revents != 0) {
     uint64_t count = 0;
     [[maybe_unused]] const ssize_t got = ::read(wake_.descriptor(), &count, sizeof(count));
   }
   if (std::chrono::steady_clock::now() >= until) expire();
-  if (ready > 0 && (both[0].revents & (POLLIN | POLLERR | POLLHUP)) != 0) return receive();
-  return true;
+  return receive((events[0].revents & (POLLERR | POLLHUP)) != 0 || events[1].revents != 0);
 }
 
-bool Channel::receive() {
-  end_reason_ = socket_.link().receive(input_).with_context(endpoint_);
-  return end_reason_.is_ok() && cut_frames();
+// A caller may have left frames behind, even if the socket has nothing.
+bool Channel::receive(bool is_readable) {
+  if (is_reading_.exchange(true)) return true;
+  bool goes_on = cut_frames();
+  if (goes_on && is_readable) {
+    end_reason_ = socket_.link().receive(input_).with_context(endpoint_);
+    goes_on = end_reason_.is_ok() && cut_frames();
+  }
+  is_reading_ = !goes_on;
+  return goes_on;
 }
 
 bool Channel::cut_frames() {

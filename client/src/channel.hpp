@@ -1,5 +1,6 @@
 // One connection to a node: requests go out in the order they come, replies are handed to whoever
-// waits, on the channel's own thread.
+// waits, on the channel's own thread. A synchronous caller who is alone reads its own reply, which
+// saves a switch between threads.
 //
 // Threads:   any; callbacks run on the channel's thread, without a lock held.
 // Lifetime:  by shared_ptr. The last owner must not be a callback, unless stop() has returned: the
@@ -16,6 +17,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -54,6 +56,8 @@ class Channel {
     // Sends from this thread where possible: better for one request at a time. Otherwise requests
     // gather and go out together.
     bool at_once = false;
+    // The caller waits for the reply anyway, so submit() may read it and run `done` itself.
+    bool waits = false;
   };
   // `encode(RequestEncoder&, id)` appends one frame.
   template <typename Encode>
@@ -68,7 +72,13 @@ class Channel {
       tcp::RequestEncoder encoder(output_);
       encode(encoder, id);
       refusal = check_size(output_.size() - begin);
-      if (refusal.is_ok()) return after_submit(terms, was_empty);
+      if (refusal.is_ok()) {
+        const bool reads_itself = terms.waits && take_over_reading();
+        const bool is_sent = after_submit(terms, was_empty);
+        lock.unlock();
+        if (reads_itself) read_own_reply(id, is_sent ? terms.deadline : TimePoint());
+        return;
+      }
       done = take_back(id, begin);
     }
     lock.unlock();
@@ -79,14 +89,20 @@ class Channel {
   Status wait_for_room(std::unique_lock<std::mutex>& lock, TimePoint deadline);
   Status check_size(std::size_t frame_bytes) const;
   OnReply take_back(uint64_t id, std::size_t begin);
-  void after_submit(const Terms& terms, bool was_empty);
+  // Returns whether the request has left.
+  bool after_submit(const Terms& terms, bool was_empty);
   std::size_t unsent_bytes() const { return output_.size() - output_begin_; }
   Status send_some();
   void wake();
 
+  bool take_over_reading();
+  void read_own_reply(uint64_t id, TimePoint deadline);
+  std::optional<tcp::Frame> await_frame(uint64_t id, TimePoint deadline);
+  void watch_input(int operation, uint32_t events);
+
   void run();
   bool wait_for_work();
-  bool receive();
+  bool receive(bool is_readable);
   bool cut_frames();
   void handle(const tcp::Frame& frame);
   void expire();
@@ -95,6 +111,9 @@ class Channel {
 
   const Socket socket_;
   const Socket wake_;  // an eventfd
+  // An epoll instance through which the channel's thread learns of input. It is muted while a
+  // caller reads.
+  const Socket input_events_;
   const std::string endpoint_;
   const tcp::ServerHello hello_;
   const std::size_t max_in_flight_;
@@ -115,9 +134,12 @@ class Channel {
   std::atomic<bool> is_calling_back_{false};
   std::atomic<bool> is_finished_{false};
 
-  // The channel's thread only.
+  // Whoever has set this owns the input.
+  std::atomic<bool> is_reading_{false};
   std::string input_;
   std::size_t input_begin_ = 0;
+
+  // The channel's thread only.
   Status end_reason_;
 
   std::thread thread_;

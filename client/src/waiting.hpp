@@ -1,6 +1,6 @@
 // Waits for one reply, for synchronous calls.
 //
-// Threads:   the caller's; the answer comes from the channel's.
+// Threads:   the caller's; the answer may come from the channel's.
 #pragma once
 
 #include <condition_variable>
@@ -14,13 +14,14 @@ namespace kvhost::client {
 
 // `encode(RequestEncoder&, id)` makes the request; `decode(const Result<Frame>&)` what is returned.
 template <typename Encode, typename Decode>
-auto call_and_wait(Channel& channel, const Channel::Terms& terms, Encode encode, Decode decode)
+auto call_and_wait(Channel& channel, Channel::Terms terms, Encode encode, Decode decode)
     -> decltype(decode(std::declval<const Result<tcp::Frame>&>())) {
   struct Answer {
     std::mutex mutex;
     std::condition_variable arrived;
     std::optional<decltype(decode(std::declval<const Result<tcp::Frame>&>()))> value;
   } answer;
+  terms.waits = true;
   channel.submit(
       terms,
       [&answer, &decode](Result<tcp::Frame> reply) {

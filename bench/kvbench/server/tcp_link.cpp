@@ -7,7 +7,7 @@ namespace kvbench {
 
 using kvhost::StatusCode;
 
-TcpLink::TcpLink(const std::string& host_and_port, uint32_t depth) {
+TcpLink::TcpLink(const std::string& host_and_port, uint32_t depth) : is_synchronous_(depth == 1) {
   kvhost::client::ClientOptions options;
   options.endpoints = {host_and_port};
   options.max_in_flight = depth;
@@ -26,21 +26,23 @@ TcpLink::TcpLink(const std::string& host_and_port, uint32_t depth) {
 }
 
 void TcpLink::get(uint32_t tag, std::string_view key) {
-  client_->async_get(key, {}, [this, tag](auto entry) {
+  const auto done = [this, tag](auto entry) {
     Answer answer;
     answer.tag = tag;
     if (entry && !*entry) answer.kind = Answer::Kind::kAbsent;
     if (entry && *entry) answer.text = std::move((**entry).value);
     arrived(std::move(answer), entry.status());
-  });
+  };
+  is_synchronous_ ? done(client_->get(key)) : client_->async_get(key, {}, done);
 }
 
 void TcpLink::put(uint32_t tag, std::string_view key, std::string_view value) {
-  client_->async_put(key, value, {}, [this, tag](const auto& version) {
+  const auto done = [this, tag](const auto& version) {
     Answer answer;
     answer.tag = tag;
     arrived(std::move(answer), version.status());
-  });
+  };
+  is_synchronous_ ? done(client_->put(key, value)) : client_->async_put(key, value, {}, done);
 }
 
 void TcpLink::arrived(Answer answer, const kvhost::Status& status) {

@@ -26,6 +26,7 @@ class TcpLink final : public Link {
  private:
   void arrived(Answer answer, const kvhost::Status& status);
 
+  const bool is_synchronous_;  // as in a program with one request in flight
   std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<Answer> answers_;

@@ -36,6 +36,7 @@ enum class Way : uint8_t {
   kKeys,         // a KeyView of its keys
   kSession,      // nothing: a SessionHandler
   kListing,      // walks a whole database
+  kScript,       // runs a script over a KeyView
   kTransaction,  // EXEC, WATCH: the session's own
   kTimed,        // DEBUG SLEEP, WAIT: answers later
 };
@@ -55,6 +56,8 @@ enum CommandFlag : uint32_t {
   kNoMulti = 1u << 11,
   kAllowBusy = 1u << 12,
   kNoAsyncLoading = 1u << 13,
+  kNoMandatoryKeys = 1u << 14,
+  kMovableKeys = 1u << 15,  // the third word is the number of keys
   // Only seen as categories.
   kKeyspace = 1u << 16,
   kString = 1u << 17,
@@ -64,6 +67,8 @@ enum CommandFlag : uint32_t {
   kInTransactions = 1u << 21,
   kScripting = 1u << 22,
   kAdminCategory = 1u << 23,
+  // Needs the right `script`. COMMAND does not show it.
+  kUsesScripts = 1u << 24,
 };
 
 struct Command {

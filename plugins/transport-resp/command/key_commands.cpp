@@ -12,15 +12,6 @@ namespace {
 
 constexpr std::string_view kSameObject = "ERR source and destination objects are the same";
 
-std::optional<uint32_t> read_database(std::string_view text, ReplyWriter& reply) {
-  Reading reading(reply);
-  const auto number = reading.small_integer(text);
-  if (!number) return std::nullopt;
-  if (*number >= 0 && *number < kDatabases) return static_cast<uint32_t>(*number);
-  reply.error("ERR DB index is out of range");
-  return std::nullopt;
-}
-
 std::optional<uint32_t> quiet_database(std::string_view text) {
   const auto number = parse_integer(text);
   if (!number || *number < 0 || *number >= kDatabases) return std::nullopt;
@@ -93,7 +84,7 @@ void run_copy(Arguments words, KeyView& view, ReplyWriter& reply) {
     if (is_word(words[i], "replace")) {
       replaces = true;
     } else if (is_word(words[i], "db") && i + 1 < words.size()) {
-      const auto other = read_database(words[++i], reply);
+      const auto other = Reading(reply).database(words[++i]);
       if (!other) return;
       space = *other;
     } else {
@@ -109,7 +100,7 @@ void run_copy(Arguments words, KeyView& view, ReplyWriter& reply) {
 }
 
 void run_move(Arguments words, KeyView& view, ReplyWriter& reply) {
-  const auto space = read_database(words[2], reply);
+  const auto space = Reading(reply).database(words[2]);
   if (!space) return;
   if (*space == view.space()) return reply.error(kSameObject);
   const Record* const record = view.find(words[1]);

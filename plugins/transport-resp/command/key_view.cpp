@@ -71,6 +71,14 @@ void KeyView::loaded(std::size_t index, const kvh_entry& entry) {
   item.record.ttl_ms = entry.ttl_ms;
 }
 
+void KeyView::add_loaded(uint32_t space, std::string_view key, const EntryView& entry) {
+  Item& item = wanted(space, key);
+  item.was_found = entry.found;
+  item.version = entry.found ? entry.version : 0;
+  item.is_found = entry.found && !cleared_.test(space);
+  if (item.is_found) item.record = {std::string(entry.value), entry.expires_at_ms, entry.ttl_ms};
+}
+
 uint64_t KeyView::version(uint32_t space, std::string_view key) const {
   const Item* const found = item(space, key);
   return found == nullptr ? 0 : found->version;

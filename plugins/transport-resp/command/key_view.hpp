@@ -81,6 +81,9 @@ class KeyView {
   void want(uint32_t space, std::string_view key);
   const std::deque<Item>& items() const { return items_; }
   void loaded(std::size_t index, const kvh_entry& entry);
+  bool has(uint32_t space, std::string_view key) const { return item(space, key) != nullptr; }
+  // For a key that a script asks for after the others were read.
+  void add_loaded(uint32_t space, std::string_view key, const EntryView& entry);
   // As it was read; 0: absent.
   uint64_t version(uint32_t space, std::string_view key) const;
   void add_listing(uint32_t space, std::vector<std::string> keys);

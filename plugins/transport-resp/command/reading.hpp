@@ -8,6 +8,7 @@
 #include <optional>
 #include <string_view>
 
+#include "command/key_view.hpp"
 #include "wire/numbers.hpp"
 #include "wire/quoting.hpp"
 #include "wire/reply_writer.hpp"
@@ -37,6 +38,13 @@ class Reading {
     if (!number) return std::nullopt;
     if (*number >= INT32_MIN && *number <= INT32_MAX) return number;
     reply_.error("ERR value is out of range, value must between -2147483648 and 2147483647");
+    return std::nullopt;
+  }
+  std::optional<uint32_t> database(std::string_view text) {
+    const auto number = small_integer(text);
+    if (!number) return std::nullopt;
+    if (*number >= 0 && *number < kDatabases) return static_cast<uint32_t>(*number);
+    reply_.error("ERR DB index is out of range");
     return std::nullopt;
   }
 

@@ -13,5 +13,6 @@ std::span<const Command> value_rows();
 std::span<const Command> key_rows();
 std::span<const Command> connection_rows();
 std::span<const Command> server_rows();
+std::span<const Command> script_rows();
 
 }  // namespace kvhost::resp

@@ -17,7 +17,8 @@ constexpr std::size_t kMaxNameBytes = 32;
 class Table {
  public:
   Table() {
-    for (const auto rows : {value_rows(), key_rows(), connection_rows(), server_rows()}) {
+    for (const auto rows :
+         {value_rows(), key_rows(), connection_rows(), server_rows(), script_rows()}) {
       for (const Command& row : rows) add(row, nullptr);
     }
     std::sort(top_.begin(), top_.end(),

@@ -51,7 +51,20 @@ inline constexpr auto kRespOptions = kvhost::options(
         .doc("the maximum number of SLOWLOG entries")
         .reloadable(),
     kvhost::boolean("enable_debug_command", true)
-        .doc("whether to allow the DEBUG command, which Redis test suites use"));
+        .doc("whether to allow the DEBUG command, which Redis test suites use"),
+    kvhost::boolean("enable_scripts", true)
+        .doc("whether to allow EVAL and the other commands for Lua scripts")
+        .reloadable(),
+    kvhost::integer("script_instruction_limit", 100'000'000)
+        .min(1000)
+        .unit("instructions")
+        .doc("a script that executes more than this is stopped and writes nothing")
+        .reloadable(),
+    kvhost::size("script_memory_limit", "64MiB")
+        .min("1MiB")
+        .max("256MiB")
+        .doc("a script that needs more memory than this is stopped and writes nothing")
+        .reloadable());
 
 struct RespOptions {
   std::string listen;
@@ -62,6 +75,9 @@ struct RespOptions {
   std::chrono::nanoseconds slowlog_slower_than{std::chrono::milliseconds(10)};
   uint64_t slowlog_max_len = 128;
   bool enable_debug_command = true;
+  bool enable_scripts = true;
+  uint64_t script_instruction_limit = 100'000'000;
+  uint64_t script_memory_limit = uint64_t{64} << 20;
 
   static RespOptions from(const Config& config) {
     RespOptions options;
@@ -73,6 +89,10 @@ struct RespOptions {
     options.slowlog_slower_than = config.duration("slowlog_slower_than");
     options.slowlog_max_len = static_cast<uint64_t>(config.integer("slowlog_max_len"));
     options.enable_debug_command = config.boolean("enable_debug_command");
+    options.enable_scripts = config.boolean("enable_scripts");
+    options.script_instruction_limit =
+        static_cast<uint64_t>(config.integer("script_instruction_limit"));
+    options.script_memory_limit = config.bytes("script_memory_limit");
     return options;
   }
 };

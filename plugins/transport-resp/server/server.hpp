@@ -15,6 +15,8 @@
 
 #include "kvhost/context.hpp"
 #include "kvhost/store.hpp"
+#include "script/script_cache.hpp"
+#include "script/script_threads.hpp"
 #include "server/client.hpp"
 #include "server/error_stats.hpp"
 #include "server/key_arrivals.hpp"
@@ -45,6 +47,9 @@ struct LiveSettings {
   std::atomic<uint64_t> max_bulk_bytes{0};
   std::atomic<uint64_t> max_request_bytes{0};  // one command, or those of a transaction
   std::atomic<uint64_t> max_memory{0};         // of the process; 0: no limit
+  std::atomic<bool> allows_scripts{true};
+  std::atomic<uint64_t> script_instructions{0};
+  std::atomic<uint64_t> script_memory_bytes{0};
 };
 
 struct ServerCounters {
@@ -110,6 +115,8 @@ class Server {
   KeyArrivals arrivals;
   ScanCursors cursors;
   SlowLog slow_log;
+  ScriptCache scripts;
+  ScriptThreads script_threads;
   LastKeyspaceCount keyspace;
   std::atomic<uint64_t> buffered_input{0};
   std::atomic<bool> is_out_of_memory{false};

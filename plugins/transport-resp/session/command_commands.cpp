@@ -5,6 +5,7 @@
 
 #include "command/reading.hpp"
 #include "command/table.hpp"
+#include "session/script_step.hpp"
 #include "session/session.hpp"
 #include "session/session_handlers.hpp"
 #include "wire/glob.hpp"
@@ -30,7 +31,9 @@ constexpr FlagName kFlagNames[] = {{kWrite, "write"},
                                    {kFast, "fast"},
                                    {kNoAuth, "no_auth"},
                                    {kNoMulti, "no_multi"},
-                                   {kAllowBusy, "allow_busy"}};
+                                   {kAllowBusy, "allow_busy"},
+                                   {kNoMandatoryKeys, "no_mandatory_keys"},
+                                   {kMovableKeys, "movablekeys"}};
 
 std::vector<std::string_view> flag_names(const Command& command) {
   std::vector<std::string_view> names;
@@ -56,7 +59,7 @@ std::vector<std::string_view> categories(const Command& command) {
   std::vector<std::string_view> names;
   for (const auto& [flag, name] : all) {
     const bool has = flag == 0 ? !command.has(kFast) : command.has(flag);
-    if (has) names.push_back(name);
+    if (has && !(flag == kReadonly && command.has(kScripting))) names.push_back(name);
   }
   return names;
 }
@@ -79,7 +82,7 @@ void write_names(const std::vector<std::string_view>& names, ReplyWriter& reply)
 // Where one group of keys is: begins at a word, and goes on from there.
 void write_key_spec(const Command& command, std::string_view flags, std::size_t number,
                     std::size_t count, ReplyWriter& reply) {
-  const int begin = command.first_key + static_cast<int>(number);
+  const int begin = command.has(kMovableKeys) ? 2 : command.first_key + static_cast<int>(number);
   const bool is_last = number + 1 == count;
   int last = command.last_key < 0 ? command.last_key : command.last_key - command.first_key;
   if (count > 1) last = is_last && command.last_key < 0 ? command.last_key : 0;
@@ -101,9 +104,16 @@ void write_key_spec(const Command& command, std::string_view flags, std::size_t 
   reply.bulk("find_keys");
   reply.map(2);
   reply.bulk("type");
-  reply.bulk("range");
+  reply.bulk(command.has(kMovableKeys) ? "keynum" : "range");
   reply.bulk("spec");
   reply.map(3);
+  if (command.has(kMovableKeys)) {
+    for (const auto& [name, value] : {std::pair("keynumidx", 0), {"firstkey", 1}, {"keystep", 1}}) {
+      reply.bulk(name);
+      reply.integer(value);
+    }
+    return;
+  }
   reply.bulk("lastkey");
   reply.integer(last);
   reply.bulk("keystep");
@@ -200,12 +210,15 @@ void session_command_getkeys(Session&, Arguments words, ReplyWriter& reply) {
     command = find_subcommand(*command, asked[1]);
   }
   if (command == nullptr) return reply.error("ERR Invalid command specified");
-  if (command->first_key == 0) return reply.error("ERR The command has no key arguments");
+  if (command->first_key == 0 && !command->has(kMovableKeys))
+    return reply.error("ERR The command has no key arguments");
   if (!has_arity(*command, asked.size())) {
     return reply.error("ERR Invalid number of arguments specified for command");
   }
   const auto places = key_places(*command, asked.size());
-  reply.array(places.size());
+  const Arguments declared = script_keys(*command, asked);
+  reply.array(places.size() + declared.size());
+  for (const std::string_view key : declared) reply.bulk(key);
   for (const std::size_t place : places) reply.bulk(asked[place]);
 }
 

@@ -153,11 +153,9 @@ void session_ping(Session&, Arguments words, ReplyWriter& reply) {
 void session_echo(Session&, Arguments words, ReplyWriter& reply) { reply.bulk(words[1]); }
 
 void session_select(Session& session, Arguments words, ReplyWriter& reply) {
-  Reading reading(reply);
-  const auto number = reading.small_integer(words[1]);
-  if (!number) return;
-  if (*number < 0 || *number >= kDatabases) return reply.error("ERR DB index is out of range");
-  session.select(static_cast<uint32_t>(*number));
+  const auto database = Reading(reply).database(words[1]);
+  if (!database) return;
+  session.select(*database);
   reply.ok();
 }
 

@@ -38,8 +38,9 @@ bool needs_no_values(const Command& command) {
 void ignore(void*, const kvh_result*) KVH_NOEXCEPT {}
 
 bool is_write(const std::vector<const Command*>& commands) {
-  return std::any_of(commands.begin(), commands.end(),
-                     [](const Command* command) { return command->is_write(); });
+  return std::any_of(commands.begin(), commands.end(), [](const Command* command) {
+    return command->is_write() || (command->has(kMovableKeys) && !command->has(kReadonly));
+  });
 }
 
 }  // namespace
@@ -100,12 +101,17 @@ Arguments KeyFlight::words_of(std::size_t index) const {
   return steps_.empty() ? borrowed_ : steps_[index].words.view();
 }
 
+const Command& KeyFlight::command_of(std::size_t index) const {
+  return steps_.empty() ? command_ : *steps_[index].command;
+}
+
 // ---- what it works on
 
 void KeyFlight::want_keys_of(const Command& command, Arguments words, uint32_t space) {
   for (const std::size_t place : key_places(command, words.size())) {
     view_.want(space, words[place]);
   }
+  for (const std::string_view key : script_keys(command, words)) view_.want(space, key);
   if (const auto other = other_key(command, words)) view_.want(other->space, other->key);
   if (command.way == Way::kListing) note_listed_spaces(command, space, listed_spaces_);
 }
@@ -179,7 +185,7 @@ bool KeyFlight::go_on() {
         if (!read()) return false;
         break;
       case State::kRun:
-        run_handlers();
+        if (!run_handlers()) return false;
         break;
       case State::kWrite:
         if (!write()) return false;
@@ -202,13 +208,20 @@ bool KeyFlight::wait_for_turn() {
   return true;
 }
 
+void KeyFlight::release_turns() {
+  for (std::size_t i = 0; i < turns_taken_; ++i) session_.server().keys.release(turns_[i]);
+  turns_.clear();
+  turns_taken_ = 0;
+}
+
 void KeyFlight::hold_keys() {
   for (const uint64_t key : turns_) session_.server().keys.hold(key);
 }
 
-// Only transactions come here with something to list: other listings have flights of their own.
+// Only transactions and scripts come here with something to list: other listings have flights of
+// their own.
 bool KeyFlight::list() {
-  if (!is_transaction_ || spaces_to_list_.empty()) {
+  if (!is_composite() || spaces_to_list_.empty()) {
     state_ = State::kRead;
     return true;
   }
@@ -329,7 +342,7 @@ void KeyFlight::on_done(void* ctx, int32_t code, const kvh_error* error) KVH_NOE
 }
 
 void KeyFlight::run_step(std::size_t index, ReplyWriter& reply) {
-  const Command& command = steps_.empty() ? command_ : *steps_[index].command;
+  const Command& command = command_of(index);
   const Arguments words = words_of(index);
   if (command.way == Way::kKeys) return command.run(words, view_, reply);
   if (command.way == Way::kListing) {
@@ -355,24 +368,71 @@ bool KeyFlight::is_watched_changed() const {
   });
 }
 
-void KeyFlight::run_handlers() {
-  // Before anything is done: what concerns the connection could not be taken back.
-  if (is_watched_changed()) return discard();
-  clear_reply();
+bool KeyFlight::start_script() {
+  const auto deadline = std::chrono::steady_clock::now() + session_.server().node.request_timeout;
+  const auto run = [this, deadline](Sandbox& sandbox) noexcept {
+    ReplyWriter reply(reply_, protocol_);
+    script_outcome_ =
+        run_script_step({session_, view_, listed_spaces_, sandbox, !uses_thread_, deadline},
+                        command_of(next_step_), words_of(next_step_), reply);
+  };
+  if (!uses_thread_) {
+    run(session_.loop().sandbox);
+    return true;
+  }
+  detach();
+  session_.server().script_threads.post([this, run](Sandbox& sandbox) {
+    run(sandbox);
+    detail::swallowed([this] { session_.loop().mailbox.post(*this); });
+  });
+  ++session_.loop().in_flight;
+  return false;
+}
+
+bool KeyFlight::accept_script() {
+  const ScriptOutcome outcome = *std::exchange(script_outcome_, std::nullopt);
+  reads_ += outcome.reads;
+  if (outcome.kind == ScriptOutcome::Kind::kDone) return true;
+  if (outcome.kind == ScriptOutcome::Kind::kFailed) {
+    fail(outcome.failure);
+    return false;
+  }
+  // The script may never end, so others do not wait for it until it has proved that it does.
+  if (conflicts_ < kMaxConflicts) release_turns();
+  uses_thread_ = true;
+  restart();
+  return false;
+}
+
+bool KeyFlight::run_handlers() {
   ReplyWriter reply(reply_, protocol_);
-  view_.select(space_);
-  if (is_transaction_) reply.array(steps_.size());
-  const std::size_t count = is_transaction_ ? steps_.size() : 1;
-  for (std::size_t i = 0; i < count; ++i) {
-    const std::size_t start = reply_.size();
-    run_step(i, reply);
-    if (is_transaction_ && reply_.size() > start && reply_[start] == '-') {
-      errors_.emplace_back(i, start);
+  if (!script_outcome_) {
+    // Before anything is done: what concerns the connection could not be taken back.
+    if (is_watched_changed()) {
+      discard();
+      return true;
+    }
+    clear_reply();
+    view_.select(space_);
+    if (is_transaction_) reply.array(steps_.size());
+  }
+  for (; next_step_ < (is_transaction_ ? steps_.size() : 1); ++next_step_) {
+    if (!script_outcome_) step_start_ = reply_.size();
+    if (command_of(next_step_).way != Way::kScript) {
+      run_step(next_step_, reply);
+    } else if (!script_outcome_ && !start_script()) {
+      return false;
+    } else if (!accept_script()) {
+      return true;
+    }
+    if (is_transaction_ && reply_.size() > step_start_ && reply_[step_start_] == '-') {
+      errors_.emplace_back(next_step_, step_start_);
     }
   }
   // What one read saw, watched keys among it, was so at one time.
-  const bool must_verify = is_transaction_ && reads_ > 1;
+  const bool must_verify = is_composite() && reads_ > 1;
   state_ = view_.has_changes() || must_verify ? State::kWrite : State::kDone;
+  return true;
 }
 
 bool KeyFlight::write() {
@@ -419,10 +479,17 @@ void KeyFlight::after_write() {
                  "gave up retrying because other clients kept changing the key"});
   }
   session_.server().counters.retries.fetch_add(1, std::memory_order_relaxed);
-  // A transaction that only reads has taken no turns.
-  if (++conflicts_ == kMaxConflicts && turns_.empty()) want_turns();
+  // A transaction that only reads has taken no turns, and a script may have found further keys.
+  if (++conflicts_ >= kMaxConflicts && turns_.size() != view_.items().size()) {
+    release_turns();
+    want_turns();
+  }
+  restart();
+}
+
+void KeyFlight::restart() {
   view_.restart(session_.server().now_ms());
-  next_item_ = reads_ = 0;
+  next_item_ = reads_ = next_step_ = 0;
   spaces_to_list_ = listed_spaces_;
   state_ = State::kTurn;
 }
@@ -448,8 +515,7 @@ void KeyFlight::fail(const Status& status) {
 }
 
 void KeyFlight::finish() {
-  KeyQueue& queue = session_.server().keys;
-  for (std::size_t i = 0; i < turns_taken_; ++i) queue.release(turns_[i]);
+  release_turns();
   for (const auto& [step, start] : errors_) {
     session_.note_error(steps_[step].command, std::string_view(reply_).substr(start));
   }

@@ -1,6 +1,6 @@
-// A command, or a whole transaction, on its way: its keys are read, its handlers run over what was
-// read, and what they changed is written under the condition that nobody else changed it; else it
-// begins again.
+// A command, a script or a whole transaction on its way: its keys are read, its handlers run over
+// what was read, and what they changed is written under the condition that nobody else changed it;
+// else it begins again.
 //
 //   wait for a turn per key (writers) → list databases (rarely) → read → run → write → reply
 //
@@ -23,6 +23,7 @@
 #include "command/command.hpp"
 #include "command/key_view.hpp"
 #include "session/owned_words.hpp"
+#include "session/script_step.hpp"
 #include "session/session.hpp"
 #include "session/space_walk.hpp"
 
@@ -61,7 +62,16 @@ class KeyFlight final : public Task {
   bool read();
   // After a read that was refused: it is tried with fewer keys.
   bool may_read_apart();
-  void run_handlers();
+  // Returns false while a script thread has the flight.
+  bool run_handlers();
+  bool start_script();
+  // Returns false if the script's outcome has changed the state.
+  bool accept_script();
+  void restart();
+  void release_turns();
+  const Command& command_of(std::size_t index) const;
+  // Whether it reads many keys that must all belong to one state.
+  bool is_composite() const { return is_transaction_ || command_.way == Way::kScript; }
   void run_step(std::size_t index, ReplyWriter& reply);
   bool write();
   void after_write();
@@ -102,6 +112,11 @@ class KeyFlight final : public Task {
     uint32_t database;
   };
   std::vector<std::optional<Ran>> ran_;
+
+  std::size_t next_step_ = 0;
+  std::size_t step_start_ = 0;  // in reply_
+  bool uses_thread_ = false;    // for its scripts
+  std::optional<ScriptOutcome> script_outcome_;
 
   KeyView view_;
   std::vector<uint64_t> turns_;

@@ -20,6 +20,12 @@ void Login::read_identity() {
 Status Login::authorize(const Command& command) const {
   if (command.has(kAdmin))
     return store_.authorize(store_session_, KVH_RIGHT_ADMIN, command.full_name);
+  if (command.has(kUsesScripts)) {
+    KVHOST_TRY(store_.authorize(store_session_, KVH_RIGHT_SCRIPT, command.full_name));
+    if (loop_.server.settings.allows_scripts) return {};
+    return {StatusCode::NOT_SUPPORTED,
+            "scripts are disabled on this node (enable_scripts = false)"};
+  }
   if (is_logged_in_ || command.has(kNoAuth)) return {};
   KVHOST_TRY(store_.authorize(store_session_, 0, command.full_name));
   return {StatusCode::UNAUTHENTICATED, {}};

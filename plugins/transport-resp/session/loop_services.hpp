@@ -37,6 +37,7 @@ class LoopServices {
   TimerQueue timers;
   WriteCombiner writes;
   GetFlights gets;
+  Sandbox sandbox;
   std::vector<Session*> touched;
   uint64_t now_ns = 0;
   // Everything that the store or a timer will come back for.

@@ -6,6 +6,7 @@
 
 #include "command/handlers.hpp"
 #include "command/table.hpp"
+#include "command/unknown_command.hpp"
 #include "session/key_flight.hpp"
 #include "session/listings.hpp"
 #include "session/session_handlers.hpp"
@@ -200,16 +201,7 @@ const Command* Session::look_up(Arguments words) {
   const Command* command = find_command(words[0]);
   if (command == nullptr && refuses_http(words[0])) return nullptr;
   if (command == nullptr) {
-    std::string text = "ERR unknown command '" + std::string(until_nul(words[0]).substr(0, 128)) +
-                       "', with args beginning with: ";
-    std::size_t room = 128;
-    for (std::size_t i = 1; i < words.size() && room > 0; ++i) {
-      const auto shown = until_nul(words[i]).substr(0, room);
-      const std::size_t before = text.size();
-      text.append("'").append(shown).append("' ");
-      room -= std::min(room, text.size() - before);
-    }
-    refuse_command(text, nullptr);
+    refuse_command(unknown_command_error(words), nullptr);
     return nullptr;
   }
   if (words.size() >= 2 && !subcommands_of(*command).empty()) {
@@ -252,7 +244,7 @@ bool Session::needs_memory(const Command& command) const {
 bool Session::take(Arguments words) {
   const Command* const command = look_up(words);
   if (command == nullptr) return true;
-  if (command->has(kAdmin | kNoAuth) || !login_.is_logged_in()) {
+  if (command->has(kAdmin | kNoAuth | kUsesScripts) || !login_.is_logged_in()) {
     if (!authorize(*command, words)) return true;
     if (waits_for_login(*command, words)) return false;
   }
@@ -327,6 +319,7 @@ bool Session::carry_out(const Command& command, Arguments words) {
   const std::size_t under_way = in_flight_;
   switch (command.way) {
     case Way::kKeys:
+    case Way::kScript:
       KeyFlight::start(*this, command, words, touch);
       break;
     case Way::kSession: {
@@ -348,7 +341,7 @@ bool Session::carry_out(const Command& command, Arguments words) {
   }
   if (in_flight_ > under_way) {
     // Flights on keys have their words.
-    if (tells_all || command.way != Way::kKeys) {
+    if (tells_all || (command.way != Way::kKeys && command.way != Way::kScript)) {
       keep_words(first_slot_ + slots_.size() - 1, words);
     }
   } else if (!is_quick) {
@@ -365,6 +358,7 @@ Touch Session::touch_of(const Command& command, Arguments words) const {
       if (command.name != "exec" && command.name != "watch") return {};
       return {Touch::Kind::kAll, true, 0};
     case Way::kListing:
+    case Way::kScript:
     case Way::kTimed:
       return {Touch::Kind::kAll, true, 0};
     case Way::kKeys:

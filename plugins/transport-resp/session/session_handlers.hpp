@@ -64,6 +64,10 @@ void session_slowlog_len(Session&, Arguments, ReplyWriter&);
 void session_slowlog_reset(Session&, Arguments, ReplyWriter&);
 void session_time(Session&, Arguments, ReplyWriter&);
 
+// ---- script_step.cpp
+void session_script_exists(Session&, Arguments, ReplyWriter&);
+void session_script_flush(Session&, Arguments, ReplyWriter&);
+
 // ---- watch_flight.cpp
 void start_watch(Session&, const Command&, Arguments);
 

@@ -18,10 +18,10 @@ void ReplyWriter::error(const Status& status) {
   error(std::string(status.info().resp_prefix) + " " + status.message());
 }
 
-void ReplyWriter::verbatim(std::string_view text) {
+void ReplyWriter::verbatim(std::string_view text, std::string_view format) {
   if (protocol_ < 3) return bulk(text);
   header('=', static_cast<int64_t>(text.size() + 4));
-  out_.append("txt:");
+  out_.append(format).push_back(':');
   out_.append(text);
   out_.append("\r\n");
 }

@@ -42,7 +42,7 @@ class ReplyWriter {
   void set(std::size_t count) { header(protocol_ >= 3 ? '~' : '*', static_cast<int64_t>(count)); }
   void push(std::size_t count) { header(protocol_ >= 3 ? '>' : '*', static_cast<int64_t>(count)); }
   // Text for people; a bulk before RESP3.
-  void verbatim(std::string_view text);
+  void verbatim(std::string_view text, std::string_view format = "txt");
   void number(std::string_view decimal);  // a double in RESP3, a bulk before
   void big_number(std::string_view digits);
   void boolean(bool value);

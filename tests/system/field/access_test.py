@@ -137,7 +137,8 @@ class Walk(SecureFieldTest):
                 if name in ("client|reply", "quit"):
                     continue
                 reply, = self.redis_reply("mona", words)
-                is_denied = bool(flags & {"keys", "admin"}) or name in ("flushall", "flushdb")
+                is_denied = bool(flags & {"keys", "admin"}) or bool(
+                    re.match(r"flush|eval|script\|(?!help)", name))
                 self.assertEqual(str(reply).startswith("NOPERM"), is_denied, reply)
                 queued = self.redis_reply("mona", ["MULTI"], words, ["EXEC"])
                 if not is_denied and name != "command|getkeys":

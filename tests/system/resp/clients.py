@@ -119,6 +119,10 @@ def drive_redis_py(node, redis, how):
                 pipe.set("counter", value + 1)
             mine.transaction(step, "counter")
             mine.append("marks", ".")
+            with mine.lock("lock", timeout=60, sleep=0.002) as lock:
+                lock.extend(10)
+                lock.reacquire()
+                mine.set("guarded", int(mine.get("guarded") or 0) + 1)
 
     threads = [threading.Thread(target=count) for _ in range(4)]
     for thread in threads:
@@ -127,6 +131,7 @@ def drive_redis_py(node, redis, how):
         thread.join()
     check("redis-py transactions", client.get("counter"), b"80")
     check("redis-py appends", client.strlen("marks"), 80)
+    check("redis-py Lock", client.mget("guarded", "lock"), [b"80", None])
 
 
 HIREDIS = r"""
@@ -192,17 +197,18 @@ def interactive(node):
     os.close(terminal)
 
 
-NPM_PACKAGES = ("ioredis@5", "redis@5")
+NPM_PACKAGES = ("ioredis@5", "redis@5", "redlock@5.0.0-beta.2", "rate-limiter-flexible@7", "rate-limit-redis@4",
+                "redis-semaphore@5")
 
 
 def node_clients(node):
-    """ioredis and node-redis; their packages are fetched into the build directory, once."""
+    """ioredis, node-redis and libraries built on them; their packages are fetched into the build directory, once."""
     if shutil.which("node") is None or shutil.which("npm") is None:
         print("clients: SKIPPED ioredis and node-redis: node or npm is not installed")
         return
     folder = os.path.join(sys.argv[1], "npm")
     modules = os.path.join(folder, "node_modules")
-    if not os.path.isdir(os.path.join(modules, "ioredis")) or not os.path.isdir(os.path.join(modules, "redis")):
+    if not all(os.path.isdir(os.path.join(modules, name.split("@")[0])) for name in NPM_PACKAGES):
         os.makedirs(folder, exist_ok=True)
         try:
             fetched = subprocess.run(["npm", "install", "--prefix", folder, "--no-audit", "--no-fund", "--silent",
@@ -213,10 +219,11 @@ def node_clients(node):
         if not fetched:
             print("clients: SKIPPED ioredis and node-redis: npm cannot fetch them")
             return
-    script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "node_clients.js")
-    done = subprocess.run(["node", script, str(node.port)], env=dict(os.environ, NODE_PATH=modules),
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=PATIENCE_S)
-    check("ioredis and node-redis: " + done.stdout.decode()[-2000:], done.returncode, 0)
+    for name in ("node_clients.js", "lock_libraries.js"):
+        script = os.path.join(os.path.dirname(os.path.abspath(__file__)), name)
+        done = subprocess.run(["node", script, str(node.port)], env=dict(os.environ, NODE_PATH=modules),
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=PATIENCE_S)
+        check(name + ": " + done.stdout.decode()[-2000:], done.returncode, 0)
 
 
 def hostile(node):

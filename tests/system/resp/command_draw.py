@@ -1,5 +1,9 @@
 """Random commands of the Redis protocol: every command, every option, and what is wrong with them."""
 
+import hashlib
+
+from script_cases import FORWARDED_COMMANDS, FORWARDERS, SCRIPTS
+
 KEYS = [b"k0", b"k1", b"k2", b"k3", b"k4", b"key:five", b"", b"\x00\xff\r\n"]
 TEXTS = [b"", b"a", b"hello", b"foobar", b"\x00\x01\x02\xff", b"ohmytext", b"mynewtext", b"x" * 45,
          b"y" * 300, b" 5", b"5 ", b"+5", b"-0", b"007", b"1e3", b"3.14", b"-7.5", b"inf", b"nan",
@@ -246,6 +250,30 @@ class Draw:
             [b"NOSUCHCOMMAND"], [b"nosuch", b"a", b"b" * 200, b"c"], [b"SHUTDOWN", b"MAYBE"],
             [b"SCAN", b"x"], [b"SCAN", b"0", b"COUNT", b"0"], [b"SCAN", b"0", b"COUNT", b"x"],
             [b"SCAN", b"0", b"NOSUCH", b"1"], [b"SCAN", b"0", b"MATCH"]])
+
+    # ---- scripts
+    def evaluation(self, script, keys, arguments):
+        name = self.pick([b"EVAL"] * 5 + [b"EVAL_RO", b"EVALSHA", b"EVALSHA_RO"])
+        if b"SHA" in name:
+            script = hashlib.sha1(script).hexdigest().encode()
+        count = self.small(-1, 4) if self.chance(0.03) else number(len(keys))
+        return [name, script, count] + keys + arguments
+
+    def do_script(self):
+        return self.evaluation(self.pick(SCRIPTS), [self.key()], [self.pick(TEXTS)])
+
+    def do_command_in_script(self):
+        words = [b""]
+        while words[0].lower() not in FORWARDED_COMMANDS:
+            words = self.pick(self.makers)()
+        return self.evaluation(self.pick(FORWARDERS), self.keys(2), words)
+
+    def do_script_cache(self):
+        script = self.pick(SCRIPTS)
+        if self.chance(0.01):
+            return [b"SCRIPT", b"FLUSH"] + self.options(["SYNC", "LATER"])
+        return self.pick([[b"SCRIPT", b"LOAD", script],
+                          [b"SCRIPT", b"EXISTS", hashlib.sha1(script).hexdigest().encode(), b"x"]])
 
     # ---- transactions
     def do_transaction_word(self):

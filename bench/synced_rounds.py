@@ -1,0 +1,59 @@
+#!/usr/bin/env python3
+"""Compares synced writes and locks over the network with redis-server and Valkey.
+
+Run it with scripts/bench --synced. docs/BENCHMARKS.md describes the method.
+"""
+
+import argparse
+import contextlib
+import shutil
+import statistics
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+
+from security_rounds import Server, free_port, measure, output_of, running
+from watch_rounds import build_load, start_node
+
+
+def compare(title: str, pair: list[Server], rate: Callable[[Server], float], rounds: int) -> None:
+    rates: dict[str, list[float]] = {server.name: [] for server in pair}
+    for number in range(rounds):
+        for server in pair[::-1] if number % 2 else pair:
+            rates[server.name].append(rate(server))
+    low, middle, high = statistics.quantiles(ours / theirs for ours, theirs in zip(*rates.values()))
+    medians = "/".join(f"{statistics.median(each):,.0f}" for each in rates.values())
+    print(f"| {title} | {pair[1].name} | {medians} | **{middle:.2f}** ({low:.2f}–{high:.2f}) |",
+          flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", type=Path)
+    parser.add_argument("--rounds", type=int, default=9)
+    arguments = parser.parse_args()
+    print("| test | peer | per second, kvhost/peer | ratio (quartiles) |\n|---|---|--:|---|")
+    with (tempfile.TemporaryDirectory(dir=arguments.build) as folder,
+          contextlib.ExitStack() as stack):
+        work = Path(folder)
+        build_load("lockload", work)
+        node, ports = start_node(stack, arguments.build, work / "kvhost", "")
+        for name in filter(shutil.which, ("redis-server", "valkey-server")):
+            port = free_port()
+            pair = [node, stack.enter_context(running(
+                name, port, [], name, "--bind", "127.0.0.1", "--port", str(port), "--dir", work,
+                "--save", "", "--appendonly", "yes", "--appendfsync", "always",
+                "--appenddirname", name))]
+            compare("SET", pair, lambda server: measure(server, "set", 1, 60_000)[0],
+                    arguments.rounds)
+            compare("lock and unlock", pair, lambda server: float(output_of(
+                work / "lockload", "-endpoint", f"127.0.0.1:{server.port}")), arguments.rounds)
+        endpoints = ",".join(f"{name}://127.0.0.1:{ports[name]}" for name in ("tcp", "resp"))
+        for workload in ("put", "get"):
+            print(output_of(arguments.build / "bin/kvbench", "server", "--endpoint", endpoints,
+                            "--workload", workload, "--connections", "50", "--seconds", "1",
+                            "--rounds", str(arguments.rounds)))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,63 @@
+// The state of the running script, which the interpreter's C functions share. Lua is the C++ build,
+// so its errors are exceptions and run destructors.
+#pragma once
+
+#include <lua.hpp>
+#include <random>
+#include <string_view>
+
+#include "script/sandbox.hpp"
+
+namespace kvhost::resp {
+
+struct ScriptRun {
+  static ScriptRun& of(lua_State* lua) {
+    void* run = nullptr;
+    lua_getallocf(lua, &run);
+    return *static_cast<ScriptRun*>(run);
+  }
+
+  // These set `stop` and return false at a limit.
+  bool spend(uint64_t instructions);
+  bool has_memory_for(uint64_t bytes);
+  // Raises a Lua error that the script cannot escape, if `stop` is set.
+  void check(lua_State* lua) const;
+  void charge(lua_State* lua, uint64_t instructions) {
+    spend(instructions);
+    check(lua);
+  }
+  void require_memory(lua_State* lua, uint64_t bytes) {
+    has_memory_for(bytes);
+    check(lua);
+  }
+
+  ScriptHost* host = nullptr;  // null between scripts, when no limit applies
+  ScriptLimits limits;
+  Status stop;
+  uint64_t spent = 0;
+  int64_t heap_bytes = 0;
+  int64_t own_bytes = 0;  // what the heap and the host have gained since the script began
+  int protocol = 2;       // of redis.setresp
+  int error_line = 0;
+  std::minstd_rand random;
+};
+
+inline std::string_view lua_text(lua_State* lua, int index) {
+  std::size_t size = 0;
+  const char* const bytes = lua_tolstring(lua, index, &size);
+  return {bytes, size};
+}
+inline void push_text(lua_State* lua, std::string_view text) {
+  lua_pushlstring(lua, text.data(), text.size());
+}
+
+// libraries.cpp: opens the libraries, and leaves the read-only view of the globals on the stack.
+void open_sandbox_libraries(lua_State* lua);
+// redis_library.cpp: sets the global `redis`.
+void open_redis_library(lua_State* lua);
+// lua_values.cpp: converts the first reply in `replies`, and removes it.
+void push_reply(lua_State* lua, std::string_view& replies);
+// lua_values.cpp: converts the value on top of the stack.
+void write_lua_value(lua_State* lua, ReplyWriter& reply, int depth = 0);
+
+}  // namespace kvhost::resp
