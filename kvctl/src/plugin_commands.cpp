@@ -82,8 +82,12 @@ Status run_plugin_reload(Invocation& call) {
   for (const json::value& change : array_at(answer, {"needs_restart"})) {
     text.append("needs a restart of the node: ").append(text_at(change, {})) += '\n';
   }
-  call.print(text.empty() ? "no plugin file has changed" : text.substr(0, text.size() - 1),
-             answer.get_object());
+  if (text.empty()) {
+    text =
+        "no file of a running plugin has changed; to start a new plugin, add it to the "
+        "configuration and send SIGHUP\n";
+  }
+  call.print(text.substr(0, text.size() - 1), answer.get_object());
   return {};
 }
 

@@ -60,6 +60,16 @@ Status check_is_installed(const PluginRegistry& registry, const std::string& nam
               "\"; `kvctl plugin list` shows the files that were found"};
 }
 
+// A file that cannot be read may be the reason why a reload has found nothing to do.
+Status check_files_are_usable(const PluginRegistry& registry) {
+  const auto& candidates = registry.candidates();
+  const auto failed =
+      std::ranges::find(candidates, CandidateState::kFailed, &PluginCandidate::state);
+  if (failed == candidates.end()) return {};
+  return {StatusCode::PLUGIN_INCOMPATIBLE,
+          "nothing was replaced, and " + failed->path + " cannot be used: " + failed->reason};
+}
+
 }  // namespace
 
 void Node::rescan_plugins() {
@@ -241,6 +251,7 @@ Result<std::string> Node::replace_changed_plugins(const std::string& name) {
     return Status(StatusCode::NOT_SUPPORTED,
                   "restart the node to load " + joined(changes.needs_restart));
   }
+  if (name.empty() && changes.applied.empty()) KVHOST_TRY(check_files_are_usable(registry_));
   if (security != nullptr) security_.apply(std::move(security), facade_);
   commit(changes);
   if (!changes.applied.empty()) node_log_.info("reloaded: " + joined(changes.applied));

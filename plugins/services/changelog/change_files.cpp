@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -148,7 +149,18 @@ Status ChangeFiles::write_all(int descriptor, std::string_view bytes, std::strin
   return {};
 }
 
+Status ChangeFiles::follow_removals() {
+  struct stat opened {};
+  struct stat named {};
+  if (::fstat(directory_, &opened) != 0 || ::stat(settings_.directory.c_str(), &named) != 0 ||
+      opened.st_dev != named.st_dev || opened.st_ino != named.st_ino) {
+    return {StatusCode::IO_ERROR, settings_.directory + " was moved or deleted"};
+  }
+  return ::faccessat(directory_, file_name(number_).c_str(), F_OK, 0) == 0 ? Status() : rotate();
+}
+
 Status ChangeFiles::append(std::string_view lines) {
+  if (!lines.empty()) KVHOST_TRY(follow_removals());
   while (!lines.empty()) {
     is_new_ = false;
     if (size_ >= settings_.file_bytes) KVHOST_TRY(rotate());

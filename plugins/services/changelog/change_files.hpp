@@ -50,6 +50,8 @@ class ChangeFiles {
   std::vector<uint64_t> file_numbers() const;
   Status open_file(uint64_t number);
   Status cut_partial_line();
+  // Fails if the directory has gone, and starts a new file if the current one has.
+  Status follow_removals();
   Status rotate();
   Status write_all(int descriptor, std::string_view bytes, std::string_view name) const;
 

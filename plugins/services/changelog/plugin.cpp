@@ -103,7 +103,9 @@ class ChangelogService final : public Service {
                                status.code() == StatusCode::STARTING ||
                                status.code() == StatusCode::COMPACTED;
       if (!is_expected) report(status);
-      if (!follower_.is_draining()) follower_.wait(milliseconds(is_expected ? 50 : 1000));
+      is_last = is_last && !is_handover;
+      if (is_handover || !follower_.is_draining())
+        follower_.wait(milliseconds(is_expected ? 50 : 1000));
     }
     std::unique_lock lock(mutex_);
     has_ended_ = true;

@@ -138,8 +138,11 @@ void KeyFlight::want_keys() {
   state_ = State::kTurn;
 }
 
-void KeyFlight::want_turns() {
-  for (const auto& item : view_.items()) turns_.push_back(KeyQueue::hash(item.space, item.key));
+void KeyFlight::want_turns(bool includes_keys) {
+  for (const uint32_t space : listed_spaces_) turns_.push_back(~KeyQueue::hash(space, {}));
+  if (includes_keys) {
+    for (const auto& item : view_.items()) turns_.push_back(KeyQueue::hash(item.space, item.key));
+  }
   std::sort(turns_.begin(), turns_.end());
   turns_.erase(std::unique(turns_.begin(), turns_.end()), turns_.end());
 }
@@ -397,8 +400,11 @@ bool KeyFlight::accept_script() {
     fail(outcome.failure);
     return false;
   }
-  // The script may never end, so others do not wait for it until it has proved that it does.
-  if (conflicts_ < kMaxConflicts) release_turns();
+  // The script may never end, so it keeps its keys only when it has proved that it does.
+  if (conflicts_ < kMaxConflicts || outcome.kind == ScriptOutcome::Kind::kNeedsListing) {
+    release_turns();
+    want_turns(conflicts_ >= kMaxConflicts);
+  }
   uses_thread_ = true;
   restart();
   return false;
@@ -480,7 +486,8 @@ void KeyFlight::after_write() {
   }
   session_.server().counters.retries.fetch_add(1, std::memory_order_relaxed);
   // A transaction that only reads has taken no turns, and a script may have found further keys.
-  if (++conflicts_ >= kMaxConflicts && turns_.size() != view_.items().size()) {
+  if (++conflicts_ >= kMaxConflicts &&
+      turns_.size() != view_.items().size() + listed_spaces_.size()) {
     release_turns();
     want_turns();
   }

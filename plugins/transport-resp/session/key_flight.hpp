@@ -55,7 +55,8 @@ class KeyFlight final : public Task {
   bool advance();
   bool go_on();
   void wait_in_slot(const Command& command, Touch touch) noexcept;
-  void want_turns();
+  // Flights that list the same database take turns too.
+  void want_turns(bool includes_keys = true);
   bool wait_for_turn();
   void hold_keys();
   bool list();

@@ -98,7 +98,9 @@ class Editions(SecureFieldTest):
         self.assertTrue(self.reload(self.one))
         self.assert_runs(7)
         self.assertNotIn("changed", self.one.kvctl("plugin", "list").stdout)
-        self.assertIn("no plugin file has changed", self.one.kvctl("plugin", "reload").stdout)
+        self.assertIn("no file of a running", self.one.kvctl("plugin", "reload").stdout)
+        self.file.with_name("new.so").write_bytes(live.edition(1)[:20000])
+        self.assertIn("new.so cannot be", self.one.kvctl("plugin", "reload", check=False).stderr)
 
     def test_the_old_code_keeps_running_if_the_new_code_fails(self):
         whole = live.edition(1)

@@ -146,6 +146,18 @@ class Contention(SecureFieldTest):
             counts = [count for replies in pool.map(repeat, commands) for count in replies]
         self.assertCountEqual(counts, range(1, 601))
 
+    def test_scripts_that_list_keys_take_turns(self):
+        node = self.node().start().wait_ready()
+        node.put_all({f"q/{n:03}": "v" for n in range(200)})
+        pop = "local key = redis.call('keys', 'q/*')[1] redis.call('del', key) return key"
+
+        def repeat(_):
+            redis = self.keep(Redis(node.host))
+            return [redis("EVAL", pop, 0) for _ in range(50)]
+        with ThreadPoolExecutor(4) as pool:
+            keys = {key for popped in pool.map(repeat, range(4)) for key in popped}
+        self.assertEqual(len(keys), 200)
+
     def test_a_script_sees_one_state_while_another_protocol_writes(self):
         node = self.node().start().wait_ready()
         redis, http = self.keep(Redis(node.host)), self.keep(Http(node.host))

@@ -171,6 +171,18 @@ class Changelog(SecureFieldTest):
         self.catch_up(node.start().wait_ready())
         self.assertEqual(self.summary()[4:], ["gap", "listing_end"])
 
+    def test_records_follow_a_removed_file_or_directory(self):
+        node = self.changelog_node(prefixes=["k"])
+        self.catch_up(node.start().wait_ready())
+        (self.log / "changes-0000000001.jsonl").unlink()
+        node.put("k1")
+        self.catch_up(node)
+        self.assertEqual(self.summary(), ["k1"])
+        self.log.rename(self.folder / "moved")
+        node.put("k2")
+        self.catch_up(node)
+        self.assertEqual(self.summary(), ["k1*", "k2*", "listing_end"])
+
     def test_format_1_is_continued_and_old_files_are_removed(self):
         node = self.changelog_node(prefixes=["k"], file_size="1KiB", keep_files=2)
         shutil.copytree(FIXTURE, self.log)
