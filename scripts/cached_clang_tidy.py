@@ -44,6 +44,8 @@ def flags_for(file: Path, known: dict[Path, list[str]]) -> list[str]:
     flags = [flag for flag in known[nearest] if not flag.startswith("-std=")]
     # Not "-x c++-header": with that, clang-tidy drops all the flags.
     language = ["-xc", "-std=c11"] if file.suffix in (".c", ".h") else ["-xc++", "-std=c++20"]
+    if file.is_relative_to(ROOT / "examples"):
+        flags += [f"-I{ROOT}/client/include", f"-I{ROOT}/core/include"]
     return [*flags, f"-I{ROOT}/sdk/include", *language]
 
 

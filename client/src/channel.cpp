@@ -207,7 +207,7 @@ std::optional<tcp::Frame> Channel::await_frame(uint64_t id, TimePoint deadline) 
   return std::nullopt;
 }
 
-void Channel::read_own_reply(uint64_t id, TimePoint deadline) {
+void Channel::read_own_reply(uint64_t id, TimePoint deadline) noexcept {
   if (const auto frame = await_frame(id, deadline)) {
     std::unique_lock lock(mutex_);
     const std::optional<PendingRequest> request = pending_.take(id);

@@ -96,7 +96,7 @@ class Channel {
   void wake();
 
   bool take_over_reading();
-  void read_own_reply(uint64_t id, TimePoint deadline);
+  void read_own_reply(uint64_t id, TimePoint deadline) noexcept;
   std::optional<tcp::Frame> await_frame(uint64_t id, TimePoint deadline);
   void watch_input(int operation, uint32_t events);
 

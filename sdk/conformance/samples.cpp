@@ -1,5 +1,6 @@
 // Reads a transport author's sample requests.
 #include <charconv>
+#include <optional>
 
 #include "checks.hpp"
 

@@ -80,13 +80,14 @@ async function showPage(query, outcome = "") {
   if (signal.aborted) return; // The user has started another search.
   // Every denial would add a line to the audit log.
   if (!page.error || page.error.status === 0 || page.error.status >= 500) refreshOnChange(page, signal);
-  const rows = JSON.stringify([page.items.map((/** @type {any} */ item) => item.version), !page.next_cursor, !page.error]);
+  const versions = page.items.map((/** @type {any} */ item) => item.version);
+  const rows = JSON.stringify([versions, !page.next_cursor, !page.error]);
   if (outcome === null && rows === shownRows) return;
   shownRows = rows;
   showRows(page.items);
   nextQuery = `cursor=${encodeURIComponent(page.next_cursor)}`;
   part("next-keys").hidden = !page.next_cursor;
-  const found = page.items.length > 0 ? `This page has ${plural(page.items.length, "key")}.` : "No key has this prefix.";
+  const found = versions.length > 0 ? `This page has ${plural(versions.length, "key")}.` : "No key has this prefix.";
   say("keys-note", `${outcome || ""} ${page.error ? messageOf(page.error) : found}`.trim());
 }
 

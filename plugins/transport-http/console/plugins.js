@@ -15,7 +15,8 @@ export function showPlugins(list, status) {
   part("plugin-list").replaceChildren(table(["Component", "Kind", "Plugin", "Version", "State"],
     components.map(({ kind, name, plugin }) => [
       name, kind.replace(/^kvhost\.|\/\d+$/g, ""), plugin.id || "", plugin.version || "",
-      make("span", ["failed", "changed"].includes(plugin.state) ? "bad" : "", [plugin.state, plugin.reason].filter(Boolean).join(": ")),
+      make("span", ["failed", "changed"].includes(plugin.state) ? "bad" : "",
+        [plugin.state, plugin.reason].filter(Boolean).join(": ")),
     ])));
 
   // Rebuilding the list at every poll would undo what the user is selecting.

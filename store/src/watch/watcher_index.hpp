@@ -6,9 +6,9 @@
 #pragma once
 
 #include <algorithm>
-#include <compare>
 #include <memory>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "watch/watcher.hpp"
@@ -50,11 +50,7 @@ class WatcherIndex {
   }
 
  private:
-  struct Bound {
-    uint64_t space = 0;
-    std::string_view key;
-    auto operator<=>(const Bound&) const = default;
-  };
+  using Bound = std::pair<uint64_t, std::string_view>;  // a key space and a key
   static Bound start_of(const Watcher& watcher) { return {watcher.space, watcher.range.start}; }
   static Bound end_of(const Watcher& watcher) {
     return watcher.range.end ? Bound{watcher.space, *watcher.range.end}

@@ -8,7 +8,8 @@ BUILT = BUILD / "tests/plugins/live"
 
 
 def edition(name):
-    return (BUILT / "live.so").read_bytes().replace(b"EDITION=000000", f"EDITION={name:0>6}".encode())
+    built = (BUILT / "live.so").read_bytes()
+    return built.replace(b"EDITION=000000", f"EDITION={name:0>6}".encode())
 
 
 def install(node):

@@ -129,7 +129,8 @@ class Editions(SecureFieldTest):
         for key in "ab":
             self.one.put_all({"a": key, "z": key})
             self.one.kvctl("flush")
-        self.assertRegex(self.one.kvctl("compact").stdout, "nothing.*live-merge|live-merge.*nothing")
+        self.assertRegex(self.one.kvctl("compact").stdout,
+                         "nothing.*live-merge|live-merge.*nothing")
 
 
 class Sections(SecureFieldTest):

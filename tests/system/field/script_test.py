@@ -2,6 +2,7 @@
 import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 from nodes import FieldTest, wait_until
 from secure import ROLES, USERS, Http, Redis, RedisError, SecureFieldTest, token
@@ -179,6 +180,14 @@ class Contention(SecureFieldTest):
 class RaftLocks(FieldTest):
     strategy = "raft"
 
+    def test_scripts_on_all_members_share_one_counter(self):
+        def repeat(node):
+            with closing(Redis(node.host)) as redis:
+                return [redis("EVAL", INCREMENT.format("KEYS[1]", 0), 1, "n") for _ in range(20)]
+        with ThreadPoolExecutor(6) as pool:
+            counts = sum(pool.map(repeat, self.cluster(3) * 2), [])
+        self.assertCountEqual(counts, range(1, 121))
+
     def test_a_lock_has_one_holder_across_failovers(self):
         nodes = self.cluster(3)
         holders, entries, overlaps, stop = set(), [], [], threading.Event()
@@ -189,11 +198,8 @@ class RaftLocks(FieldTest):
                 nonlocal first
                 first += 1
                 try:
-                    redis = Redis(nodes[first % 3].host)
-                    try:
+                    with closing(Redis(nodes[first % 3].host)) as redis:
                         reply = redis(*words)
-                    finally:
-                        redis.close()
                 except OSError:
                     return None
                 return None if isinstance(reply, RedisError) else [reply]

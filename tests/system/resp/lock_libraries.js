@@ -1,4 +1,5 @@
 // Runs lock and rate-limit libraries against a node: lock_libraries.js PORT
+/* eslint-env node */
 "use strict";
 const assert = require("assert");
 const Redis = require("ioredis");

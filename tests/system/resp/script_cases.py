@@ -17,7 +17,7 @@ FORWARDED_COMMANDS = frozenset(
     b"setex psetex expire pexpire expireat setbit getbit bitcount bitpos bitop bitfield".split())
 
 # Each gets one key and one argument.
-SCRIPTS = [line.encode().replace(b"\\n", b"\n") if line[0] == "#" else line.encode() for line in r"""
+SCRIPTS = [(line.replace("\\n", "\n") if line[0] == "#" else line).encode() for line in r"""
 if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0
 local n = redis.call('incr', KEYS[1]) if n == 1 then redis.call('expire', KEYS[1], 99) end return n
 return redis.call('set', KEYS[1], tonumber(ARGV[1]) or 0.1)

@@ -75,8 +75,8 @@ constexpr bool all_options(std::span<const Option> options, Predicate holds) {
 
 template <typename T>
 concept HasCreate = requires(Context& context, Config config, std::unique_ptr<T> object) {
-  object = std::move(*T::create(context, std::move(config)));
-  T::create(context, std::move(config)).error();
+  object = std::move(*T::create(context, std::move(config)));  // NOLINT(*-move-const-arg)
+  T::create(context, std::move(config)).error();               // NOLINT(*-move-const-arg)
 };
 
 // Returns whether the thunks for T will compile.
