@@ -134,7 +134,7 @@ class Channel {
   std::atomic<bool> is_calling_back_{false};
   std::atomic<bool> is_finished_{false};
 
-  // Whoever has set this owns the input.
+  // The thread that has set this flag owns the input.
   std::atomic<bool> is_reading_{false};
   std::string input_;
   std::size_t input_begin_ = 0;

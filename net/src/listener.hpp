@@ -53,7 +53,7 @@ class Listener final : public kvh_net_listener {
   std::vector<std::unique_ptr<Loop>> loops_;
   std::string requested_address_;
   std::string address_;
-  // The control thread's view of the acceptor. It is -1 once that is told to close.
+  // The control thread's view of the acceptor. It is -1 after a request to close it.
   int descriptor_ = -1;
   bool is_v6_ = false;
   std::size_t started_ = 0;
