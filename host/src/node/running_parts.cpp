@@ -26,6 +26,9 @@ std::vector<Part*> RunningParts::of_kind(std::string_view kind) const {
 
 void RunningParts::replace(const Part* old, std::unique_ptr<Part> next) {
   const bool is_handover = next != nullptr && next->net != nullptr;
+  // In this order, no client reaches the old code after the new. The socket's backlog bridges the
+  // gap.
+  if (old != nullptr && old->net != nullptr) net::NetService::stop_accepting(old->net);
   if (is_handover) net::NetService::finish_handover(next->net);
   std::unique_lock lock(mutex_);
   auto place = std::ranges::find(parts_, old, &std::unique_ptr<Part>::get);
@@ -33,7 +36,6 @@ void RunningParts::replace(const Part* old, std::unique_ptr<Part> next) {
   std::unique_ptr<Part> retiring = std::exchange(*place, std::move(next));
   if (*place == nullptr) parts_.erase(place);
   lock.unlock();
-  if (retiring->net != nullptr) net::NetService::stop_accepting(retiring->net);
   const auto patience = is_handover ? settings_.handover_timeout : std::chrono::nanoseconds(0);
   retired_.push_back({std::move(retiring), Clock::now() + patience});
 }
