@@ -74,6 +74,8 @@ class ModelState {
     switch (condition.type) {
       case ConditionType::kAbsent:
         return record == nullptr;
+      case ConditionType::kVersionFloor:
+        return true;
       case ConditionType::kPresent:
         return record != nullptr;
       case ConditionType::kVersion:

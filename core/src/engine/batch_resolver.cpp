@@ -70,7 +70,6 @@ void BatchResolver::begin_group(SequenceNumber first, bool memory_only) {
   release_payloads();
   expected_bytes_ = 0;
   extents_.clear();
-  first_sequence_ = first;
   next_sequence_ = first;
   memory_only_ = memory_only;
   needs_disk_ = false;
@@ -111,12 +110,15 @@ Result<WriteResult> BatchResolver::resolve(std::string_view batch, uint64_t now_
   result.ops.reserve(most_ops(header.ops, batch));
   result.now_ms = now_ms;
   result.version = next_sequence_ - 1;
+  uint64_t floor = 0;
   if (header.conditions > 0) {
-    KVHOST_TRY(judge_conditions(batch, result));
+    KVHOST_TRY(judge_conditions(batch, result, floor));
     if (!result.outcome) return result;
   }
 
-  const SequenceNumber first = next_sequence_;
+  const SequenceNumber unraised = next_sequence_;
+  const SequenceNumber first = next_sequence_ = std::max(next_sequence_, floor + 1);
+  batch_sequence_ = first;
   const OperationCounts counts_before = counts_;
   encoder_.begin();
   WriteBatch::Reader reader(batch);
@@ -138,7 +140,7 @@ Result<WriteResult> BatchResolver::resolve(std::string_view batch, uint64_t now_
     if (!failure || !result.outcome) break;
   }
   if (!failure || !result.outcome || encoder_.effects() == 0) {
-    next_sequence_ = first;
+    next_sequence_ = unraised;
     counts_ = counts_before;
     abandon();
     if (!failure) return failure;
@@ -146,7 +148,7 @@ Result<WriteResult> BatchResolver::resolve(std::string_view batch, uint64_t now_
     return result;
   }
   encoder_.finish(first, now_ms);
-  extents_.push_back({encoder_.start(), buffer_.size() - encoder_.start()});
+  extents_.push_back({encoder_.start(), buffer_.size() - encoder_.start(), first});
   KVHOST_ASSERT(buffer_.size() <= expected_bytes_,
                 "a write group is larger than the space reserved for it");
   result.version = next_sequence_ - 1;
@@ -197,8 +199,7 @@ Result<GetResult> BatchResolver::published(std::string_view engine_key) {
 // Collects the effects of the group so far, the current batch's included.
 void BatchResolver::catch_up() {
   tracks_pending_ = true;
-  SequenceNumber sequence = first_sequence_;
-  const auto collect = [&](std::string_view payload) {
+  const auto collect = [&](std::string_view payload, SequenceNumber sequence) {
     Decoder from(payload);
     from.skip(LogBatchEncoder::kHeaderSize);
     while (from.remaining() > 0) {
@@ -208,9 +209,10 @@ void BatchResolver::catch_up() {
     }
   };
   const std::string_view all = buffer_;
-  for (const Extent& extent : extents_) collect(all.substr(extent.start, extent.size));
+  for (const Extent& extent : extents_)
+    collect(all.substr(extent.start, extent.size), extent.first);
   const std::size_t finished = extents_.empty() ? 0 : extents_.back().start + extents_.back().size;
-  if (finished < all.size()) collect(all.substr(finished));
+  if (finished < all.size()) collect(all.substr(finished), batch_sequence_);
 }
 
 void BatchResolver::note_last_effect(std::size_t start) {
@@ -257,7 +259,8 @@ void BatchResolver::forget_ahead() {
   used_ahead_ = 0;
 }
 
-Status BatchResolver::judge_conditions(std::string_view batch, WriteResult& result) {
+Status BatchResolver::judge_conditions(std::string_view batch, WriteResult& result,
+                                       uint64_t& floor) {
   WriteBatch::Reader reader(batch);
   uint32_t index = 0;
   while (true) {
@@ -281,6 +284,10 @@ Status BatchResolver::judge_conditions(std::string_view batch, WriteResult& resu
         break;
       case ConditionType::kValue:
         holds = record.found() && record.value.view() == condition.value;
+        break;
+      case ConditionType::kVersionFloor:
+        floor = std::max(floor, condition.version);
+        holds = true;
         break;
     }
     if (!holds) result.failed.push_back({index, record.version});

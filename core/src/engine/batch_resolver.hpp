@@ -65,6 +65,7 @@ class BatchResolver {
   struct Extent {
     std::size_t start;
     std::size_t size;
+    SequenceNumber first;
   };
 
   Status check_size(std::string_view what, uint64_t size, uint64_t limit) const;
@@ -74,7 +75,7 @@ class BatchResolver {
   Result<GetResult> published(std::string_view engine_key);
   void read_ahead(WriteBatch::Reader reader);
   void forget_ahead();
-  Status judge_conditions(std::string_view batch, WriteResult& result);
+  Status judge_conditions(std::string_view batch, WriteResult& result, uint64_t& floor);
   Status carry_out(const BatchOp& op, WriteResult& result);
   Status put(const BatchOp& op, WriteResult& result);
   Status erase(const BatchOp& op, OpResult& result);
@@ -96,7 +97,7 @@ class BatchResolver {
   LogBatchEncoder encoder_{buffer_};
   std::vector<Extent> extents_;
   std::vector<std::string_view> payloads_;
-  SequenceNumber first_sequence_ = 0;
+  SequenceNumber batch_sequence_ = 0;  // of the current batch's first effect
   SequenceNumber next_sequence_ = 0;
   uint64_t now_ms_ = 0;
   bool memory_only_ = false;

@@ -107,6 +107,20 @@ void WriteBatch::require_value(uint32_t space, std::string_view key, std::string
   append_length_prefixed(bytes_, value);
 }
 
+void WriteBatch::raise_versions(uint64_t floor) {
+  require_format(bytes_, wire::kVersionWithFloor);
+  begin_condition(bytes_, ConditionType::kVersionFloor, 0, {});
+  append_varint64(bytes_, floor);
+}
+
+void WriteBatch::append(const WriteBatch& other) {
+  require_format(bytes_, static_cast<uint8_t>(other.bytes_[0]));
+  store_fixed32(bytes_.data() + wire::kOpCountAt, op_count() + other.op_count());
+  store_fixed32(bytes_.data() + wire::kConditionCountAt,
+                condition_count() + other.condition_count());
+  bytes_.append(other.bytes_, wire::kHeaderSize);
+}
+
 uint32_t WriteBatch::op_count() const { return load_fixed32(bytes_.data() + wire::kOpCountAt); }
 
 uint32_t WriteBatch::condition_count() const {

@@ -16,6 +16,10 @@ inline constexpr uint8_t kVersion = 1;
 inline constexpr uint8_t kVersionWithAnswers = 2;
 // Of a batch with OpType::kExpire.
 inline constexpr uint8_t kVersionWithExpire = 3;
+// Of a batch with ConditionType::kVersionFloor.
+inline constexpr uint8_t kVersionWithFloor = 4;
+// Leaves half of all sequence numbers for later writes.
+inline constexpr uint64_t kFloorLimit = uint64_t{1} << 55;
 // Version byte, count of operations, count of conditions.
 inline constexpr std::size_t kOpCountAt = 1;
 inline constexpr std::size_t kConditionCountAt = 5;

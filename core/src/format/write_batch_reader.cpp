@@ -58,10 +58,12 @@ bool is_op(uint8_t tag, uint8_t version) {
   return tag >= static_cast<uint8_t>(OpType::kPut) && tag <= static_cast<uint8_t>(last);
 }
 
-bool is_condition(uint8_t tag) {
+bool is_condition(uint8_t tag, uint8_t version) {
   const auto type = static_cast<uint8_t>(tag & ~wire::kConditionTag);
+  const ConditionType last =
+      version < wire::kVersionWithFloor ? ConditionType::kPresent : ConditionType::kVersionFloor;
   return (tag & wire::kConditionTag) != 0 && type >= static_cast<uint8_t>(ConditionType::kAbsent) &&
-         type <= static_cast<uint8_t>(ConditionType::kPresent);
+         type <= static_cast<uint8_t>(last);
 }
 
 }  // namespace
@@ -71,10 +73,10 @@ Result<wire::Header> wire::read_header(std::string_view batch_bytes) {
     return malformed(0, "a header of 9 bytes", std::to_string(batch_bytes.size()) + " bytes");
   }
   const auto version = static_cast<uint8_t>(batch_bytes[0]);
-  if (version < kVersion || version > kVersionWithExpire) {
+  if (version < kVersion || version > kVersionWithFloor) {
     return Status(
         StatusCode::FORMAT_UNSUPPORTED,
-        "batch, offset 0: expected format version 1, 2 or 3, found " + std::to_string(version));
+        "batch, offset 0: expected format version 1 to 4, found " + std::to_string(version));
   }
   return Header{load_fixed32(batch_bytes.data() + kOpCountAt),
                 load_fixed32(batch_bytes.data() + kConditionCountAt)};
@@ -107,7 +109,7 @@ Result<bool> WriteBatch::Reader::next() {
   const uint64_t offset = size_ - rest_.size();
   Decoder from(rest_);
   const uint8_t tag = from.fixed8();
-  if (!is_op(tag, version_) && !is_condition(tag)) {
+  if (!is_op(tag, version_) && !is_condition(tag, version_)) {
     return malformed(offset, "the tag of an operation or condition", "byte " + std::to_string(tag));
   }
   const uint32_t space = from.varint32();
@@ -130,6 +132,10 @@ Result<bool> WriteBatch::Reader::next() {
     condition_->key = key;
     if (condition_->type == ConditionType::kVersion) condition_->version = from.varint64();
     if (condition_->type == ConditionType::kValue) condition_->value = from.length_prefixed();
+    if (condition_->type == ConditionType::kVersionFloor) {
+      condition_->version = from.varint64();
+      known = condition_->version < wire::kFloorLimit;
+    }
   }
   if (!from.ok() || !known) {
     op_.reset();

@@ -188,7 +188,7 @@ TEST_CASE("a batch with expire has version 3, as on its page") {
 
 TEST_CASE("a newer format version is told as such") {
   std::string bytes(everything().bytes());
-  bytes[0] = 4;
+  bytes[0] = 5;
   CHECK(WriteBatch::parse(bytes).error().code() == StatusCode::FORMAT_UNSUPPORTED);
 }
 

@@ -38,7 +38,13 @@ enum class OpType : uint8_t {
   kIncrement = 4,
   kExpire = 5
 };
-enum class ConditionType : uint8_t { kAbsent = 1, kVersion = 2, kValue = 3, kPresent = 4 };
+enum class ConditionType : uint8_t {
+  kAbsent = 1,
+  kVersion = 2,
+  kValue = 3,
+  kPresent = 4,
+  kVersionFloor = 5  // always holds; see WriteBatch::raise_versions()
+};
 
 // What an operation's result shall tell; each costs a read of the old record.
 inline constexpr uint8_t kWantExisted = 1;
@@ -86,6 +92,13 @@ class WriteBatch {
   void require_present(uint32_t space, std::string_view key);
   void require_version(uint32_t space, std::string_view key, uint64_t version);
   void require_value(uint32_t space, std::string_view key, std::string_view value);
+
+  // Gives the batch's operations, and all later ones, versions above `floor`, which must be below
+  // 2^55. It counts as a condition, and has no effect if the batch writes nothing.
+  void raise_versions(uint64_t floor);
+
+  // Adds the operations and conditions of `other`.
+  void append(const WriteBatch& other);
 
   uint32_t op_count() const;
   uint32_t condition_count() const;
