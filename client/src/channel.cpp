@@ -30,6 +30,7 @@ Result<tcp::Greeting<tcp::ServerHello>> shake_hands(const Socket& socket, std::s
                                                     TimePoint deadline) {
   tcp::ClientHello hello;
   hello.name = options.name;
+  hello.features = tcp::kFeatureShards;
   KVHOST_TRY(socket.send_all(tcp::encode_client_hello(hello), deadline));
   for (;;) {
     KVHOST_TRY_ASSIGN(const auto piece, socket.receive_some(deadline));
@@ -89,7 +90,8 @@ NodeFacts Channel::facts() const {
           hello_.max_in_flight,
           hello_.max_key_bytes,
           hello_.max_value_bytes,
-          hello_.max_frame_bytes};
+          hello_.max_frame_bytes,
+          is_sharded()};
 }
 
 bool Channel::may_be_dropped() {

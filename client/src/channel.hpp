@@ -44,6 +44,7 @@ class Channel {
   // False once it is lost or the node asked its clients to go.
   bool is_usable() const { return is_usable_.load(std::memory_order_acquire); }
   NodeFacts facts() const;
+  bool is_sharded() const { return (hello_.features & tcp::kFeatureShards) != 0; }
   // Nothing is pending, no callback is under way and this is not its own thread: it may be
   // destroyed here and now, by who is its only owner.
   bool may_be_dropped();

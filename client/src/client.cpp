@@ -1,28 +1,13 @@
 #include "kvhost/client/client.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "client_impl.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/size_text.hpp"
-#include "watch_impl.hpp"
 
 namespace kvhost::client {
-
-namespace {
-
-// Where the page after one that ends with `last` begins.
-Range after(const Range& range, const std::string& last) {
-  Range next = range;
-  if (range.reverse) {
-    next.end = last;
-  } else {
-    next.start = last + '\0';
-  }
-  return next;
-}
-
-}  // namespace
 
 Client::Client(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Client::Client(Client&&) noexcept = default;
@@ -31,16 +16,17 @@ Client::~Client() = default;
 
 Result<Client> Client::connect(ClientOptions options) {
   auto impl = std::make_unique<Impl>(std::move(options));
-  const auto channel = impl->endpoints.channel();
-  if (!channel) return channel.error();
+  KVHOST_TRY(impl->routes.home.channel().status());
+  // Without a map, the first request that reaches the wrong shard fetches one.
+  static_cast<void>(impl->spans_shards({}));
   return Client(std::move(impl));
 }
 
 // ---- reads
 
 Result<std::optional<Entry>> Client::get(std::string_view key, const CallOptions& options) {
-  auto entry = impl_->call(
-      options, Effect::kRead,
+  auto entry = impl_->call_owner(
+      key, options, Effect::kRead,
       [&](auto& encoder, uint64_t id, const auto& context) {
         encoder.read(id, context, {&key, 1});
       },
@@ -53,8 +39,8 @@ Result<std::vector<std::optional<Entry>>> Client::multi_get(std::span<const std:
                                                             const CallOptions& options) {
   if (keys.empty()) return std::vector<std::optional<Entry>>();
   const std::vector<std::string_view> views(keys.begin(), keys.end());
-  auto entries = impl_->call(
-      options, Effect::kRead,
+  auto entries = impl_->call_owner(
+      keys.front(), options, Effect::kRead,
       [&](auto& encoder, uint64_t id, const auto& context) { encoder.read(id, context, views); },
       to_entries);
   if (!entries) return entries;
@@ -69,49 +55,9 @@ Result<std::vector<std::optional<Entry>>> Client::multi_get(std::span<const std:
   return entries;
 }
 
-Result<ScanPage> Client::scan(const Range& range, const ScanOptions& options) {
-  KVHOST_TRY_ASSIGN(auto rows, impl_->call(
-                                   options, Effect::kRead,
-                                   [&](auto& encoder, uint64_t id, const auto& context) {
-                                     encoder.scan(id, context, view_of(range), options.max_rows,
-                                                  options.max_bytes);
-                                   },
-                                   to_rows));
-  ScanPage page;
-  if (rows.more && !rows.rows.empty()) page.next = after(range, rows.rows.back().key);
-  page.rows = std::move(rows.rows);
-  return page;
-}
-
-Result<Cursor> Client::open_cursor(const Range& range, const CallOptions& options) {
-  std::shared_ptr<Channel> channel;
-  KVHOST_TRY_ASSIGN(const auto id, impl_->call(
-                                       options, Effect::kRead,
-                                       [&](auto& encoder, uint64_t request, const auto& context) {
-                                         encoder.cursor_open(request, context, view_of(range));
-                                       },
-                                       to_handle, &channel));
-  return Cursor(channel, id, options.timeout.value_or(impl_->endpoints.options().request_timeout));
-}
-
-Result<KeyCount> Client::count(const Range& range, const CallOptions& options) {
-  return impl_->call(
-      options, Effect::kRead,
-      [&](auto& encoder, uint64_t id, const auto& context) {
-        encoder.count(id, context, view_of(range));
-      },
-      to_count);
-}
-
-Result<Watch> Client::watch(const Range& range, const WatchOptions& options) {
-  auto watch = std::make_unique<Watch::Impl>(impl_->endpoints, range, options);
-  KVHOST_TRY(watch->open());
-  return Watch(std::move(watch));
-}
-
 Result<uint64_t> Client::open_snapshot(const CallOptions& options) {
   return impl_->call(
-      options, Effect::kRead,
+      impl_->routes.home, options, Effect::kRead,
       [](auto& encoder, uint64_t id, const auto& context) { encoder.snapshot_open(id, context); },
       to_handle);
 }
@@ -119,7 +65,7 @@ Result<uint64_t> Client::open_snapshot(const CallOptions& options) {
 Status Client::close_snapshot(uint64_t snapshot) {
   return impl_
       ->call(
-          {}, Effect::kRead,
+          impl_->routes.home, {}, Effect::kRead,
           [&](auto& encoder, uint64_t id, const auto&) { encoder.snapshot_close(id, snapshot); },
           to_text)
       .status();
@@ -130,12 +76,40 @@ Status Client::close_snapshot(uint64_t snapshot) {
 Result<WriteResult> Client::write(const WriteBatch& batch, const CallOptions& options) {
   if (batch.empty()) return Status(StatusCode::INVALID_ARGUMENT, "the batch has no operations");
   const auto raw = Impl::raw(batch);
-  return impl_->call(
-      options, Effect::kWrite,
-      [&](auto& encoder, uint64_t id, const auto& context) {
-        encoder.write(id, context, raw.ops, raw.conditions);
-      },
-      to_write_result);
+  const auto encode = [&](auto& encoder, uint64_t id, const auto& context) {
+    encoder.write(id, context, raw.ops, raw.conditions);
+  };
+  if (const auto key = Impl::routing_key(batch)) {
+    return impl_->call_owner(*key, options, Effect::kWrite, encode, to_write_result);
+  }
+  KVHOST_TRY_ASSIGN(const bool spans, impl_->spans_shards(options));
+  if (!spans) {
+    return impl_->call(impl_->only_shard(options), options, Effect::kWrite, encode,
+                       to_write_result);
+  }
+  const auto is_range = [](const kvh_op& op) { return op.type == KVH_OP_DELETE_RANGE; };
+  if (!raw.conditions.empty() || !std::ranges::all_of(raw.ops, is_range)) {
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  "a range spans all shards, so a batch that deletes one cannot have other "
+                  "operations or conditions");
+  }
+  WriteResult result;
+  const auto erase = [&](Endpoints& shard, CallOptions rest, const ShardView& view) -> Status {
+    // A shard that has gained slots since an earlier attempt must delete the range again.
+    if (!rest.request_id.empty()) {
+      rest.request_id = std::to_string(std::hash<std::string>()(rest.request_id)) + "@" +
+                        std::to_string(view.version);
+    }
+    KVHOST_TRY_ASSIGN(result, impl_->call(shard, rest, Effect::kWrite, encode, to_write_result));
+    return {};
+  };
+  const Status erased = impl_->visit_shards(
+      options, [] {}, erase);
+  if (erased.is_ok()) return result;
+  if (result.items.empty()) return erased;
+  return Status(
+      StatusCode::OUTCOME_UNKNOWN,
+      "the range was deleted only on some shards; repeat the delete: " + erased.message());
 }
 
 Result<uint64_t> Client::put(std::string_view key, std::string_view value,
@@ -165,7 +139,7 @@ Result<IncrementResult> Client::increment(std::string_view key, int64_t by,
 Result<std::string> Client::command(std::string_view name, std::string_view arguments,
                                     const CallOptions& options) {
   return impl_->call(
-      options, Effect::kWrite,
+      impl_->routes.home, options, Effect::kWrite,
       [&](auto& encoder, uint64_t id, const auto& context) {
         encoder.command(id, context, name, arguments);
       },
@@ -174,28 +148,35 @@ Result<std::string> Client::command(std::string_view name, std::string_view argu
 
 Result<std::string> Client::info(std::string_view section, const CallOptions& options) {
   return impl_->call(
-      options, Effect::kRead,
+      impl_->routes.home, options, Effect::kRead,
       [&](auto& encoder, uint64_t id, const auto&) { encoder.info(id, section); }, to_text);
 }
 
 Status Client::ping(const CallOptions& options) {
   return impl_
       ->call(
-          options, Effect::kRead,
+          impl_->routes.home, options, Effect::kRead,
           [](auto& encoder, uint64_t id, const auto&) { encoder.ping(id, "ping"); }, to_text)
       .status();
 }
 
 Result<NodeFacts> Client::node() {
-  KVHOST_TRY_ASSIGN(const auto channel, impl_->endpoints.channel());
+  KVHOST_TRY_ASSIGN(const auto channel, impl_->routes.home.channel());
   return channel->facts();
+}
+
+Result<ShardView> Client::shards(const CallOptions& options) {
+  KVHOST_TRY_ASSIGN(const auto channel, impl_->routes.home.channel());
+  if (channel->is_sharded()) return impl_->view_at(impl_->routes.home, options);
+  return Status(StatusCode::NOT_SUPPORTED,
+                "the node " + channel->facts().node_id + " is not sharded");
 }
 
 // ---- asynchronous calls
 
 void Client::async_get(std::string_view key, const CallOptions& options, OnEntry done) {
   impl_->call_async(
-      options, Effect::kRead,
+      key, options, Effect::kRead,
       [&](auto& encoder, uint64_t id, const auto& context) {
         encoder.read(id, context, {&key, 1});
       },
@@ -210,7 +191,7 @@ void Client::async_put(std::string_view key, std::string_view value, const PutOp
   op.value = detail::to_bytes(value);
   op.ttl_ms = options.ttl.count() > 0 ? static_cast<uint64_t>(options.ttl.count()) : 0;
   impl_->call_async(
-      options, Effect::kWrite,
+      key, options, Effect::kWrite,
       [&](auto& encoder, uint64_t id, const auto& context) {
         encoder.write(id, context, {&op, 1}, {});
       },
@@ -223,7 +204,7 @@ void Client::async_erase(std::string_view key, const CallOptions& options, OnVer
   op.type = KVH_OP_DELETE;
   op.key = detail::to_bytes(key);
   impl_->call_async(
-      options, Effect::kWrite,
+      key, options, Effect::kWrite,
       [&](auto& encoder, uint64_t id, const auto& context) {
         encoder.write(id, context, {&op, 1}, {});
       },
@@ -235,9 +216,14 @@ void Client::async_write(const WriteBatch& batch, const CallOptions& options, On
   if (batch.empty()) {
     return done(Status(StatusCode::INVALID_ARGUMENT, "the batch has no operations"));
   }
+  const auto key = Impl::routing_key(batch);
+  if (!key && options.space == 0 && impl_->routes.has_map()) {
+    return done(Status(StatusCode::NOT_SUPPORTED,
+                       "a range spans all shards; delete it with write(), not async_write()"));
+  }
   const auto raw = Impl::raw(batch);
   impl_->call_async(
-      options, Effect::kWrite,
+      key.value_or(""), options, Effect::kWrite,
       [&](auto& encoder, uint64_t id, const auto& context) {
         encoder.write(id, context, raw.ops, raw.conditions);
       },

@@ -35,6 +35,46 @@ tcp::RequestContext Client::Impl::context(const CallOptions& options, TimePoint 
   return context;
 }
 
+std::optional<std::string_view> Client::Impl::routing_key(const WriteBatch& batch) {
+  for (const auto& op : batch.ops_) {
+    if (op.type == KVH_OP_DELETE_RANGE) return std::nullopt;
+  }
+  return batch.ops_.front().key;
+}
+
+Result<Rows> Client::Impl::scan_at(Endpoints& endpoints, const Range& range,
+                                   const CallOptions& options, uint32_t max_rows,
+                                   uint32_t max_bytes) {
+  return call(
+      endpoints, options, Effect::kRead,
+      [&](auto& encoder, uint64_t id, const auto& context) {
+        encoder.scan(id, context, view_of(range), max_rows, max_bytes);
+      },
+      to_rows);
+}
+
+Result<Cursor> Client::Impl::open_cursor_at(Endpoints& endpoints, const Range& range,
+                                            const CallOptions& options,
+                                            std::chrono::milliseconds page_timeout) {
+  std::shared_ptr<Channel> channel;
+  const auto encode = [&](auto& encoder, uint64_t id, const auto& context) {
+    encoder.cursor_open(id, context, view_of(range));
+  };
+  KVHOST_TRY_ASSIGN(const uint64_t id,
+                    call(endpoints, options, Effect::kRead, encode, to_handle, &channel));
+  return Cursor(channel, id, page_timeout);
+}
+
+Result<KeyCount> Client::Impl::count_at(Endpoints& endpoints, const Range& range,
+                                        const CallOptions& options) {
+  return call(
+      endpoints, options, Effect::kRead,
+      [&](auto& encoder, uint64_t id, const auto& context) {
+        encoder.count(id, context, view_of(range));
+      },
+      to_count);
+}
+
 Client::Impl::RawBatch Client::Impl::raw(const WriteBatch& batch) {
   RawBatch raw;
   raw.ops.reserve(batch.ops_.size());

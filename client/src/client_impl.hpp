@@ -5,7 +5,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <limits>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +15,7 @@
 #include "endpoints.hpp"
 #include "kvhost/client/client.hpp"
 #include "replies.hpp"
+#include "shard_routes.hpp"
 #include "waiting.hpp"
 
 namespace kvhost::client {
@@ -22,13 +25,13 @@ enum class Effect { kRead, kWrite };
 
 class Client::Impl {
  public:
-  explicit Impl(ClientOptions options) : endpoints(std::move(options)) {}
+  explicit Impl(ClientOptions options) : routes(std::move(options)) {}
 
   // One request and its answer; tried again elsewhere while that is safe and there is time.
   // `answered_by`, where given, is set to the connection that answered.
   template <typename Encode, typename Decode>
-  auto call(const CallOptions& options, Effect effect, Encode encode, Decode decode,
-            std::shared_ptr<Channel>* answered_by = nullptr)
+  auto call(Endpoints& endpoints, const CallOptions& options, Effect effect, Encode encode,
+            Decode decode, std::shared_ptr<Channel>* answered_by = nullptr)
       -> decltype(decode(std::declval<const Result<tcp::Frame>&>())) {
     KVHOST_TRY(check(options));
     const TimePoint deadline = deadline_of(options);
@@ -49,17 +52,39 @@ class Client::Impl {
     }
   }
 
+  // The same at the shard that owns `key`. It follows the slot if that has moved.
+  template <typename Encode, typename Decode>
+  auto call_owner(std::string_view key, const CallOptions& options, Effect effect, Encode encode,
+                  Decode decode) -> decltype(decode(std::declval<const Result<tcp::Frame>&>())) {
+    // A snapshot belongs to the connection that opened it.
+    if (options.snapshot != 0) return call(routes.home, options, effect, encode, decode);
+    const TimePoint deadline = deadline_of(options);
+    std::optional<CallOptions> rest;
+    for (;;) {
+      Endpoints& owner = routes.of_key(options.space, key);
+      auto answer = call(owner, rest ? *rest : options, effect, encode, decode);
+      if (answer || !reroute(answer.error(), owner, deadline)) return answer;
+      rest = until(options, deadline);
+    }
+  }
+
   template <typename Encode, typename Decode, typename Done>
-  void call_async(const CallOptions& options, Effect effect, Encode encode, Decode decode,
-                  Done done) {
+  void call_async(std::string_view key, const CallOptions& options, Effect effect, Encode encode,
+                  Decode decode, Done done) {
     const Status wrong = check(options);
     if (!wrong.is_ok()) return done(wrong);
-    const auto channel = endpoints.channel();
+    Endpoints& owner = options.snapshot != 0 ? routes.home : routes.of_key(options.space, key);
+    const auto channel = owner.channel();
     if (!channel) return done(channel.error());
     const TimePoint deadline = deadline_of(options);
     (*channel)->submit(
         terms(deadline, effect, false),
-        [decode, done = std::move(done)](Result<tcp::Frame> reply) { done(decode(reply)); },
+        [this, &owner, decode, done = std::move(done)](Result<tcp::Frame> reply) {
+          auto answer = decode(reply);
+          if (!answer && answer.error().code() == StatusCode::WRONG_SHARD)
+            routes.learn_later(owner);
+          done(std::move(answer));
+        },
         [&](tcp::RequestEncoder& encoder, uint64_t id) {
           encode(encoder, id, context(options, deadline));
         });
@@ -67,7 +92,7 @@ class Client::Impl {
 
   TimePoint deadline_of(const CallOptions& options) const {
     return std::chrono::steady_clock::now() +
-           options.timeout.value_or(endpoints.options().request_timeout);
+           options.timeout.value_or(routes.home.options().request_timeout);
   }
 
   // Views of the batch as the encoder takes them.
@@ -77,9 +102,41 @@ class Client::Impl {
   };
   static RawBatch raw(const WriteBatch& batch);
 
-  Endpoints endpoints;
+  // `source`, where given, is set to the endpoint that answered.
+  Result<ShardView> view_at(Endpoints& endpoints, const CallOptions& options,
+                            std::string* source = nullptr);
+  // Fetches the map from `endpoints`. Returns whether the routes have changed.
+  Result<bool> learn_from(Endpoints& endpoints, const CallOptions& options);
+  // Whether a call on a range must go to all shards. It fetches the map if the client has none.
+  Result<bool> spans_shards(const CallOptions& options);
+
+  // Runs `visit` once for each shard that has slots, so that every slot is covered exactly once. If
+  // a move interferes, it calls `reset` and starts again.
+  using Visit = std::function<Status(Endpoints&, const CallOptions&, const ShardView&)>;
+  Status visit_shards(const CallOptions& options, const std::function<void()>& reset,
+                      const Visit& visit);
+
+  // The calls on one shard's part of a range.
+  Result<Rows> scan_at(Endpoints& endpoints, const Range& range, const CallOptions& options,
+                       uint32_t max_rows, uint32_t max_bytes);
+  Result<Cursor> open_cursor_at(Endpoints& endpoints, const Range& range,
+                                const CallOptions& options, std::chrono::milliseconds page_timeout);
+  Result<KeyCount> count_at(Endpoints& endpoints, const Range& range, const CallOptions& options);
+  // Where a range is, if it does not span shards.
+  Endpoints& only_shard(const CallOptions& options) {
+    return options.space == 0 || options.snapshot != 0 ? routes.home : routes.of_key(1, {});
+  }
+
+  // The key by which a batch is routed. Nothing if it deletes a range.
+  static std::optional<std::string_view> routing_key(const WriteBatch& batch);
+
+  ShardRoutes routes;
 
  private:
+  // Updates the routes after a failure at `endpoints`. Returns whether to try again.
+  bool reroute(const Status& failure, Endpoints& endpoints, TimePoint deadline);
+  static CallOptions until(CallOptions options, TimePoint deadline);
+
   static Status check(const CallOptions& options);
   // True where nothing was executed, and another connection may do better. DRAINING is also what
   // a connection hears that was idle for too long.
@@ -89,7 +146,7 @@ class Client::Impl {
     return is_elsewhere && endpoint_count > 1;
   }
   Channel::Terms terms(TimePoint deadline, Effect effect, bool at_once) const {
-    return {deadline + endpoints.options().answer_grace, effect == Effect::kWrite, at_once};
+    return {deadline + routes.home.options().answer_grace, effect == Effect::kWrite, at_once};
   }
   static tcp::RequestContext context(const CallOptions& options, TimePoint deadline);
 };

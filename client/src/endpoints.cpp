@@ -10,7 +10,7 @@
 
 namespace kvhost::client {
 
-Endpoints::~Endpoints() {
+void Endpoints::close() {
   Channels all;
   {
     const std::lock_guard lock(mutex_);

@@ -17,10 +17,12 @@ namespace kvhost::client {
 class Endpoints {
  public:
   explicit Endpoints(ClientOptions options) : options_(std::move(options)) {}
-  // Completes what is pending. Callbacks may still ask for a channel; they are refused.
-  ~Endpoints();
+  ~Endpoints() { close(); }
   Endpoints(const Endpoints&) = delete;
   Endpoints& operator=(const Endpoints&) = delete;
+
+  // Completes what is pending. Callbacks may still ask for a channel; they are refused.
+  void close();
 
   const ClientOptions& options() const { return options_; }
   std::size_t count() const { return options_.endpoints.size(); }

@@ -102,6 +102,11 @@ Result<KeyCount> to_count(const Result<tcp::Frame>& reply) {
   return count;
 }
 
+Result<ShardView> to_shard_view(const Result<tcp::Frame>& reply) {
+  KVHOST_TRY_ASSIGN(const auto frame, checked(reply));
+  return ShardView::decode(frame.payload);
+}
+
 Result<std::string> to_text(const Result<tcp::Frame>& reply) {
   KVHOST_TRY_ASSIGN(const auto frame, checked(reply));
   return std::string(frame.payload);

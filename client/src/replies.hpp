@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "kvhost/client/types.hpp"
+#include "kvhost/shard_map.hpp"
 #include "wire/request.hpp"
 
 namespace kvhost::client {
@@ -26,6 +27,7 @@ Result<Rows> to_rows(const Result<tcp::Frame>& reply);
 Result<WriteResult> to_write_result(const Result<tcp::Frame>& reply);
 Result<uint64_t> to_handle(const Result<tcp::Frame>& reply);
 Result<KeyCount> to_count(const Result<tcp::Frame>& reply);
+Result<ShardView> to_shard_view(const Result<tcp::Frame>& reply);
 Result<std::string> to_text(const Result<tcp::Frame>& reply);
 
 // A write whose caller stated no condition cannot fail one.

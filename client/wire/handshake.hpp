@@ -17,6 +17,8 @@ namespace kvhost::tcp {
 inline constexpr std::string_view kMagic = "KVHTCP\r\n";
 inline constexpr uint16_t kProtocolVersion = 1;
 inline constexpr std::size_t kMaxNameBytes = 256;
+// A feature that the server grants if it belongs to a sharded cluster.
+inline constexpr uint32_t kFeatureShards = 1;
 
 struct ClientHello {
   uint16_t min_version = kProtocolVersion;

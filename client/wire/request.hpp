@@ -72,6 +72,7 @@ class RequestEncoder {
   void command(uint64_t id, const RequestContext& context, std::string_view name,
                std::string_view arguments);
   void info(uint64_t id, std::string_view section);
+  void shard_view(uint64_t id);
   void count(uint64_t id, const RequestContext& context, const RangeMessage& range);
   // `from` is a version or KVH_WATCH_NOW.
   void watch_open(uint64_t id, const RequestContext& context, const RangeMessage& range,

@@ -168,6 +168,8 @@ void RequestEncoder::info(uint64_t id, std::string_view section) {
   writer.finish();
 }
 
+void RequestEncoder::shard_view(uint64_t id) { begin(Opcode::kShardView, id, {}).finish(); }
+
 void RequestEncoder::count(uint64_t id, const RequestContext& context, const RangeMessage& range) {
   auto writer = begin(Opcode::kCount, id, context);
   write_range(writer, range);

@@ -121,3 +121,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has dropped audit events."
           runbook: RUNBOOK.md#kvhostauditeventsdropped
+      - alert: KvhostShardProblem
+        expr: kvhost_shard_problem == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The shard {{ $labels.shard }} is suspended, cannot reach the first shard, or has a stuck move."
+          runbook: RUNBOOK.md#kvhostshardproblem
+      - alert: KvhostShardPausesLong
+        expr: increase(kvhost_shard_pause_seconds_sum[30m]) / increase(kvhost_shard_pause_seconds_count[30m]) > 0.5
+        labels: {severity: warning}
+        annotations:
+          summary: "Moves on {{ $labels.instance }} hold writes for more than half a second."
+          runbook: RUNBOOK.md#kvhostshardpauseslong

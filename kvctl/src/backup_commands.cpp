@@ -155,6 +155,10 @@ Status run_backup_create(Invocation& call) {
   if (!noted.is_ok() && noted.code() != StatusCode::UNKNOWN_ROUTE) {
     call.streams.err << "kvctl: the node has not recorded the backup: " << noted.message() << '\n';
   }
+  if (const Result<ShardView> view = client->shards()) {
+    call.streams.err << "kvctl: this backup holds only " << view->ownership.shard
+                     << "; see `kvctl help shard checkpoint` for all shards\n";
+  }
   show_info(call, root + "/" + name, *info);
   return {};
 }

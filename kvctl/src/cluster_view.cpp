@@ -85,6 +85,21 @@ void drop_duplicates(std::vector<Member>& members) {
   });
 }
 
+// The endpoints of a sharded cluster may belong to several groups. The first that answers decides.
+void drop_other_shards(std::vector<Member>& members) {
+  const auto first = std::ranges::find_if(members, &Member::reached);
+  if (first == members.end()) return;
+  const std::string shard = text_at(first->status, {"shard"});
+  const auto is_other = [&](const Member& member) {
+    return member.reached() && text_at(member.status, {"shard"}) != shard;
+  };
+  if (shard.empty() || std::ranges::none_of(members, is_other)) return;
+  std::set<std::string> ids = {first->node()};
+  for (const json::value* const peer : first->peers()) ids.insert(text_at(*peer, {"id"}));
+  std::erase_if(members,
+                [&](const Member& one) { return is_other(one) || !ids.contains(one.node()); });
+}
+
 uint64_t count_at(const json::value& from, JsonPath path) {
   const json::value* const value = member_of(from, path);
   boost::system::error_code failure;
@@ -172,6 +187,7 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
     for (Member& peer : peers) ask_peer(std::move(peer));
   }
   drop_duplicates(members);
+  drop_other_shards(members);
   return members;
 }
 

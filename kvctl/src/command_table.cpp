@@ -417,6 +417,7 @@ const std::vector<CommandSpec>& command_table() {
     std::vector<CommandSpec> list = data_commands();
     for (auto& command : node_commands()) list.push_back(std::move(command));
     for (auto& command : cluster_commands()) list.push_back(std::move(command));
+    for (auto& command : shard_commands()) list.push_back(std::move(command));
     for (auto& command : security_commands()) list.push_back(std::move(command));
     for (auto& command : other_commands()) list.push_back(std::move(command));
     return list;

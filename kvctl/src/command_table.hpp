@@ -35,6 +35,7 @@ const std::vector<OptionSpec>& global_options();
 // Parts of the table.
 std::vector<CommandSpec> data_commands();
 std::vector<CommandSpec> security_commands();
+std::vector<CommandSpec> shard_commands();
 
 // `kvctl put KEY VALUE [--ttl DURATION] …`
 std::string usage_line(const CommandSpec& command);
@@ -84,6 +85,7 @@ Status run_cluster_add(Invocation&);
 Status run_cluster_remove(Invocation&);
 Status run_cluster_recover(Invocation&);
 Status run_cluster_restore(Invocation&);
+Status run_shard_status(Invocation&);
 Status run_clock_accept(Invocation&);
 Status run_clock_rewind(Invocation&);
 Status run_checkpoint(Invocation&);

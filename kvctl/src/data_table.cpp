@@ -103,7 +103,9 @@ std::vector<CommandSpec> data_commands() {
         {"start", "A", "start at this key"},
         {"end", "B", "stop before this key"},
         {"from", "VERSION", "print the changes after this version (default: the newest)"},
-        {"count", "N", "stop after N changes"}},
+        {"count", "N", "stop after N changes"},
+        {"shard", "SHARD",
+         "in a sharded cluster, the shard to watch; a prefix with a hash tag needs none"}},
        &run_watch,
        "Prints the version, the type, the key and the value of each change; with --output json, "
        "one "

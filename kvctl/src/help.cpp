@@ -9,7 +9,7 @@ namespace kvhost::kvctl {
 
 namespace {
 
-constexpr std::string_view kGroups[] = {"data",    "node",    "cluster", "security",
+constexpr std::string_view kGroups[] = {"data",    "node",    "cluster", "shards", "security",
                                         "backups", "offline", "plugins", "tools"};
 
 std::string option_text(const OptionSpec& option) {

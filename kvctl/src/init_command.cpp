@@ -1,10 +1,12 @@
-// init: writes the configuration, certificates and root token for one node or a raft cluster.
+// init: writes the configuration, certificates and root token for one node, a raft cluster or a
+// sharded cluster.
 #include <algorithm>
 #include <filesystem>
 #include <map>
 
 #include "command_table.hpp"
-#include "kvhost/address.hpp"
+#include "init_layout.hpp"
+#include "kvhost/read_file.hpp"
 #include "kvhost/size_text.hpp"
 #include "kvhost/tls/authority.hpp"
 #include "private_file.hpp"
@@ -14,69 +16,12 @@
 namespace kvhost::kvctl {
 namespace {
 
-constexpr int64_t kMostNewNodes = 15;
 constexpr int kAuthorityDays = 3650;
 // Some clients reject a server certificate with a longer life.
 constexpr int kCertificateDays = 825;
 
-enum class Port : uint8_t { kHttp, kTcp, kResp, kMetrics, kPeer };
-constexpr std::array<int64_t, 5> kDefaultPorts = {8080, 9090, 6380, 2112, 10001};
-constexpr int64_t kPortsPerNode = 10;
-
-struct NewNode {
-  std::string id;
-  std::string host;
-  std::array<int64_t, 5> ports;
-
-  std::string address(Port port, const std::string& at) const {
-    return Address{at, static_cast<uint16_t>(ports.at(static_cast<std::size_t>(port)))}.to_string();
-  }
-  std::string address(Port port) const { return address(port, host); }
-  // A machine behind NAT cannot bind the address by which others know it.
-  std::string listen(Port port) const {
-    if (Address{host}.is_loopback()) return address(port);
-    return address(port, host.find(':') == std::string::npos ? "0.0.0.0" : "::");
-  }
-};
-
 // The content of each file, by its path below the directory.
 using NewFiles = std::map<std::string, std::string>;
-
-Result<std::vector<NewNode>> plan_new_nodes(Invocation& call) {
-  std::vector<std::string> hosts = call.list_option("hosts");
-  KVHOST_TRY_ASSIGN(const auto given_count, call.integer_option("nodes"));
-  KVHOST_TRY_ASSIGN(const auto base_port, call.integer_option("base-port"));
-  const int64_t count = given_count.value_or(std::max<int64_t>(1, std::ssize(hosts)));
-  if (count < 1 || count > kMostNewNodes) {
-    return call.usage("--nodes: expected 1 to 15, found " + std::to_string(count));
-  }
-  if (!call.has("hosts")) hosts.assign(static_cast<std::size_t>(count), "127.0.0.1");
-  if (std::ssize(hosts) != count) {
-    return call.usage("--hosts: expected one host for each node, but found " +
-                      count_text(hosts.size(), "host") + " for " + count_text(count, "node"));
-  }
-  std::vector<NewNode> nodes;
-  for (const std::string& host : hosts) {
-    const auto is_allowed = [](unsigned char c) {
-      return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_' || c == ':';
-    };
-    if (!std::ranges::all_of(host, is_allowed) || std::ranges::count(host, ':') == 1 ||
-        host == "0.0.0.0" || host == "::") {
-      return call.usage("--hosts: expected a host name or IP address without a port, found \"" +
-                        host + "\"");
-    }
-    const int64_t earlier = std::ranges::count(nodes, host, &NewNode::host);
-    const int64_t last_base = 65535 - earlier * kPortsPerNode - std::ssize(kDefaultPorts) + 1;
-    if (base_port && (*base_port < 1 || *base_port > last_base)) {
-      return call.usage("--base-port: the ports must lie between 1 and 65535");
-    }
-    NewNode node{"node" + std::to_string(nodes.size() + 1), host, kDefaultPorts};
-    int64_t next = base_port.value_or(0) + earlier * kPortsPerNode;
-    for (int64_t& port : node.ports) port = base_port ? next++ : port + earlier;
-    nodes.push_back(std::move(node));
-  }
-  return nodes;
-}
 
 std::string replication_section(const NewNode& node, const std::vector<NewNode>& nodes,
                                 const std::string& cluster_id, bool is_secure) {
@@ -114,8 +59,33 @@ options = { file = "users.toml" }
 # grants = [{ prefix = "orders/", access = "write" }]
 )";
 
-std::string node_file(const NewNode& node, const std::vector<NewNode>& nodes,
-                      const std::string& cluster_id, bool is_secure) {
+constexpr const char* kShardRole = R"(
+[[security.role]]
+name = "shard"
+rights = ["shard"]
+)";
+
+std::string sharding_section(const NewNode& node, const Layout& layout) {
+  const NewNode& first = layout.nodes.front();
+  std::vector<std::string> items;
+  for (const NewNode& other : layout.nodes) {
+    if (node.shard != first.shard) {
+      if (other.shard == first.shard) items.push_back(other.address(Port::kTcp));
+    } else if (other.shard != first.shard && (items.empty() || items.back() != other.shard)) {
+      items.push_back(other.shard);
+    }
+  }
+  std::string text = "\n[[service]]\nplugin = \"sharding\"\n[service.options]\ncluster = \"" +
+                     layout.cluster_id + "\"\nshard = \"" + node.shard + "\"\n" +
+                     (node.shard == first.shard ? "initial_shards = [" : "first_shard = [");
+  for (const std::string& item : items)
+    text.append(&item == items.data() ? "\"" : ", \"").append(item) += '"';
+  text += "]\n";
+  return layout.is_secure ? text + "tls_ca = \"ca.crt\"\ntoken = { file = \"shard.token\" }\n"
+                          : text;
+}
+
+std::string node_file(const NewNode& node, const Layout& layout) {
   std::string text = "[node]\nid = \"" + node.id + "\"\ndata_dir = \"data\"\n";
   for (const auto& [plugin, port] :
        {std::pair("http", Port::kHttp), {"tcp", Port::kTcp}, {"resp", Port::kResp}}) {
@@ -124,8 +94,13 @@ std::string node_file(const NewNode& node, const std::vector<NewNode>& nodes,
   }
   text +=
       "\n[metrics]\noptions = { listen = \"" + node.address(Port::kMetrics, "127.0.0.1") + "\" }\n";
-  if (nodes.size() > 1) text += replication_section(node, nodes, cluster_id, is_secure);
-  return is_secure ? text + kSecuritySections : text;
+  if (layout.is_replicated()) {
+    const std::string group_id = layout.cluster_id + (layout.is_sharded() ? "-" + node.shard : "");
+    text += replication_section(node, layout.group_of(node), group_id, layout.is_secure);
+  }
+  if (layout.is_sharded()) text += sharding_section(node, layout);
+  if (!layout.is_secure) return text;
+  return text + kSecuritySections + (layout.is_sharded() ? kShardRole : "");
 }
 
 void add_key_pair(NewFiles& files, const std::string& stem, const tls::KeyPair& pair) {
@@ -133,17 +108,52 @@ void add_key_pair(NewFiles& files, const std::string& stem, const tls::KeyPair& 
   files[stem + ".key"] = pair.key;
 }
 
-Status add_credentials(NewFiles& files, const std::vector<NewNode>& nodes,
-                       const std::string& cluster_id) {
+// What the nodes of a cluster share.
+struct SharedCredentials {
+  tls::KeyPair ca;
+  tls::KeyPair peer_ca;
+  std::string users;
+  std::string shard_token;
+};
+
+Result<SharedCredentials> create_credentials(NewFiles& files, const Layout& layout) {
+  const std::string& name = layout.cluster_id;
   const std::string token = users::new_token();
   files["root.token"] = token + "\n";
-  KVHOST_TRY_ASSIGN(const auto ca, tls::create_authority(cluster_id + " clients", kAuthorityDays));
-  KVHOST_TRY_ASSIGN(const auto peers, tls::create_authority(cluster_id + " peers", kAuthorityDays));
-  add_key_pair(files, "ca", ca);
-  if (nodes.size() > 1) add_key_pair(files, "peer-ca", peers);
-  for (const NewNode& node : nodes) {
-    files[node.id + "/users.toml"] = std::string(users::kEmptyFile) + "\n" +
-                                     users::user_text({"root", {"root"}, users::sha256(token)});
+  SharedCredentials shared;
+  KVHOST_TRY_ASSIGN(shared.ca, tls::create_authority(name + " clients", kAuthorityDays));
+  KVHOST_TRY_ASSIGN(shared.peer_ca, tls::create_authority(name + " peers", kAuthorityDays));
+  add_key_pair(files, "ca", shared.ca);
+  if (layout.is_replicated()) add_key_pair(files, "peer-ca", shared.peer_ca);
+  shared.users = std::string(users::kEmptyFile) + "\n" +
+                 users::user_text({"root", {"root"}, users::sha256(token)});
+  if (layout.is_sharded()) {
+    const std::string shard_token = users::new_token();
+    shared.users += "\n" + users::user_text({"shard", {"shard"}, users::sha256(shard_token)});
+    shared.shard_token = shard_token + "\n";
+  }
+  return shared;
+}
+
+Result<SharedCredentials> read_credentials(const std::filesystem::path& directory) {
+  SharedCredentials shared;
+  for (const auto& [name, content] : {std::pair("ca.crt", &shared.ca.certificate),
+                                      {"ca.key", &shared.ca.key},
+                                      {"peer-ca.crt", &shared.peer_ca.certificate},
+                                      {"peer-ca.key", &shared.peer_ca.key},
+                                      {"node1/users.toml", &shared.users},
+                                      {"node1/shard.token", &shared.shard_token}}) {
+    KVHOST_TRY_ASSIGN(*content, read_file(directory / name, 16 << 20));
+  }
+  return shared;
+}
+
+Status add_credentials(NewFiles& files, const Layout& layout, const SharedCredentials& shared) {
+  const tls::KeyPair& ca = shared.ca;
+  const tls::KeyPair& peers = shared.peer_ca;
+  for (const NewNode& node : layout.new_nodes()) {
+    files[node.id + "/users.toml"] = shared.users;
+    if (layout.is_sharded()) files[node.id + "/shard.token"] = shared.shard_token;
     files[node.id + "/ca.crt"] = ca.certificate;
     // The same authority signs client certificates. A colon keeps this name from being a user's.
     KVHOST_TRY_ASSIGN(
@@ -151,7 +161,7 @@ Status add_credentials(NewFiles& files, const std::vector<NewNode>& nodes,
         tls::issue_certificate(ca, "server:" + node.id,
                                {node.host, "localhost", "127.0.0.1", "::1"}, kCertificateDays));
     add_key_pair(files, node.id + "/server", server);
-    if (nodes.size() == 1) break;
+    if (!layout.is_replicated()) break;
     KVHOST_TRY_ASSIGN(const auto peer, tls::issue_certificate(peers, node.id, {node.id, node.host},
                                                               kCertificateDays));
     add_key_pair(files, node.id + "/peer", peer);
@@ -191,7 +201,9 @@ std::string shell_word(const std::string& text) {
 }
 
 void print_next_steps(Invocation& call, const std::filesystem::path& directory,
-                      const std::vector<NewNode>& nodes, bool is_secure) {
+                      const Layout& layout) {
+  const std::vector<NewNode> nodes = layout.new_nodes();
+  const bool is_secure = layout.is_secure;
   const auto path = [&](const std::string& name) { return shell_word(directory / name); };
   std::string text = "Wrote the files of " + count_text(nodes.size(), "node") + " to " +
                      directory.string() + ".\n\n";
@@ -209,6 +221,14 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
                                        {"http", node.address(Port::kHttp)},
                                        {"tcp", node.address(Port::kTcp)},
                                        {"resp", node.address(Port::kResp)}});
+    if (layout.is_sharded()) list.back().as_object()["shard"] = node.shard;
+  }
+  if (layout.existing != 0) {
+    if (is_secure)
+      text += "\nFirst copy the roles that you have defined into the new node.toml files.\n";
+    text += "\nThen add the shard, and give it slots:\n  kvctl shard add " +
+            nodes[0].address(Port::kTcp) + "\n  kvctl shard rebalance";
+    return call.print(text, {{"nodes", std::move(list)}});
   }
   text += "\nConnect:\n  export KVCTL_ENDPOINT=" + shell_word(endpoints) + "\n";
   boost::json::object members{{"nodes", std::move(list)}};
@@ -218,13 +238,16 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
     members["cacert"] = (directory / "ca.crt").string();
     members["token_file"] = (directory / "root.token").string();
   }
+  if (layout.is_sharded()) text += "  kvctl shard status\n";
   text += "  kvctl put greeting hello";
   if (is_secure) {
     text +=
-        "\n  curl --cacert \"$KVCTL_CACERT\" -H \"Authorization: Bearer $KVCTL_TOKEN\" https://" +
+        std::string(layout.is_sharded() ? "\n  curl --location-trusted" : "\n  curl") +
+        " --cacert \"$KVCTL_CACERT\" -H \"Authorization: Bearer $KVCTL_TOKEN\" https://" +
         nodes[0].address(Port::kHttp) +
         "/greeting\n  REDISCLI_AUTH=$KVCTL_TOKEN redis-cli --tls --cacert \"$KVCTL_CACERT\" -h " +
         nodes[0].host + " -p " + std::to_string(nodes[0].ports[static_cast<int>(Port::kResp)]) +
+        (layout.is_sharded() ? " -c" : "") +
         " get greeting\n\nKeep root.token and the .key files beside it secret. The nodes do not "
         "need them.";
   }
@@ -234,26 +257,34 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
 }  // namespace
 
 Status run_init(Invocation& call) {
-  KVHOST_TRY_ASSIGN(const std::vector<NewNode> nodes, plan_new_nodes(call));
   if (call.arguments[0].empty())
     return call.usage("DIR: expected a directory, found an empty string");
   const std::filesystem::path directory =
       std::filesystem::absolute(call.arguments[0]).lexically_normal();
+  KVHOST_TRY_ASSIGN(const Layout layout, Layout::plan(call, directory));
   std::error_code failure;
-  if (exists(directory, failure) &&
+  if (layout.existing == 0 && exists(directory, failure) &&
       !(is_directory(directory, failure) && std::filesystem::is_empty(directory, failure))) {
     return {StatusCode::CONFLICT,
             call.arguments[0] + " exists and is not an empty directory; " + "nothing was written"};
   }
-  const bool is_secure = !call.has("no-security");
-  const std::string cluster_id = "kvhost-" + users::sha256(users::new_token()).substr(0, 8);
   NewFiles files;
-  for (const NewNode& node : nodes) {
-    files[node.id + "/node.toml"] = node_file(node, nodes, cluster_id, is_secure);
+  for (const NewNode& node : layout.new_nodes()) {
+    if (exists(directory / node.id, failure)) {
+      return {StatusCode::CONFLICT,
+              (directory / node.id).string() + " exists; nothing was written"};
+    }
+    files[node.id + "/node.toml"] = node_file(node, layout);
   }
-  if (is_secure) KVHOST_TRY(add_credentials(files, nodes, cluster_id));
+  if (layout.is_secure) {
+    KVHOST_TRY_ASSIGN(const SharedCredentials shared, layout.existing == 0
+                                                          ? create_credentials(files, layout)
+                                                          : read_credentials(directory));
+    KVHOST_TRY(add_credentials(files, layout, shared));
+  }
+  if (layout.is_sharded()) files[kLayoutFile] = layout.to_json();
   KVHOST_TRY(write_new_files(directory, files));
-  print_next_steps(call, directory, nodes, is_secure);
+  print_next_steps(call, directory, layout);
   return {};
 }
 

@@ -31,8 +31,13 @@ Status run_watch(Invocation& call) {
   if (count && *count < 1) return call.usage("--count: expected 1 or more");
   client::WatchOptions options;
   options.from = from;
+  options.shard = call.option("shard").value_or("");
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
-  KVHOST_TRY_ASSIGN(client::Watch watch, client->watch(range, options));
+  Result<client::Watch> opened = client->watch(range, options);
+  if (!opened && opened.error().message().starts_with("a watch covers one shard")) {
+    return call.usage("--shard is missing: " + opened.error().message());
+  }
+  KVHOST_TRY_ASSIGN(client::Watch watch, std::move(opened));
   if (call.streams.err_is_terminal) {
     call.streams.err << "watching for changes after version " << watch.version()
                      << "; press Ctrl-C to stop\n";

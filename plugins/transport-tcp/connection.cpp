@@ -68,6 +68,7 @@ SessionLimits Connection::limits() const {
 Session Connection::make_session() {
   environment_.refresh(options_, generation_);
   ServerHello offer;
+  offer.features = Store(&environment_.store).is_sharded() ? kFeatureShards : 0;
   offer.max_in_flight = options_.max_in_flight;
   offer.idle_timeout_ms = to_u32(static_cast<uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(options_.idle_timeout).count()));

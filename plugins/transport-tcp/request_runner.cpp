@@ -87,7 +87,7 @@ bool RequestRunner::finish_quick(StoreCall& call, Opcode opcode) {
   int32_t code = KVH_OK;
   // The store calls behind these opcodes cannot report a missing login.
   if (opcode == Opcode::kPing || opcode == Opcode::kCancel || opcode == Opcode::kSnapshotClose ||
-      opcode == Opcode::kCursorClose) {
+      opcode == Opcode::kCursorClose || opcode == Opcode::kShardView) {
     const std::string_view name =
         kRequestOpcodes[request_index(static_cast<uint16_t>(opcode))].name;
     if (const Status allowed = Store(&store).authorize(session, 0, name); !allowed.is_ok()) {
@@ -121,6 +121,12 @@ bool RequestRunner::finish_quick(StoreCall& call, Opcode opcode) {
       code = store.session_info(store.self, session, detail::to_bytes(request.name),
                                 detail::string_sink(text), &error);
       break;
+    case Opcode::kShardView: {
+      Result<std::string> view = Store(&store).shard_view(session);
+      code = detail::write_status(&error, view.status());
+      if (view) text = std::move(*view);
+      break;
+    }
     default:
       code = detail::write_error(&error, KVH_INTERNAL, "the opcode has no handler");
   }

@@ -14,9 +14,9 @@ Role read_role(const OptionValues& values, Diagnostics& diagnostics) {
   for (const std::string& name : values.at("rights").strings) {
     role.rights |= right_named(name);
     if (right_named(name) != 0) continue;
-    diagnostics.add(values.at("rights").place, "[[security.role]] rights: unknown right " +
-                                                   toml_string(name) +
-                                                   R"(; expected "monitor", "admin" or "script".)");
+    diagnostics.add(values.at("rights").place,
+                    "[[security.role]] rights: unknown right " + toml_string(name) +
+                        R"(; expected "monitor", "admin", "script" or "shard".)");
   }
   return role;
 }

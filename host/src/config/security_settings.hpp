@@ -24,7 +24,7 @@ inline constexpr auto kGrantOptions = kvhost::options(
 inline constexpr auto kRoleOptions = kvhost::options(
     kvhost::string("name").required().doc("the name by which users refer to the role"),
     kvhost::tables("grants", kGrantOptions).doc("the keys that the role can read or write"),
-    kvhost::strings("rights").doc("any of \"monitor\", \"admin\" and \"script\""));
+    kvhost::strings("rights").doc("any of \"monitor\", \"admin\", \"script\" and \"shard\""));
 
 inline constexpr auto kSecurityOptions = kvhost::options(
     kvhost::boolean("allow_insecure", false)

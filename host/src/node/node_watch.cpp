@@ -51,6 +51,8 @@ void NodeWatch::look() {
   }
   if (knows_time_) check_clock();
   with_.store.end_expired_logins();
+  // Requests report a record that cannot be read.
+  if (with_.ordering != nullptr) static_cast<void>(with_.store.refresh_routing());
   with_.after_look();
   std::error_code failure;
   const std::filesystem::space_info disk = std::filesystem::space(with_.data_dir, failure);

@@ -74,7 +74,7 @@ ServiceOffer PartFactory::offer_for(Part& part, std::size_t transport_count) {
   part.store = &store_.add_table();
   offer.store = &part.store->table;
   if (offer.is_service) {
-    part.store->service = part.plan.component.name;
+    part.store->give_to_service(part.plan.component.name);
     return offer;
   }
   part.store->is_exposed = part.plan.exposed_option() != nullptr;

@@ -10,6 +10,8 @@ namespace kvhost::kvctl {
 namespace {
 
 constexpr std::size_t kMaxInFlight = 64;
+// A batch then holds one slot, which usually means one row.
+constexpr std::size_t kMaxShardedInFlight = 1000;
 constexpr std::size_t kMaxBytesInFlight = std::size_t{8} << 20;
 // For each batch, from its first failure on.
 constexpr std::chrono::milliseconds kPatience{30'000};
@@ -31,7 +33,10 @@ std::string random_prefix() {
 }  // namespace
 
 ImportWriter::ImportWriter(client::Client& client, std::chrono::milliseconds timeout)
-    : client_(client), timeout_(timeout), id_prefix_(random_prefix()) {}
+    : client_(client),
+      timeout_(timeout),
+      id_prefix_(random_prefix()),
+      is_sharded_(client.node().value_or(client::NodeFacts()).is_sharded) {}
 
 ImportWriter::~ImportWriter() {
   std::unique_lock lock(mutex_);
@@ -41,8 +46,8 @@ ImportWriter::~ImportWriter() {
 Status ImportWriter::write(ImportBatch batch, std::string place) {
   std::unique_lock lock(mutex_);
   changed_.wait(lock, [&] {
-    const bool fits =
-        sent_.size() < kMaxInFlight && sent_bytes_ + batch.puts.bytes() <= kMaxBytesInFlight;
+    const bool fits = sent_.size() < (is_sharded_ ? kMaxShardedInFlight : kMaxInFlight) &&
+                      sent_bytes_ + batch.puts.bytes() <= kMaxBytesInFlight;
     return has_failed_ || sent_.empty() || fits;
   });
   if (has_failed_) KVHOST_TRY(repeat(lock));

@@ -6,7 +6,8 @@
 //            batch. After a failure that says that nothing was executed, or that nobody knows, that
 //            batch is sent again. One that was written stays as it is, as others may have changed
 //            its keys since; but what the file has last under a key is to be there at the end.
-// Limits:    64 batches and 8 MiB under way; a batch that is larger goes alone.
+// Limits:    64 batches (1,000 in a sharded cluster) and 8 MiB under way; a batch that is larger
+// goes alone.
 #pragma once
 
 #include <chrono>
@@ -46,6 +47,8 @@ class ImportWriter {
   // `place` tells where they stand: "FILE:1-100".
   Status write(ImportBatch batch, std::string place);
   Status finish();
+  // If so, the keys of a batch must have one slot.
+  bool is_sharded() const { return is_sharded_; }
   // Waits for all answers, and returns the number of puts that the node has confirmed.
   uint64_t written_rows();
 
@@ -70,6 +73,7 @@ class ImportWriter {
   client::Client& client_;
   const std::chrono::milliseconds timeout_;
   const std::string id_prefix_;
+  const bool is_sharded_;
   uint64_t last_id_ = 0;
 
   std::mutex mutex_;

@@ -38,7 +38,9 @@ void Importer::add(const ImportRow& row, const std::string& place) {
     ++skipped_;
     return;
   }
-  if (row.space != batch_.space) send_batch();
+  const bool is_other_slot = writer_.is_sharded() && !batch_.keys.empty() &&
+                             key_slot(row.key) != key_slot(batch_.keys.back());
+  if (row.space != batch_.space || is_other_slot) send_batch();
   if (batch_.keys.empty()) first_place_ = place;
   last_place_ = place;
   batch_.space = row.space;

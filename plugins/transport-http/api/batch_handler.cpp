@@ -189,6 +189,7 @@ void apply_batch(const ExchangePtr& exchange) {
         if (!status.is_ok()) return done->fail(status);
         Response response;
         response.body = results_text(kinds, reply);
+        done->name_shard(response);
         done->respond(std::move(response));
       });
 }

@@ -29,9 +29,11 @@ constexpr std::string_view kSchemas = R"({
 "Page":{"type":"object","required":["items"],"properties":{
   "items":{"type":"array","items":{"$ref":"#/components/schemas/Entry"}},
   "version":{"type":"integer","description":"of the state that was read; watch from it"},
+  "shard":{"type":"string","description":"on a sharded node: the only shard that was read"},
   "next_cursor":{"type":"string","description":"absent on the last page"}}},
 "Count":{"type":"object","required":["keys","keys_with_ttl","exact"],"properties":{
-  "keys":{"type":"integer"},"keys_with_ttl":{"type":"integer"},"exact":{"type":"boolean"}}},
+  "keys":{"type":"integer"},"keys_with_ttl":{"type":"integer"},"exact":{"type":"boolean"},
+  "shard":{"type":"string"}}},
 "Event":{"type":"object","required":["type"],"properties":{
   "type":{"enum":["put","delete","delete_range","progress","error"]},
   "key":{"type":"string"},"key_base64":{"type":"string"},"value":{"type":"string"},

@@ -120,6 +120,7 @@ class Page : public std::enable_shared_from_this<Page> {
     if (more) response.body += ",\"next_cursor\":\"" + next_cursor() + '"';
     response.body += '}';
     response.add("Vary", "Accept");
+    exchange->name_shard(response);
     exchange->respond(std::move(response));
   }
   std::string next_cursor() const {
@@ -222,6 +223,7 @@ void count_range(const ExchangePtr& exchange) {
                 response.body = "{\"keys\":" + std::to_string(count.keys) +
                                 ",\"keys_with_ttl\":" + std::to_string(count.keys_with_ttl) +
                                 ",\"exact\":" + (count.is_exact ? "true}" : "false}");
+                done->name_shard(response);
                 done->respond(std::move(response));
               });
 }

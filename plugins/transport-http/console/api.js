@@ -89,7 +89,7 @@ export async function call(path, body) {
   } finally {
     clearTimeout(timer);
   }
-  if (status === 307) throw new ApiError(status, "Only the leader's console can do this.");
+  if (status === 307) throw new ApiError(status, "Only the console of the leader, or of the key's shard, can do this.");
   if (status === 200 || "ready" in answer) return answer;
   throw new ApiError(status, answer.detail || answer.title);
 }

@@ -28,3 +28,29 @@ export function showCluster({ node, replication }) {
   ].sort((a, b) => String(a[0]).localeCompare(String(b[0])));
   part("members").replaceChildren(table(["Node", "Role", "Connection", "Lag", "Address or problem"], rows));
 }
+
+/** @type {(ranges: number[][]) => string} */
+const slotsText = (ranges) => ranges.map(([first, last]) => (first === last ? first : `${first}–${last}`)).join(", ");
+
+/** @type {(info: any) => void} The section "shards". */
+export function showShards({ shard: own, shards, moves = [], problem }) {
+  const [move] = moves;
+  say("shards-note", [
+    `This node belongs to ${own}.`,
+    move && `The slots ${slotsText(move.slots)} are moving from ${move.from} to ${move.to}.`,
+    problem && `Problem: ${problem}.`,
+  ].filter(Boolean).join(" "));
+  /** @type {(shard: any) => (Node | string)[]} */
+  const shardRow = ({ id, slots, slot_count: slotCount, nodes }) => {
+    const up = nodes.filter((/** @type {any} */ node) => node.up).length;
+    return [
+      id,
+      count(slotCount),
+      slotsText(slots),
+      nodes.length > 0 ? `${nodes[0].id} (${nodes[0].http || nodes[0].tcp})` : "not joined",
+      make("span", up > 0 && up === nodes.length ? "good" : "bad", `${up} of ${nodes.length}`),
+    ];
+  };
+  part("shards").replaceChildren(table(["Shard", "Slots", "Ranges", "Leader", "Nodes up"], shards.map(shardRow)));
+  part("sharding").hidden = false;
+}

@@ -88,7 +88,8 @@ async function showPage(query, outcome = "") {
   nextQuery = `cursor=${encodeURIComponent(page.next_cursor)}`;
   part("next-keys").hidden = !page.next_cursor;
   const found = versions.length > 0 ? `This page has ${plural(versions.length, "key")}.` : "No key has this prefix.";
-  say("keys-note", `${outcome || ""} ${page.error ? messageOf(page.error) : found}`.trim());
+  const scope = page.shard ? ` Only the keys of ${page.shard} are listed.` : "";
+  say("keys-note", `${outcome || ""} ${page.error ? messageOf(page.error) : found + scope}`.trim());
 }
 
 export function stopWatching() {

@@ -1,6 +1,6 @@
 // Chooses the view and the theme, handles the login, and polls the node once a second.
 import { ApiError, call, isLoggedIn, logIn, logOut, messageOf } from "./api.js";
-import { showCluster } from "./cluster.js";
+import { showCluster, showShards } from "./cluster.js";
 import { find, part, say } from "./dom.js";
 import { searchKeys, stopWatching } from "./keys.js";
 import { noteEvents, showLsm } from "./lsm.js";
@@ -85,6 +85,7 @@ async function refresh() {
     showOverview(status);
     showCluster(status);
     await sampleRates();
+    if (currentView() === "cluster" && status.shard) showShards(await section("shards"));
     if (currentView() === "lsm") showLsm(await section("lsm"));
     if (currentView() === "plugins") showPlugins(await section("plugins"), status);
     say("problem", ready ? "" : `The node is not ready: ${reasons.join("; ")}`);

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <optional>
 
+#include "kvhost/shard_map.hpp"
 #include "session/leader_redirect.hpp"
 #include "session/session.hpp"
 
@@ -99,16 +100,30 @@ void Exchange::respond(Response response) {
 }
 
 void Exchange::fail(const Status& status, ProblemExtras extras) {
-  if (status.code() != StatusCode::NOT_LEADER) return respond(problem(status, extras));
-  const auto leader = leader_url(service().store, status);
-  if (!leader) return respond(problem(status, extras));
+  std::optional<std::string> elsewhere;
+  if (status.code() == StatusCode::NOT_LEADER) {
+    elsewhere = leader_url(service().store, status);
+  } else if (const auto owner = ShardRedirect::of(status, "http")) {
+    elsewhere = (service().limits.uses_tls ? "https://" : "http://") + owner->address;
+  }
+  if (!elsewhere) return respond(problem(status, extras));
   extras.http_status = 307;
   Response redirect = problem(status, extras);
-  redirect.add("Location", *leader + std::string(request_.raw_target()));
+  redirect.add("Location", *elsewhere + std::string(request_.raw_target()));
   respond(std::move(redirect));
 }
 
+void Exchange::name_shard(Response& response) const {
+  const std::string shard = service().store.shard_id();
+  if (shard.empty()) return;
+  response.add("Kvhost-Shard", shard);
+  if (response.body.ends_with('}')) {
+    response.body.insert(response.body.size() - 1, R"(,"shard":")" + shard + '"');
+  }
+}
+
 void Exchange::begin_stream(Response head) {
+  name_shard(head);
   response_ = std::move(head);
   response_.streamed = true;
   answered_ = true;

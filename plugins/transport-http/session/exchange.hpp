@@ -60,6 +60,8 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   Status prepare_call();
 
   void respond(Response response);
+  // On a sharded node, marks a response as covering only this shard.
+  void name_shard(Response& response) const;
   void fail(const Status& status, ProblemExtras extras = {});
 
   // An answer in pieces: begin, send…, then finish. break_off() tells the client by closing the

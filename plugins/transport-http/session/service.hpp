@@ -34,6 +34,7 @@ struct Limits {
   // Without a port, as in a URL. Empty: any.
   std::vector<std::string> allowed_hosts;
   bool requires_login = false;
+  bool uses_tls = false;
   // Every route but the health checks needs a store session, through which the store checks access.
   bool is_guarded = false;
 
@@ -43,6 +44,7 @@ struct Limits {
     limits.max_value_bytes = node.max_value_bytes;
     limits.max_batch_bytes = node.max_batch_bytes;
     limits.requires_login = limits.is_guarded = node.requires_login;
+    limits.uses_tls = node.uses_tls;
     return limits;
   }
   // Every byte of a key may be sent as %XX, with a query behind it.

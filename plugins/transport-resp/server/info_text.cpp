@@ -46,7 +46,7 @@ void server_section(const Server& server, const KeyspaceCounts&, std::string& ou
   add(out, "redis_git_sha1", "00000000");
   add(out, "redis_git_dirty", "0");
   add(out, "redis_build_id", "0");
-  add(out, "redis_mode", "standalone");
+  add(out, "redis_mode", server.is_sharded() ? "cluster" : "standalone");
   add(out, "kvhost_version", server.node.host_version);
   add(out, "node_id", server.node.node_id);
   add(out, "os", "Linux");
@@ -189,8 +189,8 @@ void errors_section(const Server& server, const KeyspaceCounts&, std::string& ou
 
 void modules_section(const Server&, const KeyspaceCounts&, std::string&) {}
 
-void cluster_section(const Server&, const KeyspaceCounts&, std::string& out) {
-  add(out, "cluster_enabled", "0");
+void cluster_section(const Server& server, const KeyspaceCounts&, std::string& out) {
+  add(out, "cluster_enabled", server.is_sharded() ? "1" : "0");
 }
 
 void keyspace_section(const Server&, const KeyspaceCounts& counts, std::string& out) {

@@ -48,6 +48,19 @@ Server::Server(const Context& context, const kvh_store& table, const RespOptions
   apply(options);
 }
 
+Status Server::for_client(const Status& failure) const {
+  switch (failure.code()) {
+    case StatusCode::NOT_LEADER:
+    case StatusCode::NO_QUORUM:
+    case StatusCode::STARTING:
+    case StatusCode::DRAINING:
+    case StatusCode::DEADLINE_EXCEEDED:
+      return is_sharded() ? Status(StatusCode::WRONG_SHARD, failure.message()) : failure;
+    default:
+      return failure;
+  }
+}
+
 void Server::judge_memory() {
   const uint64_t limit = settings.max_memory;
   is_out_of_memory = limit != 0 && resident_bytes() > limit;

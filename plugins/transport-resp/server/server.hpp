@@ -85,6 +85,10 @@ class Server {
     const uint64_t known = Store(&store).now_ms();
     return known != 0 ? known : unix_ms();
   }
+  bool is_sharded() const { return Store(&store).is_sharded(); }
+  // The error to send for a failure of the store. Cluster clients retry CLUSTERDOWN, but not the
+  // other errors that mean that nothing was executed.
+  Status for_client(const Status& failure) const;
   // Of what a client may ask at once; settings.max_request_bytes is not above it.
   uint64_t largest_request_bytes() const { return node.max_batch_bytes + (uint64_t{1} << 20); }
 

@@ -137,7 +137,8 @@ const Setting kSettings[] = {
        return set_memory(server.settings.max_request_bytes, text, 1 << 20,
                          server.largest_request_bytes());
      }},
-    KVHOST_FIXED("cluster-enabled", "no"),
+    {"cluster-enabled",
+     [](const Server& server) { return std::string(server.is_sharded() ? "yes" : "no"); }, nullptr},
     KVHOST_FIXED("daemonize", "no"),
     KVHOST_FIXED("databases", "16"),
     {"dir", [](const Server& server) { return server.node.data_dir; }, nullptr},

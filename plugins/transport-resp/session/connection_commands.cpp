@@ -4,6 +4,7 @@
 #include "command/key_view.hpp"
 #include "command/reading.hpp"
 #include "kvhost/authenticator.hpp"
+#include "session/cluster_commands.hpp"
 #include "session/session.hpp"
 #include "session/session_handlers.hpp"
 
@@ -128,7 +129,7 @@ void session_hello(Session& session, Arguments words, ReplyWriter& reply) {
   answer.bulk("id");
   answer.integer(static_cast<int64_t>(session.client().id));
   answer.bulk("mode");
-  answer.bulk("standalone");
+  answer.bulk(session.server().is_sharded() ? "cluster" : "standalone");
   answer.bulk("role");
   answer.bulk(session.server().node_status.facts().is_replica ? "replica" : "master");
   answer.bulk("modules");
@@ -155,6 +156,9 @@ void session_echo(Session&, Arguments words, ReplyWriter& reply) { reply.bulk(wo
 void session_select(Session& session, Arguments words, ReplyWriter& reply) {
   const auto database = Reading(reply).database(words[1]);
   if (!database) return;
+  if (*database != 0 && !has_other_databases(session)) {
+    return reply.error("ERR SELECT is not allowed in cluster mode");
+  }
   session.select(*database);
   reply.ok();
 }

@@ -135,9 +135,9 @@ void GetFlight::after_read() {
   if (status_.is_ok() && told_ == 0) {
     status_ = {StatusCode::OUT_OF_MEMORY, "out of memory while building the reply"};
   }
-  // Keys that are too large or denied together are read one by one.
+  // Keys that are too large or refused together are read one by one.
   const bool is_together =
-      asked_ > 1 && (status_.code() == StatusCode::TOO_LARGE || is_denial(status_));
+      asked_ > 1 && (status_.code() == StatusCode::TOO_LARGE || concerns_one_key(status_));
   if (!status_.is_ok() && !is_together) answer_with_error();
   answered_ += told_;
   session_->gets_were_read(asked_, told_, reply_.size());
@@ -147,7 +147,7 @@ void GetFlight::answer_with_error() {
   ReplyWriter reply(reply_, protocol_);
   for (; told_ < asked_; ++told_) {
     const std::size_t start = reply_.size();
-    reply.error(status_);
+    reply.error(session_->server().for_client(status_));
     session_->note_error(&get_command(), std::string_view(reply_).substr(start));
   }
 }

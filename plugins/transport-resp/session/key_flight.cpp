@@ -517,7 +517,7 @@ void KeyFlight::discard() {
 void KeyFlight::fail(const Status& status) {
   if (is_transaction_) session_.select(space_);
   clear_reply();
-  ReplyWriter(reply_, protocol_).error(status);
+  ReplyWriter(reply_, protocol_).error(session_.server().for_client(status));
   state_ = State::kDone;
 }
 

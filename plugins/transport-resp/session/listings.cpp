@@ -305,7 +305,7 @@ class ListingFlight final : public Task {
     }
     if (!failure_.is_ok()) {
       text.clear();
-      reply.error(failure_);
+      reply.error(session_.server().for_client(failure_));
     }
     walk_.close();
     session_.complete(slot_, text);

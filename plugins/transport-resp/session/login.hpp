@@ -16,8 +16,10 @@
 
 namespace kvhost::resp {
 
-inline bool is_denial(const Status& status) {
-  return status.code() == StatusCode::FORBIDDEN || status.code() == StatusCode::UNAUTHENTICATED;
+// Whether one key may have caused the failure of a combined call.
+inline bool concerns_one_key(const Status& status) {
+  return status.code() == StatusCode::FORBIDDEN || status.code() == StatusCode::UNAUTHENTICATED ||
+         status.code() == StatusCode::WRONG_SHARD;
 }
 
 struct GivenCredentials {

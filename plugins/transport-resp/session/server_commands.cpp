@@ -1,5 +1,5 @@
 // TIME, ROLE, SHUTDOWN, MONITOR, SLOWLOG, the HELP of every container, and what there is not:
-// functions, modules and clusters.
+// functions and modules.
 #include <limits>
 #include <string>
 
@@ -59,10 +59,6 @@ void session_monitor(Session& session, Arguments, ReplyWriter& reply) {
 }
 
 void session_module_list(Session&, Arguments, ReplyWriter& reply) { reply.array(0); }
-
-void session_no_cluster(Session&, Arguments, ReplyWriter& reply) {
-  reply.error("ERR This instance has cluster support disabled");
-}
 
 void session_function_flush(Session&, Arguments words, ReplyWriter& reply) {
   if (words.size() > 3) {

@@ -7,6 +7,7 @@
 #include "command/handlers.hpp"
 #include "command/table.hpp"
 #include "command/unknown_command.hpp"
+#include "session/cluster_commands.hpp"
 #include "session/key_flight.hpp"
 #include "session/listings.hpp"
 #include "session/session_handlers.hpp"
@@ -256,6 +257,10 @@ bool Session::take(Arguments words) {
                    command);
     return true;
   }
+  if (may_have_several_keys(*command) && server().is_sharded() && !OneSlot().add(*command, words)) {
+    refuse_command(kCrossSlotError, command);
+    return true;
+  }
   if (in_multi_) {
     const std::string_view name = command->full_name;
     const bool acts_now = name == "exec" || name == "discard" || name == "multi" ||
@@ -404,6 +409,8 @@ void Session::end_key_wait() {
 
 bool Session::run_direct(const Command& command, Arguments words, Touch touch) {
   if (command.direct == nullptr) return false;
+  // A move may hold a flush back, and later writes must not overtake it.
+  if (command.first_key == 0 && server().is_sharded()) return false;
   ops_.clear();
   DirectReply reply = DirectReply::kOk;
   if (!command.direct(words, ops_, reply)) return false;

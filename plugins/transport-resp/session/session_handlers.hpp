@@ -32,6 +32,11 @@ void session_client_setname(Session&, Arguments, ReplyWriter&);
 void session_client_tracking(Session&, Arguments, ReplyWriter&);
 void session_client_trackinginfo(Session&, Arguments, ReplyWriter&);
 
+// ---- cluster_commands.cpp
+void session_cluster(Session&, Arguments, ReplyWriter&);
+// ASKING, READONLY and READWRITE.
+void session_cluster_mode(Session&, Arguments, ReplyWriter&);
+
 // ---- command_commands.cpp
 void session_command(Session&, Arguments, ReplyWriter&);
 void session_command_count(Session&, Arguments, ReplyWriter&);
@@ -56,7 +61,6 @@ void session_help(Session&, Arguments, ReplyWriter&);
 void session_function_flush(Session&, Arguments, ReplyWriter&);
 void session_module_list(Session&, Arguments, ReplyWriter&);
 void session_monitor(Session&, Arguments, ReplyWriter&);
-void session_no_cluster(Session&, Arguments, ReplyWriter&);
 void session_role(Session&, Arguments, ReplyWriter&);
 void session_shutdown(Session&, Arguments, ReplyWriter&);
 void session_slowlog_get(Session&, Arguments, ReplyWriter&);

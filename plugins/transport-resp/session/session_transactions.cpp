@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "kvhost/size_text.hpp"
+#include "session/cluster_commands.hpp"
 #include "session/key_flight.hpp"
 #include "session/session.hpp"
 #include "session/session_handlers.hpp"
@@ -113,6 +114,15 @@ void Session::exec(const Command& command) {
     ReplyWriter(scratch_, protocol_)
         .error("EXECABORT Transaction discarded because of previous errors.");
     return answer(command, scratch_);
+  }
+  if (server().is_sharded()) {
+    OneSlot slot;
+    for (const Queued& each : queued_) {
+      const std::vector<std::string_view> words(each.words.begin(), each.words.end());
+      if (slot.add(*each.command, words)) continue;
+      end_transaction();
+      return refuse_command(kCrossSlotError, &command);
+    }
   }
   std::vector<KeyFlight::Step> steps;
   for (const Queued& each : queued_) {

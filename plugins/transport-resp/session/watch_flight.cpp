@@ -94,7 +94,7 @@ class WatchFlight final : public Task {
       }
       reply.ok();
     } else {
-      reply.error(status_);
+      reply.error(session_.server().for_client(status_));
     }
     session_.complete(slot_, text);
   }

@@ -37,8 +37,9 @@ class CombinedWrite final : public Task {
   }
   uint64_t group() const { return group_; }
   std::size_t commands() const { return entries_.size(); }
-  // The store refuses a whole batch if one of its commands is not permitted.
-  bool must_split() const { return entries_.size() > 1 && is_denial(status_); }
+  // The store refuses a whole batch if one of its commands is not permitted, or is for
+  // another shard.
+  bool must_split() const { return entries_.size() > 1 && concerns_one_key(status_); }
   void copy_command(std::size_t index, CombinedWrite& to) const {
     const Entry& entry = entries_[index];
     to.restart(entry.reply, group_);
@@ -153,7 +154,7 @@ class CombinedWrite final : public Task {
     if (was_refused) {
       reply.integer(0);
     } else if (!status_.is_ok()) {
-      reply.error(status_);
+      reply.error(loop_.server.for_client(status_));
     } else {
       tell(entry, reply);
     }
@@ -247,7 +248,7 @@ void WriteCombiner::submit(std::unique_ptr<CombinedWrite> batch) noexcept {
   CombinedWrite* const whole = batch.release();
   if (!whole->submit()) return;
   if (!whole->must_split()) return finished_.push_back(whole);
-  // A denial comes inside the call, so the keys and values are still borrowed.
+  // Such a refusal comes inside the call, so the keys and values are still borrowed.
   batch.reset(whole);
   --loop_.in_flight;
   for (std::size_t i = 0; i < whole->commands(); ++i) {

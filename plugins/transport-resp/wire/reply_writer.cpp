@@ -1,5 +1,8 @@
 #include "wire/reply_writer.hpp"
 
+#include "kvhost/address.hpp"
+#include "kvhost/shard_map.hpp"
+
 namespace kvhost::resp {
 
 void ReplyWriter::error(std::string_view text) {
@@ -15,6 +18,12 @@ void ReplyWriter::error(std::string_view text) {
 
 void ReplyWriter::error(const Status& status) {
   if (status.code() == StatusCode::UNAUTHENTICATED) return error("NOAUTH Authentication required.");
+  if (const auto owner = ShardRedirect::of(status, "resp")) {
+    // Redis writes an IPv6 address without brackets.
+    const Address at = Address::parse(owner->address).value_or(Address());
+    return error("MOVED " + std::to_string(owner->slot) + " " + at.host + ":" +
+                 std::to_string(at.port));
+  }
   error(std::string(status.info().resp_prefix) + " " + status.message());
 }
 

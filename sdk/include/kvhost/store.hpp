@@ -431,6 +431,26 @@ class Store {
   uint64_t now_ms() const {
     return KVH_HAS(table_, kvh_store, now_ms) ? table_->now_ms(table_->self) : 0;
   }
+  bool is_sharded() const {
+    return KVH_HAS(table_, kvh_store, shard_id) && table_->shard_id(table_->self, {}) != 0;
+  }
+  // The id of this node's shard. Empty if the node is not sharded.
+  std::string shard_id() const {
+    std::string id;
+    if (is_sharded()) table_->shard_id(table_->self, detail::string_sink(id));
+    return id;
+  }
+  // For ShardView::decode().
+  Result<std::string> shard_view(uint64_t session) const {
+    if (!is_sharded()) return Status(StatusCode::NOT_SUPPORTED, "this node is not sharded");
+    std::string bytes;
+    kvh_error error = detail::make_error();
+    const int32_t code =
+        table_->shard_view(table_->self, session, detail::string_sink(bytes), &error);
+    if (code != KVH_OK) return detail::read_status(code, &error);
+    return bytes;
+  }
+
   // Hastens the completion of the pending call with this token.
   void cancel(uint64_t session, uint64_t token) const {
     table_->cancel(table_->self, session, token);

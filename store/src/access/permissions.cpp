@@ -8,8 +8,11 @@
 namespace kvhost::host {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, uint32_t>, 3> kRights = {
-    {{"monitor", KVH_RIGHT_MONITOR}, {"admin", KVH_RIGHT_ADMIN}, {"script", KVH_RIGHT_SCRIPT}}};
+constexpr std::array<std::pair<std::string_view, uint32_t>, 4> kRights = {
+    {{"monitor", KVH_RIGHT_MONITOR},
+     {"admin", KVH_RIGHT_ADMIN},
+     {"script", KVH_RIGHT_SCRIPT},
+     {"shard", KVH_RIGHT_SHARD}}};
 
 // The first key after all those that begin with `prefix`, if there is one.
 std::optional<std::string> end_of_prefix(std::string prefix) {

@@ -17,6 +17,10 @@ using detail::to_view;
 // What a strategy may take for a command, where the caller does not say.
 constexpr uint64_t kClusterPatienceNs = 60'000'000'000;
 
+// Shards send this command to each other several times a second, so only denials are audited. Its
+// arguments may hold a value of the largest size.
+constexpr std::string_view kShardPeerCommand = "service/sharding/peer";
+
 bool is_for_cluster(const StoreCore& core, std::string_view name) {
   return core.ordering != nullptr && name.starts_with(kClusterPrefix);
 }
@@ -115,6 +119,9 @@ int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh
   CallTime time;
   const auto admitted = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
+    if (to_view(name) == kShardPeerCommand) {
+      return core.authorizer.check_rights(call->session, KVH_RIGHT_SHARD, kShardPeerCommand);
+    }
     const bool is_shown = !has_secret_arguments(to_view(name)) && to_view(arguments) != "{}";
     KVHOST_TRY(core.authorizer.use_rights(call->session, KVH_RIGHT_ADMIN, to_view(name),
                                           is_shown ? to_view(arguments) : ""));

@@ -9,6 +9,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/utf8.hpp"
 #include "request/store_core.hpp"
+#include "shard/shard_info.hpp"
 #include "support/line_text.hpp"
 
 namespace kvhost::host {
@@ -49,6 +50,7 @@ std::vector<std::string> not_ready_reasons(StoreCore& core, engine::Engine* engi
     if (const Status fault = engine->background_error(); !fault.is_ok()) {
       reasons.push_back("writes are refused: " + fault.to_string());
     }
+    if (auto obstacle = shard_obstacle(core.router, *engine)) reasons.push_back(*obstacle);
   }
   if (core.ordering != nullptr) {
     if (auto obstacle = obstacle_of(*core.ordering)) {
@@ -155,6 +157,7 @@ Result<json::value> status(StoreCore& core, engine::Engine* engine) {
   json::object out{{"node", node_json(core)}};
   out["engine"] = engine == nullptr ? json::value(nullptr) : engine_summary(*engine);
   out["replication"] = replication_json(core);
+  if (core.router.is_enabled()) out["shard"] = core.router.cached()->record.shard;
   out["transports"] = transports_json(core);
   out["security"] = security_json(core);
   out["sessions"] = core.counters->sessions.load();
@@ -182,6 +185,11 @@ Result<json::value> lsm(StoreCore& core, engine::Engine* engine) {
   return json::value(std::move(out));
 }
 
+Result<json::value> shards(StoreCore& core, engine::Engine* engine) {
+  if (engine == nullptr) return no_engine(core);
+  return shards_json(core.router, *engine);
+}
+
 Result<json::value> plugins(StoreCore& core, engine::Engine*) {
   return core.node == nullptr ? json::value(json::array()) : embedded(core.node->plugins_json());
 }
@@ -196,11 +204,12 @@ struct Section {
   uint32_t rights;
 };
 // "lsm" shows keys, and "config" shows the grants of all roles.
-constexpr std::array<Section, 7> kSections = {{{"config", &config, KVH_RIGHT_ADMIN},
+constexpr std::array<Section, 8> kSections = {{{"config", &config, KVH_RIGHT_ADMIN},
                                                {"health", &health, 0},
                                                {"lsm", &lsm, KVH_RIGHT_ADMIN},
                                                {"plugins", &plugins, KVH_RIGHT_MONITOR},
                                                {"ready", &ready, 0},
+                                               {"shards", &shards, KVH_RIGHT_MONITOR},
                                                {"stats", &stats, KVH_RIGHT_MONITOR},
                                                {"status", &status, KVH_RIGHT_MONITOR}}};
 

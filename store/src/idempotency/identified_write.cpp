@@ -21,8 +21,8 @@ WriteOutcome unknown(std::string text) {
 
 IdentifiedWrite::IdentifiedWrite(StoreCore& core, const kvh_call& call, const WriteInput& input,
                                  const PendingFacts& facts, ByteReservation bytes,
-                                 kvh_result_sink sink)
-    : PendingWrite(core, facts, std::move(bytes), sink),
+                                 kvh_result_sink sink, WriteRoute route)
+    : PendingWrite(core, facts, std::move(bytes), sink, std::move(route)),
       core_(core),
       call_(call),
       id_(detail::to_view(call.request_id)),
@@ -37,6 +37,10 @@ IdentifiedWrite::IdentifiedWrite(StoreCore& core, const kvh_call& call, const Wr
   record.state = has_answers ? RecordState::kAppended : RecordState::kComplete;
   record.fingerprint = fingerprint_;
   record.ops = ops_;
+  // A group has an ownership record only if all its members can read records with a slot.
+  if (const WriteRoute& keys = this->route(); keys.admitted_by && keys.admitted_by->version != 0) {
+    record.slot = keys.slots.empty() ? kNoSlot : keys.slots.front();
+  }
   batch_.require_absent(kRequestIdSpace, id_);
   batch_.put(kRequestIdSpace, id_, encode_record(record),
              Expiry::after_ms(static_cast<uint64_t>(core.settings.request_id_ttl.count())),
@@ -47,9 +51,9 @@ IdentifiedWrite::IdentifiedWrite(StoreCore& core, const kvh_call& call, const Wr
 
 Status IdentifiedWrite::start(StoreCore& core, const kvh_call& call, const WriteInput& input,
                               const PendingFacts& facts, ByteReservation bytes,
-                              kvh_result_sink sink) {
+                              kvh_result_sink sink, WriteRoute route) {
   const auto write = CallRef<IdentifiedWrite>::adopt(
-      new IdentifiedWrite(core, call, input, facts, std::move(bytes), sink));
+      new IdentifiedWrite(core, call, input, facts, std::move(bytes), sink, std::move(route)));
   KVHOST_TRY(core.pending.add(*write));
   try {
     if (core.ids->begin(write->id_, [write] { return write->begin_turn(); })) {

@@ -19,11 +19,13 @@ class IdentifiedWrite final : public PendingWrite {
  public:
   // OK: the call is pending. A failure is the caller's to answer.
   static Status start(StoreCore& core, const kvh_call& call, const WriteInput& input,
-                      const PendingFacts& facts, ByteReservation bytes, kvh_result_sink sink);
+                      const PendingFacts& facts, ByteReservation bytes, kvh_result_sink sink,
+                      WriteRoute route);
 
  private:
   IdentifiedWrite(StoreCore& core, const kvh_call& call, const WriteInput& input,
-                  const PendingFacts& facts, ByteReservation bytes, kvh_result_sink sink);
+                  const PendingFacts& facts, ByteReservation bytes, kvh_result_sink sink,
+                  WriteRoute route);
   // False when the call was given up before its turn.
   bool begin_turn();
   void end_turn();

@@ -1,7 +1,6 @@
 #include "idempotency/request_id_sweep.hpp"
 
 #include <algorithm>
-#include <condition_variable>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -12,34 +11,12 @@
 #include "kvhost/detail/boundary.hpp"
 #include "request/request_checks.hpp"
 #include "request/store_core.hpp"
+#include "request/waiting_write.hpp"
 
 namespace kvhost::host {
 namespace {
 
 constexpr std::size_t kDeletesPerBatch = 1'000;
-
-// Waits on a lane's thread for a write.
-class WaitingWrite final : public OutcomeHandler {
- public:
-  Status run(StoreCore& core, const engine::WriteBatch& batch) {
-    kvh_call call{};
-    call.size = sizeof(call);
-    core.submit(call, batch, *this);
-    std::unique_lock lock(mutex_);
-    done_.wait(lock, [&] { return outcome_.has_value(); });
-    return outcome_->status;
-  }
-  void on_outcome(WriteOutcome outcome) noexcept override {
-    const std::lock_guard lock(mutex_);
-    outcome_ = std::move(outcome);
-    done_.notify_one();
-  }
-
- private:
-  std::mutex mutex_;
-  std::condition_variable done_;
-  std::optional<WriteOutcome> outcome_;
-};
 
 Result<std::unique_ptr<engine::Iterator>> all_ids(engine::Engine& engine) {
   engine::ReadOptions options;
@@ -93,11 +70,11 @@ Status RequestIdSweep::sweep(StoreCore& core) {
     batch.erase(kRequestIdSpace, iterator->key());
     if (batch.op_count() < kDeletesPerBatch) continue;
     if (!core.check_serving().is_ok()) return core.check_serving();
-    KVHOST_TRY(WaitingWrite().run(core, batch));
+    KVHOST_TRY(WaitingWrite().run(core, batch).status);
     batch.clear();
   }
   KVHOST_TRY(iterator->status());
-  return batch.empty() ? Status() : WaitingWrite().run(core, batch);
+  return batch.empty() ? Status() : WaitingWrite().run(core, batch).status;
 }
 
 void RequestIdSweep::stored(StoreCore& core) {

@@ -9,6 +9,7 @@ namespace kvhost::host {
 namespace {
 
 constexpr uint8_t kFormat = 1;
+constexpr uint8_t kFormatWithSlot = 2;
 constexpr std::size_t kHeadBytes = 2 + 8 + 4;
 constexpr std::size_t kAnswerBytes = 1 + 8;
 
@@ -50,10 +51,11 @@ uint64_t fingerprint_of(std::string_view bytes) {
 
 std::string encode_record(const RequestRecord& record) {
   std::string out;
-  append(out, kFormat);
+  append(out, record.slot ? kFormatWithSlot : kFormat);
   append(out, static_cast<uint8_t>(record.state));
   append(out, record.fingerprint);
   append(out, record.ops);
+  if (record.slot) append(out, *record.slot);
   if (record.state != RecordState::kWithAnswers) return out;
   append(out, record.first_version);
   for (const auto& answer : record.answers) {
@@ -70,27 +72,42 @@ Result<RequestRecord> decode_record(std::string_view bytes) {
   }
   const auto format = load<uint8_t>(bytes, 0);
   const auto state = load<uint8_t>(bytes, 1);
-  if (format != kFormat || state > static_cast<uint8_t>(RecordState::kAppended)) {
+  const bool has_slot = format == kFormatWithSlot && bytes.size() >= kHeadBytes + 2;
+  if ((format != kFormat && !has_slot) || state > static_cast<uint8_t>(RecordState::kAppended)) {
     return damaged("format " + std::to_string(format) + ", state " + std::to_string(state));
   }
   RequestRecord record;
   record.state = static_cast<RecordState>(state);
   record.fingerprint = load<uint64_t>(bytes, 2);
   record.ops = load<uint32_t>(bytes, 10);
+  if (has_slot) record.slot = load<uint16_t>(bytes, kHeadBytes);
+  const std::size_t head_bytes = kHeadBytes + (has_slot ? 2 : 0);
   const bool has_version = record.state == RecordState::kWithAnswers;
   if (!has_version && record.state != RecordState::kAppended) return record;
 
-  const std::size_t answers_at = kHeadBytes + (has_version ? 8 : 0);
+  std::size_t answers_at = head_bytes + (has_version ? 8 : 0);
+  if (has_slot && !has_version && bytes.size() == answers_at + (record.ops + 1ULL) * kAnswerBytes) {
+    answers_at += kAnswerBytes;
+  }
   const uint64_t expected = answers_at + uint64_t{record.ops} * kAnswerBytes;
   if (bytes.size() != expected) {
     return damaged(std::to_string(bytes.size()) + " bytes for " + count_text(record.ops, "result") +
                    ", " + std::to_string(expected) + " expected");
   }
-  if (has_version) record.first_version = load<uint64_t>(bytes, kHeadBytes);
+  if (has_version) record.first_version = load<uint64_t>(bytes, head_bytes);
   for (uint32_t i = 0; i < record.ops; ++i) {
     const std::size_t at = answers_at + i * kAnswerBytes;
     record.answers.push_back({load<uint8_t>(bytes, at), 0, load<int64_t>(bytes, at + 1), 0});
   }
+  return record;
+}
+
+RequestRecord with_own_versions(RequestRecord record, uint64_t version) {
+  if (record.state != RecordState::kComplete && record.state != RecordState::kAppended)
+    return record;
+  record.state = RecordState::kWithAnswers;
+  record.first_version = version - record.ops;
+  record.answers.resize(record.ops);
   return record;
 }
 

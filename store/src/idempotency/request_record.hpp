@@ -8,10 +8,13 @@
 // Threads:   values.
 // Format:    byte 0: 1. Byte 1: the state. 8 bytes fingerprint, 4 bytes count of operations; with
 //            state 2 also 8 bytes of the first version; with states 2 and 3 for each operation
-//            1 byte existed and 8 bytes number. Little-endian.
+//            1 byte existed and 8 bytes number. Little-endian. A shard writes 2 in byte 0, and the
+//            request's slot in 2 bytes after the count. With state 3, one more result may then
+//            precede those of the request: that of an operation which the fence added.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -27,12 +30,16 @@ enum class RecordState : uint8_t {
   kAppended = 3,  // what applying the batch appended are the answers
 };
 
+// The slot of a request that has no key in space 0. Its record never moves.
+inline constexpr uint16_t kNoSlot = 0xFFFF;
+
 struct RequestRecord {
   RecordState state = RecordState::kComplete;
   uint64_t fingerprint = 0;
   uint32_t ops = 0;
   uint64_t first_version = 0;          // kWithAnswers
   std::vector<kvh_op_result> answers;  // kWithAnswers, kAppended; versions are not stored
+  std::optional<uint16_t> slot{};
 };
 
 // Tells two requests apart; the same on every machine.
@@ -42,6 +49,8 @@ uint64_t fingerprint_of(std::string_view batch_bytes);
 std::string encode_record(const RequestRecord& record);
 // CORRUPTION says what was found.
 Result<RequestRecord> decode_record(std::string_view bytes);
+// A record that gives the same answer whatever its own version is. `version` is the stored one's.
+RequestRecord with_own_versions(RequestRecord record, uint64_t version);
 // The answer to a retry; `version` is the stored record's.
 WriteOutcome outcome_of(const RequestRecord& record, uint64_t version);
 

@@ -20,7 +20,8 @@ constexpr std::size_t kMostEndpointBytes = 600;
 
 // A batch version that is not listed here needs the newest level.
 uint64_t level_of_batch(std::string_view batch) {
-  return batch.empty() || batch[0] == 1 || batch[0] == 2 ? 1 : kFeatureLevel;
+  if (batch.empty() || batch[0] == 1 || batch[0] == 2) return 1;
+  return batch[0] == 3 ? 3 : kFeatureLevel;
 }
 
 Status check_member_limit(const std::string& id, const char* what, uint64_t size, uint64_t limit) {

@@ -23,7 +23,7 @@
 namespace kvhost::host {
 
 // Raise this with every new operation or format that members send to each other.
-inline constexpr uint64_t kFeatureLevel = 3;
+inline constexpr uint64_t kFeatureLevel = 4;
 // From this level on, a digest of the state covers the key space of services.
 inline constexpr uint64_t kServiceSpaceLevel = 3;
 

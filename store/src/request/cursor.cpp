@@ -34,8 +34,8 @@ void Cursor::open(engine::Engine& engine, std::shared_ptr<const engine::Snapshot
   opened_ms_ = now_ms != 0 ? now_ms : engine.now_ms();
 }
 
-Result<CursorPage> Cursor::read_page(engine::Engine& engine, uint64_t max_rows,
-                                     uint64_t max_bytes) {
+Result<CursorPage> Cursor::read_page(engine::Engine& engine, uint64_t max_rows, uint64_t max_bytes,
+                                     const SlotSet* visible) {
   CursorPage page;
   engine::ReadOptions options;
   options.snapshot = snapshot_.get();
@@ -53,6 +53,10 @@ Result<CursorPage> Cursor::read_page(engine::Engine& engine, uint64_t max_rows,
     }
     while (rows->valid() && page.rows().size() < max_rows) {
       const std::string_view key = rows->key();
+      if (visible != nullptr && !visible->contains(key_slot(key))) {
+        reverse_ ? rows->prev() : rows->next();
+        continue;
+      }
       const std::string_view value = keys_only_ ? std::string_view() : rows->value();
       if (!page.rows().empty() && page.bytes() + key.size() + value.size() > max_bytes) break;
       page.add(key, value, rows->version(), rows->expires_at_ms(), now_ms);

@@ -18,6 +18,7 @@
 #include "kvhost/abi/store.h"
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/result.hpp"
+#include "kvhost/slots.hpp"
 #include "request/byte_reservation.hpp"
 
 namespace kvhost::host {
@@ -54,6 +55,7 @@ class Cursor {
             uint64_t now_ms = 0);
   bool is_open() const { return snapshot_ != nullptr; }
   uint64_t version() const { return is_open() ? snapshot_->sequence() : 0; }
+  const engine::Snapshot* snapshot() const { return snapshot_.get(); }
   uint32_t space() const { return space_; }
   const std::vector<KeyInterval>& ranges() const { return ranges_; }
 
@@ -61,8 +63,10 @@ class Cursor {
   bool try_begin() { return !busy_.exchange(true, std::memory_order_acquire); }
   void end() { busy_.store(false, std::memory_order_release); }
 
-  // The next rows: at least one unless the range is used up.
-  Result<CursorPage> read_page(engine::Engine& engine, uint64_t max_rows, uint64_t max_bytes);
+  // The next rows: at least one unless the range is used up. With `visible`, the keys of other
+  // slots are skipped.
+  Result<CursorPage> read_page(engine::Engine& engine, uint64_t max_rows, uint64_t max_bytes,
+                               const SlotSet* visible = nullptr);
   // Puts the cursor back to before the last page, which nobody got.
   void unread() { next_ = previous_; }
 

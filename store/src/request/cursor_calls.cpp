@@ -70,7 +70,15 @@ class PendingPage final : public PendingCall {
   Result<CursorPage> read() {
     engine::Engine& engine = *core_.engine.load(std::memory_order_acquire);
     if (!cursor_->is_open()) cursor_->open(engine, nullptr, now_ms_);
-    return cursor_->read_page(engine, max_rows_, max_bytes_);
+    if (!core_.router.is_enabled() || cursor_->space() != 0) {
+      return cursor_->read_page(engine, max_rows_, max_bytes_);
+    }
+    KVHOST_TRY_ASSIGN(const OwnershipRef state,
+                      core_.router.load(engine, cursor_->snapshot(), false));
+    KVHOST_TRY(state->check_active());
+    const Ownership& own = state->record;
+    return cursor_->read_page(engine, max_rows_, max_bytes_,
+                              own.has_hidden_keys() ? &own.slots : nullptr);
   }
   void run() noexcept {
     if (is_taken()) return cursor_->end();

@@ -16,8 +16,11 @@ namespace kvhost::host {
 class PendingWrite : public PendingCall, protected OutcomeHandler {
  public:
   PendingWrite(StoreCore& core, const PendingFacts& facts, ByteReservation bytes,
-               kvh_result_sink sink)
-      : PendingCall(core.pending, facts), bytes_(std::move(bytes)), sink_(sink) {}
+               kvh_result_sink sink, WriteRoute route)
+      : PendingCall(core.pending, facts),
+        bytes_(std::move(bytes)),
+        sink_(sink),
+        route_(std::move(route)) {}
 
   Status abandoned(Abandon why) const override;
   // Hands the batch over; whatever happens, the call completes.
@@ -25,6 +28,8 @@ class PendingWrite : public PendingCall, protected OutcomeHandler {
 
  protected:
   ~PendingWrite() override = default;
+  // Until submit().
+  const WriteRoute& route() const { return route_; }
   uint64_t reserved_bytes() const { return bytes_.bytes(); }
   void on_outcome(WriteOutcome outcome) noexcept override;
   // Completes the call unless somebody else has.
@@ -33,6 +38,7 @@ class PendingWrite : public PendingCall, protected OutcomeHandler {
  private:
   const ByteReservation bytes_;
   const kvh_result_sink sink_;
+  WriteRoute route_;
 };
 
 }  // namespace kvhost::host

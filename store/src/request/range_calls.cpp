@@ -14,6 +14,25 @@ KeyInterval interval_of(const kvh_range& range) {
   return interval;
 }
 
+// Scales `all` by the share of the range's first keys that lie in `visible`.
+Result<engine::KeyEstimate> visible_part(engine::Engine& engine, const engine::Range& range,
+                                         const SlotSet& visible, engine::KeyEstimate all) {
+  constexpr uint64_t kSampledKeys = 10'000;
+  KVHOST_TRY_ASSIGN(const auto rows, engine.iterator({}, range));
+  engine::KeyEstimate part;
+  uint64_t sampled = 0;
+  for (rows->seek_to_first(); rows->valid() && sampled < kSampledKeys; rows->next(), ++sampled) {
+    if (!visible.contains(key_slot(rows->key()))) continue;
+    ++part.keys;
+    if (rows->expires_at_ms() != 0) ++part.keys_with_ttl;
+  }
+  KVHOST_TRY(rows->status());
+  part.is_exact = !rows->valid();
+  if (part.is_exact) return part;
+  return engine::KeyEstimate{all.keys * part.keys / sampled,
+                             all.keys_with_ttl * part.keys / sampled, false};
+}
+
 class PendingEstimate final : public PendingCall {
  public:
   PendingEstimate(StoreCore& core, const PendingFacts& facts, uint32_t space,
@@ -58,8 +77,15 @@ class PendingEstimate final : public PendingCall {
   Status count(kvh_key_count& total) const {
     for (const KeyInterval& range : ranges_) {
       if (is_taken()) break;
-      KVHOST_TRY_ASSIGN(const engine::KeyEstimate part,
-                        core_.engine.load()->estimate_keys({space_, range.start, range.end}));
+      engine::Engine& engine = *core_.engine.load();
+      const engine::Range keys{space_, range.start, range.end};
+      KVHOST_TRY_ASSIGN(engine::KeyEstimate part, engine.estimate_keys(keys));
+      if (core_.router.is_enabled() && space_ == 0) {
+        KVHOST_TRY_ASSIGN(const OwnershipRef state, core_.router.load(engine, nullptr, false));
+        if (state->record.has_hidden_keys()) {
+          KVHOST_TRY_ASSIGN(part, visible_part(engine, keys, state->record.served(), part));
+        }
+      }
       total.keys += part.keys;
       total.keys_with_ttl += part.keys_with_ttl;
       if (!part.is_exact) total.is_exact = 0;

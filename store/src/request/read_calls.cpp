@@ -9,6 +9,7 @@
 #include "request/node_view.hpp"
 #include "request/request_checks.hpp"
 #include "request/store_core.hpp"
+#include "shard/read_fence.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -43,6 +44,7 @@ struct ReadView {
   const engine::Snapshot* snapshot = nullptr;
   uint64_t now_ms = 0;  // 0: log time
   uint64_t max_bytes = 0;
+  ReadFence* fence = nullptr;  // null unless the read is routed
   // Set for a pending read. The connections' limits do not cover its reply until it is delivered.
   NodeView* node = nullptr;
   uint64_t deadline_ns = 0;
@@ -57,7 +59,15 @@ enum class Step : uint8_t {
   kAnswered,  // the sink is filled; whoever asked completes the call
   kDropped,   // somebody else has completed the call
   kNeedsDisk,
+  kHeld,  // its slot is between two shards
 };
+
+Result<Step> pass_fence(const ReadView& view, std::span<const KeyRef> keys, bool memory_only) {
+  KVHOST_TRY_ASSIGN(const ReadFence::Verdict verdict,
+                    view.fence->confirm(*view.engine, view.snapshot, keys, memory_only));
+  if (verdict == ReadFence::Verdict::kPassed) return Step::kAnswered;
+  return verdict == ReadFence::Verdict::kHeld ? Step::kHeld : Step::kNeedsDisk;
+}
 
 // Returns kAnswered when the reply may be delivered. Only the read lane may wait for that.
 Result<Step> admit_reply(const ReadView& view, uint64_t bytes, bool memory_only) {
@@ -76,6 +86,11 @@ Result<Step> read_one(const ReadView& view, std::string_view key, bool memory_on
   KVHOST_TRY_ASSIGN(const GetResult got,
                     view.engine->get(view.options(memory_only), view.space, key));
   if (got.outcome == Lookup::kNeedsDisk) return Step::kNeedsDisk;
+  if (view.fence != nullptr) {
+    const KeyRef ref{view.space, key};
+    const Result<Step> fenced = pass_fence(view, {&ref, 1}, memory_only);
+    if (!fenced || *fenced != Step::kAnswered) return fenced;
+  }
   KVHOST_TRY_ASSIGN(const Step step, admit_reply(view, got.value.view().size(), memory_only));
   if (step != Step::kAnswered) return step;
   const kvh_entry entry = to_entry(key, got, got.expires_at_ms == 0 ? 0 : view.time());
@@ -93,6 +108,10 @@ Result<Step> read_many(const ReadView& view, std::span<const KeyRef> keys, bool 
   for (const auto& each : got) {
     if (each.outcome == Lookup::kNeedsDisk) return Step::kNeedsDisk;
     bytes += each.value.view().size();
+  }
+  if (view.fence != nullptr) {
+    const Result<Step> fenced = pass_fence(view, keys, memory_only);
+    if (!fenced || *fenced != Step::kAnswered) return fenced;
   }
   KVHOST_TRY_ASSIGN(const Step step, admit_reply(view, bytes, memory_only));
   if (step != Step::kAnswered) return step;
@@ -119,13 +138,14 @@ class PendingRead final : public PendingCall {
  public:
   PendingRead(StoreCore& core, const PendingFacts& facts, const kvh_call& call, uint32_t level,
               const kvh_bytes* keys, uint64_t count, SessionTable::SnapshotRef snapshot,
-              kvh_entry_sink sink, ByteReservation key_bytes)
+              kvh_entry_sink sink, ByteReservation key_bytes, std::optional<ReadFence> fence)
       : PendingCall(core.pending, facts),
         key_bytes_(std::move(key_bytes)),
         core_(core),
         call_(call),
         snapshot_(std::move(snapshot)),
-        sink_(sink) {
+        sink_(sink),
+        fence_(std::move(fence)) {
     call_.deadline_ns = facts.deadline_ns;
     call_.read_level = level;
     call_.request_id = {};
@@ -134,6 +154,7 @@ class PendingRead final : public PendingCall {
              snapshot_.get(),
              0,
              core.settings.max_answer_bytes,
+             fence_ ? &*fence_ : nullptr,
              core.node,
              facts.deadline_ns};
     copy_keys(keys, count);
@@ -194,6 +215,12 @@ class PendingRead final : public PendingCall {
     view_.now_ms = barrier->now_ms;
     run(true);
   }
+  void wait_for_move() {
+    core_.gate.hold_read(fence_->version(), [self = CallRef<PendingRead>::share(this)] {
+      if (!self->is_taken()) self->run(false);
+    });
+  }
+
   void run(bool memory_only) noexcept {
     Status failure;
     try {
@@ -202,6 +229,7 @@ class PendingRead final : public PendingCall {
                                     : read_many(view_, keys_, memory_only, sink_, this);
       if (step && *step == Step::kAnswered) return finish({});
       if (step && *step == Step::kDropped) return;
+      if (step && *step == Step::kHeld) return wait_for_move();
       failure = step ? go_to_lane() : step.error();
     } catch (const std::bad_alloc&) {
       failure = Status(StatusCode::OUT_OF_MEMORY, {});
@@ -214,6 +242,7 @@ class PendingRead final : public PendingCall {
   kvh_call call_;
   const SessionTable::SnapshotRef snapshot_;
   const kvh_entry_sink sink_;
+  std::optional<ReadFence> fence_;
   ReadView view_;
   std::string bytes_;
   std::vector<KeyRef> keys_;
@@ -240,15 +269,16 @@ Status start_pending(StoreCore& core, const CallRef<PendingRead>& read, bool bar
 // KVH_PENDING as a code of no status: the call goes on.
 int32_t go_pending(StoreCore& core, const PendingFacts& facts, const kvh_call& call, uint32_t level,
                    const kvh_bytes* keys, uint64_t count, SessionTable::SnapshotRef snapshot,
-                   kvh_entry_sink sink, kvh_error* error) {
+                   std::optional<ReadFence> fence, kvh_entry_sink sink, kvh_error* error) {
   const bool barrier = snapshot == nullptr && core.needs_barrier(level);
   uint64_t bytes = count * sizeof(KeyRef);
   for (uint64_t i = 0; i < count; ++i) bytes += keys[i].size;
   const CallTime time{facts.started_ns, facts.deadline_ns, facts.session};
   auto reserved = core.reserve_keys(bytes);
   if (!reserved) return core.answer(facts.kind, time, reserved.error(), error);
-  const auto read = CallRef<PendingRead>::adopt(new PendingRead(
-      core, facts, call, level, keys, count, std::move(snapshot), sink, std::move(*reserved)));
+  const auto read = CallRef<PendingRead>::adopt(
+      new PendingRead(core, facts, call, level, keys, count, std::move(snapshot), sink,
+                      std::move(*reserved), std::move(fence)));
   const Status started = start_pending(core, read, barrier);
   return started.is_ok() ? KVH_PENDING : core.answer(facts.kind, time, started, error);
 }
@@ -261,6 +291,7 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
   CallTime time;
   SessionTable::SnapshotRef snapshot;
   uint32_t level = KVH_READ_LOCAL;
+  std::optional<ReadFence> fence;
   const auto admitted = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY(check_read(core.settings, keys, count));
@@ -269,15 +300,21 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
       KVHOST_TRY_ASSIGN(snapshot, core.sessions.snapshot(call->session, call->snapshot));
     }
     KVHOST_TRY_ASSIGN(level, core.resolve_level(call->read_level));
-    return {};
+    if (!core.router.is_enabled() || call->space == KVH_SERVICE_SPACE) return {};
+    return fence.emplace(core.router, *call)
+        .admit(*core.engine.load(std::memory_order_acquire), {keys, count}, snapshot != nullptr);
   };
   if (const Status status = admitted(); !status.is_ok()) {
     return core.answer(kind, time, status, error);
   }
   core.counters->operations(OperationKind::kGet, count);
   if (snapshot != nullptr || !core.needs_barrier(level)) {
-    const ReadView view{core.engine.load(std::memory_order_acquire), call->space, snapshot.get(), 0,
-                        core.settings.max_answer_bytes};
+    const ReadView view{core.engine.load(std::memory_order_acquire),
+                        call->space,
+                        snapshot.get(),
+                        0,
+                        core.settings.max_answer_bytes,
+                        fence ? &*fence : nullptr};
     const Result<Step> step =
         count == 1 ? read_one(view, to_view(keys[0]), true, sink, nullptr)
                    : read_many(view, to_refs(call->space, keys, count), true, sink, nullptr);
@@ -287,7 +324,8 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
   }
   const PendingFacts facts{kind, call->session, call->token, time.deadline_ns, time.started_ns,
                            done};
-  return go_pending(core, facts, *call, level, keys, count, std::move(snapshot), sink, error);
+  return go_pending(core, facts, *call, level, keys, count, std::move(snapshot), std::move(fence),
+                    sink, error);
 }
 
 }  // namespace kvhost::host

@@ -173,6 +173,10 @@ Status check_range(const StoreSettings& settings, const kvh_range* range) {
   return (range->flags & KVH_RANGE_TO_END) != 0 ? Status() : check_bound(settings, range->end);
 }
 
+Status check_moved_op(const StoreSettings& settings, const kvh_op& op, uint32_t space) {
+  return space == 0 ? check_op(settings, op) : Status();
+}
+
 kvh_op WriteInput::op(uint64_t index) const { return detail::strided(ops, op_stride, index); }
 kvh_condition WriteInput::condition(uint64_t index) const {
   return detail::strided(conditions, condition_stride, index);

@@ -24,6 +24,8 @@ Status check_key(const StoreSettings& settings, kvh_bytes key);
 Status check_read(const StoreSettings& settings, const kvh_bytes* keys, uint64_t count);
 Status check_range(const StoreSettings& settings, const kvh_range* range);
 
+// For a put or delete that a move brings from another shard. `space` is the engine's.
+Status check_moved_op(const StoreSettings& settings, const kvh_op& op, uint32_t space);
 // The space that an operation's flags or a condition's type name; else the call's.
 constexpr uint32_t space_of(uint32_t word, uint32_t call_space) {
   return (word & KVH_OTHER_SPACE) != 0 ? word >> KVH_SPACE_SHIFT : call_space;

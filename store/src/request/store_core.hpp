@@ -26,6 +26,9 @@
 #include "request/store_settings.hpp"
 #include "runtime/executor_service.hpp"
 #include "runtime/timer_service.hpp"
+#include "shard/router.hpp"
+#include "shard/shard_gate.hpp"
+#include "shard/shard_table.hpp"
 #include "watch/watch_hub.hpp"
 
 namespace kvhost::host {
@@ -57,7 +60,8 @@ class StoreCore {
         counters(std::make_shared<StoreCounters>()),
         ids(std::make_shared<RequestIds>()),
         sessions(settings, counters),
-        pending(timer, counters, settings.max_pending_calls) {}
+        pending(timer, counters, settings.max_pending_calls),
+        gate(*this, timer) {}
 
   // OK when the store serves; STARTING or DRAINING otherwise.
   Status check_serving() const;
@@ -93,6 +97,9 @@ class StoreCore {
   const Authorizer authorizer{settings, sessions, logins};
   WatchHub watches{settings, authorizer, *counters};
   PendingTable pending;
+  Router router;
+  ShardGate gate;
+  const kvh_shard shard_table = make_shard_table(*this);
   // Work that touches the engine or this, beside what the engine itself does.
   ActivityCount work;
   // Administrators' commands, which only the end of the engine may end.
@@ -106,6 +113,7 @@ class StoreCore {
   std::atomic<engine::Engine*> engine{nullptr};
   Ordering* ordering = nullptr;
   NodeView* node = nullptr;
+  const engine::ChangeHistory* history = nullptr;
 };
 
 // The calls of kvh_store, one file each. All follow KVH_PENDING and count themselves.

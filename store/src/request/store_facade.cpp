@@ -36,8 +36,11 @@ void StoreFacade::attach(engine::Engine& engine, Ordering* ordering, NodeView* n
 void StoreFacade::attach_history(engine::ChangeHistory& history) {
   WatchHub::Obstacle obstacle;
   if (core_->ordering != nullptr) obstacle = [this] { return obstacle_of(*core_->ordering); };
+  core_->history = &history;
   core_->watches.start(history, std::move(obstacle));
 }
+
+Status StoreFacade::refresh_routing() { return core_->router.refresh(*core_->engine.load()); }
 
 void StoreFacade::serve() { core_->state.store(StoreState::kReady, std::memory_order_release); }
 

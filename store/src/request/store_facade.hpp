@@ -55,6 +55,9 @@ class StoreFacade {
   void attach(engine::Engine& engine, Ordering* ordering, NodeView* node);
   // Enables watches. `history` is the engine's, and must outlive the facade.
   void attach_history(engine::ChangeHistory& history);
+  // Call it before serve() and then regularly, so that a member of a shard routes requests even if
+  // its configuration lacks the service. It may block.
+  Status refresh_routing();
   void serve();
   // Refuses new sessions. Those that are open go on, so that a transport can carry out what it has
   // taken from its clients.

@@ -7,6 +7,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/store.hpp"
 #include "request/request_checks.hpp"
+#include "request/shielded.hpp"
 #include "request/store_core.hpp"
 
 namespace kvhost::host {
@@ -14,21 +15,6 @@ namespace {
 
 StoreCore& core_of(void* self) { return static_cast<StoreTable*>(self)->core; }
 bool is_exposed(void* self) { return static_cast<StoreTable*>(self)->is_exposed; }
-
-// What a throw becomes: the request fails, the node goes on.
-template <typename Body>
-int32_t shielded(kvh_error* error, Body&& body) noexcept {
-  try {
-    return body();
-  } catch (const std::bad_alloc&) {
-    return detail::write_error(error, KVH_OUT_OF_MEMORY,
-                               status_info(StatusCode::OUT_OF_MEMORY).meaning);
-  } catch (const std::exception& thrown) {
-    return detail::write_error(error, KVH_INTERNAL, thrown.what());
-  } catch (...) {
-    return detail::write_error(error, KVH_INTERNAL, status_info(StatusCode::INTERNAL).meaning);
-  }
-}
 
 void log_in_by_certificate(StoreCore& core, uint64_t session) {
   const kvh_call call = Call{session}.to_abi();
@@ -246,7 +232,33 @@ void fill_watch_slots(kvh_store& table) {
   };
 }
 
+void fill_shard_slots(kvh_store& table) {
+  table.shard_id = [](void* self, kvh_bytes_sink sink) noexcept -> uint32_t {
+    const Router& router = core_of(self).router;
+    if (!router.is_enabled()) return 0;
+    if (sink.fn != nullptr) detail::send(sink, router.cached()->record.shard);
+    return 1;
+  };
+  table.shard_view = [](void* self, uint64_t session, kvh_bytes_sink sink,
+                        kvh_error* error) noexcept {
+    const auto send_view = [&](StoreCore& core) -> Status {
+      KVHOST_TRY(core.check_calls_go_on());
+      KVHOST_TRY(core.sessions.check(session));
+      KVHOST_TRY(core.authorizer.check_rights(session, 0, "shard map"));
+      KVHOST_TRY_ASSIGN(const ShardView view, core.router.view(*core.engine.load()));
+      detail::send(sink, encode_shard_record(view));
+      return {};
+    };
+    return shielded(error, [&] { return detail::write_status(error, send_view(core_of(self))); });
+  };
+}
+
 }  // namespace
+
+void StoreTable::give_to_service(std::string name) {
+  service = std::move(name);
+  table.shard = &core.shard_table;
+}
 
 StoreTable::StoreTable(StoreCore& store_core) : core(store_core) {
   table.size = sizeof(kvh_store);
@@ -279,6 +291,7 @@ StoreTable::StoreTable(StoreCore& store_core) : core(store_core) {
                     [&] { return start_estimate(core_of(self), call, range, sink, done, error); });
   };
   fill_watch_slots(table);
+  fill_shard_slots(table);
 }
 
 }  // namespace kvhost::host

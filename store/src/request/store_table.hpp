@@ -18,6 +18,8 @@ struct StoreTable {
   StoreTable(const StoreTable&) = delete;
   StoreTable& operator=(const StoreTable&) = delete;
 
+  void give_to_service(std::string name);
+
   StoreCore& core;
   // Whether the transport listens beyond loopback, so that protected mode applies to its clients.
   std::atomic<bool> is_exposed{false};

@@ -24,6 +24,7 @@ struct WriteRequestFacts {
   uint64_t bytes = 0;
   PendingFacts facts;
   kvh_result_sink sink{};
+  WriteRoute& route;
 };
 
 // The answer of a write that the engine could carry out at once. What fails after that must not
@@ -44,7 +45,8 @@ Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
   const bool is_identified = request.call.request_id.size != 0 && request.input.op_count != 0;
   BatchLease batch;
   // A large write is not copied before it has been admitted.
-  const bool is_tried = !is_identified && core.ordering == nullptr && request.bytes <= kTriedBytes;
+  const bool is_tried = !is_identified && core.ordering == nullptr && !request.route.is_fenced() &&
+                        request.bytes <= kTriedBytes;
   if (is_tried) {
     encode_write(request.call.space, request.input, *batch);
     const auto done = core.engine.load(std::memory_order_acquire)->try_write(*batch);
@@ -57,10 +59,10 @@ Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
                             core.settings.max_in_flight_write_bytes, "writes are in flight"));
   if (is_identified) {
     return IdentifiedWrite::start(core, request.call, request.input, request.facts,
-                                  std::move(reservation), request.sink);
+                                  std::move(reservation), request.sink, std::move(request.route));
   }
-  const auto write = CallRef<PendingWrite>::adopt(
-      new PendingWrite(core, request.facts, std::move(reservation), request.sink));
+  const auto write = CallRef<PendingWrite>::adopt(new PendingWrite(
+      core, request.facts, std::move(reservation), request.sink, std::move(request.route)));
   if (!is_tried) encode_write(request.call.space, request.input, *batch);
   KVHOST_TRY(core.pending.add(*write));
   write->submit(core, request.call, *batch);
@@ -83,7 +85,11 @@ Status PendingWrite::abandoned(Abandon why) const {
 void PendingWrite::submit(StoreCore& core, const kvh_call& call, const engine::WriteBatch& batch) {
   ref();
   try {
-    core.submit(call, batch, *this);
+    if (route_.is_fenced()) {
+      core.gate.submit(call, batch, std::move(route_), *this);
+    } else {
+      core.submit(call, batch, *this);
+    }
   } catch (const std::bad_alloc&) {
     on_outcome(WriteOutcome::of(Status(StatusCode::OUT_OF_MEMORY, {})));
   }
@@ -106,12 +112,16 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
   uint64_t bytes = 0;
   RequestKind kind = RequestKind::kBatch;
   std::string user;
+  WriteRoute route;
   const auto admitted = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY_ASSIGN(bytes, check_write(core.settings, call->session, input));
     kind = kind_of(input);
     bytes += kWriteOverheadBytes;
-    return core.authorizer.check_write(*call, input, user);
+    KVHOST_TRY(core.authorizer.check_write(*call, input, user));
+    if (!core.router.is_enabled()) return {};
+    KVHOST_TRY_ASSIGN(route, WriteRoute::of(*call, input));
+    return route.admit(core.router, *core.engine.load(std::memory_order_acquire));
   };
   if (const Status status = admitted(); !status.is_ok()) {
     return core.answer(kind, time, status, error);
@@ -126,7 +136,7 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
   const PendingFacts facts{
       kind, call->session, call->token, time.deadline_ns + kGraceNs, time.started_ns, done};
   bool is_pending = false;
-  const Status status = go(core, {timed, input, bytes, facts, sink}, is_pending);
+  const Status status = go(core, {timed, input, bytes, facts, sink, route}, is_pending);
   if (status.is_ok() && is_pending) return KVH_PENDING;
   return core.answer(kind, time, status, error);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "request/pending_call.hpp"
+#include "watch/visible_changes.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -54,7 +55,8 @@ WatchDispatcher::Round WatchDispatcher::dispatch() {
 WatchDispatcher::Round WatchDispatcher::dispatch_new_page() {
   const uint64_t last = history_.last_version();
   if (last == position_) return Round::kIdle;
-  if (index_.all().empty() || last < position_ || !history_.read(position_, page_)) {
+  if (index_.all().empty() || last < position_ ||
+      !read_visible_changes(history_, position_, page_)) {
     // Each watcher finds out by its own read whether it can continue.
     for (const WatcherRef& watcher : index_.all()) fall_behind(watcher, position_of(*watcher));
     position_ = last;
@@ -84,8 +86,8 @@ WatchDispatcher::Round WatchDispatcher::dispatch_new_page() {
 // Returns whether the watcher has advanced.
 bool WatchDispatcher::catch_up(const WatcherRef& watcher) {
   if (watcher->is_closed() || watcher->credit <= 0) return false;
-  if (const Status read = history_.read(watcher->position, page_); !read) {
-    end(*watcher, read);
+  if (const Status read = read_visible_changes(history_, watcher->position, page_); !read) {
+    end(*watcher, read, page_.version);
     return false;
   }
   for (const engine::Change& change : page_.changes) watcher->add(change);
@@ -131,12 +133,14 @@ void WatchDispatcher::deliver(Watcher& watcher) {
   end(watcher, status);
 }
 
-void WatchDispatcher::end(Watcher& watcher, const Status& why) {
+void WatchDispatcher::end(Watcher& watcher, const Status& why, uint64_t oldest_version) {
   if (watcher.is_closed()) return;
   const bool is_compacted = why.code() == StatusCode::COMPACTED;
   if (is_compacted) ++counters_.compacted_watches;
-  watcher.add_mark(KVH_WATCH_END, is_compacted ? history_.oldest_version() : watcher.last_version(),
-                   why);
+  watcher.add_mark(
+      KVH_WATCH_END,
+      is_compacted ? std::max(oldest_version, history_.oldest_version()) : watcher.last_version(),
+      why);
   watcher.deliver();
   watcher.close();
   has_closed_watchers_ = true;

@@ -55,7 +55,7 @@ class WatchDispatcher {
   // Delivers the queued events. Returns false, and drops them, if the watcher must wait.
   bool offer(Watcher& watcher);
   void deliver(Watcher& watcher);
-  void end(Watcher& watcher, const Status& why);
+  void end(Watcher& watcher, const Status& why, uint64_t oldest_version = 0);
   uint64_t position_of(const Watcher& watcher) const;
 
   const engine::ChangeHistory& history_;

@@ -8,6 +8,7 @@
 #include "kvhost/abi/plugin.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
+#include "kvhost/abi/shard.h"
 #include "kvhost/abi/store.h"
 #include "kvhost/abi/transport.h"
 #include "kvhost/abi/types.h"
@@ -50,5 +51,6 @@ PROBE(kvh_job_report)
 PROBE(kvh_exporter)
 PROBE(kvh_authenticator)
 PROBE(kvh_service)
+PROBE(kvh_shard)
 PROBE(kvh_registry)
 PROBE(kvh_family)

@@ -52,6 +52,7 @@ endforeach()
 set(strategies leader-follower)
 if(TARGET replication-raft)
   list(APPEND strategies raft)
+  kvhost_add_page_test(docs/SHARDING.md)
 endif()
 foreach(strategy IN LISTS strategies)
   # Both pages run CLUSTERS.md first.

@@ -45,6 +45,7 @@ const std::vector<Layer>& layers() {
       {"bench/micro", {sdk, support, "core", "bench", "plugins/transport-resp"}, {}},
       {"bench", {sdk, support, core, "client/include"}, {}},
       {"plugins/transport-tcp", {sdk, "client/wire"}, {}},
+      {"plugins/services/sharding", {sdk, "client/include"}, {}},
       {"plugins", {sdk}, {}},
       {"examples/client-mirror", {sdk, "client/include"}, {}},
       {"examples/engine-embedded", {sdk, core}, {}},

@@ -4,6 +4,11 @@ if(NOT TARGET kvhost OR NOT TARGET kvctl OR NOT TARGET transport-http OR NOT TAR
   return()
 endif()
 find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+add_executable(kvhost_check_history check_history.cpp)
+target_include_directories(kvhost_check_history PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+set_target_properties(kvhost_check_history PROPERTIES
+  RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
+
 set(environment KVHOST_BUILD=${CMAKE_BINARY_DIR} PYTHONDONTWRITEBYTECODE=1 ${KVHOST_MEMORY_FOLDER})
 if(KVHOST_SANITIZED)
   list(APPEND environment KVHOST_SANITIZED=1)

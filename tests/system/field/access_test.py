@@ -11,6 +11,7 @@ from secure import (FORBIDDEN, OK, ROLES, UNAUTHENTICATED, USERS, Http, Redis, R
                     SecureFieldTest, Tcp, bearer, counted, token, users_text)
 
 SOURCE = Path(__file__).parents[3]
+NOT_SUPPORTED = 8
 PRIVATE = "private/hidden-key"
 ONE = struct.pack("<I", 1)
 
@@ -55,7 +56,7 @@ class Walk(SecureFieldTest):
             return {path for (_, path), status in statuses.items() if status == 200}
         public = {"/v1/health", "/v1/ready", "/v1/console/{file}"}
         any_user = public | {"/v1/openapi.json"}
-        monitor = any_user | {"/v1/status", "/v1/stats", "/v1/plugins"}
+        monitor = any_user | {"/v1/status", "/v1/stats", "/v1/plugins", "/v1/shards"}
         self.assertEqual(allowed(None, 401), public)
         self.assertEqual(allowed("unknown", 401), public)
         self.assertEqual(allowed("alice", 403), any_user)
@@ -76,7 +77,8 @@ class Walk(SecureFieldTest):
                     "cursor_open": everything, "cursor_next": handle + limits,
                     "cursor_close": handle, "snapshot_open": b"", "snapshot_close": handle,
                     "command": counted("sync") + counted("{}"), "info": counted("status"),
-                    "count": everything, "watch_open": everything + bytes(8),
+                    "shard_view": b"", "count": everything,
+                    "watch_open": everything + bytes(8),
                     "watch_credit": struct.pack("<Q", 1), "watch_close": struct.pack("<Q", 1)}
         self.assertEqual(set(payloads) | {"authenticate"}, set(names))
 
@@ -90,7 +92,8 @@ class Walk(SecureFieldTest):
                           "watch_open"})
         self.assertNotIn(OK, (limited["cursor_next"], limited["watch_credit"]))
         self.assert_untouched()
-        self.assertEqual(set(walk("root").values()), {OK})
+        self.assertEqual({name: code for name, code in walk("root").items() if code != OK},
+                         {"shard_view": NOT_SUPPORTED})
 
     def test_every_info_section(self):
         listing = self.keep(Tcp(self.one.host, token("root")))(0x21, counted("?"))[1].decode()

@@ -5,6 +5,7 @@ import os
 from browser import ENTER, ESCAPE, Browser
 from nodes import FieldTest, wait_until
 from secure import SecureFieldTest, bearer, token
+from shards import ShardedFieldTest
 
 MARKUP = "<img src=x onerror=document.title='hacked'></code><script>alert(1)</script>"
 
@@ -144,3 +145,18 @@ class RaftWithLogins(SecureFieldTest):
         follower.kill()
         browser.wait_for("#members", f"{follower.id}\tfollower\tnot connected")
         browser.screenshot("cluster")
+
+
+class RaftShards(ShardedFieldTest):
+    def test_the_cluster_view_shows_the_shards_and_the_move(self):
+        one, _ = self.shards()
+        browser = open_console(self, one)
+        show(browser, "cluster")
+        browser.wait_for("#shards", "shard2\t8,192\t8192–16383\tnode2")
+        trap = self.network.set_trap("seal")
+        self.move("0-99", "shard2", "--no-wait")
+        browser.wait_for("#shards-note", "The slots 0–99 are moving from shard1 to shard2.")
+        trap.release()
+        browser.wait_for("#shards", "shard1\t8,092")
+        show(browser, "keys")
+        browser.wait_for("#keys-note", "Only the keys of shard1 are listed.")

@@ -38,13 +38,13 @@ class Members:
 
     def test_the_feature_level_rises_and_is_remembered(self):
         nodes = self.cluster(3)
-        wait_until(lambda: all(level(node) == 3 for node in nodes), "the level is 3")
+        wait_until(lambda: all(level(node) == 4 for node in nodes), "the level is 4")
         for node in nodes:
             node.kill()
         nodes[2].start()
-        self.assertEqual(wait_until(lambda: level(nodes[2]), "it answers"), 3)
+        self.assertEqual(wait_until(lambda: level(nodes[2]), "it answers"), 4)
         nodes[2].kill()
-        (nodes[2].data / "LEVEL").write_text("kvhost-level 1\n4\n")
+        (nodes[2].data / "LEVEL").write_text("kvhost-level 1\n5\n")
         self.assertEqual(nodes[2].start().exit_code(), 65)
 
     @unittest.skipUnless(RELEASED, "KVHOST_RELEASED is not set")
@@ -65,14 +65,14 @@ class Members:
                 written[f"{upgraded.id}-{leader.id}"] = "v"
                 upgraded.put(f"{upgraded.id}-{leader.id}", ttl=3600)
             self.assertEqual([node.get_all() for node in nodes], [written] * 3)
-        wait_until(lambda: all(level(node) == 3 for node in nodes), "the level is 3")
+        wait_until(lambda: all(level(node) == 4 for node in nodes), "the level is 4")
 
         old = self.joiner(nodes)
         old.build = Path(RELEASED)
         wait_until(old.start().status, "the old node answers")
         refused = self.leader(nodes).kvctl("cluster", "add", old.id, "--address", old.peer_address,
                                            check=False)
-        self.assertIn("requires level 3", refused.stderr)
+        self.assertIn("requires level 4", refused.stderr)
         self.check_replicas(nodes)
 
 

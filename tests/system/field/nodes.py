@@ -120,6 +120,11 @@ class Node:
         self.process.kill()
         self.exit_code()
 
+    def pause(self):
+        """Returns when all threads have stopped. SIGCONT resumes them."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
+
     def wipe(self):
         shutil.rmtree(self.data)
 

@@ -36,6 +36,9 @@ CASES = {
     "BackupOld": [("backup_last_success_timestamp_seconds", "0+0", "-200000+0")],
     "CertificateExpiring": [("certificate_expiry_timestamp_seconds", "9000000+0", "900000+0")],
     "AuditEventsDropped": [("audit_dropped_events_total", "5+0", "0+1")],
+    "ShardProblem": [("shard_problem", "0+0", "1+0")],
+    "ShardPausesLong": [("shard_pause_seconds_sum", "0+0.01", "0+5"),
+                        ("shard_pause_seconds_count", "0+1", "0+1")],
 }
 
 

@@ -272,4 +272,17 @@ TEST_CASE("records survive their encoding, and damage is told") {
   CHECK(fingerprint_of("abc") == fingerprint_of("abc"));
 }
 
+TEST_CASE("a record of format 2 has a slot, and gives the same answer after a move") {
+  using namespace std::string_literals;
+  const std::string head = "\2\3\x4d\0\0\0\0\0\0\0\1\0\0\0\xff\x3f"s;
+  const std::string of_fence = GENERATE(""s, std::string(9, '\0'));
+  const RequestRecord record = *decode_record(head + of_fence + "\1\7\0\0\0\0\0\0\0"s);
+  CHECK(record.slot == 16383);
+  const RequestRecord moved = *decode_record(encode_record(with_own_versions(record, 50)));
+  CHECK(moved.slot == 16383);
+  CHECK(outcome_of(moved, 9'999).version == 49);
+  CHECK(outcome_of(moved, 9'999).items.at(0).number == 7);
+  CHECK_FALSE(decode_record(head + std::string(27, '\0')).has_value());
+}
+
 }  // namespace kvhost::host::testing

@@ -12,6 +12,8 @@
 //            DEADLINE_EXCEEDED: no effect. OUTCOME_UNKNOWN: a write was sent and no answer came; it
 //            may have happened. Synchronous calls try the other endpoints by themselves while they
 //            can do so safely and their time allows.
+// Shards:    synchronous calls follow a slot that has moved. An asynchronous call fails with
+//            WRONG_SHARD instead, and the client then fetches the new map.
 #pragma once
 
 #include <functional>
@@ -24,6 +26,7 @@
 
 #include "kvhost/client/types.hpp"
 #include "kvhost/result.hpp"
+#include "kvhost/shard_map.hpp"
 
 namespace kvhost::client {
 
@@ -36,6 +39,9 @@ class Channel;
 class Cursor {
  public:
   Cursor(std::shared_ptr<Channel> channel, uint64_t id, std::chrono::milliseconds timeout);
+  // Merges the cursors of several shards.
+  class Merge;
+  explicit Cursor(std::unique_ptr<Merge> merge);
   Cursor(Cursor&&) noexcept;
   Cursor& operator=(Cursor&&) noexcept;
   ~Cursor();
@@ -47,6 +53,7 @@ class Cursor {
   std::shared_ptr<Channel> channel_;
   uint64_t id_ = 0;
   std::chrono::milliseconds timeout_{};
+  std::unique_ptr<Merge> merge_;
 };
 
 // The changes of a range, in order, once each and without gaps. When its node fails, the watch
@@ -108,6 +115,8 @@ class Client {
   Status ping(const CallOptions& options = {});
   // Of the connection in use.
   Result<NodeFacts> node();
+  // The shards as that node knows them. NOT_SUPPORTED if it is not sharded.
+  Result<ShardView> shards(const CallOptions& options = {});
 
   // ---- asynchronous calls, pipelined on one connection
   // `done` runs once. Without room for another request the call waits for it; connecting anew

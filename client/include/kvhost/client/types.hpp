@@ -33,6 +33,9 @@ struct ClientOptions {
   std::string user;
   std::string secret;                // a token or a password
   std::shared_ptr<const Tls> tls{};  // from load_tls() in tls.hpp; null for plain text
+  // In a sharded cluster, send each request to the shard that owns its keys, and merge ranges over
+  // all shards. If it is false, every request goes to `endpoints`.
+  bool routes = true;
 };
 
 // The circumstances of one call.
@@ -161,6 +164,9 @@ struct WatchOptions : CallOptions {
   std::optional<uint64_t> from{};
   // Watch::next() fails when no node has served the watch for this long.
   std::chrono::milliseconds reconnect_timeout{60'000};
+  // In a sharded cluster, the id of the shard to watch. It is needed unless the range is one key or
+  // has one hash tag.
+  std::string shard{};
 };
 struct Event {
   EventType type = EventType::kPut;  // kPut, kDelete or kDeleteRange
@@ -180,6 +186,7 @@ struct NodeFacts {
   uint64_t max_key_bytes = 0;
   uint64_t max_value_bytes = 0;
   uint64_t max_frame_bytes = 0;
+  bool is_sharded = false;
 };
 
 }  // namespace kvhost::client

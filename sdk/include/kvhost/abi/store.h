@@ -145,6 +145,7 @@ typedef struct kvh_session_info {
 #define KVH_RIGHT_MONITOR 1u /* see the node's state, but no keys */
 #define KVH_RIGHT_ADMIN 2u   /* change the node, or see the keys of all users; includes MONITOR */
 #define KVH_RIGHT_SCRIPT 4u  /* run scripts */
+#define KVH_RIGHT_SHARD 8u   /* act as another shard of the cluster */
 
 /* In place of a session in session_info: the plugin asks for itself, and shows no client the text. */
 #define KVH_NO_CLIENT UINT64_MAX
@@ -190,6 +191,8 @@ typedef struct kvh_watch_sink {
   int32_t (*fn)(void* ctx, const kvh_watch_event* events, uint64_t count, uint64_t stride) KVH_NOEXCEPT;
   void* ctx;
 } kvh_watch_sink;
+
+struct kvh_shard;
 
 typedef struct kvh_store {
   uint32_t size;
@@ -288,6 +291,17 @@ typedef struct kvh_store {
   /* Counts the keys of a range in this node's data. A large range is sampled. */
   int32_t (*estimate_keys)(void* self, const kvh_call* call, const kvh_range* range,
                            kvh_key_count_sink sink, kvh_done done, kvh_error* error) KVH_NOEXCEPT;
+
+  /* Returns 1 on a sharded node, and sends the id of its shard unless sink.fn is null. There, a call
+   * with keys of another shard fails with KVH_WRONG_SHARD. The keys of one call must have one slot,
+   * unless the call has KVH_CALL_COMBINED. If such a call fails with KVH_WRONG_SHARD, the caller
+   * repeats its requests one at a time. */
+  uint32_t (*shard_id)(void* self, kvh_bytes_sink sink) KVH_NOEXCEPT;
+  /* Sends an encoded ShardView (kvhost/shard_map.hpp). Any user may ask. */
+  int32_t (*shard_view)(void* self, uint64_t session, kvh_bytes_sink sink,
+                        kvh_error* error) KVH_NOEXCEPT;
+  /* The operations that move slots (abi/shard.h). Null for a transport. */
+  const struct kvh_shard* shard;
 } kvh_store;
 
 #ifdef __cplusplus

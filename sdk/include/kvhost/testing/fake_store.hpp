@@ -25,6 +25,7 @@
 
 #include "kvhost/store.hpp"
 #include "kvhost/testing/fake_logins.hpp"
+#include "kvhost/testing/fake_shard.hpp"
 #include "kvhost/testing/fake_watches.hpp"
 #include "kvhost/testing/model_data.hpp"
 
@@ -423,6 +424,7 @@ inline void FakeStore::fill_watch_slots() {
 
 inline void FakeStore::fill_table() {
   table_.size = sizeof(kvh_store);
+  table_.shard = fake_shard_table();
   table_.self = this;
   table_.session_open = [](void* self, const kvh_session_info*, uint64_t* session,
                            kvh_error* error) noexcept -> int32_t {

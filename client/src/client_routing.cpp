@@ -1,0 +1,103 @@
+// How the client keeps its shard map current, and reaches all shards.
+#include <poll.h>
+
+#include <algorithm>
+
+#include "client_impl.hpp"
+
+namespace kvhost::client {
+namespace {
+
+// Between two attempts that had the same map.
+constexpr int kRoutePauseMs = 20;
+
+}  // namespace
+
+CallOptions Client::Impl::until(CallOptions options, TimePoint deadline) {
+  const auto left = deadline - std::chrono::steady_clock::now();
+  options.timeout =
+      std::max(std::chrono::ceil<std::chrono::milliseconds>(left), std::chrono::milliseconds(1));
+  return options;
+}
+
+Result<ShardView> Client::Impl::view_at(Endpoints& endpoints, const CallOptions& options,
+                                        std::string* source) {
+  std::shared_ptr<Channel> channel;
+  Result<ShardView> view = call(
+      endpoints, options, Effect::kRead,
+      [](auto& encoder, uint64_t id, const auto&) { encoder.shard_view(id); }, to_shard_view,
+      &channel);
+  if (view && source != nullptr) *source = channel->facts().endpoint;
+  return view;
+}
+
+Result<bool> Client::Impl::learn_from(Endpoints& endpoints, const CallOptions& options) {
+  std::string source;
+  KVHOST_TRY_ASSIGN(const ShardView view, view_at(endpoints, options, &source));
+  return routes.learn(view, source);
+}
+
+Result<bool> Client::Impl::spans_shards(const CallOptions& options) {
+  if (options.snapshot != 0 || !routes.home.options().routes) return false;
+  if (!routes.has_map()) {
+    KVHOST_TRY_ASSIGN(const auto channel, routes.home.channel());
+    if (channel->is_sharded()) KVHOST_TRY(learn_from(routes.home, options).status());
+  }
+  return routes.has_map() && options.space == 0;
+}
+
+bool Client::Impl::reroute(const Status& failure, Endpoints& endpoints, TimePoint deadline) {
+  const auto has_time = [&] {
+    return std::chrono::steady_clock::now() + std::chrono::milliseconds(2 * kRoutePauseMs) <
+           deadline;
+  };
+  const auto learns = [&](Endpoints& source) { return learn_from(source, until({}, deadline)); };
+  if (!routes.home.options().routes || !has_time()) return false;
+  if (failure.code() == StatusCode::WRONG_SHARD) {
+    if (!learns(endpoints).value_or(false)) ::poll(nullptr, 0, kRoutePauseMs);
+    return true;
+  }
+  if (failure.code() != StatusCode::CONNECTION_FAILED || !routes.has_map()) return false;
+  // The shard may have been removed, or its nodes replaced.
+  for (const ShardRoutes::Route& route : routes.all()) {
+    if (route.endpoints == &endpoints || !has_time()) continue;
+    if (const Result<bool> has_changed = learns(*route.endpoints)) return *has_changed;
+  }
+  return &endpoints != &routes.home && has_time() && learns(routes.home).value_or(false);
+}
+
+// A shard's answer covers the slots of its ownership record if that record has the same version
+// before and after the answer.
+Status Client::Impl::visit_shards(const CallOptions& options, const std::function<void()>& reset,
+                                  const Visit& visit) {
+  const TimePoint deadline = deadline_of(options);
+  const auto visit_one = [&](const ShardRoutes::Route& route) -> Result<SlotSet> {
+    Endpoints& shard = *route.endpoints;
+    KVHOST_TRY_ASSIGN(const ShardView before, view_at(shard, until({}, deadline)));
+    if (before.ownership.served() != route.slots) return SlotSet();
+    KVHOST_TRY(visit(shard, until(options, deadline), before));
+    KVHOST_TRY_ASSIGN(const ShardView after, view_at(shard, until({}, deadline)));
+    return after.version == before.version ? after.ownership.served() : SlotSet();
+  };
+  for (;; reset()) {
+    Status failure(StatusCode::WRONG_SHARD,
+                   "some slots are moving, or no shard serves them; see `kvctl shard status`");
+    Endpoints* failed = &routes.home;
+    SlotSet covered;
+    for (const ShardRoutes::Route& route : routes.all()) {
+      if (route.slots.empty()) continue;
+      const Result<SlotSet> served = visit_one(route);
+      if (served && *served == route.slots) {
+        covered = covered | *served;
+        continue;
+      }
+      if (!served) failure = served.error().with_context("shard " + route.shard);
+      failed = route.endpoints;
+      break;
+    }
+    if (covered.count() == kSlotCount) return {};
+    if (!reroute(failure, *failed, deadline)) return failure;
+  }
+}
+
+}  // namespace kvhost::client

@@ -1,0 +1,187 @@
+#include "directory.hpp"
+
+#include <set>
+
+#include "kvhost/size_text.hpp"
+#include "link.hpp"
+#include "planner.hpp"
+
+namespace kvhost::sharding {
+namespace {
+
+constexpr int kMostMapAttempts = 10;
+constexpr std::chrono::milliseconds kDescribeTimeout{2000};
+
+Status conflict(std::string text) { return {StatusCode::CONFLICT, std::move(text)}; }
+
+Status check_known(const ShardMap& map, const std::string& id) {
+  if (map.find(id) != nullptr) return {};
+  std::string text = "the cluster has no shard \"" + id.substr(0, 100) + "\"; its shards are";
+  for (const Shard& shard : map.shards)
+    (text += &shard == map.shards.data() ? " " : ", ") += shard.id;
+  return {StatusCode::INVALID_ARGUMENT, text};
+}
+
+Status check_same_cluster(const ShardMap& map, const Report& report) {
+  const Ownership& own = report.ownership;
+  if (report.cluster != map.cluster) {
+    return conflict("the group " + own.shard + " belongs to the cluster \"" + report.cluster +
+                    "\", not to \"" + map.cluster + "\"");
+  }
+  if (own.first_group.empty() || own.first_group == map.shards.front().group) return {};
+  return conflict("the group " + own.shard + " belongs to another cluster with the name \"" +
+                  map.cluster + "\", or the first shard has lost its data");
+}
+
+Status check_no_move(const ShardMap& map) {
+  if (map.moves.empty()) return {};
+  const SlotMove& move = map.moves.front();
+  return conflict("the slots " + move.slots.to_string() + " are already moving from " + move.from +
+                  " to " + move.to + "; use `kvctl shard wait` or `kvctl shard cancel`");
+}
+
+void follow_move(ShardMap& map, const Ownership& source) {
+  if (map.moves.empty()) return;
+  const SlotMove& move = map.moves.front();
+  const bool is_over = source.stage == MoveStage::kIdle;
+  if (move.from != source.shard || move.epoch != source.epoch ||
+      (!is_over && source.stage != MoveStage::kCleaning)) {
+    return;
+  }
+  if ((source.slots & move.slots).empty()) map.assign(move.slots, move.to);
+  if (!is_over) return;
+  map.moves.erase(map.moves.begin());
+  map.is_cancelled = false;
+}
+
+Status remove_shard(ShardMap& map, const std::string& id) {
+  KVHOST_TRY(check_known(map, id));
+  if (id == map.shards.front().id) {
+    return conflict(id + " is the first shard and holds the map, so it cannot be removed");
+  }
+  if (const uint32_t slots = map.find(id)->slots.count(); slots != 0) {
+    return conflict(id + " owns " + count_text(slots, "slot") +
+                    "; move them away with `kvctl shard rebalance --without " + id + "`");
+  }
+  KVHOST_TRY(check_no_move(map));
+  std::erase_if(map.shards, [&](const Shard& shard) { return shard.id == id; });
+  return {};
+}
+
+Status cancel_moves(ShardMap& map) {
+  if (map.moves.empty()) return conflict("no slots are moving");
+  map.moves.resize(1);
+  map.is_cancelled = true;
+  return {};
+}
+
+}  // namespace
+
+template <typename Change>
+Result<ShardMap> Directory::update(Change change) const {
+  if (!settings_.is_first()) {
+    return conflict("this node belongs to " + settings_.shard +
+                    ", which is not the first shard; correct the option first_shard");
+  }
+  for (int attempt = 1;; ++attempt) {
+    KVHOST_TRY_ASSIGN(const Stored<ShardMap> before, group_.load<ShardMap>(shard_keys::kMap));
+    if (before.version == 0) {
+      return Status(StatusCode::STARTING, "the first shard has not created the map yet");
+    }
+    ShardMap map = before.record;
+    KVHOST_TRY(change(map));
+    if (encode_shard_record(map) == encode_shard_record(before.record)) return map;
+    ++map.revision;
+    const Result<uint64_t> written =
+        group_.commit(Batch().require(shard_keys::kMap, before.version).put(shard_keys::kMap, map));
+    if (written) return map;
+    if (written.error().code() != StatusCode::CONDITION_FAILED || attempt == kMostMapAttempts) {
+      return written.error();
+    }
+  }
+}
+
+Result<MapUpdate> Directory::take_report(const Report& report) const {
+  const Ownership& own = report.ownership;
+  const auto change = [&](ShardMap& map) -> Status {
+    KVHOST_TRY(check_same_cluster(map, report));
+    Shard* const shard = map.find(own.shard);
+    if (shard == nullptr) {
+      return conflict(own.shard + " is not a member of the cluster; add it with `kvctl shard add`");
+    }
+    if (shard->group.empty()) shard->group = own.group;
+    if (shard->group != own.group) {
+      return conflict("another group has joined as " + own.shard +
+                      "; if this group has lost its data, restore its backup");
+    }
+    // Nobody is redirected to a group before it has taken its slots.
+    if (!own.first_group.empty()) shard->nodes = report.nodes;
+    shard->is_ahead = own.epoch > map.epoch;
+    follow_move(map, own);
+    return {};
+  };
+  KVHOST_TRY_ASSIGN(ShardMap map, update(change));
+  return map.revision == report.known_revision ? MapUpdate() : MapUpdate{std::move(map)};
+}
+
+Result<Report> Directory::describe(const std::vector<std::string>& endpoints) const {
+  return Link(settings_.peers).call<Report>(endpoints, "describe", false, kDescribeTimeout);
+}
+
+Status Directory::add(ShardMap& map, const std::string& endpoint) const {
+  const Result<Report> report = describe({endpoint});
+  if (!report) return report.error().with_context("cannot add " + endpoint);
+  KVHOST_TRY(check_same_cluster(map, *report));
+  const Ownership& own = report->ownership;
+  if (const Shard* const known = map.find(own.shard)) {
+    if (known->group == own.group || known->group.empty()) return {};
+    return conflict("the cluster already has another group with the id " + own.shard);
+  }
+  if (!own.slots.empty() || own.epoch > map.epoch) {
+    return conflict("the group " + own.shard + " has slots that this cluster did not give it");
+  }
+  map.shards.push_back({own.shard, own.group, {}, report->nodes});
+  return {};
+}
+
+Status Directory::plan(ShardMap& map, const Order& order) const {
+  KVHOST_TRY(check_no_move(map));
+  if (order.action == "move" || !order.shard.empty()) KVHOST_TRY(check_known(map, order.shard));
+  if (order.action == "rebalance" && !order.shard.empty() && map.shards.size() == 1) {
+    return conflict(order.shard + " is the only shard");
+  }
+  if (std::ranges::any_of(map.shards, &Shard::is_ahead)) {
+    return conflict("the first shard's data is older than a move; see `kvctl shard status`");
+  }
+  map.moves = order.action == "move" ? plan_move(map, order.slots, order.shard)
+                                     : plan_rebalance(map, order.shard);
+  std::set<std::string> parties;
+  for (SlotMove& move : map.moves) {
+    move.epoch = ++map.epoch;
+    parties.insert({move.from, move.to});
+  }
+  for (const std::string& id : parties) {
+    const Shard& shard = *map.find(id);
+    const Result<Report> report = describe(shard.addresses("tcp"));
+    if (!report)
+      return report.error().with_context("nothing was moved, because " + id + " is unreachable");
+    if (report->ownership.group != shard.group || report->ownership.served() != shard.slots) {
+      return conflict("nothing was moved, because " + id +
+                      " does not serve the slots that the map gives it; see `kvctl shard status`");
+    }
+  }
+  map.bytes_per_second = order.bytes_per_second;
+  return {};
+}
+
+Result<ShardMap> Directory::execute(const Order& order) const {
+  return update([&](ShardMap& map) -> Status {
+    if (order.action == "move" || order.action == "rebalance") return plan(map, order);
+    if (order.action == "add") return add(map, order.endpoint);
+    if (order.action == "remove") return remove_shard(map, order.shard);
+    if (order.action == "cancel") return cancel_moves(map);
+    return {StatusCode::NOT_SUPPORTED, "the first shard does not know this command; upgrade it"};
+  });
+}
+
+}  // namespace kvhost::sharding

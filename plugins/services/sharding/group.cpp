@@ -1,0 +1,173 @@
+#include "group.hpp"
+
+#include <future>
+#include <memory>
+
+namespace kvhost::sharding {
+namespace {
+
+constexpr uint32_t kClientSpaces = 16;
+constexpr uint64_t kDeletedKeyBytes = 256 << 10;
+
+// Calls `start(on_done)` and waits for on_done(Status).
+template <typename Start>
+Status wait_for(Start start) {
+  const auto done = std::make_shared<std::promise<Status>>();
+  start([done](Status status) { done->set_value(std::move(status)); });
+  return done->get_future().get();
+}
+
+int32_t collect(void* ctx, const kvh_op* op) noexcept {
+  Changes& page = *static_cast<Changes*>(ctx);
+  return detail::guarded(nullptr, "collect", [&]() -> int32_t {
+    std::string key(detail::to_view(op->key));
+    std::string value(detail::to_view(op->value));
+    page.bytes += key.size() + value.size();
+    if (op->type == KVH_OP_DELETE_RANGE) {
+      page.deleted_range = CopyRange{0, key, {}, key};
+      if ((op->flags & KVH_OP_TO_END) == 0) page.deleted_range->end = std::move(value);
+    } else {
+      page.rows.push_back({op->type == KVH_OP_PUT, (op->flags & KVH_OTHER_SPACE) != 0,
+                           std::move(key), std::move(value), op->expires_at_ms});
+    }
+    return KVH_OK;
+  });
+}
+
+}  // namespace
+
+Status Group::open() {
+  KVHOST_TRY_ASSIGN(session_, store_.open_session("sharding", {}));
+  return {};
+}
+
+void Group::close() {
+  if (session_ != 0) store_.close_session(std::exchange(session_, 0));
+}
+
+Call Group::call(uint32_t space, ReadLevel level) const {
+  Call made;
+  made.session = session_;
+  made.space = space;
+  made.read_level = level;
+  return made;
+}
+
+Result<Stored<std::string>> Group::read(std::string_view key, ReadLevel level) const {
+  Stored<std::string> found;
+  const auto take = [&](const EntryView& entry) {
+    found = {std::string(entry.value), entry.version};
+  };
+  KVHOST_TRY(wait_for([&](auto done) {
+    store_.read(call(KVH_SERVICE_SPACE, level), {&key, 1}, take, done);
+  }));
+  return found;
+}
+
+Result<std::vector<Row>> Group::scan(uint32_t space, const RangeRequest& range,
+                                     uint64_t max_rows) const {
+  KVHOST_TRY_ASSIGN(const uint64_t cursor, store_.open_cursor(call(space), range));
+  std::vector<Row> rows;
+  const auto take = [&](const EntryView& row) {
+    rows.push_back({true, false, std::string(row.key), std::string(row.value)});
+  };
+  const Status read =
+      wait_for([&](auto done) { store_.next_rows(call(space), cursor, max_rows, 0, take, done); });
+  store_.close_cursor(session_, cursor);
+  if (!read.is_ok()) return read;
+  return rows;
+}
+
+Result<std::vector<Row>> Group::list(std::string_view prefix, uint64_t max_rows) const {
+  const std::optional<std::string> end = prefix_end(prefix);
+  return scan(KVH_SERVICE_SPACE, {prefix, end}, max_rows);
+}
+
+Result<uint64_t> Group::commit(const Batch& batch) const {
+  constexpr uint32_t kPrivate = KVH_IN_SPACE(KVH_SERVICE_SPACE);
+  WriteRequest request;
+  for (const Row& row : batch.rows) {
+    const uint32_t space = row.is_request ? KVH_IN_SPACE(KVH_REQUEST_SPACE) : 0;
+    row.is_put ? request.put_until(row.key, row.value, row.expires_at_ms, space)
+               : request.erase(row.key, space);
+  }
+  for (const auto& [key, value] : batch.records) {
+    value ? request.put(key, *value, 0, kPrivate) : request.erase(key, kPrivate);
+  }
+  std::vector<kvh_condition> guards;
+  guards.reserve(batch.guards.size());
+  for (const auto& [key, version] : batch.guards) {
+    guards.push_back({KVH_IF_VERSION | kPrivate, 0, detail::to_bytes(key), version, {}});
+  }
+  uint64_t version = 0;
+  const kvh_result_sink sink{[](void* ctx, const kvh_result* result) noexcept {
+                               *static_cast<uint64_t*>(ctx) = result->version;
+                             },
+                             &version};
+  kvh_error error = detail::make_error();
+  const int32_t code = table_.commit(table_.self, request.ops().data(), request.ops().size(),
+                                     sizeof(kvh_op), guards.data(), guards.size(),
+                                     sizeof(kvh_condition), batch.version_floor, sink, &error);
+  if (code == KVH_CONDITION_FAILED) {
+    return Status(StatusCode::CONDITION_FAILED, "another node has changed the shard's records");
+  }
+  if (code != KVH_OK) return detail::read_status(code, &error);
+  return version;
+}
+
+Result<Page> Group::read_rows(const SlotSet& slots, const CopyRange& range, bool keys_only,
+                              uint64_t max_bytes) const {
+  const kvh_range keys = RangeRequest{range.start, range.end, false, keys_only}.to_abi();
+  Changes page;
+  std::string next;
+  uint32_t has_more = 0;
+  kvh_error error = detail::make_error();
+  const int32_t code =
+      table_.read_rows(table_.self, &slots.to_abi(), static_cast<uint32_t>(range.space), &keys,
+                       max_bytes, {&collect, &page}, detail::string_sink(next), &has_more, &error);
+  if (code != KVH_OK) return detail::read_status(code, &error);
+  return Page{std::move(page.rows), page.bytes,
+              has_more != 0 ? std::optional(std::move(next)) : std::nullopt};
+}
+
+Result<Changes> Group::read_changes(const SlotSet& slots, uint64_t version,
+                                    uint64_t max_bytes) const {
+  Changes changes;
+  changes.version = version;
+  kvh_error error = detail::make_error();
+  const int32_t code =
+      table_.read_changes(table_.self, &slots.to_abi(), &changes.version, max_bytes,
+                          {&collect, &changes}, &changes.newest, &error);
+  if (code != KVH_OK) return detail::read_status(code, &error);
+  return changes;
+}
+
+Result<uint64_t> Group::newest_version() const {
+  KVHOST_TRY_ASSIGN(const Changes none, read_changes({}, 0, 0));
+  return none.newest;
+}
+
+Result<Page> Group::deletes_for(const SlotSet& slots, const std::string& start,
+                                const std::optional<std::string>& end) const {
+  KVHOST_TRY_ASSIGN(Page page, read_rows(slots, {0, start, end}, true, kDeletedKeyBytes));
+  for (Row& row : page.rows) row = {false, false, std::move(row.key), {}};
+  return page;
+}
+
+Result<bool> Group::has_keys() const {
+  for (uint32_t space = 1; space < kClientSpaces; ++space) {
+    KVHOST_TRY_ASSIGN(const std::vector<Row> rows, scan(space, {{}, {}, false, true}, 1));
+    if (!rows.empty()) return true;
+  }
+  KVHOST_TRY_ASSIGN(const Page page, read_rows(SlotSet::all(), {}, true, 1));
+  return !page.rows.empty();
+}
+
+uint64_t Group::key_count() const {
+  const auto count = std::make_shared<std::promise<uint64_t>>();
+  store_.estimate_keys(call(0), {},
+                       [count](const Status&, KeyCount keys) { count->set_value(keys.keys); });
+  return count->get_future().get();
+}
+
+}  // namespace kvhost::sharding

@@ -1,0 +1,106 @@
+#include "roster.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+#include "kvhost/address.hpp"
+
+namespace kvhost::sharding {
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::string_view kNodePrefix = "sharding/node/";
+
+// Null if the member is missing.
+const json::value& member_at(const json::value& from, std::string_view pointer) {
+  static const json::value kMissing;
+  boost::system::error_code failure;
+  const json::value* const found = from.find_pointer(pointer, failure);
+  return found == nullptr ? kMissing : *found;
+}
+
+std::string string_at(const json::value& from, std::string_view pointer) {
+  const json::string* const text = member_at(from, pointer).if_string();
+  return text == nullptr ? std::string() : std::string(*text);
+}
+
+json::array items_at(const json::value& from, std::string_view pointer) {
+  const json::array* const items = member_at(from, pointer).if_array();
+  return items == nullptr ? json::array() : *items;
+}
+
+Result<json::value> read_section(const Store& store, std::string_view name) {
+  KVHOST_TRY_ASSIGN(const std::string text, store.info(name));
+  return json::parse(text);
+}
+
+bool is_wildcard(const std::string& host) {
+  return host.empty() || host == "0.0.0.0" || host == "::";
+}
+
+}  // namespace
+
+Result<ShardNode> describe_own_node(const Settings& settings, const Store& store) {
+  KVHOST_TRY_ASSIGN(const json::value status, read_section(store, "status"));
+  const std::string strategy = string_at(status, "/replication/strategy");
+  if (strategy.empty())
+    return Status(StatusCode::STARTING, "the node does not report its strategy");
+  if (strategy != "raft") {
+    return Status(StatusCode::CONFIG_ERROR,
+                  "a shard must be a raft group, even if it has only one node; set [replication] "
+                  "plugin = \"raft\"");
+  }
+  KVHOST_TRY_ASSIGN(const json::value config, read_section(store, "config"));
+  std::string raft_address = string_at(config, "/replication/options/address");
+  if (raft_address.empty()) raft_address = string_at(config, "/replication/options/listen");
+  const std::string raft_host = Address::parse(raft_address).value_or(Address()).host;
+
+  ShardNode node{string_at(status, "/node/id"), settings.advertised};
+  for (const json::value& transport : items_at(status, "/transports")) {
+    const std::string name = string_at(transport, "/name");
+    Result<Address> address = Address::parse(string_at(transport, "/addresses/0"));
+    if (!address || node.addresses.contains(name)) continue;
+    if (is_wildcard(address->host)) address->host = raft_host;
+    if (is_wildcard(address->host)) {
+      return Status(StatusCode::CONFIG_ERROR, "the transport " + name +
+                                                  " listens on all addresses; name one of them in "
+                                                  "the option advertise");
+    }
+    node.addresses[name] = address->to_string();
+  }
+  if (node.addresses.contains("tcp")) return node;
+  return Status(
+      StatusCode::CONFIG_ERROR,
+      "shards reach each other over the transport tcp; add a [[transport]] section for it");
+}
+
+Status register_node(const Group& group, const ShardNode& node) {
+  const std::string key = std::string(kNodePrefix) + node.id;
+  KVHOST_TRY_ASSIGN(const Stored<ShardNode> known, group.load<ShardNode>(key, ReadLevel::kLocal));
+  if (known.record.addresses == node.addresses) return {};
+  return group.commit(Batch().put(key, node)).status();
+}
+
+Result<Roster> read_roster(const Group& group) {
+  KVHOST_TRY_ASSIGN(const json::value status, read_section(group.store(), "status"));
+  const std::string leader = string_at(status, "/replication/status/leader");
+  Roster roster;
+  for (const json::value& peer : items_at(status, "/replication/status/peers")) {
+    const std::string id = string_at(peer, "/id");
+    KVHOST_TRY_ASSIGN(Stored<ShardNode> node,
+                      group.load<ShardNode>(std::string(kNodePrefix) + id, ReadLevel::kLocal));
+    if (node.version == 0) {
+      roster.unregistered = id;
+      continue;
+    }
+    node.record.is_up = member_at(peer, "/connected") != json::value(false);
+    roster.nodes.push_back(std::move(node.record));
+  }
+  std::ranges::sort(roster.nodes, {},
+                    [&](const ShardNode& node) { return std::pair(node.id != leader, node.id); });
+  if (!roster.nodes.empty()) return roster;
+  return Status(StatusCode::STARTING, "the group has not formed yet");
+}
+
+}  // namespace kvhost::sharding

@@ -1,0 +1,66 @@
+#include "shard/write_route.hpp"
+
+#include <algorithm>
+
+#include "kvhost/detail/boundary.hpp"
+
+namespace kvhost::host {
+
+Result<WriteRoute> WriteRoute::of(const kvh_call& call, const WriteInput& input) {
+  WriteRoute route;
+  const bool is_combined = (call.flags & KVH_CALL_COMBINED) != 0;
+  if (is_combined) route.slots.reserve(input.op_count);
+  const auto add_key = [&](uint32_t word, kvh_bytes key) {
+    const uint32_t space = space_of(word, call.space);
+    route.uses_other_space = route.uses_other_space || (space != 0 && space < kClientSpaces);
+    if (space != 0) return;
+    const uint16_t slot = key_slot(detail::to_view(key));
+    if (route.slots.empty() || route.slots.back() != slot) route.slots.push_back(slot);
+  };
+  for (uint64_t i = 0; i < input.op_count; ++i) {
+    const kvh_op op = input.op(i);
+    if (op.type != KVH_OP_DELETE_RANGE) {
+      add_key(op.flags, op.key);
+    } else if (space_of(op.flags, call.space) == 0) {
+      route.deletes_range = true;
+    }
+  }
+  for (uint64_t i = 0; i < input.condition_count; ++i) {
+    const kvh_condition condition = input.condition(i);
+    add_key(condition.type, condition.key);
+  }
+  if (route.slots.size() > 1 && !is_combined) {
+    return cross_slot_error(route.slots[0], route.slots[1]);
+  }
+  return route;
+}
+
+bool WriteRoute::is_held_by(const OwnershipState& state) const {
+  const Ownership& own = state.record;
+  if (own.stage == MoveStage::kSealed) return deletes_range;
+  if (own.stage != MoveStage::kFrozen && own.stage != MoveStage::kReleased) return false;
+  return deletes_range ||
+         std::ranges::any_of(slots, [&](uint16_t slot) { return own.moving.contains(slot); });
+}
+
+Status WriteRoute::check(Router& router, engine::Engine& engine,
+                         const OwnershipState& state) const {
+  for (const uint16_t slot : slots) {
+    if (state.record.serves(slot)) continue;
+    return slots.size() > 1 ? split_error() : router.redirect(engine, state, slot);
+  }
+  if (uses_other_space) KVHOST_TRY(state.check_other_space());
+  return state.check_active();
+}
+
+Status WriteRoute::admit(Router& router, engine::Engine& engine) {
+  admitted_by = router.recent(engine);
+  const Ownership& own = admitted_by->record;
+  const auto is_moving = [&](uint16_t slot) { return own.moving.contains(slot); };
+  if (slots.size() > 1 && own.stage != MoveStage::kIdle && std::ranges::any_of(slots, is_moving)) {
+    return split_error();
+  }
+  return !is_fenced() || is_held_by(*admitted_by) ? Status() : check(router, engine, *admitted_by);
+}
+
+}  // namespace kvhost::host

@@ -1,0 +1,39 @@
+// Counts with a cluster client until stdin ends: cluster_client.js ioredis|redis HOST PORT
+/* eslint-env node */
+const assert = require("assert");
+
+const [name, host, port] = process.argv.slice(2);
+const library = require(name);
+
+async function connect() {
+  const cluster = name === "ioredis"
+    ? new library.Cluster([{ host, port }])
+    : library.createCluster({ rootNodes: [{ url: `redis://${host}:${port}` }] });
+  cluster.on("error", (error) => {
+    throw error;
+  });
+  if (name !== "ioredis") await cluster.connect();
+  return cluster;
+}
+
+async function main() {
+  const cluster = await connect();
+  let isOver = false;
+  process.stdin.on("end", () => (isOver = true)).resume();
+  const count = async (key) => {
+    for (let round = 1; !isOver; ++round) {
+      assert.strictEqual(await cluster.incr(key), round);
+      await cluster.set(`{${key}}copy`, String(round));
+      assert.strictEqual(await cluster.get(`{${key}}copy`), String(round));
+      assert.strictEqual(await cluster.get(key), String(round));
+      if (round === 1 && key === "key0") console.log("running");
+    }
+  };
+  await Promise.all(Array.from({ length: 40 }, (_, number) => count(`key${number}`)));
+  console.log("ok");
+}
+
+main().then(() => process.exit(0), (error) => {
+  console.error(error);
+  process.exit(1);
+});

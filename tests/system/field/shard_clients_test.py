@@ -1,0 +1,72 @@
+"""Stock Redis Cluster clients through a rebalance."""
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+from nodes import BUILD, PATIENCE_S, wait_until
+from shards import ShardedFieldTest
+
+HERE = Path(__file__).parent
+NPM = BUILD / "npm-cluster"
+
+
+class RaftStockClients(ShardedFieldTest):
+    def rebalance_under(self, command, environment=None):
+        """The client prints a line when it works, and checks its data when stdin ends."""
+        self.shards(2, 3)
+        new = self.make_shard(self.new_group())[0].start()
+        first = self.nodes[0]
+        wait_until(lambda: first.kvctl("shard", "add", new.endpoint, check=False).returncode == 0,
+                   "the shard is added")
+        client = subprocess.Popen([*command, first.host, "16380"], text=True, env=environment,
+                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                  stderr=subprocess.STDOUT)
+        self.addCleanup(client.kill)
+        greeting = client.stdout.readline()
+        first.kvctl("shard", "rebalance")
+        first.kvctl("shard", "rebalance", "--without", "shard2")
+        output = greeting + client.communicate(timeout=PATIENCE_S)[0]
+        self.assertEqual((client.returncode, output), (0, "running\nok\n"))
+
+    def test_redis_py(self):
+        python = "/usr/bin/python3"
+        if subprocess.run([python, "-c", "import redis.cluster"], timeout=PATIENCE_S).returncode:
+            self.skipTest("python3-redis is not installed")
+        self.rebalance_under([python, HERE / "cluster_client.py"])
+
+    def run_node_client(self, name):
+        if not shutil.which("npm") or subprocess.run(
+                ["npm", "install", "--prefix", NPM, "--no-audit", "--no-fund", "--prefer-offline",
+                 "--silent", "ioredis@5", "redis@5"], timeout=240).returncode != 0:
+            self.skipTest("npm cannot fetch the clients")
+        self.rebalance_under([shutil.which("node"), HERE / "cluster_client.js", name],
+                             {"NODE_PATH": str(NPM / "node_modules")})
+
+    def test_ioredis(self):
+        self.run_node_client("ioredis")
+
+    def test_node_redis(self):
+        self.run_node_client("redis")
+
+    def test_redis_cli(self):
+        first = self.shards(3)[0]
+        cli = subprocess.Popen(["redis-cli", "-c", "-h", first.host, "-p", "16380"], text=True,
+                               stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.addCleanup(cli.kill)
+        check = ["redis-cli", "--cluster", "check", f"{first.host}:16380"]
+        first.kvctl("shard", "rebalance", "--without", "shard2", "--no-wait")
+        rounds = 0
+        while self.info(first)["moves"]:
+            rounds += 1
+            for key in range(20):
+                print(f"INCR key{key}", file=cli.stdin, flush=True)
+                lines = (line for line in cli.stdout if not line.startswith("-> Redirected"))
+                self.assertEqual(next(lines), f"{rounds}\n")
+        cli.communicate(timeout=PATIENCE_S)
+        first.kvctl("shard", "wait")
+        checked = subprocess.run(check, capture_output=True, text=True, timeout=PATIENCE_S)
+        self.assertEqual(checked.returncode, 0, checked.stdout)
+        self.assertEqual(re.findall(r"\[(?:OK|ERR|WARNING)\] [\w ]+", checked.stdout), [
+            "[OK] 20 keys in 3 masters", "[OK] All nodes agree about slots configuration",
+            "[OK] All 16384 slots covered"])
