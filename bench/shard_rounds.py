@@ -29,7 +29,8 @@ def measure_routing(build: Path, work: Path, rounds: int) -> None:
     with contextlib.ExitStack() as stack:
         servers: list[Server] = []
         for name, options in (("sharded", service), ("plain", "")):
-            raft = f'replication = {{ plugin = "raft", options.listen = "127.0.0.1:{free_port()}" }}'
+            listen = f"127.0.0.1:{free_port()}"
+            raft = f'replication = {{ plugin = "raft", options.listen = "{listen}" }}'
             servers.append(start_node(stack, build, work / name, f"{raft}\n{options}")[0])
             measure(servers[-1], "set", 64, 5 * KEYS)
         for test, pipeline in (("get", 1), ("get", 16), ("set", 1), ("set", 16)):
@@ -104,8 +105,8 @@ def measure_moves(build: Path, work: Path, rounds: int) -> None:
     with contextlib.ExitStack() as stack:
         first = start_shards(stack, build, work)[0]
         kvctl: list[str | Path] = [build / "bin/kvctl", "--endpoint", first["tcp"]]
-        (work / "rows").write_text("".join(
-            json.dumps({"key": f"key:{i}", "value": f"{i:0100}"}) + "\n" for i in range(MOVED_KEYS)))
+        (work / "rows").write_text(
+            json.dumps([{"key": f"key:{i}", "value": f"{i:0100}"} for i in range(MOVED_KEYS)]))
         output_of(*kvctl, "import", work / "rows")
         output_of(*kvctl, "shard", "move", "--slots", "0-16383", "--to", "shard1")
         writers = [Writer(first["resp"], f"counter{i}") for i in range(WRITERS)]
@@ -117,7 +118,8 @@ def measure_moves(build: Path, work: Path, rounds: int) -> None:
             time.sleep(1)
             quiet.append(longest_ms(writers))
             began = time.monotonic()
-            output_of(*kvctl, "shard", "move", "--slots", "0-16383", "--to", f"shard{2 - number % 2}")
+            target = f"shard{2 - number % 2}"
+            output_of(*kvctl, "shard", "move", "--slots", "0-16383", "--to", target)
             seconds.append(time.monotonic() - began)
             moving.append(longest_ms(writers))
         for writer in writers:

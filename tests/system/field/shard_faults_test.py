@@ -38,7 +38,8 @@ class Workload:
 
     def use_registers(self, number):
         choose = random.Random(number).choice
-        with contextlib.closing(ClusterClient(self.nodes[number:] + self.nodes[:number], 1)) as redis:
+        nodes = self.nodes[number:] + self.nodes[:number]
+        with contextlib.closing(ClusterClient(nodes, 1)) as redis:
             for serial in itertools.count():
                 key, value, is_write = choose(KEYS), f"{number}.{serial}", choose((False, True))
                 begin = time.monotonic_ns()

@@ -30,7 +30,8 @@ class RaftPreserves(ShardedFieldTest):
         versions[gone] = one.put(gone)
         one.write("DELETE", f"/{gone}")
         requests = [("POST", f"/v1/kv/{MOVING}/incr", None, {"Idempotency-Key": "count"}),
-                    ("PUT", f"/{first}", '{"value": "edge", "ttl": 1000}', {"Idempotency-Key": "put"})]
+                    ("PUT", f"/{first}", '{"value": "edge", "ttl": 1000}',
+                     {"Idempotency-Key": "put"})]
         answers = [self.follow(*request).body for request in requests]
 
         for slots, to in (("0-4095", "shard2"), ("16383", "shard1"), ("0-16383", "shard1")):
@@ -158,7 +159,8 @@ class RaftHides(ShardedFieldTest):
             {"op": "incr", "key": counter, "by": 7}]}), {"Idempotency-Key": "mixed"})
         answer = two.request(*request).body
         self.assertEqual((len(answer["results"]), two.request(*request).body), (2, answer))
-        one.write("POST", "/v1/batch", '{"ops": [{"op": "delete_range", "start": "a", "end": "b"}]}')
+        one.write("POST", "/v1/batch",
+                  '{"ops": [{"op": "delete_range", "start": "a", "end": "b"}]}')
         again = key_in(0, 4095, "a")
         one.put(again)
         trap.release()
@@ -209,7 +211,8 @@ class RaftRefuses(ShardedFieldTest):
         self.assertIn("no slots are moving", self.refused("cancel"))
         self.assertIn("no slot has to move", self.move("1", "shard1").stdout)
         three.stop()
-        self.assertIn("shard3 is unreachable", self.refused("move", "--slots", "1", "--to", "shard3"))
+        self.assertIn("shard3 is unreachable",
+                      self.refused("move", "--slots", "1", "--to", "shard3"))
         self.assertIn("Connection refused", self.refused("add", three.endpoint))
         three.start().wait_ready()
         self.assertEqual((self.slots(), self.contents()), (before, values))
@@ -327,8 +330,8 @@ class RaftLateMessages(ShardedFieldTest):
 
 class RaftBackups(ShardedFieldTest):
     def back_up(self, name):
-        made = json.loads(self.nodes[0].kvctl("--output", "json", "shard", "checkpoint", name).stdout)
-        for one in made["checkpoints"]:
+        made = self.nodes[0].kvctl("--output", "json", "shard", "checkpoint", name)
+        for one in json.loads(made.stdout)["checkpoints"]:
             kvctl("backup", "create", self.folder / name, "--name", one["shard"], "--from",
                   one["path"])
 
@@ -373,7 +376,8 @@ class RaftCapacity(ShardedFieldTest):
             if subprocess.run(["unshare", "--mount", *mount], capture_output=True,
                               timeout=PATIENCE_S).returncode != 0:
                 self.skipTest("this machine does not allow mounts")
-            node.wrapper = ["unshare", "--mount", "sh", "-c", " ".join(mount) + ' && exec "$@"', "-"]
+            script = " ".join(mount) + ' && exec "$@"'
+            node.wrapper = ["unshare", "--mount", "sh", "-c", script, "-"]
         self.start(self.nodes)
         client = self.keep(ClusterClient(self.nodes))
         count = (disk_mib + 8) * 16
