@@ -138,12 +138,13 @@ Result<Watch> Client::watch(const Range& range, const WatchOptions& options) {
   }
   auto watch = std::make_unique<Watch::Impl>(*endpoints, range, options);
   KVHOST_TRY(watch->open());
-  if (spans && options.shard.empty()) {
+  if (spans && (options.shard.empty() || has_one_slot(range))) {
     // A later move ends the watch, but an earlier one would leave it silent.
     KVHOST_TRY_ASSIGN(const ShardView view, impl_->view_at(*endpoints, options));
     const SlotSet served = view.ownership.served();
     if (has_one_slot(range) ? !served.contains(key_slot(range.start)) : served != SlotSet::all()) {
-      return Status(StatusCode::WRONG_SHARD, "the keys have just moved to another shard");
+      return Status(StatusCode::WRONG_SHARD,
+                    "the shard " + view.ownership.shard + " does not serve the keys of the range");
     }
   }
   return Watch(std::move(watch));

@@ -74,6 +74,9 @@ Status Client::Impl::visit_shards(const CallOptions& options, const std::functio
   const auto visit_one = [&](const ShardRoutes::Route& route) -> Result<SlotSet> {
     Endpoints& shard = *route.endpoints;
     KVHOST_TRY_ASSIGN(const ShardView before, view_at(shard, until({}, deadline)));
+    if (before.ownership.is_suspended) {
+      return Status(StatusCode::WRONG_SHARD, "it is suspended; see `kvctl shard status`");
+    }
     if (before.ownership.served() != route.slots) return SlotSet();
     KVHOST_TRY(visit(shard, until(options, deadline), before));
     KVHOST_TRY_ASSIGN(const ShardView after, view_at(shard, until({}, deadline)));

@@ -115,6 +115,7 @@ Status Watch::Impl::take_events(const Result<std::string>& reply, std::vector<Ev
     if (!event.is_last_of_batch) continue;
     std::move(partial_batch_.begin(), partial_batch_.end(), std::back_inserter(events));
     partial_batch_.clear();
+    if (event.version > version_) compacted_ends_ = 0;
     version_ = std::max(version_, event.version);
   }
   return reader.finish("watch_credit reply");
@@ -133,9 +134,9 @@ Result<std::vector<Event>> Watch::Impl::next(TimePoint deadline) {
       if (!failing_since_ || taken.code() == StatusCode::DEADLINE_EXCEEDED) failing_since_ = now;
       endpoints_.leave(channel_);
       close();
-      // reopen() reports COMPACTED if it holds for the other nodes too.
+      // Another node may have a longer history, so each gets one attempt.
       const bool resumes =
-          taken.code() == StatusCode::COMPACTED ||
+          (taken.code() == StatusCode::COMPACTED && ++compacted_ends_ <= endpoints_.count()) ||
           (is_temporary(taken) && now - *failing_since_ < options_.reconnect_timeout);
       if (!resumes && events.empty()) return taken;
     }

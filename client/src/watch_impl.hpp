@@ -48,6 +48,7 @@ class Watch::Impl {
   std::future<Result<std::string>> reply_;
   std::vector<Event> partial_batch_;
   std::optional<TimePoint> failing_since_;
+  std::size_t compacted_ends_ = 0;  // at version_
   TimePoint next_attempt_;
 };
 

@@ -49,6 +49,7 @@ class Examination {
     look_at_data(stats);
     look_at_compaction(status, stats);
     look_at_replication(status);
+    if (member_of(status, {"shard"}) != nullptr) KVHOST_TRY(look_at_shard());
     look_at_security(status);
     look_at_plugins(plugins);
     return {};
@@ -196,6 +197,14 @@ class Examination {
     } else {
       add("peers", "all connected", {});
     }
+  }
+  Status look_at_shard() {
+    KVHOST_TRY_ASSIGN(const auto shards, ask("shards"));
+    const std::string problem = text_at(shards, {"problem"});
+    add("shard", problem.empty() ? "part of " + text_at(shards, {"shard"}) : problem,
+        problem.empty() ? ""
+                        : "check the node's [[service]] section, and run `kvctl shard status`");
+    return {};
   }
   void look_at_security(const json::value& status) {
     if (text_at(status, {"node", "last_reload_failed"}) == "true") {

@@ -155,6 +155,10 @@ Status read_options(Invocation& call, const CommandSpec& command,
       } else if ((option.string_key == "role" || option.string_key == "ignore") &&
                  call.has(option.string_key)) {
         call.options[option.string_key] += "," + option.value.at(0);
+      } else if (command.group == "shards" && call.has(option.string_key) &&
+                 std::ranges::count(command.options, option.string_key, &OptionSpec::name) != 0) {
+        // Elsewhere the last value wins, but here that could move data to the wrong place.
+        return call.usage("--" + option.string_key + " is given twice");
       } else {
         call.options[option.string_key] = option.value.empty() ? "" : option.value[0];
       }

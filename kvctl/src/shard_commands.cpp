@@ -179,24 +179,45 @@ Status run_shard_cancel(Invocation& call) {
   return {};
 }
 
-Status change_shards(Invocation& call, const std::string& command, const char* argument) {
+Result<ShardMap> change_shards(Invocation& call, ShardClients& clients, const std::string& command,
+                               const char* argument) {
   KVHOST_TRY_ASSIGN(const boost::json::value answer,
                     order_shards(call, command, {{argument, call.arguments[0]}}));
-  KVHOST_TRY_ASSIGN(const ShardMap map, current_map(call));
-  ShardClients clients(call);
+  KVHOST_TRY_ASSIGN(ShardMap map, current_map(call));
   await_map(clients, map, static_cast<uint64_t>(number_at(answer, {"revision"})));
-  call.print("OK", {{"shards", map.shards.size()}});
-  return {};
+  return map;
+}
+
+// A group joins when it reaches the first shard, which a wrong first_shard prevents.
+Status check_has_joined(const Invocation& call, ShardClients& clients, const Shard& shard) {
+  const Result<ShardView> view = clients.view(shard);
+  if (!view || !view->ownership.first_group.empty()) return {};
+  const auto own = clients.ask(
+      shard, [&](client::Client& client) { return ask_section(client, "shards", call.timeout); });
+  const std::string problem = own ? text_at(*own, {"problem"}) : own.error().message();
+  return {StatusCode::STARTING, shard.id + " was added, but has not joined yet" +
+                                    (problem.empty() ? "" : ": " + problem)};
 }
 
 Status run_shard_add(Invocation& call) {
   if (const auto address = Address::parse(call.arguments[0]); !address) {
     return call.usage(address.error().message());
   }
-  return change_shards(call, "add", "endpoint");
+  ShardClients clients(call);
+  KVHOST_TRY_ASSIGN(const ShardMap before, current_map(call));
+  KVHOST_TRY_ASSIGN(const ShardMap map, change_shards(call, clients, "add", "endpoint"));
+  for (const Shard& shard : map.shards) KVHOST_TRY(check_has_joined(call, clients, shard));
+  call.print(map.shards.size() == before.shards.size() ? "OK, the group is already a member" : "OK",
+             {{"shards", map.shards.size()}});
+  return {};
 }
 
-Status run_shard_remove(Invocation& call) { return change_shards(call, "remove", "shard"); }
+Status run_shard_remove(Invocation& call) {
+  ShardClients clients(call);
+  KVHOST_TRY_ASSIGN(const ShardMap map, change_shards(call, clients, "remove", "shard"));
+  call.print("OK", {{"shards", map.shards.size()}});
+  return {};
+}
 
 Status run_shard_checkpoint(Invocation& call) {
   KVHOST_TRY_ASSIGN(const ShardMap before, current_map(call));

@@ -10,13 +10,28 @@
 namespace kvhost::kvctl {
 namespace {
 
+// Only a follower itself knows about a mistake in its configuration.
+std::string problems_of_followers(const Invocation& call, const Shard& shard) {
+  std::string all;
+  for (std::size_t i = 1; i < shard.nodes.size(); ++i) {
+    if (!shard.nodes[i].is_up) continue;
+    auto client = connect_to_shard(call, {shard.id, {}, {}, {shard.nodes[i]}});
+    const auto own = client ? ask_section(*client, "shards", call.timeout) : client.error();
+    const std::string problem = own ? text_at(*own, {"problem"}) : own.error().message();
+    if (problem.empty()) continue;
+    all.append(all.empty() ? "" : "; ").append(shard.nodes[i].id).append(": ").append(problem);
+  }
+  return all;
+}
+
 Status ask_shard(const Invocation& call, const Shard& shard, boost::json::object& facts) {
   KVHOST_TRY_ASSIGN(client::Client client, connect_to_shard(call, shard));
   KVHOST_TRY_ASSIGN(const auto own, ask_section(client, "shards", call.timeout));
   KVHOST_TRY_ASSIGN(const auto status, ask_section(client, "status", call.timeout));
   KVHOST_TRY_ASSIGN(const auto ready, ask_section(client, "ready", call.timeout));
-  const std::string problem = text_at(own, {"problem"});
-  facts["problem"] = problem.empty() ? text_at(ready, {"reasons"}) : problem;
+  std::string problem = text_at(own, {"problem"});
+  if (problem.empty()) problem = text_at(ready, {"reasons"});
+  facts["problem"] = problem.empty() ? problems_of_followers(call, shard) : problem;
   facts["stage"] = text_at(own, {"stage"});
   facts["table_bytes"] = static_cast<uint64_t>(number_at(status, {"engine", "table_bytes"}));
   // A user who may only monitor cannot count keys.

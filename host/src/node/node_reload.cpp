@@ -180,7 +180,9 @@ void Node::reload() {
     security_.audit(
         {.event = "reload", .is_ok = false, .detail = diagnostics.to_status().message()});
     publish_pages();
-    for (const auto& item : diagnostics.items()) node_log_.error(item.to_string());
+    for (const auto& item : diagnostics.items()) {
+      node_log_.error(item.place.source ? item.to_string() : item.text);
+    }
     node_log_.error("reloading the configuration failed; nothing was changed");
     return;
   }

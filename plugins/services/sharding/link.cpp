@@ -30,7 +30,7 @@ Result<std::string> Link::call_any(std::vector<std::string> endpoints, std::stri
   arguments += R"("})";
   const auto known = std::ranges::find(endpoints, current_);
   if (known == endpoints.end()) client_.reset();
-  std::ranges::rotate(endpoints, known);
+  std::rotate(endpoints.begin(), known, endpoints.end());
   Status failure(StatusCode::CONNECTION_FAILED, "no node has reported a tcp transport");
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
     current_ = endpoints[i];
@@ -39,6 +39,7 @@ Result<std::string> Link::call_any(std::vector<std::string> endpoints, std::stri
     const StatusCode code = reply.error().code();
     // A follower's refusal says less than the leader's failure.
     if (i == 0 || code != StatusCode::NOT_LEADER) failure = without_command_name(reply.error());
+    if (code == StatusCode::UNKNOWN_ROUTE) failure = failure.with_context(current_);
     const bool may_continue = !client_ || is_local_to_node(code);
     if (may_continue || code == StatusCode::OUTCOME_UNKNOWN ||
         code == StatusCode::DEADLINE_EXCEEDED) {

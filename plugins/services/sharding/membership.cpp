@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <random>
 
+#include "kvhost/size_text.hpp"
 #include "planner.hpp"
 
 namespace kvhost::sharding {
@@ -30,6 +31,12 @@ Status check_role(const Settings& settings, const Ownership& own) {
           : own.shard + " is the first shard of its own cluster, so it cannot have first_shard"};
 }
 
+Status check_all_registered(const Roster& roster) {
+  if (roster.unregistered.empty()) return {};
+  return {StatusCode::STARTING,
+          "waiting for the member " + roster.unregistered + " to run the service sharding"};
+}
+
 // The slots of the running move may legitimately differ.
 bool contradicts(const Ownership& own, const ShardMap& map) {
   const SlotSet moving = map.moves.empty() ? SlotSet() : map.moves.front().slots;
@@ -55,10 +62,17 @@ Result<Report> Membership::describe() const {
   return Report{settings_.cluster, own.record, std::move(roster.nodes)};
 }
 
+Status Membership::check_as_follower() const {
+  KVHOST_TRY_ASSIGN(const Stored<Ownership> own, group_.ownership(ReadLevel::kLocal));
+  if (own.version != 0) return check_role(settings_, own.record);
+  KVHOST_TRY_ASSIGN(const Roster roster, read_roster(group_));
+  return check_all_registered(roster);
+}
+
 Status Membership::step(bool is_leader) {
   KVHOST_TRY_ASSIGN(const ShardNode node, describe_own_node(settings_, group_.store()));
   KVHOST_TRY(register_node(group_, node));
-  if (!is_leader) return {};
+  if (!is_leader) return check_as_follower();
   KVHOST_TRY_ASSIGN(const Roster roster, read_roster(group_));
   KVHOST_TRY_ASSIGN(const Stored<Ownership> own, group_.ownership());
   if (own.version == 0) return create_record(roster);
@@ -79,17 +93,12 @@ Status Membership::step(bool is_leader) {
   if (!settings_.is_first()) KVHOST_TRY(store_map(copy, map, roster));
   if (!update) return update.error().with_context("cannot report to the first shard");
   KVHOST_TRY(follow_map(own, map));
-  if (roster.unregistered.empty()) return {};
-  return {StatusCode::CONFLICT,
-          "the member " + roster.unregistered + " does not run the service sharding"};
+  return check_all_registered(roster);
 }
 
 // A member without the service would write without the fence, so all members must have registered.
 Status Membership::create_record(const Roster& roster) {
-  if (!roster.unregistered.empty()) {
-    return {StatusCode::STARTING,
-            "waiting for the member " + roster.unregistered + " to run the service sharding"};
-  }
+  KVHOST_TRY(check_all_registered(roster));
   Ownership own;
   own.shard = settings_.shard;
   own.group = new_group_id();
@@ -133,7 +142,8 @@ Status Membership::follow_map(const Stored<Ownership>& own, const ShardMap& map)
   if (next.first_group.empty()) {
     next.first_group = map.shards.front().group;
     next.slots = map.find(next.shard)->slots;
-    log_.info("joining the cluster " + map.cluster + " with the slots " + next.slots.to_string());
+    log_.info("joining the cluster " + map.cluster + " with " +
+              count_text(next.slots.count(), "slot"));
   }
   next.is_suspended = contradicts(next, map) ||
                       (settings_.is_first() && std::ranges::any_of(map.shards, &Shard::is_ahead));

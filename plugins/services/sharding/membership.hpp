@@ -28,6 +28,7 @@ class Membership {
   Result<Report> describe() const;
 
  private:
+  Status check_as_follower() const;
   Status create_record(const Roster& roster);
   Status store_map(const Stored<ShardMap>& before, ShardMap map, const Roster& roster);
   // Takes the group's first slots, and suspends a group whose slots contradict the map.

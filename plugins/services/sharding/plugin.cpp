@@ -51,6 +51,7 @@ class ShardingService final : public Service {
   static Result<std::unique_ptr<ShardingService>> create(Context& context, const Config& config) {
     KVHOST_TRY_ASSIGN(const Store store, Store::from(context));
     KVHOST_TRY_ASSIGN(Settings settings, Settings::read(config));
+    // NOLINTNEXTLINE(bugprone-sizeof-expression): the member is a pointer
     if (!KVH_HAS(store.table(), kvh_store, shard)) {
       return Status(StatusCode::NOT_SUPPORTED, "this host's store does not support shards");
     }
@@ -104,6 +105,7 @@ class ShardingService final : public Service {
   void stop(Deadline /*deadline*/) override {
     for (Worker* const worker : {&reporting_, &moving_}) worker->interrupt();
     for (Worker* const worker : {&reporting_, &moving_}) worker->join();
+    table_.set_note(table_.self, {});
     group_.close();
   }
 

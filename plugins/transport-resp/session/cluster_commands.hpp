@@ -23,6 +23,7 @@ class OneSlot {
  public:
   // Returns false if the command has a key of another slot.
   bool add(const Command& command, Arguments words);
+  bool is(uint16_t slot) const { return slot_ == slot; }
 
  private:
   std::optional<uint16_t> slot_;

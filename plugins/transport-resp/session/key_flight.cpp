@@ -5,6 +5,8 @@
 
 #include "command/handlers.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/shard_map.hpp"
+#include "session/cluster_commands.hpp"
 #include "session/listings.hpp"
 #include "session/session_handlers.hpp"
 
@@ -514,10 +516,27 @@ void KeyFlight::discard() {
   state_ = State::kDone;
 }
 
+bool KeyFlight::redirects_undeclared_key(const Status& status) const {
+  const auto owner = ShardRedirect::of(status, "resp");
+  if (!owner) return false;
+  OneSlot declared;
+  bool has_script = false;
+  for (std::size_t i = 0; i < (is_transaction_ ? steps_.size() : 1); ++i) {
+    declared.add(command_of(i), words_of(i));
+    has_script = has_script || command_of(i).way == Way::kScript;
+  }
+  return has_script && !declared.is(owner->slot);
+}
+
 void KeyFlight::fail(const Status& status) {
   if (is_transaction_) session_.select(space_);
   clear_reply();
-  ReplyWriter(reply_, protocol_).error(session_.server().for_client(status));
+  ReplyWriter reply(reply_, protocol_);
+  if (redirects_undeclared_key(status)) {
+    reply.error("ERR the script uses a key of another shard that it has not declared");
+  } else {
+    reply.error(session_.server().for_client(status));
+  }
   state_ = State::kDone;
 }
 

@@ -80,6 +80,8 @@ class KeyFlight final : public Task {
   void want_keys_of(const Command& command, Arguments words, uint32_t space);
   void finish();
   void clear_reply();
+  // Whether a script has caused this redirect with a key that the client has not declared.
+  bool redirects_undeclared_key(const Status& status) const;
   void fail(const Status& status);
   bool is_watched_changed() const;
   void discard();

@@ -14,10 +14,11 @@ KeyInterval interval_of(const kvh_range& range) {
   return interval;
 }
 
-// Scales `all` by the share of the range's first keys that lie in `visible`.
+// Counts the keys that lie in `visible`. For a large range, it scales `all` by their share of the
+// first keys.
 Result<engine::KeyEstimate> visible_part(engine::Engine& engine, const engine::Range& range,
                                          const SlotSet& visible, engine::KeyEstimate all) {
-  constexpr uint64_t kSampledKeys = 10'000;
+  constexpr uint64_t kSampledKeys = 250'000;
   KVHOST_TRY_ASSIGN(const auto rows, engine.iterator({}, range));
   engine::KeyEstimate part;
   uint64_t sampled = 0;

@@ -15,6 +15,9 @@ Result<boost::json::value> shards_json(Router& router, engine::Engine& engine) {
   boost::system::error_code failure;
   if (const json::value note = json::parse(router.note(), failure); note.is_object()) {
     all.insert(note.get_object().begin(), note.get_object().end());
+  } else {
+    all["problem"] =
+        "the service sharding is not running, so slots cannot move while this node leads";
   }
   return json::value(std::move(all));
 }

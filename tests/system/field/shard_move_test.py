@@ -146,6 +146,29 @@ class RaftHides(ShardedFieldTest):
                                  "--from", events[-1]["error"]["oldest_version"])
             self.assertIn(f"put\t{key}", watched.stdout)
 
+    def test_kvctl_watch_does_not_stay_silent(self):
+        one, _ = self.shards()
+        tagged = ("--prefix", f"{{{key_in(8192, 16383)}}}")
+        refused = one.kvctl("watch", "--shard", "shard1", *tagged, check=False)
+        self.assertIn("does not serve", refused.stderr)
+        one.put(MOVING)
+        version = one.request("GET", f"/{MOVING}").body["version"]
+        self.move("0", "shard2")
+        ended = one.kvctl("watch", "--shard", "shard1", "--from", version - 1, check=False)
+        self.assertIn(f"put\t{MOVING}", ended.stdout)
+        self.assertRegex(ended.stderr, "compacted: .*slots have moved")
+
+    def test_the_count_stays_exact_during_a_move(self):
+        one, two = self.shards()
+        self.load(many(30000))
+        counts = [node.redis("DBSIZE") for node in self.nodes]
+        trap = self.network.set_trap("seal")
+        self.move("0-4095", "shard2", "--no-wait")
+        trap.wait()
+        self.assertEqual(f":{two.request('GET', '/v1/count').body['keys']}", counts[1])
+        trap.release()
+        one.kvctl("shard", "wait")
+
     def test_a_range_delete_affects_only_the_slots_of_its_shard(self):
         one, two = self.shards()
         values = self.load(many(1000, "a") | many(1000, "b"))
@@ -205,6 +228,10 @@ class RaftRefuses(ShardedFieldTest):
         self.assertIn('no shard "nine"; its shards are shard1, shard2, shard3',
                       self.refused("move", "--slots", "1", "--to", "nine"))
         self.assertIn("no shard", self.refused("rebalance", "--without", "nine"))
+        self.assertIn("--without is given twice",
+                      self.refused("rebalance", "--without", "shard2", "--without", "shard3"))
+        self.assertIn("--slots is given twice",
+                      self.refused("move", "--slots", 1, "--slots", 2, "--to", "shard2"))
         self.assertIn("--rate", self.refused("rebalance", "--rate", "fast"))
         self.assertIn("shard2 owns 5461 slots", self.refused("remove", "shard2"))
         self.assertIn("holds the map", self.refused("remove", "shard1"))
@@ -224,7 +251,7 @@ class RaftRefuses(ShardedFieldTest):
         self.assertIn('no service named "sharding"', self.refused("add", plain.endpoint))
         for options, message in (
                 ({"cluster": "other", "first_shard": []}, 'belongs to the cluster "other"'),
-                ({"first_shard": []}, "another cluster with the name"),
+                ({"first_shard": []}, "lacks the option first_shard"),
                 ({"shard": "shard2"}, "already has another group with the id shard2")):
             node, = self.make_shard(self.new_group(), **options)
             node.start()
@@ -356,6 +383,8 @@ class RaftBackups(ShardedFieldTest):
             stale.start()
             wait_until(lambda: "is suspended" in stale.log(), "the stale shard stops serving")
             self.assertRegex(stale.redis("SET", key, 1), "^-(CLUSTERDOWN|MOVED)")
+            self.assertRegex(kvctl("--endpoint", one.endpoint, "--timeout", "1s", "count",
+                                   check=False).stderr, "is suspended")
             self.assertIn("older than a move", one.kvctl("shard", "status").stdout)
             self.assertNotEqual(self.move("0-16383", "shard2", check=False).returncode, 0)
             for node in self.nodes:

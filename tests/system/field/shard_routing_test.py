@@ -31,6 +31,13 @@ class RaftRedirects(ShardedFieldTest):
                                         ("EXEC",))[-1], "^CROSSSLOT")
         self.assertIn("same slot", redis("EVAL", "redis.call('set', KEYS[1], 9) "
                                          "redis.call('set', ARGV[1], 9)", 1, LOW, other))
+        # A redirect for a key that the client does not know would be followed forever.
+        for script in ("return redis.call('get', ARGV[1])", "redis.pcall('set', ARGV[1], 9)"):
+            for keys in ((1, LOW), (0,)):
+                call = ("EVAL", script, *keys, HIGH)
+                self.assertRegex(redis(*call), "^ERR .*has not declared")
+                self.assertRegex(redis.pipeline(("MULTI",), call, ("EXEC",))[-1],
+                                 "^ERR .*has not declared")
         self.assertEqual(redis.pipeline(("GET", LOW), ("GET", other)), ["2", None])
         self.assertEqual(redis("MSET", f"{{{LOW}}}a", 1, f"{{{LOW}}}b", 2), "OK")
         self.assertEqual(redis("SELECT", 1), "ERR SELECT is not allowed in cluster mode")
@@ -159,11 +166,62 @@ class RaftFailures(ShardedFieldTest):
         one.stop()
         service = one.config.pop("service")
         self.assertRegex(one.start().wait_ready().redis("SET", HIGH, 1), "^-MOVED")
+        self.assertIn("service sharding is not running", two.kvctl("shard", "status").stdout)
         one.stop()
         service[0]["options"]["shard"] = "other"
         one.config["service"] = service
         self.assertEqual(one.start().exit_code(), 78)
         self.assertIn("data belongs to shard1", one.log())
+
+
+class RaftMistakes(ShardedFieldTest):
+    def wait_for_report(self, node, text):
+        wait_until(lambda: text in node.kvctl("shard", "status").stdout, text)
+        self.assertIn(text, node.kvctl("doctor", check=False).stdout)
+
+    def test_a_follower_with_a_wrong_section_is_reported(self):
+        nodes = self.shards(1, 3)
+        wait_until(lambda: all(map(self.slots, nodes)), "the shard exists")
+        leader = self.leader(nodes)
+        follower = next(node for node in nodes if node is not leader)
+        service = follower.config.pop("service")
+        follower.write_config()
+        follower.process.send_signal(signal.SIGHUP)
+        self.wait_for_report(follower, "service sharding is not running")
+        self.assertIn(f"shard1: {follower.id}: ", leader.kvctl("shard", "status").stdout)
+
+        follower.stop()
+        follower.config["service"] = service
+        self.start([follower])
+        wait_until(lambda: follower.id + ":" not in leader.kvctl("shard", "status").stdout,
+                   "the problem is gone")
+
+    def test_a_member_with_another_shard_id_is_reported(self):
+        nodes = self.start(self.new_group(3))
+        self.make_shard(nodes)
+        nodes[2].config["service"][0]["options"]["shard"] = "shard11"
+        for node in nodes:
+            node.stop()
+            node.start().wait_ready()
+            if node is nodes[0]:
+                self.wait_for_report(node, "to run the service sharding")
+        wait_until(lambda: self.slots(), "the shard exists")
+        odd = nodes[2] if "shard1" in self.slots() else nodes[0]
+        self.wait_for_report(odd, "but this node's data belongs to shard1")
+
+    def test_adding_a_group_that_cannot_reach_the_first_shard_fails(self):
+        first, = self.shards(1)
+        wait_until(self.slots, "the shard exists")
+        new, = self.make_shard(self.new_group(), first_shard=[f"{first.host}:19099"])
+        new.start()
+
+        def add():
+            return kvctl("--endpoint", first.endpoint, "shard", "add", new.endpoint, check=False)
+        wait_until(lambda: "cannot report to the first shard" in add().stderr, "the cause is named")
+        new.stop()
+        new.config["service"][0]["options"]["first_shard"] = [first.endpoint]
+        self.start([new])
+        self.assertIn("already a member", add().stdout)
 
 
 class RaftInPlace(ShardedFieldTest):

@@ -42,7 +42,8 @@ typedef struct kvh_shard {
    * if `serves_all` is 1, and otherwise none. */
   int32_t (*enable)(void* self, kvh_bytes shard, uint32_t serves_all,
                     kvh_error* error) KVH_NOEXCEPT;
-  /* Sets a JSON object whose members the info section "shards" includes. */
+  /* Sets a JSON object whose members the info section "shards" includes. An empty text
+   * means that the service has stopped. */
   void (*set_note)(void* self, kvh_bytes json) KVH_NOEXCEPT;
 
   /* Sends this node's records in the range and the slots as puts, in key order. `space` is 0 or

@@ -151,8 +151,8 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 	var other hello
 	mine := n.introduce()
 	if err := n.post(id, address, helloPath, mine, &other, helloPatience); err != nil {
-		return nil, false, &Error{CodeConnectionFailed, fmt.Sprintf("add: the node at %s does not answer: %v. Start it first, with the same "+
-			"cluster_id and bootstrap = \"existing\"; nothing was changed", address, err)}
+		return nil, false, &Error{CodeConnectionFailed, fmt.Sprintf("add: the node at %s does not answer: %v. It must be running, with the same "+
+			"cluster_id, bootstrap = \"existing\" and, with TLS, its own certificate; nothing was changed", address, err)}
 	}
 	if why := misfit(&mine, &other); why != "" {
 		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: cannot add the node at %s: %s", address, why)}

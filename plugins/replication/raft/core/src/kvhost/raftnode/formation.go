@@ -16,7 +16,8 @@ const (
 	lookAfterwards   = time.Second
 )
 
-const removedText = "this node was removed from the cluster. To rejoin, empty its data directory and run `kvctl cluster add`"
+const removedText = "this node was removed from the cluster. To rejoin, give it a new id and an empty data directory, " +
+	"and run `kvctl cluster add`"
 
 // A cluster is formed once, by one node, the founder: a seed, or the only one with bootstrap = "new",
 // or the one of these that holds data, or else the one with the smallest id. It waits until all its
