@@ -6,7 +6,7 @@
 //            batch. After a failure that says that nothing was executed, or that nobody knows, that
 //            batch is sent again. One that was written stays as it is, as others may have changed
 //            its keys since; but what the file has last under a key is to be there at the end.
-// Limits:    64 batches (1,000 in a sharded cluster) and 8 MiB under way; a batch that is larger
+// Limits:    64 batches (1,000 in a sharded cluster) and 8 MiB in flight; a batch that is larger
 // goes alone.
 #pragma once
 

@@ -9,7 +9,7 @@ namespace {
 
 constexpr uint64_t kFewChangeBytes = 128 << 10;
 constexpr uint64_t kFewVersions = 2'000;
-// A large value gets one more millisecond for each so many bytes.
+// The timeout of a step grows with its size, at this rate.
 constexpr uint64_t kSlowestBytesPerMs = 1'000;
 
 }  // namespace
@@ -63,15 +63,16 @@ Result<uint64_t> Copier::advance(uint64_t page_bytes, std::chrono::milliseconds 
   step.rows = std::move(changes.rows);
   Page page;
   if (changes.deleted_range) {
-    step.todos.push_back({"deleted-" + std::to_string(changes.version), changes.deleted_range});
-  } else if (page_bytes != 0 && state_.todo && !state_.todo->range->purge_from) {
-    Todo todo = *state_.todo;
-    KVHOST_TRY_ASSIGN(page, group_.read_rows(move_.slots, *todo.range, false, page_bytes));
-    if (todo.range->space == 0) step.copied_keys += page.rows.size();
+    step.pending_ranges.push_back(
+        {"deleted-" + std::to_string(changes.version), changes.deleted_range});
+  } else if (page_bytes != 0 && state_.pending && !state_.pending->range->purge_from) {
+    PendingRange pending = *state_.pending;
+    KVHOST_TRY_ASSIGN(page, group_.read_rows(move_.slots, *pending.range, false, page_bytes));
+    if (pending.range->space == 0) step.copied_keys += page.rows.size();
     std::ranges::move(page.rows, std::back_inserter(step.rows));
-    todo.range->start = page.next.value_or("");
-    if (!page.next) todo.range.reset();
-    step.todos.push_back(std::move(todo));
+    pending.range->start = page.next.value_or("");
+    if (!page.next) pending.range.reset();
+    step.pending_ranges.push_back(std::move(pending));
   }
   const std::chrono::milliseconds for_size((changes.bytes + page.bytes) / kSlowestBytesPerMs);
   KVHOST_TRY(send("copy", step, timeout + for_size));

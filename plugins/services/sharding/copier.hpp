@@ -38,7 +38,7 @@ class Copier {
   const ImportState& state() const { return state_; }
   // Whether only a few recent changes are left, and whether those are all that is left.
   bool is_near_newest() const { return is_near_newest_; }
-  bool is_caught_up() const { return is_near_newest_ && !state_.todo; }
+  bool is_caught_up() const { return is_near_newest_ && !state_.pending; }
 
  private:
   ImportStep next_step() const;

@@ -30,9 +30,10 @@ Status check_same_cluster(const ShardMap& map, const Report& report) {
   }
   if (own.first_group.empty() || own.first_group == map.shards.front().group) return {};
   if (own.first_group == own.group) {
-    return conflict("the group " + own.shard +
-                    " lacks the option first_shard, so it has formed another cluster; set the "
-                    "option, and start the group again with empty data directories");
+    return conflict(
+        "the group " + own.shard +
+        " lacks the option first_shard, so it has formed another cluster; export any "
+        "keys that it has, set the option, and start the group again with empty data directories");
   }
   return conflict("the group " + own.shard + " belongs to another cluster with the name \"" +
                   map.cluster + "\", or the first shard has lost its data");

@@ -19,41 +19,42 @@ bool is_importing(const Ownership& own) {
   return own.stage == MoveStage::kImporting || own.stage == MoveStage::kSealed;
 }
 
-Result<std::optional<Todo>> first_todo(const Group& group) {
+Result<std::optional<PendingRange>> first_pending(const Group& group) {
   KVHOST_TRY_ASSIGN(const std::vector<Row> rows, group.list(shard_keys::kToCopy, 1));
-  if (rows.empty()) return std::optional<Todo>();
+  if (rows.empty()) return std::optional<PendingRange>();
   KVHOST_TRY_ASSIGN(CopyRange range, decode_shard_record<CopyRange>(rows[0].value, rows[0].key));
-  return std::optional(Todo{rows[0].key.substr(shard_keys::kToCopy.size()), std::move(range)});
+  return std::optional(
+      PendingRange{rows[0].key.substr(shard_keys::kToCopy.size()), std::move(range)});
 }
 
 Result<ImportState> state_of(const Group& group, const Stored<ImportCursor>& cursor,
                              bool is_sealed) {
-  KVHOST_TRY_ASSIGN(std::optional<Todo> todo, first_todo(group));
-  return ImportState{
-      cursor.version,  cursor.record.source_version, cursor.record.copied_keys, is_sealed,
-      std::move(todo), group.store().now_ms()};
+  KVHOST_TRY_ASSIGN(std::optional<PendingRange> pending, first_pending(group));
+  return ImportState{cursor.version, cursor.record.source_version, cursor.record.copied_keys,
+                     is_sealed,      std::move(pending),           group.store().now_ms()};
 }
 
-void add_todo(Batch& batch, const Todo& todo) {
-  const std::string key = std::string(shard_keys::kToCopy) + todo.key;
-  todo.range ? batch.put(key, *todo.range) : batch.erase(key);
+void add_pending(Batch& batch, const PendingRange& pending) {
+  const std::string key = std::string(shard_keys::kToCopy) + pending.key;
+  pending.range ? batch.put(key, *pending.range) : batch.erase(key);
 }
 
 void copy_everything(Batch& batch, bool purges) {
-  add_todo(batch,
-           {"keys", CopyRange{0, {}, {}, purges ? std::optional<std::string>("") : std::nullopt}});
-  add_todo(batch, {"requests", CopyRange{KVH_REQUEST_SPACE, {}, {}}});
+  add_pending(
+      batch,
+      {"keys", CopyRange{0, {}, {}, purges ? std::optional<std::string>("") : std::nullopt}});
+  add_pending(batch, {"requests", CopyRange{KVH_REQUEST_SPACE, {}, {}}});
 }
 
 // Deletes a page of the first range, if that range has to be emptied before it is copied.
 Status add_purge(const Group& group, const SlotSet& slots, Batch& batch) {
-  KVHOST_TRY_ASSIGN(std::optional<Todo> todo, first_todo(group));
-  if (!todo || !todo->range->purge_from) return {};
+  KVHOST_TRY_ASSIGN(std::optional<PendingRange> pending, first_pending(group));
+  if (!pending || !pending->range->purge_from) return {};
   KVHOST_TRY_ASSIGN(Page page,
-                    group.deletes_for(slots, *todo->range->purge_from, todo->range->end));
+                    group.deletes_for(slots, *pending->range->purge_from, pending->range->end));
   batch.rows.insert(batch.rows.begin(), page.rows.begin(), page.rows.end());
-  todo->range->purge_from = std::move(page.next);
-  add_todo(batch, *todo);
+  pending->range->purge_from = std::move(page.next);
+  add_pending(batch, *pending);
   return {};
 }
 
@@ -85,7 +86,7 @@ Result<ImportState> activate(const Group& group, const Stored<Ownership>& own,
                              const ImportStep& step) {
   KVHOST_TRY_ASSIGN(const auto cursor, group.load<ImportCursor>(shard_keys::kCursor));
   KVHOST_TRY_ASSIGN(const ImportState state, state_of(group, cursor, true));
-  if (own.record.stage != MoveStage::kSealed || state.todo ||
+  if (own.record.stage != MoveStage::kSealed || state.pending ||
       state.source_version < step.source_version) {
     return Status(StatusCode::CONFLICT,
                   "its import is incomplete; were the shards restored from different backups?");
@@ -135,8 +136,8 @@ Result<ImportState> run_import_step(const Group& group, std::string_view op, Imp
   batch.require(shard_keys::kOwnership, own.version).require(shard_keys::kCursor, step.token);
   if (op == "copy") {
     batch.rows = std::move(step.rows);
-    if (step.todos.empty()) KVHOST_TRY(add_purge(group, record.moving, batch));
-    for (const Todo& todo : step.todos) add_todo(batch, todo);
+    if (step.pending_ranges.empty()) KVHOST_TRY(add_purge(group, record.moving, batch));
+    for (const PendingRange& pending : step.pending_ranges) add_pending(batch, pending);
   } else {
     // A restart also lifts the seal, because copying everything again takes long.
     is_sealed = op == "seal";

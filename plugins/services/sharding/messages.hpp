@@ -66,7 +66,7 @@ struct Order {
 };
 
 // One entry of the target's list of ranges to copy.
-struct Todo {
+struct PendingRange {
   std::string key;
   std::optional<CopyRange> range;  // in a step: empty when the range is complete
 
@@ -85,13 +85,13 @@ struct ImportStep {
   uint64_t version_floor = 0;
   uint64_t source_time_ms = 0;  // activate: at or after the release
   std::vector<Row> rows;
-  std::vector<Todo> todos;   // to write or remove
-  uint64_t copied_keys = 0;  // in total
+  std::vector<PendingRange> pending_ranges;  // to write or remove
+  uint64_t copied_keys = 0;                  // in total
 
   template <typename Codec>
   void fields(Codec& codec) {
-    codec(first_group, move, token, source_version, version_floor, source_time_ms, rows, todos,
-          copied_keys);
+    codec(first_group, move, token, source_version, version_floor, source_time_ms, rows,
+          pending_ranges, copied_keys);
   }
 };
 
@@ -101,12 +101,12 @@ struct ImportState {
   uint64_t source_version = 0;
   uint64_t copied_keys = 0;
   bool is_sealed = false;
-  std::optional<Todo> todo;  // the first one
+  std::optional<PendingRange> pending;  // the first one
   uint64_t now_ms = 0;
 
   template <typename Codec>
   void fields(Codec& codec) {
-    codec(token, source_version, copied_keys, is_sealed, todo, now_ms);
+    codec(token, source_version, copied_keys, is_sealed, pending, now_ms);
   }
 };
 

@@ -111,7 +111,7 @@ Status Mover::copy(Stored<Ownership>& own, const ShardMap& map) {
   if (own.record.stage == MoveStage::kFrozen) {
     // If the release did succeed, this fails. If it fails for another reason, the next step thaws.
     static_cast<void>(enter(own, MoveStage::kCopying));
-    pauses_.observe(std::chrono::duration<double>(Clock::now() - frozen_at_).count());
+    record_pause();
   }
   return released;
 }
@@ -145,7 +145,7 @@ Result<bool> Mover::catch_up(Copier& copier) {
       if (copier.state().is_sealed) return true;
       KVHOST_TRY(copier.seal());
     } else if (copier.is_near_newest()) {
-      const Clock::time_point until = copier.state().todo ? next_page : earliest_freeze;
+      const Clock::time_point until = copier.state().pending ? next_page : earliest_freeze;
       worker_.pause(std::min<Clock::duration>(until - Clock::now(), kLongestIdle));
     }
   }
@@ -158,7 +158,7 @@ Status Mover::freeze_and_release(Stored<Ownership>& own, Copier& copier) {
   // At least one batch must follow the freeze, to outdate the cursor of any other mover.
   for (bool is_complete = false; !is_complete;) {
     KVHOST_TRY(copier.advance(kMostBatchBytes, kUrgentStepTimeout).status());
-    is_complete = copier.state().source_version >= own.version && !copier.state().todo;
+    is_complete = copier.state().source_version >= own.version && !copier.state().pending;
     if (!is_complete && Clock::now() > frozen_at_ + kLongestFreeze) {
       return {StatusCode::OVERLOADED, "the move is waiting, because its slots change too fast"};
     }
@@ -174,6 +174,13 @@ Status Mover::freeze_and_release(Stored<Ownership>& own, Copier& copier) {
   return {};
 }
 
+// A node that has taken over a move does not know when its freeze began.
+void Mover::record_pause() {
+  const Clock::time_point since = std::exchange(frozen_at_, {});
+  if (since == Clock::time_point()) return;
+  pauses_.observe(std::chrono::duration<double>(Clock::now() - since).count());
+}
+
 Status Mover::hand_over(Stored<Ownership>& own, const ShardMap& map) {
   const Ownership& record = own.record;
   if (std::exchange(timed_epoch_, record.epoch) != record.epoch) {
@@ -187,9 +194,7 @@ Status Mover::hand_over(Stored<Ownership>& own, const ShardMap& map) {
   }
   KVHOST_TRY(activated);
   KVHOST_TRY(enter(own, MoveStage::kCleaning));
-  if (const Clock::time_point since = std::exchange(frozen_at_, {}); since != Clock::time_point()) {
-    pauses_.observe(std::chrono::duration<double>(Clock::now() - since).count());
-  }
+  record_pause();
   log_.info("move " + std::to_string(record.epoch) + ": " + record.peer + " now serves the slots " +
             record.moving.to_string());
   return {};
@@ -203,9 +208,10 @@ Status Mover::delete_moving_keys(Stored<Ownership>& own) {
       batch.rows = std::move(page.rows);
       next = std::move(page.next);
     } else {
-      KVHOST_TRY_ASSIGN(const std::vector<Row> todos, group_.list(shard_keys::kToCopy, 1000));
-      if (todos.empty()) return enter(own, MoveStage::kIdle);
-      for (const Row& todo : todos) batch.erase(todo.key);
+      KVHOST_TRY_ASSIGN(const std::vector<Row> pending_ranges,
+                        group_.list(shard_keys::kToCopy, 1000));
+      if (pending_ranges.empty()) return enter(own, MoveStage::kIdle);
+      for (const Row& pending : pending_ranges) batch.erase(pending.key);
     }
     batch.require(shard_keys::kOwnership, own.version).erase(shard_keys::kCursor);
     KVHOST_TRY(group_.commit(batch).status());

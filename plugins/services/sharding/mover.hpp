@@ -43,6 +43,7 @@ class Mover {
   // Returns false if the move was cancelled or this node must stop.
   Result<bool> catch_up(Copier& copier);
   Status freeze_and_release(Stored<Ownership>& own, Copier& copier);
+  void record_pause();
   Status hand_over(Stored<Ownership>& own, const ShardMap& map);
   Status delete_moving_keys(Stored<Ownership>& own);
 

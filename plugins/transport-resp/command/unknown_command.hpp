@@ -1,4 +1,6 @@
 // The errors for commands that the table does not have.
+//
+// Threads:   any.
 #pragma once
 
 #include <string>

@@ -1,5 +1,7 @@
 // Measures the work of a Lua pattern match before Lua does it. Lua's matcher backtracks without a
 // limit on time or recursion, and no hook can interrupt it.
+//
+// Threads:   any; it keeps no state.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,7 @@
 // The state of the running script, which the interpreter's C functions share. Lua is the C++ build,
 // so its errors are exceptions and run destructors.
+//
+// Threads:   the one that runs the script.
 #pragma once
 
 #include <lua.hpp>

@@ -1,4 +1,6 @@
 // Turns an exception inside a call of the store's tables into an error of that call.
+//
+// Threads:   any.
 #pragma once
 
 #include <exception>

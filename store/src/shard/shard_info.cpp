@@ -17,7 +17,8 @@ Result<boost::json::value> shards_json(Router& router, engine::Engine& engine) {
     all.insert(note.get_object().begin(), note.get_object().end());
   } else {
     all["problem"] =
-        "the service sharding is not running, so slots cannot move while this node leads";
+        "the service sharding is not running, so slots cannot move while this node leads; "
+        "restore its [[service]] section";
   }
   return json::value(std::move(all));
 }
