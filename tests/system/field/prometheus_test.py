@@ -10,9 +10,12 @@ import urllib.parse
 from pathlib import Path
 
 from nodes import PATIENCE_S, FieldTest, wait_until
+from shards import ShardedFieldTest
 
 SOURCE = Path(__file__).parents[3]
 RULES = SOURCE / "deploy/monitoring/alerts.yml"
+METRICS = set(re.findall(r"kvhost_\w+", RULES.read_text()))
+SHARD_METRICS = {name for name in METRICS if name.startswith("kvhost_shard_")}
 CLONE_NEWNS = 0x20000
 # For each alert: series without the prefix "kvhost_", with values that are fine and that are not.
 CASES = {
@@ -68,6 +71,15 @@ class Rules(FieldTest):
         path = self.folder / "tests.yml"
         path.write_text(json.dumps({"rule_files": [str(RULES)], "tests": tests}))
         subprocess.run([tool("promtool"), "test", "rules", path], check=True, timeout=PATIENCE_S)
+
+
+class RaftShardMetrics(ShardedFieldTest):
+    def test_a_shard_exports_the_metrics_of_its_alerts(self):
+        node, = self.shards(1)
+        page = node.request("GET", "/metrics", port=12112).body.decode()
+        self.assertTrue(SHARD_METRICS)
+        for name in SHARD_METRICS:
+            self.assertRegex(page, rf"(?m)^{name}[ {{]")
 
 
 class Scraped:
@@ -128,7 +140,7 @@ class Scraped:
         self.assertGreater(leader.metric('kvhost_transport_requests_total{'), 0)
         page = leader.request("GET", "/metrics", port=12112).body.decode()
         reference = (SOURCE / "docs/reference/metrics.md").read_text()
-        for name in set(re.findall(r"kvhost_\w+", RULES.read_text())):
+        for name in METRICS - SHARD_METRICS:
             self.assertTrue(name in page or f"`{name}`" in reference, name)
         wait_until(lambda: not self.firing(), "a healthy cluster raises no alert")
 
