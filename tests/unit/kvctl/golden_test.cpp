@@ -43,6 +43,15 @@ TEST_CASE("kvctl: the stories go as they are told") {
   }
 }
 
+TEST_CASE("kvctl: a story masks a whole checksum or number, whatever its digits") {
+  for (const char* value : {"a123456789012345", "1234567890123abc", "123456789012345f",
+                            "1234567890123456", "1234567890123", "12345678901234567890"}) {
+    INFO(value);
+    CHECK(testing::KvctlScript::steady(std::string("found ") + value + ",") == "found NUMBER,");
+  }
+  CHECK(testing::KvctlScript::steady("123456789012") == "123456789012");
+}
+
 TEST_CASE("kvctl: every command has its place in a story") {
   std::string all;
   for (const auto& name : stories()) all += read(name);

@@ -79,6 +79,24 @@ class KvctlScript {
     return result;
   }
 
+  // What differs from run to run.
+  static std::string steady(const std::string& text) {
+    static const std::regex kTime("20[0-9]{2}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}:[0-9]{2}");
+    // The first alternative that matches wins, so the longest ones come first.
+    static const std::regex kLong("[0-9]{17,20}|[0-9a-f]{16}|[0-9]{13,15}");
+    // A table's size depends on its creation time, which is stored as short as it goes.
+    static const std::regex kBytes(
+        "(\\btable_bytes\"?: ?|\"files\":[0-9]+,\"bytes\":|files: [0-9]+\nbytes: )[0-9]+");
+    // The engine notes how far its log has come when it has a quiet moment.
+    static const std::regex kEdits("(\\bmanifest_records\"?: ?)[0-9]+");
+    std::string masked = std::regex_replace(text, kTime, "TIME");
+    static const std::regex kToken("kvh_[-_A-Za-z0-9]{40,}");
+    masked = std::regex_replace(masked, kToken, "TOKEN");
+    masked = std::regex_replace(masked, kEdits, "$1EDITS");
+    masked = std::regex_replace(masked, kLong, "NUMBER");
+    return std::regex_replace(masked, kBytes, "$1BYTES");
+  }
+
  private:
   static bool follows_words(const std::vector<std::string>& lines, std::size_t i) {
     return i > 0 && lines[i - 1].starts_with("#");
@@ -202,23 +220,6 @@ class KvctlScript {
     if (!file) throw std::runtime_error("no such byte: " + path.string());
     file.seekp(static_cast<std::streamoff>(offset));
     file.put(static_cast<char>(byte ^ 1));
-  }
-
-  // What differs from run to run.
-  static std::string steady(const std::string& text) {
-    static const std::regex kTime("20[0-9]{2}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}:[0-9]{2}");
-    static const std::regex kLong("[0-9]{13,20}|[0-9a-f]{16}");
-    // A table's size depends on its creation time, which is stored as short as it goes.
-    static const std::regex kBytes(
-        "(\\btable_bytes\"?: ?|\"files\":[0-9]+,\"bytes\":|files: [0-9]+\nbytes: )[0-9]+");
-    // The engine notes how far its log has come when it has a quiet moment.
-    static const std::regex kEdits("(\\bmanifest_records\"?: ?)[0-9]+");
-    std::string masked = std::regex_replace(text, kTime, "TIME");
-    static const std::regex kToken("kvh_[-_A-Za-z0-9]{40,}");
-    masked = std::regex_replace(masked, kToken, "TOKEN");
-    masked = std::regex_replace(masked, kEdits, "$1EDITS");
-    masked = std::regex_replace(masked, kLong, "NUMBER");
-    return std::regex_replace(masked, kBytes, "$1BYTES");
   }
 
   std::string run_line(const std::string& line, const std::string& input) {
