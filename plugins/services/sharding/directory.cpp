@@ -111,17 +111,24 @@ Result<MapUpdate> Directory::take_report(const Report& report) const {
   const Ownership& own = report.ownership;
   const auto change = [&](ShardMap& map) -> Status {
     KVHOST_TRY(check_same_cluster(map, report));
-    Shard* const shard = map.find(own.shard);
-    if (shard == nullptr) {
-      return conflict(own.shard + " is not a member of the cluster; add it with `kvctl shard add`");
+    const bool has_joined = !own.first_group.empty();
+    Shard* shard = map.find(own.shard);
+    if (shard == nullptr && has_joined && own.epoch > map.epoch) {
+      // The map was restored from a backup that predates this group.
+      shard = &map.shards.emplace_back(Shard{own.shard, {}, {}, {}});
     }
-    if (shard->group.empty()) shard->group = own.group;
-    if (shard->group != own.group) {
-      return conflict("another group has joined as " + own.shard +
-                      "; if this group has lost its data, restore its backup");
+    if (shard != nullptr && shard->group.empty()) shard->group = own.group;
+    if (!map.has_member(own)) {
+      // A removed group receives the map, from which it learns that it must not serve.
+      if (has_joined) return {};
+      return conflict(shard == nullptr
+                          ? own.shard +
+                                " is not a member of the cluster; add it with `kvctl shard add`"
+                          : "another group has joined as " + own.shard +
+                                "; if this group has lost its data, restore its backup");
     }
     // Nobody is redirected to a group before it has taken its slots.
-    if (!own.first_group.empty()) shard->nodes = report.nodes;
+    if (has_joined) shard->nodes = report.nodes;
     shard->is_ahead = own.epoch > map.epoch;
     follow_move(map, own);
     return {};

@@ -39,6 +39,7 @@ Status check_all_registered(const Roster& roster) {
 
 // The slots of the running move may legitimately differ.
 bool contradicts(const Ownership& own, const ShardMap& map) {
+  if (!map.has_member(own)) return !own.slots.empty();
   const SlotSet moving = map.moves.empty() ? SlotSet() : map.moves.front().slots;
   return own.slots - moving != map.find(own.shard)->slots - moving;
 }
@@ -90,9 +91,10 @@ Status Membership::step(bool is_leader) {
             "the first shard's data is older than this shard's last move; restore all shards from "
             "one set of backups"};
   }
-  if (!settings_.is_first()) KVHOST_TRY(store_map(copy, map, roster));
+  if (!settings_.is_first()) KVHOST_TRY(store_map(copy, map, report));
   if (!update) return update.error().with_context("cannot report to the first shard");
   KVHOST_TRY(follow_map(own, map));
+  if (!map.has_member(own.record)) return {StatusCode::CONFLICT, own.record.removed_text()};
   return check_all_registered(roster);
 }
 
@@ -126,10 +128,8 @@ Status Membership::create_record(const Roster& roster) {
 }
 
 // The copy names this group's current leader even while the first shard is down.
-Status Membership::store_map(const Stored<ShardMap>& before, ShardMap map, const Roster& roster) {
-  Shard* const self = map.find(settings_.shard);
-  if (self == nullptr) return {};
-  self->nodes = roster.nodes;
+Status Membership::store_map(const Stored<ShardMap>& before, ShardMap map, const Report& report) {
+  if (map.has_member(report.ownership)) map.find(settings_.shard)->nodes = report.nodes;
   if (encode_shard_record(map) == encode_shard_record(before.record)) return {};
   return group_.commit(Batch().require(shard_keys::kMap, before.version).put(shard_keys::kMap, map))
       .status();

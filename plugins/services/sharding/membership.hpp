@@ -30,7 +30,7 @@ class Membership {
  private:
   Status check_as_follower() const;
   Status create_record(const Roster& roster);
-  Status store_map(const Stored<ShardMap>& before, ShardMap map, const Roster& roster);
+  Status store_map(const Stored<ShardMap>& before, ShardMap map, const Report& report);
   // Takes the group's first slots, and suspends a group whose slots contradict the map.
   Status follow_map(const Stored<Ownership>& own, const ShardMap& map);
 

@@ -68,6 +68,9 @@ struct Ownership {
   SlotSet served() const { return is_suspended ? SlotSet() : slots; }
   // Whether the group may store keys that it does not serve.
   bool has_hidden_keys() const { return stage >= MoveStage::kReleased || served().empty(); }
+  std::string removed_text() const {
+    return shard + " is not a member of the cluster any more; stop its nodes, or add it again";
+  }
 
   template <typename Codec>
   void fields(Codec& codec) {
@@ -145,6 +148,11 @@ struct ShardMap {
   Shard* find(std::string_view id) {
     const auto found = std::ranges::find(shards, id, &Shard::id);
     return found == shards.end() ? nullptr : &*found;
+  }
+  // False after the group has been removed, even if another group has taken its id.
+  bool has_member(const Ownership& own) const {
+    const Shard* const shard = find(own.shard);
+    return shard != nullptr && shard->group == own.group;
   }
   const Shard* owner_of(uint32_t slot) const {
     const auto found = std::ranges::find_if(

@@ -114,7 +114,7 @@ Result<ShardView> Router::view(engine::Engine& engine) {
   ShardView view{state->version, state->record, *map};
   const Ownership& own = view.ownership;
   const Shard* const self = view.map.find(own.shard);
-  if (self == nullptr || own.is_suspended) return view;
+  if (!view.map.has_member(own) || own.is_suspended) return view;
   if (own.stage != MoveStage::kReleased) {
     view.map.assign((self->slots & own.moving) - own.slots, own.peer);
   }

@@ -394,6 +394,42 @@ class RaftBackups(ShardedFieldTest):
         self.move("0-99", "shard1")
         self.assertEqual(self.contents(), values)
 
+    def test_a_first_shard_that_is_older_than_another_shard_is_suspended(self):
+        one, = self.shards(1)
+        values = self.load(many(100))
+        self.back_up("old")
+        two = self.make_shard(self.new_group())[0].start()
+        wait_until(lambda: one.kvctl("shard", "add", two.endpoint, check=False).returncode == 0,
+                   "the shard is added")
+        self.move("0-4095", "shard2")
+        self.restore(one, "old")
+        one.start()
+        wait_until(lambda: "is suspended" in one.log(), "only one shard serves the moved slots")
+        self.assertRegex(one.redis("SET", MOVING, 1), "^-CLUSTERDOWN")
+
+        two.kill()
+        one.kvctl("shard", "remove", "shard2")
+        one.wait_ready()
+        self.assertEqual(self.contents(), values)
+
+    def test_a_removed_shard_is_not_ready_and_serves_no_slots_of_its_backup(self):
+        one, two, three = self.shards(3)
+        self.back_up("old")
+        one.kvctl("shard", "rebalance", "--without", "shard3")
+        one.kvctl("shard", "remove", "shard3")
+        wait_until(lambda: "not a member" in three.kvctl("health", check=False).stdout,
+                   "the removed shard is not ready")
+        self.move("0-16383", "shard2")
+        wait_until(lambda: two.host in three.redis("GET", MOVING), "its redirects are current")
+        one.kvctl("shard", "add", three.endpoint)
+        three.wait_ready()
+
+        one.kvctl("shard", "remove", "shard3")
+        self.restore(three, "old")
+        three.start()
+        wait_until(lambda: "is suspended" in three.log(), "the stale shard stops serving")
+        self.assertIn(two.host, three.redis("SET", key_in(16383), 1))
+
 
 class RaftCapacity(ShardedFieldTest):
     def test_the_cluster_holds_more_than_the_disk_of_one_group(self):

@@ -228,7 +228,10 @@ class ShardedFieldTest(FieldTest):
 
     def shards(self, *arguments, **more):
         """Starts a new cluster, and returns all its nodes."""
-        return self.start(self.plan_shards(*arguments, **more))
+        nodes = self.start(self.plan_shards(*arguments, **more))
+        # A cluster's only shard is ready before it has created the map.
+        wait_until(self.slots, "the first shard has a map")
+        return nodes
 
     @staticmethod
     def info(node):
