@@ -3,7 +3,7 @@ add_subdirectory(wire)
 # The C++ client of the TCP protocol. The archive also holds the codec's objects, so that an
 # installed kvhost::client is one file that needs only the SDK's headers.
 add_library(kvhost_client STATIC
-  src/channel.cpp src/client.cpp src/client_impl.cpp src/client_ranges.cpp
+  src/async_router.cpp src/channel.cpp src/client.cpp src/client_impl.cpp src/client_ranges.cpp
   src/client_routing.cpp src/cursor.cpp src/cursor_merge.cpp src/shard_routes.cpp src/endpoints.cpp
   src/replies.cpp src/socket.cpp src/tls_link.cpp src/watch.cpp src/write_batch.cpp
   $<TARGET_OBJECTS:kvhost_tcp_wire> $<TARGET_OBJECTS:kvhost_tls>)

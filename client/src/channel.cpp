@@ -103,18 +103,18 @@ bool Channel::may_be_dropped() {
 
 // ---- sending
 
-Status Channel::wait_for_room(std::unique_lock<std::mutex>& lock, TimePoint deadline) {
+Status Channel::wait_for_room(std::unique_lock<std::mutex>& lock, const Terms& terms) {
   const auto has_room = [this] {
     return is_lost_ || is_closing_ ||
            (pending_.count() < max_in_flight_ && unsent_bytes() < kMaxUnsentBytes);
   };
   if (!has_room()) {
-    if (std::this_thread::get_id() == thread_.get_id()) {
+    if (!terms.may_block || std::this_thread::get_id() == thread_.get_id()) {
       // A callback cannot wait for itself.
       if (pending_.count() >= 2 * max_in_flight_) {
         return {StatusCode::OVERLOADED, "too many requests are in flight on " + endpoint_};
       }
-    } else if (!room_.wait_until(lock, deadline, has_room)) {
+    } else if (!room_.wait_until(lock, terms.deadline, has_room)) {
       return {StatusCode::DEADLINE_EXCEEDED, "timed out waiting for a free request slot on " +
                                                  endpoint_ + "; the request was not sent"};
     }

@@ -59,12 +59,14 @@ class Channel {
     bool at_once = false;
     // The caller waits for the reply anyway, so submit() may read it and run `done` itself.
     bool waits = false;
+    // False in a callback of another connection, which is then treated like one of its own.
+    bool may_block = true;
   };
   // `encode(RequestEncoder&, id)` appends one frame.
   template <typename Encode>
   void submit(const Terms& terms, OnReply done, Encode encode) {
     std::unique_lock lock(mutex_);
-    Status refusal = wait_for_room(lock, terms.deadline);
+    Status refusal = wait_for_room(lock, terms);
     if (refusal.is_ok()) {
       const bool was_empty = unsent_bytes() == 0;
       const std::size_t begin = output_.size();
@@ -87,7 +89,7 @@ class Channel {
   }
 
  private:
-  Status wait_for_room(std::unique_lock<std::mutex>& lock, TimePoint deadline);
+  Status wait_for_room(std::unique_lock<std::mutex>& lock, const Terms& terms);
   Status check_size(std::size_t frame_bytes) const;
   OnReply take_back(uint64_t id, std::size_t begin);
   // Returns whether the request has left.

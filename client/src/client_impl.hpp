@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "async_router.hpp"
 #include "endpoints.hpp"
 #include "kvhost/client/client.hpp"
 #include "replies.hpp"
@@ -23,9 +24,15 @@ namespace kvhost::client {
 // What a connection's loss means for a call.
 enum class Effect { kRead, kWrite };
 
-class Client::Impl {
+class Client::Impl final : AsyncRouter::Shards {
  public:
-  explicit Impl(ClientOptions options) : routes(std::move(options)) {}
+  explicit Impl(ClientOptions options)
+      : routes(std::move(options)),
+        async_router_(*this, std::max<uint32_t>(1, routes.home.options().max_in_flight)) {}
+  ~Impl() override {
+    routes.close();
+    async_router_.stop();
+  }
 
   // One request and its answer; tried again elsewhere while that is safe and there is time.
   // `answered_by`, where given, is set to the connection that answered.
@@ -73,21 +80,27 @@ class Client::Impl {
                   Decode decode, Done done) {
     const Status wrong = check(options);
     if (!wrong.is_ok()) return done(wrong);
-    Endpoints& owner = options.snapshot != 0 ? routes.home : routes.of_key(options.space, key);
-    const auto channel = owner.channel();
-    if (!channel) return done(channel.error());
-    const TimePoint deadline = deadline_of(options);
-    (*channel)->submit(
-        terms(deadline, effect, false),
-        [this, &owner, decode, done = std::move(done)](Result<tcp::Frame> reply) {
-          auto answer = decode(reply);
-          if (!answer && answer.error().code() == StatusCode::WRONG_SHARD)
-            routes.learn_later(owner);
-          done(std::move(answer));
-        },
-        [&](tcp::RequestEncoder& encoder, uint64_t id) {
-          encode(encoder, id, context(options, deadline));
-        });
+    OnReply on_reply = [decode, done = std::move(done)](const Result<tcp::Frame>& reply) {
+      done(decode(reply));
+    };
+    const bool may_route = options.snapshot == 0 && routes.home.options().routes;
+    if (!may_route || !routes.has_map()) {
+      const auto channel = routes.home.channel();
+      if (!channel) return on_reply(channel.error());
+      if (!may_route || !(*channel)->is_sharded()) {
+        const TimePoint deadline = deadline_of(options);
+        return (*channel)->submit(terms(deadline, effect, false), std::move(on_reply),
+                                  [&](tcp::RequestEncoder& encoder, uint64_t id) {
+                                    encode(encoder, id, context(options, deadline));
+                                  });
+      }
+    }
+    AsyncCall call{
+        options.space,      key_slot(key), effect == Effect::kWrite, deadline_of(options), {},
+        std::move(on_reply)};
+    tcp::RequestEncoder encoder(call.frame);
+    encode(encoder, 0, context(options, call.deadline));
+    async_router_.submit(std::move(call));
   }
 
   TimePoint deadline_of(const CallOptions& options) const {
@@ -133,6 +146,12 @@ class Client::Impl {
   ShardRoutes routes;
 
  private:
+  Endpoints& owner_of(const AsyncCall& call) override {
+    return routes.of_slot(call.space, call.slot);
+  }
+  void refresh(const Status& failure, Endpoints& endpoints) override;
+  void send(const AsyncCall& call, Endpoints& owner, bool may_block, OnReply on_reply) override;
+
   // Updates the routes after a failure at `endpoints`. Returns whether to try again.
   bool reroute(const Status& failure, Endpoints& endpoints, TimePoint deadline);
   static CallOptions until(CallOptions options, TimePoint deadline);
@@ -149,6 +168,8 @@ class Client::Impl {
     return {deadline + routes.home.options().answer_grace, effect == Effect::kWrite, at_once};
   }
   static tcp::RequestContext context(const CallOptions& options, TimePoint deadline);
+
+  AsyncRouter async_router_;
 };
 
 }  // namespace kvhost::client

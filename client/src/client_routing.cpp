@@ -10,6 +10,8 @@ namespace {
 
 // Between two attempts that had the same map.
 constexpr int kRoutePauseMs = 20;
+// For a map that asynchronous calls wait for.
+constexpr std::chrono::milliseconds kRefreshTimeout{1000};
 
 }  // namespace
 
@@ -64,6 +66,21 @@ bool Client::Impl::reroute(const Status& failure, Endpoints& endpoints, TimePoin
     if (const Result<bool> has_changed = learns(*route.endpoints)) return *has_changed;
   }
   return &endpoints != &routes.home && has_time() && learns(routes.home).value_or(false);
+}
+
+void Client::Impl::refresh(const Status& failure, Endpoints& endpoints) {
+  reroute(failure, endpoints, std::chrono::steady_clock::now() + kRefreshTimeout);
+}
+
+void Client::Impl::send(const AsyncCall& call, Endpoints& owner, bool may_block, OnReply on_reply) {
+  const auto channel = owner.channel();
+  if (!channel) return on_reply(channel.error());
+  Channel::Terms sending =
+      terms(call.deadline, call.is_write ? Effect::kWrite : Effect::kRead, false);
+  sending.may_block = may_block;
+  (*channel)->submit(sending, std::move(on_reply), [&](tcp::RequestEncoder& encoder, uint64_t id) {
+    encoder.repeat(id, context({}, call.deadline).deadline_ms, call.frame);
+  });
 }
 
 // A shard's answer covers the slots of its ownership record if that record has the same version

@@ -3,12 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "replies.hpp"
-
 namespace kvhost::client {
 
-// Callbacks may use the routes until the last connection is closed.
-ShardRoutes::~ShardRoutes() {
+void ShardRoutes::close() {
   {
     const std::lock_guard lock(mutex_);
     is_closed_ = true;
@@ -45,27 +42,7 @@ bool ShardRoutes::learn(const ShardView& view, const std::string& source) {
   return true;
 }
 
-void ShardRoutes::learn_later(Endpoints& source) {
-  // The caller may be the connection's own thread, which cannot wait long for a free request slot.
-  constexpr std::chrono::milliseconds kPatience{500};
-  if (!home.options().routes || is_asking_.exchange(true)) return;
-  const auto channel = source.channel();
-  if (!channel) {
-    is_asking_ = false;
-    return;
-  }
-  (*channel)->submit(
-      {std::chrono::steady_clock::now() + kPatience},
-      [this, endpoint = (*channel)->facts().endpoint](const Result<tcp::Frame>& reply) {
-        if (const Result<ShardView> view = to_shard_view(reply)) learn(*view, endpoint);
-        is_asking_ = false;
-      },
-      [](tcp::RequestEncoder& encoder, uint64_t id) { encoder.shard_view(id); });
-}
-
-Endpoints& ShardRoutes::of_key(uint32_t space, std::string_view key) {
-  if (!has_map()) return home;
-  const uint16_t slot = key_slot(key);
+Endpoints& ShardRoutes::of_slot(uint32_t space, uint16_t slot) {
   const std::lock_guard lock(mutex_);
   for (const Route& route : routes_) {
     if (space != 0 || route.slots.contains(slot)) return *route.endpoints;

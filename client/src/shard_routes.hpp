@@ -20,7 +20,6 @@ namespace kvhost::client {
 class ShardRoutes {
  public:
   explicit ShardRoutes(ClientOptions options) : home(std::move(options)) {}
-  ~ShardRoutes();
   ShardRoutes(const ShardRoutes&) = delete;
   ShardRoutes& operator=(const ShardRoutes&) = delete;
 
@@ -35,11 +34,15 @@ class ShardRoutes {
   bool has_map() const { return has_map_.load(std::memory_order_acquire); }
   // `source` is the endpoint that sent the view. Returns whether any route has changed.
   bool learn(const ShardView& view, const std::string& source);
-  // Asks `source` for its map, unless such a request is already in flight.
-  void learn_later(Endpoints& source);
+  // Completes what is pending, and refuses new connections. The owner must call it before it
+  // destroys anything that callbacks use.
+  void close();
 
   // The spaces above 0 exist only on the first shard.
-  Endpoints& of_key(uint32_t space, std::string_view key);
+  Endpoints& of_slot(uint32_t space, uint16_t slot);
+  Endpoints& of_key(uint32_t space, std::string_view key) {
+    return has_map() ? of_slot(space, key_slot(key)) : home;
+  }
   std::vector<Route> all() const;
 
   Endpoints home;
@@ -48,7 +51,6 @@ class ShardRoutes {
   Endpoints& endpoints_of(const Shard& shard, const std::string& preferred);
 
   std::atomic<bool> has_map_{false};
-  std::atomic<bool> is_asking_{false};
   mutable std::mutex mutex_;
   bool is_closed_ = false;
   std::vector<Route> routes_;

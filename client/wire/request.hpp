@@ -79,6 +79,8 @@ class RequestEncoder {
                   uint64_t from);
   void watch_credit(uint64_t id, uint64_t watch);
   void watch_close(uint64_t id, uint64_t watch);
+  // Appends an encoded request with another id and deadline. Its context must have a deadline.
+  void repeat(uint64_t id, uint32_t deadline_ms, std::string_view frame);
 
  private:
   FrameWriter begin(Opcode opcode, uint64_t id, const RequestContext& context);

@@ -77,6 +77,16 @@ void RequestEncoder::handle_only(Opcode opcode, uint64_t id, uint64_t handle) {
   writer.finish();
 }
 
+void RequestEncoder::repeat(uint64_t id, uint32_t deadline_ms, std::string_view frame) {
+  // The id ends the header, and the deadline follows the context's mask.
+  ByteWriter writer(buffer_);
+  writer.raw(frame.substr(0, kHeaderBytes - sizeof(id)));
+  writer.u64(id);
+  writer.raw(frame.substr(kHeaderBytes, 1));
+  writer.u32(deadline_ms);
+  writer.raw(frame.substr(kHeaderBytes + 1 + sizeof(deadline_ms)));
+}
+
 void RequestEncoder::ping(uint64_t id, std::string_view payload) {
   auto writer = begin(Opcode::kPing, id, {});
   writer.raw(payload);

@@ -1,4 +1,6 @@
-"""Stock Redis Cluster clients through a rebalance."""
+"""Stock Redis Cluster clients and the C++ client through a rebalance."""
+import itertools
+import json
 import re
 import shutil
 import subprocess
@@ -70,3 +72,44 @@ class RaftStockClients(ShardedFieldTest):
         self.assertEqual(re.findall(r"\[(?:OK|ERR|WARNING)\] [\w ]+", checked.stdout), [
             "[OK] 20 keys in 3 masters", "[OK] All nodes agree about slots configuration",
             "[OK] All 16384 slots covered"])
+
+
+class RaftAsynchronousCalls(ShardedFieldTest):
+    """`kvctl bench` and `kvctl import` use the asynchronous calls of the C++ client."""
+
+    def start_kvctl(self, *arguments):
+        process = subprocess.Popen(
+            [BUILD / "bin/kvctl", "--endpoint", self.nodes[0].endpoint, "--timeout",
+             f"{PATIENCE_S}s", *arguments], text=True, stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.addCleanup(process.kill)
+        return process
+
+    def test_no_call_fails_while_slots_move(self):
+        one = self.shards()[0]
+        bench = self.start_kvctl("--output", "json", "bench", "--seconds", "4", "--keys", "500")
+        wait_until(lambda: self.contents() or bench.poll() is not None, "the load has begun")
+        for to in itertools.cycle(("shard2", "shard1")):
+            self.move("0-4095", to)
+            if bench.poll() is not None:
+                break
+        output, errors = bench.communicate(timeout=PATIENCE_S)
+        self.assertEqual((json.loads(output)["failures"], errors), (0, ""))
+        self.assertGreater(one.metric("kvhost_shard_pause_seconds_count"), 0)
+
+    def test_the_last_row_of_a_key_wins_while_slots_move(self):
+        self.shards()
+        importer = self.start_kvctl("import", "-")
+        expected = {}
+        rounds = itertools.count()
+        for to in ("shard2", "shard1") * 2:
+            self.move("0-4095", to, "--no-wait")
+            while self.info(self.nodes[0])["moves"]:
+                number = next(rounds)
+                for row in range(600):
+                    key = f"key{number}-{row % 20}"
+                    expected[key] = str(row)
+                    print(json.dumps({"key": key, "value": str(row)}), file=importer.stdin)
+        errors = importer.communicate(timeout=PATIENCE_S)[1]
+        self.assertEqual(importer.returncode, 0, errors)
+        self.assertEqual(self.contents(), expected)

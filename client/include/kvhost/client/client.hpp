@@ -12,8 +12,8 @@
 //            DEADLINE_EXCEEDED: no effect. OUTCOME_UNKNOWN: a write was sent and no answer came; it
 //            may have happened. Synchronous calls try the other endpoints by themselves while they
 //            can do so safely and their time allows.
-// Shards:    synchronous calls follow a slot that has moved. An asynchronous call fails with
-//            WRONG_SHARD instead, and the client then fetches the new map.
+// Shards:    calls follow a slot that has moved. Each shard has its own connection, so callbacks
+//            can run concurrently.
 #pragma once
 
 #include <functional>
@@ -120,7 +120,8 @@ class Client {
 
   // ---- asynchronous calls, pipelined on one connection
   // `done` runs once. Without room for another request the call waits for it; connecting anew
-  // happens inside the call. No call is repeated by itself.
+  // happens inside the call. No call is repeated by itself, except to follow a slot to another
+  // shard.
   using OnEntry = std::function<void(Result<std::optional<Entry>>)>;
   using OnVersion = std::function<void(Result<uint64_t>)>;
   using OnWrite = std::function<void(Result<WriteResult>)>;
