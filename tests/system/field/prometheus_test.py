@@ -16,6 +16,10 @@ SOURCE = Path(__file__).parents[3]
 RULES = SOURCE / "deploy/monitoring/alerts.yml"
 METRICS = set(re.findall(r"kvhost_\w+", RULES.read_text()))
 SHARD_METRICS = {name for name in METRICS if name.startswith("kvhost_shard_")}
+DASHBOARD = json.loads((SOURCE / "deploy/monitoring/dashboard.json").read_text())
+PANELS = {target["expr"].replace("$instance", ".*").replace("$__rate_interval", "1m")
+          for panel in DASHBOARD["panels"] for target in panel["targets"]}
+SHARD_PANELS = {expression for expression in PANELS if "kvhost_shard_" in expression}
 CLONE_NEWNS = 0x20000
 # For each alert: series without the prefix "kvhost_", with values that are fine and that are not.
 CASES = {
@@ -73,16 +77,7 @@ class Rules(FieldTest):
         subprocess.run([tool("promtool"), "test", "rules", path], check=True, timeout=PATIENCE_S)
 
 
-class RaftShardMetrics(ShardedFieldTest):
-    def test_a_shard_exports_the_metrics_of_its_alerts(self):
-        node, = self.shards(1)
-        page = node.request("GET", "/metrics", port=12112).body.decode()
-        self.assertTrue(SHARD_METRICS)
-        for name in SHARD_METRICS:
-            self.assertRegex(page, rf"(?m)^{name}[ {{]")
-
-
-class Scraped:
+class Prometheus:
     def start_prometheus(self, nodes):
         # The test above checks the waiting times, so they can be short here.
         (self.folder / "rules.yml").write_text(re.sub(r"for: \w+", "for: 1s", RULES.read_text()))
@@ -117,6 +112,23 @@ class Scraped:
         return {(one["metric"]["alertname"], one["metric"].get("instance", "").split(":")[0])
                 for one in self.query('ALERTS{alertstate="firing"}')}
 
+
+class RaftShardMetrics(Prometheus, ShardedFieldTest):
+    def test_a_shard_exports_the_metrics_of_its_alerts(self):
+        node, = self.shards(1)
+        page = node.request("GET", "/metrics", port=12112).body.decode()
+        self.assertTrue(SHARD_METRICS)
+        for name in SHARD_METRICS:
+            self.assertRegex(page, rf"(?m)^{name}[ {{]")
+
+    def test_the_panels_for_shards_have_data(self):
+        self.start_prometheus(self.shards(1))
+        self.assertTrue(SHARD_PANELS)
+        for expression in SHARD_PANELS:
+            wait_until(lambda: self.query(expression), f"{expression} has data")
+
+
+class Scraped(Prometheus):
     def test_the_dashboard_has_data_and_faults_raise_alerts(self):
         if ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
             self.skipTest("mounting a small disk needs root")
@@ -131,9 +143,7 @@ class Scraped:
         leader.kvctl("flush")
         leader.kvctl("backup", "create", self.folder / "saved")
 
-        dashboard = json.loads((SOURCE / "deploy/monitoring/dashboard.json").read_text())
-        for target in (target for panel in dashboard["panels"] for target in panel["targets"]):
-            expression = target["expr"].replace("$instance", ".*").replace("$__rate_interval", "1m")
+        for expression in sorted(PANELS - SHARD_PANELS):
             wait_until(lambda: leader.put("k") and self.query(expression), f"{expression} has data")
         for node in nodes:
             self.assertGreater(node.metric("kvhost_wal_sync_duration_seconds_count"), 0)
