@@ -12,5 +12,7 @@ namespace kvhost::engine {
 
 uint64_t hash64(std::string_view bytes, uint64_t seed = 0);
 uint64_t checksum64(std::string_view bytes, uint64_t seed = 0);
+// The checksum of `first` followed by `second`, without joining them.
+uint64_t checksum64_of_two(std::string_view first, std::string_view second, uint64_t seed);
 
 }  // namespace kvhost::engine

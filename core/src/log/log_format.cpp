@@ -30,6 +30,22 @@ uint32_t header_check(const char* header, LogPosition at, uint64_t incarnation) 
   return static_cast<uint32_t>(checksum64(fields, record_seed(at, incarnation)) >> 32);
 }
 
+// Appends a record's header without its checksum.
+void append_header_fields(std::string& out, RecordKind kind, std::size_t length, LogPosition at,
+                          uint64_t incarnation, LogPosition durable) {
+  KVHOST_ASSERT(at.offset % kRecordAlignment == 0, "a log record is not aligned");
+  const uint64_t back = at.segment - durable.segment;
+  const bool near = back < kTooFarBack;
+  out.append(kRecordHeaderSize, '\0');
+  char* const header = out.data() + out.size() - kRecordHeaderSize;
+  store_fixed32(header + kLengthAt, static_cast<uint32_t>(length));
+  header[kKindAt] = static_cast<char>(kind);
+  store_fixed16(header + kSegmentsBackAt, near ? static_cast<uint16_t>(back) : kTooFarBack);
+  store_fixed32(header + kDurableAt,
+                near ? static_cast<uint32_t>(durable.offset / kRecordAlignment) : 0);
+  store_fixed32(header + kCheckAt, header_check(header, at, incarnation));
+}
+
 }  // namespace
 
 std::string encode_segment_header(const SegmentHeader& header) {
@@ -92,21 +108,21 @@ Result<SegmentHeader> decode_segment_header(std::string_view block) {
 
 void append_record(std::string& out, RecordKind kind, std::string_view payload, LogPosition at,
                    uint64_t incarnation, LogPosition durable) {
-  KVHOST_ASSERT(at.offset % kRecordAlignment == 0, "a log record is not aligned");
   const std::size_t start = out.size();
-  const uint64_t back = at.segment - durable.segment;
-  const bool near = back < kTooFarBack;
-  out.append(kRecordHeaderSize, '\0');
+  append_header_fields(out, kind, payload.size(), at, incarnation, durable);
   out.append(payload);
-  char* const header = out.data() + start;
-  store_fixed32(header + kLengthAt, static_cast<uint32_t>(payload.size()));
-  header[kKindAt] = static_cast<char>(kind);
-  store_fixed16(header + kSegmentsBackAt, near ? static_cast<uint16_t>(back) : kTooFarBack);
-  store_fixed32(header + kDurableAt,
-                near ? static_cast<uint32_t>(durable.offset / kRecordAlignment) : 0);
-  store_fixed32(header + kCheckAt, header_check(header, at, incarnation));
-  store_fixed64(header, record_checksum(std::string_view(out).substr(start), at, incarnation));
+  store_fixed64(out.data() + start,
+                record_checksum(std::string_view(out).substr(start), at, incarnation));
   out.resize(start + record_size(payload.size()), '\0');
+}
+
+void append_record_header(std::string& out, RecordKind kind, std::string_view payload,
+                          LogPosition at, uint64_t incarnation, LogPosition durable) {
+  const std::size_t start = out.size();
+  append_header_fields(out, kind, payload.size(), at, incarnation, durable);
+  const std::string_view fields = std::string_view(out).substr(start + kCheckAt);
+  store_fixed64(out.data() + start,
+                checksum64_of_two(fields, payload, record_seed(at, incarnation)));
 }
 
 std::optional<RecordHeader> decode_record_header(std::string_view bytes, LogPosition at,

@@ -64,6 +64,9 @@ constexpr uint64_t record_size(uint64_t payload) {
 // Appends a whole record that will lie at `at` in the segment with this incarnation.
 void append_record(std::string& out, RecordKind kind, std::string_view payload, LogPosition at,
                    uint64_t incarnation, LogPosition durable);
+// Appends only the header of such a record. The caller writes the payload and the padding.
+void append_record_header(std::string& out, RecordKind kind, std::string_view payload,
+                          LogPosition at, uint64_t incarnation, LogPosition durable);
 // Nullopt when the bytes are no record header written at `at` in this incarnation.
 std::optional<RecordHeader> decode_record_header(std::string_view bytes, LogPosition at,
                                                  uint64_t incarnation);

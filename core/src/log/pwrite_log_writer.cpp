@@ -13,6 +13,8 @@ namespace {
 
 // A buffer that a huge record left behind is given back.
 constexpr std::size_t kKeptBuffer = std::size_t{4} << 20;
+// A longer payload is written from the caller's memory instead of the buffer.
+constexpr std::size_t kLongestCopy = std::size_t{4} << 20;
 constexpr uint64_t kBlock = 4096;
 // The next segment is asked for when this part of the current one is full: a burst of large values
 // fills one in less time than a busy device takes to make one.
@@ -309,21 +311,37 @@ Result<LogPosition> PwriteLogWriter::write_records(RecordKind kind,
                                                    const Tip& start) {
   LogPosition at = start.end;
   buffer_.clear();
-  // Growing the buffer would hold a large record twice.
+  // Growing the buffer would hold a large group twice.
   uint64_t bytes = 0;
-  for (const std::string_view payload : payloads) bytes += record_size(payload.size());
-  buffer_.reserve(round_up_to_block(start.end.offset + bytes) - start.end.offset);
   for (const std::string_view payload : payloads) {
-    append_record(buffer_, kind, payload, at, current_->incarnation(), start.durable);
-    at.offset = start.end.offset + buffer_.size();
+    bytes += record_size(payload.size() > kLongestCopy ? 1 : payload.size());
+  }
+  buffer_.reserve(bytes + kBlock);
+  uint64_t buffer_at = start.end.offset;
+  for (const std::string_view payload : payloads) {
+    if (payload.size() <= kLongestCopy) [[likely]] {
+      append_record(buffer_, kind, payload, at, current_->incarnation(), start.durable);
+    } else {
+      append_record_header(buffer_, kind, payload, at, current_->incarnation(), start.durable);
+      // The last byte waits for the final write, so that the record is not complete without it.
+      for (const auto piece : {std::string_view(buffer_), payload.substr(0, payload.size() - 1)}) {
+        if (Status written = current_->write(buffer_at, piece); !written.is_ok()) {
+          return fail_write(written);
+        }
+        buffer_at += piece.size();
+      }
+      buffer_.assign(1, payload.back());
+      buffer_.resize(at.offset + record_size(payload.size()) - buffer_at);
+    }
+    at.offset = buffer_at + buffer_.size();
   }
   // A recycled segment may have left the kernel's cache. A block that is written in part is then
   // read first, behind all that a busy device has to write.
   if (options_.syncs != LogSyncs::kEachGroup && buffer_.size() >= kLongWrite &&
-      at.offset > round_up_to_block(start.end.offset)) {
-    buffer_.resize(round_up_to_block(at.offset) - start.end.offset);
+      at.offset > round_up_to_block(buffer_at)) {
+    buffer_.resize(round_up_to_block(at.offset) - buffer_at);
   }
-  if (Status written = current_->write(start.end.offset, buffer_); !written.is_ok()) {
+  if (Status written = current_->write(buffer_at, buffer_); !written.is_ok()) {
     return fail_write(written);
   }
   if (buffer_.capacity() > kKeptBuffer) std::string().swap(buffer_);
