@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <string_view>
 #include <tuple>
 
@@ -43,6 +44,38 @@ Result<PluginEntry*> map_plugin(const std::string& path, std::string_view bytes,
   if (entry) return entry;
   if (const auto file = read_plugin_file(path)) KVHOST_TRY(check_needed_libraries(*file));
   return entry;
+}
+
+// Identifies one state of a file. It must be taken before the file is read.
+using FileStamp = std::tuple<dev_t, ino_t, off_t, time_t, long>;
+
+std::optional<FileStamp> stamp_of(const std::string& path) {
+  struct stat facts {};
+  if (stat(path.c_str(), &facts) != 0) return std::nullopt;
+  return FileStamp{facts.st_dev, facts.st_ino, facts.st_size, facts.st_ctim.tv_sec,
+                   facts.st_ctim.tv_nsec};
+}
+
+class KnownHashes {
+ public:
+  std::optional<uint64_t> find(const FileStamp& stamp) {
+    const std::lock_guard lock(mutex_);
+    const auto found = hashes_.find(stamp);
+    return found == hashes_.end() ? std::nullopt : std::optional(found->second);
+  }
+  void add(const FileStamp& stamp, uint64_t hash) {
+    const std::lock_guard lock(mutex_);
+    hashes_[stamp] = hash;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::map<FileStamp, uint64_t> hashes_;
+};
+
+KnownHashes& known_hashes() {
+  static KnownHashes known;
+  return known;
 }
 
 }  // namespace
@@ -99,9 +132,11 @@ Result<LoadedLibrary> load_plugin_library(const std::string& given_path) {
   // By path and content hash.
   static std::map<std::string, std::map<uint64_t, PluginEntry*>> entries;
   const std::string path = std::filesystem::absolute(given_path).lexically_normal();
+  const std::optional<FileStamp> stamp = stamp_of(path);
   const auto bytes = read_file(path, kMaxPluginBytes);
   if (!bytes) return load_error(LoadCause::kUnreadable, bytes.error().message());
   const uint64_t hash = fingerprint_of(*bytes);
+  if (stamp) known_hashes().add(*stamp, hash);
   auto& versions = entries[path];
   if (!versions.contains(hash)) {
     KVHOST_TRY_ASSIGN(PluginEntry* const entry, map_plugin(path, *bytes, versions.empty()));
@@ -115,18 +150,12 @@ Result<LoadedLibrary> load_plugin_library(const std::string& given_path) {
 }
 
 uint64_t plugin_content_hash(const std::string& path) {
-  using Stamp = std::tuple<ino_t, off_t, time_t, long>;
-  static std::mutex mutex;
-  static std::map<std::string, std::pair<Stamp, uint64_t>> known;
-  struct stat facts {};
-  if (stat(path.c_str(), &facts) != 0) return 0;
-  const Stamp stamp{facts.st_ino, facts.st_size, facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec};
-  const std::lock_guard lock(mutex);
-  auto& [known_stamp, hash] = known[path];
-  if (std::exchange(known_stamp, stamp) != stamp) {
-    const auto bytes = read_file(path, kMaxPluginBytes);
-    hash = bytes ? fingerprint_of(*bytes) : 0;
-  }
+  const std::optional<FileStamp> stamp = stamp_of(path);
+  if (!stamp) return 0;
+  if (const std::optional<uint64_t> hash = known_hashes().find(*stamp)) return *hash;
+  const auto bytes = read_file(path, kMaxPluginBytes);
+  const uint64_t hash = bytes ? fingerprint_of(*bytes) : 0;
+  known_hashes().add(*stamp, hash);
   return hash;
 }
 

@@ -2,12 +2,25 @@
 import json
 import signal
 import time
+from pathlib import Path
 
 from nodes import FieldTest, kvctl, wait_until
 
 
 def ask(node, *command, timeout="5s"):
     return kvctl("--endpoint", node.endpoint, "--timeout", timeout, *command, check=False)
+
+
+class FirstCheck(FieldTest):
+    def test_listing_the_plugins_does_not_read_their_files_again(self):
+        node = self.node().start().wait_ready()
+
+        def bytes_read():
+            return int(Path(f"/proc/{node.process.pid}/io").read_text().split()[1])
+        before = bytes_read()
+        plugins = node.request("GET", "/v1/plugins").body["plugins"]
+        sizes = [Path(one["file"]).stat().st_size for one in plugins if one["state"] == "loaded"]
+        self.assertLess(bytes_read() - before, min(sizes))
 
 
 class OneEndpoint:
@@ -55,7 +68,8 @@ class OneEndpoint:
         self.assertEqual(check.returncode, 7, check.stdout)
         self.assertIn("2 of 3 members", check.stderr)
         self.assertRegex(ask(asked, "cluster", "status", timeout="1s").stdout, f"{frozen.id} +- ")
-        self.assertRegex(ask(asked, "doctor", timeout="2s").stdout, f"-- +{frozen.id} +not exam")
+        doctor = ask(asked, "doctor", timeout="2s")
+        self.assertRegex(doctor.stdout, f"-- +{frozen.id} +not exam", doctor.stderr)
         self.assertLess(time.monotonic() - started, 30, "a command ignored its timeout")
 
     def test_a_lost_quorum_is_named(self):
