@@ -61,8 +61,8 @@ class Standalone(FieldTest):
         browser.type_into("#edit-save", ENTER)
         browser.wait_for("#key-list", "..new\tZoë")
 
-        node.put("..new", "changed meanwhile")
         browser.type_into("tr:last-child button", ENTER)
+        node.put("..new", "changed meanwhile")
         browser.type_into("#edit-save", ENTER)
         browser.wait_for("#edit-problem", "has changed")
         browser.press(ESCAPE)
