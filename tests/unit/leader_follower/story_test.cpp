@@ -563,3 +563,24 @@ TEST_CASE("story: a node that never comes can be taken back before it is a membe
   CHECK(answers[1].status.is_ok());
   CHECK(cluster.node(0).replica->members().count() == 3);
 }
+
+TEST_CASE("story: a follower that is slow to apply holds its budget and one more entry") {
+  Cluster cluster({}, [](ReplicaSettings& settings) { settings.max_waiting_bytes = 3000; });
+  Simulation& simulation = cluster.simulation;
+  SimNode& slow = cluster.node(2);
+  simulation.run_for(1 * kSecond);
+  // The simulation starts to apply only when an entry arrives in an empty queue.
+  slow.to_apply.emplace_back();
+  for (const char letter : {'a', 'b', 'c', 'd'}) {
+    REQUIRE(cluster.put(0, "k", std::string(4500, letter)).status.is_ok());
+    simulation.run_for(100 * kMillisecond);
+  }
+  CHECK(slow.replica->log().memory_bytes() < 2000 + 3000 + 4500);
+
+  std::vector<Entry> handed_out(slow.to_apply.begin() + 1, slow.to_apply.end());
+  slow.to_apply.clear();
+  simulation.feed(slow, [&](Replica&, Actions& out) { out.applies = handed_out; });
+  CHECK(simulation.run_until([&] { return slow.data.applied == cluster.node(0).data.applied; },
+                             2 * kSecond));
+  CHECK(simulation.problem() == "");
+}

@@ -50,8 +50,10 @@ Status Follower::on_append(NodeKey from, Append& message, Nanos now, Actions& ou
     return {};
   }
   // What is not applied yet must fit into memory: the leader sends it again later.
-  const auto entries =
-      log_.is_backlog_full() ? std::span<Entry>() : std::span<Entry>(message.entries);
+  // The stricter limit holds only while entries are being applied, which will free memory.
+  const bool is_applying = applier_.handed_out_index() > applier_.applied_index();
+  const bool is_full = is_applying ? log_.is_over_budget() : log_.is_backlog_full();
+  const auto entries = is_full ? std::span<Entry>() : std::span<Entry>(message.entries);
   KVHOST_TRY_ASSIGN(const uint64_t matched,
                     log_.merge(peers_.all()[from].hello.id, message.prev.index, entries, out));
   verified_ = std::min(std::max(verified_, matched), log_.last_index());

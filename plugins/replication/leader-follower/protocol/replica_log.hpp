@@ -46,9 +46,9 @@ class ReplicaLog : private LogTail {
   // Peers cannot get the entries up to this index from this node.
   uint64_t readable_base() const { return std::max(base().index, unreadable_); }
   uint64_t unreadable_index() const { return unreadable_; }
-  bool is_backlog_full() const {
-    return exceeds(settings_.memory_bytes + settings_.max_waiting_bytes);
-  }
+  bool is_backlog_full() const { return exceeds(budget_bytes()); }
+  // Unlike is_backlog_full(), this counts the oldest entry too.
+  bool is_over_budget() const { return memory_bytes() > budget_bytes(); }
 
   // Appends a new entry of the leader's epoch.
   void order(Epoch epoch, EntryKind kind, DraftPayload payload);
@@ -88,6 +88,8 @@ class ReplicaLog : private LogTail {
   bool reads_are_linearizable() const;
 
  private:
+  uint64_t budget_bytes() const { return settings_.memory_bytes + settings_.max_waiting_bytes; }
+
   struct Config {
     uint64_t index = 0;
     Members members;
