@@ -203,7 +203,7 @@ class Examination {
     const std::string problem = text_at(shards, {"problem"});
     add("shard", problem.empty() ? "part of " + text_at(shards, {"shard"}) : problem,
         problem.empty() ? ""
-                        : "check the node's [[service]] section, and run `kvctl shard status`");
+                        : "run `kvctl shard status`, and see KvhostShardProblem in the runbook");
     return {};
   }
   void look_at_security(const json::value& status) {

@@ -34,6 +34,8 @@ Status ask_shard(const Invocation& call, const Shard& shard, boost::json::object
   facts["problem"] = problem.empty() ? problems_of_followers(call, shard) : problem;
   facts["stage"] = text_at(own, {"stage"});
   facts["table_bytes"] = static_cast<uint64_t>(number_at(status, {"engine", "table_bytes"}));
+  // A suspended shard hides its keys.
+  if (client.shards().value_or(ShardView()).ownership.is_suspended) return {};
   // A user who may only monitor cannot count keys.
   if (const Result<KeyCount> count = client.count({})) {
     facts["keys"] = count->keys;

@@ -60,20 +60,6 @@ void follow_move(ShardMap& map, const Ownership& source) {
   map.is_cancelled = false;
 }
 
-Status remove_shard(ShardMap& map, const std::string& id) {
-  KVHOST_TRY(check_known(map, id));
-  if (id == map.shards.front().id) {
-    return conflict(id + " is the first shard and holds the map, so it cannot be removed");
-  }
-  if (const uint32_t slots = map.find(id)->slots.count(); slots != 0) {
-    return conflict(id + " owns " + count_text(slots, "slot") +
-                    "; move them away with `kvctl shard rebalance --without " + id + "`");
-  }
-  KVHOST_TRY(check_no_move(map));
-  std::erase_if(map.shards, [&](const Shard& shard) { return shard.id == id; });
-  return {};
-}
-
 Status cancel_moves(ShardMap& map) {
   if (map.moves.empty()) return conflict("no slots are moving");
   map.moves.resize(1);
@@ -134,7 +120,7 @@ Result<MapUpdate> Directory::take_report(const Report& report) const {
     return {};
   };
   KVHOST_TRY_ASSIGN(ShardMap map, update(change));
-  return map.revision == report.known_revision ? MapUpdate() : MapUpdate{std::move(map)};
+  return fingerprint_of(map) == report.known_map ? MapUpdate() : MapUpdate{std::move(map)};
 }
 
 Result<Report> Directory::describe(const std::vector<std::string>& endpoints) const {
@@ -154,6 +140,25 @@ Status Directory::add(ShardMap& map, const std::string& endpoint) const {
     return conflict("the group " + own.shard + " has slots that this cluster did not give it");
   }
   map.shards.push_back({own.shard, own.group, {}, report->nodes});
+  return {};
+}
+
+Status Directory::remove(ShardMap& map, const std::string& id) const {
+  KVHOST_TRY(check_known(map, id));
+  if (id == map.shards.front().id) {
+    return conflict(id + " is the first shard and holds the map, so it cannot be removed");
+  }
+  if (const uint32_t slots = map.find(id)->slots.count(); slots != 0) {
+    return conflict(id + " owns " + count_text(slots, "slot") +
+                    "; move them away with `kvctl shard rebalance --without " + id + "`");
+  }
+  KVHOST_TRY(check_no_move(map));
+  if (map.find(id)->is_ahead && describe(map.find(id)->addresses("tcp"))) {
+    return conflict(id +
+                    " has newer data than the first shard, and still serves it; to give that "
+                    "data up, stop its nodes before you remove it");
+  }
+  std::erase_if(map.shards, [&](const Shard& shard) { return shard.id == id; });
   return {};
 }
 
@@ -191,7 +196,7 @@ Result<ShardMap> Directory::execute(const Order& order) const {
   return update([&](ShardMap& map) -> Status {
     if (order.action == "move" || order.action == "rebalance") return plan(map, order);
     if (order.action == "add") return add(map, order.endpoint);
-    if (order.action == "remove") return remove_shard(map, order.shard);
+    if (order.action == "remove") return remove(map, order.shard);
     if (order.action == "cancel") return cancel_moves(map);
     return {StatusCode::NOT_SUPPORTED, "the first shard does not know this command; upgrade it"};
   });

@@ -23,6 +23,7 @@ class Directory {
   Result<ShardMap> update(Change change) const;
   Result<Report> describe(const std::vector<std::string>& endpoints) const;
   Status add(ShardMap& map, const std::string& endpoint) const;
+  Status remove(ShardMap& map, const std::string& id) const;
   Status plan(ShardMap& map, const Order& order) const;
 
   const Settings& settings_;

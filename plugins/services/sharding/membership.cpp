@@ -44,6 +44,14 @@ bool contradicts(const Ownership& own, const ShardMap& map) {
   return own.slots - moving != map.find(own.shard)->slots - moving;
 }
 
+Status check_standing(const Ownership& own, const ShardMap& map) {
+  if (map.has_removed(own)) return {StatusCode::CONFLICT, own.removed_text()};
+  if (!own.is_suspended) return {};
+  return {StatusCode::CONFLICT,
+          "this shard is suspended, because its data or the first shard's is older than a move; "
+          "restore all shards from one set of backups"};
+}
+
 }  // namespace
 
 Status Membership::check_configuration() const {
@@ -65,9 +73,14 @@ Result<Report> Membership::describe() const {
 
 Status Membership::check_as_follower() const {
   KVHOST_TRY_ASSIGN(const Stored<Ownership> own, group_.ownership(ReadLevel::kLocal));
-  if (own.version != 0) return check_role(settings_, own.record);
-  KVHOST_TRY_ASSIGN(const Roster roster, read_roster(group_));
-  return check_all_registered(roster);
+  if (own.version == 0) {
+    KVHOST_TRY_ASSIGN(const Roster roster, read_roster(group_));
+    return check_all_registered(roster);
+  }
+  KVHOST_TRY(check_role(settings_, own.record));
+  KVHOST_TRY_ASSIGN(const Stored<ShardMap> map,
+                    group_.load<ShardMap>(shard_keys::kMap, ReadLevel::kLocal));
+  return check_standing(own.record, map.record);
 }
 
 Status Membership::step(bool is_leader) {
@@ -80,7 +93,7 @@ Status Membership::step(bool is_leader) {
   KVHOST_TRY(check_role(settings_, own.record));
 
   KVHOST_TRY_ASSIGN(const Stored<ShardMap> copy, group_.map());
-  const Report report{settings_.cluster, own.record, roster.nodes, copy.record.revision};
+  const Report report{settings_.cluster, own.record, roster.nodes, fingerprint_of(copy.record)};
   const Result<MapUpdate> update =
       settings_.is_first()
           ? directory_.take_report(report)
@@ -94,7 +107,6 @@ Status Membership::step(bool is_leader) {
   if (!settings_.is_first()) KVHOST_TRY(store_map(copy, map, report));
   if (!update) return update.error().with_context("cannot report to the first shard");
   KVHOST_TRY(follow_map(own, map));
-  if (!map.has_member(own.record)) return {StatusCode::CONFLICT, own.record.removed_text()};
   return check_all_registered(roster);
 }
 
@@ -145,15 +157,13 @@ Status Membership::follow_map(const Stored<Ownership>& own, const ShardMap& map)
     log_.info("joining the cluster " + map.cluster + " with " +
               count_text(next.slots.count(), "slot"));
   }
-  next.is_suspended = contradicts(next, map) ||
-                      (settings_.is_first() && std::ranges::any_of(map.shards, &Shard::is_ahead));
+  // An outdated map cannot show whose slots have moved since, so every group that relies on it
+  // stops.
+  next.is_suspended = contradicts(next, map) || std::ranges::any_of(map.shards, &Shard::is_ahead);
   if (encode_shard_record(next) != encode_shard_record(own.record)) {
     KVHOST_TRY(group_.commit(Batch().change(own, next).erase(shard_keys::kHandover)).status());
   }
-  if (!next.is_suspended) return {};
-  return {StatusCode::CONFLICT,
-          "this shard is suspended, because its data is older than a move; restore all shards from "
-          "one set of backups"};
+  return check_standing(next, map);
 }
 
 }  // namespace kvhost::sharding

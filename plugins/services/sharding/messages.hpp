@@ -27,16 +27,22 @@ struct Row {
   }
 };
 
+// Revisions repeat after the first shard is restored, so copies are compared by their content. If
+// two builds hash differently, the map is only sent more often.
+inline uint64_t fingerprint_of(const ShardMap& map) {
+  return std::hash<std::string>()(encode_shard_record(map));
+}
+
 // A group's description of itself: the request of "report", and the reply to "describe".
 struct Report {
   std::string cluster;
   Ownership ownership;
   std::vector<ShardNode> nodes;
-  uint64_t known_revision = 0;  // of its copy of the map
+  uint64_t known_map = 0;  // the fingerprint of its copy of the map
 
   template <typename Codec>
   void fields(Codec& codec) {
-    codec(cluster, ownership, nodes, known_revision);
+    codec(cluster, ownership, nodes, known_map);
   }
 };
 

@@ -69,7 +69,7 @@ struct Ownership {
   // Whether the group may store keys that it does not serve.
   bool has_hidden_keys() const { return stage >= MoveStage::kReleased || served().empty(); }
   std::string removed_text() const {
-    return shard + " is not a member of the cluster any more; stop its nodes, or add it again";
+    return shard + " is not a member of the cluster any more; stop its nodes";
   }
 
   template <typename Codec>
@@ -153,6 +153,9 @@ struct ShardMap {
   bool has_member(const Ownership& own) const {
     const Shard* const shard = find(own.shard);
     return shard != nullptr && shard->group == own.group;
+  }
+  bool has_removed(const Ownership& own) const {
+    return !own.first_group.empty() && !shards.empty() && !has_member(own);
   }
   const Shard* owner_of(uint32_t slot) const {
     const auto found = std::ranges::find_if(

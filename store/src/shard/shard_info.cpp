@@ -26,12 +26,10 @@ Result<boost::json::value> shards_json(Router& router, engine::Engine& engine) {
 std::optional<std::string> shard_obstacle(Router& router, engine::Engine& engine) {
   if (!router.is_enabled()) return std::nullopt;
   const Result<ShardView> view = router.view(engine);
+  if (view && view->map.has_removed(view->ownership)) return view->ownership.removed_text();
   const Status active =
       view ? OwnershipState{view->version, view->ownership}.check_active() : view.error();
   if (!active.is_ok()) return active.message();
-  if (!view->map.shards.empty() && !view->map.has_member(view->ownership)) {
-    return view->ownership.removed_text();
-  }
   SlotSet reachable = view->ownership.slots;
   for (const Shard& shard : view->map.shards) {
     if (shard.nodes.empty() && !shard.slots.empty()) {

@@ -17,10 +17,8 @@ class RaftStockClients(ShardedFieldTest):
     def rebalance_under(self, command, environment=None):
         """The client prints a line when it works, and checks its data when stdin ends."""
         self.shards(2, 3)
-        new = self.make_shard(self.new_group())[0].start()
+        self.add_shard()
         first = self.nodes[0]
-        wait_until(lambda: first.kvctl("shard", "add", new.endpoint, check=False).returncode == 0,
-                   "the shard is added")
         client = subprocess.Popen([*command, first.host, "16380"], text=True, env=environment,
                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                   stderr=subprocess.STDOUT)

@@ -5,15 +5,9 @@ import signal
 import subprocess
 import threading
 
-from nodes import PATIENCE_S, kvctl, wait_until
+from nodes import PATIENCE_S, wait_until
 from secure import Http, Redis, Tcp, counted
-from shards import ClusterClient, ShardedFieldTest, key_in, slot_of
-
-MOVING = key_in(0, 4095)
-
-
-def many(count, prefix="key", size=10):
-    return {f"{prefix}{i:05}": str(i).ljust(size, ".") for i in range(count)}
+from shards import MOVING, ClusterClient, ShardedFieldTest, key_in, many, slot_of
 
 
 class RaftPreserves(ShardedFieldTest):
@@ -353,82 +347,6 @@ class RaftLateMessages(ShardedFieldTest):
         follower.process.send_signal(signal.SIGCONT)
         self.assertNotIn("OK", [client.reply() for client in clients])
         self.assertEqual(self.contents(), {MOVING: "v"})
-
-
-class RaftBackups(ShardedFieldTest):
-    def back_up(self, name):
-        made = self.nodes[0].kvctl("--output", "json", "shard", "checkpoint", name)
-        for one in json.loads(made.stdout)["checkpoints"]:
-            kvctl("backup", "create", self.folder / name, "--name", one["shard"], "--from",
-                  one["path"])
-
-    def restore(self, node, name):
-        node.kill()
-        node.wipe()
-        kvctl("cluster", "restore", self.folder / name / f"shard{self.nodes.index(node) + 1}",
-              node.data)
-
-    def test_one_set_restores_the_cluster_and_an_older_backup_is_suspended(self):
-        one, two = self.shards()
-        values = self.load(many(1000))
-        self.back_up("old")
-        self.move("0-4095", "shard2")
-        self.move("16000-16383", "shard1")
-        self.back_up("new")
-        slots = self.slots()
-        self.load({"later": "v"})
-
-        for stale, key in ((two, key_in(16383)), (one, MOVING)):
-            self.restore(stale, "old")
-            stale.start()
-            wait_until(lambda: "is suspended" in stale.log(), "the stale shard stops serving")
-            self.assertRegex(stale.redis("SET", key, 1), "^-(CLUSTERDOWN|MOVED)")
-            self.assertRegex(kvctl("--endpoint", one.endpoint, "--timeout", "1s", "count",
-                                   check=False).stderr, "is suspended")
-            self.assertIn("older than a move", one.kvctl("shard", "status").stdout)
-            self.assertNotEqual(self.move("0-16383", "shard2", check=False).returncode, 0)
-            for node in self.nodes:
-                self.restore(node, "new")
-            self.start(self.nodes)
-            self.assertEqual((self.slots(), self.contents()), (slots, values))
-        self.move("0-99", "shard1")
-        self.assertEqual(self.contents(), values)
-
-    def test_a_first_shard_that_is_older_than_another_shard_is_suspended(self):
-        one, = self.shards(1)
-        values = self.load(many(100))
-        self.back_up("old")
-        two = self.make_shard(self.new_group())[0].start()
-        wait_until(lambda: one.kvctl("shard", "add", two.endpoint, check=False).returncode == 0,
-                   "the shard is added")
-        self.move("0-4095", "shard2")
-        self.restore(one, "old")
-        one.start()
-        wait_until(lambda: "is suspended" in one.log(), "only one shard serves the moved slots")
-        self.assertRegex(one.redis("SET", MOVING, 1), "^-CLUSTERDOWN")
-
-        two.kill()
-        one.kvctl("shard", "remove", "shard2")
-        one.wait_ready()
-        self.assertEqual(self.contents(), values)
-
-    def test_a_removed_shard_is_not_ready_and_serves_no_slots_of_its_backup(self):
-        one, two, three = self.shards(3)
-        self.back_up("old")
-        one.kvctl("shard", "rebalance", "--without", "shard3")
-        one.kvctl("shard", "remove", "shard3")
-        wait_until(lambda: "not a member" in three.kvctl("health", check=False).stdout,
-                   "the removed shard is not ready")
-        self.move("0-16383", "shard2")
-        wait_until(lambda: two.host in three.redis("GET", MOVING), "its redirects are current")
-        one.kvctl("shard", "add", three.endpoint)
-        three.wait_ready()
-
-        one.kvctl("shard", "remove", "shard3")
-        self.restore(three, "old")
-        three.start()
-        wait_until(lambda: "is suspended" in three.log(), "the stale shard stops serving")
-        self.assertIn(two.host, three.redis("SET", key_in(16383), 1))
 
 
 class RaftCapacity(ShardedFieldTest):

@@ -26,6 +26,13 @@ def key_in(first, last=None, prefix="k"):
     return next(key for key in keys if first <= slot_of(key) <= (last or first))
 
 
+def many(count, prefix="key", size=10):
+    return {f"{prefix}{i:05}": str(i).ljust(size, ".") for i in range(count)}
+
+
+MOVING = key_in(0, 4095)
+
+
 class Trap:
     """Holds back one message between shards, or the reply to it, until release()."""
 
@@ -231,6 +238,13 @@ class ShardedFieldTest(FieldTest):
         nodes = self.start(self.plan_shards(*arguments, **more))
         # A cluster's only shard is ready before it has created the map.
         wait_until(self.slots, "the first shard has a map")
+        return nodes
+
+    def add_shard(self, count=1):
+        """Starts another group, adds it to the cluster, and returns its nodes."""
+        nodes = [node.start() for node in self.make_shard(self.new_group(count))]
+        wait_until(lambda: self.nodes[0].kvctl("shard", "add", nodes[0].endpoint,
+                                               check=False).returncode == 0, "the shard is added")
         return nodes
 
     @staticmethod
