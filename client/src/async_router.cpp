@@ -34,7 +34,7 @@ Status timed_out_in_move() {
 }  // namespace
 
 void AsyncRouter::submit(AsyncCall given) {
-  auto call = std::make_shared<Tracked>();
+  auto call = std::make_unique<Tracked>();
   static_cast<AsyncCall&>(*call) = std::move(given);
   std::unique_lock lock(mutex_);
   const auto may_go_on = [this] {
@@ -57,8 +57,11 @@ void AsyncRouter::send(std::unique_lock<std::mutex>& lock, CallPtr call, Endpoin
   slot.sent_to = call->sent_to = &owner;
   ++slot.in_flight;
   lock.unlock();
-  shards_.send(*call, owner, router_in_callback != this,
-               [this, call](Result<tcp::Frame> reply) { on_reply(call, std::move(reply)); });
+  // The reply, which always comes once, takes the call over. Such a small closure needs no heap.
+  Tracked* const sent = call.release();
+  shards_.send(*sent, owner, router_in_callback != this, [this, sent](Result<tcp::Frame> reply) {
+    on_reply(CallPtr(sent), std::move(reply));
+  });
 }
 
 void AsyncRouter::complete(std::unique_lock<std::mutex>& lock, const Tracked& call,
@@ -71,20 +74,20 @@ void AsyncRouter::complete(std::unique_lock<std::mutex>& lock, const Tracked& ca
 
 void AsyncRouter::hold(CallPtr call) {
   if (!thread_.joinable()) thread_ = std::thread([this] { run(); });
-  auto& calls = waiting_[call->slot];
-  calls[call->number] = std::move(call);
+  CallPtr& place = waiting_[call->slot][call->number];
+  place = std::move(call);
   ++waiting_count_;
   changed_.notify_all();
 }
 
-void AsyncRouter::on_reply(const CallPtr& call, Result<tcp::Frame> reply) {
+void AsyncRouter::on_reply(CallPtr call, Result<tcp::Frame> reply) {
   Status refusal = refusal_in(reply);
   std::unique_lock lock(mutex_);
   Slot& slot = slots_[call->slot];
   if (--slot.in_flight == 0 && waiting_.contains(call->slot)) changed_.notify_all();
   if (!refusal.is_ok() && !is_stopping_) {
     call->failure = std::move(refusal);
-    return hold(call);
+    return hold(std::move(call));
   }
   if (call->is_write) slot.last_executed = std::max(slot.last_executed, call->number);
   complete(lock, *call, std::move(reply));

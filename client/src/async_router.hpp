@@ -63,7 +63,7 @@ class AsyncRouter {
     Endpoints* sent_to = nullptr;
     Status failure;  // of the last attempt
   };
-  using CallPtr = std::shared_ptr<Tracked>;
+  using CallPtr = std::unique_ptr<Tracked>;
   struct Slot {
     Endpoints* sent_to = nullptr;
     uint64_t last_executed = 0;  // the highest number of a write that may have been executed
@@ -76,7 +76,7 @@ class AsyncRouter {
   void hold(CallPtr call);
   std::vector<CallPtr> take_due();
 
-  void on_reply(const CallPtr& call, Result<tcp::Frame> reply);
+  void on_reply(CallPtr call, Result<tcp::Frame> reply);
   void run();
   void refresh_for(const std::vector<CallPtr>& calls);
   void resume(CallPtr call);

@@ -98,6 +98,8 @@ class Client::Impl final : AsyncRouter::Shards {
     AsyncCall call{
         options.space,      key_slot(key), effect == Effect::kWrite, deadline_of(options), {},
         std::move(on_reply)};
+    constexpr std::size_t kUsualFrameBytes = 240;
+    call.frame.reserve(kUsualFrameBytes);
     tcp::RequestEncoder encoder(call.frame);
     encode(encoder, 0, context(options, call.deadline));
     async_router_.submit(std::move(call));
