@@ -20,6 +20,18 @@ from watch_rounds import start_node
 
 MOVED_KEYS = 100_000
 WRITERS = 8
+TCP_PIPELINE = 64
+
+
+def measure_tcp(build: Path, server: Server, port: int, test: str) -> tuple[float, float]:
+    """Like measure(), with the asynchronous calls of the C++ client."""
+    before = server.cpu_seconds()
+    report = json.loads(output_of(
+        build / "bin/kvctl", "--endpoint", f"127.0.0.1:{port}", "--output", "json", "bench",
+        "--seconds", "1", "--in-flight", str(TCP_PIPELINE), "--reads",
+        "100" if test == "tcp get" else "0"))
+    requests = report["reads"]["operations"] + report["writes"]["operations"]
+    return requests / report["seconds"], (server.cpu_seconds() - before) * 1e6 / requests
 
 
 def measure_routing(build: Path, work: Path, rounds: int) -> None:
@@ -28,17 +40,23 @@ def measure_routing(build: Path, work: Path, rounds: int) -> None:
     service = 'service = [{ plugin = "sharding", options = { cluster = "c", shard = "s" } }]'
     with contextlib.ExitStack() as stack:
         servers: list[Server] = []
+        tcp_ports: dict[str, int] = {}
         for name, options in (("sharded", service), ("plain", "")):
             listen = f"127.0.0.1:{free_port()}"
             raft = f'replication = {{ plugin = "raft", options.listen = "{listen}" }}'
-            servers.append(start_node(stack, build, work / name, f"{raft}\n{options}")[0])
+            server, ports = start_node(stack, build, work / name, f"{raft}\n{options}")
+            servers.append(server)
+            tcp_ports[name] = ports["tcp"]
             measure(servers[-1], "set", 64, 5 * KEYS)
-        for test, pipeline in (("get", 1), ("get", 16), ("set", 1), ("set", 16)):
+        for test, pipeline in (("get", 1), ("get", 16), ("set", 1), ("set", 16),
+                               ("tcp get", TCP_PIPELINE), ("tcp put", TCP_PIPELINE)):
             results: dict[str, list[tuple[float, float]]] = {"sharded": [], "plain": []}
             for number in range(rounds):
                 for server in servers[::-1] if number % 2 else servers:
                     requests = 30_000 if pipeline == 1 else 200_000
-                    results[server.name].append(measure(server, test, pipeline, requests))
+                    results[server.name].append(
+                        measure_tcp(build, server, tcp_ports[server.name], test)
+                        if test.startswith("tcp") else measure(server, test, pipeline, requests))
             low, middle, high = statistics.quantiles(
                 ours[0] / other[0] for ours, other in zip(*results.values()))
             rates, cpu = ([statistics.median(one[column] for one in each)
