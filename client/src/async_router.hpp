@@ -1,11 +1,12 @@
 // Sends asynchronous calls to their shards, and sends a call again if its slot has moved.
 //
-// 1. A call is sent again only if it is known not to have been executed.
+// 1. A write is sent again only if it is known not to have been executed.
 // 2. The writes of a slot keep their order. Once a call waits, later calls of its slot wait behind
 //    it, and they are sent when the slot has nothing in flight.
 // 3. If a node refuses a write but executes a later one of the same slot, the refusal is final.
 //
 // Threads:   any. Waiting calls are sent by a thread that starts with the first of them.
+// Lifetime:  `shards` must outlive the router, and so must the Endpoints that it returns.
 // Errors:    a call that cannot be sent again completes with its last failure.
 // Limits:    submit() blocks while `max_waiting` calls wait, unless it runs in a callback.
 #pragma once
