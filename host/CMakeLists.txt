@@ -26,10 +26,9 @@ add_library(kvhost::host ALIAS kvhost_host)
 target_include_directories(kvhost_host
   PUBLIC include
   PRIVATE src ${TOMLPLUSPLUS_INCLUDE_DIR})
-target_compile_definitions(kvhost_host PRIVATE KVHOST_VERSION="${PROJECT_VERSION}")
 target_link_libraries(kvhost_host
   PUBLIC kvhost::core kvhost::sdk kvhost::store kvhost::net kvhost::tls kvhost::support
-  PRIVATE kvhost_warnings Boost::filesystem Boost::program_options Boost::json
+  PRIVATE kvhost_warnings kvhost_commit Boost::filesystem Boost::program_options Boost::json
     spdlog::spdlog Threads::Threads ${CMAKE_DL_LIBS})
 
 add_executable(kvhost main.cpp)

@@ -32,11 +32,10 @@ add_library(kvhost_kvctl STATIC ${KVCTL_SOURCES} ${templates})
 kvhost_unity(kvhost_kvctl BY_FOLDER APART src/cluster_view.cpp src/repair_command.cpp ${templates})
 kvhost_optimize(kvhost_kvctl RELEASE -O1 DEV -Og)
 target_include_directories(kvhost_kvctl PUBLIC src)
-target_compile_definitions(kvhost_kvctl PRIVATE KVHOST_VERSION="${PROJECT_VERSION}")
 target_link_libraries(kvhost_kvctl
   PUBLIC kvhost::client kvhost::sdk Boost::json
   PRIVATE kvhost_warnings kvhost::conformance kvhost::core kvhost::host kvhost::support
-    kvhost::tls kvhost_users_file Boost::program_options ${HIREDIS_LIBRARY})
+    kvhost::tls kvhost_commit kvhost_users_file Boost::program_options ${HIREDIS_LIBRARY})
 
 add_executable(kvctl main.cpp)
 target_link_libraries(kvctl PRIVATE kvhost_kvctl kvhost::host kvhost_warnings)

@@ -2,6 +2,7 @@
 #include <boost/algorithm/string/replace.hpp>
 
 #include "command_table.hpp"
+#include "kvhost/version.h"
 
 namespace kvhost::kvctl {
 namespace {

@@ -7,6 +7,8 @@
 #include <sstream>
 
 #include "command_table.hpp"
+#include "kvhost/version.h"
+#include "support/commit.hpp"
 #include "support/user_path.hpp"
 #include "terminal.hpp"
 
@@ -273,7 +275,9 @@ int run_command_line(const std::vector<std::string>& arguments, Streams& streams
   if (found.words.empty()) {
     for (const auto& option : found.rest) {
       if (option == "--help") return streams.out << help_text(), 0;
-      if (option == "--version") return streams.out << "kvctl " KVHOST_VERSION "\n", 0;
+      if (option == "--version") {
+        return streams.out << "kvctl " KVHOST_VERSION << support::commit_suffix() << "\n", 0;
+      }
     }
     streams.err << help_text();
     return kUsageExit;

@@ -2,7 +2,7 @@
 
 #include "prometheus_exporter.hpp"
 
-KVHOST_PLUGIN("org.kvhost.metrics-prometheus", "0.1.0",
+KVHOST_PLUGIN("org.kvhost.metrics-prometheus", KVHOST_VERSION,
               kvhost::exporter<kvhost::prometheus_exporter::PrometheusExporter>(
                   "prometheus",
                   "serves the node's metrics at /metrics in the Prometheus text format",

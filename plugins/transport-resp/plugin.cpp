@@ -3,6 +3,6 @@
 
 #include "net/resp_transport.hpp"
 
-KVHOST_PLUGIN("org.kvhost.transport-resp", "0.1.0",
+KVHOST_PLUGIN("org.kvhost.transport-resp", KVHOST_VERSION,
               kvhost::transport<kvhost::resp::RespTransport>(
                   "resp", "serves the store over the Redis protocol (RESP2 and RESP3)"));

@@ -3,6 +3,6 @@
 
 #include "tcp_transport.hpp"
 
-KVHOST_PLUGIN("org.kvhost.transport-tcp", "0.1.0",
+KVHOST_PLUGIN("org.kvhost.transport-tcp", KVHOST_VERSION,
               kvhost::transport<kvhost::tcp::TcpTransport>(
                   "tcp", "serves the store over kvhost's binary TCP protocol"));

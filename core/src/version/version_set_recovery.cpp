@@ -16,7 +16,7 @@ namespace {
 
 Status with_remedy(const Status& failure, const std::string& directory) {
   if (failure.code() != StatusCode::CORRUPTION) return failure;
-  return {failure.code(), failure.message() + "; run `kvctl repair " + directory + "`"};
+  return failure.with_message(failure.message() + "; run `kvctl repair " + directory + "`");
 }
 
 }  // namespace

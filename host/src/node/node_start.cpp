@@ -7,6 +7,7 @@
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
+#include "kvhost/version.h"
 #include "node/backup_stamp.hpp"
 #include "node/node.hpp"
 #include "node/strategy_record.hpp"

@@ -4,6 +4,7 @@
 #include "config/node_schema.hpp"
 #include "kvhost/abi/transport.h"
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/version.h"
 #include "node/backup_stamp.hpp"
 #include "node/node.hpp"
 #include "node/service_commands.hpp"

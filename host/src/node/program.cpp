@@ -5,11 +5,13 @@
 #include <ostream>
 
 #include "config/config_pages.hpp"
+#include "kvhost/version.h"
 #include "node/command_line.hpp"
 #include "node/node.hpp"
 #include "node/offline.hpp"
 #include "node/service_manager.hpp"
 #include "node/signals.hpp"
+#include "support/commit.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -172,7 +174,7 @@ int run_program(const std::vector<std::string>& arguments, std::ostream& out, st
       return 0;
     case CommandMode::kVersion:
       console.out << "kvhost " KVHOST_VERSION " (plugin ABI " << KVH_ABI_MAJOR << "."
-                  << KVH_ABI_MINOR << ")\n";
+                  << KVH_ABI_MINOR << ")" << support::commit_suffix() << "\n";
       return 0;
     case CommandMode::kCheckConfig:
       return check_config(console, *command);

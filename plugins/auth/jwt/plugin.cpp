@@ -76,6 +76,6 @@ class JwtAuthenticator final : public Authenticator {
 }  // namespace
 }  // namespace kvhost::jwt
 
-KVHOST_PLUGIN("org.kvhost.auth-jwt", "0.1.0",
+KVHOST_PLUGIN("org.kvhost.auth-jwt", KVHOST_VERSION,
               kvhost::authenticator<kvhost::jwt::JwtAuthenticator>(
                   "jwt", "accepts JSON Web Tokens that are signed with RSA or ECDSA"))

@@ -108,6 +108,6 @@ class StaticAuthenticator final : public Authenticator {
 }  // namespace
 }  // namespace kvhost::users
 
-KVHOST_PLUGIN("org.kvhost.auth-static", "0.1.0",
+KVHOST_PLUGIN("org.kvhost.auth-static", KVHOST_VERSION,
               kvhost::authenticator<kvhost::users::StaticAuthenticator>(
                   "static", "checks tokens, passwords and certificate names against a users file"))

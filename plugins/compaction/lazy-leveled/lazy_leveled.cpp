@@ -47,7 +47,7 @@ class LazyLeveled final : public kvhost::LazyLeveledPolicy {
 }  // namespace
 
 KVHOST_PLUGIN(
-    "org.kvhost.lazy-leveled", "1.0.0",
+    "org.kvhost.lazy-leveled", KVHOST_VERSION,
     kvhost::compaction<LazyLeveled>(
         "lazy-leveled",
         "lazy leveling: tiered compaction in the upper levels, one sorted run in the last"));

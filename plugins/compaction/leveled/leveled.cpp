@@ -59,6 +59,6 @@ class Leveled final : public kvhost::LeveledPolicy {
 
 }  // namespace
 
-KVHOST_PLUGIN("org.kvhost.leveled", "1.0.0",
+KVHOST_PLUGIN("org.kvhost.leveled", KVHOST_VERSION,
               kvhost::compaction<Leveled>("leveled",
                                           "leveled compaction: one sorted run per level"));

@@ -60,6 +60,6 @@ class Tiered final : public kvhost::TieredPolicy {
 
 }  // namespace
 
-KVHOST_PLUGIN("org.kvhost.tiered", "1.0.0",
+KVHOST_PLUGIN("org.kvhost.tiered", KVHOST_VERSION,
               kvhost::compaction<Tiered>(
                   "tiered", "tiered compaction: merges several runs of similar size at a time"));

@@ -60,7 +60,7 @@ class TimeWindow final : public kvhost::TimeWindowPolicy {
 
 }  // namespace
 
-KVHOST_PLUGIN("org.kvhost.time-window", "1.0.0",
+KVHOST_PLUGIN("org.kvhost.time-window", KVHOST_VERSION,
               kvhost::compaction<TimeWindow>(
                   "time-window",
                   "time-window compaction: one run per time window, deleted once it has expired"));

@@ -4,7 +4,7 @@
 #include "leader_follower.hpp"
 
 KVHOST_PLUGIN(
-    "org.kvhost.leader-follower", "0.1.0",
+    "org.kvhost.leader-follower", KVHOST_VERSION,
     kvhost::replication<kvhost::leader_follower::LeaderFollower>(
         "leader-follower",
         "replication with one leader, manual failover, and configurable write and read quorums",

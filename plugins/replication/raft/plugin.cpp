@@ -2,7 +2,7 @@
 
 #include "raft_strategy.hpp"
 
-KVHOST_PLUGIN("org.kvhost.replication-raft", "1.0.0",
+KVHOST_PLUGIN("org.kvhost.replication-raft", KVHOST_VERSION,
               kvhost::replication<kvhost::raft::RaftStrategy>(
                   "raft",
                   "Raft consensus (etcd's implementation) with automatic leader election and "

@@ -176,6 +176,6 @@ class BackupService final : public Service {
 }  // namespace
 }  // namespace kvhost::backup
 
-KVHOST_PLUGIN("org.kvhost.service-backup", "0.1.0",
+KVHOST_PLUGIN("org.kvhost.service-backup", KVHOST_VERSION,
               kvhost::service<kvhost::backup::BackupService>(
                   "backup", "makes incremental backups on a schedule"));

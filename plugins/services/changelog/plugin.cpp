@@ -137,6 +137,6 @@ class ChangelogService final : public Service {
 }  // namespace
 }  // namespace kvhost::changelog
 
-KVHOST_PLUGIN("org.kvhost.service-changelog", "0.1.0",
+KVHOST_PLUGIN("org.kvhost.service-changelog", KVHOST_VERSION,
               kvhost::service<kvhost::changelog::ChangelogService>(
                   "changelog", "writes the change stream to JSON Lines files"));

@@ -200,6 +200,6 @@ class ShardingService final : public Service {
 }  // namespace
 }  // namespace kvhost::sharding
 
-KVHOST_PLUGIN("org.kvhost.service-sharding", "0.1.0",
+KVHOST_PLUGIN("org.kvhost.service-sharding", KVHOST_VERSION,
               kvhost::service<kvhost::sharding::ShardingService>(
                   "sharding", "makes a raft group one shard of a larger cluster"));

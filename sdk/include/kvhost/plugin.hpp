@@ -30,6 +30,7 @@
 #include "kvhost/service.hpp"
 #include "kvhost/store.hpp"
 #include "kvhost/transport.hpp"
+#include "kvhost/version.h"
 
 // The lowest minor version of the host's tables that the plugin works with.
 #ifndef KVHOST_PLUGIN_REQUIRES_MINOR

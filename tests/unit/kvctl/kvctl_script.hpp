@@ -92,6 +92,8 @@ class KvctlScript {
     std::string masked = std::regex_replace(text, kTime, "TIME");
     static const std::regex kToken("kvh_[-_A-Za-z0-9]{40,}");
     masked = std::regex_replace(masked, kToken, "TOKEN");
+    static const std::regex kCommit(R"( \(commit [0-9a-f]+(-dirty)?\))");
+    masked = std::regex_replace(masked, kCommit, "");
     masked = std::regex_replace(masked, kEdits, "$1EDITS");
     masked = std::regex_replace(masked, kLong, "NUMBER");
     return std::regex_replace(masked, kBytes, "$1BYTES");

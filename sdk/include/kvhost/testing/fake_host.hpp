@@ -30,6 +30,7 @@
 #include "kvhost/testing/fake_net.hpp"
 #include "kvhost/testing/fake_time.hpp"
 #include "kvhost/testing/temporary_folder.hpp"
+#include "kvhost/version.h"
 
 namespace kvhost::testing {
 
@@ -39,7 +40,7 @@ class FakeHost {
     node_.size = sizeof(node_);
     node_.io_threads = 2;
     node_.node_id = detail::to_bytes("node1");
-    node_.host_version = detail::to_bytes("0.1.0");
+    node_.host_version = detail::to_bytes(KVHOST_VERSION);
     node_.data_dir = detail::to_bytes(data_dir_.path());
     node_.max_key_bytes = uint64_t{64} << 10;
     node_.max_value_bytes = uint64_t{64} << 20;
