@@ -14,6 +14,8 @@
 #include <string>
 #include <string_view>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::net {
 
 inline constexpr std::size_t kChunkBytes = 64 << 10;
@@ -24,7 +26,10 @@ class InputBuffer {
   std::size_t size() const { return end_ - begin_; }
   // Does not move the bytes, so a read into free_space() may be in flight.
   void consume(std::size_t count) { begin_ += std::min(count, size()); }
-  void commit(std::size_t count) { end_ += count; }
+  void commit(std::size_t count) {
+    KVHOST_ASSERT(count <= capacity_ - end_, "a read has overrun the input buffer");
+    end_ += count;
+  }
 
   // Never empty. It may move the bytes.
   std::span<char> free_space() {
@@ -79,6 +84,7 @@ class OutputQueue {
     return count;
   }
   void consume(std::size_t count) {
+    KVHOST_INVARIANT(count <= size_, "more output was sent than was queued");
     size_ -= count;
     offset_ += count;
     while (chunks_.size() > 1 && offset_ >= chunks_.front().size()) {

@@ -32,6 +32,7 @@ uint64_t timeout_at(bool applies, uint64_t since_ns, uint64_t timeout_ns) {
 Connection::Connection(Loop& loop, Socket socket)
     : kvh_net_task{[](kvh_net_task* task) noexcept {
                      auto& released = static_cast<Connection&>(*task);
+                     KVHOST_INVARIANT(!released.is_released_, "a connection was released twice");
                      released.is_released_ = true;
                      released.touch();
                    },
@@ -58,6 +59,7 @@ void Connection::touch() noexcept {
 // ---- calls from the transport
 
 void Connection::send(std::span<const kvh_bytes> pieces) noexcept {
+  const Loop::TransportCall call(loop_);
   std::size_t total = 0;
   for (const kvh_bytes& piece : pieces) total += piece.size;
   if (!is_open() || total == 0) return;
@@ -75,6 +77,7 @@ void Connection::send(std::span<const kvh_bytes> pieces) noexcept {
 }
 
 void Connection::set_paused(bool is_paused) noexcept {
+  const Loop::TransportCall call(loop_);
   if (!is_open() || std::exchange(is_paused_, is_paused) == is_paused) return;
   touch();
   if (is_paused) return;
@@ -83,11 +86,13 @@ void Connection::set_paused(bool is_paused) noexcept {
 }
 
 void Connection::set_deadline(uint64_t at_ns) noexcept {
+  const Loop::TransportCall call(loop_);
   deadline_ns_ = at_ns == 0 ? kNever : at_ns;
   if (is_open() && !alarm_.rings_by(deadline_ns_)) touch();
 }
 
 void Connection::set_held(uint64_t input_bytes, uint64_t output_bytes) noexcept {
+  const Loop::TransportCall call(loop_);
   if (!is_open()) return;
   held_input_bytes_ = input_bytes;
   held_output_bytes_ = output_bytes;
@@ -97,6 +102,7 @@ void Connection::set_held(uint64_t input_bytes, uint64_t output_bytes) noexcept 
 }
 
 void Connection::close() noexcept {
+  const Loop::TransportCall call(loop_);
   if (!is_open()) return;
   phase_ = Phase::kFlushing;
   touch();
@@ -247,6 +253,8 @@ void Connection::read() {
     return;
   }
   if (is_dozing_) {
+    KVHOST_ASSERT(input_.size() == 0 || phase_ != Phase::kOpen,
+                  "an idle connection would free input that it has not delivered");
     input_ = {};
     if (output_.size() == 0) output_ = {};
     stream_.wait_readable([self = shared_from_this()](error_code failure) {

@@ -71,7 +71,7 @@ class Connection final : public kvh_net_connection,
       abort();
     }
   }
-  const kvh_net_handler& handler() const { return loop_.endpoint().handler; }
+  const kvh_net_handler& handler() const { return loop_.handler(); }
   MemoryBudget& budget() const { return loop_.endpoint().tenant.budget; }
   bool is_open() const { return phase_ == Phase::kOpen && !is_aborted_; }
   void account();

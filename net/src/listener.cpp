@@ -6,6 +6,8 @@
 #include <future>
 #include <utility>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::net {
 namespace {
 
@@ -169,6 +171,7 @@ void Listener::stop() {
       for (const auto& loop : loops_) loop->run([&loop] { loop->stop(); });
     });
     for (const auto& loop : loops_) loop->join();
+    KVHOST_INVARIANT(handles() == 0, "a listener has stopped before every connection was released");
   }
   close_acceptor();
   finish_drain();

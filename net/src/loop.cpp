@@ -86,7 +86,7 @@ void Loop::queue_turn_end() noexcept {
 }
 
 void Loop::end_turn() {
-  const kvh_net_handler& handler = endpoint_.handler;
+  const kvh_net_handler& handler = this->handler();
   const uint64_t next_ns = handler.turn_ended == nullptr ? 0 : handler.turn_ended(state_);
   is_in_turn_ = false;
   settling_.swap(touched_);

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "alarm.hpp"
+#include "kvhost/assert.hpp"
 #include "kvhost/status.hpp"
 #include "stream.hpp"
 #include "tenant.hpp"
@@ -57,18 +58,47 @@ class Loop final : public kvh_net_loop {
   uint64_t now_ns() const { return now_ns_; }
   bool is_draining() const { return is_draining_; }
 
+  // Whether the calling thread is this loop's.
+  bool is_current() { return context_.get_executor().running_in_this_thread(); }
+
+  // Marks a call from the transport to one of the loop's connections.
+  class TransportCall {
+   public:
+    explicit TransportCall(Loop& loop) : loop_(loop) {
+      KVHOST_INVARIANT(loop.is_current(), "a transport uses a connection outside its loop");
+      loop_.is_in_transport_call_ = true;
+    }
+    ~TransportCall() { loop_.is_in_transport_call_ = false; }
+    TransportCall(const TransportCall&) = delete;
+    TransportCall& operator=(const TransportCall&) = delete;
+
+   private:
+    Loop& loop_;
+  };
+  // The transport's callbacks, for a caller that is about to run one.
+  const kvh_net_handler& handler() {
+    KVHOST_INVARIANT(is_current(), "a transport's callback would run outside its loop");
+    KVHOST_INVARIANT(!is_in_transport_call_, "a callback would run inside the transport's call");
+    return endpoint_.handler;
+  }
+
   void begin_turn() noexcept {
     if (!is_in_turn_) queue_turn_end();
   }
   // Calls settle() of the connection at the end of the turn. Once for each turn.
   void touch(Connection& connection) noexcept {
+    KVHOST_INVARIANT(is_current(), "a connection is used outside its loop");
+    KVHOST_INVARIANT(touched_.size() < touched_.capacity(), "listing a connection would allocate");
     touched_.push_back(&connection);
     begin_turn();
   }
   // Connections that only wait for their client to read the last bytes are limited in number.
   bool may_linger() const { return sockets_ - served_ <= kMostLingering; }
   void note_served(int change) { served_ += static_cast<std::size_t>(change); }
-  void note_socket_closed() { --sockets_; }
+  void note_socket_closed() {
+    KVHOST_INVARIANT(sockets_ != 0, "a socket was closed twice");
+    --sockets_;
+  }
   // Only from the connection's settle().
   void forget(Connection& connection) { endpoint_.handles -= connections_.erase(&connection); }
 
@@ -114,6 +144,7 @@ class Loop final : public kvh_net_loop {
   std::size_t served_ = 0;
   uint64_t now_ns_ = steady_ns();
   bool is_in_turn_ = false;
+  bool is_in_transport_call_ = false;
   bool is_draining_ = false;
   bool is_stopping_ = false;
   std::function<void()> drained_;

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "backup_folder.hpp"
+#include "kvhost/assert.hpp"
 #include "kvhost/json_text.hpp"
 
 namespace kvhost::backup {
@@ -124,10 +125,13 @@ class BackupService final : public Service {
     const std::lock_guard one_at_a_time(backup_mutex_);
     const uint64_t now_ms = store_.now_ms();
     // Pruning goes by name, so the names must rise even if the clock does not.
-    const std::string name = folder_.name_at(std::max(now_ms, newest_ms() + 1));
+    const uint64_t newest_before_ms = newest_ms();
+    const std::string name = folder_.name_at(std::max(now_ms, newest_before_ms + 1));
     Result<std::string> made =
         now_ms != 0 ? write_backup(name)
                     : Status(StatusCode::STARTING, "the node does not know the cluster's time yet");
+    KVHOST_INVARIANT(!made || name > folder_.name_at(newest_before_ms),
+                     "a new backup sorts before an older one, and would be pruned first");
     if (made) log_.info("wrote the backup " + folder_.directory() + "/" + name);
     const Status status =
         made ? folder_.prune(keep_) : made.error().with_context("the backup failed");

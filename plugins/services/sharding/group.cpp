@@ -1,7 +1,10 @@
 #include "group.hpp"
 
+#include <algorithm>
 #include <future>
 #include <memory>
+
+#include "kvhost/assert.hpp"
 
 namespace kvhost::sharding {
 namespace {
@@ -85,6 +88,9 @@ Result<std::vector<Row>> Group::list(std::string_view prefix, uint64_t max_rows)
 
 Result<uint64_t> Group::commit(const Batch& batch) const {
   constexpr uint32_t kPrivate = KVH_IN_SPACE(KVH_SERVICE_SPACE);
+  const auto is_fence = [](const auto& guard) { return guard.first == shard_keys::kOwnership; };
+  KVHOST_ASSERT(batch.rows.empty() || std::ranges::any_of(batch.guards, is_fence),
+                "a step of a move changes keys without a condition on the ownership record");
   WriteRequest request;
   for (const Row& row : batch.rows) {
     const uint32_t space = row.is_request ? KVH_IN_SPACE(KVH_REQUEST_SPACE) : 0;

@@ -13,6 +13,7 @@
 
 #include "kvhost/store.hpp"
 #include "messages.hpp"
+#include "transitions.hpp"
 
 namespace kvhost::sharding {
 
@@ -44,6 +45,7 @@ struct Batch {
   }
   // Replaces the ownership record, if it is still `before`.
   Batch& change(const Stored<Ownership>& before, const Ownership& after) {
+    if (before.version != 0) assert_transition(before.record, after);
     return require(shard_keys::kOwnership, before.version).put(shard_keys::kOwnership, after);
   }
 };

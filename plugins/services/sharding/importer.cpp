@@ -72,6 +72,11 @@ Result<ImportState> begin_import(const Group& group, const Stored<Ownership>& ow
   if (own.record.stage != MoveStage::kIdle || own.record.is_suspended) {
     return Status(StatusCode::CONFLICT, "it is suspended, or still busy with an earlier move");
   }
+  if (!(own.record.slots & step.move.slots).empty()) {
+    return Status(StatusCode::CONFLICT,
+                  "it already owns some of these slots; were the shards restored from different "
+                  "backups?");
+  }
   Ownership next = own.record;
   next.epoch = step.move.epoch;
   next.stage = MoveStage::kImporting;
@@ -143,6 +148,7 @@ Result<ImportState> run_import_step(const Group& group, std::string_view op, Imp
     is_sealed = op == "seal";
     Ownership next = record;
     next.stage = is_sealed ? MoveStage::kSealed : MoveStage::kImporting;
+    assert_transition(record, next);
     batch.put(shard_keys::kOwnership, next);
     if (!is_sealed) copy_everything(batch, true);
   }

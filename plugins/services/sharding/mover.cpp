@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::sharding {
 namespace {
 
@@ -163,6 +165,8 @@ Status Mover::freeze_and_release(Stored<Ownership>& own, Copier& copier) {
       return {StatusCode::OVERLOADED, "the move is waiting, because its slots change too fast"};
     }
   }
+  KVHOST_ASSERT(copier.state().source_version >= own.version,
+                "slots would be released although the target lacks changes from before the freeze");
   Ownership next = own.record;
   next.stage = MoveStage::kReleased;
   next.slots = next.slots - next.moving;
@@ -183,6 +187,8 @@ void Mover::record_pause() {
 
 Status Mover::hand_over(Stored<Ownership>& own, const ShardMap& map) {
   const Ownership& record = own.record;
+  KVHOST_ASSERT(record.stage == MoveStage::kReleased && (record.moving & record.slots).empty(),
+                "the target would be activated before the source has released the slots");
   if (std::exchange(timed_epoch_, record.epoch) != record.epoch) {
     release_time_ms_ = group_.store().now_ms();
   }
@@ -201,6 +207,8 @@ Status Mover::hand_over(Stored<Ownership>& own, const ShardMap& map) {
 }
 
 Status Mover::delete_moving_keys(Stored<Ownership>& own) {
+  KVHOST_ASSERT((own.record.moving & own.record.slots).empty(),
+                "a shard is about to delete the keys of slots that it owns");
   for (std::optional<std::string> next = ""; may_work();) {
     Batch batch;
     if (next) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::resp {
 
 namespace {
@@ -23,7 +25,11 @@ void Loop::on_loop() noexcept {
 
 void Loop::prepare_input(const Connection& connection) {
   services_.now_ns = now_ns();
-  if (connection.batch == batch_) submit_writes();
+  if (borrows_input_of(connection)) submit_writes();
+}
+
+bool Loop::borrows_input_of(const Connection& connection) const {
+  return connection.batch == batch_;
 }
 
 void Loop::submit_writes() {
@@ -56,6 +62,7 @@ uint64_t Loop::on_turn_end() {
     }
     submit_writes();
   } while (!services_.touched.empty());
+  KVHOST_ASSERT(services_.writes.is_empty(), "a batch still borrows input at the end of a turn");
   // A connection may have been served more than once.
   std::sort(served_.begin(), served_.end());
   served_.erase(std::unique(served_.begin(), served_.end()), served_.end());

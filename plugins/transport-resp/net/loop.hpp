@@ -24,6 +24,8 @@ class Loop final : public NetLoop, private NetTask, private Task {
   void adopt(std::shared_ptr<Connection> connection) { connections_.insert(std::move(connection)); }
   // Call this before new input can move the connection's buffer.
   void prepare_input(const Connection& connection);
+  // Whether the open batch of writes may point into the connection's input.
+  bool borrows_input_of(const Connection& connection) const;
   // Executes the connection's commands now, and settles it at the end of the turn.
   void serve(Connection& connection);
   // The same in the next turn.

@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "kvhost/assert.hpp"
 #include "session/mailbox.hpp"
 
 namespace kvhost::resp {
@@ -43,6 +44,7 @@ class KeyQueue {
     {
       const std::lock_guard lock(shard.mutex);
       const auto found = shard.turns.find(key);
+      KVHOST_ASSERT(found != shard.turns.end(), "a key is released without having been acquired");
       Turn& turn = found->second;
       if (std::exchange(turn.is_held, false)) held_.fetch_sub(1, std::memory_order_relaxed);
       woken.swap(turn.blind);
@@ -61,7 +63,9 @@ class KeyQueue {
   void hold(uint64_t key) {
     Shard& shard = shard_of(key);
     const std::lock_guard lock(shard.mutex);
-    if (std::exchange(shard.turns.find(key)->second.is_held, true)) return;
+    const auto found = shard.turns.find(key);
+    KVHOST_ASSERT(found != shard.turns.end(), "a key is reserved outside its turn");
+    if (std::exchange(found->second.is_held, true)) return;
     held_.fetch_add(1, std::memory_order_relaxed);
   }
   // What every blind write asks first. Who sees a moment's old answer disturbs, and harms nothing.

@@ -13,6 +13,8 @@
 #include <array>
 #include <cstdint>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::resp {
 
 struct Touch {
@@ -54,6 +56,8 @@ class Conflicts {
   void begin(Touch touch) { change(touch, 1); }
   void end(Touch touch) {
     change(touch, -1);
+    KVHOST_INVARIANT(alone_ >= 0 && reads_ >= 0 && writes_ >= 0 && changes_ >= 0 && counts_ >= 0,
+                     "a command has ended that had not begun");
     if (touch.kind == Touch::Kind::kCount) --counts_on_their_way_;
   }
   // The batch that holds a kCount was handed to the store.

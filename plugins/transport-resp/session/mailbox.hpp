@@ -9,8 +9,11 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
+
+#include "kvhost/assert.hpp"
 
 namespace kvhost::resp {
 
@@ -50,8 +53,16 @@ class Mailbox {
   }
   void post(std::function<void()> work) { post(*new OnceTask(std::move(work))); }
 
+  // Whether the calling thread is the one that runs the tasks. The first caller becomes that
+  // thread.
+  bool is_owner() {
+    if (owner_ == std::thread::id()) owner_ = std::this_thread::get_id();
+    return owner_ == std::this_thread::get_id();
+  }
+
   // False when there was nothing to do.
   bool run_all() {
+    KVHOST_INVARIANT(is_owner(), "a loop's tasks run on another thread");
     {
       const std::lock_guard lock(mutex_);
       running_.swap(tasks_);
@@ -64,6 +75,7 @@ class Mailbox {
 
  private:
   std::function<void()> wake_;
+  std::thread::id owner_;
   std::mutex mutex_;
   std::vector<Task*> tasks_;
   std::vector<Task*> running_;

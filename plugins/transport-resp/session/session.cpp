@@ -7,6 +7,7 @@
 #include "command/handlers.hpp"
 #include "command/table.hpp"
 #include "command/unknown_command.hpp"
+#include "kvhost/assert.hpp"
 #include "session/cluster_commands.hpp"
 #include "session/key_flight.hpp"
 #include "session/listings.hpp"
@@ -47,6 +48,7 @@ Session::Session(LoopServices& loop, std::shared_ptr<Client> client, uint64_t st
                login_.is_logged_in()}) {}
 
 Session::~Session() {
+  KVHOST_INVARIANT(in_flight_ == 0, "a session is deleted while it has calls in flight");
   client_->is_closing = true;
   if (is_monitor_) server().monitors.remove(client_->id);
   server().buffered_input.fetch_sub(counted_input_);
@@ -117,6 +119,7 @@ bool Session::has_work() const {
 }
 
 void Session::work() {
+  KVHOST_INVARIANT(loop_.mailbox.is_owner(), "a session runs outside its loop");
   if (std::exchange(has_received_, false)) {
     client_->last_active_ns.store(loop_.now_ns, std::memory_order_relaxed);
   }
@@ -421,6 +424,7 @@ bool Session::run_direct(const Command& command, Arguments words, Touch touch) {
     if (op.key.size > node.max_key_bytes || op.value.size > node.max_value_bytes) return false;
     bytes += op.key.size + op.value.size;
   }
+  KVHOST_ASSERT(!conflicts_.must_wait(touch), "a blind write would overtake an earlier command");
   const uint64_t slot = open_slot(command, touch);
   slots_.back().write_bytes = bytes;
   write_bytes_ += bytes;
@@ -482,6 +486,10 @@ uint64_t Session::open_slot(const Command& command, Touch touch) {
 }
 
 void Session::complete(uint64_t number, std::string_view reply) {
+  KVHOST_INVARIANT(loop_.mailbox.is_owner(), "a command is completed outside its session's loop");
+  KVHOST_ASSERT(number - first_slot_ < slots_.size() && !slots_[number - first_slot_].is_ready,
+                "a command is completed twice, so its reply would answer another command");
+  KVHOST_INVARIANT(in_flight_ != 0, "a completed command was not counted as in flight");
   Slot& slot = slots_[number - first_slot_];
   slot.is_ready = true;
   if (slot.words) note_slow(std::move(*slot.words), steady_ns() - slot.started_ns);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "command/table.hpp"
+#include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "session/key_flight.hpp"
 #include "session/session.hpp"
@@ -60,6 +61,7 @@ class CombinedWrite final : public Task {
   }
   void add(Session& session, uint64_t slot, uint32_t space, std::span<const kvh_op> ops,
            DirectReply reply) noexcept {
+    KVHOST_ASSERT(session.login().group() == group_, "a batch would mix the writes of two users");
     entries_.push_back({&session, slot, space, ops_.size(), ops.size(), reply});
     for (kvh_op op : ops) {
       if ((op.flags & KVH_OTHER_SPACE) == 0 && space != 0) op.flags |= KVH_IN_SPACE(space);

@@ -10,6 +10,7 @@
 #include <utility>
 #include <variant>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/status.hpp"
 
 namespace kvhost {
@@ -27,7 +28,7 @@ class [[nodiscard]] Result {
 
   Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}      // NOLINT(*-explicit-*)
   Result(Status error) : state_(std::in_place_index<1>, std::move(error)) {  // NOLINT(*-explicit-*)
-    require(!std::get<1>(state_).is_ok(), "a Result cannot be constructed from an OK status");
+    KVHOST_ASSERT(!std::get<1>(state_).is_ok(), "a Result cannot be constructed from an OK status");
   }
   Result(Unexpected error) : Result(std::move(error.status)) {}  // NOLINT(*-explicit-*)
   template <typename U>
@@ -56,18 +57,13 @@ class [[nodiscard]] Result {
   }
 
   const Status& error() const {
-    require(!has_value(), "error() was called on a Result that holds a value");
+    KVHOST_ASSERT(!has_value(), "error() was called on a Result that holds a value");
     return std::get<1>(state_);
   }
   // OK, or the error.
   Status status() const { return has_value() ? Status::ok() : std::get<1>(state_); }
 
  private:
-  static void require(bool condition, const char* what) {
-    if (condition) return;
-    std::fprintf(stderr, "kvhost: %s\n", what);
-    std::abort();
-  }
   T& checked() {
     if (!has_value()) {
       std::fprintf(stderr, "kvhost: value() was called on a failed Result: %s\n",

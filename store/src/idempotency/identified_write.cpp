@@ -3,6 +3,7 @@
 #include <new>
 #include <utility>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "request/batch_encoder.hpp"
 
@@ -72,6 +73,8 @@ bool IdentifiedWrite::begin_turn() {
   if (is_taken()) return false;
   core_.work.enter();
   const engine::WriteBatch batch = std::move(batch_);
+  KVHOST_ASSERT(batch.op_count() == ops_ + 1 && batch.condition_count() == conditions_ + 1,
+                "a request id is not written in the same batch as its request");
   submit(core_, call_, batch);
   return true;
 }

@@ -11,6 +11,8 @@
 #include <cstdint>
 #include <mutex>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::host {
 
 class ActivityCount {
@@ -24,7 +26,9 @@ class ActivityCount {
     }
     // Zero is reached under the lock alone: whoever sees it there knows that nobody is inside.
     const std::lock_guard lock(mutex_);
-    if (count_.fetch_sub(1, std::memory_order_acq_rel) == 1) zero_.notify_all();
+    const uint64_t before = count_.fetch_sub(1, std::memory_order_acq_rel);
+    KVHOST_INVARIANT(before != 0, "an activity has ended more often than it began");
+    if (before == 1) zero_.notify_all();
   }
   uint64_t count() const { return count_.load(std::memory_order_acquire); }
 

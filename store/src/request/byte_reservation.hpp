@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/result.hpp"
 #include "kvhost/size_text.hpp"
 #include "request/store_counters.hpp"
@@ -32,7 +33,9 @@ class ByteReservation {
   ByteReservation(ByteReservation&&) = default;
   ByteReservation& operator=(ByteReservation&&) = delete;
   ~ByteReservation() {
-    if (counters_ != nullptr) ((*counters_).*counter_).fetch_sub(bytes_);
+    if (counters_ == nullptr) return;
+    const uint64_t before = ((*counters_).*counter_).fetch_sub(bytes_);
+    KVHOST_INVARIANT(before >= bytes_, "more bytes were released than were reserved");
   }
   uint64_t bytes() const { return bytes_; }
 

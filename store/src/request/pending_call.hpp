@@ -60,11 +60,14 @@ class PendingCall {
  private:
   friend class PendingTable;
 
+  void end();
+
   PendingTable& table_;
   const PendingFacts facts_;
   std::atomic<uint32_t> refs_{1};
   // Decides who completes; a call that is taken never looks at the table again but to leave it.
   std::atomic<bool> taken_{false};
+  bool is_ended_ = false;  // belongs to the thread that took the call
   // Under the shard's mutex.
   PendingCall* next_ = nullptr;
   PendingCall* previous_ = nullptr;

@@ -4,9 +4,21 @@
 #include <string>
 #include <vector>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
 
 namespace kvhost::host {
+namespace {
+
+thread_local bool is_table_locked = false;  // by PendingTable::abandon()
+
+bool is_write(RequestKind kind) {
+  using enum RequestKind;
+  return kind == kPut || kind == kDelete || kind == kDeleteRange || kind == kIncrement ||
+         kind == kBatch;
+}
+
+}  // namespace
 
 uint64_t monotonic_ns() {
   timespec now{};
@@ -21,6 +33,7 @@ bool PendingCall::take() {
 }
 
 void PendingCall::finish(const Status& status) {
+  end();
   const auto code = static_cast<int32_t>(status.code());
   // Counted before the answer: who has it finds it counted.
   table_.count(facts_, code);
@@ -34,7 +47,17 @@ void PendingCall::finish(const Status& status) {
   table_.pending_.leave();
 }
 
-void PendingCall::withdraw() { table_.pending_.leave(); }
+void PendingCall::withdraw() {
+  end();
+  table_.pending_.leave();
+}
+
+// A second completion would answer another request, which may have reused the caller's context.
+void PendingCall::end() {
+  KVHOST_ASSERT(is_taken() && !std::exchange(is_ended_, true),
+                "a pending call is completed twice, or by a thread that has not taken it");
+  KVHOST_INVARIANT(!is_table_locked, "a pending call is completed under the table's lock");
+}
 
 Status PendingTable::add(PendingCall& call) {
   if (pending_.enter() >= limit_) {
@@ -56,6 +79,8 @@ Status PendingTable::add(PendingCall& call) {
 }
 
 void PendingTable::unlink(Shard& shard, PendingCall& call) {
+  KVHOST_INVARIANT(call.previous_ != nullptr || shard.first == &call,
+                   "a call is removed from a table that does not hold it");
   if (call.previous_ != nullptr) {
     call.previous_->next_ = call.next_;
   } else {
@@ -85,6 +110,7 @@ void PendingTable::abandon(Shard& shard, Abandon why, Select&& select) {
   PendingCall* taken = nullptr;
   {
     const std::lock_guard lock(shard.mutex);
+    is_table_locked = true;
     uint64_t earliest = UINT64_MAX;
     for (PendingCall* call = shard.first; call != nullptr;) {
       PendingCall* const next = call->next_;
@@ -98,11 +124,15 @@ void PendingTable::abandon(Shard& shard, Abandon why, Select&& select) {
       call = next;
     }
     shard.earliest_ns = earliest;
+    is_table_locked = false;
   }
   while (taken != nullptr) {
     PendingCall* const call = taken;
     taken = call->next_;
-    call->finish(call->abandoned(why));
+    const Status status = call->abandoned(why);
+    KVHOST_ASSERT(!is_write(call->facts().kind) || status.code() == StatusCode::OUTCOME_UNKNOWN,
+                  "a write that may still take effect is reported as not executed");
+    call->finish(status);
     call->unref();
   }
 }

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "request/entry_ttl.hpp"
 #include "request/node_view.hpp"
@@ -307,6 +308,8 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
   if (const Status status = admitted(); !status.is_ok()) {
     return core.answer(kind, time, status, error);
   }
+  KVHOST_INVARIANT(call->space < kClientSpaces || is_service_session(call->session),
+                   "a client's read of an internal key space has been admitted");
   core.counters->operations(OperationKind::kGet, count);
   if (snapshot != nullptr || !core.needs_barrier(level)) {
     const ReadView view{core.engine.load(std::memory_order_acquire),

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kvhost/assert.hpp"
 #include "request/store_core.hpp"
 #include "request/store_table.hpp"
 
@@ -60,6 +61,9 @@ void StoreFacade::stop() {
   core_->pending.stop();
   core_->work.wait();
   core_->sessions.clear_resources();
+  KVHOST_INVARIANT(core_->pending.size() == 0, "a call is still pending after the store stopped");
+  KVHOST_INVARIANT(core_->counters->snapshots == 0 && core_->counters->cursors == 0,
+                   "a snapshot or cursor is still open after the store stopped");
   core_->engine.store(nullptr, std::memory_order_release);
 }
 

@@ -6,6 +6,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "request/batch_encoder.hpp"
 #include "idempotency/identified_write.hpp"
+#include "kvhost/assert.hpp"
 #include "request/pending_write.hpp"
 
 namespace kvhost::host {
@@ -69,6 +70,13 @@ Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
   return {};
 }
 
+bool names_private_space(const kvh_call& call, const WriteInput& input) {
+  for (uint64_t i = 0; i < input.op_count; ++i) {
+    if (space_of(input.op(i).flags, call.space) >= kClientSpaces) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 Status PendingWrite::abandoned(Abandon why) const {
@@ -83,6 +91,8 @@ Status PendingWrite::abandoned(Abandon why) const {
 }
 
 void PendingWrite::submit(StoreCore& core, const kvh_call& call, const engine::WriteBatch& batch) {
+  KVHOST_INVARIANT(core.counters->in_flight_write_bytes >= bytes_.bytes(),
+                   "a submitted write does not count towards the limit on writes in flight");
   ref();
   try {
     if (route_.is_fenced()) {
@@ -126,6 +136,8 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
   if (const Status status = admitted(); !status.is_ok()) {
     return core.answer(kind, time, status, error);
   }
+  KVHOST_ASSERT(is_service_session(call->session) || !names_private_space(*call, input),
+                "a client's write to an internal key space has been admitted");
   count_operations(input, *core.counters);
   kvh_call timed = *call;
   timed.deadline_ns = time.deadline_ns;

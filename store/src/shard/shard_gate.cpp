@@ -4,6 +4,7 @@
 #include <random>
 #include <utility>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "request/batch_encoder.hpp"
 #include "request/store_core.hpp"
@@ -62,6 +63,7 @@ class ShardGate::Write final : public OutcomeHandler {
     }
     {
       const std::lock_guard lock(gate_.mutex_);
+      KVHOST_INVARIANT(gate_.in_flight_ != 0, "a fenced write was not counted as in flight");
       --gate_.in_flight_;
     }
     if (has_note_ && !outcome.items.empty()) outcome.items.erase(outcome.items.begin());
@@ -120,6 +122,7 @@ void ShardGate::pass(WritePtr write, const OwnershipRef& fence, const kvh_call& 
     Status checked = sent.route.check(core_.router, *core_.engine.load(), *fence);
     if (checked.is_ok()) {
       BatchLease fenced;
+      KVHOST_ASSERT(!sent.route.is_held_by(*fence), "a write to frozen slots passes the fence");
       sent.add_fence(*fence, *fenced);
       core_.submit(call, *fenced, sent);
     }
@@ -130,6 +133,7 @@ void ShardGate::pass(WritePtr write, const OwnershipRef& fence, const kvh_call& 
 
 void ShardGate::requeue(WritePtr write, uint64_t record_version) {
   std::unique_lock lock(mutex_);
+  KVHOST_INVARIANT(in_flight_ != 0, "a fenced write was not counted as in flight");
   --in_flight_;
   wanted_version_ = std::max(wanted_version_, record_version);
   if (wanted_version_ > fence_->version && core_.check_calls_go_on().is_ok()) {

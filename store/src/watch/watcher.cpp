@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
 
 namespace kvhost::host {
@@ -45,6 +46,7 @@ void Watcher::drop_events() {
 }
 
 int32_t Watcher::deliver() {
+  KVHOST_INVARIANT(!events_.empty(), "a watcher is given an empty delivery");
   int32_t code = KVH_OK;
   credit -= static_cast<int64_t>(cost_);
   if (const std::lock_guard lock(sink_mutex_); !is_closed_) {
