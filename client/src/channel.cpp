@@ -30,7 +30,7 @@ Result<tcp::Greeting<tcp::ServerHello>> shake_hands(const Socket& socket, std::s
                                                     TimePoint deadline) {
   tcp::ClientHello hello;
   hello.name = options.name;
-  hello.features = tcp::kFeatureShards;
+  hello.features = tcp::kFeatureShards | tcp::kFeatureErrorDetails;
   KVHOST_TRY(socket.send_all(tcp::encode_client_hello(hello), deadline));
   for (;;) {
     KVHOST_TRY_ASSIGN(const auto piece, socket.receive_some(deadline));
@@ -40,7 +40,10 @@ Result<tcp::Greeting<tcp::ServerHello>> shake_hands(const Socket& socket, std::s
     const tcp::ServerHello& answer = greeting->hello;
     if (answer.version == tcp::kProtocolVersion) return std::move(*greeting);
     const auto code = answer.code == StatusCode::OK ? StatusCode::PROTOCOL_ERROR : answer.code;
-    return Status(status_info(code).code, "the node refused the connection: " + answer.text);
+    const Status refusal(status_info(code).code, "the node refused the connection: " + answer.text);
+    // A node rejects a well-formed greeting with this code only if it expected a TLS handshake.
+    const bool needs_tls = answer.code == StatusCode::PROTOCOL_ERROR && options.tls == nullptr;
+    return needs_tls ? refusal.with_reason(KVH_REASON_TLS_REQUIRED) : refusal;
   }
 }
 

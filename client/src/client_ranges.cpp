@@ -60,10 +60,11 @@ Result<Endpoints*> shard_to_watch(ShardRoutes& routes, const Range& range, const
     if (route.shard == id) return route.endpoints;
     (known += known.empty() ? "" : ", ") += route.shard;
   }
-  return Status(StatusCode::INVALID_ARGUMENT,
-                (id.empty() ? "a watch covers one shard, but the range spans all of them"
-                            : "the cluster has no shard \"" + id + "\"") +
-                    "; choose one of these shards: " + known);
+  const Status failure(StatusCode::INVALID_ARGUMENT,
+                       (id.empty() ? "a watch covers one shard, but the range spans all of them"
+                                   : "the cluster has no shard \"" + id + "\"") +
+                           "; choose one of these shards: " + known);
+  return id.empty() ? failure.with_reason(KVH_REASON_SHARD_REQUIRED) : failure;
 }
 
 }  // namespace

@@ -66,7 +66,7 @@ Result<std::shared_ptr<Channel>> Endpoints::connect_next() {
     }
     all += (all.empty() ? "" : "; ") + last.message();
   }
-  return Status(last.code(), all);
+  return last.with_message(all);
 }
 
 Status Endpoints::authenticate(Channel& channel) const {

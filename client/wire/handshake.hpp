@@ -19,6 +19,8 @@ inline constexpr uint16_t kProtocolVersion = 1;
 inline constexpr std::size_t kMaxNameBytes = 256;
 // A feature that the server grants if it belongs to a sharded cluster.
 inline constexpr uint32_t kFeatureShards = 1;
+// Error replies end with their details.
+inline constexpr uint32_t kFeatureErrorDetails = 2;
 
 struct ClientHello {
   uint16_t min_version = kProtocolVersion;

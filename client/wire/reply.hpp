@@ -38,12 +38,12 @@ void encode_write_reply(std::string& buffer, uint64_t id, const kvh_result& resu
 void encode_handle_reply(std::string& buffer, Opcode opcode, uint64_t id, uint64_t handle);
 // ping, command, info: the payload is the text itself. Empty for authenticate, cancel and close.
 void encode_text_reply(std::string& buffer, Opcode opcode, uint64_t id, std::string_view text);
-// `failed` is empty but for CONDITION_FAILED.
-void encode_error_reply(std::string& buffer, uint16_t opcode, uint64_t id, StatusCode code,
-                        std::string_view message, const kvh_result* result = nullptr);
+// `failed` is empty but for CONDITION_FAILED. `features` are those granted to the client.
+void encode_error_reply(std::string& buffer, uint16_t opcode, uint64_t id, const Status& status,
+                        uint32_t features, const kvh_result* result = nullptr);
 // From the server, unasked: no new requests will be taken (goaway), or the bytes that came make no
 // sense (connection error) and the connection closes.
-void encode_notice(std::string& buffer, Opcode opcode, StatusCode code, std::string_view message);
+void encode_notice(std::string& buffer, Opcode opcode, const Status& status, uint32_t features);
 
 struct RowsReply {
   bool more = false;

@@ -1,10 +1,14 @@
 #include "kvhost/byte_reader.hpp"
+#include "kvhost/detail/released_errors.hpp"
 #include "wire/reply.hpp"
 #include "wire/reply_fields.hpp"
 
 namespace kvhost::tcp {
 
 namespace {
+
+// More than fit into a kvh_error.
+constexpr int kMostDetails = 1024;
 
 EntryView read_row(ByteReader& reader, bool with_keys) {
   EntryView row;
@@ -75,16 +79,19 @@ ErrorReply decode_error(const Frame& frame) {
     failed.current_version = reader.u64("failed version");
     reply.write.failed.push_back(failed);
   }
-  const Status whole = reader.finish("error reply");
-  if (!whole.is_ok()) {
-    reply.status = whole;
-  } else if (code == 0 || code >= kStatusTable.size()) {
+  if (code == 0 || code >= kStatusTable.size()) {
     // A newer server may know more codes.
     reply.status = Status(StatusCode::INTERNAL,
                           "status " + std::to_string(code) + ": " + std::string(message));
   } else {
     reply.status = Status(static_cast<StatusCode>(code), std::string(message));
   }
+  for (int i = 0; i < kMostDetails && reader.ok() && reader.left() != 0; ++i) {
+    const std::string_view name = reader.counted8("detail name");
+    reply.status = reply.status.with(name, reader.counted16("detail value"));
+  }
+  const Status whole = reader.finish("error reply");
+  reply.status = whole.is_ok() ? detail::with_released_details(reply.status) : whole;
   return reply;
 }
 

@@ -1,4 +1,5 @@
 #include "kvhost/detail/boundary.hpp"
+#include "wire/handshake.hpp"
 #include "wire/reply.hpp"
 #include "wire/reply_fields.hpp"
 
@@ -79,15 +80,22 @@ void encode_text_reply(std::string& buffer, Opcode opcode, uint64_t id, std::str
   writer.finish();
 }
 
-void encode_error_reply(std::string& buffer, uint16_t opcode, uint64_t id, StatusCode code,
-                        std::string_view message, const kvh_result* result) {
+void encode_error_reply(std::string& buffer, uint16_t opcode, uint64_t id, const Status& status,
+                        uint32_t features, const kvh_result* result) {
   FrameWriter writer(buffer, opcode | kReplyBit, kIsError, id);
-  write_error_body(writer, code, message, result);
+  write_error_body(writer, status.code(), status.message(), result);
+  if ((features & kFeatureErrorDetails) != 0) {
+    for (const auto& [name, value] : status.details()) {
+      if (name.size() > 0xff || value.size() > 0xffff) continue;
+      writer.counted8(name);
+      writer.counted16(value);
+    }
+  }
   writer.finish();
 }
 
-void encode_notice(std::string& buffer, Opcode opcode, StatusCode code, std::string_view message) {
-  encode_error_reply(buffer, static_cast<uint16_t>(opcode), 0, code, message);
+void encode_notice(std::string& buffer, Opcode opcode, const Status& status, uint32_t features) {
+  encode_error_reply(buffer, static_cast<uint16_t>(opcode), 0, status, features);
 }
 
 }  // namespace kvhost::tcp

@@ -2,6 +2,7 @@
 #include "cluster_view.hpp"
 #include "command_table.hpp"
 #include "json_path.hpp"
+#include "kvhost/detail/released_errors.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -142,7 +143,10 @@ Status run_cluster_status(Invocation& call) {
   for (const Member& member : members) {
     if (member.role() != "leader") continue;
     const std::string obstacle = member.told("obstacle");
-    if (obstacle.find("quorum") == std::string::npos) return {};
+    const json::value* const field =
+        member_of(member.status, {"replication", "status", "lacks_quorum"});
+    if (field != nullptr ? *field != true : !detail::released_obstacle_is_quorum(obstacle))
+      return {};
     quorum = {StatusCode::NO_QUORUM, member.node() + ": " + obstacle};
   }
   return quorum;

@@ -265,7 +265,8 @@ std::vector<Finding> findings_of_other(const Member& member,
   const std::string name = member.node().empty() ? member.endpoint : member.node();
   Examination examination(member, deadline);
   const Status examined = member.reached() ? examination.run() : member.failure;
-  if (examined.message().find("certificate") != std::string::npos) {
+  if (examined.reason() == KVH_REASON_CERTIFICATE_REJECTED ||
+      examined.reason() == KVH_REASON_CERTIFICATE_REQUIRED) {
     return {{name, examined.message(), "check the member's server certificate"}};
   }
   // A member in protected mode refuses kvctl although it is healthy. A dead one shows under

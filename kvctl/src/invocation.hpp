@@ -21,6 +21,9 @@ namespace kvhost::kvctl {
 
 enum class Format { kText, kJson, kTable };
 
+// The reason of an error from a Redis server that asks for a password.
+inline constexpr std::string_view kRedisLoginRequired = "redis-login-required";
+
 class Invocation {
  public:
   explicit Invocation(Streams& all) : streams(all) {}

@@ -243,14 +243,16 @@ std::string cause_of_timeout(Invocation& call, const Status& status) {
 }
 
 std::string_view remedy_for(const Status& status) {
-  const auto says = [&](const char* text) {
-    return status.message().find(text) != std::string::npos;
-  };
-  if (says("NOAUTH")) return "Put the Redis password into the URL, or set REDISCLI_AUTH.";
-  if (says("requires a login")) return "Pass --token-file FILE, or set KVCTL_TOKEN.";
-  if (says("requires TLS")) return "Pass --cacert FILE, or set KVCTL_CACERT.";
-  if (says("requires a client certificate")) return "Pass --cert FILE and --key FILE.";
-  return says("TLS: ") ? std::string_view() : status.remedy();
+  const std::string_view reason = status.reason();
+  if (reason == kRedisLoginRequired) {
+    return "Put the Redis password into the URL, or set REDISCLI_AUTH.";
+  }
+  if (reason == KVH_REASON_LOGIN_REQUIRED) return "Pass --token-file FILE, or set KVCTL_TOKEN.";
+  if (reason == KVH_REASON_TLS_REQUIRED) return "Pass --cacert FILE, or set KVCTL_CACERT.";
+  if (reason == KVH_REASON_CERTIFICATE_REQUIRED) return "Pass --cert FILE and --key FILE.";
+  // The general advice for a failed connection is about the address.
+  if (reason == KVH_REASON_CERTIFICATE_REJECTED || reason == KVH_REASON_TLS_FAILED) return {};
+  return status.remedy();
 }
 
 Status carry_out(Invocation& call, const CommandSpec& command,

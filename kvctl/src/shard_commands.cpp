@@ -62,9 +62,8 @@ Result<boost::json::value> order_shards(Invocation& call, const std::string& com
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   KVHOST_TRY(client->shards().status());
   Result<boost::json::value> answer = call.run_on_node("service/sharding/" + command, arguments);
-  const std::string name = "service sharding " + command + ": ";
-  if (answer || !answer.error().message().starts_with(name)) return answer;
-  return Status(answer.error().code(), answer.error().message().substr(name.size()));
+  if (answer) return answer;
+  return answer.error().with_message(std::string(answer.error().cause()));
 }
 
 // Shows the progress of `move` until it has left the map, and keeps `map` current.

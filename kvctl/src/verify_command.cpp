@@ -44,9 +44,9 @@ Status run_verify(Invocation& call) {
   if (node.log) KVHOST_TRY(verify_replication_log(*node.log, report));
   const Status shown = show_report(call, report, node.database);
   if (shown.code() != StatusCode::CORRUPTION) return shown;
-  return {shown.code(), shown.message() +
+  return shown.with_message(shown.message() +
                             "; restore from a backup or another node, or run `kvctl repair " +
-                            call.arguments[0] + "`"};
+                            call.arguments[0] + "`");
 }
 
 }  // namespace kvhost::kvctl

@@ -34,7 +34,7 @@ Status run_watch(Invocation& call) {
   options.shard = call.option("shard").value_or("");
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   Result<client::Watch> opened = client->watch(range, options);
-  if (!opened && opened.error().message().starts_with("a watch covers one shard")) {
+  if (!opened && opened.error().reason() == KVH_REASON_SHARD_REQUIRED) {
     return call.usage("--shard is missing: " + opened.error().message());
   }
   KVHOST_TRY_ASSIGN(client::Watch watch, std::move(opened));

@@ -68,7 +68,8 @@ SessionLimits Connection::limits() const {
 Session Connection::make_session() {
   environment_.refresh(options_, generation_);
   ServerHello offer;
-  offer.features = Store(&environment_.store).is_sharded() ? kFeatureShards : 0;
+  offer.features =
+      kFeatureErrorDetails | (Store(&environment_.store).is_sharded() ? kFeatureShards : 0);
   offer.max_in_flight = options_.max_in_flight;
   offer.idle_timeout_ms = to_u32(static_cast<uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(options_.idle_timeout).count()));
@@ -126,7 +127,9 @@ std::size_t Connection::on_receive(std::string_view bytes) {
     const std::size_t count = std::min(room.size(), bytes.size() - taken);
     std::memcpy(room.data(), bytes.data() + taken, count);
     taken += count;
+    const bool is_greeting = session_.in_handshake();
     session_.received(count);
+    if (is_greeting) box_->set_features(session_.features());
     run_requests();
   }
   if (was_greeting && session_.is_open() && environment_.log.enabled(KVH_LOG_DEBUG)) {

@@ -36,6 +36,9 @@ class ReplyBox {
 
   const kvh_store& store() const { return store_; }
   uint64_t session() const { return session_; }
+  // The features of the protocol that replies may use. They are set before the first request.
+  uint32_t features() const { return features_; }
+  void set_features(uint32_t features) { features_ = features; }
 
   void wake() const { wake_(); }
   void put(std::string_view frame) {
@@ -70,6 +73,7 @@ class ReplyBox {
   const kvh_store& store_;
   const uint64_t session_;
   std::function<void()> wake_;
+  uint32_t features_ = 0;
   std::mutex mutex_;
   Ready ready_;
   bool is_disconnected_ = false;

@@ -116,12 +116,12 @@ void Session::refuse_frame(const Status& why) {
                         !check_length(unread(), limits_.max_frame_bytes).is_ok();
   fail(is_large ? Status(StatusCode::UNAUTHENTICATED,
                          "this node requires a login before a request of this size")
+                      .with_reason(KVH_REASON_LOGIN_REQUIRED)
                 : why);
 }
 
 void Session::answer_draining(const Frame& frame) {
-  encode_error_reply(output_, frame.opcode, frame.request_id, drain_reason_.code(),
-                     drain_reason_.message());
+  encode_error_reply(output_, frame.opcode, frame.request_id, drain_reason_, features());
 }
 
 void Session::reply(std::string_view frames, uint32_t count) {
@@ -149,7 +149,7 @@ void Session::refuse(const Status& why) {
 void Session::drain(const Status& why) {
   drain_reason_ = why;
   if (state_ != State::kOpen) return;
-  encode_notice(output_, Opcode::kGoaway, why.code(), why.message());
+  encode_notice(output_, Opcode::kGoaway, why, features());
   state_ = State::kDraining;
 }
 
@@ -159,7 +159,7 @@ void Session::input_ended() {
 }
 
 void Session::fail(const Status& why) {
-  encode_notice(output_, Opcode::kConnectionError, why.code(), why.message());
+  encode_notice(output_, Opcode::kConnectionError, why, features());
   state_ = State::kClosing;
   begin_ = end_ = 0;
 }

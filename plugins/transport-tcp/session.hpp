@@ -83,6 +83,8 @@ class Session {
   bool is_quiet() const { return in_flight_ == 0 && output_.empty() && sending_bytes_ == 0; }
   uint32_t in_flight() const { return in_flight_; }
   const std::string& client_name() const { return client_name_; }
+  // The features that the handshake has granted.
+  uint32_t features() const { return in_handshake() ? 0 : offer_.features; }
 
  private:
   enum class State { kHandshake, kOpen, kDraining, kClosing };

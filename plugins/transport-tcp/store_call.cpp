@@ -289,7 +289,7 @@ void StoreCall::finish_error(const Status& status) {
   result.failed_count = failed_.failed.size();
   result.failed_stride = sizeof(kvh_failed_condition);
   const bool has_result = status.code() == StatusCode::CONDITION_FAILED;
-  encode_error_reply(frame_, opcode_, id_, status.code(), status.message(),
+  encode_error_reply(frame_, opcode_, id_, status, box_->features(),
                      has_result ? &result : nullptr);
   record(status.code());
 }

@@ -165,7 +165,7 @@ void WatchTable::fail(Opcode opcode, uint64_t id, const Status& why, uint64_t ve
   std::string frame;
   kvh_result result{};
   result.version = version;
-  encode_error_reply(frame, static_cast<uint16_t>(opcode), id, why.code(), why.message(), &result);
+  encode_error_reply(frame, static_cast<uint16_t>(opcode), id, why, box_.features(), &result);
   box_.put(frame);
   metrics_.request_finished(static_cast<uint16_t>(opcode), why.code(), 0);
 }

@@ -57,6 +57,22 @@ SSL* make_ssl(const Context& context, Session::Buffer& input, Session::Buffer& o
   return ssl;
 }
 
+const char* reason_of(int openssl_reason) {
+  switch (openssl_reason) {
+    case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
+      return KVH_REASON_CERTIFICATE_REQUIRED;
+    case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
+    case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
+    case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
+      return KVH_REASON_CERTIFICATE_REJECTED;
+    default:
+      return KVH_REASON_TLS_FAILED;
+  }
+}
+
 }  // namespace
 
 void Session::Buffer::consume(std::size_t count) {
@@ -88,7 +104,8 @@ void Session::feed(std::string_view ciphertext) { input_.bytes.append(ciphertext
 Status Session::failure() {
   const int reason = ERR_GET_REASON(ERR_peek_error());
   std::string text = take_error();
-  if (const long verified = SSL_get_verify_result(ssl_); verified != X509_V_OK) {
+  const long verified = SSL_get_verify_result(ssl_);
+  if (verified != X509_V_OK) {
     text = std::string(SSL_is_server(ssl_) == 1 ? "the client's" : "the node's") +
            " certificate was rejected: " + X509_verify_cert_error_string(verified);
   } else if (reason == SSL_R_WRONG_VERSION_NUMBER) {
@@ -99,7 +116,8 @@ Status Session::failure() {
                 ? "it requires a client certificate"
                 : SSL_alert_desc_string_long(reason - SSL_AD_REASON_OFFSET));
   }
-  return {StatusCode::CONNECTION_FAILED, "TLS: " + text};
+  return Status(StatusCode::CONNECTION_FAILED, "TLS: " + text)
+      .with_reason(verified != X509_V_OK ? KVH_REASON_CERTIFICATE_REJECTED : reason_of(reason));
 }
 
 Result<bool> Session::handshake() {

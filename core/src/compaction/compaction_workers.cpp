@@ -130,7 +130,7 @@ bool CompactionDriver::Impl::exclude_unreadable(const Job& job, const Status& fa
   bool is_any = false;
   for (const uint64_t table : job.inputs) {
     const std::string path = table_path(dependencies_.versions.directory(), table);
-    if (failure.message().find(path) == std::string::npos) continue;
+    if (failure.detail(KVH_DETAIL_PATH) != path) continue;
     is_any = true;
     {
       const MutexLock lock(mutex_);

@@ -44,7 +44,7 @@ Result<ReplayedLog> replay_log(FileSystem& files, const std::string& directory,
   if (!end) {
     const Status& failure = end.error();
     if (failure.code() != StatusCode::CORRUPTION) return failure;
-    return Status(failure.code(), failure.message() + "; run `kvctl repair " + directory + "`");
+    return failure.with_message(failure.message() + "; run `kvctl repair " + directory + "`");
   }
   replayed.end = std::move(*end);
   return replayed;

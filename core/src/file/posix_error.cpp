@@ -10,7 +10,7 @@ Status posix_error(std::string_view path, std::string_view call, int error) {
   std::string message(path);
   message.append(": ").append(call).append(": ");
   message += std::generic_category().message(error) + " (errno " + std::to_string(error) + ")";
-  if (full) return {StatusCode::NO_SPACE, std::move(message)};
+  if (full) return Status(StatusCode::NO_SPACE, std::move(message)).with(KVH_DETAIL_PATH, path);
   // Nothing is wrong with the disk: the process or the machine has no descriptor left for now.
   if (error == EMFILE || error == ENFILE) {
     return {StatusCode::OVERLOADED,
@@ -20,7 +20,7 @@ Status posix_error(std::string_view path, std::string_view call, int error) {
     message += "; give the user that runs this process access to it";
   }
   if (error == EIO) message += "; check the disk and the kernel log";
-  return {StatusCode::IO_ERROR, std::move(message)};
+  return Status(StatusCode::IO_ERROR, std::move(message)).with(KVH_DETAIL_PATH, path);
 }
 
 }  // namespace kvhost::engine

@@ -186,7 +186,8 @@ Result<OpenedBlock> open_block(std::string_view stored, BlockKind kind, uint64_t
 }
 
 Status table_corruption(const std::string& path, uint64_t offset, const std::string& what) {
-  return {StatusCode::CORRUPTION, path + ": offset " + std::to_string(offset) + ": " + what};
+  return Status(StatusCode::CORRUPTION, path + ": offset " + std::to_string(offset) + ": " + what)
+      .with(KVH_DETAIL_PATH, path);
 }
 
 std::string expected_found(uint64_t expected, uint64_t found) {

@@ -42,10 +42,10 @@ WriteOutcome outcome_of(const std::string& strategy, Status status, const kvh_re
 // A client that is sent elsewhere is told where, whatever the strategy's own words are.
 Status with_leader(const ReplicationAdapter& adapter, Status status) {
   if (status.code() != StatusCode::NOT_LEADER) return status;
-  const bool is_told = status.message().find("://") != std::string::npos;
-  const auto leader = is_told ? std::nullopt : adapter.leader_hint();
+  const auto leader = status.detail(KVH_DETAIL_LEADER) ? std::nullopt : adapter.leader_hint();
   if (!leader) return status;
-  return {StatusCode::NOT_LEADER, status.message() + "; the leader is " + *leader};
+  return status.with_message(status.message() + "; the leader is " + *leader)
+      .with(KVH_DETAIL_LEADER, *leader);
 }
 
 struct Proposal {

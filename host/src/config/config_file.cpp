@@ -81,21 +81,20 @@ Result<ConfigValue> read_config_file(const std::string& path) {
   constexpr std::size_t kLargest = std::size_t{4} << 20;
   std::ifstream file(path, std::ios::binary);
   if (!file) {
-    return Status(StatusCode::CONFIG_ERROR,
-                  path + ": cannot open the configuration file: " + std::strerror(errno) +
-                      ". Pass the path of a node.toml to --config, or omit --config to use the "
-                      "built-in defaults");
+    return toml_error(path, {},
+                      std::string("cannot open the configuration file: ") + std::strerror(errno) +
+                          ". Pass the path of a node.toml to --config, or omit --config to use the "
+                          "built-in defaults");
   }
   std::string text(kLargest + 1, '\0');
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (file.bad() || (file.fail() && !file.eof())) {
-    return Status(StatusCode::CONFIG_ERROR,
-                  path + ": cannot read the configuration file: " + std::strerror(errno));
+    return toml_error(path, {},
+                      std::string("cannot read the configuration file: ") + std::strerror(errno));
   }
   text.resize(static_cast<std::size_t>(file.gcount()));
   if (text.size() > kLargest) {
-    return Status(StatusCode::CONFIG_ERROR,
-                  path + ": the configuration file exceeds the limit of 4 MiB");
+    return toml_error(path, {}, "the configuration file exceeds the limit of 4 MiB");
   }
   return parse_config_text(text, path);
 }

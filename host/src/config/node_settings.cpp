@@ -49,13 +49,10 @@ class SettingsReader {
     if (!request_.file) return std::move(*defaults);
     auto root = read_config_file(*request_.file);
     if (!root) {
-      // The parser's message begins with its own place.
-      Diagnostic wrong;
-      const auto& message = root.error().message();
-      const auto colon = message.find(": ");
-      wrong.place.source = std::make_shared<const std::string>(message.substr(0, colon));
-      wrong.text = message.substr(colon + 2);
-      diagnostics_.add(wrong.place, wrong.text);
+      SourcePlace place;
+      place.source = std::make_shared<const std::string>(
+          root.error().detail(KVH_DETAIL_LOCATION).value_or(*request_.file));
+      diagnostics_.add(place, std::string(root.error().cause()));
       return std::nullopt;
     }
     for (const auto& section : component_sections()) {

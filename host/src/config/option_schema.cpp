@@ -16,9 +16,11 @@ constexpr uint64_t kMostOptions = 500;
 constexpr int kDeepestNesting = 4;
 
 Status author_bug(std::string_view owner, std::string_view path, std::string_view text) {
-  return {StatusCode::PLUGIN_ERROR, std::string(owner) + ": the declaration of option \"" +
-                                        std::string(path) + "\" is invalid: " + std::string(text) +
-                                        ". This is a bug in the plugin; report it to the author"};
+  const std::string cause = std::string(owner) + ": the declaration of option \"" +
+                            std::string(path) + "\" is invalid: " + std::string(text);
+  return Status(StatusCode::PLUGIN_ERROR,
+                cause + ". This is a bug in the plugin; report it to the author")
+      .with(KVH_DETAIL_CAUSE, cause);
 }
 
 bool is_path(std::string_view path) {

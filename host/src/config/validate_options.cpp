@@ -168,8 +168,8 @@ class Validator {
     }
     auto value = read_value(option, found, above);
     if (!value) {
-      std::string reason = value.error().message();
-      reason = reason == kWrongType ? "" : ": " + reason;
+      std::string reason =
+          value.error().reason() == kWrongType ? "" : ": " + value.error().message();
       if (!reason.ends_with('?')) reason += '.';
       complain(found.place, above + option.path,
                "expected " + option.expected() + ", found " + described(option, found) + reason +
@@ -234,7 +234,9 @@ class Validator {
     return value;
   }
 
-  static Status wrong_type() { return {StatusCode::INVALID_ARGUMENT, kWrongType}; }
+  static Status wrong_type() {
+    return Status(StatusCode::INVALID_ARGUMENT, "wrong type").with_reason(kWrongType);
+  }
 
   static Result<OptionValue> read_scalar(const OptionSchema& option, const ConfigValue& found) {
     if (found.place.command_line && found.type != ConfigType::kArray &&
@@ -304,7 +306,7 @@ class Validator {
     return value;
   }
 
-  static constexpr const char* kWrongType = "wrong type";
+  static constexpr const char* kWrongType = "wrong-type";
   const ValueContext& context_;
   Diagnostics& diagnostics_;
 };

@@ -104,7 +104,8 @@ Result<std::string> run_service_command(const Part& service, const ServiceComman
       service.instance->self(), detail::to_bytes(command.name), config.table(),
       detail::string_sink(answer), &error);
   if (!diagnostics.empty()) return invalid_arguments(diagnostics);
-  const Status status = plugin_words(code, &error).with_context(name);
+  const Status own = plugin_words(code, &error);
+  const Status status = own.with_context(name).with(KVH_DETAIL_CAUSE, own.message());
   if (status.code() == StatusCode::PLUGIN_ERROR) service.instance->calls()->tell_fault(status);
   KVHOST_TRY(status);
   if (answer.empty()) return std::string("{}");

@@ -92,9 +92,7 @@ Result<Schema> read_options(const kvh_option* options, uint64_t count, uint64_t 
   auto schema = read_schema(options, count, stride, owner);
   if (schema) return schema;
   // What to do comes from the catalogue.
-  std::string words = schema.error().message();
-  words.erase(std::min(words.size(), words.find(". This is a bug in the plugin")));
-  return load_error(LoadCause::kBadOptions, words);
+  return load_error(LoadCause::kBadOptions, std::string(schema.error().cause()));
 }
 
 Status read_commands(LoadedComponent& service) {

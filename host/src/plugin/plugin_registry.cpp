@@ -211,7 +211,7 @@ Result<LoadedComponent> PluginRegistry::load(std::string_view kind, std::string_
   if (!component) {
     candidate.state = CandidateState::kFailed;
     candidate.reason = component.error().message();
-    return Status(component.error().code(), file + ": " + candidate.reason);
+    return component.error().with_context(file);
   }
   candidate.state = CandidateState::kLoaded;
   component->content_hash = plugin->content_hash;

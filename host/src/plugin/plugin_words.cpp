@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <string>
 
+#include "kvhost/detail/boundary.hpp"
+
 namespace kvhost::host {
 
 std::string_view error_text(const kvh_error* error) {
@@ -21,7 +23,7 @@ Status plugin_words(int32_t code, const kvh_error* error) {
   }
   const auto known = static_cast<StatusCode>(code);
   const std::string_view text = error_text(error);
-  if (!text.empty()) return {known, std::string(text)};
+  if (!text.empty()) return detail::read_details({known, std::string(text)}, error);
   return {known, std::string(status_info(known).name) +
                      ", without an error message; this is a bug in the plugin"};
 }

@@ -71,12 +71,11 @@ Status check_peer_tls(SecurityState& state, const OptionValues& options,
       "peer. Use separate authorities for clients and peers");
 }
 
-// An error about a file begins with the name of the option that holds its path.
+// An error about a file names the option that holds its path, as "[section] name".
 SourcePlace place_of_named_option(const Status& error, const OptionValues& security,
                                   const OptionValues* replication) {
-  const std::string& text = error.message();
-  const std::size_t begin = text.find("] ") + 2;
-  const std::string name = text.substr(begin, text.find(':') - begin);
+  const std::string_view full_name = error.detail(KVH_DETAIL_OPTION).value_or("");
+  const std::string name(full_name.substr(full_name.find(' ') + 1));
   const OptionValue* option = security.find(name);
   if (option == nullptr && replication != nullptr) option = replication->find(name);
   return option == nullptr ? SourcePlace() : option->place;

@@ -96,7 +96,11 @@ class RedisLink {
     if (reply->type != REDIS_REPLY_ERROR || text_of_reply(*reply).starts_with("WRONGTYPE")) {
       return reply;
     }
-    return Status(StatusCode::INVALID_ARGUMENT, name_ + ": " + one_line(text_of_reply(*reply)));
+    // The first word of a Redis error is its code.
+    const Status failure(StatusCode::INVALID_ARGUMENT,
+                         name_ + ": " + one_line(text_of_reply(*reply)));
+    return text_of_reply(*reply).starts_with("NOAUTH") ? failure.with_reason(kRedisLoginRequired)
+                                                       : failure;
   }
 
   Result<RedisReply> ask(const std::vector<std::string>& command) {

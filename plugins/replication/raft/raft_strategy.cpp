@@ -151,8 +151,10 @@ Status RaftStrategy::check_serving() const {
 
 Status RaftStrategy::not_leader() const {
   const auto hint = leader_hint();
-  return {StatusCode::NOT_LEADER, node_.node_id + " is not the leader and has forward = false; " +
-                                      (hint ? "the leader is at " + *hint : "no leader is known")};
+  const Status refusal(StatusCode::NOT_LEADER,
+                       node_.node_id + " is not the leader and has forward = false; " +
+                           (hint ? "the leader is at " + *hint : "no leader is known"));
+  return hint ? refusal.with(KVH_DETAIL_LEADER, *hint) : refusal;
 }
 
 uint64_t RaftStrategy::deadline_of(const kvh_call& call) const {

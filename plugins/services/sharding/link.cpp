@@ -16,9 +16,7 @@ bool is_local_to_node(StatusCode code) {
 }
 
 Status without_command_name(const Status& failure) {
-  constexpr std::string_view kName = "service sharding peer: ";
-  const std::string& text = failure.message();
-  return text.starts_with(kName) ? Status(failure.code(), text.substr(kName.size())) : failure;
+  return failure.with_message(std::string(failure.cause()));
 }
 
 }  // namespace

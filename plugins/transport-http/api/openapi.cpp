@@ -66,6 +66,7 @@ constexpr std::string_view kSchemas = R"({
 "Problem":{"type":"object","required":["title","status","code","detail","remedy"],"properties":{
   "type":{"type":"string"},"title":{"type":"string"},"status":{"type":"integer"},
   "code":{"type":"string"},"detail":{"type":"string"},"remedy":{"type":"string"},
+  "details":{"type":"object","additionalProperties":{"type":"string"}},
   "version":{"type":"integer","description":"with 412: the key's version, 0 = absent"},
   "oldest_version":{"type":"integer","description":"with 410: the oldest valid value of from"},
   "failed":{"type":"array","items":{"type":"object","properties":{

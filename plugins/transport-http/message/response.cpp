@@ -24,6 +24,18 @@ void append_text_member(std::string& out, std::string_view name, std::string_vie
   append_json_string(out, is_utf8(text) ? text : "(invalid UTF-8)");
 }
 
+void append_details(std::string& out, const Status& status) {
+  std::string members;
+  for (const auto& [name, value] : status.details()) {
+    if (!is_utf8(name) || !is_utf8(value)) continue;
+    if (!members.empty()) members += ',';
+    append_json_string(members, name);
+    members += ':';
+    append_json_string(members, value);
+  }
+  if (!members.empty()) out += ",\"details\":{" + members + '}';
+}
+
 }  // namespace
 
 std::string head_text(const Response& response, const Framing& framing) {
@@ -71,6 +83,7 @@ Response problem(const Status& status, const ProblemExtras& extras) {
   append_text_member(response.body, "code", info.name);
   append_text_member(response.body, "detail", status.message());
   append_text_member(response.body, "remedy", status.remedy());
+  append_details(response.body, status);
   response.body += extras.members;
   response.body += '}';
   if (response.status == 503 || response.status == 429) {

@@ -13,8 +13,10 @@ void HttpConnection::on_open(const NetPeer& peer) {
   if (is_counted_) {
     loop_.service.metrics.connection_opened();
   } else if (!peer.refusal.empty()) {
-    session_->refuse({StatusCode::PROTOCOL_ERROR, std::string(peer.refusal) + "; use https://"},
-                     400);
+    session_->refuse(
+        Status(StatusCode::PROTOCOL_ERROR, std::string(peer.refusal) + "; use https://")
+            .with_reason(KVH_REASON_TLS_REQUIRED),
+        400);
   } else {
     loop_.service.metrics.connection_refused();
     session_->refuse(

@@ -35,12 +35,8 @@ std::optional<std::string> from_status(const Store& store) {
 
 std::optional<std::string> leader_url(const Store& store, const Status& not_leader) {
   if (auto url = from_status(store)) return url;
-  const std::string_view words = not_leader.message();
-  for (auto at = words.find("http"); at != std::string_view::npos;
-       at = words.find("http", at + 1)) {
-    if (is_url(words.substr(at))) return trimmed(words.substr(at));
-  }
-  return std::nullopt;
+  const std::string_view leader = not_leader.detail(KVH_DETAIL_LEADER).value_or("");
+  return is_url(leader) ? trimmed(leader) : std::nullopt;
 }
 
 }  // namespace kvhost::http

@@ -31,7 +31,8 @@ std::string authenticate(Session& session, std::string_view user, bool has_user)
     return {};
   }
   if (answer.code() == StatusCode::UNAUTHENTICATED) {
-    return answer.message() == kWrongCredentials ? kWrongPassword : "WRONGPASS " + answer.message();
+    return answer.reason() == KVH_REASON_WRONG_CREDENTIALS ? kWrongPassword
+                                                           : "WRONGPASS " + answer.message();
   }
   if (answer.code() != StatusCode::NOT_SUPPORTED) return "ERR " + answer.message();
   // The node asks for no credentials: the user "default" has any password, others do not exist.

@@ -19,10 +19,6 @@
 
 namespace kvhost {
 
-// The host reports the same text when no authenticator knows the credentials, so that an error does
-// not reveal which users exist.
-inline constexpr std::string_view kWrongCredentials = "wrong user name, token or password";
-
 // Borrowed until authenticate() returns. Each member may be empty.
 struct Credentials {
   std::string_view user{};
@@ -86,7 +82,8 @@ class LoginDone {
   // The client sees `why`. `user` names the account in the audit log; give it only if it exists.
   void refuse(std::string_view why = kWrongCredentials, std::string_view user = {}) const {
     if (!user.empty()) Identity{std::string(user)}.send(sink_);
-    fail({StatusCode::UNAUTHENTICATED, std::string(why)});
+    const Status refusal(StatusCode::UNAUTHENTICATED, std::string(why));
+    fail(why == kWrongCredentials ? refusal.with_reason(KVH_REASON_WRONG_CREDENTIALS) : refusal);
   }
   // The credentials cannot be checked now.
   void fail(const Status& status) const {

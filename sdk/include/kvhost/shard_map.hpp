@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "kvhost/detail/record_codec.hpp"
+#include "kvhost/detail/released_errors.hpp"
 #include "kvhost/slots.hpp"
 
 namespace kvhost {
@@ -204,7 +205,7 @@ struct CopyRange {
   }
 };
 
-// The message of WRONG_SHARD names the owner, if it is known:
+// The details of WRONG_SHARD name the owner, if it is known. Released plugins parse the message:
 //   slot 3999 belongs to shard2 at http=10.0.0.4:8080 resp=10.0.0.4:6380 tcp=10.0.0.4:9090
 struct ShardRedirect {
   uint16_t slot = 0;
@@ -212,23 +213,27 @@ struct ShardRedirect {
 
   static Status to(uint16_t slot, const std::string& shard, const ShardNode& node) {
     std::string text = "slot " + std::to_string(slot) + " belongs to " + shard + " at";
+    Status status = Status(StatusCode::WRONG_SHARD, {})
+                        .with(KVH_DETAIL_SLOT, std::to_string(slot))
+                        .with(KVH_DETAIL_SHARD, shard);
     for (const auto& [transport, at] : node.addresses) {
       text.append(" ").append(transport).append("=").append(at);
+      // A transport can be listed twice, and its first address counts.
+      const std::string name = KVH_DETAIL_ADDRESS + transport;
+      if (!status.detail(name)) status = status.with(name, at);
     }
-    return {StatusCode::WRONG_SHARD, text};
+    return status.with_message(text);
   }
 
   // Returns nothing for another error, or if the owner's address for `transport` is not known.
   static std::optional<ShardRedirect> of(const Status& status, const std::string& transport) {
-    const std::string_view text = status.message();
-    const std::size_t named = text.find(" " + transport + "=");
-    if (status.code() != StatusCode::WRONG_SHARD || !text.starts_with("slot ") ||
-        named == std::string_view::npos) {
-      return std::nullopt;
-    }
-    const std::string_view rest = text.substr(named + transport.size() + 2);
-    ShardRedirect redirect{0, std::string(rest.substr(0, rest.find(' ')))};
-    std::from_chars(text.data() + 5, text.end(), redirect.slot);
+    if (status.code() != StatusCode::WRONG_SHARD) return std::nullopt;
+    const Status detailed = detail::with_released_details(status);
+    const auto slot = detailed.detail(KVH_DETAIL_SLOT);
+    const auto address = detailed.detail(KVH_DETAIL_ADDRESS + transport);
+    if (!slot || !address) return std::nullopt;
+    ShardRedirect redirect{0, std::string(*address)};
+    std::from_chars(slot->data(), slot->data() + slot->size(), redirect.slot);
     return redirect;
   }
 };

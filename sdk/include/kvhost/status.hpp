@@ -3,15 +3,21 @@
 // Threads:   a Status is a value.
 // Errors:    a failure always carries a non-empty message that names the place. Advice that
 //            depends on the cause belongs in the message; remedy() has the advice that does not.
+//            Code decides by code() and detail(), never by the message.
 //            An absent key is a value, never a Status, inside a process.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "kvhost/abi/details.h"
 #include "kvhost/abi/status.h"
 
 namespace kvhost {
@@ -59,6 +65,12 @@ constexpr StatusCode status_code_from_name(std::string_view name) {
   }
   return StatusCode::INTERNAL;
 }
+
+// A field of an error. abi/details.h lists the names.
+struct StatusDetail {
+  std::string name;
+  std::string value;
+};
 
 class [[nodiscard]] Status {
  public:
@@ -110,12 +122,49 @@ class [[nodiscard]] Status {
   // The same failure with `context: ` put before the message.
   Status with_context(std::string_view context) const {
     if (is_ok()) return *this;
-    return {code_, std::string(context) + ": " + message_};
+    return with_message(std::string(context) + ": " + message_);
   }
+  // Returns the same code and details with another message.
+  Status with_message(std::string message) const {
+    if (is_ok()) return *this;
+    Status changed(code_, std::move(message));
+    changed.details_ = details_;
+    return changed;
+  }
+
+  // Returns the same failure with the detail `name` set. OK has no details.
+  Status with(std::string_view name, std::string_view value) const {
+    if (is_ok()) return *this;
+    std::vector<StatusDetail> all;
+    for (const StatusDetail& other : details()) {
+      if (other.name != name) all.push_back(other);
+    }
+    all.push_back({std::string(name), std::string(value)});
+    Status changed = *this;
+    changed.details_ = std::make_shared<const std::vector<StatusDetail>>(std::move(all));
+    return changed;
+  }
+  Status with_reason(std::string_view reason) const { return with(KVH_DETAIL_REASON, reason); }
+
+  // The results of details(), detail(), reason() and cause() point into this Status.
+  std::span<const StatusDetail> details() const {
+    return details_ == nullptr ? std::span<const StatusDetail>() : *details_;
+  }
+  std::optional<std::string_view> detail(std::string_view name) const {
+    for (const StatusDetail& one : details()) {
+      if (one.name == name) return one.value;
+    }
+    return std::nullopt;
+  }
+  // Returns a KVH_REASON_…, or an empty string.
+  std::string_view reason() const { return detail(KVH_DETAIL_REASON).value_or(""); }
+  // Returns the message without its context and advice, if the error keeps the two apart.
+  std::string_view cause() const { return detail(KVH_DETAIL_CAUSE).value_or(message_); }
 
  private:
   StatusCode code_ = StatusCode::OK;
   std::string message_;
+  std::shared_ptr<const std::vector<StatusDetail>> details_;  // null if there are none
 };
 
 }  // namespace kvhost

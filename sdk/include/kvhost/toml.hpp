@@ -91,10 +91,13 @@ inline uint32_t asserting_line(std::string_view text) {
 
 // A line or column of 0 is left out.
 inline Status toml_error(std::string_view source, toml::source_position at, std::string_view text) {
-  std::string message(source);
-  if (at.line != 0) message += ":" + std::to_string(at.line);
-  if (at.column != 0) message += ":" + std::to_string(at.column);
-  return {StatusCode::CONFIG_ERROR, message.append(": ").append(text)};
+  std::string location(source);
+  if (at.line != 0) location += ":" + std::to_string(at.line);
+  if (at.column != 0) location += ":" + std::to_string(at.column);
+  return Status(StatusCode::CONFIG_ERROR, std::string(text))
+      .with_context(location)
+      .with(KVH_DETAIL_LOCATION, location)
+      .with(KVH_DETAIL_CAUSE, text);
 }
 
 // `source` names the text in errors.

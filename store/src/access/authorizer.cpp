@@ -9,8 +9,12 @@ namespace {
 
 using PrincipalRef = std::shared_ptr<const Principal>;
 
-constexpr const char* kLoginRequired = "this node requires a login";
 constexpr std::size_t kShownKeyBytes = 100;
+
+Status login_required() {
+  return Status(StatusCode::UNAUTHENTICATED, "this node requires a login")
+      .with_reason(KVH_REASON_LOGIN_REQUIRED);
+}
 
 Status protected_mode() {
   return {StatusCode::FORBIDDEN,
@@ -64,8 +68,9 @@ Status Authorizer::check(uint64_t session, std::string_view action, bool is_audi
   const bool is_open = sessions_.with_client(session, [&](const SessionClient& client) {
     const PrincipalRef& principal = client.principal;
     if (!principal) {
-      denial = {StatusCode::UNAUTHENTICATED,
-                client.end_of_login != nullptr ? client.end_of_login : kLoginRequired};
+      denial = client.end_of_login != nullptr
+                   ? Status(StatusCode::UNAUTHENTICATED, client.end_of_login)
+                   : login_required();
     } else if (const uint64_t at_ms = principal->identity.expires_at_ms;
                at_ms != 0 && at_ms <= engine::system_clock().wall_ms()) {
       denial = {StatusCode::UNAUTHENTICATED, kLoginExpired};
@@ -92,7 +97,7 @@ Status Authorizer::check_peer(const SessionClient& client, bool is_exposed) cons
 }
 
 Status Authorizer::check_anonymous(bool is_exposed) const {
-  if (settings_.requires_login) return {StatusCode::UNAUTHENTICATED, kLoginRequired};
+  if (settings_.requires_login) return login_required();
   return is_exposed && !settings_.allows_insecure ? protected_mode() : Status();
 }
 

@@ -102,7 +102,8 @@ class PendingLogin final : public PendingCall {
 
   Status unknown_credentials() {
     if (!secret_.empty() || certificate_name_.empty()) {
-      return {StatusCode::UNAUTHENTICATED, std::string(kWrongCredentials)};
+      return Status(StatusCode::UNAUTHENTICATED, std::string(kWrongCredentials))
+          .with_reason(KVH_REASON_WRONG_CREDENTIALS);
     }
     account_ = certificate_name_;
     return {StatusCode::UNAUTHENTICATED, "the client certificate does not name a known user"};

@@ -22,6 +22,8 @@ FROZEN(kvh_error, code, 4);
 FROZEN(kvh_error, text_size, 8);
 FROZEN(kvh_error, reserved, 12);
 FROZEN(kvh_error, text, 16);
+FROZEN(kvh_error, details_size, 1024);
+FROZEN(kvh_error, details, 1028);
 
 FROZEN(kvh_done, fn, 0);
 FROZEN(kvh_done, ctx, 8);

@@ -136,9 +136,9 @@ def counted(text):
 class Tcp(Client):
     """A client of the native protocol. `greeting` and each reply are (status code, bytes)."""
 
-    def __init__(self, host, secret=None, tls=None, port=TCP):
+    def __init__(self, host, secret=None, tls=None, port=TCP, features=0):
         super().__init__(host, port, tls)
-        self.socket.sendall(b"KVHTCP\r\n" + struct.pack("<HHIH", 1, 1, 0, 0))
+        self.socket.sendall(b"KVHTCP\r\n" + struct.pack("<HHIH", 1, 1, features, 0))
         head = self.input.read(46)
         self.greeting = head[10], self.input.read(struct.unpack("<H", head[44:])[0])
         self.last_id = 0

@@ -3,6 +3,7 @@
 #include <sstream>
 #include <string>
 
+#include "error_details_section.hpp"
 #include "kvhost/status.hpp"
 #include "support/golden_file.hpp"
 
@@ -27,7 +28,7 @@ std::string errors_page() {
          << " | " << (row.retryable ? "yes" : "no") << " | " << row.meaning << " | " << row.remedy
          << " |\n";
   }
-  return page.str();
+  return page.str() + kErrorDetailsSection;
 }
 
 }  // namespace

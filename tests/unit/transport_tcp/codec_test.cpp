@@ -221,7 +221,7 @@ TEST_CASE("codec: rows, write replies and errors there and back") {
   result.failed_count = 1;
   result.failed_stride = sizeof(failed);
   std::string error;
-  encode_error_reply(error, 0x11, 3, StatusCode::CONDITION_FAILED, "no", &result);
+  encode_error_reply(error, 0x11, 3, {StatusCode::CONDITION_FAILED, "no"}, 0, &result);
   const auto decoded = decode_error(frame_of(error));
   CHECK(decoded.status.to_string() == "condition-failed: no");
   CHECK(decoded.write.version == 11);

@@ -82,6 +82,7 @@ void ClusterNode::refresh_view() {
   std::string obstacle = failure_.is_ok() ? replica.obstacle(last_view_) : failure_.message();
   if (obstacle.empty()) obstacle = check_room().message();
   if (!obstacle.empty()) view["obstacle"] = obstacle;
+  if (replica.role() == Role::kLeader) view["lacks_quorum"] = replica.lacks_quorum(last_view_);
   if (replica.is_corrupt()) view["corruption"] = replica.corruption().message();
   json::array peers;
   for (const auto& member : replica.others()) {

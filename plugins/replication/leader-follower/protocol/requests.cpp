@@ -33,9 +33,10 @@ std::vector<Held> Requests::take_expired(Nanos now) {
 Status Requests::no_leader(NodeKey leader) const {
   if (leader != 0 && leader != peers_.self()) {
     const Peer* const peer = peers_.find(leader);
-    const std::string where =
-        peer == nullptr || peer->hello.advertise.empty() ? "" : " at " + peer->hello.advertise;
-    return {StatusCode::NOT_LEADER, "the leader is " + peers_.name_of(leader) + where};
+    const Status refusal(StatusCode::NOT_LEADER, "the leader is " + peers_.name_of(leader));
+    if (peer == nullptr || peer->hello.advertise.empty()) return refusal;
+    return refusal.with_message(refusal.message() + " at " + peer->hello.advertise)
+        .with(KVH_DETAIL_LEADER, peer->hello.advertise);
   }
   return {StatusCode::NOT_LEADER, "no leader is known to " + settings_.node_id};
 }

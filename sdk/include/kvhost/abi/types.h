@@ -33,7 +33,7 @@ extern "C" {
 /* The version of the tables below. A host loads a plugin whose abi_major is its own and whose
  * abi_minor_required is not above its abi_minor. */
 #define KVH_ABI_MAJOR 1u
-#define KVH_ABI_MINOR 1u
+#define KVH_ABI_MINOR 2u
 
 /* Bytes of a struct up to the end of `member`: the size that it had while that was its last one. */
 #define KVH_SIZE_TO(type, member) (offsetof(type, member) + sizeof(((const type*)0)->member))
@@ -48,6 +48,7 @@ typedef struct kvh_bytes {
 } kvh_bytes;
 
 #define KVH_ERROR_TEXT_CAPACITY 1008u
+#define KVH_ERROR_DETAILS_CAPACITY 2044u
 
 /* Words for a failure, in memory of the caller, who sets size. Text longer than the room is cut. A
  * failing function sets code and a non-empty text. */
@@ -57,6 +58,10 @@ typedef struct kvh_error {
   uint32_t text_size;
   uint32_t reserved;
   char text[KVH_ERROR_TEXT_CAPACITY];
+  /* Since ABI 1.2: pairs of a name and a value, each of which ends in a zero byte. Whichever side
+   * sets `size` also sets details_size to 0. Use the functions in details.h, which check `size`. */
+  uint32_t details_size;
+  char details[KVH_ERROR_DETAILS_CAPACITY];
 } kvh_error;
 
 /* What an asynchronous call returns: KVH_PENDING, and `done` will be called exactly once, on any

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "kvhost/abi/types.h"
+#include "kvhost/detail/released_errors.hpp"
 #include "kvhost/result.hpp"
 
 namespace kvhost::detail {
@@ -23,6 +24,7 @@ inline kvh_error make_error() {
   error.code = KVH_OK;
   error.text_size = 0;
   error.reserved = 0;
+  error.details_size = 0;
   return error;
 }
 
@@ -34,12 +36,29 @@ inline int32_t write_error(kvh_error* error, int32_t code, std::string_view text
   error->code = code;
   error->text_size = static_cast<uint32_t>(length);
   if (length != 0) std::memcpy(error->text, text.data(), length);
+  if (KVH_COVERS(error, kvh_error, details)) error->details_size = 0;
   return code;
 }
 
 inline int32_t write_status(kvh_error* error, const Status& status) noexcept {
   if (status.is_ok()) return KVH_OK;
-  return write_error(error, static_cast<int32_t>(status.code()), status.message());
+  const int32_t code = write_error(error, static_cast<int32_t>(status.code()), status.message());
+  for (const StatusDetail& one : status.details()) {
+    kvh_error_add_detail(error, one.name.c_str(), one.value.c_str());
+  }
+  return code;
+}
+
+// Returns `status` with the details of `error`, which may be null.
+inline Status read_details(Status status, const kvh_error* error) {
+  const kvh_bytes all = kvh_error_details(error);
+  for (const char* at = all.data; at != all.data + all.size;) {
+    const std::string_view name = at;
+    const std::string_view value = at + name.size() + 1;
+    status = status.with(name, value);
+    at += name.size() + value.size() + 2;
+  }
+  return with_released_details(std::move(status));
 }
 
 // The Status of a code and the words beside it, if any.
@@ -51,7 +70,7 @@ inline Status read_status(int32_t code, const kvh_error* error) {
         error->text_size < KVH_ERROR_TEXT_CAPACITY ? error->text_size : KVH_ERROR_TEXT_CAPACITY;
     text.assign(error->text, length);
   }
-  return {static_cast<StatusCode>(code), std::move(text)};
+  return read_details({static_cast<StatusCode>(code), std::move(text)}, error);
 }
 
 // Runs `body` (returning a status code) and turns a throw into PLUGIN_ERROR with its words.
@@ -78,7 +97,7 @@ int32_t guarded(kvh_error* error, const char* where, Body&& body) noexcept {
 // what the call came to, whatever the other side says of it.
 template <typename Body>
 int32_t kept(Status& thrown, Body&& body) noexcept {
-  kvh_error error{};
+  kvh_error error = make_error();
   const int32_t code = guarded(&error, "the callback", [&]() -> int32_t {
     body();
     return KVH_OK;

@@ -28,7 +28,8 @@ class FakeLogins {
       sessions_[session] = i;
       return {};
     }
-    return {StatusCode::UNAUTHENTICATED, std::string(kWrongCredentials)};
+    return Status(StatusCode::UNAUTHENTICATED, std::string(kWrongCredentials))
+        .with_reason(KVH_REASON_WRONG_CREDENTIALS);
   }
   void log_out(uint64_t session) { sessions_.erase(session); }
   SessionUser user_of(uint64_t session) const {

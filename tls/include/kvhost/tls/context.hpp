@@ -20,7 +20,9 @@ struct File {
   std::string path;
 
   Status error(const std::string& text) const {
-    return {StatusCode::CONFIG_ERROR, option + ": " + path + ": " + text};
+    return Status(StatusCode::CONFIG_ERROR, option + ": " + path + ": " + text)
+        .with(KVH_DETAIL_OPTION, option)
+        .with(KVH_DETAIL_PATH, path);
   }
 };
 

@@ -265,7 +265,8 @@ func (n *Node) post(node, address, path string, what, into interface{}, patience
 	if err != nil {
 		return err
 	}
-	request, err := http.NewRequestWithContext(n.life, "POST", n.config.url(address)+path, bytes.NewReader(text))
+	var watch replyWatch
+	request, err := http.NewRequestWithContext(watch.attach(n.life), "POST", n.config.url(address)+path, bytes.NewReader(text))
 	if err != nil {
 		return err
 	}
@@ -277,7 +278,7 @@ func (n *Node) post(node, address, path string, what, into interface{}, patience
 	client := http.Client{Transport: to.Transport, Timeout: patience}
 	reply, err := client.Do(request)
 	if err != nil {
-		return err
+		return watch.classify(err)
 	}
 	defer reply.Body.Close()
 	words, err := io.ReadAll(io.LimitReader(reply.Body, 8<<20))
@@ -427,7 +428,7 @@ func (n *Node) lookAt(address, node string) {
 	switch refused := (*refusal)(nil); {
 	case errors.As(err, &refused):
 		view.problem = fmt.Sprintf("peer %s at %s refused this node: %s", node, address, refused.words)
-	case err != nil && strings.Contains(err.Error(), "malformed HTTP"):
+	case errors.As(err, new(notHTTP)):
 		view.problem = fmt.Sprintf("peer %s at %s does not speak the raft peer protocol; check that it uses the raft "+
 			"strategy (%v)", node,
 			address, err)

@@ -50,6 +50,7 @@ type nodeStatus struct {
 	SnapshotsReceived uint64       `json:"snapshots_received"`
 	Obstacle          string       `json:"obstacle,omitempty"`   // why writes are not carried out now
 	Corruption        string       `json:"corruption,omitempty"` // of this replica's tables
+	LacksQuorum       bool         `json:"lacks_quorum"`
 	Peers             []peerStatus `json:"peers"`
 
 	LogSyncs syncHistogram `json:"log_syncs"`
@@ -184,6 +185,7 @@ func (n *Node) fillStatus(s *nodeStatus) {
 		}
 		s.Peers = append(s.Peers, p)
 	}
+	s.LacksQuorum = n.lead == 0
 	if s.Obstacle == "" {
 		s.Obstacle = n.obstacle()
 	}
