@@ -8,4 +8,4 @@ kvhost_unity(kvhost_net)
 target_include_directories(kvhost_net PUBLIC include PRIVATE src)
 target_compile_definitions(kvhost_net PRIVATE BOOST_ASIO_NO_DEPRECATED)
 target_link_libraries(kvhost_net
-  PUBLIC kvhost::sdk kvhost::tls PRIVATE Boost::headers Threads::Threads kvhost_warnings)
+  PUBLIC kvhost::sdk kvhost::support kvhost::tls PRIVATE Boost::headers Threads::Threads kvhost_warnings)

@@ -239,7 +239,8 @@ void Connection::settle() noexcept {
 bool Connection::may_take_input() {
   const uint64_t most = loop_.limits().max_output_bytes;
   const bool is_wanted = !is_paused_ && (most == 0 || queued_bytes() < most);
-  const bool was_throttled = std::exchange(is_throttled_, is_wanted && !budget().may_read(share_));
+  const bool was_throttled =
+      std::exchange(is_throttled_, is_wanted && !budget().may_read(share_, loop_.now_ns()));
   // The wait was not the client's fault.
   if (was_throttled) read_ns_ = consumed_ns_ = loop_.now_ns();
   return is_wanted && !is_throttled_;

@@ -1,6 +1,7 @@
 #include "memory_budget.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace kvhost::net {
 namespace {
@@ -8,6 +9,7 @@ namespace {
 constexpr uint64_t kReaderPatienceNs = 1'000'000'000;
 constexpr uint64_t kSenderPatienceNs = 5'000'000'000;
 constexpr uint64_t kClogPatienceNs = 5'000'000'000;
+constexpr uint64_t kBacklogPatienceNs = 3'000'000'000;
 // An admitted value may never be sent, for example if the client asked only for its length.
 constexpr std::chrono::milliseconds kAdmissionLife{200};
 
@@ -22,7 +24,12 @@ void MemoryBudget::set(Share& share, uint64_t input_bytes, uint64_t output_bytes
   const uint64_t input = input_bytes > kFreeBytes ? input_bytes : 0;
   const uint64_t output = output_bytes > kFreeBytes ? output_bytes : 0;
   if (input == share.input_ && output == share.output_) return;
+  const uint64_t before = share.input_ + share.output_;
+  update(share, input, output, now_ns);
+  memory_->change(support::RequestMemory::Use::kConnections, before, input + output);
+}
 
+void MemoryBudget::update(Share& share, uint64_t input, uint64_t output, uint64_t now_ns) {
   const std::lock_guard lock(mutex_);
   if (output != 0) outputs_.insert(output);
   if (share.output_ != 0) outputs_.erase(outputs_.find(share.output_));
@@ -34,8 +41,10 @@ void MemoryBudget::set(Share& share, uint64_t input_bytes, uint64_t output_bytes
   share.input_ = input;
 
   first_ = line_.empty() ? nullptr : line_.front();
-  is_exceeded_ = input_ + output_ > limit_;
-  if (!is_exceeded_ || outputs_.empty() || output_ - *outputs_.rbegin() <= limit_ / 2) {
+  KVHOST_INVARIANT(line_.empty() == (input_ == 0) && outputs_.empty() == (output_ == 0),
+                   "the budget's totals do not match its shares");
+  if (input_ + output_ <= limit_ || outputs_.empty() ||
+      output_ - *outputs_.rbegin() <= limit_ / 2) {
     if (clogged_since_ns_.exchange(0) != 0) room_.notify_all();
   } else if (clogged_since_ns_ == 0) {
     clogged_since_ns_ = now_ns;
@@ -51,7 +60,8 @@ bool MemoryBudget::admit_reply(uint64_t bytes, std::chrono::steady_clock::time_p
       admitted_ = 0;
       admitted_at_ = now;
     }
-    if (clogged_since_ns_ == 0 && (admitted_ == 0 || admitted_ + output_ + bytes <= limit_)) break;
+    const bool fits = admitted_ + output_ + memory_->backlog() + bytes <= limit_;
+    if (clogged_since_ns_ == 0 && (admitted_ == 0 || fits)) break;
     if (now >= deadline) return false;
     room_.wait_until(lock, std::min(deadline, admitted_at_ + kAdmissionLife));
   }
@@ -71,13 +81,26 @@ void MemoryBudget::note_reply(Share& share, uint64_t bytes) {
   first_ = line_.front();
 }
 
-bool MemoryBudget::may_read(const Share& share) const {
-  if (!is_exceeded_.load(std::memory_order_relaxed)) return true;
-  return clogged_since_ns_ == 0 && (share.input_ == 0 || first_ == &share);
+bool MemoryBudget::may_read(const Share& share, uint64_t now_ns) {
+  if (!memory_->is_exceeded()) return true;
+  if (clogged_since_ns_ != 0) return false;
+  return share.input_ == 0 || (first_ == &share && !must_wait_for_backlog(now_ns));
+}
+
+// A backlog stays for as long as a disk hangs or a quorum is lost. Requests must then reach the
+// store, which refuses the writes and names the cause.
+bool MemoryBudget::must_wait_for_backlog(uint64_t now_ns) {
+  if (memory_->backlog() <= limit_ / 4) return false;
+  const std::lock_guard lock(mutex_);
+  const uint64_t steps = memory_->drain_steps();
+  if (std::exchange(drain_steps_, steps) != steps || backlog_patience_ns_ == 0) {
+    backlog_patience_ns_ = now_ns + kBacklogPatienceNs;
+  }
+  return now_ns < backlog_patience_ns_;
 }
 
 bool MemoryBudget::must_close(const Share& share, Stall stall, uint64_t now_ns) {
-  if (!is_exceeded_) return false;
+  if (!memory_->is_exceeded()) return false;
   const std::lock_guard lock(mutex_);
   if (clogged_since_ns_ == 0) {
     return first_ == &share && line_.size() > 1 && stall.sending_ns >= kSenderPatienceNs;

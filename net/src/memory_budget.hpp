@@ -1,7 +1,8 @@
-// One limit on the bytes that all connections of a node buffer. While it is exceeded:
+// The back pressure of the node's budget for requests. While the budget is exceeded:
 //
 //   1. Of the connections that hold a large incomplete request, only the first in line is read. It
-//      goes to the back when it sends a reply, and it is closed if its client stalls.
+//      goes to the back when it sends a reply, and it is closed if its client stalls. It too must
+//      wait while earlier writes take more than a quarter of the budget, unless those are stuck.
 //   2. If unread replies are the cause, no connection is read, because any small request can have a
 //      large reply. A client that takes none of its replies is closed. If the condition lasts, the
 //      client with the most unread bytes is closed too.
@@ -18,17 +19,18 @@
 #include <condition_variable>
 #include <cstdint>
 #include <list>
+#include <memory>
 #include <mutex>
 #include <set>
 
 #include "kvhost/context.hpp"
+#include "support/request_memory.hpp"
 
 namespace kvhost::net {
 
 class MemoryBudget {
  public:
-  // Input or output up to this size is not counted. The connection limits bound it.
-  static constexpr uint64_t kFreeBytes = 64 << 10;
+  static constexpr uint64_t kFreeBytes = support::RequestMemory::kFreeBytes;
 
   // One connection's part. Set it to zero before it is destroyed.
   class Share {
@@ -47,7 +49,8 @@ class MemoryBudget {
     uint64_t reading_ns = 0;
   };
 
-  explicit MemoryBudget(uint64_t limit_bytes) : limit_(limit_bytes) {}
+  explicit MemoryBudget(std::shared_ptr<support::RequestMemory> memory)
+      : memory_(std::move(memory)), limit_(memory_->limit()) {}
   uint64_t limit() const { return limit_; }
   void report_to(Series gauge);
 
@@ -56,12 +59,15 @@ class MemoryBudget {
   // until a connection sends them.
   bool admit_reply(uint64_t bytes, std::chrono::steady_clock::time_point deadline);
   void note_reply(Share& share, uint64_t bytes);
-  bool may_read(const Share& share) const;
+  bool may_read(const Share& share, uint64_t now_ns);
   bool must_close(const Share& share, Stall stall, uint64_t now_ns);
 
  private:
+  void update(Share& share, uint64_t input, uint64_t output, uint64_t now_ns);
+  bool must_wait_for_backlog(uint64_t now_ns);
+
+  const std::shared_ptr<support::RequestMemory> memory_;
   const uint64_t limit_;
-  std::atomic<bool> is_exceeded_{false};
   std::atomic<uint64_t> clogged_since_ns_{0};  // 0: rule 2 does not apply
   std::atomic<const Share*> first_{nullptr};
 
@@ -70,6 +76,8 @@ class MemoryBudget {
   uint64_t output_ = 0;
   uint64_t admitted_ = 0;  // on their way to a connection
   std::chrono::steady_clock::time_point admitted_at_;
+  uint64_t drain_steps_ = 0;
+  uint64_t backlog_patience_ns_ = 0;  // when to stop waiting if drain_steps_ stays; 0: not waiting
   std::condition_variable room_;
   std::list<const Share*> line_;
   std::multiset<uint64_t> outputs_;

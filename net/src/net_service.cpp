@@ -106,8 +106,8 @@ NetMetrics metrics_of(const Metrics& metrics, std::string_view transport) {
 
 }  // namespace
 
-NetService::NetService(uint64_t memory_bytes, LoginLimits limits)
-    : budget_(std::make_unique<MemoryBudget>(memory_bytes)),
+NetService::NetService(std::shared_ptr<support::RequestMemory> memory, LoginLimits limits)
+    : budget_(std::make_unique<MemoryBudget>(std::move(memory))),
       admission_(std::make_unique<Admission>(limits.timeout.count(), limits.max_pending)) {}
 
 NetService::~NetService() = default;

@@ -10,21 +10,10 @@
 #include <memory>
 #include <utility>
 
+#include "services/process_memory.hpp"
+
 namespace kvhost::host {
 namespace {
-
-// Bytes of memory that are resident now.
-uint64_t resident_bytes() {
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen("/proc/self/statm", "re"),
-                                                             &std::fclose);
-  if (file == nullptr) return 0;
-  char line[256];
-  if (std::fgets(line, sizeof line, file.get()) == nullptr) return 0;
-  char* at = line;
-  std::strtoull(at, &at, 10);
-  const uint64_t pages = std::strtoull(at, &at, 10);
-  return pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-}
 
 uint64_t open_files() {
   const std::unique_ptr<DIR, int (*)(DIR*)> directory(opendir("/proc/self/fd"), &closedir);
@@ -130,6 +119,17 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
   for (const CertificateExpiry& certificate : found.certificates) {
     expiry.add(static_cast<double>(certificate.expires_at_s), {certificate.use});
   }
+  using Use = support::RequestMemory::Use;
+  family(MetricType::kGauge, "kvhost_request_memory_bytes",
+         "Large buffers that count against the budget for requests. The use is connections, writes "
+         "or replication.",
+         {"use"})
+      .add(static_cast<double>(request_memory_->used(Use::kConnections)), {"connections"})
+      .add(static_cast<double>(request_memory_->used(Use::kWrites)), {"writes"})
+      .add(static_cast<double>(request_memory_->used(Use::kReplication)), {"replication"});
+  family(MetricType::kGauge, "kvhost_request_memory_limit_bytes",
+         "The budget for requests. Above it, the node receives large requests one at a time.", {})
+      .add(static_cast<double>(request_memory_->limit()));
   family(MetricType::kGauge, "kvhost_process_resident_memory_bytes",
          "Resident memory of the process, in bytes.", {})
       .add(static_cast<double>(resident_bytes()));

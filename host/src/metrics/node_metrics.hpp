@@ -15,6 +15,7 @@
 #include "metrics/metric_family.hpp"
 #include "runtime/executor_service.hpp"
 #include "request/node_view.hpp"
+#include "support/request_memory.hpp"
 
 namespace kvhost::host {
 
@@ -36,6 +37,9 @@ class NodeMetrics final : public MetricsSource {
   // Before the first collection.
   void set_findings(std::function<NodeFindings()> findings) { findings_ = std::move(findings); }
   void set_readiness(std::function<bool()> is_ready) { is_ready_ = std::move(is_ready); }
+  void set_request_memory(std::shared_ptr<const support::RequestMemory> memory) {
+    request_memory_ = std::move(memory);
+  }
   void collect(std::vector<MetricFamily>& out) override;
 
  private:
@@ -43,6 +47,8 @@ class NodeMetrics final : public MetricsSource {
   const std::string node_id_;
   const ExecutorService& executor_;
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
+  std::shared_ptr<const support::RequestMemory> request_memory_ =
+      std::make_shared<support::RequestMemory>(0);
   std::mutex mutex_;
   std::function<std::vector<PluginMetric>()> plugins_;
   std::function<bool()> is_ready_ = [] { return false; };

@@ -127,6 +127,7 @@ class Node final : public NodeView {
   GuardedClock clock_;
   Members members_;
   WatchFindings found_;
+  const std::shared_ptr<support::RequestMemory> request_memory_;
   HostServices services_;
   engine::SharedHistogram journal_syncs_;
   JournalService journals_;

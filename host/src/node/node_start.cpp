@@ -11,11 +11,20 @@
 #include "node/backup_stamp.hpp"
 #include "node/node.hpp"
 #include "node/strategy_record.hpp"
+#include "services/process_memory.hpp"
 
 namespace kvhost::host {
 namespace {
 
-ServiceSettings service_settings(const NodeSettings& settings) {
+using SharedMemory = std::shared_ptr<support::RequestMemory>;
+
+SharedMemory make_request_memory(uint64_t engine_bytes) {
+  const uint64_t limit = std::max(engine_bytes / 4, uint64_t{16} << 20);
+  return std::make_shared<support::RequestMemory>(
+      limit, [accounted = engine_bytes + limit] { purge_allocator_above(accounted); });
+}
+
+ServiceSettings service_settings(const NodeSettings& settings, SharedMemory request_memory) {
   ServiceSettings services;
   services.node_id = settings.id;
   services.host_version = KVHOST_VERSION;
@@ -24,15 +33,16 @@ ServiceSettings service_settings(const NodeSettings& settings) {
   services.max_value_bytes = settings.engine.max_value_size;
   services.max_batch_bytes = settings.engine.max_batch_size;
   services.request_timeout = settings.request_timeout;
-  services.network_memory_bytes = std::max(settings.engine.memory / 4, uint64_t{16} << 20);
+  services.request_memory = std::move(request_memory);
   services.allow_insecure = settings.security.allow_insecure;
   services.requires_login = !settings.authenticators.empty();
   services.login_limits = {settings.security.login_timeout, settings.security.max_pending_logins};
   return services;
 }
 
-StoreSettings store_settings(const NodeSettings& settings) {
+StoreSettings store_settings(const NodeSettings& settings, SharedMemory request_memory) {
   StoreSettings store;
+  store.request_memory = std::move(request_memory);
   store.max_key_bytes = settings.engine.max_key_size;
   store.max_value_bytes = settings.engine.max_value_size;
   store.max_batch_bytes = settings.engine.max_batch_size;
@@ -69,12 +79,13 @@ Node::Node(NodeParts parts, Log& log, ControlQueue& control)
       clock_(settings_.max_clock_leap),
       members_(clock_, {settings_.engine.max_key_size, settings_.engine.max_value_size,
                         settings_.engine.max_batch_size}),
-      services_(service_settings(settings_), log),
+      request_memory_(make_request_memory(settings_.engine.memory)),
+      services_(service_settings(settings_, request_memory_), log),
       journals_(engine::posix_file_system(), settings_.data_dir + "/journals", engine_log_,
                 {.syncs = &journal_syncs_}),
       security_(log, services_, members_),
       history_(settings_.history_bytes),
-      facade_(store_settings(settings_), services_.timer(), services_.executor()),
+      facade_(store_settings(settings_, request_memory_), services_.timer(), services_.executor()),
       factory_(settings_, services_, facade_, journals_.table(), node_log_),
       running_(settings_, node_log_) {}
 
@@ -203,6 +214,7 @@ Status Node::open_engine() {
                                                     });
   found_.last_backup_ms = last_backup_ms(settings_.backup_dir);
   node_metrics_ = std::make_unique<NodeMetrics>(KVHOST_VERSION, settings_.id, services_.executor());
+  node_metrics_->set_request_memory(request_memory_);
   node_metrics_->set_readiness([this] { return facade_.is_ready(); });
   node_metrics_->set_findings([this] { return findings(); });
   node_metrics_->set_plugins([this] {
@@ -238,7 +250,7 @@ Status Node::start_replication() {
     ordering_ = std::make_unique<ReplicationAdapter>(
         instance.table<kvh_replication>(), instance.self(), instance.name(), *engine_,
         StatePlace{replaceable_, &files, settings_.data_dir, &members_, settings_.engine.memory,
-                   is_seed},
+                   is_seed, request_memory_},
         instance.calls(), services_.timer().table());
     begin_replication();
     KVHOST_TRY(factory_.start(*replication_));

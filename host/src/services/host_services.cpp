@@ -73,7 +73,7 @@ HostServices::HostServices(ServiceSettings settings, Log& log)
     : settings_(std::move(settings)),
       log_(log),
       executor_(settings_.executor),
-      net_(settings_.network_memory_bytes, settings_.login_limits) {}
+      net_(settings_.request_memory, settings_.login_limits) {}
 
 HostServices::~HostServices() { stop(); }
 

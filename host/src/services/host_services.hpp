@@ -32,7 +32,8 @@ struct ServiceSettings {
   uint64_t max_value_bytes = uint64_t{64} << 20;
   uint64_t max_batch_bytes = uint64_t{256} << 20;
   std::chrono::nanoseconds request_timeout = std::chrono::seconds(5);
-  uint64_t network_memory_bytes = uint64_t{256} << 20;
+  std::shared_ptr<support::RequestMemory> request_memory =
+      std::make_shared<support::RequestMemory>(uint64_t{256} << 20);
   bool allow_insecure = false;
   bool requires_login = false;
   net::LoginLimits login_limits;

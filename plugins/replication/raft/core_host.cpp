@@ -99,6 +99,7 @@ void CoreHost::fill_members(kvr_host& host) {
     const kvh_state_facts facts = of(self).state_->facts();
     *out = {facts.is_seed, facts.memory_bytes};
   };
+  host.set_held = [](void* self, uint64_t bytes) { of(self).state_->set_held(bytes); };
   host.report = [](void* self, kvr_buffer* out) {
     const std::string report = of(self).state_->report();
     *out = {};

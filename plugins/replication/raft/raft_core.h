@@ -92,6 +92,8 @@ typedef struct kvr_host {
                            uint64_t offset, const char* bytes, uint64_t size, kvr_error* error);
   int32_t (*install_commit)(void* self, uint64_t id, kvr_error* error);
   void (*install_abort)(void* self, uint64_t id, uint32_t keeps_files);
+
+  void (*set_held)(void* self, uint64_t bytes);
 } kvr_host;
 
 /* What the core offers, found by name in its library. */

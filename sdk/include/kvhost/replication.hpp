@@ -181,6 +181,10 @@ class StateMachine {
     kvh_error error = detail::make_error();
     return detail::read_status(table_->advance_versions(table_->self, &error), &error);
   }
+  // Since ABI 1.2. An older host ignores it.
+  void set_held(uint64_t bytes) const {
+    if (KVH_HAS(table_, kvh_state_machine, set_held)) table_->set_held(table_->self, bytes);
+  }
   const kvh_state_machine* table() const { return table_; }
 
  private:

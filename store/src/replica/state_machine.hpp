@@ -94,6 +94,8 @@ class StateMachine {
   StateTransfer transfer_;
   DigestPoints digest_points_;
   std::atomic<uint64_t> stamp_ms_{0};
+  std::mutex held_mutex_;
+  uint64_t held_bytes_ = 0;
   std::atomic<bool> is_detached_{false};
   std::atomic<uint32_t> role_{KVH_ROLE_FOLLOWER};
   // Held shared while the strategy is told of a durable position.

@@ -95,6 +95,13 @@ void StateMachine::fill_member_slots() {
   table_.advance_versions = [](void* self, kvh_error* error) noexcept -> int32_t {
     return answered(error, "advance_versions", [&] { return of(self).engine_.advance_sequence(); });
   };
+  if (place_.request_memory == nullptr) return;
+  table_.set_held = [](void* self, uint64_t bytes) noexcept {
+    StateMachine& state = of(self);
+    const std::lock_guard lock(state.held_mutex_);
+    state.place_.request_memory->change(support::RequestMemory::Use::kReplication,
+                                        std::exchange(state.held_bytes_, bytes), bytes);
+  };
 }
 
 void StateMachine::fill_checkpoint_slots() {

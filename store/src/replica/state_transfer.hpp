@@ -17,6 +17,7 @@
 
 #include "kvhost/engine/replaceable_engine.hpp"
 #include "kvhost/engine/state_directory.hpp"
+#include "support/request_memory.hpp"
 
 namespace kvhost::host {
 
@@ -31,6 +32,8 @@ struct StatePlace {
   Members* members = nullptr;
   uint64_t memory_bytes = 0;
   bool is_seed = false;
+  // Null: the slot set_held is absent.
+  std::shared_ptr<support::RequestMemory> request_memory{};
 };
 
 class StateTransfer {

@@ -19,6 +19,7 @@ class PendingWrite : public PendingCall, protected OutcomeHandler {
                kvh_result_sink sink, WriteRoute route)
       : PendingCall(core.pending, facts),
         bytes_(std::move(bytes)),
+        copies_(charge_copies(core.settings, bytes_.bytes())),
         sink_(sink),
         route_(std::move(route)) {}
 
@@ -36,7 +37,11 @@ class PendingWrite : public PendingCall, protected OutcomeHandler {
   void deliver(const WriteOutcome& outcome);
 
  private:
+  static support::RequestMemory::Charge charge_copies(const StoreSettings& settings,
+                                                      uint64_t bytes);
+
   const ByteReservation bytes_;
+  const support::RequestMemory::Charge copies_;
   const kvh_result_sink sink_;
   WriteRoute route_;
 };

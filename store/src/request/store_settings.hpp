@@ -5,7 +5,10 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string>
+
+#include "support/request_memory.hpp"
 
 namespace kvhost::host {
 
@@ -35,6 +38,8 @@ struct StoreSettings {
   uint64_t max_watch_overdraft_bytes = uint64_t{64} << 20;
   // Bytes of writes that are under way; one batch is taken whatever its size when there are none.
   uint64_t max_in_flight_write_bytes = uint64_t{256} << 20;
+  // Counts the large writes in flight. May be null.
+  std::shared_ptr<support::RequestMemory> request_memory;
   // Calls that are pending at once, reads and writes.
   uint32_t max_pending_calls = 65'536;
 

@@ -79,6 +79,14 @@ bool names_private_space(const kvh_call& call, const WriteInput& input) {
 
 }  // namespace
 
+// A write is held once in a queue, and once more while it is resolved and logged.
+support::RequestMemory::Charge PendingWrite::charge_copies(const StoreSettings& settings,
+                                                           uint64_t bytes) {
+  using support::RequestMemory;
+  if (bytes <= RequestMemory::kFreeBytes || settings.request_memory == nullptr) return {};
+  return {settings.request_memory, RequestMemory::Use::kWrites, 2 * bytes};
+}
+
 Status PendingWrite::abandoned(Abandon why) const {
   switch (why) {
     case Abandon::kDeadline:

@@ -304,6 +304,7 @@ FROZEN(kvh_state_machine, peer_report, 160);
 FROZEN(kvh_state_machine, set_members, 168);
 FROZEN(kvh_state_machine, advance_versions, 176);
 FROZEN(kvh_state_machine, install_suspend, 184);
+FROZEN(kvh_state_machine, set_held, 192);
 
 FROZEN(kvh_state_facts, size, 0);
 FROZEN(kvh_state_facts, is_seed, 4);

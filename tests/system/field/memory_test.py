@@ -114,6 +114,20 @@ class LargeValues:
         peaks = [node.memory_mib() for node in nodes]
         self.assertLess(max(peaks), 2 * 256 + 2 * 60, peaks)
 
+    def test_uploads_through_every_member(self):
+        nodes = self.cluster(3, {"engine.memory": "128MiB", "engine.max_value_size": "8MiB",
+                                 f"replication.options.{self.timeout_option}": "5s"})
+        value = os.urandom(8 << 20)
+        with ThreadPoolExecutor(30) as pool:
+            replies = pool.map(lambda node: node.write("PUT", "/k", value, RAW), nodes * 10)
+            self.assertEqual({reply.status for reply in replies}, {200})
+        peaks = [node.memory_mib() for node in nodes]
+        self.assertLess(max(peaks), 2 * 128 + 2 * 8, peaks)
+        for node in nodes:
+            for use in ("connections", "writes", "replication"):
+                wait_until(lambda: node.metric(f'kvhost_request_memory_bytes{{use="{use}"}}') == 0,
+                           f"{node.id} has released the memory of its {use}")
+
 
 class Raft(LargeValues, FieldTest):
     strategy = "raft"

@@ -79,3 +79,30 @@ TEST_CASE("net budget: clients that read nothing are closed, and one that reads 
   CHECK(peak_until(host, is_done) <= 3 * kLarge);
   CHECK(reply.get() == kLarge);
 }
+
+TEST_CASE("net budget: a backlog of writes holds back large requests, but not small ones") {
+  using support::RequestMemory;
+  SocketHost host(nullptr, kBudget);
+  ScriptedTransport server(host, {.max_input_bytes = 0});
+  const auto use = GENERATE(RequestMemory::Use::kWrites, RequestMemory::Use::kReplication);
+  host.memory->change(use, 0, 2 * kBudget);
+  auto large = std::async(std::launch::async, [&] {
+    auto client = server.connect();
+    client.send(std::string(kLarge, 'l') + "\necho done\n");
+    return client.read_line();
+  });
+  REQUIRE(eventually([&] { return host.metric("kvhost_net_buffered_bytes") > 0; }));
+  auto small = server.connect();
+  uint64_t backlog = 2 * kBudget;
+  // Each round trip is a turn of the loop, in which the large request could have been read.
+  for (int i = 0; i < 500; ++i, --backlog) {
+    host.memory->change(use, backlog, backlog - 1);
+    small.send("echo small\n");
+    REQUIRE(small.read_line() == "small");
+    REQUIRE(host.memory->used(RequestMemory::Use::kConnections) < (1 << 20));
+  }
+  SECTION("until the backlog has drained") { host.memory->change(use, backlog, 0); }
+  SECTION("or until it turns out to be stuck") {}
+  CHECK(large.get() == "done");
+  CHECK(host.metric("kvhost_net_connections_evicted_total{test}") == 0);
+}

@@ -12,9 +12,13 @@ namespace kvhost::testing {
 class SocketHost : public FakeHost {
  public:
   explicit SocketHost(const kvh_store* store, uint64_t memory_bytes = uint64_t{256} << 20)
-      : FakeHost(store), service_(memory_bytes) {
+      : FakeHost(store),
+        memory(std::make_shared<support::RequestMemory>(memory_bytes)),
+        service_(memory) {
     offer(KVH_SERVICE_NET, service_.table_for("test", Context(table())));
   }
+
+  const std::shared_ptr<support::RequestMemory> memory;
 
  private:
   net::NetService service_;

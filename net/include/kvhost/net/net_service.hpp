@@ -13,6 +13,7 @@
 #include "kvhost/abi/net.h"
 #include "kvhost/context.hpp"
 #include "kvhost/tls/context.hpp"
+#include "support/request_memory.hpp"
 
 namespace kvhost::net {
 
@@ -28,8 +29,10 @@ struct LoginLimits {
 
 class NetService {
  public:
-  // `memory_bytes` bounds the buffered input and output of all connections together.
-  explicit NetService(uint64_t memory_bytes, LoginLimits limits = {});
+  // The connections count their buffers in `memory`, and withhold input while it is exceeded.
+  explicit NetService(std::shared_ptr<support::RequestMemory> memory, LoginLimits limits = {});
+  explicit NetService(uint64_t memory_bytes)
+      : NetService(std::make_shared<support::RequestMemory>(memory_bytes)) {}
   ~NetService();
   NetService(const NetService&) = delete;
   NetService& operator=(const NetService&) = delete;

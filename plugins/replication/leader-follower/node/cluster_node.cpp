@@ -130,6 +130,8 @@ void ClusterNode::settle() {
   replica_->settle(now(), actions_);
   publish_indexes();  // before any client or peer learns of them
   is_member_ = replica_->is_member();
+  const uint64_t backlog = replica_->backlog_bytes();
+  if (std::exchange(held_bytes_, backlog) != backlog) machine_.set_held(backlog);
   Actions actions = std::move(actions_);
   actions_ = Actions{};
   perform(std::move(actions));

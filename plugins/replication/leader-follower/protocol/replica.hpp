@@ -129,6 +129,8 @@ class Replica {
   std::vector<Member> others() const;
   // Why this node does not serve writes, in words; empty when it does.
   std::string obstacle(Nanos now) const { return roles_.obstacle(now); }
+  uint64_t backlog_bytes() const { return log_.backlog_bytes(); }
+  bool lacks_quorum(Nanos now) const { return !peers_.has_write_quorum(now); }
   std::string name_of(NodeKey key) const { return peers_.name_of(key); }
   PeerHello own_hello(const std::string& advertise) const {
     return peers_.own_hello(advertise, is_corrupt());

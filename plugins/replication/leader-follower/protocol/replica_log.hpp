@@ -47,6 +47,10 @@ class ReplicaLog : private LogTail {
   uint64_t readable_base() const { return std::max(base().index, unreadable_); }
   uint64_t unreadable_index() const { return unreadable_; }
   bool is_backlog_full() const { return exceeds(budget_bytes()); }
+  // The bytes in memory beyond those that are kept as a cache for followers.
+  uint64_t backlog_bytes() const {
+    return memory_bytes() - std::min(memory_bytes(), settings_.memory_bytes);
+  }
   // Unlike is_backlog_full(), this counts the oldest entry too.
   bool is_over_budget() const { return memory_bytes() > budget_bytes(); }
 

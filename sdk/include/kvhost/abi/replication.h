@@ -131,6 +131,11 @@ typedef struct kvh_state_machine {
   int32_t (*advance_versions)(void* self, kvh_error* error) KVH_NOEXCEPT;
   /* Ends an install like install_abort, but keeps the completed files for the next install_begin. */
   void (*install_suspend)(void* self, uint64_t install) KVH_NOEXCEPT;
+
+  /* Since ABI 1.2, optional; any thread. Reports how many bytes of writes wait in the strategy's
+   * queues, such as those that other nodes have forwarded. They count against the node's budget for
+   * requests, which holds back this node's clients. Leave out caches, which never drain. */
+  void (*set_held)(void* self, uint64_t bytes) KVH_NOEXCEPT;
 } kvh_state_machine;
 
 #define KVH_TRAIT_OWN_LOG 1u        /* the strategy keeps the log: the engine's is off */

@@ -17,6 +17,7 @@ static int32_t host_peer_report(kvr_host* h, const char* id, uint64_t id_size, c
   return h->peer_report(h->self, id, id_size, report, size, e);
 }
 static void host_set_members(kvr_host* h, const char* ids, uint64_t size) { h->set_members(h->self, ids, size); }
+static void host_set_held(kvr_host* h, uint64_t bytes) { h->set_held(h->self, bytes); }
 static uint64_t host_waiting_proposals(kvr_host* h) { return h->waiting_proposals(h->self); }
 static uint64_t host_take_proposals(kvr_host* h, char* buffer, uint64_t capacity) {
   return h->take_proposals(h->self, buffer, capacity);
@@ -127,6 +128,8 @@ func (h *cHost) PeerReport(node string, report []byte) error {
 	}
 	return nil
 }
+
+func (h *cHost) SetHeld(bytes uint64) { C.host_set_held(h.host, C.uint64_t(bytes)) }
 
 func (h *cHost) SetMembers(nodes []string) {
 	var ids []byte

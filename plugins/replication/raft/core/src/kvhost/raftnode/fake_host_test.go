@@ -159,6 +159,8 @@ func (h *fakeHost) PeerReport(node string, report []byte) error {
 	return nil
 }
 
+func (h *fakeHost) SetHeld(uint64) {}
+
 func (h *fakeHost) SetMembers(nodes []string) { h.with(func() { h.members = nodes }) }
 
 func (h *fakeHost) TakeProposals() []byte {

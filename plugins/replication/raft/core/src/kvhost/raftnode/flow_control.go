@@ -11,8 +11,8 @@ import (
 const (
 	// The entries that one follower has not acknowledged, and those that wait for its loop.
 	maxAppendBytes = 24 << 20
-	// The forwarded proposals that wait for the leader's loop, and those that raft could not take yet.
-	// The hosts of the followers normally keep them far below this.
+	// The forwarded proposals of all followers that wait in the leader's inbox, unless the node's
+	// budget is smaller.
 	maxProposalBytes = 128 << 20
 	// A window that has seen no answer for so long describes messages that were lost.
 	windowPatience = 5 * time.Second
@@ -23,15 +23,6 @@ func entryBytes(entries []raftpb.Entry) (sum int64) {
 		sum += int64(len(entries[i].Data))
 	}
 	return sum
-}
-
-// fitsQueue reports whether a message may join a queue that holds so many bytes. The leader repeats
-// entries that were dropped, and a dropped proposal ends at its deadline.
-func fitsQueue(kind raftpb.MessageType, queued int64) bool {
-	if kind == raftpb.MsgProp {
-		return queued < maxProposalBytes
-	}
-	return queued < maxAppendBytes
 }
 
 // sendWindows holds what a leader has sent to each follower without an answer. Only the loop uses it.

@@ -94,6 +94,8 @@ type Host interface {
 	PeerReport(node string, report []byte) error
 	// SetMembers names the other members.
 	SetMembers(nodes []string)
+	// SetHeld reports the bytes of the entries that wait in this node's queues.
+	SetHeld(bytes uint64)
 
 	// TakeProposals returns frames of waiting proposals, as raftnode.splitProposals reads them.
 	TakeProposals() []byte

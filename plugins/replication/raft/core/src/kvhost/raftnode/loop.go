@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"runtime"
-	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/etcdserver/api/rafthttp"
@@ -95,7 +94,7 @@ func servedIndex(r *runningRaft) uint64 {
 
 // receive takes a message from the queue of the loop.
 func (n *Node) receive(r *runningRaft, m raftpb.Message) {
-	atomic.AddInt64(&r.queued, -entryBytes(m.Entries))
+	n.inbox.release(&m)
 	switch m.Type {
 	case raftpb.MsgAppResp:
 		r.windows.answered(m)
@@ -374,16 +373,14 @@ func (p *raftPort) Process(ctx context.Context, m raftpb.Message) error {
 	if m.Type == raftpb.MsgSnap {
 		return nil // it comes as an offer, whose state is installed first
 	}
-	bytes := entryBytes(m.Entries)
-	if bytes > 0 && !fitsQueue(m.Type, atomic.LoadInt64(&p.r.queued)) {
+	if !p.n.inbox.admit(&m) {
 		return nil
 	}
-	atomic.AddInt64(&p.r.queued, bytes)
 	select {
 	case p.r.recvc <- m:
 		return nil
 	case <-ctx.Done():
-		atomic.AddInt64(&p.r.queued, -bytes)
+		p.n.inbox.release(&m)
 		return ctx.Err()
 	case <-p.n.stopc:
 		return raft.ErrStopped

@@ -39,6 +39,7 @@ type Node struct {
 	config Config
 	host   Host
 	zap    *zap.Logger
+	inbox  *inbox
 
 	identityMu sync.Mutex
 	identity   *identity
@@ -102,7 +103,6 @@ type runningRaft struct {
 	snapshots *snapshots  // its own locks
 	notices   *commitNotices
 	windows   sendWindows
-	queued    int64  // atomic: the bytes of the entries in recvc
 	openedAt  uint64 // the last index when the log was opened
 	history   confHistory
 	commit    uint64 // the configuration is known up to here
@@ -117,7 +117,7 @@ type runningRaft struct {
 
 // New checks the configuration and reads the identity; it starts nothing.
 func New(configText []byte, host Host) (*Node, error) {
-	n := &Node{host: host, stopc: make(chan struct{}), wakec: make(chan struct{}, 1),
+	n := &Node{host: host, inbox: newInbox(host), stopc: make(chan struct{}), wakec: make(chan struct{}, 1),
 		hellos: map[string]*peerView{}, looking: map[string]bool{}, callers: map[string]*peerView{}, guests: map[uint64]Member{},
 		confirmed: map[uint64]bool{}, tooOld: map[uint64]bool{}, role: roleFollower}
 	if err := json.Unmarshal(configText, &n.config); err != nil {
@@ -218,6 +218,7 @@ func (n *Node) Stop() {
 			r.log.GiveUp()
 		}
 		n.running.Wait()
+		n.inbox.close()
 		if r != nil {
 			r.links.stop()
 			r.snapshots.close()

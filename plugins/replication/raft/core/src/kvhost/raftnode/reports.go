@@ -24,6 +24,7 @@ func (n *Node) shareMembers() {
 		}
 	}
 	n.host.SetMembers(others)
+	n.inbox.setPeers(len(others))
 }
 
 // takeReport passes on the report in a hello, and fails if its sender is too old for this cluster.
