@@ -1,7 +1,6 @@
 // How the client keeps its shard map current, and reaches all shards.
-#include <poll.h>
-
 #include <algorithm>
+#include <thread>
 
 #include "client_impl.hpp"
 
@@ -56,7 +55,9 @@ bool Client::Impl::reroute(const Status& failure, Endpoints& endpoints, TimePoin
   const auto learns = [&](Endpoints& source) { return learn_from(source, until({}, deadline)); };
   if (!routes.home.options().routes || !has_time()) return false;
   if (failure.code() == StatusCode::WRONG_SHARD) {
-    if (!learns(endpoints).value_or(false)) ::poll(nullptr, 0, kRoutePauseMs);
+    if (!learns(endpoints).value_or(false)) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(kRoutePauseMs));
+    }
     return true;
   }
   if (failure.code() != StatusCode::CONNECTION_FAILED || !routes.has_map()) return false;

@@ -1,7 +1,6 @@
-#include <poll.h>
-
 #include <algorithm>
 #include <iterator>
+#include <thread>
 #include <utility>
 
 #include "replies.hpp"
@@ -85,7 +84,7 @@ Status Watch::Impl::open_on(std::shared_ptr<Channel> channel) {
 }
 
 Status Watch::Impl::reopen(TimePoint deadline) {
-  ::poll(nullptr, 0, poll_timeout(std::min(next_attempt_, deadline)));
+  std::this_thread::sleep_until(std::min(next_attempt_, deadline));
   const TimePoint now = std::chrono::steady_clock::now();
   if (now < next_attempt_) return {};
   next_attempt_ = now + kReconnectPause;

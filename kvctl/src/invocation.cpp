@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <boost/algorithm/string/trim.hpp>
 #include <charconv>
-#include <condition_variable>
 #include <iterator>
-#include <mutex>
+#include <thread>
 
 #include "json_path.hpp"
 #include "kvhost/client/tls.hpp"
@@ -210,9 +209,7 @@ Result<boost::json::value> Invocation::run_on_node(std::string_view name,
 }
 
 void pause_until(std::chrono::steady_clock::time_point time) {
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  std::condition_variable().wait_until(lock, time, [] { return false; });
+  std::this_thread::sleep_until(time);
 }
 
 }  // namespace kvhost::kvctl

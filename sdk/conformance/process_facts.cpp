@@ -1,10 +1,11 @@
 #include "process_facts.hpp"
 
 #include <dirent.h>
-#include <poll.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <cstdlib>
+#include <thread>
 
 namespace kvhost::conformance {
 namespace {
@@ -55,6 +56,6 @@ std::string left_behind(const ProcessFacts& before) {
   return text;
 }
 
-void pause_ms(int ms) { ::poll(nullptr, 0, ms); }
+void pause_ms(int ms) { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); }
 
 }  // namespace kvhost::conformance

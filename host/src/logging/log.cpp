@@ -1,6 +1,5 @@
 #include "logging/log.hpp"
 
-#include <poll.h>
 #include <spdlog/async.h>
 #include <spdlog/details/null_mutex.h>
 #include <spdlog/sinks/base_sink.h>
@@ -9,6 +8,7 @@
 
 #include <atomic>
 #include <cerrno>
+#include <thread>
 #include <vector>
 
 #include "support/line_text.hpp"
@@ -96,7 +96,9 @@ class StderrLog final : public Log {
   // Every earlier line is written once the flush request has left the queue.
   bool drain() {
     logger_->flush();
-    for (int ms = 0; ms < 1000 && queue_->queue_size() > 0; ++ms) ::poll(nullptr, 0, 1);
+    for (int ms = 0; ms < 1000 && queue_->queue_size() > 0; ++ms) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
     return queue_->queue_size() == 0;
   }
 

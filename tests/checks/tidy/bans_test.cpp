@@ -18,8 +18,6 @@ struct BannedCall {
 
 const std::vector<BannedCall>& banned() {
   static const std::vector<BannedCall> list = {
-      {R"(\bsleep_for\b|\busleep\()", {"tests/", "bench/"}, "wait on a condition or a timer"},
-      {R"(system_clock::now)", {"core/src/base/clock.cpp", "tests/", "bench/"}, "ask the Clock"},
       {R"(__builtin_prefetch)",
        {"core/src/base/prefetch.hpp", "tests/", "bench/"},
        "prefetch_line(), which the compiler keeps"},

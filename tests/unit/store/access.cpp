@@ -139,9 +139,17 @@ TEST_CASE("access: an authenticator that answers too late logs nobody in") {
 
 TEST_CASE("access: a login expires without waiting for the sweep") {
   GuardedStore node;
-  node.authenticator->expires_at_ms = engine::system_clock().wall_ms() + 300;
-  static_cast<void>(node.store().authenticate(node.session, "", "root"));
+  // On a busy machine the login can expire before its first write, so a retry gives it longer.
+  bool has_written = false;
+  for (uint64_t life_ms = 200; !has_written && life_ms < 10'000; life_ms *= 2) {
+    node.authenticator->expires_at_ms = engine::system_clock().wall_ms() + life_ms;
+    has_written = node.store().authenticate(node.session, "", "root").is_ok() &&
+                  node.put("k", "v")->status.is_ok();
+  }
+  REQUIRE(has_written);
   CHECK(eventually([&] { return node.put("k", "v")->status.code() != StatusCode::OK; }));
+  CHECK(engine::system_clock().wall_ms() >= node.authenticator->expires_at_ms);
+  CHECK(node.put("k", "v")->status.code() == StatusCode::UNAUTHENTICATED);
 }
 
 TEST_CASE("access: a new session does not inherit the login of its slot") {

@@ -34,7 +34,7 @@ func isPassing(err error) bool {
 	for _, cause := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EINTR,
 		fileutil.ErrLocked} {
 		// Some of etcd's errors keep the words of their cause alone.
-		if errors.Is(err, cause) || err != nil && strings.HasSuffix(err.Error(), ": "+cause.Error()) {
+		if errors.Is(err, cause) || err != nil && strings.HasSuffix(strings.TrimSuffix(err.Error(), ")"), ": "+cause.Error()) {
 			return true
 		}
 	}
