@@ -42,7 +42,10 @@ class TlsFieldTest(SecureFieldTest):
 
 class Clients(TlsFieldTest):
     def test_large_and_pipelined_data_arrives_whole(self):
-        node = self.await_ready(self.encrypt(self.node()).start())
+        node = self.encrypt(self.node())
+        node.config["transport"].append({"plugin": "tcp", "options": {
+            "listen": f"{node.host}:19091", "tls": False, "idle_timeout": "2500ms"}})
+        self.await_ready(node.start())
         value = os.urandom(9 << 20)
         http = self.keep(Http(node.host, self.tls))
         raw = "application/octet-stream"
@@ -53,7 +56,8 @@ class Clients(TlsFieldTest):
         redis.pipeline(*(["SET", size, value[:size]] for size in sizes))
         # The node has to wait for this client, in the middle of a record.
         redis.send(["GET", "big"], *(["GET", size] for size in sizes), ["QUIT"])
-        time.sleep(0.5)
+        wait_until(lambda: node.metric('kvhost_net_sent_bytes_total{transport="resp"') > 16384
+                   and node.metric("kvhost_net_buffered_bytes") > 0, "the socket is full")
         for size in [len(value), *sizes]:
             self.assertTrue(redis.reply().encode("latin-1") == value[:size], size)
         self.assertEqual(redis.rest(), b"+OK\r\n")
@@ -62,8 +66,9 @@ class Clients(TlsFieldTest):
                    "--timeout", f"{PATIENCE_S}s"]
         subprocess.run([*command, "put", "copy", "-"], input=value, check=True, capture_output=True)
         self.assertTrue(subprocess.check_output([*command, "get", "--raw", "copy"]) == value)
-        # After two seconds without traffic, a connection waits without its buffers.
-        time.sleep(2.3)
+        # After two seconds without traffic, a connection waits without its buffers. The node does
+        # not report that, but it closes a younger connection whose idle timeout is longer.
+        self.assertEqual(self.keep(Client(node.host, 19091)).rest(), b"")
         self.assertEqual(http("GET", "/1").status, 200)
 
     def test_a_wrong_client_gets_a_clear_error_and_harms_nobody(self):
