@@ -192,7 +192,7 @@ TEST_CASE("a peer that sends no more still gets its answers") {
 }
 
 TEST_CASE(
-    "a client that goes withdraws its calls; the store's session ends with the last of them") {
+    "a client that goes withdraws its calls, and the store's session ends with the last of them") {
   SessionHarness http(Completion::kManual);
   http.send(get("a") + get("b"));
   CHECK(http.store.pending() == 2);
