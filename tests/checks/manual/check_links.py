@@ -16,8 +16,8 @@ LINK = re.compile(r"\]\((?!\w+:)([^)\s]+)\)")
 
 def pages_under(root):
     for folder, subfolders, files in os.walk(root):
-        # A build directory contains installed copies of the pages.
-        subfolders[:] = [name for name in subfolders if not name.startswith(".")
+        # A build directory contains installed copies of the pages, and those of the test tools.
+        subfolders[:] = [name for name in subfolders if not name.startswith(".") and name != "build"
                          and not Path(folder, name, "CMakeCache.txt").exists()]
         yield from (Path(folder, name) for name in files if name.endswith(".md"))
 
