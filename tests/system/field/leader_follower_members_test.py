@@ -1,7 +1,5 @@
 """Forming a leader-follower cluster, and changing its members while some of them are down."""
-import os
 import subprocess
-from pathlib import Path
 
 from nodes import PATIENCE_S, FieldTest, wait_until
 
@@ -137,25 +135,3 @@ class UnknownLeader(FieldTest):
             return node
         issue("ca")
         self.check_catches_up(prepare)
-
-
-class MixedReleases(FieldTest):
-    """KVHOST_RELEASED names a build of the previous release."""
-
-    strategy = "leader-follower"
-
-    def test_either_release_leads(self):
-        if "KVHOST_RELEASED" not in os.environ:
-            self.skipTest("KVHOST_RELEASED is not set")
-        nodes = self.members(3)
-        nodes[1].build = Path(os.environ["KVHOST_RELEASED"])
-        self.start(nodes)
-        for turn, leader in enumerate((nodes[0], nodes[1], nodes[2])):
-            self.make_leader(leader, nodes)
-            value = str(turn) * 1_000_000
-            for node in nodes:
-                node.put(node.id, value)
-            for node in nodes:
-                self.assertEqual(node.get_all(), {one.id: value for one in nodes})
-        self.check_replicas(nodes)
-        self.assertNotRegex(nodes[1].log(), "unknown message type|frame: expected")

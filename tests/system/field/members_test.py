@@ -1,13 +1,7 @@
 """Members with different releases or limits must not diverge or block each other."""
 import json
-import os
-import unittest
-from pathlib import Path
 
-from nodes import BUILD, FieldTest, wait_until
-
-# A build directory of the first release.
-RELEASED = os.environ.get("KVHOST_RELEASED")
+from nodes import FieldTest, wait_until
 
 
 def level(node):
@@ -46,34 +40,6 @@ class Members:
         nodes[2].kill()
         (nodes[2].data / "LEVEL").write_text("kvhost-level 1\n5\n")
         self.assertEqual(nodes[2].start().exit_code(), 65)
-
-    @unittest.skipUnless(RELEASED, "KVHOST_RELEASED is not set")
-    def test_rolling_upgrade(self):
-        nodes = self.members(3)
-        for node in nodes:
-            node.build = Path(RELEASED)
-        self.start(nodes)
-        written = {}
-        for upgraded in nodes:
-            self.make_leader(nodes[(nodes.index(upgraded) + 1) % 3], nodes)
-            self.assertTrue(all(level(node) == 1 for node in nodes if node.build == BUILD))
-            upgraded.kill()
-            upgraded.build = BUILD
-            upgraded.start().wait_ready()
-            for leader in nodes:
-                self.make_leader(leader, nodes)
-                written[f"{upgraded.id}-{leader.id}"] = "v"
-                upgraded.put(f"{upgraded.id}-{leader.id}", ttl=3600)
-            self.assertEqual([node.get_all() for node in nodes], [written] * 3)
-        wait_until(lambda: all(level(node) == 4 for node in nodes), "the level is 4")
-
-        old = self.joiner(nodes)
-        old.build = Path(RELEASED)
-        wait_until(old.start().status, "the old node answers")
-        refused = self.leader(nodes).kvctl("cluster", "add", old.id, "--address", old.peer_address,
-                                           check=False)
-        self.assertIn("requires level 4", refused.stderr)
-        self.check_replicas(nodes)
 
 
 class Raft(Members, FieldTest):

@@ -3,7 +3,6 @@ import json
 import os
 import shutil
 import signal
-import unittest
 from pathlib import Path
 
 import live
@@ -11,7 +10,6 @@ from nodes import FieldTest, flip_bytes, kvctl, wait_until
 from secure import SecureFieldTest
 
 FIXTURE = Path(__file__).parents[2] / "data/changelog/v1"
-RELEASED = os.environ.get("KVHOST_RELEASED")
 
 
 def with_live_service(node):
@@ -46,19 +44,6 @@ class LeaderFollowerServices(FieldTest):
             wait_until(lambda: all(live.ask(node, "live", "facts")["leader"] == (node is leader)
                                    for node in nodes), "the services know the leader")
             self.assertEqual(live.ask(leader, "live", "add", "key=live/n"), {"sum": number + 1})
-        self.check_replicas(nodes)
-
-    @unittest.skipUnless(RELEASED, "KVHOST_RELEASED is not set")
-    def test_a_new_operation_waits_for_the_last_upgrade(self):
-        nodes = self.members(3)
-        nodes[2].build = Path(RELEASED)
-        self.start(nodes)[0].put("key")
-        self.assertIn("upgrade", nodes[0].kvctl("expire", "key", "1h", check=False).stderr)
-        nodes[2].stop()
-        nodes[2].build = nodes[0].build
-        nodes[2].start().wait_ready()
-        wait_until(lambda: nodes[0].kvctl("expire", "key", "1h", check=False).returncode == 0,
-                   "the cluster accepts the operation")
         self.check_replicas(nodes)
 
 

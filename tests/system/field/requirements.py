@@ -1,0 +1,36 @@
+"""What some tests need from the machine. If it is missing, the test is skipped with the reason."""
+import os
+import shutil
+import unittest
+from pathlib import Path
+
+TOOLS = Path(__file__).resolve().parents[3] / "build/tools"
+INSTALL = "run scripts/install-test-tools"
+
+
+def program(name):
+    if path := shutil.which(name, path=TOOLS / "usr/bin") or shutil.which(name):
+        return path
+    raise unittest.SkipTest(f"{name} is not installed; {INSTALL}")
+
+
+def node_modules():
+    """The folder with the packages of tests/npm."""
+    if not (TOOLS / "npm/node_modules").exists():
+        raise unittest.SkipTest(f"the npm packages are not installed; {INSTALL}")
+    return TOOLS / "npm/node_modules"
+
+
+def release(version):
+    """The folder with the programs and plugins of an earlier release."""
+    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "kvhost-releases"
+    if not (cache / version).exists():
+        raise unittest.SkipTest(f"release {version} is not built; run scripts/build-releases")
+    return cache / version
+
+
+def denied(feature):
+    """The skip to raise after the kernel has refused a feature that needs root."""
+    if os.geteuid() != 0:
+        return unittest.SkipTest(f"root is needed for {feature}")
+    return unittest.SkipTest(f"[kernel] the kernel does not allow {feature}")
