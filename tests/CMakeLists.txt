@@ -1,6 +1,7 @@
 # Every test program links Catch2's main, compiled once.
 find_package(Catch2 2 REQUIRED)
 include(Catch)
+include(Skips.cmake)
 add_library(kvhost_test_main OBJECT support/catch_main.cpp support/places.cpp)
 kvhost_optimize(kvhost_test_main RELEASE -Og DEV -Og)
 target_link_libraries(kvhost_test_main PUBLIC Catch2::Catch2)
@@ -43,7 +44,7 @@ function(kvhost_add_test name)
   endif()
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   # A test that the machine does not allow says so, and is shown as skipped.
-  set(properties TIMEOUT ${TEST_TIMEOUT} SKIP_REGULAR_EXPRESSION "SKIPPED: ")
+  set(properties TIMEOUT ${TEST_TIMEOUT} SKIP_RETURN_CODE 77)
   if(TEST_LABELS)
     list(APPEND properties LABELS "${TEST_LABELS}")
   endif()
@@ -53,8 +54,9 @@ function(kvhost_add_test name)
   if(TEST_IN_MEMORY AND KVHOST_MEMORY_FOLDER)
     list(APPEND properties ENVIRONMENT ${KVHOST_MEMORY_FOLDER})
   endif()
+  # Without NoTests, a name that Catch2 cannot match would run nothing and pass.
   catch_discover_tests(${name} TEST_PREFIX "${name}: " PROPERTIES ${properties}
-    DISCOVERY_MODE PRE_TEST)
+    DISCOVERY_MODE PRE_TEST EXTRA_ARGS --warn NoTests)
 endfunction()
 
 # Each area lists its programs in its own file.
@@ -64,4 +66,5 @@ file(GLOB areas CONFIGURE_DEPENDS */CMakeLists.txt support/*/CMakeLists.txt unit
 foreach(area IN LISTS areas)
   cmake_path(GET area PARENT_PATH folder)
   add_subdirectory(${folder})
+  kvhost_skip_if_empty(${folder})
 endforeach()

@@ -8,6 +8,7 @@ function(kvhost_fuzz_target name)
   # tests/support comes later in the alphabet: it is there where the core is.
   string(REPLACE kvhost_test_support kvhost_core needed ${FUZZ_TARGET})
   if(NOT TARGET ${needed} OR NOT EXISTS ${CMAKE_CURRENT_LIST_DIR}/${name}_fuzz.cpp)
+    kvhost_add_skipped_test("fuzz: ${name} replays its corpus" "this build has no ${needed}")
     return()
   endif()
   set(program fuzz_${name})

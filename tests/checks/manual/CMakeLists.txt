@@ -15,11 +15,12 @@ foreach(fault command output output-of-failure exit-code hang)
   endif()
   add_test(NAME ${name} COMMAND ${runner} ${CMAKE_CURRENT_SOURCE_DIR}/faulty_page.md
     --variant ${fault} --deadline ${deadline})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 300 SKIP_REGULAR_EXPRESSION "SKIPPED: "
+  set_tests_properties(${name} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
     PASS_REGULAR_EXPRESSION "FAILED: .*: ${expected}")
 endforeach()
 
 if(NOT TARGET kvhost OR NOT TARGET kvctl)
+  kvhost_add_skipped_test("manual: the pages" "this build has no kvhost")
   return()
 endif()
 
@@ -40,7 +41,7 @@ function(kvhost_add_page_test page)
     set(environment CXX=${CMAKE_CXX_COMPILER})
   endif()
   add_test(NAME ${name} COMMAND ${command})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 900 SKIP_REGULAR_EXPRESSION "SKIPPED: "
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77
     ENVIRONMENT "${environment}")
 endfunction()
 
@@ -53,6 +54,8 @@ set(strategies leader-follower)
 if(TARGET replication-raft)
   list(APPEND strategies raft)
   kvhost_add_page_test(docs/SHARDING.md)
+else()
+  kvhost_add_skipped_test("manual: the pages with raft" "this build has no raft plugin")
 endif()
 foreach(strategy IN LISTS strategies)
   # Both pages run CLUSTERS.md first.
@@ -60,11 +63,13 @@ foreach(strategy IN LISTS strategies)
   kvhost_add_page_test(docs/SECURITY.md VARIANT ${strategy})
 endforeach()
 
-# Other projects cannot link against an instrumented build.
 if(NOT KVHOST_SANITIZED)
   foreach(page INSTALL CLIENT PLUGINS)
     kvhost_add_page_test(docs/${page}.md INSTALLS)
   endforeach()
+else()
+  kvhost_add_skipped_test("manual: the pages that install"
+    "other projects cannot link against a sanitizer build")
 endif()
 
 # The embedding example links this build's engine, which saves compiling the engine again.

@@ -136,8 +136,9 @@ def wait_for(shell, progress, deadline_s):
 def run(steps, build, deadline_s):
     unshare = namespace_command()
     if not unshare:
-        print("SKIPPED: this machine does not allow network namespaces")
-        return 0
+        print("SKIPPED: root is needed for network namespaces" if os.geteuid() != 0 else
+              "SKIPPED: [kernel] the kernel does not allow network namespaces")
+        return 77
     with tempfile.TemporaryDirectory(prefix="kvhost-manual-") as folder:
         home, script, progress = (Path(folder) / name for name in ("home", "page.sh", "progress"))
         environment = make_home(home, build)

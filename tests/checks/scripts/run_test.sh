@@ -3,7 +3,7 @@
 #   run_test.sh SOURCE_DIR BUILD_DIR
 if [[ ! -x $2/bin/kvhost ]]; then
   echo "SKIPPED: this build has no kvhost"
-  exit 0
+  exit 77
 fi
 source "$(dirname "$0")/lib.sh"
 cp "$1/Makefile" "$checkout/"
@@ -29,8 +29,9 @@ does_not_print Paste
 
 # The suggested commands use the default ports, so the node gets a network of its own.
 if ! unshare --map-root-user --net true 2>/dev/null; then
-  echo "SKIPPED: the suggested commands need a network namespace"
-  exit 0
+  command -v unshare >/dev/null || fail "unshare is not installed"
+  echo "SKIPPED: [kernel] the kernel does not allow user and network namespaces"
+  exit 77
 fi
 cat >paste.sh <<'END'
 ip link set lo up

@@ -1,5 +1,6 @@
 # Faults of the environment and of operators, replayed on real processes; see README.md.
-# Each class of a *_test.py file that derives from FieldTest is one test.
+# Each class of a *_test.py file that derives from FieldTest is one test, unless it is a base
+# class, whose name ends in FieldTest.
 if(NOT TARGET kvhost OR NOT TARGET kvctl OR NOT TARGET transport-http OR NOT TARGET transport-resp)
   return()
 endif()
@@ -18,15 +19,17 @@ file(GLOB files CONFIGURE_DEPENDS *_test.py)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${files})
 foreach(file IN LISTS files)
   cmake_path(GET file STEM module)
-  file(STRINGS ${file} classes REGEX "^class [A-Za-z]+\\(.*FieldTest\\):")
-  list(TRANSFORM classes REPLACE "^class ([A-Za-z]+).*" "\\1")
+  file(STRINGS ${file} classes REGEX "^class [A-Za-z0-9_]+\\(.*FieldTest\\):")
+  list(TRANSFORM classes REPLACE "^class ([A-Za-z0-9_]+).*" "\\1")
+  list(FILTER classes EXCLUDE REGEX "FieldTest$")
   foreach(class IN LISTS classes)
     if(class MATCHES "Raft" AND NOT TARGET replication-raft)
+      kvhost_add_skipped_test("field: ${module}.${class}" "this build has no raft plugin")
       continue()
     endif()
     add_test(NAME "field: ${module}.${class}" WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
-      COMMAND ${Python3_EXECUTABLE} -m unittest --buffer --verbose ${module}.${class})
+      COMMAND ${Python3_EXECUTABLE} run.py ${module}.${class})
     set_tests_properties("field: ${module}.${class}" PROPERTIES TIMEOUT 900 LABELS process
-      ENVIRONMENT "${environment}")
+      ENVIRONMENT "${environment}" SKIP_RETURN_CODE 77)
   endforeach()
 endforeach()

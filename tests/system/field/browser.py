@@ -2,13 +2,12 @@
 import base64
 import json
 import os
-import shutil
 import socket
 import subprocess
-import unittest
 import urllib.request
 
 from nodes import PATIENCE_S, wait_until
+from requirements import program
 
 TAB, ENTER, ESCAPE = "\ue004", "\ue007", "\ue00c"
 LOCAL = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -16,11 +15,10 @@ LOCAL = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 class Browser:
     def __init__(self, test):
-        if not shutil.which("chromium") or not shutil.which("chromedriver"):
-            raise unittest.SkipTest("chromium or chromedriver is not installed")
+        chromium, chromedriver = program("chromium"), program("chromedriver")
         with socket.create_server(("127.0.0.1", 0)) as probe:
             port = probe.getsockname()[1]
-        driver = subprocess.Popen(["chromedriver", f"--port={port}", "--silent"])
+        driver = subprocess.Popen([chromedriver, f"--port={port}", "--silent"])
         test.addCleanup(driver.wait)
         test.addCleanup(driver.kill)
         self.url = f"http://127.0.0.1:{port}"
@@ -31,7 +29,7 @@ class Browser:
                  "--window-size=1200,820"] + ["--no-sandbox"] * (os.geteuid() == 0)
         session = self.send("POST", "/session", capabilities={"alwaysMatch": {
             "goog:loggingPrefs": {"browser": "ALL"},
-            "goog:chromeOptions": {"binary": shutil.which("chromium"), "args": flags}}})
+            "goog:chromeOptions": {"binary": chromium, "args": flags}}})
         self.url += "/session/" + session["sessionId"]
         test.addCleanup(self.send, "DELETE", "")
 

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 
 from nodes import BUILD, FieldTest, wait_until
+from requirements import denied
 
 
 def refuses_writes(node):
@@ -49,7 +50,7 @@ class Standalone(FieldTest):
         done = subprocess.run(["unshare", "--mount", "sh", "-c", script, node.data,
                                BUILD / "bin/kvctl"], capture_output=True, text=True, timeout=120)
         if done.returncode == 99 or "unshare" in done.stderr:
-            self.skipTest("this machine does not allow mounts")
+            raise denied("mounts")
         self.assertIn("locked by another process", done.stderr)
 
 

@@ -1,10 +1,9 @@
 """The OpenAPI document, and a client that is generated from it."""
 import json
-import os
 import subprocess
-from pathlib import Path
 
 from nodes import PATIENCE_S
+from requirements import node_modules, program
 from secure import SecureFieldTest, bearer, token
 
 ROUND_TRIP = """
@@ -42,9 +41,8 @@ class OpenApi(SecureFieldTest):
             self.assertEqual("401" in one["responses"], one.get("security") != [])
 
     def test_a_generated_client_makes_a_round_trip(self):
-        modules = Path(os.environ.get("NODE_PATH", self.folder))
-        if not (modules / "oazapfts").exists():
-            self.skipTest("NODE_PATH must hold the npm packages oazapfts and esbuild")
+        modules = node_modules()
+        (self.folder / "node_modules").symlink_to(modules)
         (self.folder / "openapi.json").write_text(json.dumps(self.document))
         (self.folder / "main.ts").write_text(ROUND_TRIP)
 
@@ -52,5 +50,5 @@ class OpenApi(SecureFieldTest):
             return subprocess.check_output(command, cwd=self.folder, timeout=PATIENCE_S)
         run(modules / ".bin/oazapfts", "openapi.json", "client.ts")
         run(modules / ".bin/esbuild", "main.ts", "--bundle", "--platform=node", "--outfile=main.js")
-        printed = run("node", "main.js", f"http://{self.one.host}:18080", token("root"))
+        printed = run(program("node"), "main.js", f"http://{self.one.host}:18080", token("root"))
         self.assertEqual(json.loads(printed), [401, "Zoë", True, 412, 3, 2, 404])

@@ -3,13 +3,12 @@ import contextlib
 import ctypes
 import json
 import re
-import shutil
 import subprocess
-import unittest
 import urllib.parse
 from pathlib import Path
 
 from nodes import PATIENCE_S, FieldTest, wait_until
+from requirements import denied, program
 from shards import ShardedFieldTest
 
 SOURCE = Path(__file__).parents[3]
@@ -49,12 +48,6 @@ CASES = {
 }
 
 
-def tool(name):
-    if path := shutil.which(name, path=SOURCE / "build/tools/usr/bin") or shutil.which(name):
-        return path
-    raise unittest.SkipTest(f"{name} is not installed")
-
-
 class Rules(FieldTest):
     def test_each_alert_fires_only_for_its_fault_and_has_a_runbook_entry(self):
         alerts = re.findall(r"- alert: (\w+)", RULES.read_text())
@@ -74,7 +67,7 @@ class Rules(FieldTest):
         } for alert, series in CASES.items() for fires in (0, 1)]
         path = self.folder / "tests.yml"
         path.write_text(json.dumps({"rule_files": [str(RULES)], "tests": tests}))
-        subprocess.run([tool("promtool"), "test", "rules", path], check=True, timeout=PATIENCE_S)
+        subprocess.run([program("promtool"), "test", "rules", path], check=True, timeout=PATIENCE_S)
 
 
 class Prometheus:
@@ -87,7 +80,7 @@ class Prometheus:
             "scrape_configs": [{"job_name": "kvhost", "static_configs": [
                 {"targets": [f"{node.host}:12112" for node in nodes]}]}]}))
         server = subprocess.Popen(
-            [tool("prometheus"), "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb",
+            [program("prometheus"), "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb",
              "--log.level=error", f"--web.listen-address={nodes[0].host}:19099"], cwd=self.folder)
         self.server = server
 
@@ -131,7 +124,7 @@ class RaftShardMetrics(Prometheus, ShardedFieldTest):
 class Scraped(Prometheus):
     def test_the_dashboard_has_data_and_faults_raise_alerts(self):
         if ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
-            self.skipTest("mounting a small disk needs root")
+            raise denied("mounts")
         subprocess.run(["mount", "--make-rprivate", "/"], check=True)
         nodes = self.members(3)
         for node in nodes:

@@ -2,9 +2,9 @@
 import ctypes
 import os
 import subprocess
-import unittest
 
 from nodes import BUILD, PATIENCE_S, wait_until
+from requirements import denied
 from secure import FORBIDDEN, Client, Http, Redis, SecureFieldTest, Tcp, token
 
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
@@ -18,7 +18,7 @@ def run(*command):
 class MachinesFieldTest(SecureFieldTest):
     def setUp(self):
         if ctypes.CDLL(None).unshare(CLONE_NEWNET | CLONE_NEWNS) != 0:
-            raise unittest.SkipTest("network namespaces need root")
+            raise denied("network namespaces")
         super().setUp()
         hosts = self.folder / "hosts"
         hosts.write_text("127.0.0.1 localhost\n" + "".join(

@@ -2,15 +2,14 @@
 import itertools
 import json
 import re
-import shutil
 import subprocess
 from pathlib import Path
 
 from nodes import BUILD, PATIENCE_S, wait_until
+from requirements import node_modules, program
 from shards import ShardedFieldTest
 
 HERE = Path(__file__).parent
-NPM = BUILD / "npm-cluster"
 
 
 class RaftStockClients(ShardedFieldTest):
@@ -36,12 +35,8 @@ class RaftStockClients(ShardedFieldTest):
         self.rebalance_under([python, HERE / "cluster_client.py"])
 
     def run_node_client(self, name):
-        if not shutil.which("npm") or subprocess.run(
-                ["npm", "install", "--prefix", NPM, "--no-audit", "--no-fund", "--prefer-offline",
-                 "--silent", "ioredis@5", "redis@5"], timeout=240).returncode != 0:
-            self.skipTest("npm cannot fetch the clients")
-        self.rebalance_under([shutil.which("node"), HERE / "cluster_client.js", name],
-                             {"NODE_PATH": str(NPM / "node_modules")})
+        self.rebalance_under([program("node"), HERE / "cluster_client.js", name],
+                             {"NODE_PATH": str(node_modules())})
 
     def test_ioredis(self):
         self.run_node_client("ioredis")

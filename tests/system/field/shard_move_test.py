@@ -6,6 +6,7 @@ import subprocess
 import threading
 
 from nodes import PATIENCE_S, wait_until
+from requirements import denied
 from secure import Http, Redis, Tcp, counted
 from shards import MOVING, ClusterClient, ShardedFieldTest, key_in, many, slot_of
 
@@ -358,7 +359,7 @@ class RaftCapacity(ShardedFieldTest):
             mount = ["mount", "-t", "tmpfs", "-o", f"size={disk_mib}m", "disk", str(node.data)]
             if subprocess.run(["unshare", "--mount", *mount], capture_output=True,
                               timeout=PATIENCE_S).returncode != 0:
-                self.skipTest("this machine does not allow mounts")
+                raise denied("mounts")
             script = " ".join(mount) + ' && exec "$@"'
             node.wrapper = ["unshare", "--mount", "sh", "-c", script, "-"]
         self.start(self.nodes)

@@ -12,6 +12,7 @@ import time
 import warnings
 
 from nodes import BUILD, PATIENCE_S, SUBNET, kvctl, wait_until
+from requirements import node_modules, program
 from secure import (HTTP, METRICS, OK, RESP, TCP, UNAUTHENTICATED, Authority, Client, Http, Redis,
                     SecureFieldTest, Tcp, bearer, openssl, token)
 
@@ -323,11 +324,9 @@ class RaftInit(TlsFieldTest):
         self.assertEqual(subprocess.check_output(
             ["/usr/bin/python3", "-c", REDIS_PY, self.nodes[1].host, "21002", ca, secret],
             timeout=PATIENCE_S), b"root hello\n")
-        # Debian has no package of ioredis. NODE_PATH can name an installation.
-        if self.shell("node -e 'require(\"ioredis\")'").returncode == 0:
-            self.assertEqual(subprocess.check_output(
-                ["node", "-e", IOREDIS, self.nodes[2].host, "21002", ca, secret],
-                timeout=PATIENCE_S), b"hello\n")
+        self.assertEqual(subprocess.check_output(
+            [program("node"), "-e", IOREDIS, self.nodes[2].host, "21002", ca, secret],
+            env={"NODE_PATH": node_modules()}, timeout=PATIENCE_S), b"hello\n")
 
     def test_doctor_reports_renewals_that_would_fail_later(self):
         directory, _ = self.initialize(2)

@@ -21,5 +21,7 @@ if(TARGET kvhost AND TARGET kvctl AND TARGET kvhost_client AND TARGET transport-
   if(TARGET replication-raft)
     target_compile_definitions(test_netns PRIVATE KVHOST_HAS_RAFT)
     add_dependencies(test_netns replication-raft)
+  else()
+    kvhost_add_skipped_test("test_netns: the tests with raft" "this build has no raft plugin")
   endif()
 endif()

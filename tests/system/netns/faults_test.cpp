@@ -11,6 +11,7 @@
 #include <fstream>
 #include <thread>
 
+#include "support/skip.hpp"
 #include "workload.hpp"
 
 namespace kvhost::testing {
@@ -73,11 +74,7 @@ void report(const std::string& line) {
 }
 
 void fill_leaders_disk(const std::string& strategy) {
-  if (const std::string why = Network::obstacle(); !why.empty()) {
-    std::fprintf(stderr, "SKIPPED: %s\n", why.c_str());
-    WARN("SKIPPED: " << why);
-    return;
-  }
+  if (const std::string why = Network::obstacle(); !why.empty()) return skip(why);
   Network network(3);
   Nodes nodes(network, 3, strategy, "");
   for (int node = 0; node < 3; ++node) nodes.start(node);
@@ -104,11 +101,12 @@ void fill_leaders_disk(const std::string& strategy) {
 }
 
 void try_strategy(const std::string& strategy, int count, const std::string& frugal) {
-  if (const std::string why = Network::obstacle(); !why.empty()) {
-    std::fprintf(stderr, "SKIPPED: %s\n", why.c_str());
-    WARN("SKIPPED: " << why);
-    return;
-  }
+  if (const std::string why = Network::obstacle(); !why.empty()) return skip(why);
+  // The run goes on with the other faults.
+  if (!SlowDisk::is_to_be_had()) skip(SlowDisk::obstacle());
+#ifndef KVHOST_SHIFTED_CLOCK
+  skip("this build cannot shift a node's clock");
+#endif
   const uint64_t seed = from_environment("KVHOST_NETNS_SEED", 1);
   const seconds length(from_environment("KVHOST_NETNS_SECONDS", 8));
   INFO("seed " << seed);

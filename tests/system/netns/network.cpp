@@ -7,6 +7,8 @@
 #include <cstdlib>
 #include <stdexcept>
 
+#include "support/skip.hpp"
+
 namespace kvhost::testing {
 namespace {
 
@@ -22,7 +24,7 @@ bool works(const std::string& command) {
 }  // namespace
 
 std::string Network::obstacle() {
-  if (geteuid() != 0) return "network namespaces need root";
+  if (geteuid() != 0) return denied("network namespaces");
   for (const char* const program : {"ip", "tc", "iptables", "nsenter", "setpriv", "unshare"}) {
     if (!works("command -v " + std::string(program))) {
       return std::string(program) + " is not installed (scripts/install-deps)";
@@ -30,14 +32,14 @@ std::string Network::obstacle() {
   }
   if (!works("unshare -n sh -c 'ip link add name veth0 type veth peer name veth1 && ip link add "
              "name bridge0 type bridge'")) {
-    return "this machine makes no network namespaces with virtual interfaces";
+    return kernel_lacks("network namespaces with virtual interfaces");
   }
   if (!works("unshare -n iptables -w -A INPUT -s 10.77.0.1 -m statistic --mode random "
              "--probability 0.5 -j DROP")) {
-    return "this machine's kernel takes no rules of iptables";
+    return kernel_lacks("iptables rules");
   }
   if (!works("unshare -n tc qdisc add dev lo root " + std::string(kThinLink))) {
-    return "this machine's kernel slows no interface down";
+    return kernel_lacks("the tbf queueing discipline");
   }
   return {};
 }

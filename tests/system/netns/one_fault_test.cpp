@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "nodes.hpp"
+#include "support/skip.hpp"
 
 namespace kvhost::testing {
 namespace {
@@ -13,7 +14,7 @@ namespace {
 using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
-// Those that were built: a test that said SKIPPED of one would hide the failure of the other.
+// The strategies of this build.
 const std::vector<std::string> kStrategies = {
 #ifdef KVHOST_HAS_LEADER_FOLLOWER
     "leader-follower",
@@ -26,7 +27,7 @@ const std::vector<std::string> kStrategies = {
 bool is_skipped(const std::string& strategy) {
   const bool is_built = std::count(kStrategies.begin(), kStrategies.end(), strategy) > 0;
   const std::string why = is_built ? Network::obstacle() : "this build has no " + strategy;
-  if (!why.empty()) WARN("SKIPPED: " << why);
+  if (!why.empty()) skip(why);
   return !why.empty();
 }
 
@@ -137,10 +138,8 @@ TEST_CASE("netns: raft goes on without a leader that cannot do its work") {
   }
   SECTION("its disk is full") { REQUIRE(trio.nodes.fill_disk(trio.leader)); }
   SECTION("its disk hangs") {
-    if (!trio.nodes.slow_disk(trio.leader, 5s)) {
-      WARN("SKIPPED: no process can be traced here");
-      return;
-    }
+    if (!SlowDisk::is_to_be_had()) return skip(SlowDisk::obstacle());
+    REQUIRE(trio.nodes.slow_disk(trio.leader, 5s));
   }
   trio.await("a write in a new term", [&] {
     const bool is_new = trio.term(trio.second) > term;

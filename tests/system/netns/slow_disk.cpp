@@ -10,12 +10,19 @@
 #include <cstdlib>
 #include <string>
 
+#include "support/skip.hpp"
+
 namespace kvhost::testing {
 
 bool SlowDisk::is_to_be_had() {
   static const bool works =
       std::system("strace -f -e trace=fsync -o /dev/null true >/dev/null 2>&1") == 0;
   return works;
+}
+
+std::string SlowDisk::obstacle() {
+  const bool is_installed = std::system("command -v strace >/dev/null") == 0;
+  return is_installed ? kernel_lacks("ptrace") : "strace is not installed";
 }
 
 SlowDisk::SlowDisk(pid_t process, std::chrono::milliseconds by) {

@@ -6,6 +6,7 @@
 #include <sys/types.h>
 
 #include <chrono>
+#include <string>
 
 namespace kvhost::testing {
 
@@ -13,6 +14,8 @@ class SlowDisk {
  public:
   // Whether the machine allows it.
   static bool is_to_be_had();
+  // The reason for a skip if is_to_be_had() is false.
+  static std::string obstacle();
 
   SlowDisk(pid_t process, std::chrono::milliseconds by);
   ~SlowDisk();

@@ -2,8 +2,9 @@
 // the default names: they run on a complete build.
 #include <catch2/catch.hpp>
 
-#include "system/node/node_folder.hpp"
 #include "support/golden_file.hpp"
+#include "support/skip.hpp"
+#include "system/node/node_folder.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -48,16 +49,16 @@ TEST_CASE("the default as a file means the same as no file") {
         "listen = \"127.0.0.1:2112\"\n");
 }
 
-// A build with the thread sanitizer has no raft, whose options are part of the reference.
-#ifndef __SANITIZE_THREAD__
 TEST_CASE("docs/reference/config.md is what the schemas say") {
+#ifdef __SANITIZE_THREAD__
+  return kvhost::testing::skip("this build has no raft plugin");
+#endif
   const NodeFolder folder;
   const auto printed = run_kvhost(folder.path(), {"--print-config-reference"});
   INFO(printed.err);
   REQUIRE(printed.exit_code == 0);
   CHECK(kvhost::testing::golden_text("docs/reference/config.md", printed.out) == printed.out);
 }
-#endif
 
 }  // namespace
 }  // namespace kvhost::host

@@ -10,8 +10,9 @@
 #include <catch2/catch.hpp>
 #include <filesystem>
 
-#include "system/node/node_folder.hpp"
 #include "support/places.hpp"
+#include "support/skip.hpp"
+#include "system/node/node_folder.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -187,8 +188,7 @@ TEST_CASE("a plugin that its group may write is told of, once") {
 TEST_CASE("a plugin of clang and libc++ runs in this host") {
   if (access((kvhost::testing::binary_dir() + "/tests/plugins/libcxx/tiny.so").c_str(), R_OK) !=
       0) {
-    WARN("skipped: clang++ with libc++ is not here, or this is a sanitizer build");
-    return;
+    return kvhost::testing::skip("clang++ with libc++ is missing, or this is a sanitizer build");
   }
   const NodeFolder folder;
   folder.write_policy("libcxx", "tiny");
@@ -277,8 +277,7 @@ TEST_CASE("a full disk at start exits with 74") {
   const std::string small = folder.path() + "/small";
   std::filesystem::create_directory(small);
   if (mount("none", small.c_str(), "tmpfs", 0, "size=256k") != 0) {
-    WARN("skipped: a small file system cannot be mounted here");
-    return;
+    return kvhost::testing::skip(kvhost::testing::denied("mounts"));
   }
   const auto text = refusal(folder, 74);
   CHECK(says(text, small));

@@ -13,7 +13,8 @@ set_tests_properties("package: install" PROPERTIES FIXTURES_SETUP kvhost_package
 function(kvhost_add_package_test name script)
   add_test(NAME "package: ${name}"
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${prefix} ${CMAKE_CXX_COMPILER} ${ARGN})
-  set_tests_properties("package: ${name}" PROPERTIES FIXTURES_REQUIRED kvhost_package TIMEOUT 900)
+  set_tests_properties("package: ${name}" PROPERTIES FIXTURES_REQUIRED kvhost_package TIMEOUT 900
+    SKIP_RETURN_CODE 77)
 endfunction()
 
 kvhost_add_package_test("the first hour of docs/PLUGINS.md" first_hour.sh

@@ -15,9 +15,11 @@ try() {
 try plain "$compiler"
 if echo 'int main() {}' | g++ -x c++ -static-libstdc++ - -o "$work/probe" 2>/dev/null; then
   try static-libstdcxx g++ -static-libstdc++ -static-libgcc
+else
+  skip "g++ with a static libstdc++ is not installed"
 fi
 if echo '#include <vector>' | clang++ -std=c++20 -stdlib=libc++ -fsyntax-only -x c++ - 2>/dev/null; then
   try libcxx clang++ -stdlib=libc++
 else
-  echo "clang++ with libc++ is not here"
+  skip "clang++ with libc++ is not installed"
 fi

@@ -22,4 +22,6 @@ kvctl delete config/a
 wait_for_text "$work/mirror" '^config/b=2 at'
 if [[ -e $rust_plugin ]]; then
   [[ $(kvctl service key-count total) == "keys: 1" ]] || fail "the Rust service does not count one key"
+else
+  skip "cargo is not installed, so the Rust example was not built"
 fi

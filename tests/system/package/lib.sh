@@ -21,6 +21,12 @@ fail() {
   exit 1
 }
 
+# skip REASON: ends a test that could not run, or the rest of which could not.
+skip() {
+  echo "SKIPPED: $*"
+  exit 77
+}
+
 # build_only SOURCE_DIR: configures against the prefix and builds, into $work/build
 build_only() {
   cmake -S "$1" -B "$work/build" -DCMAKE_PREFIX_PATH="$prefix" -DCMAKE_CXX_COMPILER="$compiler" \
@@ -30,7 +36,7 @@ build_only() {
 # build_and_test SOURCE_DIR: and runs its ctest
 build_and_test() {
   build_only "$1"
-  ctest --test-dir "$work/build" --output-on-failure
+  ctest --test-dir "$work/build" --output-on-failure --no-tests=error
 }
 
 # build_plugin SOURCE OUTPUT COMMAND…: one file by the compiler's command, linked as kvhost_add_plugin does

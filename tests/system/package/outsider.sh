@@ -16,8 +16,7 @@ case $how in
     ;;
   libc++)
     if ! echo '#include <vector>' | clang++ -std=c++20 -stdlib=libc++ -fsyntax-only -x c++ - 2>/dev/null; then
-      echo "skipped: clang++ with libc++ is not here"
-      exit 0
+      skip "clang++ with libc++ is not installed"
     fi
     CXXFLAGS=-stdlib=libc++ compiler=clang++ build_only "$outsider/cxx"
     ;;

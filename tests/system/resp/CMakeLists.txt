@@ -8,14 +8,21 @@ if(TARGET kvhost AND TARGET transport-resp)
       COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/differential.py ${CMAKE_BINARY_DIR} --seconds 8)
     add_test(NAME "resp: clients"
       COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/clients.py ${CMAKE_BINARY_DIR})
+    set(newer_python ${PROJECT_SOURCE_DIR}/build/tools/redis-py/bin/python)
+    if(EXISTS ${newer_python})
+      add_test(NAME "resp: redis-py over RESP3"
+        COMMAND ${newer_python} ${CMAKE_CURRENT_SOURCE_DIR}/clients.py ${CMAKE_BINARY_DIR} --resp3)
+    else()
+      kvhost_add_skipped_test("resp: redis-py over RESP3"
+        "no redis-py that speaks RESP3 is installed; run scripts/install-test-tools")
+    endif()
     # --idle 9990 is the long run.
     add_test(NAME "resp: hostile clients"
       COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/hostile.py ${CMAKE_BINARY_DIR})
     set_tests_properties("resp: replies are those of redis-server" "resp: clients"
-                         "resp: hostile clients"
-      PROPERTIES TIMEOUT 600)
+                         "resp: redis-py over RESP3" "resp: hostile clients"
+      PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
   else()
-    message(WARNING "redis-server or /usr/bin/python3 is missing: the RESP transport is not compared "
-                    "with Redis. scripts/install-deps installs them.")
+    kvhost_add_skipped_test("resp: all tests" "redis-server or /usr/bin/python3 is not installed")
   endif()
 endif()

@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
-"""Clients that nobody here wrote, against a node: redis-cli, redis-benchmark, redis-py, hiredis where a
-compiler is there, and ioredis and node-redis where node and npm are and the registry can be reached. What is
-missing is said, and left out.
+"""Clients that nobody here wrote, against a node: redis-cli, redis-benchmark, redis-py, hiredis, ioredis and
+node-redis. If one of them is missing, the others still run, and the test is reported as skipped.
 
-  clients.py BUILD_DIRECTORY"""
+  clients.py BUILD_DIRECTORY [--resp3]      --resp3 runs only redis-py over RESP3"""
 
 import os
 import pty
@@ -13,10 +12,12 @@ import subprocess
 import sys
 import tempfile
 import threading
+from unittest import SkipTest
 
 from resp_pair import Node, Peer, WorkFolder
 
 PATIENCE_S = 120
+TOOLS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../build/tools")
 
 
 def run(*command, text=None, code=0):
@@ -83,13 +84,13 @@ def redis_py(node):
     try:
         import redis
     except ImportError:
-        print("clients: SKIPPED redis-py: python3-redis is not installed")
-        return
+        raise SkipTest("python3-redis is not installed")
     drive_redis_py(node, redis, {})
-    if int(redis.__version__.split(".")[0]) < 5:
-        print("clients: SKIPPED redis-py over RESP3: redis-py %s does not speak it" % redis.__version__)
-        return
-    Peer(node.port).ask("FLUSHALL")
+
+
+def redis_py_over_resp3(node):
+    import redis
+    check("redis-py's protocol", redis.Redis(port=node.port, protocol=3).client_info()["resp"], "3")
     drive_redis_py(node, redis, {"protocol": 3})
 
 
@@ -161,8 +162,7 @@ int main(int argc, char** argv) {
 
 def hiredis(node):
     if shutil.which("cc") is None or not os.path.exists("/usr/include/hiredis/hiredis.h"):
-        print("clients: SKIPPED hiredis: cc or libhiredis-dev is not installed")
-        return
+        raise SkipTest("cc or libhiredis-dev is not installed")
     with tempfile.TemporaryDirectory() as folder:
         source, program = os.path.join(folder, "h.c"), os.path.join(folder, "h")
         with open(source, "w") as text:
@@ -197,28 +197,11 @@ def interactive(node):
     os.close(terminal)
 
 
-NPM_PACKAGES = ("ioredis@5", "redis@5", "redlock@5.0.0-beta.2", "rate-limiter-flexible@7", "rate-limit-redis@4",
-                "redis-semaphore@5")
-
-
 def node_clients(node):
-    """ioredis, node-redis and libraries built on them; their packages are fetched into the build directory, once."""
-    if shutil.which("node") is None or shutil.which("npm") is None:
-        print("clients: SKIPPED ioredis and node-redis: node or npm is not installed")
-        return
-    folder = os.path.join(sys.argv[1], "npm")
-    modules = os.path.join(folder, "node_modules")
-    if not all(os.path.isdir(os.path.join(modules, name.split("@")[0])) for name in NPM_PACKAGES):
-        os.makedirs(folder, exist_ok=True)
-        try:
-            fetched = subprocess.run(["npm", "install", "--prefix", folder, "--no-audit", "--no-fund", "--silent",
-                                      "--fetch-retries", "1", *NPM_PACKAGES], stdout=subprocess.PIPE,
-                                     stderr=subprocess.STDOUT, timeout=240).returncode == 0
-        except subprocess.TimeoutExpired:
-            fetched = False
-        if not fetched:
-            print("clients: SKIPPED ioredis and node-redis: npm cannot fetch them")
-            return
+    """ioredis, node-redis and libraries built on them."""
+    modules = os.path.join(TOOLS, "npm/node_modules")
+    if shutil.which("node") is None or not os.path.isdir(modules):
+        raise SkipTest("the npm packages are not installed; run scripts/install-test-tools")
     for name in ("node_clients.js", "lock_libraries.js"):
         script = os.path.join(os.path.dirname(os.path.abspath(__file__)), name)
         done = subprocess.run(["node", script, str(node.port)], env=dict(os.environ, NODE_PATH=modules),
@@ -255,18 +238,23 @@ def hostile(node):
 
 
 def main():
+    parts = (redis_cli, interactive, monitor, redis_benchmark, redis_py, hiredis, node_clients, hostile)
+    outcome = 0
     with WorkFolder() as work:
         node = Node(sys.argv[1], work)
         try:
-            for part in (redis_cli, interactive, monitor, redis_benchmark, redis_py, hiredis, node_clients,
-                         hostile):
+            for part in [redis_py_over_resp3] if "--resp3" in sys.argv else parts:
                 Peer(node.port).ask("FLUSHALL")
-                part(node)
-                print("clients: %s done" % part.__name__)
+                try:
+                    part(node)
+                    print("clients: %s done" % part.__name__)
+                except SkipTest as reason:
+                    print("SKIPPED: %s" % reason)
+                    outcome = 77
         finally:
             code = node.stop()
         check("the node's exit code", code, 0)
-    return 0
+    return outcome
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/random.hpp"
+#include "support/skip.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -51,6 +52,8 @@ TEST_CASE("block memory: whole pages are cut, what is smaller or larger is not")
   CHECK(BlockMemory::suits(4 * kPage + 1));
   CHECK(BlockMemory::suits(kPage));
   CHECK(BlockMemory::suits(kLargest));
+#else
+  kvhost::testing::skip("block memory is not used with AddressSanitizer");
 #endif
   CHECK_FALSE(BlockMemory::suits(0));
   CHECK_FALSE(BlockMemory::suits(kPage / 4 * 3 - 1));
@@ -147,6 +150,8 @@ TEST_CASE("block memory: empty huge pages go back to the process, all but one") 
   for (std::size_t i = 0; i < 6 * (kHuge / kPage); ++i) blocks.push_back(BlockMemory::take(kPage));
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
   REQUIRE(bytes_in_use() >= before + 6 * kHuge);
+#else
+  kvhost::testing::skip("a sanitizer replaces the allocator, whose statistics the test reads");
 #endif
   Random random(5);
   for (std::size_t i = blocks.size(); i > 0; --i) {

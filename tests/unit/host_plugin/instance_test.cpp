@@ -9,6 +9,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "plugin/component_instance.hpp"
 #include "plugin/plugin_registry.hpp"
+#include "support/skip.hpp"
 #include "unit/host_plugin/test_plugins.hpp"
 
 namespace kvhost::host {
@@ -146,8 +147,7 @@ TEST_CASE("a transport starts, drains and stops, a taken address is told") {
 
 TEST_CASE("a plugin of libc++ lives in this host") {
   if (access(plugin_file("libcxx", "tiny").c_str(), R_OK) != 0) {
-    WARN("skipped: clang++ with libc++ is not here, or this is a sanitizer build");
-    return;
+    return kvhost::testing::skip("clang++ with libc++ is missing, or this is a sanitizer build");
   }
   Trial trial("libcxx");
   auto instance = trial.create(KVH_KIND_COMPACTION, "tiny", "fanout = 7");

@@ -9,6 +9,7 @@
 #include "plugin/plugin_library.hpp"
 #include "plugin/plugin_registry.hpp"
 #include "plugin/plugin_report.hpp"
+#include "support/skip.hpp"
 #include "support/temporary_directory.hpp"
 #include "unit/host_plugin/test_plugins.hpp"
 
@@ -129,6 +130,8 @@ TEST_CASE("files that others could have written are not loaded") {
     REQUIRE(chown(file.c_str(), 12345, 0) == 0);
     CHECK(says(refused(), "is owned by user 12345"));
     REQUIRE(chown(file.c_str(), 0, 0) == 0);
+  } else {
+    kvhost::testing::skip("root is needed to change the owner of a file");
   }
   auto registry = PluginRegistry::scan({folder.path()});
   CHECK(registry.load(KVH_KIND_COMPACTION, "tiny").has_value());
@@ -167,8 +170,7 @@ TEST_CASE("files that are no plugins are listed with the reason") {
 
 TEST_CASE("a plugin of another compiler and standard library is loaded") {
   if (access(plugin_file("libcxx", "tiny").c_str(), R_OK) != 0) {
-    WARN("skipped: clang++ with libc++ is not here, or this is a sanitizer build");
-    return;
+    return kvhost::testing::skip("clang++ with libc++ is missing, or this is a sanitizer build");
   }
   auto registry = PluginRegistry::scan({plugin_folder("libcxx")});
   const auto component = registry.load(KVH_KIND_COMPACTION, "tiny");

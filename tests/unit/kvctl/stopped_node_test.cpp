@@ -16,6 +16,7 @@
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "run.hpp"
+#include "support/skip.hpp"
 #include "support/temporary_directory.hpp"
 
 using namespace kvhost;
@@ -167,6 +168,7 @@ TEST_CASE("kvctl repair, backup restore: the data stays its owner's, and as clos
   fs::permissions(data, fs::perms::owner_all);
   constexpr uid_t kNode = 12345;
   const bool is_root = ::geteuid() == 0;
+  if (!is_root) kvhost::testing::skip("root is needed to change the owner of a file");
   const uid_t owner = is_root ? kNode : ::geteuid();
   for (const std::string& path : {data, restored}) {
     if (is_root) REQUIRE(::chown(path.c_str(), kNode, kNode) == 0);

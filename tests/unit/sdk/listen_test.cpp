@@ -5,6 +5,8 @@
 #include <kvhost/listen.hpp>
 #include <kvhost/testing.hpp>
 
+#include "support/skip.hpp"
+
 namespace {
 
 using kvhost::Address;
@@ -59,8 +61,9 @@ TEST_CASE("listen: without a host it is every IPv4 address, as the host writes i
 TEST_CASE("listen: [::] takes clients of IPv4, too") {
   const auto made = kvhost::listen_on("[::]:0");
   if (!made) {
-    WARN("no IPv6 here: " << made.error().message());
-    return;
+    INFO(made.error().message());
+    REQUIRE(access("/proc/net/if_inet6", F_OK) != 0);
+    return kvhost::testing::skip(kvhost::testing::kernel_lacks("IPv6"));
   }
   CHECK(made->is_v6);
   CHECK(made->address.starts_with("[::]:"));

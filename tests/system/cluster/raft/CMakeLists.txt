@@ -11,8 +11,11 @@ if(TARGET replication-raft AND TARGET kvhost AND TARGET kvhost_client)
   # With -trimpath and position-independent code, the packages that the plugin's build left in Go's
   # cache serve the tests too.
   add_test(NAME "raft core: go test"
-    COMMAND ${KVHOST_GO_ENVIRONMENT} go test -trimpath -buildmode=pie -count=1 -timeout 560s
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go_test.sh
+      ${KVHOST_GO_ENVIRONMENT} go test -v -trimpath -buildmode=pie -count=1 -timeout 560s
       kvhost/raftlog kvhost/raftnode)
-  set_tests_properties("raft core: go test" PROPERTIES TIMEOUT 600
+  set_tests_properties("raft core: go test" PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77
     ENVIRONMENT "${KVHOST_MEMORY_FOLDER}")
+else()
+  kvhost_add_skipped_test("test_raft, and raft core: go test" "this build has no raft plugin")
 endif()

@@ -67,6 +67,9 @@ if command -v redis-server >/dev/null; then
   wait "$redis" || true
   same "exit code beside redis-server" 0 "$code"
   grep -q '"ratio_lo"' "$work/result.json" || fail "no ratio beside redis-server"
+else
+  echo "SKIPPED: redis-server is not installed"
+  outcome=77
 fi
 
 # Nobody there.
@@ -77,3 +80,4 @@ grep -q '^kvbench: resp://127.0.0.1:1: cannot connect: Connection refused; is th
   fail "without a server: $(cat "$work/error")"
 stop_node 0
 echo "kvbench server: done"
+exit "${outcome:-0}"

@@ -29,10 +29,14 @@ bool can_inject() {
   return run_quietly("strace -f -o /dev/null -e trace=fsync -e inject=fsync:error=EIO:when=1 true");
 }
 
+void skip_without_strace() {
+  skip(has_program("strace") ? kernel_lacks("ptrace") : "strace is not installed");
+}
+
 }  // namespace
 
 TEST_CASE("a sync that fails is acknowledged by nobody, on a real disk") {
-  if (!can_inject()) return skip("failing syncs need strace, and to be allowed to trace");
+  if (!can_inject()) return skip_without_strace();
   const uint64_t faults = number_from("KVHOST_SYNC_FAULTS", 4);
   TemporaryDirectory directory;
   const std::string database = directory.path() + "/db";
@@ -55,7 +59,7 @@ TEST_CASE("a sync that fails is acknowledged by nobody, on a real disk") {
 }
 
 TEST_CASE("a recovery may be killed at any system call, twice in a row") {
-  if (!can_inject()) return skip("kills at a system call need strace, and to be allowed to trace");
+  if (!can_inject()) return skip_without_strace();
   const uint64_t kills = number_from("KVHOST_RECOVERY_KILLS", 3);
   TemporaryDirectory directory;
   const std::string database = directory.path() + "/db";

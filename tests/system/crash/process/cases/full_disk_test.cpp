@@ -98,7 +98,7 @@ void fill_and_resume(const std::string& directory, const std::function<void()>& 
 
 TEST_CASE("a disk full of bytes refuses writes, serves reads, and resumes by itself") {
   SmallDisk disk;
-  if (::geteuid() != 0 || !disk.mount_tmpfs("size=24m")) return skip("a small tmpfs needs root");
+  if (::geteuid() != 0 || !disk.mount_tmpfs("size=24m")) return skip(denied("mounts"));
   // Somebody else's file takes up the room that is missing later.
   const std::string ballast = disk.path() + "/ballast";
   const int file = ::open(ballast.c_str(), O_WRONLY | O_CREAT, 0600);
@@ -111,7 +111,7 @@ TEST_CASE("a disk full of bytes refuses writes, serves reads, and resumes by its
 TEST_CASE("a disk without inodes refuses writes, serves reads, and resumes by itself") {
   SmallDisk disk;
   if (::geteuid() != 0 || !disk.mount_tmpfs("size=256m,nr_inodes=60")) {
-    return skip("a small tmpfs needs root");
+    return skip(denied("mounts"));
   }
   for (int i = 0; i < 40; ++i) {
     const int file =

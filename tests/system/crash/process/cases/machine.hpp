@@ -7,21 +7,19 @@
 #include <unistd.h>
 
 #include <catch2/catch.hpp>
-#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <string>
 
+#include "support/skip.hpp"
 #include "support/temporary_directory.hpp"
 
 namespace kvhost::engine::testing {
 
-// ctest shows a test that prints this as skipped.
-inline void skip(const std::string& why) {
-  std::fprintf(stderr, "SKIPPED: %s\n", why.c_str());
-  WARN("SKIPPED: " << why);
-}
+using kvhost::testing::denied;
+using kvhost::testing::kernel_lacks;
+using kvhost::testing::skip;
 
 // True when a command of the shell ends well; its words go nowhere.
 inline bool run_quietly(const std::string& command) {

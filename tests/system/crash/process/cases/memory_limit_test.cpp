@@ -56,7 +56,7 @@ TEST_CASE("memory stays within its budget, whatever the load") {
   const uint64_t data_mib = number_from("KVHOST_MEMORY_DATA_MIB", 160);
   const MemoryGroup group(kLimitMib << 20);
   if (::geteuid() != 0 || !group.is_made()) {
-    return skip("a memory limit needs root and the memory controller of cgroup v1");
+    return skip(denied("the memory controller of cgroup v1"));
   }
   // On a disk: files of a tmpfs are memory, and count.
   ::setenv("TMPDIR", "/var/tmp", 1);

@@ -33,8 +33,9 @@ TEST_CASE("power cuts on a real file system lose nothing acknowledged") {
   const uint64_t cuts = number_from("KVHOST_POWER_CUTS", 2);
   const char* const mode = GENERATE("always", "interval", "never");
   SmallDisk disk;
+  if (::geteuid() == 0 && !has_program("mkfs.ext4")) return skip("mkfs.ext4 is not installed");
   if (::geteuid() != 0 || !disk.make_ext4("192M")) {
-    return skip("power cuts need root, mkfs.ext4 and loop mounts");
+    return skip(denied("loop mounts"));
   }
   const std::string database = disk.path() + "/db";
   const uint64_t seed = random_seed();
@@ -52,7 +53,7 @@ TEST_CASE("power cuts on a real file system lose nothing acknowledged") {
       is_cut = cut_power(disk.path());
       ::kill(victim.process, SIGKILL);
     });
-    if (!is_cut) return skip("this kernel's ext4 cannot be shut down by ioctl");
+    if (!is_cut) return skip(kernel_lacks("shutting down ext4 by ioctl"));
     disk.unmount();
     REQUIRE(disk.mount_image());
     const auto engine = open_after(database);
