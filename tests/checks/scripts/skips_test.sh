@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# scripts/test and .ci/run on a project with planted skips and failures.   skips_test.sh SOURCE_DIR
+source "$(dirname "$0")/lib.sh"
+cp -R "$1"/{.ci,CMakePresets.json} "$checkout/"
+cd "$checkout"
+write_script scripts/lint :
+write_script scripts/install-test-tools :
+write_script scripts/build-releases 'echo "the releases were built"'
+
+cp "$1"/tests/{Skips.cmake,system/field/run.py} .
+cat >planted.py <<'END'
+import unittest
+class Empty(unittest.TestCase):
+    pass
+class Skips(unittest.TestCase):
+    def test_one(self): pass
+    def test_two(self): self.skipTest("a module is missing")
+class Fails(Skips):
+    def test_three(self): self.fail()
+END
+cat >CMakeLists.txt <<'END'
+cmake_minimum_required(VERSION 3.25)
+project(planted NONE)
+enable_testing()
+include(Skips.cmake)
+function(plant name command)
+  add_test(NAME ${name} COMMAND sh -c "${command}" WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
+endfunction()
+plant(passes true)
+kvhost_add_skipped_test(tool "a tool is missing")
+plant(kernel "echo 'SKIPPED: [kernel] no cgroups' && exit 77")
+plant(prose "echo 'SKIPPED: the kernel has no cgroups' && exit 77")
+plant(both "echo 'SKIPPED: [kernel] no cgroups' && echo 'SKIPPED: no strace' && exit 77")
+plant(buried "seq 9999 && echo 'SKIPPED: one part' && seq 9999")
+plant(fails "echo 'SKIPPED: [kernel] no cgroups' && exit 1")
+plant(unexplained "exit 77")
+add_test(NAME absent COMMAND /nonexistent)
+foreach(class Empty Skips Fails)
+  plant(${class} "python3 run.py planted.${class}")
+endforeach()
+END
+
+ends_with() { [[ $(tail -n 1 "$work/out") == "$1" ]] || fail "the last line is not '$1'"; }
+
+succeeds scripts/test -R '^(passes|tool|Skips)$'
+prints '^Skipped \(1\): a tool is missing$'
+prints '^Skipped \(1\): a module is missing$'
+does_not_print 'the releases were built'
+ends_with '1 passed, 0 failed, 2 skipped'
+
+# CI accepts a skip only if each of its reasons has the marker.
+succeeds .ci/run -R '^(passes|kernel)$'
+prints 'the releases were built'
+ends_with '1 passed, 0 failed, 1 skipped'
+for test in tool prose both buried Skips; do
+  fails .ci/run -R "^(passes|$test)$"
+  prints 'CI allows only'
+  ends_with '1 passed, 0 failed, 1 skipped'
+done
+
+for test in fails unexplained absent Empty Fails; do
+  fails scripts/test -R "^(passes|kernel|$test)$"
+  ends_with '1 passed, 1 failed, 1 skipped'
+done
+fails scripts/test -R nothing
