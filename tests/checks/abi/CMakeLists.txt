@@ -33,10 +33,14 @@ file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/broken/kvhost/abi/transport.h "${text}")
 
 find_program(ABIDIFF abidiff)
 if(ABIDIFF AND NOT KVHOST_SANITIZED AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
-  set(baseline ${CMAKE_CURRENT_SOURCE_DIR}/baseline-1.1.abi)
-  add_test(NAME "abi: the tables of 1.0 have only grown at their ends"
-    COMMAND ${ABIDIFF} --no-show-locs --suppressions ${CMAKE_CURRENT_SOURCE_DIR}/appended.abignore
-      ${CMAKE_CURRENT_SOURCE_DIR}/baseline-1.0.abi $<TARGET_FILE:kvhost_abi_probe>)
+  # Until ABI 1.2 is released, rewrite its baseline after a change with
+  # abidw --no-show-locs --no-comp-dir-path --no-corpus-path --short-locs --no-elf-needed probe.so
+  set(baseline ${CMAKE_CURRENT_SOURCE_DIR}/baseline-1.2.abi)
+  foreach(released 1.0 1.1)
+    add_test(NAME "abi: the tables of ${released} have only grown at their ends"
+      COMMAND ${ABIDIFF} --no-show-locs --suppressions ${CMAKE_CURRENT_SOURCE_DIR}/appended.abignore
+        ${CMAKE_CURRENT_SOURCE_DIR}/baseline-${released}.abi $<TARGET_FILE:kvhost_abi_probe>)
+  endforeach()
   add_test(NAME "abi: the tables are those of the baseline"
     COMMAND ${ABIDIFF} --no-show-locs ${baseline} $<TARGET_FILE:kvhost_abi_probe>)
   add_test(NAME "abi: a reordered slot is noticed"
