@@ -90,10 +90,11 @@ TEST_CASE("headers: each opens with words and has a guard") {
 TEST_CASE("tests: no name is lost on its way through ctest") {
   // ctest splits a name at a semicolon, and Catch2 takes a leading dash for a flag: such a test
   // would count as passed without ever running.
-  const std::regex lost(R"(TEST_CASE\("(-|[^"]*;))");
+  const std::regex lost(R"(TEST_CASE\(\s*"(-|[^"]*;))");
   for (const auto& file : sources()) {
     if (!file.is_under("tests") || file.is_under("tests/checks/tidy")) continue;
-    for (const auto& line : file.lines) {
+    for (std::size_t i = 0; i + 1 < file.lines.size(); ++i) {
+      const std::string line = file.lines[i] + file.lines[i + 1];
       INFO(file.path << ": " << line);
       CHECK_FALSE(std::regex_search(line, lost));
     }

@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from nodes import PATIENCE_S, SANITIZED, FieldTest, wait_until
+from requirements import denied
 
 RAW = {"Content-Type": "application/octet-stream", "Request-Timeout": "120"}
 
@@ -82,7 +83,7 @@ class Cgroup(FieldTest):
             self.addCleanup(group.rmdir)
             (group / ("memory.limit_in_bytes" if is_v1 else "memory.max")).write_text("300M")
         except OSError:
-            self.skipTest("this machine does not allow a memory cgroup")
+            raise denied("a memory cgroup")
         node = self.node()
         del node.config["engine.memory"]
         node.wrapper = ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', group]

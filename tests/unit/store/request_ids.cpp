@@ -73,7 +73,7 @@ TEST_CASE("another request under a used id is a CONFLICT") {
 }
 
 TEST_CASE(
-    "a write that failed its condition leaves its id free; a retry of one that held does not") {
+    "a write that failed its condition leaves its id free, but a retry of one that held does not") {
   StoreFixture node;
   WriteRequest request;
   request.require_absent("k");
