@@ -1,0 +1,26 @@
+# The data and the plugins of a release, used by the current build; see README.md.
+foreach(needed kvhost kvctl transport-http transport-resp)
+  if(NOT TARGET ${needed})
+    return()
+  endif()
+endforeach()
+find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+
+set(environment KVHOST_BUILD=${CMAKE_BINARY_DIR} PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/system/field
+  CC=${CMAKE_C_COMPILER} CXX=${CMAKE_CXX_COMPILER} PYTHONDONTWRITEBYTECODE=1 ${KVHOST_MEMORY_FOLDER})
+set(tests data_test.Standalone data_test.LeaderFollowerJournal)
+if(TARGET replication-raft)
+  list(APPEND tests data_test.RaftLog data_test.RaftShards)
+endif()
+if(KVHOST_SANITIZED)
+  list(APPEND environment KVHOST_SANITIZED=1)
+else()
+  list(APPEND tests plugins_test.EveryKind)
+endif()
+
+foreach(test IN LISTS tests)
+  add_test(NAME "released: ${test}" WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+    COMMAND ${Python3_EXECUTABLE} -m unittest --buffer --verbose ${test})
+  set_tests_properties("released: ${test}" PROPERTIES TIMEOUT 900 LABELS process SKIP_RETURN_CODE 77
+    ENVIRONMENT "${environment}" RESOURCE_LOCK released_addresses)
+endforeach()

@@ -1,0 +1,119 @@
+"""The current build opens what release 0.2.0 stored, and finds all its contents."""
+import json
+import shutil
+import subprocess
+from pathlib import Path
+
+import live
+from fixture_nodes import BACKUP_ROUNDS, PASSWORD, SHARDED_VALUES, VERSION_FLOOR, FixtureTest
+from nodes import PATIENCE_S, kvctl, wait_until
+from secure import basic, bearer
+from shards import MOVING, key_in, slot_of
+
+FIXTURES = Path(__file__).parents[2] / "data/released/0.2.0"
+
+
+def unpack(name, folder):
+    subprocess.run(["tar", "--extract", "--no-same-owner", "--file", FIXTURES / f"{name}.tar.gz",
+                    "--directory", folder], check=True, timeout=PATIENCE_S)
+
+
+def backed_up(rounds):
+    return {"orders/listed": "v"} | {key: value for values in BACKUP_ROUNDS[:rounds]
+                                     for key, value in values.items()}
+
+
+class Standalone(FixtureTest):
+    def setUp(self):
+        super().setUp()
+        unpack("standalone", self.folder)
+
+    def test_the_changelog_continues_without_a_gap(self):
+        node = self.node_with_services().start().wait_ready()
+        self.assertEqual(node.get_all(), backed_up(3) | {"orders/expiring": "v"})
+        version = node.put("log/new")
+        wait_until(lambda: live.ask(node, "changelog", "status")["version"] >= version,
+                   "the changelog has caught up")
+        records = [json.loads(line) for file in sorted(self.folder.glob("changes/*.jsonl"))
+                   for line in file.read_text().splitlines()]
+        self.assertEqual([(record["type"], record.get("key")) for record in records], [
+            ("put", "orders/listed"), ("listing_end", None), ("put", "log/a"), ("put", "log/b"),
+            ("delete", "log/a"), ("delete_range", "log/"), ("put", "orders/expiring"),
+            ("put", "log/new")])
+
+    def test_each_incremental_backup_restores_by_itself(self):
+        backups = sorted(self.folder.glob("backups/*-node1"))
+        self.assertEqual(len(backups), 3)
+        self.assertEqual(min(backups[0].glob("tables/*")).stat().st_nlink, 3)
+        shutil.rmtree(self.folder / "data1")
+        for rounds, backup in enumerate(backups, 1):
+            node = self.node()
+            kvctl("backup", "verify", backup)
+            kvctl("backup", "restore", backup, node.data)
+            shutil.rmtree(backup)
+            self.assertEqual(node.start().wait_ready().get_all(), backed_up(rounds))
+
+    def test_the_backup_service_continues_the_chain(self):
+        old = sorted(self.folder.glob("backups/*-node1"))
+        node = self.node_with_services()
+        # A compaction would replace the tables that the backups share.
+        node.config["compaction"] = {"plugin": "leveled", "options.level0_trigger": 64}
+        node.start().wait_ready()
+        new = Path(live.ask(node, "backup", "now")["path"])
+        self.assertEqual(live.ask(node, "backup", "list")["backups"],
+                         [backup.name for backup in [*old, new]])
+        table = min(old[-1].glob("tables/*"))
+        self.assertTrue(table.samefile(new / "tables" / table.name))
+        kvctl("backup", "verify", new)
+
+    def test_the_users_log_in(self):
+        node = self.node_with_users().start().wait_ready()
+        token = (self.folder / "alice.token").read_text().strip()
+        for login, statuses in [(bearer(token), [200, 403]), (basic("carol", PASSWORD), [200, 403]),
+                                (basic("carol", "wrong"), [401, 401]),
+                                (basic("billing service", token), [401, 401])]:
+            self.assertEqual([node.request("GET", f"/v1/kv/{key}", headers=login).status
+                              for key in ("orders/listed", "round0/00000")], statuses)
+        self.assertRegex(kvctl("user", "list", "--file", self.folder / "users.toml").stdout,
+                         "billing service +root")
+
+
+class RaftLog(FixtureTest):
+    def test_batches_of_all_formats_are_replayed(self):
+        unpack(self.strategy, self.folder)
+        node, = self.cluster(1)
+        self.assertEqual(node.get_all(), {"plain": "format 1", "counter": "1",
+                                          "expiring": "format 3", "floor": "format 4"})
+        self.assertGreater(node.request("GET", "/v1/kv/expiring").body["ttl"], 0)
+        floor = node.request("GET", "/v1/kv/floor").body["version"]
+        self.assertGreater(floor, VERSION_FLOOR)
+        self.assertGreater(node.put("new"), floor)
+        node.stop()
+        kvctl("verify", node.data)
+
+
+class LeaderFollowerJournal(RaftLog):
+    strategy = "leader-follower"
+
+
+class RaftShards(FixtureTest):
+    def check_that_the_move_ends(self, fixture):
+        unpack(fixture, self.folder)
+        one, two = self.shards()
+        self.wait_for_moves([one, two])
+        slots = {"shard1": [[4096, 8191], [16000, 16383]], "shard2": [[0, 4095], [8192, 15999]]}
+        wait_until(lambda: self.slots(one) == self.slots(two) == slots, "the maps show both moves")
+        values = SHARDED_VALUES | {MOVING: "expiring"}
+        self.assertEqual(self.contents(), values)
+        self.assertEqual(two.get_all(), {key: value for key, value in values.items() if any(
+            first <= slot_of(key) <= last for first, last in slots["shard2"])})
+        self.assertGreater(two.request("GET", f"/v1/kv/{MOVING}").body["ttl"], 0)
+        self.assertEqual(two.request("GET", f"/v1/kv/{key_in(16383)}").status, 307)
+        self.move("0-16383", "shard1")
+        self.assertEqual(one.get_all(), values)
+
+    def test_a_move_before_its_commit_point(self):
+        self.check_that_the_move_ends("shards-seal")
+
+    def test_a_move_after_its_commit_point(self):
+        self.check_that_the_move_ends("shards-activate")

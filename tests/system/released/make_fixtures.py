@@ -1,0 +1,124 @@
+"""Writes the fixtures with the programs in KVHOST_BUILD; see README.md.
+
+usage: make_fixtures.py OUTPUT_DIRECTORY
+"""
+import itertools
+import json
+import re
+import subprocess
+import sys
+import time
+import unittest
+from pathlib import Path
+
+import live
+from fixture_nodes import (BACKUP_ROUNDS, PASSWORD, SHARDED_VALUES, TTL_S, VERSION_FLOOR,
+                           FixtureTest)
+from nodes import BUILD, PATIENCE_S, kvctl, wait_until
+from plugin_build import REPOSITORY, build_plugin
+from shards import MOVING
+
+# The store's clock never goes back, so the fixtures are dated before any machine's present.
+WRITTEN_AT_S = 1_700_000_000
+
+
+class Make(FixtureTest):
+    def setUp(self):
+        super().setUp()
+        self.clock_shift_s = WRITTEN_AT_S - time.time()
+
+    def node(self, config=None):
+        node = super().node(config)
+        node.shift_clock(self.clock_shift_s)
+        return node
+
+    def pack(self, name, *members):
+        # The copy has holes in place of the zeros of preallocated logs.
+        (self.folder / "sparse").mkdir()
+        subprocess.run(["cp", "--archive", "--sparse=always", *members, "sparse"],
+                       cwd=self.folder, check=True, timeout=PATIENCE_S)
+        subprocess.run(["tar", "--create", "--gzip", "--sparse", "--sort=name", "--owner=0",
+                        "--group=0", "--numeric-owner", f"--mtime=@{WRITTEN_AT_S}", "--file",
+                        OUTPUT / f"{name}.tar.gz", *members],
+                       cwd=self.folder / "sparse", check=True, timeout=PATIENCE_S)
+
+    def write_users(self):
+        file = self.folder / "users.toml"
+        token = kvctl("user", "add", "alice", "--role", "orders", "--file", file).stdout
+        (self.folder / "alice.token").write_text(token)
+        kvctl("user", "add", "billing service", "--role", "root", "--certificate", "--file", file)
+        subprocess.run([BUILD / "bin/kvctl", "user", "add", "carol", "--role", "orders", "--role",
+                        "watcher", "--password", "--file", file],
+                       input=PASSWORD, text=True, check=True, timeout=PATIENCE_S)
+
+    def test_standalone(self):
+        node = self.node_with_services()
+        services = node.config.pop("service")
+        # These writes have no request ids, whose expiry would make a node rewrite the tables.
+        node.start().wait_ready().redis("SET", "orders/listed", "v")
+        node.stop()
+        node.config["service"] = services
+        node.start().wait_ready()
+        for values in BACKUP_ROUNDS:
+            node.redis("MSET", *itertools.chain(*values.items()))
+            live.ask(node, "backup", "now")
+        wait_until(lambda: live.ask(node, "changelog", "status")["version"], "the listing ends")
+        node.put_all({"log/a": "1", "log/b": "2"})
+        node.kvctl("delete", "log/a")
+        node.kvctl("delete", "--prefix", "log/")
+        node.put("orders/expiring", ttl=TTL_S)
+        node.stop()
+        self.write_users()
+        self.pack("standalone", "data1", "backups", "changes", "users.toml", "alice.token")
+
+    def write_log(self, log_files):
+        plugins = self.folder / "plugins"
+        build_plugin(REPOSITORY, "tests/system/released/version_floor.cpp", plugins / "floor.so")
+        node, = self.cluster(1, {"node.plugin_path": [str(plugins)],
+                                 "service": [{"plugin": "version-floor"}]})
+        node.request("PUT", "/v1/kv/plain", json.dumps({"value": "format 1"}))
+        node.put("expiring", "format 3")
+        node.write("POST", "/v1/kv/counter/incr")
+        wait_until(lambda: node.kvctl("expire", "expiring", f"{TTL_S}s",
+                                      check=False).returncode == 0, "format 3 is allowed")
+        live.ask(node, "version-floor", "put", f"above={VERSION_FLOOR}")
+        node.kill()
+        log = b"".join(path.read_bytes() for path in node.data.glob(log_files))
+        for version, key in enumerate([b"plain", b"counter", b"expiring", b"floor"], 1):
+            # A batch begins with its format and its counts of operations and conditions.
+            batch = rb"(?s)%c[\x01\x02]\0\0\0[\0\x01]\0\0\0.{0,80}%s" % (version, key)
+            self.assertTrue(re.search(batch, log), f"the log has no batch of format {version}")
+        self.assertEqual(node.tables(), [])
+        self.pack(self.strategy, "data1")
+
+    def test_raft(self):
+        self.write_log("raft/wal/*.wal")
+
+    def test_leader_follower(self):
+        self.strategy = "leader-follower"
+        self.write_log("journals/*/*.log")
+
+    def write_shards(self, step, stages):
+        one, two = self.shards()
+        self.load(SHARDED_VALUES)
+        one.put(MOVING, "expiring", ttl=TTL_S)
+        self.move("16000-16383", "shard1")
+        trap = self.network.set_trap(step)
+        self.move("0-4095", "shard2", "--no-wait")
+        trap.wait()
+        self.assertEqual([self.info(node)["stage"] for node in (one, two)], stages)
+        one.kill()
+        two.kill()
+        self.pack(f"shards-{step}", "data1", "data2")
+
+    def test_shards_before_the_commit_point(self):
+        self.write_shards("seal", ["copying", "importing"])
+
+    def test_shards_after_the_commit_point(self):
+        self.write_shards("activate", ["released", "sealed"])
+
+
+if __name__ == "__main__":
+    OUTPUT = Path(sys.argv.pop(1)).resolve()
+    OUTPUT.mkdir(parents=True, exist_ok=True)
+    unittest.main(buffer=True)

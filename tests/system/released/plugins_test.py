@@ -1,0 +1,78 @@
+"""A plugin of each kind, built with the SDK of release 0.2.0, works in the current host."""
+import socket
+import subprocess
+import sys
+
+import live
+from nodes import PATIENCE_S, FieldTest, wait_until
+from plugin_build import REPOSITORY, build_plugin
+from secure import Redis
+
+COMMIT = "ad6d77a"
+EXAMPLES = {"finger": "examples/transport-finger/finger.cpp",
+            "journaled": "examples/replication-journaled/journaled.cpp",
+            "statsd": "examples/exporter-statsd/statsd.cpp",
+            "flat": "examples/compaction-flat-c/flat.c"}
+# The release has no example of these kinds in C or C++, so its project templates serve instead.
+TEMPLATES = {"one-token": "authenticator", "counter": "service"}
+
+ARCHIVE = subprocess.run(["git", "-C", REPOSITORY, "archive", COMMIT, "cmake", "examples",
+                          "kvctl/templates", "sdk/include"],
+                         capture_output=True, timeout=PATIENCE_S)
+if ARCHIVE.returncode != 0:
+    print(f"SKIPPED: this copy of the source does not have the commit {COMMIT}")
+    sys.exit(77)
+
+
+class EveryKind(FieldTest):
+    def build_plugins(self):
+        subprocess.run(["tar", "-x", "-C", self.folder], input=ARCHIVE.stdout, check=True,
+                       timeout=PATIENCE_S)
+        for name, kind in TEMPLATES.items():
+            text = (self.folder / f"kvctl/templates/{kind}/src/@IDENTIFIER@.cpp").read_text()
+            (self.folder / f"{name}.cpp").write_text(
+                text.replace("@CLASS@", "Released").replace("@NAME@", name))
+        for name, source in (EXAMPLES | {name: f"{name}.cpp" for name in TEMPLATES}).items():
+            build_plugin(self.folder, source, self.folder / f"plugins/{name}.so")
+        return {"node.plugin_path": [str(self.folder / "plugins")]}
+
+    def test_each_plugin_does_its_job(self):
+        node = self.node(self.build_plugins())
+        statsd = socket.socket(type=socket.SOCK_DGRAM)
+        self.addCleanup(statsd.close)
+        statsd.bind((node.host, 18125))
+        statsd.settimeout(PATIENCE_S)
+        del node.config["metrics.options.listen"]
+        node.config |= {
+            "compaction": {"plugin": "flat", "options": {"runs": 1, "merge": 2}},
+            "replication.plugin": "journaled",
+            "metrics": {"plugin": "statsd",
+                        "options": {"server": f"{node.host}:18125", "interval": "100ms"}},
+            "service": [{"plugin": "counter", "options.prefix": "apple"}]}
+        node.config["transport"].append({"plugin": "finger",
+                                         "options.listen": f"{node.host}:17979"})
+        node.start().wait_ready()
+
+        for value in "green", "red":
+            node.put("apple", value)
+            node.kvctl("flush")
+        wait_until(lambda: len(node.tables()) == 1, "the policy has merged the two runs")
+        wait_until(lambda: live.ask(node, "counter", "changes") == {"changes": 2},
+                   "the service has seen both writes")
+        self.assertIn(b"kvhost", statsd.recv(65536))
+        with socket.create_connection((node.host, 17979), PATIENCE_S) as finger:
+            finger.sendall(b"apple\r\n")
+            self.assertEqual(finger.recv(100).strip(), b"red")
+
+        node.put("pear", "only in the journal")
+        node.kill()
+        node.config["transport"].pop()  # finger has no login
+        node.config["security.authenticator"] = [
+            {"plugin": "one-token", "options": {"token": "right", "roles": ["root"]}}]
+        node.start().wait_ready()
+        redis = Redis(node.host)
+        self.addCleanup(redis.close)
+        self.assertRegex(redis("AUTH", "wrong"), "^WRONGPASS")
+        self.assertEqual(redis.pipeline(("AUTH", "right"), ("GET", "pear")),
+                         ["OK", "only in the journal"])
+        node.stop()
