@@ -6,6 +6,7 @@ served meanwhile.
 
 import argparse
 import os
+import re
 import resource
 import socket
 import sys
@@ -39,6 +40,26 @@ def check(what, holds, seen=""):
         raise AssertionError("%s does not hold: %s" % (what, seen))
 
 
+def wait_until(what, holds):
+    until = time.monotonic() + 60
+    while not holds():
+        check(what, time.monotonic() < until, "timed out")
+        time.sleep(0.05)
+
+
+def wait_for_stall(node, client, idle_s):
+    """Waits until the node reports that it has unsent replies for a client, and has made no progress for idle_s."""
+    observer = Peer(node.port)
+    pattern = rb" addr=127.0.0.1:%d .* idle=(\d+) .* omem=[1-9]" % client.getsockname()[1]
+
+    def is_stalled():
+        found = re.search(pattern, observer.ask("CLIENT", "LIST"))
+        return found and int(found[1]) >= idle_s
+
+    wait_until("the node waits for a client that does not read", is_stalled)
+    observer.close()
+
+
 class Bystander:
     """Asks all the time, and remembers the longest that an answer took."""
 
@@ -58,7 +79,7 @@ class Bystander:
                     raise AssertionError("a bystander was told %r" % (pair,))
                 self.longest = max(self.longest, time.monotonic() - began)
                 self.answers += 1
-                time.sleep(0.002)
+                self.is_over.wait(0.002)
         except Exception as error:  # told by the main thread
             self.wrong = error
 
@@ -81,8 +102,12 @@ def idle(node, count):
     for peer in peers[:: max(1, count // 100)]:
         peer.sendall(b"PING\r\n")
         check("an idle client is answered", peer.recv(100) == b"+PONG\r\n")
+    # The bystander and this observer are clients too.
+    observer = Peer(node.port)
+    wait_until("every idle client is accepted",
+               lambda: b"connected_clients:%d\r" % (count + 2) in observer.ask("INFO", "clients"))
+    observer.close()
     # Buffers of clients that have been quiet for 2 s are given back.
-    time.sleep(4)
     until = time.monotonic() + 60
     while (each := (resident(node) - before) / count) >= 16384 and time.monotonic() < until:
         time.sleep(0.1)
@@ -98,7 +123,7 @@ def slow_reader(node):
     before = resident(node)
     slow = socket.create_connection(("127.0.0.1", node.port))
     slow.sendall(b"*2\r\n$3\r\nGET\r\n$3\r\nbig\r\n" * 400)
-    time.sleep(1)
+    wait_for_stall(node, slow, 1)
     taken = resident(node) - before
     check("replies that nobody takes stay within the limit", taken < 80 * MIB, taken)
     left = 400 * (MIB + len(b"$1048576\r\n\r\n"))
@@ -118,7 +143,9 @@ def large_reply(node):
     peer.socket.settimeout(PATIENCE_S)
     for pause_s in (0, 3):
         peer.socket.sendall(b"MGET a b c\r\n")
-        time.sleep(pause_s)
+        # The longer pause outlasts the 2 s after which the node trims a silent client's buffers.
+        if pause_s:
+            wait_for_stall(node, peer.socket, pause_s)
         left = len(b"*3\r\n") + 3 * (60 * MIB + len(b"$62914560\r\n\r\n"))
         while left > 0:
             piece = peer.socket.recv(MIB)
@@ -148,10 +175,11 @@ def half_open(node):
     for text in (b"*2147483647\r\n", b"*1000000\r\n$3\r\nGET\r\n", b"*2\r\n$3\r\nGET\r\n$60000000\r\nabc",
                  b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$67108864\r\n", b"*1\r\n$", b"GET k", b"\r", b"*"):
         for _ in range(50):
-            peer = socket.create_connection(("127.0.0.1", node.port))
-            peer.sendall(text)
+            peer = socket.create_connection(("127.0.0.1", node.port), PATIENCE_S)
+            # The node parses all of a packet before it replies.
+            peer.sendall(b"PING\r\n" + text)
+            check("a command before a claim is answered", peer.recv(7) == b"+PONG\r\n")
             peers.append(peer)
-    time.sleep(0.5)
     taken = resident(node) - before
     check("claims take no memory", taken < 64 * MIB, taken)
     for peer in peers[::2]:

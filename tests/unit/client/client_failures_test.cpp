@@ -15,6 +15,7 @@
 
 using namespace kvhost;
 using kvhost::testing::Completion;
+using kvhost::testing::eventually;
 using kvhost::testing::TcpServer;
 using namespace std::chrono_literals;
 
@@ -91,7 +92,7 @@ TEST_CASE("client: a deadline passes without a word") {
   CHECK(client->put("k", "v", put).status().code() == StatusCode::OUTCOME_UNKNOWN);
   CHECK(client->get("k", within(0ms)).status().code() == StatusCode::INVALID_ARGUMENT);
   // Late answers disturb nobody.
-  for (int i = 0; i < 10'000 && server.store.pending() != 2; ++i) std::this_thread::sleep_for(1ms);
+  REQUIRE(eventually([&] { return server.store.pending() == 2; }));
   server.store.complete_all();
   server.store.set_completion(Completion::kAtOnce);
   CHECK((*client->get("k"))->value == "v");
@@ -138,7 +139,7 @@ TEST_CASE("client: a write under way when the connection is lost may have happen
   std::promise<Status> got;
   client->async_put("k", "v", {}, [&](const auto& v) { written.set_value(v.status()); });
   client->async_get("k", {}, [&](const auto& v) { got.set_value(v.status()); });
-  while (server.store.pending() != 2) std::this_thread::sleep_for(1ms);
+  REQUIRE(eventually([&] { return server.store.pending() == 2; }));
   std::thread stopper([&] { server.stop(); });
   CHECK(written.get_future().get().code() == StatusCode::OUTCOME_UNKNOWN);
   CHECK(got.get_future().get().code() == StatusCode::CONNECTION_FAILED);
@@ -153,7 +154,7 @@ TEST_CASE("client: a draining node finishes, then the next one is asked") {
   REQUIRE(client);
   std::promise<Status> written;
   client->async_put("k", "v", {}, [&](const auto& v) { written.set_value(v.status()); });
-  while (first.store.pending() != 1) std::this_thread::sleep_for(1ms);
+  REQUIRE(eventually([&] { return first.store.pending() == 1; }));
   std::promise<void> drained;
   first.component->drain(std::chrono::steady_clock::now() + 10s, [&] { drained.set_value(); });
   // Either it has heard the farewell, or it is told that nothing was executed: both lead on.
@@ -163,7 +164,7 @@ TEST_CASE("client: a draining node finishes, then the next one is asked") {
   CHECK(written.get_future().get().is_ok());
   CHECK(drained.get_future().wait_for(10s) == std::future_status::ready);
   // It left by itself when all was answered.
-  while (first.store.open_sessions() != 0) std::this_thread::sleep_for(1ms);
+  REQUIRE(eventually([&] { return first.store.open_sessions() == 0; }));
 }
 
 TEST_CASE("client: calls wait for room among those in flight") {
@@ -199,7 +200,7 @@ TEST_CASE("client: an idle connection that the node closed is replaced without a
   auto client = client::Client::connect(options_for({server.endpoint()}));
   for (int i = 0; i < 5; ++i) {
     REQUIRE(client->put("k", "v").status().to_string() == "ok");
-    while (server.store.open_sessions() != 0) std::this_thread::sleep_for(1ms);
+    REQUIRE(eventually([&] { return server.store.open_sessions() == 0; }));
   }
 }
 
@@ -214,7 +215,7 @@ TEST_CASE("client: a request that is too large for the node disturbs no other") 
   REQUIRE(client);
   std::promise<Status> written;
   client->async_put("k", "v", {}, [&](const auto& v) { written.set_value(v.status()); });
-  while (server.store.pending() != 1) std::this_thread::sleep_for(1ms);
+  REQUIRE(eventually([&] { return server.store.pending() == 1; }));
 
   const std::string large(1 << 20, 'v');
   const auto refused = client->put("large", large);
@@ -236,19 +237,22 @@ TEST_CASE("client: a node that drains takes no thread with it") {
   REQUIRE(client);
   std::promise<void> entered;
   std::promise<Status> chained;
+  bool has_overlapped = false;
   client->async_put("k", "v", {}, [&](const auto&) {
     entered.set_value();
-    std::this_thread::sleep_for(100ms);  // until the other thread looks for another node
+    // The callback is still running when the other thread connects to the next node.
+    has_overlapped = eventually([&] { return second.store.open_sessions() != 0; });
     client->async_put("next", "v", {}, [&](const auto& v) { chained.set_value(v.status()); });
   });
-  while (first.store.pending() != 1) std::this_thread::sleep_for(1ms);
+  REQUIRE(eventually([&] { return first.store.pending() == 1; }));
+  // This waits until the connection has queued its farewell, which therefore precedes the answer.
   first.component->drain(std::chrono::steady_clock::now() + 10s, [] {});
-  std::this_thread::sleep_for(100ms);  // the farewell is on its way before the answer
   first.store.set_completion(Completion::kAtOnce);
   first.store.complete_all();
   entered.get_future().get();
   CHECK(client->put("other", "v").status().to_string() == "ok");
   CHECK(chained.get_future().get().to_string() == "ok");
+  CHECK(has_overlapped);
   CHECK(second.store.get("next") == "v");
 }
 
@@ -264,7 +268,7 @@ TEST_CASE("client: a callback may ask for more while the client ends") {
         if (entry.status().code() == StatusCode::CONNECTION_FAILED) ++refused;
       });
     });
-    while (server.store.pending() != 1) std::this_thread::sleep_for(1ms);
+    REQUIRE(eventually([&] { return server.store.pending() == 1; }));
   }
   CHECK(refused == 1);
   server.store.complete_all();

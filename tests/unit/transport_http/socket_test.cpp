@@ -221,7 +221,9 @@ TEST_CASE("an answer comes, however long it takes, to a client that asks for no 
   const auto ended = client_with_pending(http, kGet);
   ended->end_sending();
   CHECK(eventually([&] { return http.store.pending() == 2; }));
-  std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  // When the node closes a later connection, the timeouts have passed for the earlier ones too.
+  const SocketClient silent(http.address());
+  REQUIRE(eventually([&] { return silent.is_readable(); }));
   std::promise<void> drained;
   http.transport->drain(std::chrono::steady_clock::now() + std::chrono::seconds(30),
                         [&] { drained.set_value(); });

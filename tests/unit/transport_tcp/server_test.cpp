@@ -9,6 +9,7 @@
 using namespace kvhost;
 using namespace kvhost::tcp;
 using kvhost::testing::Completion;
+using kvhost::testing::eventually;
 using kvhost::testing::RawClient;
 using kvhost::testing::TcpServer;
 using namespace std::chrono_literals;
@@ -19,16 +20,6 @@ std::string get_request(uint64_t id, std::string_view key) {
   std::string bytes;
   RequestEncoder(bytes).read(id, {}, {&key, 1});
   return bytes;
-}
-
-template <typename Condition>
-bool eventually(Condition holds) {
-  const auto until = std::chrono::steady_clock::now() + 10s;
-  while (!holds()) {
-    if (std::chrono::steady_clock::now() > until) return false;
-    std::this_thread::sleep_for(1ms);
-  }
-  return true;
 }
 
 }  // namespace
@@ -165,11 +156,11 @@ TEST_CASE("server: requests under way are limited per connection") {
   for (uint64_t id = 1; id <= 10; ++id) bytes += get_request(id, "k");
   client.send(bytes);
   REQUIRE(eventually([&] { return server.store.pending() == 4; }));
-  std::this_thread::sleep_for(20ms);
-  CHECK(server.store.pending() == 4);
   for (uint64_t id = 1; id <= 10; ++id) {
     REQUIRE(eventually([&] { return server.store.complete_one(); }));
     CHECK(client.reply()->id == id);
+    // The connection sent this reply after it had started every request that it was willing to.
+    CHECK(server.store.pending() <= 4);
   }
 }
 
@@ -327,12 +318,14 @@ TEST_CASE("server: a half-closed client gets its answers, then the end") {
   TcpServer server(Completion::kManual);
   RawClient client(server.endpoint());
   client.greet();
-  client.send(get_request(1, "k"));
-  REQUIRE(eventually([&] { return server.store.pending() == 1; }));
+  client.send(get_request(1, "k") + get_request(2, "k"));
+  REQUIRE(eventually([&] { return server.store.pending() == 2; }));
   client.end_output();
-  std::this_thread::sleep_for(10ms);
-  server.store.complete_all();
+  // The turn of the event loop that sends the first reply also sees the end of the input.
+  server.store.complete_one();
   CHECK(client.reply()->id == 1);
+  server.store.complete_one();
+  CHECK(client.reply()->id == 2);
   CHECK(client.sees_end(5000));
 }
 

@@ -9,6 +9,7 @@
 #include <memory>
 #include <stdexcept>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "support/fake_store.hpp"
@@ -16,6 +17,16 @@
 #include "unit/net/socket_host.hpp"
 
 namespace kvhost::testing {
+
+template <typename Condition>
+bool eventually(Condition holds) {
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+  while (!holds()) {
+    if (std::chrono::steady_clock::now() > until) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return true;
+}
 
 class TcpServer {
  public:
