@@ -7,7 +7,8 @@ A pass is recorded under a hash of all that decides it: clang-tidy's version, it
 the compiler flags, and the contents of the file and of everything that it includes. The records
 are empty files in ~/.cache/kvhost-lint, which every checkout shares. A failure is not recorded.
 
-Only findings in the file itself are reported, so a header is checked by naming it.
+Only findings in the file itself are reported, so a header is checked by naming it. clang-tidy
+runs on a single file only if tidy_units.py suspects that file.
 """
 
 import functools
@@ -15,18 +16,16 @@ import hashlib
 import json
 import os
 import shlex
-import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
+import tempfile
+from concurrent.futures import Executor, ThreadPoolExecutor
 from pathlib import Path
+
+from tidy_units import Source, passes_alone, run, suspects_in_unit
 
 ROOT = Path.cwd()
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "kvhost-lint"
 TIDY = ["clang-tidy", "--quiet", "--warnings-as-errors=*", "--header-filter="]
-
-
-def run(command: list[str]) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(command, capture_output=True, text=True, errors="replace", check=False)
 
 
 def read_flags(build_dir: Path) -> dict[Path, list[str]]:
@@ -54,33 +53,59 @@ def digest_of(path: str) -> str:
     return hashlib.sha256(Path(path).read_bytes()).hexdigest()
 
 
-def record_of(file: Path, flags: list[str]) -> Path | None:
-    """Returns where a pass is recorded, or None if the file cannot be preprocessed."""
+@functools.cache
+def linter_version() -> str:
+    """A change to these scripts can reveal new findings, as can a new clang-tidy."""
+    scripts = (digest_of(__file__), digest_of(str(Path(__file__).with_name("tidy_units.py"))))
+    return " ".join([run([*TIDY, "--version"]).stdout, *scripts])
+
+
+@functools.cache
+def config_of(folder: Path) -> str:
+    return run([*TIDY, "--dump-config", str(folder / "file"), "--"]).stdout
+
+
+def describe(file: Path, flags: list[str]) -> Source:
     rule = run(["clang", *flags, "-M", "-MT", "inputs", str(file)])
-    if rule.returncode != 0:
-        return None
-    inputs = shlex.split(rule.stdout.replace("\\\n", " "))[1:]
-    facts = [
-        run([*TIDY, "--version"]).stdout,
-        run([*TIDY, "--dump-config", str(file), "--"]).stdout,
-        *flags,
-        *(f"{path} {digest_of(path)}" for path in inputs),
-    ]
+    inputs = shlex.split(rule.stdout.replace("\\\n", " "))[1:] if rule.returncode == 0 else []
+    return Source(file, tuple(flags), config_of(file.parent), tuple(inputs))
+
+
+def record_of(source: Source) -> Path:
+    """Returns where a pass is recorded."""
+    facts = [linter_version(), source.config, *source.flags,
+             *(f"{path} {digest_of(path)}" for path in source.inputs)]
     return CACHE / hashlib.sha256("\n".join(facts).replace(str(ROOT), "").encode()).hexdigest()
 
 
-def check(file: Path, flags: list[str]) -> str:
-    """Returns "cached", "passed" or "failed", and prints the findings."""
-    record = record_of(file, flags)
-    if record and record.exists():
-        return "cached"
-    result = run([*TIDY, str(file), "--", *flags])
+def passes(source: Source) -> bool:
+    """Runs all checks on one file, and prints the findings."""
+    result = run([*TIDY, str(source.path), "--", *source.flags])
     if result.returncode != 0:
         print(result.stdout + result.stderr, end="", flush=True)
-        return "failed"
-    if record:
-        record.touch()
-    return "passed"
+    return result.returncode == 0
+
+
+def check_unit(unit: list[Source], scratch: Path) -> int:
+    """Records the files that pass, and returns the number of the others."""
+    suspects = suspects_in_unit(unit, scratch)
+    failures = 0
+    for source in unit:
+        if (source not in suspects and passes_alone(source, scratch)) or passes(source):
+            record_of(source).touch()
+        else:
+            failures += 1
+    return failures
+
+
+def check_all(sources: list[Source], pool: Executor) -> int:
+    """Returns the number of files that fail."""
+    units: dict[tuple[str, ...], list[Source]] = {}
+    for source in sources:
+        units.setdefault((source.config, *source.flags), []).append(source)
+    largest_first = sorted(units.values(), key=len, reverse=True)
+    with tempfile.TemporaryDirectory() as scratch:
+        return sum(pool.map(lambda unit: check_unit(unit, Path(scratch)), largest_first))
 
 
 def main(build_dir: str, *names: str) -> int:
@@ -88,10 +113,12 @@ def main(build_dir: str, *names: str) -> int:
     known = read_flags(Path(build_dir))
     files = [ROOT / name for name in names]
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        results = list(pool.map(lambda file: check(file, flags_for(file, known)), files))
-    counts = (f"{results.count(result)} {result}" for result in ("cached", "passed", "failed"))
-    print("lint: clang-tidy:", ", ".join(counts))
-    return 1 if "failed" in results else 0
+        sources = pool.map(lambda file: describe(file, flags_for(file, known)), files)
+        stale = [source for source in sources if not (source.inputs and record_of(source).exists())]
+        failed = check_all(stale, pool)
+    print(f"lint: clang-tidy: {len(files) - len(stale)} cached, {len(stale) - failed} passed, "
+          f"{failed} failed")
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":
