@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Plants an error for each linter in a small checkout, and expects .ci/run to fail before the tests.
 #   lint_test.sh SOURCE_DIR
-for program in git clang clang-format clang-tidy go shellcheck flake8 mypy; do
+for program in git clang clang-format clang-tidy go shellcheck flake8 mypy tsc; do
   if ! command -v "$program" >/dev/null; then
     echo "SKIPPED: $program is not installed (scripts/install-deps --lint)"
     exit 0
@@ -82,13 +82,13 @@ write_script tests/planted 'cd /nowhere'
 printf 'import os\n' >tests/planted.py
 cp tests/untyped.py core/planted.py
 echo core/moved.cpp >>.ci/lint-exempt
-if command -v tsc >/dev/null; then printf 'function untyped(x) {}\n' >core/planted.js; fi
+printf 'function untyped(x) {}\n' >core/planted.js
 for _ in first_run failures_are_not_cached; do
   fails .ci/run
   for linter in .ci/lint-exempt clang-format clang-tidy gofmt 'go vet' shellcheck flake8 mypy; do
     prints "^lint: failed: $linter$"
   done
-  if [[ -e core/planted.js ]]; then prints '^lint: failed: tsc$'; fi
+  prints '^lint: failed: tsc$'
   prints 'core/new.cpp:.*modernize-use-nullptr'
   prints 'core/planted.hpp:.*modernize-use-nullptr'
   does_not_print 'old\.(hpp|go|py):|tests/untyped.py|the tests ran'
