@@ -51,6 +51,7 @@ std::size_t Connection::on_receive(std::string_view bytes) {
 }
 
 void Connection::serve() {
+  KVHOST_INVARIANT(loop().mailbox.is_owner(), "a session runs outside its loop");
   contain([&] {
     work();
     // A large reply counts against the node's budget before another client is read.

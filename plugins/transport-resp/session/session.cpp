@@ -119,7 +119,6 @@ bool Session::has_work() const {
 }
 
 void Session::work() {
-  KVHOST_INVARIANT(loop_.mailbox.is_owner(), "a session runs outside its loop");
   if (std::exchange(has_received_, false)) {
     client_->last_active_ns.store(loop_.now_ns, std::memory_order_relaxed);
   }

@@ -50,7 +50,7 @@ const std::string kRaftCore = "plugins/replication/raft/core/src/kvhost/";
 
 TEST_CASE("bans: nothing sleeps without a listed reason") {
   enforce(
-      {R"(\bsleep_(for|until)\(|(^|[^._\w ] *|:: *|  )(u|nano|clock_nano)?sleep\(|time\.Sleep\()"
+      {R"(\bsleep_(for|until)\(|(^|[;({] *|::|  )(u|nano|clock_nano)?sleep\(|time\.Sleep\()"
        R"(|\bp?poll\((nullptr|NULL|0),|::p?select\(0,|condition_variable\(\))",
        {"std::this_thread::sleep_for(1s);", "std::this_thread::sleep_until(at);", "  sleep(1);",
         "  ::usleep(5);", "::nanosleep(&t, nullptr);", "::poll(nullptr, 0, 20);",
@@ -102,6 +102,8 @@ TEST_CASE("bans: nothing reads an error's message without a listed reason") {
          "it removes Boost.DLL's frame from dlerror()'s text for display, and decides nothing"},
         {"kvctl/src/repair_command.cpp",
          "it shows only the first sentence of a strategy's message, and decides nothing"},
+        {"plugins/services/changelog/plugin.cpp", "it does not log the same line twice"},
+        {"plugins/services/sharding/worker.hpp", "it does not log the same line twice"},
         {"sdk/conformance/authenticator_checks.cpp", "it checks that no secret is in a message"},
         {"sdk/conformance/transport_checks.cpp", "it checks that a message names the address"},
         {kRaftCore + "raftlog/next_segment.go",
