@@ -11,7 +11,7 @@ import (
 const (
 	// The entries that one follower has not acknowledged, and those that wait for its loop.
 	maxAppendBytes = 24 << 20
-	// The forwarded proposals of all followers that wait in the leader's inbox, unless the node's
+	// The forwarded proposals of one follower that wait in the leader's inbox, unless the node's
 	// budget is smaller.
 	maxProposalBytes = 128 << 20
 	// A window that has seen no answer for so long describes messages that were lost.

@@ -12,8 +12,8 @@ const uncountedBytes = 64 << 10
 // inbox accounts for the entries that peers have sent and that raft has not taken yet. It reports
 // their size to the host, which then holds back the large requests of this node's own clients.
 //
-// A leader gives each follower an equal window for the writes that it forwards. The follower keeps
-// to that window, so back pressure reaches its clients and the leader has nothing to drop.
+// A forwarded write also counts in its follower's budget until it is applied, which holds back that
+// node's clients. The leader's limit for each follower matters only if the leader stalls.
 type inbox struct {
 	host Host
 
@@ -29,25 +29,19 @@ func newInbox(host Host) *inbox {
 	return &inbox{host: host, window: maxMessageBytes, bySender: map[uint64]int64{}}
 }
 
-// setPeers divides the node's budget for requests, a quarter of its memory, among its peers.
+// setPeers sets the limit for each follower. Two followers get a quarter of the node's memory each,
+// which is all that their hosts let them have in flight. More followers share that total.
 func (b *inbox) setPeers(count int) {
 	window := int64(maxProposalBytes)
 	if budget := int64(b.host.Facts().MemoryBytes / 4); budget != 0 && budget < window {
 		window = budget
 	}
-	if count > 1 {
-		window /= int64(count)
+	if count > 2 {
+		window = 2 * window / int64(count)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.window = window
-}
-
-// forwardWindow is how many bytes a follower may have forwarded. One write always fits.
-func (b *inbox) forwardWindow() int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return int(b.window)
 }
 
 // admit counts a message, or reports that it must be dropped. The leader repeats entries that were

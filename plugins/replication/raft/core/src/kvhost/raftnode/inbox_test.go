@@ -22,15 +22,15 @@ func forwardedFrom(sender uint64, bytes int) *raftpb.Message {
 func TestForwardedWritesStayWithinTheNodesBudget(t *testing.T) {
 	host := &budgetHost{}
 	queue := newInbox(host)
-	queue.setPeers(2)
+	queue.setPeers(4)
 	var admitted []*raftpb.Message
 	for i := 0; i < 200; i++ {
-		if m := forwardedFrom(uint64(1+i%2), 1<<20); queue.admit(m) {
+		if m := forwardedFrom(uint64(1+i%4), 1<<20); queue.admit(m) {
 			admitted = append(admitted, m)
 		}
 	}
-	if len(admitted) != 16 || host.held != 16<<20 {
-		t.Fatalf("admitted %d MiB and reported %d bytes; want a quarter of 64 MiB", len(admitted), host.held)
+	if len(admitted) != 32 || host.held != 32<<20 {
+		t.Fatalf("admitted %d MiB and reported %d bytes; want half of 64 MiB", len(admitted), host.held)
 	}
 	for _, m := range admitted {
 		queue.release(m)

@@ -241,12 +241,8 @@ func (m *moves) sendProposals(r *runningRaft) bool {
 	term := r.node.BasicStatus().Term
 	message := raftpb.Message{Type: raftpb.MsgProp, From: m.n.raftID}
 	bytes, count := 0, 0
-	free, isIdle := m.freeWindow(r)
 	for _, p := range m.waiting {
 		if count > 0 && bytes+p.bytes > maxMessageBytes {
-			break
-		}
-		if bytes+p.bytes > free && (count > 0 || !isIdle) {
 			break
 		}
 		for _, data := range p.data {
@@ -255,9 +251,6 @@ func (m *moves) sendProposals(r *runningRaft) bool {
 		}
 		bytes += p.bytes
 		count++
-	}
-	if count == 0 {
-		return false // what is applied frees the window, and wakes the loop
 	}
 	if r.node.BasicStatus().RaftState == raft.StateLeader {
 		m.stampAll(r, message.Entries)
@@ -273,19 +266,6 @@ func (m *moves) sendProposals(r *runningRaft) bool {
 	}
 	m.waiting = m.waiting[count:]
 	return true
-}
-
-// freeWindow returns how many more bytes this node may propose, and whether it has none in flight.
-func (m *moves) freeWindow(r *runningRaft) (free int, isIdle bool) {
-	window := m.n.inbox.forwardWindow()
-	if m.bytes <= window || r.node.BasicStatus().RaftState == raft.StateLeader {
-		return m.bytes, false
-	}
-	sent := m.bytes
-	for _, p := range m.waiting {
-		sent -= p.bytes
-	}
-	return window - sent, sent == 0
 }
 
 func (m *moves) stampAll(r *runningRaft, entries []raftpb.Entry) {
@@ -402,8 +382,7 @@ func (m *moves) applied(local []uint64, term uint64) {
 	if term > m.appliedTerm {
 		m.appliedTerm = term
 	}
-	wake := (wasFull && m.bytes <= maxLocalBytes) || m.appliedTerm != m.checkedTerm ||
-		(len(local) > 0 && len(m.waiting) > 0)
+	wake := (wasFull && m.bytes <= maxLocalBytes) || m.appliedTerm != m.checkedTerm
 	m.mu.Unlock()
 	if wake {
 		m.n.Wake()
