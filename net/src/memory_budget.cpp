@@ -88,7 +88,7 @@ bool MemoryBudget::may_read(const Share& share, uint64_t now_ns) {
 }
 
 // A backlog stays for as long as a disk hangs or a quorum is lost. Requests must then reach the
-// store, which refuses the writes and names the cause.
+// store, so that their clients get an error.
 bool MemoryBudget::must_wait_for_backlog(uint64_t now_ns) {
   if (memory_->backlog() <= limit_ / 4) return false;
   const std::lock_guard lock(mutex_);

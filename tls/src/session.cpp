@@ -60,6 +60,7 @@ SSL* make_ssl(const Context& context, Session::Buffer& input, Session::Buffer& o
 const char* reason_of(int openssl_reason) {
   switch (openssl_reason) {
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
+    case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
       return KVH_REASON_CERTIFICATE_REQUIRED;
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:

@@ -11,7 +11,7 @@ namespace kvhost::host {
 uint64_t resident_bytes();
 
 // Returns freed pages to the kernel if more than `bytes` are resident. jemalloc otherwise keeps
-// them for ten seconds in each thread's arena, where no budget counts them.
+// them for ten seconds or more in each thread's arena, where no budget counts them.
 void purge_allocator_above(uint64_t bytes);
 
 }  // namespace kvhost::host

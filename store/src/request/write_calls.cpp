@@ -41,6 +41,17 @@ Status tell(const Result<engine::WriteResult>& result, kvh_result_sink sink) {
   }
 }
 
+Result<ByteReservation> reserve_write(StoreCore& core, uint64_t bytes) {
+  Result<ByteReservation> reserved =
+      ByteReservation::take(core.counters, &StoreCounters::in_flight_write_bytes, bytes,
+                            core.settings.max_in_flight_write_bytes, "writes are in flight");
+  if (reserved || core.ordering == nullptr) return reserved;
+  // Asking the strategy for the cause could block this thread.
+  return reserved.error().with_message(
+      reserved.error().message() +
+      "; if this lasts, check with `kvctl cluster status` that the cluster has a quorum");
+}
+
 // OK: the write is done or, with `is_pending`, under way.
 Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
   const bool is_identified = request.call.request_id.size != 0 && request.input.op_count != 0;
@@ -54,10 +65,7 @@ Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
     if (done) return tell(*done, request.sink);
   }
   is_pending = true;
-  KVHOST_TRY_ASSIGN(
-      ByteReservation reservation,
-      ByteReservation::take(core.counters, &StoreCounters::in_flight_write_bytes, request.bytes,
-                            core.settings.max_in_flight_write_bytes, "writes are in flight"));
+  KVHOST_TRY_ASSIGN(ByteReservation reservation, reserve_write(core, request.bytes));
   if (is_identified) {
     return IdentifiedWrite::start(core, request.call, request.input, request.facts,
                                   std::move(reservation), request.sink, std::move(request.route));

@@ -40,8 +40,7 @@ void enforce(const Rule& rule, const char* instead) {
     INFO(path << " is listed as an exception, but does not need one: " << reason);
     CHECK(offenders.erase(path) == 1);
   }
-  INFO("instead: " << instead);
-  CHECK(offenders == std::set<std::string>());
+  for (const std::string& path : offenders) FAIL_CHECK(path << ": instead: " << instead);
 }
 
 const std::string kRaftCore = "plugins/replication/raft/core/src/kvhost/";

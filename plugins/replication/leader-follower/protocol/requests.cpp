@@ -33,7 +33,7 @@ std::vector<Held> Requests::take_expired(Nanos now) {
 Status Requests::no_leader(NodeKey leader) const {
   if (leader != 0 && leader != peers_.self()) {
     const Peer* const peer = peers_.find(leader);
-    const Status refusal(StatusCode::NOT_LEADER, "the leader is " + peers_.name_of(leader));
+    Status refusal(StatusCode::NOT_LEADER, "the leader is " + peers_.name_of(leader));
     if (peer == nullptr || peer->hello.advertise.empty()) return refusal;
     return refusal.with_message(refusal.message() + " at " + peer->hello.advertise)
         .with(KVH_DETAIL_LEADER, peer->hello.advertise);
