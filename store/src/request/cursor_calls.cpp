@@ -75,6 +75,7 @@ class PendingPage final : public PendingCall {
     }
     KVHOST_TRY_ASSIGN(const OwnershipRef state,
                       core_.router.load(engine, cursor_->snapshot(), false));
+    KVHOST_TRY(core_.router.check_not_held());
     KVHOST_TRY(state->check_active());
     const Ownership& own = state->record;
     return cursor_->read_page(engine, max_rows_, max_bytes_,

@@ -82,6 +82,7 @@ class PendingEstimate final : public PendingCall {
       const engine::Range keys{space_, range.start, range.end};
       KVHOST_TRY_ASSIGN(engine::KeyEstimate part, engine.estimate_keys(keys));
       if (core_.router.is_enabled() && space_ == 0) {
+        KVHOST_TRY(core_.router.check_not_held());
         KVHOST_TRY_ASSIGN(const OwnershipRef state, core_.router.load(engine, nullptr, false));
         if (state->record.has_hidden_keys()) {
           KVHOST_TRY_ASSIGN(part, visible_part(engine, keys, state->record.served(), part));

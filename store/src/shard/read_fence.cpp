@@ -29,6 +29,7 @@ Result<ReadFence::Verdict> ReadFence::evaluate(engine::Engine& engine, const Key
 
 Status ReadFence::admit(engine::Engine& engine, std::span<const kvh_bytes> keys,
                         bool has_snapshot) {
+  KVHOST_TRY(router_->check_not_held());
   state_ = router_->recent(engine);
   if (has_snapshot) return {};
   KVHOST_TRY_ASSIGN(const Verdict verdict,

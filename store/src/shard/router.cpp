@@ -123,6 +123,18 @@ Result<ShardView> Router::view(engine::Engine& engine) {
   return view;
 }
 
+void Router::set_hold(std::string_view reason) {
+  const std::lock_guard lock(mutex_);
+  hold_reason_ = reason;
+  is_held_.store(!reason.empty(), std::memory_order_release);
+}
+
+Status Router::check_not_held() const {
+  if (!is_held_.load(std::memory_order_acquire)) return {};
+  const std::lock_guard lock(mutex_);
+  return hold_reason_.empty() ? Status() : Status(StatusCode::WRONG_SHARD, hold_reason_);
+}
+
 void Router::set_note(std::string_view json) {
   const std::lock_guard lock(mutex_);
   note_ = json;

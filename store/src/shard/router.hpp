@@ -54,6 +54,10 @@ class Router {
   Status redirect(engine::Engine& engine, const OwnershipState& state, uint16_t slot);
   Result<ShardView> view(engine::Engine& engine);
 
+  // See kvh_shard.set_hold.
+  void set_hold(std::string_view reason);
+  Status check_not_held() const;
+
   void set_note(std::string_view json);
   std::string note() const;
 
@@ -64,7 +68,9 @@ class Router {
   Result<MapRef> load_map(engine::Engine& engine, bool memory_only);
 
   std::atomic<bool> is_enabled_{false};
+  std::atomic<bool> is_held_{false};
   mutable std::mutex mutex_;
+  std::string hold_reason_;
   OwnershipRef initial_ = std::make_shared<OwnershipState>();  // applies while there is no record
   OwnershipRef state_ = initial_;
   uint64_t checked_sequence_ = UINT64_MAX;  // state_ is current while the engine is here

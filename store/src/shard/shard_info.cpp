@@ -25,6 +25,7 @@ Result<boost::json::value> shards_json(Router& router, engine::Engine& engine) {
 
 std::optional<std::string> shard_obstacle(Router& router, engine::Engine& engine) {
   if (!router.is_enabled()) return std::nullopt;
+  if (const Status open = router.check_not_held(); !open.is_ok()) return open.message();
   const Result<ShardView> view = router.view(engine);
   if (view && view->map.has_removed(view->ownership)) return view->ownership.removed_text();
   const Status active =

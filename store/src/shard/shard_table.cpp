@@ -177,6 +177,10 @@ kvh_shard make_shard_table(StoreCore& core) {
     detail::swallowed(
         [&] { static_cast<StoreCore*>(self)->router.set_note(detail::to_view(json)); });
   };
+  table.set_hold = [](void* self, kvh_bytes reason) noexcept {
+    detail::swallowed(
+        [&] { static_cast<StoreCore*>(self)->router.set_hold(detail::to_view(reason)); });
+  };
   table.read_rows = [](void* self, const kvh_slots* slots, uint32_t space, const kvh_range* range,
                        uint64_t max_bytes, kvh_op_sink sink, kvh_bytes_sink next,
                        uint32_t* has_more, kvh_error* error) noexcept {

@@ -54,6 +54,7 @@ Status WriteRoute::check(Router& router, engine::Engine& engine,
 }
 
 Status WriteRoute::admit(Router& router, engine::Engine& engine) {
+  if (is_fenced()) KVHOST_TRY(router.check_not_held());
   admitted_by = router.recent(engine);
   const Ownership& own = admitted_by->record;
   const auto is_moving = [&](uint16_t slot) { return own.moving.contains(slot); };

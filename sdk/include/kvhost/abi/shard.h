@@ -3,8 +3,8 @@
  * They bypass routing, so they reach the keys of slots that the shard does not serve.
  * docs/protocols/sharding.md describes the records that control routing.
  *
- * Threads:  any. `enable` runs on the control thread. The last three functions block.
- * Lifetime: that of kvh_store. Only `enable` and `set_note` may be called before `start`.
+ * Threads:  any. `enable` runs on the control thread. The reads and `commit` block.
+ * Lifetime: that of kvh_store. The reads and `commit` may not be called before `start`.
  */
 #ifndef KVHOST_ABI_SHARD_H
 #define KVHOST_ABI_SHARD_H
@@ -65,6 +65,10 @@ typedef struct kvh_shard {
                     const kvh_condition* conditions, uint64_t condition_count,
                     uint64_t condition_stride, uint64_t version_floor, kvh_result_sink sink,
                     kvh_error* error) KVH_NOEXCEPT;
+
+  /* Since ABI 1.2. While `reason` is not empty, this node is not ready, and refuses its clients'
+   * reads and writes with KVH_WRONG_SHARD and that message. It is not replicated. */
+  void (*set_hold)(void* self, kvh_bytes reason) KVH_NOEXCEPT;
 } kvh_shard;
 
 #ifdef __cplusplus

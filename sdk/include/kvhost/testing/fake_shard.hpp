@@ -24,7 +24,8 @@ inline const kvh_shard* fake_shard_table() {
       [](void*, const kvh_slots*, uint64_t*, uint64_t, kvh_op_sink, uint64_t*,
          kvh_error* error) noexcept { return kRefuse(error); },
       [](void*, const kvh_op*, uint64_t, uint64_t, const kvh_condition*, uint64_t, uint64_t,
-         uint64_t, kvh_result_sink, kvh_error* error) noexcept { return kRefuse(error); }};
+         uint64_t, kvh_result_sink, kvh_error* error) noexcept { return kRefuse(error); },
+      [](void*, kvh_bytes) noexcept {}};
   return &kTable;
 }
 
