@@ -108,6 +108,10 @@ ScreenRows status_rows(const json::value& status) {
   rows.push_back({"state", obstacle.empty() ? text_at(status, {"node", "state"})
                                             : "REFUSES WRITES: " + obstacle});
   add_cluster_rows(status, rows);
+  if (const std::string id = text_at(status, {"database", "id"}); !id.empty()) {
+    rows.push_back(
+        {"database", id + ", incarnation " + text_at(status, {"database", "incarnation"})});
+  }
   rows.push_back({"data", bytes_text(engine("table_bytes")) + " in " +
                               count_text(whole(engine("tables")), "table") + ", " +
                               bytes_text(engine("memtable_bytes")) + " in the memtable"});

@@ -7,6 +7,7 @@
 #include "format/space_key.hpp"
 #include "kvhost/engine/change_history.hpp"
 #include "verify/manifest_rewrite.hpp"
+#include "version/identity_rules.hpp"
 
 namespace kvhost::engine {
 
@@ -46,6 +47,7 @@ Status EngineImpl::advance_sequence() {
   queue_.lead();
   VersionEdit edit;
   edit.reserved_sequence = sequence_after_loss(last_sequence(), clock_.wall_ms());
+  edit.identity = next_incarnation(versions_->identity(), *edit.reserved_sequence);
   const Status reserved = versions_->log_and_apply(edit).status();
   if (reserved) {
     const SequenceNumber before = visible_.exchange(*edit.reserved_sequence);
@@ -53,6 +55,11 @@ Status EngineImpl::advance_sequence() {
   }
   queue_.give_up_lead();
   return reserved;
+}
+
+DatabaseIdentity EngineImpl::identity() {
+  const EngineUse in_use = use();
+  return in_use ? versions_->identity() : DatabaseIdentity();
 }
 
 Status EngineImpl::sync_wal() {

@@ -62,6 +62,7 @@ class EngineImpl final : public Engine, private CompactionHost {
   void advance_time(uint64_t now_ms) override { log_time_.raise(now_ms); }
   uint64_t last_sequence() override { return visible_.load(std::memory_order_acquire); }
   Status advance_sequence() override;
+  DatabaseIdentity identity() override;
 
   Status flush() override;
   Status sync_wal() override;
@@ -114,6 +115,7 @@ class EngineImpl final : public Engine, private CompactionHost {
   void run_commit_thread();
   Status check_write() const;
   Status check_apply(const ReplicationPosition& first);
+  Status adopt_cluster_identity(const ReplicationPosition& first);
 
   // In the background (engine_background.cpp).
   void maintain();

@@ -5,6 +5,7 @@
 #include "base/thread_name.hpp"
 #include "engine/engine_impl.hpp"
 #include "engine/memory_guard.hpp"
+#include "version/identity_rules.hpp"
 
 namespace kvhost::engine {
 
@@ -190,11 +191,27 @@ Status EngineImpl::check_apply(const ReplicationPosition& first) {
   return Status::ok();
 }
 
+// An empty database that enters a cluster takes the identity that the other members compute too.
+// A database with data keeps its own, and the others get that one with its checkpoint.
+Status EngineImpl::adopt_cluster_identity(const ReplicationPosition& first) {
+  const bool is_entering =
+      last_sequence() == 0 && !first.strategy.empty() && applied_position().strategy.empty();
+  if (!is_entering) return Status::ok();
+  KVHOST_TRY(errors_.refusal());
+  VersionEdit edit;
+  edit.identity = cluster_identity(first);
+  edit.identity->predates_ids = versions_->identity().predates_ids;
+  const Status recorded = versions_->log_and_apply(edit).status();
+  errors_.report("recording the database id", recorded);
+  return recorded;
+}
+
 Result<std::vector<WriteResult>> EngineImpl::apply(const ReplicationPosition& first,
                                                    std::span<const OrderedBatch> batches) {
   const EngineUse in_use = use();
   if (!in_use) return refuse_closed();
   KVHOST_TRY(check_apply(first));
+  KVHOST_TRY(or_out_of_memory([&] { return adopt_cluster_identity(first); }));
   std::vector<WriteResult> results;
   results.reserve(batches.size());
   ReplicationPosition position = first;

@@ -12,6 +12,7 @@
 #include "verify/manifest_rewrite.hpp"
 #include "verify/manifest_state.hpp"
 #include "version/file_names.hpp"
+#include "version/identity_rules.hpp"
 
 namespace kvhost::engine {
 
@@ -54,6 +55,7 @@ class Repair {
     if (newest == 0) return Status::ok();
     KVHOST_TRY_ASSIGN(const ManifestState found, read_manifest_state(files_, directory_, newest));
     source_.state = found.state;
+    source_.records = found.records;
     return Status::ok();
   }
 
@@ -207,6 +209,12 @@ class Repair {
     if (report_.had_tree) {
       edit_.policy_name = state.policy_name;
       edit_.policy_state = state.policy_state;
+    }
+    if (source_.records > 0) {
+      edit_.identity = identity_of_existing(state);
+    } else {
+      report_.notes.emplace_back(
+          "the database id was lost with the MANIFEST, so the repaired database has a new id");
     }
     if (!state.replication.strategy.empty() && !options_.salvage_companions) {
       report_.notes.push_back(

@@ -12,6 +12,8 @@
 #include "kvhost/engine/change_history.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "state/held_state.hpp"
+#include "verify/manifest_rewrite.hpp"
+#include "verify/manifest_state.hpp"
 #include "version/file_names.hpp"
 
 namespace kvhost::engine {
@@ -108,6 +110,7 @@ class Replaceable final : public ReplaceableEngine {
   void advance_time(uint64_t now_ms) override { current()->engine->advance_time(now_ms); }
   uint64_t last_sequence() override { return current()->engine->last_sequence(); }
   Status advance_sequence() override { return current()->engine->advance_sequence(); }
+  DatabaseIdentity identity() override { return current()->engine->identity(); }
   Status flush() override { return current()->engine->flush(); }
   Status sync_wal() override { return current()->engine->sync_wal(); }
   Status compact(const std::optional<Range>& range) override {
@@ -171,6 +174,7 @@ class Replaceable final : public ReplaceableEngine {
     return state;
   }
   void watch_durable(const HeldStatePointer& state);
+  Status keep_identity_in(const std::string& directory);
   Status switch_to(const HeldStatePointer& next);
   void retire();
   void remove_retired(const HeldStatePointer& state);
@@ -214,7 +218,8 @@ Status Replaceable::replace(const std::string& directory) {
     environment = environment_;
   }
   // The checksums of a transfer prove only that the files arrived as the sender had them.
-  const Status verified = check_state_blocks(files_, directory);
+  Status verified = check_state_blocks(files_, directory);
+  if (verified) verified = keep_identity_in(directory);
   auto next = verified ? open_state(directory, environment) : Result<HeldStatePointer>(verified);
   // Opening the new state has moved the history to its version.
   const auto restore_history = [&] {
@@ -231,6 +236,19 @@ Status Replaceable::replace(const std::string& directory) {
   Status switched = switch_to(*next);
   if (!switched) restore_history();
   return switched;
+}
+
+// A release without ids sends a checkpoint without an identity. If the checkpoint comes from the
+// cluster that this node already belongs to, the node's own identity is still the right one.
+Status Replaceable::keep_identity_in(const std::string& directory) {
+  KVHOST_TRY_ASSIGN(const ManifestState received, read_manifest_state(files_, directory));
+  const ReplicationPosition& theirs = received.state.replication;
+  const ReplicationPosition ours = applied_position();
+  const bool is_same_cluster =
+      !ours.strategy.empty() && ours.strategy == theirs.strategy && ours.incarnation == theirs.incarnation;
+  const DatabaseIdentity own = identity();
+  if (received.state.identity.id != 0 || !is_same_cluster || own.id == 0) return Status::ok();
+  return rewrite_manifest(files_, directory, [&](VersionEdit& edit) { edit.identity = own; });
 }
 
 Status Replaceable::switch_to(const HeldStatePointer& next) {

@@ -51,6 +51,13 @@ Result<ReplicationPosition> stored_position(FileSystem& files, const std::string
   return manifest.state.replication;
 }
 
+Result<DatabaseIdentity> stored_identity(FileSystem& files, const std::string& directory) {
+  KVHOST_TRY(check_is_database(files, directory));
+  KVHOST_TRY_ASSIGN(const ManifestState manifest, read_manifest_state(files, directory));
+  KVHOST_TRY(manifest.damage);
+  return manifest.state.identity;
+}
+
 Status check_state_blocks(FileSystem& files, const std::string& directory) {
   KVHOST_TRY_ASSIGN(const ManifestState manifest, read_manifest_state(files, directory));
   Status found = manifest.damage;

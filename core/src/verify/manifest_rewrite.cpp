@@ -5,6 +5,7 @@
 #include "verify/manifest_state.hpp"
 #include "version/database_directory.hpp"
 #include "version/file_names.hpp"
+#include "version/identity_rules.hpp"
 #include "version/manifest_writer.hpp"
 #include "version/version_builder.hpp"
 
@@ -20,6 +21,7 @@ Status rewrite_manifest(FileSystem& files, const std::string& directory,
     number = std::max(number, parse_manifest_name(name).value_or(0) + 1);
   }
   old.state.next_file_number = number + 1;
+  old.state.identity = identity_of_existing(old.state);
   VersionEdit edit = full_edit(*old.version, old.state);
   change(edit);
   KVHOST_TRY(ManifestWriter::create(files, directory, number, edit.encode()).status());
@@ -46,6 +48,7 @@ Status advance_stored_sequence(FileSystem& files, const std::string& directory, 
   return rewrite_manifest(files, directory, [&](VersionEdit& edit) {
     edit.reserved_sequence =
         sequence_after_loss(std::max(last, edit.reserved_sequence.value_or(0)), wall_ms);
+    edit.identity = next_incarnation(*edit.identity, *edit.reserved_sequence);
   });
 }
 

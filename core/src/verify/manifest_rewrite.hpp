@@ -15,7 +15,8 @@
 
 namespace kvhost::engine {
 
-// Replaces the MANIFEST. `change` gets the edit that describes the whole database.
+// Replaces the MANIFEST. `change` gets the edit that describes the whole database, which
+// always has an identity.
 Status rewrite_manifest(FileSystem& files, const std::string& directory,
                         const std::function<void(VersionEdit&)>& change);
 
@@ -23,7 +24,7 @@ Status rewrite_manifest(FileSystem& files, const std::string& directory,
 // wall clock, so restoring one backup twice does not reuse numbers either.
 SequenceNumber sequence_after_loss(SequenceNumber last, uint64_t wall_ms);
 
-// Makes the database continue there. `last` includes the records of its WAL.
+// Makes the database continue there as a new incarnation. `last` includes the records of its WAL.
 Status advance_stored_sequence(FileSystem& files, const std::string& directory, SequenceNumber last,
                                uint64_t wall_ms);
 

@@ -178,6 +178,7 @@ VersionEdit full_edit(const Version& version, const VersionState& state) {
   edit.replication = state.replication;
   edit.policy_name = state.policy_name;
   edit.policy_state = state.policy_state;
+  if (state.identity.id != 0) edit.identity = state.identity;
   return edit;
 }
 

@@ -53,6 +53,15 @@ class FieldWriter {
     append_file_metadata(body_, file.metadata);
     end(EditField::kAddedFile);
   }
+  void identity(const DatabaseIdentity& value) {
+    begin();
+    append_fixed64(body_, value.id);
+    append_varint64(body_, value.predates_ids ? 1 : 0);
+    append_varint64(body_, value.first_sequence);
+    append_varint64(body_, value.incarnations.size());
+    for (const uint64_t incarnation : value.incarnations) append_fixed64(body_, incarnation);
+    end(EditField::kIdentity);
+  }
   std::string take() { return std::move(out_); }
 
  private:
@@ -114,6 +123,13 @@ std::string describe_replication(const ReplicationPosition& position) {
          std::to_string(position.term) + " index " + std::to_string(position.index);
 }
 
+std::string describe_identity(const DatabaseIdentity& identity) {
+  std::string text = "database " + identity_text(identity.id) + " incarnations";
+  for (const uint64_t incarnation : identity.incarnations) text += " " + identity_text(incarnation);
+  return text + " first_sequence " + std::to_string(identity.first_sequence) +
+         (identity.predates_ids ? " predates_ids" : "");
+}
+
 }  // namespace
 
 void VersionEdit::add_level0_run(uint64_t run_id, FileMetadata metadata) {
@@ -136,6 +152,7 @@ std::string VersionEdit::encode() const {
   for (const uint64_t number : removed_files) out.number(EditField::kRemovedFile, number);
   for (const NewRun& run : new_runs) out.new_run(run);
   for (const AddedFile& file : added_files) out.added_file(file);
+  if (identity) out.identity(*identity);
   return out.take();
 }
 
@@ -162,6 +179,7 @@ std::vector<std::string> VersionEdit::describe() const {
   }
   for (const NewRun& run : new_runs) lines.push_back(describe_run(run));
   for (const AddedFile& file : added_files) lines.push_back(describe_file(file));
+  if (identity) lines.push_back(describe_identity(*identity));
   return lines;
 }
 
@@ -180,6 +198,7 @@ void VersionState::apply(const VersionEdit& edit) {
   if (edit.replication) replication = *edit.replication;
   if (edit.policy_name) policy_name = *edit.policy_name;
   if (edit.policy_state) policy_state = *edit.policy_state;
+  if (edit.identity) identity = *edit.identity;
 }
 
 }  // namespace kvhost::engine

@@ -62,6 +62,7 @@ struct VersionEdit {
   // Together: the state belongs to the policy of that name.
   std::optional<std::string> policy_name;
   std::optional<std::string> policy_state;
+  std::optional<DatabaseIdentity> identity;
 
   // The usual flush: the newest run of level 0, made of one table.
   void add_level0_run(uint64_t run_id, FileMetadata metadata);
@@ -84,6 +85,7 @@ struct VersionState {
   ReplicationPosition replication;
   std::string policy_name;
   std::string policy_state;
+  DatabaseIdentity identity;
 
   // Takes over what `edit` sets. Numbers and times never go back, but for reserved_sequence, which
   // goes back no further than last_sequence.

@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "base/coding.hpp"
 #include "version/file_metadata_coding.hpp"
 #include "version/version_edit.hpp"
@@ -40,6 +42,21 @@ ReplicationPosition decode_replication(Decoder& in) {
   position.term = in.varint64();
   position.index = in.varint64();
   return position;
+}
+
+Result<DatabaseIdentity> decode_identity(Decoder& in) {
+  DatabaseIdentity identity;
+  identity.id = in.fixed64();
+  identity.predates_ids = in.varint64() != 0;
+  identity.first_sequence = in.varint64();
+  for (uint64_t left = in.varint64(); left > 0 && in.ok(); --left) {
+    identity.incarnations.push_back(in.fixed64());
+  }
+  const bool has_zero = identity.id == 0 || std::ranges::count(identity.incarnations, 0U) != 0;
+  if (in.ok() && (has_zero || identity.incarnations.empty())) {
+    return malformed(EditField::kIdentity, "expected a nonzero id and nonzero incarnations");
+  }
+  return identity;
 }
 
 // Reads the body of one field into `edit`.
@@ -89,7 +106,12 @@ Status decode_field(EditField field, Decoder& in, VersionEdit& edit) {
       edit.added_files.push_back({run, std::move(metadata)});
       break;
     }
+    case EditField::kIdentity: {
+      KVHOST_TRY_ASSIGN(edit.identity, decode_identity(in));
+      break;
+    }
     default:
+      if (static_cast<uint64_t>(field) >= kSkippableFields) return {};
       return {StatusCode::FORMAT_UNSUPPORTED,
               "field " + std::to_string(static_cast<uint64_t>(field)) +
                   " is required, but this version does not support it"};
@@ -131,7 +153,6 @@ Result<VersionEdit> VersionEdit::decode(std::string_view bytes) {
       return Status(StatusCode::CORRUPTION,
                     "the field at byte " + std::to_string(at) + " of the edit is truncated");
     }
-    if (number >= kSkippableFields) continue;
     Decoder field(body);
     KVHOST_TRY(decode_field(static_cast<EditField>(number), field, edit));
   }

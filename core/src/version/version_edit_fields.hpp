@@ -23,6 +23,7 @@ enum class EditField : uint64_t {
   kRemovedFile = 11,
   kNewRun = 12,
   kAddedFile = 13,
+  kIdentity = 128,
 };
 inline constexpr uint64_t kSkippableFields = 128;
 

@@ -27,6 +27,11 @@ VersionState VersionSet::state() const {
   return state_;
 }
 
+DatabaseIdentity VersionSet::identity() const {
+  const MutexLock lock(current_mutex_);
+  return state_.identity;
+}
+
 Status VersionSet::status() const {
   const MutexLock lock(current_mutex_);
   return failure_;

@@ -60,6 +60,7 @@ class VersionSet {
   // is still the newest.
   uint64_t generation() const { return generation_.load(std::memory_order_acquire); }
   VersionState state() const;
+  DatabaseIdentity identity() const;
 
   // Numbers that were never used before, across crashes too.
   uint64_t new_file_number() { return next_file_number_.fetch_add(1); }

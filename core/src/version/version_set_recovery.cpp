@@ -6,6 +6,7 @@
 #include "file/passing_error.hpp"
 #include "version/database_directory.hpp"
 #include "version/file_names.hpp"
+#include "version/identity_rules.hpp"
 #include "version/manifest_reader.hpp"
 #include "version/manifest_writer.hpp"
 #include "version/version_builder.hpp"
@@ -29,6 +30,11 @@ Result<std::unique_ptr<VersionSet>> VersionSet::open(FileSystem& files, std::str
   KVHOST_TRY_ASSIGN(const bool exists, files.exists(current_path(set->directory_)));
   KVHOST_TRY(exists ? set->recover() : set->start_new());
   KVHOST_TRY(set->skip_numbers_on_disk());
+  {
+    // The fresh MANIFEST records it before any edit is accepted.
+    const MutexLock lock(set->current_mutex_);
+    set->state_.identity = exists ? identity_of_existing(set->state_) : random_identity();
+  }
   {
     const MutexLock lock(set->edit_mutex_);
     if (Status begun = set->switch_manifest(); !begun.is_ok()) {

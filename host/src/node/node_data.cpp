@@ -130,6 +130,11 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
   }
   KVHOST_TRY_ASSIGN(auto engine,
                     engine::ReplaceableEngine::open(data_dir, options, std::move(environment)));
+  KVHOST_TRY_ASSIGN(const bool is_seed, files.exists(data_dir + "/" + kSeedFile));
+  // A kvctl from before database ids makes a seed without beginning an incarnation.
+  if (is_other && is_seed && engine->identity().incarnations.size() == 1) {
+    KVHOST_TRY(engine->advance_sequence());
+  }
   if (is_other) KVHOST_TRY(begin_strategy(*engine, data_dir, strategy));
   KVHOST_TRY(write_strategy_record(files, data_dir, {strategy, false}));
   if (is_other && record) KVHOST_TRY(remove_strategy_files(data_dir, record->strategy));

@@ -153,9 +153,23 @@ json::array transports_json(StoreCore& core) {
   return out;
 }
 
+json::value database_json(const engine::DatabaseIdentity& identity) {
+  if (identity.id == 0) return nullptr;
+  json::array ancestors;
+  for (std::size_t i = 0; i + 1 < identity.incarnations.size(); ++i) {
+    ancestors.emplace_back(engine::identity_text(identity.incarnations[i]));
+  }
+  return json::object{{"id", engine::identity_text(identity.id)},
+                      {"incarnation", engine::identity_text(identity.incarnation())},
+                      {"ancestors", std::move(ancestors)},
+                      {"first_version", identity.first_sequence},
+                      {"predates_ids", identity.predates_ids}};
+}
+
 Result<json::value> status(StoreCore& core, engine::Engine* engine) {
   json::object out{{"node", node_json(core)}};
   out["engine"] = engine == nullptr ? json::value(nullptr) : engine_summary(*engine);
+  out["database"] = engine == nullptr ? json::value(nullptr) : database_json(engine->identity());
   out["replication"] = replication_json(core);
   if (core.router.is_enabled()) out["shard"] = core.router.cached()->record.shard;
   out["transports"] = transports_json(core);

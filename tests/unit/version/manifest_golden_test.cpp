@@ -53,6 +53,13 @@ VersionEdit second_edit() {
   return edit;
 }
 
+VersionEdit identity_edit() {
+  VersionEdit edit;
+  edit.reserved_sequence = 5000;
+  edit.identity = DatabaseIdentity{0x0123456789abcdef, true, {0x11, 0xfedcba9876543210}, 5001};
+  return edit;
+}
+
 std::string file_of(const std::vector<VersionEdit>& edits) {
   std::string bytes = encode_manifest_header(1);
   for (const VersionEdit& edit : edits) {
@@ -80,7 +87,7 @@ void dump_record(HexDump& dump, const std::string& title, const VersionEdit& edi
 }
 
 std::string golden_dump() {
-  const std::string bytes = file_of({first_edit(), second_edit()});
+  const std::string bytes = file_of({first_edit(), second_edit(), identity_edit()});
   HexDump dump(bytes);
   dump.title("header");
   dump.field(8, "magic: kvhmanif");
@@ -91,6 +98,7 @@ std::string golden_dump() {
   dump.field(8, "checksum of the bytes before");
   dump_record(dump, "record", first_edit());
   dump_record(dump, "record", second_edit());
+  dump_record(dump, "record", identity_edit());
   REQUIRE(dump.at() == bytes.size());
   return dump.text();
 }
@@ -125,8 +133,12 @@ TEST_CASE("the bytes of a MANIFEST are those that the format page explains") {
 }
 
 TEST_CASE("a MANIFEST of format version 1 is read for ever") {
-  const std::string path = kvhost::testing::test_data() + "/version/v1.manifest";
-  const std::string bytes = file_of({first_edit(), second_edit()});
+  const bool has_identity = GENERATE(false, true);
+  const std::string path = kvhost::testing::test_data() +
+                           (has_identity ? "/version/v1-identity.manifest" : "/version/v1.manifest");
+  std::vector<VersionEdit> edits{first_edit(), second_edit()};
+  if (has_identity) edits.push_back(identity_edit());
+  const std::string bytes = file_of(edits);
   if (is_rewriting() && !std::ifstream(path)) std::ofstream(path, std::ios::binary) << bytes;
   std::ifstream stream(path, std::ios::binary);
   std::stringstream kept;
@@ -146,7 +158,9 @@ TEST_CASE("a MANIFEST of format version 1 is read for ever") {
   REQUIRE(set);
   const VersionState state = (*set)->state();
   CHECK(state.last_sequence == 45);
-  CHECK(state.reserved_sequence == 1000);
+  CHECK(state.reserved_sequence == (has_identity ? 5000 : 1000));
+  CHECK(state.identity.predates_ids);
+  CHECK((state.identity == identity_edit().identity) == has_identity);
   CHECK(state.log_start == LogPosition{2, 4096});
   CHECK(state.replication.index == 912);
   CHECK(state.policy_name == "leveled");
@@ -160,10 +174,10 @@ TEST_CASE("bytes changed at random do no harm to the reader of a MANIFEST") {
   const uint64_t seed = random_seed();
   INFO("seed " << seed);
   Random random(seed);
-  const std::string file = file_of({first_edit(), second_edit()});
+  const std::string file = file_of({first_edit(), second_edit(), identity_edit()});
   const std::string records = file.substr(encode_manifest_header(1).size());
   for (const std::string& good : {std::string(1, '\0') + file, "\1" + records,
-                                  "\2" + first_edit().encode(), "\2" + second_edit().encode()}) {
+                                  "\2" + first_edit().encode(), "\2" + second_edit().encode(), "\2" + identity_edit().encode()}) {
     feed(good);
     for (int i = 0; i < 400; ++i) {
       std::string bad = good;

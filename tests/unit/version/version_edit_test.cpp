@@ -23,6 +23,7 @@ VersionEdit full_of_everything() {
   edit.replication = ReplicationPosition{"raft", 77, 3, 912};
   edit.policy_name = "tiered";
   edit.policy_state = std::string("\0\xFFstate", 7);
+  edit.identity = DatabaseIdentity{5, true, {6, 7}, 1001};
   edit.removed_files = {4, 9};
   edit.new_runs = {{4, 2, NewRun::kBack}, {3, 1, 4}, {2, 0, NewRun::kFront}};
   FileMetadata file = metadata_of(11, "a", "q");
@@ -48,6 +49,7 @@ TEST_CASE("version edits: every field survives the way to disk and back") {
   CHECK(back->added_files[1].metadata == edit.added_files[1].metadata);
   CHECK(back->policy_state == edit.policy_state);
   CHECK(back->replication->index == 912);
+  CHECK(back->identity == edit.identity);
   CHECK(back->log_durable == edit.log_durable);
 }
 
@@ -66,7 +68,7 @@ TEST_CASE("version edits: bytes cut anywhere are refused or end between fields")
 TEST_CASE("version edits: a field of a later program is skipped only where that is harmless") {
   std::string bytes = full_of_everything().encode();
   std::string harmless = bytes;
-  append_varint64(harmless, 128);
+  append_varint64(harmless, 1000);
   append_length_prefixed(harmless, "for later");
   REQUIRE(VersionEdit::decode(harmless));
   append_varint64(bytes, 99);

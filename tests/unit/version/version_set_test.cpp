@@ -146,7 +146,7 @@ TEST_CASE("version set: the order of calls when CURRENT switches") {
         "syncdir .\n"
         "create MANIFEST-000001\n"
         "append MANIFEST-000001 47\n"
-        "append MANIFEST-000001 49\n"
+        "append MANIFEST-000001 71\n"
         "sync MANIFEST-000001\n"
         "syncdir .\n"
         "create CURRENT.tmp\n"

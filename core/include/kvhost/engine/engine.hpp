@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kvhost/engine/identity.hpp"
 #include "kvhost/engine/iterator.hpp"
 #include "kvhost/engine/options.hpp"
 #include "kvhost/engine/scrub.hpp"
@@ -195,7 +196,8 @@ class Engine {
   // Raises the time that reads use to `now_ms`. Batches in apply() still use their own stamps.
   virtual void advance_time(uint64_t /*now_ms*/) {}
   virtual uint64_t last_sequence() = 0;
-  // Durably moves the sequence numbers beyond any that a lost copy of this data may have used.
+  // Durably moves the sequence numbers beyond any that a lost copy of this data may have used,
+  // and begins a new incarnation.
   virtual Status advance_sequence() {
     return {StatusCode::NOT_SUPPORTED, "this engine does not support skipping sequence numbers"};
   }
@@ -230,6 +232,9 @@ class Engine {
   // Waits for running work, syncs the log, lets go of the directory. Further calls fail. The
   // destructor does the same and drops the status.
   virtual Status close() = 0;
+
+  // Does not touch the disk. The id is 0 after close(), and in an engine that keeps no identity.
+  virtual DatabaseIdentity identity() { return {}; }
 };
 
 }  // namespace kvhost::engine
