@@ -71,7 +71,7 @@ class EngineImpl final : public Engine, private CompactionHost {
   void set_policy(std::shared_ptr<CompactionPolicy> policy, std::string name) override;
   Status checkpoint(const std::string& directory) override;
   Result<ScrubReport> scrub(const ScrubOptions& options) override;
-  Status background_error() override { return errors_.cause(); }
+  Status background_error() override { return errors_.any() ? errors_.cause() : space_->alarm(); }
   Status resume() override;
   Statistics statistics() override;
   TreeSnapshot tree() override;

@@ -85,8 +85,7 @@ Status EngineImpl::start(const std::string& directory) {
                                                       errors_, counters_, clock_, logger_},
                                 table_options());
   scrubber_ = std::make_unique<Scrubber>(files_, *versions_, counters_, logger_);
-  // What the flush of a memtable takes.
-  space_ = std::make_unique<SpaceReserve>(files_, directory, options_.memtable_size, logger_);
+  space_ = std::make_unique<SpaceReserve>(files_, directory, options_, logger_);
   space_->adopt();
   KVHOST_TRY(recover());
   versions_->remove_orphans();

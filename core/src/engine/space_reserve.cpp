@@ -1,5 +1,6 @@
 #include "engine/space_reserve.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "kvhost/size_text.hpp"
@@ -7,20 +8,43 @@
 
 namespace kvhost::engine {
 
-SpaceReserve::SpaceReserve(FileSystem& files, const std::string& directory, uint64_t bytes,
+SpaceReserve::SpaceReserve(FileSystem& files, const std::string& directory, const Options& options,
                            Logger& logger)
     : files_(files),
       directory_(directory),
       path_(directory + "/" + std::string(kReserveName)),
-      bytes_(bytes),
+      bytes_(options.reserve_bytes != 0 ? options.reserve_bytes : options.memtable_size),
+      min_free_bytes_(options.min_free_bytes),
+      scarce_bytes_(std::max(16 * options.memtable_size, 8 * bytes_)),
       logger_(logger) {}
 
 void SpaceReserve::adopt() {
-  const auto there = files_.exists(path_);
-  if (!there || !*there) return;
-  const auto size = files_.file_size(path_);
-  is_held_ = size && *size == bytes_;
-  if (!is_held_) static_cast<void>(files_.remove(path_));
+  if (const auto there = files_.exists(path_); there && *there) {
+    const auto size = files_.file_size(path_);
+    is_held_ = size && *size == bytes_;
+    if (!is_held_) static_cast<void>(files_.remove(path_));
+  }
+  if (min_free_bytes_ == 0) return;
+  const auto free = files_.free_bytes(directory_);
+  if (free && !leaves(*free, min_free_bytes_)) release();
+}
+
+bool SpaceReserve::leaves(uint64_t free, uint64_t margin) const {
+  return free >= margin + (is_held_ ? 0 : bytes_);
+}
+
+Status SpaceReserve::alarm() const {
+  if (!is_alarmed_.load(std::memory_order_acquire)) return Status::ok();
+  return {StatusCode::NO_SPACE,
+          "the disk of " + directory_ +
+              " is full, so the node accepts only reads and deletes; delete keys or other files "
+              "until " +
+              rounded_size_text(bytes_ + 2 * min_free_bytes_) + " is free"};
+}
+
+void SpaceReserve::raise_alarm() {
+  if (min_free_bytes_ == 0 || is_alarmed_.exchange(true)) return;
+  logger_.log(LogLevel::kError, "writes are refused: " + alarm().message());
 }
 
 Status SpaceReserve::make() {
@@ -31,9 +55,17 @@ Status SpaceReserve::make() {
 }
 
 void SpaceReserve::keep() {
-  if (is_held_) return;
+  if (is_held_ && min_free_bytes_ == 0) return;
   const auto free = files_.free_bytes(directory_);
-  if (!free || *free / kNearlyFull >= bytes_) return;
+  if (!free) return;
+  if (min_free_bytes_ != 0 && !leaves(*free, min_free_bytes_)) return release();
+  if (is_alarmed_) {
+    // The wider margin keeps the alarm from coming back with the next write.
+    if (!leaves(*free, 2 * min_free_bytes_) || (was_released_ && !make())) return;
+    is_alarmed_ = false;
+    logger_.log(LogLevel::kInfo, "writes are accepted again: disk space is available");
+  }
+  if (is_held_ || *free >= scarce_bytes_) return;
   const Status made = make();
   if (std::exchange(has_told_, true)) return;
   logger_.log(
@@ -45,6 +77,8 @@ void SpaceReserve::keep() {
 }
 
 void SpaceReserve::release() {
+  // The alarm comes first, so that ordinary writes do not use up the reserve.
+  raise_alarm();
   if (!is_held_) return;
   if (const Status removed = files_.remove(path_); !removed) {
     logger_.log(LogLevel::kWarning,
@@ -57,6 +91,6 @@ void SpaceReserve::release() {
                                       " reserved for flushes and compactions");
 }
 
-Status SpaceReserve::restore() { return was_released_ ? make() : Status::ok(); }
+Status SpaceReserve::restore() { return was_released_ && !is_alarmed_ ? make() : Status::ok(); }
 
 }  // namespace kvhost::engine

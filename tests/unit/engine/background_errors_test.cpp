@@ -128,7 +128,7 @@ TEST_CASE("a disk that is full while tables are merged keeps serving, and merges
 TEST_CASE("space is kept back on a disk that gets full, and given up for flushes") {
   CrashFileSystem disk;
   REQUIRE(disk.create_directories("db").is_ok());
-  SpaceReserve reserve(disk, "db", 1000, null_logger());
+  SpaceReserve reserve(disk, "db", {.memtable_size = 1000}, null_logger());
   reserve.keep();
   CHECK_FALSE(reserve.is_held());  // there is plenty
   disk.set_capacity(10'000);
@@ -147,12 +147,44 @@ TEST_CASE("space is kept back on a disk that gets full, and given up for flushes
   CHECK(reserve.restore().is_ok());
   CHECK(reserve.is_held());
   // The next process takes it in.
-  SpaceReserve next(disk, "db", 1000, null_logger());
+  SpaceReserve next(disk, "db", {.memtable_size = 1000}, null_logger());
   next.adopt();
   CHECK(next.is_held());
-  SpaceReserve other_size(disk, "db", 500, null_logger());
+  SpaceReserve other_size(disk, "db", {.memtable_size = 500}, null_logger());
   other_size.adopt();
   CHECK_FALSE(*disk.exists("db/RESERVE"));
+}
+
+TEST_CASE("with a minimum of free space, an alarm guards the released reserve") {
+  CrashFileSystem disk;
+  REQUIRE(disk.create_directories("db").is_ok());
+  disk.set_capacity(10'000);
+  const Options options{.memtable_size = 1000, .reserve_bytes = 3000, .min_free_bytes = 500};
+  SpaceReserve reserve(disk, "db", options, null_logger());
+  reserve.keep();
+  REQUIRE(disk.create_preallocated("db/data", 6'000).has_value());
+  REQUIRE(disk.create_preallocated("db/more", 400).has_value());
+  reserve.keep();
+  CHECK(reserve.is_held());
+  CHECK(reserve.alarm().is_ok());
+  REQUIRE(disk.create_preallocated("db/last", 200).has_value());
+  reserve.keep();
+  CHECK_FALSE(reserve.is_held());
+  CHECK(reserve.alarm().code() == StatusCode::NO_SPACE);
+  CHECK(reserve.restore().is_ok());
+  CHECK_FALSE(reserve.is_held());
+
+  SpaceReserve restarted(disk, "db", options, null_logger());
+  restarted.adopt();
+  CHECK(restarted.alarm().code() == StatusCode::NO_SPACE);
+
+  REQUIRE(disk.remove("db/last").is_ok());
+  reserve.keep();
+  CHECK(reserve.alarm().code() == StatusCode::NO_SPACE);
+  REQUIRE(disk.remove("db/more").is_ok());
+  reserve.keep();
+  CHECK(reserve.alarm().is_ok());
+  CHECK(reserve.is_held());
 }
 
 // What does not fit into tables waits in memory, as it did before the restart.

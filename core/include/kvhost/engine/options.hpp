@@ -54,6 +54,13 @@ struct Options {
   // With WalSync::kOff: whether log time starts at the wall clock when the engine opens. If not,
   // the owner accounts for the downtime with Engine::advance_time().
   bool starts_at_wall_clock = true;
+
+  // The disk space that the engine sets aside when the disk is getting full; 0: one memtable.
+  uint64_t reserve_bytes = 0;
+  // Nonzero: when less than this is free beside the reserve, the engine releases the reserve and
+  // reports NO_SPACE from background_error(), but goes on executing writes. The owner then has to
+  // refuse those that add data. 0: the engine refuses all writes until its reserve fits again.
+  uint64_t min_free_bytes = 0;
 };
 
 // References and components. The pointed-to objects outlive the engine.
