@@ -280,30 +280,106 @@ Result<VerifyReport> verify_backup(FileSystem& files, const std::string& backup)
   return report;
 }
 
-Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
-                                  const std::string& data_dir) {
-  KVHOST_TRY_ASSIGN(BackupInfo info, read_info(files, backup));
+namespace {
+
+// `gather` leaves the listed files, compared and synced, in the directory that it is given.
+Status restore_with(FileSystem& files, const BackupInfo& info, const BackupFetch& gather,
+                    const std::string& data_dir) {
   KVHOST_TRY_ASSIGN(const bool is_there, files.exists(data_dir));
   if (is_there) KVHOST_TRY(check_is_empty(files, data_dir));
   const std::string partial = restore_path(data_dir, is_there);
   KVHOST_TRY(remove_file_tree(files, partial));
   const auto restore = [&]() -> Status {
     KVHOST_TRY(make_folders(files, partial));
-    for (const BackupFile& file : info.files) {
-      const std::string from = backup + "/" + file.name;
-      KVHOST_TRY_ASSIGN(const CopiedBytes copied,
-                        copy_counting(files, from, partial + "/" + file.name));
-      KVHOST_TRY(check_copied(from, file, copied));
-    }
+    KVHOST_TRY(gather(partial));
     KVHOST_TRY(
         advance_stored_sequence(files, partial, info.last_sequence, system_clock().wall_ms()));
     KVHOST_TRY(sync_folders(files, partial));
     return is_there ? move_up(files, partial, data_dir) : publish(files, partial, data_dir);
   };
   const Status restored = restore();
-  if (restored.is_ok()) return info;
+  if (restored.is_ok()) return restored;
   static_cast<void>(remove_file_tree(files, partial));
   return restored.with_context("restore to " + data_dir);
+}
+
+Status fetch_and_compare(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
+                         const std::string& directory) {
+  // Decoding checks that no name leads out of the directory.
+  KVHOST_TRY(decode_backup_info(encode_backup_info(info), "the list of files").status());
+  KVHOST_TRY(fetch(directory));
+  for (const BackupFile& file : info.files) {
+    KVHOST_TRY(compare_with(files, directory + "/" + file.name, file));
+    KVHOST_TRY_ASSIGN(const auto opened, files.open_positioned(directory + "/" + file.name));
+    KVHOST_TRY(opened->sync());
+    KVHOST_TRY(opened->close());
+  }
+  return Status::ok();
+}
+
+}  // namespace
+
+Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
+                                  const std::string& data_dir) {
+  KVHOST_TRY_ASSIGN(BackupInfo info, read_info(files, backup));
+  const auto copy = [&](const std::string& partial) -> Status {
+    for (const BackupFile& file : info.files) {
+      const std::string from = backup + "/" + file.name;
+      KVHOST_TRY_ASSIGN(const CopiedBytes copied,
+                        copy_counting(files, from, partial + "/" + file.name));
+      KVHOST_TRY(check_copied(from, file, copied));
+    }
+    return Status::ok();
+  };
+  KVHOST_TRY(restore_with(files, info, copy, data_dir));
+  return info;
+}
+
+Status restore_received_backup(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
+                               const std::string& data_dir) {
+  return restore_with(
+      files, info,
+      [&](const std::string& partial) { return fetch_and_compare(files, info, fetch, partial); },
+      data_dir);
+}
+
+Result<BackupInfo> describe_backup(FileSystem& files, const std::string& source,
+                                   const std::string& name, uint64_t created_at_ms) {
+  KVHOST_TRY(check_backup_name(name));
+  KVHOST_TRY_ASSIGN(const VerifyReport report, verify_database(files, source));
+  if (!report.is_whole()) return damaged(report, "the data to back up is corrupt");
+  KVHOST_TRY_ASSIGN(const ManifestState manifest, read_manifest_state(files, source));
+  KVHOST_TRY_ASSIGN(const auto names, files_of(files, source, manifest));
+  BackupInfo info{name, created_at_ms, report.last_sequence, {}};
+  for (const std::string& file : names) {
+    KVHOST_TRY_ASSIGN(const CopiedBytes found, count_bytes(files, source + "/" + file));
+    info.files.push_back({file, found.bytes, found.checksum});
+  }
+  return info;
+}
+
+Status receive_backup(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
+                      const std::string& root) {
+  KVHOST_TRY(check_backup_name(info.name));
+  const std::string path = root + "/" + info.name;
+  KVHOST_TRY_ASSIGN(const bool taken, files.exists(path));
+  if (taken) return {StatusCode::CONFLICT, path + " already exists; choose another name"};
+  KVHOST_TRY(files.create_directories(root));
+  const std::string partial = unfinished_path(path);
+  KVHOST_TRY(remove_file_tree(files, partial));
+  const auto receive = [&]() -> Status {
+    KVHOST_TRY(make_folders(files, partial));
+    KVHOST_TRY(fetch_and_compare(files, info, fetch, partial));
+    KVHOST_TRY(sync_folders(files, partial));
+    KVHOST_TRY_ASSIGN(const VerifyReport copy, verify_database(files, partial));
+    if (!copy.is_whole()) return damaged(copy, "the received data is corrupt");
+    KVHOST_TRY(
+        write_file_atomically(files, partial, std::string(kInfoName), encode_backup_info(info)));
+    return publish(files, partial, path);
+  };
+  const Status received = receive();
+  if (!received.is_ok()) static_cast<void>(remove_file_tree(files, partial));
+  return received.with_context("backup " + path);
 }
 
 }  // namespace kvhost::engine

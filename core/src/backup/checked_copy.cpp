@@ -44,6 +44,10 @@ Result<CopiedBytes> copy_counting(FileSystem& files, const std::string& from,
   return copied;
 }
 
+Result<CopiedBytes> count_bytes(FileSystem& files, const std::string& path) {
+  return read_all(files, path, [](std::string_view) { return Status::ok(); });
+}
+
 Status check_copied(const std::string& path, const BackupFile& listed, const CopiedBytes& found) {
   if (found.bytes != listed.bytes) {
     return {StatusCode::CORRUPTION, path + ": expected " + std::to_string(listed.bytes) +
@@ -65,8 +69,7 @@ Status compare_with(FileSystem& files, const std::string& path, const BackupFile
             path + ": expected " + std::to_string(listed.bytes) +
                 " bytes according to the backup's file list, but the file is missing"};
   }
-  KVHOST_TRY_ASSIGN(const CopiedBytes found,
-                    read_all(files, path, [](std::string_view) { return Status::ok(); }));
+  KVHOST_TRY_ASSIGN(const CopiedBytes found, count_bytes(files, path));
   return check_copied(path, listed, found);
 }
 

@@ -18,6 +18,7 @@ struct CopiedBytes {
 // To a new file, synced; the directory is the caller's.
 Result<CopiedBytes> copy_counting(FileSystem& files, const std::string& from,
                                   const std::string& to);
+Result<CopiedBytes> count_bytes(FileSystem& files, const std::string& path);
 // OK when what was read of `path` is what `listed` says.
 Status check_copied(const std::string& path, const BackupFile& listed, const CopiedBytes& found);
 // Reads `path` and compares.

@@ -90,4 +90,19 @@ Result<VerifyReport> verify_backup(FileSystem& files, const std::string& backup)
 Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
                                   const std::string& data_dir);
 
+// ---- Backups whose files travel by other means, such as a connection or an object store.
+
+// Verifies the database in `source` and lists its files, without copying them.
+Result<BackupInfo> describe_backup(FileSystem& files, const std::string& source,
+                                   const std::string& name, uint64_t created_at_ms);
+
+// Puts all listed files into `directory`, whose subdirectories exist. It need not sync them.
+using BackupFetch = std::function<Status(const std::string& directory)>;
+
+// Like create_backup() and restore_backup(), but `fetch` supplies the files that `info` lists.
+Status receive_backup(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
+                      const std::string& root);
+Status restore_received_backup(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
+                               const std::string& data_dir);
+
 }  // namespace kvhost::engine
