@@ -10,6 +10,7 @@
 #include "config/embedded_texts.hpp"
 #include "config/node_schema.hpp"
 #include "config/option_path.hpp"
+#include "support/backup_paths.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -131,6 +132,10 @@ class SettingsReader {
 
   // In the database's own folders a checkpoint would be taken for something that nobody needs.
   void check_backup_dir(const SourcePlace& place) {
+    if (support::has_url_part(settings_.backup_dir)) {
+      complain(place, "[node] backup_dir: expected a local directory, found a URL; for a remote, "
+                      "set the option remote of the service backup.");
+    }
     const auto inside =
         std::filesystem::path(settings_.backup_dir).lexically_relative(settings_.data_dir);
     if (settings_.backup_dir.empty() || inside.empty()) return;

@@ -102,6 +102,7 @@ class Node final : public NodeView {
   void publish_pages();
   // Five times a second: passes the leadership on to the services, and retires old parts.
   void look_after_parts();
+  void reread_backup_stamp();
 
   void rescan_plugins();
   NodeSettings plan_reload(const NodeSettings& fresh, PartChanges& changes,
@@ -120,6 +121,7 @@ class Node final : public NodeView {
   NodeSettings settings_;
   const std::string node_id_;
   const std::string backup_dir_;
+  std::atomic<uint64_t> next_stamp_read_ns_{0};
   const std::string base_directory_;
   NodePlan plan_;
   PluginRegistry registry_;

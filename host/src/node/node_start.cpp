@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "admin/backup_sources.hpp"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
@@ -165,6 +166,7 @@ void Node::look_after_parts() {
   is_look_posted_ = false;
   running_.set_leader(ordering_ == nullptr || ordering_->state_machine().role() == KVH_ROLE_LEADER);
   running_.advance_retired();
+  reread_backup_stamp();
 }
 
 Status Node::start_security() {
@@ -204,8 +206,7 @@ Status Node::open_engine() {
   }
   engine_ = std::move(*engine);
   // A backup that was interrupted must not keep old tables on the disk.
-  std::error_code ignored;
-  std::filesystem::remove_all(settings_.data_dir + "/" + kBackupCheckpoint, ignored);
+  remove_backup_sources(settings_.data_dir);
   engine_metrics_ = std::make_unique<EngineMetrics>(*engine_, facade_.counters(),
                                                     [this](engine::DurationHistogram& total) {
                                                       journal_syncs_.add_to(total);

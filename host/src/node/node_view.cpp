@@ -9,6 +9,7 @@
 #include "node/node.hpp"
 #include "node/service_commands.hpp"
 #include "plugin/plugin_report.hpp"
+#include "request/pending_call.hpp"
 
 namespace kvhost::host {
 
@@ -45,6 +46,21 @@ Status Node::note_backup() {
   KVHOST_TRY(stamp_backup(backup_dir_));
   found_.last_backup_ms = last_backup_ms(backup_dir_);
   return {};
+}
+
+// `kvctl backup create --from` replaces the stamp without contacting the node. The control thread
+// must not wait for backup_dir, which may be on a network.
+void Node::reread_backup_stamp() {
+  constexpr uint64_t kIntervalNs = 1'000'000'000;
+  if (backup_dir_.empty() || monotonic_ns() < next_stamp_read_ns_) return;
+  next_stamp_read_ns_ = UINT64_MAX;
+  const Status posted = services_.executor().post(KVH_LANE_BACKGROUND, [this] {
+    uint64_t known = found_.last_backup_ms;
+    const uint64_t stamped = last_backup_ms(backup_dir_);
+    if (stamped != 0) found_.last_backup_ms.compare_exchange_strong(known, stamped);
+    next_stamp_read_ns_ = monotonic_ns() + kIntervalNs;
+  });
+  if (!posted) next_stamp_read_ns_ = 0;
 }
 
 Status Node::accept_clock() {

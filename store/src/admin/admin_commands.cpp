@@ -3,13 +3,17 @@
 #include <array>
 #include <boost/json.hpp>
 #include <filesystem>
+#include <fstream>
 #include <optional>
 #include <system_error>
 #include <utility>
 
 #include "admin/backup_command.hpp"
+#include "admin/backup_source_commands.hpp"
 #include "admin/command_arguments.hpp"
+#include "admin/current_data.hpp"
 #include "request/store_core.hpp"
+#include "support/backup_paths.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -42,12 +46,6 @@ Answer accept_clock(CommandScope scope, std::string_view text) {
   const uint64_t before_ms = scope.engine.now_ms();
   if (scope.core.node != nullptr) KVHOST_TRY(scope.core.node->accept_clock());
   return json::object{{"advanced_ms", scope.engine.now_ms() - before_ms}};
-}
-
-Answer note_backup(CommandScope scope, std::string_view text) {
-  KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse("backup-done", text, {}));
-  if (scope.core.node != nullptr) KVHOST_TRY(scope.core.node->note_backup());
-  return json::object{};
 }
 
 Answer compact(CommandScope scope, std::string_view text) {
@@ -91,6 +89,11 @@ Status check_checkpoint_name(const std::string& name) {
 Answer checkpoint(CommandScope scope, std::string_view text) {
   KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse("checkpoint", text, {"name"}));
   KVHOST_TRY_ASSIGN(const std::string name, arguments.required_text("name"));
+  if (support::has_url_part(name)) {
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  "checkpoint: the name looks like a URL, but a checkpoint stays in [node] "
+                  "backup_dir; use `kvctl backup create` for a remote");
+  }
   KVHOST_TRY(check_checkpoint_name(name));
   if (scope.core.settings.backup_dir.empty()) {
     return Status(StatusCode::NOT_SUPPORTED, "checkpoint: this node has no [node] backup_dir");
@@ -106,7 +109,13 @@ Answer checkpoint(CommandScope scope, std::string_view text) {
     return Status(StatusCode::IO_ERROR, "checkpoint: creating " + target.parent_path().string() +
                                             ": " + failure.message());
   }
+  // A checkpoint must not wait long for a quorum that it does not need.
+  const bool is_current = check_is_current(scope, std::chrono::seconds(1)).is_ok();
   KVHOST_TRY(scope.engine.checkpoint(target.string()));
+  // `kvctl backup create --from` moves this file up into backup_dir, where it records the backup.
+  if (is_current && name.find('/') == std::string::npos) {
+    const std::ofstream stamp(target / support::kBackupStamp);
+  }
   return json::object{{"path", target.string()}};
 }
 
@@ -159,8 +168,13 @@ struct Command {
   std::string_view name;
   Answer (*run)(CommandScope scope, std::string_view arguments);
 };
-constexpr std::array<Command, 11> kCommands = {{{"backup", &run_backup_command},
-                                                {"backup-done", &note_backup},
+constexpr std::array<Command, 16> kCommands = {{{"backup", &run_backup_command},
+                                                {"backup-check", &run_backup_check},
+                                                {"backup-close", &run_backup_close},
+                                                {"backup-done", &run_backup_done},
+                                                {"backup-list", &run_backup_list},
+                                                {"backup-open", &run_backup_open},
+                                                {kBackupReadCommand, &run_backup_read},
                                                 {"checkpoint", &checkpoint},
                                                 {"clock-accept", &accept_clock},
                                                 {"compact", &compact},
@@ -187,7 +201,8 @@ bool is_admin_command(std::string_view name) {
 uint32_t lane_of_command(std::string_view name) {
   if (service_path(name)) return kLaneServices;
   const bool takes_hours =
-      name == "scrub" || name == "compact" || name == "cluster-digest" || name == "backup";
+      name == "scrub" || name == "compact" || name == "cluster-digest" || name == "backup" ||
+      name == "backup-open" || name == "backup-list";
   return takes_hours ? kLaneHours : KVH_LANE_BACKGROUND;
 }
 

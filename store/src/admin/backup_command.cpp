@@ -1,38 +1,54 @@
 #include "admin/backup_command.hpp"
 
-#include <filesystem>
 #include <mutex>
 
 #include "admin/command_arguments.hpp"
+#include "admin/current_data.hpp"
 #include "kvhost/engine/backup.hpp"
 #include "request/store_core.hpp"
+#include "support/backup_paths.hpp"
 
 namespace kvhost::host {
+namespace {
+
+Status check_is_backup_service(CommandScope scope, const std::string& command) {
+  if (is_service_session(scope.call.facts().session)) return {};
+  return {StatusCode::FORBIDDEN,
+          command +
+              ": only a service can run this command; use `kvctl backup create`, or "
+              "configure the service backup and run `kvctl service backup now`"};
+}
+
+Result<std::string> backup_directory_of(const CommandArguments& arguments) {
+  KVHOST_TRY_ASSIGN(std::string directory, arguments.required_text("directory"));
+  if (support::has_url_part(directory)) {
+    return Status(StatusCode::INVALID_ARGUMENT, "backup: expected a local directory, found a URL");
+  }
+  if (directory.starts_with('/')) return directory;
+  return Status(StatusCode::INVALID_ARGUMENT, "backup: the directory must be an absolute path");
+}
+
+}  // namespace
+
+boost::json::object backup_identity_json(const engine::DatabaseIdentity& identity) {
+  const auto text = [](uint64_t id) { return id == 0 ? "" : engine::identity_text(id); };
+  return {{"database", text(identity.id)}, {"incarnation", text(identity.incarnation())}};
+}
 
 Result<boost::json::object> run_backup_command(CommandScope scope, std::string_view text) {
-  if (!is_service_session(scope.call.facts().session)) {
-    return Status(StatusCode::FORBIDDEN,
-                  "backup: only a service can run this command; use `kvctl backup create`, or "
-                  "configure the service backup and run `kvctl service backup now`");
-  }
+  KVHOST_TRY(check_is_backup_service(scope, "backup"));
   KVHOST_TRY_ASSIGN(const auto arguments,
                     CommandArguments::parse("backup", text, {"directory", "name"}));
-  KVHOST_TRY_ASSIGN(const std::string directory, arguments.required_text("directory"));
+  KVHOST_TRY_ASSIGN(const std::string directory, backup_directory_of(arguments));
   KVHOST_TRY_ASSIGN(const std::string name, arguments.required_text("name"));
   KVHOST_TRY(engine::check_backup_name(name));
-  if (!directory.starts_with('/')) {
-    return Status(StatusCode::INVALID_ARGUMENT, "backup: the directory must be an absolute path");
-  }
   const std::lock_guard one_at_a_time(scope.core.backup_mutex);
-  // It is on the file system of the tables, so it consists of hard links.
-  const std::string checkpoint = scope.core.settings.data_dir + "/" + kBackupCheckpoint;
-  std::error_code ignored;
-  std::filesystem::remove_all(checkpoint, ignored);
-  KVHOST_TRY(scope.engine.checkpoint(checkpoint));
+  KVHOST_TRY(check_is_current(scope));
+  const std::shared_ptr<BackupSource> source = scope.core.backup_sources.make();
+  KVHOST_TRY(scope.engine.checkpoint(source->directory));
   const auto made = engine::create_incremental_backup(
-      engine::posix_file_system(), checkpoint, directory, name, engine::system_clock().wall_ms(),
-      [&] { return scope.call.is_taken(); });
-  std::filesystem::remove_all(checkpoint, ignored);
+      engine::posix_file_system(), source->directory, directory, name,
+      engine::system_clock().wall_ms(), [&] { return scope.call.is_taken(); });
   if (!made) return made.error();
   // The backup is good even if the time cannot be recorded.
   if (scope.core.node != nullptr) static_cast<void>(scope.core.node->note_backup());
@@ -40,6 +56,41 @@ Result<boost::json::object> run_backup_command(CommandScope scope, std::string_v
                              {"version", made->info.last_sequence},
                              {"bytes", made->info.bytes()},
                              {"copied_bytes", made->info.bytes() - made->linked_bytes}};
+}
+
+Result<boost::json::object> run_backup_list(CommandScope scope, std::string_view text) {
+  KVHOST_TRY(check_is_backup_service(scope, "backup-list"));
+  KVHOST_TRY_ASSIGN(const auto arguments,
+                    CommandArguments::parse("backup-list", text, {"directory"}));
+  KVHOST_TRY_ASSIGN(const std::string directory, backup_directory_of(arguments));
+  auto& files = engine::posix_file_system();
+  KVHOST_TRY_ASSIGN(const auto names, files.list(directory));
+  boost::json::object backups;
+  for (const std::string& name : names) {
+    if (!engine::check_backup_name(name)) continue;
+    const auto identity = engine::stored_identity(files, directory + "/" + name);
+    if (identity) backups[name] = backup_identity_json(*identity);
+  }
+  return boost::json::object{{"backups", std::move(backups)}};
+}
+
+Result<boost::json::object> run_backup_check(CommandScope scope, std::string_view text) {
+  KVHOST_TRY(CommandArguments::parse("backup-check", text, {}).status());
+  KVHOST_TRY(check_is_current(scope));
+  const engine::DatabaseIdentity identity = scope.engine.identity();
+  boost::json::object answer = backup_identity_json(identity);
+  if (identity.predates_ids && !identity.incarnations.empty()) {
+    answer["incarnation_without_id"] = engine::identity_text(identity.incarnations.front());
+  }
+  return answer;
+}
+
+Result<boost::json::object> run_backup_done(CommandScope scope, std::string_view text) {
+  KVHOST_TRY(CommandArguments::parse("backup-done", text, {}).status());
+  // Released versions of kvctl do not ask whether the data is current.
+  KVHOST_TRY(check_is_current(scope));
+  if (scope.core.node != nullptr) KVHOST_TRY(scope.core.node->note_backup());
+  return boost::json::object{};
 }
 
 }  // namespace kvhost::host

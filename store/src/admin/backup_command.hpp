@@ -1,18 +1,26 @@
-// The command "backup", with which a service writes an incremental backup. Its arguments are
-// `directory`, an absolute path, and `name`.
+// The commands with which a service writes incremental backups to a directory, and those that
+// decide whether a backup counts. docs/protocols/backup.md describes their arguments and answers.
 //
-// Threads:   any; it blocks. Backups run one at a time.
-// Errors:    FORBIDDEN for a client, who must not choose paths on the node's machine. Otherwise
-//            those of kvhost/engine/backup.hpp.
+// Threads:   any; they block. Backups to a directory run one at a time.
+// Errors:    FORBIDDEN for a client that names a directory, because clients must not choose paths
+//            on the node's machine. Otherwise those of admin/current_data.hpp and
+//            kvhost/engine/backup.hpp.
 #pragma once
 
 #include <boost/json.hpp>
 #include <string_view>
 
 #include "admin/admin_commands.hpp"
+#include "kvhost/engine/identity.hpp"
 
 namespace kvhost::host {
 
 Result<boost::json::object> run_backup_command(CommandScope scope, std::string_view text);
+Result<boost::json::object> run_backup_list(CommandScope scope, std::string_view text);
+Result<boost::json::object> run_backup_check(CommandScope scope, std::string_view text);
+Result<boost::json::object> run_backup_done(CommandScope scope, std::string_view text);
+
+// The members `database` and `incarnation`, which are empty if there is no identity.
+boost::json::object backup_identity_json(const engine::DatabaseIdentity& identity);
 
 }  // namespace kvhost::host

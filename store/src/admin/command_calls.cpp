@@ -6,6 +6,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/size_text.hpp"
 #include "admin/admin_commands.hpp"
+#include "admin/backup_source_commands.hpp"
 #include "admin/digest_command.hpp"
 #include "request/store_core.hpp"
 
@@ -16,6 +17,7 @@ using detail::to_view;
 
 // What a strategy may take for a command, where the caller does not say.
 constexpr uint64_t kClusterPatienceNs = 60'000'000'000;
+constexpr uint64_t kMaxArgumentBytes = 1 << 20;
 
 // Shards send this command to each other several times a second, so only denials are audited. Its
 // arguments may hold a value of the largest size.
@@ -122,13 +124,16 @@ int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh
     if (to_view(name) == kShardPeerCommand) {
       return core.authorizer.check_rights(call->session, KVH_RIGHT_SHARD, kShardPeerCommand);
     }
+    // The audit log has the "backup-open", and needs no line for each piece.
+    if (to_view(name) == kBackupReadCommand && arguments.size <= kMaxArgumentBytes) {
+      return core.authorizer.check_rights(call->session, KVH_RIGHT_ADMIN, kBackupReadCommand);
+    }
     const bool is_shown = !has_secret_arguments(to_view(name)) && to_view(arguments) != "{}";
     KVHOST_TRY(core.authorizer.use_rights(call->session, KVH_RIGHT_ADMIN, to_view(name),
                                           is_shown ? to_view(arguments) : ""));
     if (!is_for_cluster(core, to_view(name)) && !is_admin_command(to_view(name))) {
       return unknown_command(to_view(name), core.ordering != nullptr);
     }
-    constexpr uint64_t kMaxArgumentBytes = 1 << 20;
     if (arguments.size <= kMaxArgumentBytes) return {};
     return {StatusCode::TOO_LARGE, "the arguments are " + std::to_string(arguments.size) +
                                        " bytes; the limit is " +

@@ -11,6 +11,7 @@
 #include <mutex>
 
 #include "access/authorizer.hpp"
+#include "admin/backup_sources.hpp"
 #include "idempotency/request_id_sweep.hpp"
 #include "idempotency/request_ids.hpp"
 #include "kvhost/abi/store.h"
@@ -105,6 +106,7 @@ class StoreCore {
   // Administrators' commands, which only the end of the engine may end.
   ActivityCount commands;
   std::mutex backup_mutex;
+  BackupSources backup_sources{settings.data_dir, executor};
   RequestIdSweep id_sweep;
   const uint64_t opened_ns = monotonic_ns();
 

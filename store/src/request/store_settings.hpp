@@ -12,7 +12,7 @@
 
 namespace kvhost::host {
 
-// The folder in data_dir that a service's backup is copied from.
+// The prefix of the folders in data_dir that backups are copied from.
 inline constexpr const char* kBackupCheckpoint = ".backup-source";
 
 struct StoreSettings {

@@ -71,6 +71,7 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
 void session_close(void* self, uint64_t session) noexcept {
   detail::swallowed([&] { core_of(self).watches.close_session(session); });
   detail::swallowed([&] { core_of(self).sessions.close(session); });
+  detail::swallowed([&] { core_of(self).backup_sources.close_session(session); });
 }
 
 int32_t authenticate(void* self, uint64_t session, kvh_bytes user, kvh_bytes secret,

@@ -1,0 +1,74 @@
+#include "admin/backup_source_commands.hpp"
+
+#include "admin/backup_command.hpp"
+#include "admin/command_arguments.hpp"
+#include "admin/current_data.hpp"
+#include "kvhost/base64.hpp"
+#include "kvhost/engine/backup.hpp"
+#include "request/store_core.hpp"
+
+namespace kvhost::host {
+
+Result<boost::json::object> run_backup_open(CommandScope scope, std::string_view text) {
+  KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse("backup-open", text, {"name"}));
+  KVHOST_TRY_ASSIGN(const std::string name, arguments.required_text("name"));
+  KVHOST_TRY(engine::check_backup_name(name));
+  const Status current = check_is_current(scope);
+  const std::shared_ptr<BackupSource> source = scope.core.backup_sources.make();
+  KVHOST_TRY(scope.engine.checkpoint(source->directory));
+  auto& files = engine::posix_file_system();
+  KVHOST_TRY_ASSIGN(
+      const engine::BackupInfo info,
+      engine::describe_backup(files, source->directory, name, engine::system_clock().wall_ms()));
+  KVHOST_TRY_ASSIGN(const auto identity, engine::stored_identity(files, source->directory));
+  boost::json::object answer = backup_identity_json(identity);
+  answer["name"] = name;
+  answer["created_at_ms"] = info.created_at_ms;
+  answer["last_sequence"] = info.last_sequence;
+  answer["path"] = source->directory;
+  if (!current) answer["outdated"] = current.message();
+  boost::json::array list;
+  for (const engine::BackupFile& file : info.files) {
+    source->files.insert(file.name);
+    list.push_back(boost::json::object{
+        {"name", file.name}, {"bytes", file.bytes}, {"checksum", std::to_string(file.checksum)}});
+  }
+  answer["files"] = std::move(list);
+
+  const uint64_t session = scope.call.facts().session;
+  scope.core.backup_sources.exchange(session, source);
+  // Nothing else would remove the source of a session that has ended meanwhile.
+  if (!scope.core.sessions.check(session)) scope.core.backup_sources.exchange(session, nullptr);
+  return answer;
+}
+
+Result<boost::json::object> run_backup_read(CommandScope scope, std::string_view text) {
+  constexpr std::size_t kPieceBytes = std::size_t{1} << 20;
+  KVHOST_TRY_ASSIGN(const auto arguments,
+                    CommandArguments::parse(kBackupReadCommand, text, {"file", "offset"}));
+  KVHOST_TRY_ASSIGN(const std::string name, arguments.required_text("file"));
+  KVHOST_TRY_ASSIGN(const uint64_t offset, arguments.number("offset", 0, INT64_MAX - kPieceBytes));
+  const BackupSources::Ref source = scope.core.backup_sources.find(scope.call.facts().session);
+  if (source == nullptr) {
+    return Status(StatusCode::CONFLICT,
+                  "backup-read: no backup is open on this connection; if the connection was lost, "
+                  "start the backup again");
+  }
+  if (!source->files.contains(name)) {
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  "backup-read: the file is not among those that backup-open has listed");
+  }
+  KVHOST_TRY_ASSIGN(const auto file,
+                    engine::posix_file_system().open_for_reading(source->directory + "/" + name));
+  std::string piece(kPieceBytes, '\0');
+  KVHOST_TRY_ASSIGN(const std::size_t count, file->read_at(offset, piece));
+  return boost::json::object{{"data_base64", encode_base64({piece.data(), count})}};
+}
+
+Result<boost::json::object> run_backup_close(CommandScope scope, std::string_view text) {
+  KVHOST_TRY(CommandArguments::parse("backup-close", text, {}).status());
+  scope.core.backup_sources.exchange(scope.call.facts().session, nullptr);
+  return boost::json::object{};
+}
+
+}  // namespace kvhost::host

@@ -1,0 +1,48 @@
+#include "admin/current_data.hpp"
+
+#include <future>
+#include <memory>
+
+#include "request/store_core.hpp"
+#include "shard/shard_info.hpp"
+
+namespace kvhost::host {
+namespace {
+
+Status pass_read_barrier(CommandScope scope, std::chrono::nanoseconds patience) {
+  StoreCore& core = scope.core;
+  // This level also fails on a node that its cluster has removed.
+  KVHOST_TRY(core.resolve_level(KVH_READ_LOCAL).status());
+  KVHOST_TRY_ASSIGN(const uint32_t level, core.resolve_level(KVH_READ_DEFAULT));
+  if (!core.needs_barrier(level)) return {};
+  KVHOST_TRY(core.check_serving());
+  kvh_call call{};
+  call.size = sizeof call;
+  call.read_level = level;
+  call.session = scope.call.facts().session;
+  call.deadline_ns = monotonic_ns() + static_cast<uint64_t>(patience.count());
+  const auto passed = std::make_shared<std::promise<Status>>();
+  core.work.enter();
+  core.ordering->read_barrier(call, [passed, &core](const Result<ReadBarrier>& barrier) {
+    passed->set_value(barrier.status());
+    core.work.leave();
+  });
+  return passed->get_future().get();
+}
+
+}  // namespace
+
+Status check_is_current(CommandScope scope, std::chrono::nanoseconds patience) {
+  Status status = pass_read_barrier(scope, patience);
+  if (status.is_ok()) {
+    const auto obstacle = shard_obstacle(scope.core.router, scope.engine);
+    if (obstacle) status = {StatusCode::CONFLICT, *obstacle};
+  }
+  return status.with_context("this node's data may be outdated");
+}
+
+Status check_is_current(CommandScope scope) {
+  return check_is_current(scope, scope.core.settings.request_timeout);
+}
+
+}  // namespace kvhost::host
