@@ -32,6 +32,7 @@ set(CPACK_DEBIAN_SERVER_DESCRIPTION
   "kvhost stores ordered keys with TTLs, replicates them, and serves them over\nHTTP, the Redis protocol and a binary protocol. This package has the server,\nits plugins, the tool kvctl and the manual.")
 set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, init-system-helpers")
+set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS rclone)
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
   ${debian}/conffiles ${debian}/postinst ${debian}/prerm ${debian}/postrm)
 

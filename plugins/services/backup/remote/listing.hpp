@@ -1,0 +1,58 @@
+// The description of one backup on a remote, or of a set of backups of all shards.
+//
+// Threads:   any.
+// Errors:    CORRUPTION, FORMAT_UNSUPPORTED, and INVALID_ARGUMENT for a directory's file BACKUP.
+// Format:    docs/formats/backup.md
+#pragma once
+
+#include <boost/json/fwd.hpp>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kvhost/result.hpp"
+
+namespace kvhost::backup {
+
+struct ListedFile {
+  std::string name;
+  uint64_t bytes = 0;
+  uint64_t checksum = 0;
+
+  // The name under which a pool stores this content.
+  std::string object() const;
+};
+
+struct Listing {
+  std::string name;
+  uint64_t created_at_ms = 0;
+  uint64_t last_sequence = 0;
+  std::string database;  // empty if the data is older than ids
+  std::string incarnation;
+  std::string pool;  // the remote's folder with the files
+  std::vector<ListedFile> files;
+  std::vector<std::string> shards;  // only a set has shards, and it has no files
+
+  uint64_t bytes() const;
+};
+
+// The name of the backup that holds `shard` of a set.
+inline std::string member_name(const std::string& set, const std::string& shard) {
+  return set + "." + shard;
+}
+
+// Also reads the answer of the node's command backup-open. `source` is for errors.
+Result<Listing> listing_from_json(const boost::json::value& json, const std::string& source);
+
+std::string encode_listing(const Listing& listing);
+Result<Listing> decode_listing(std::string_view text, const std::string& source);
+
+// Whether `name` is a single part of a path, as the names of backups are.
+bool is_plain_name(std::string_view name);
+// XXH3-64, as 16 hexadecimal digits.
+std::string checksum_text(std::string_view bytes);
+// Whether the local file `path` has the listed size and checksum.
+bool has_listed_content(const std::string& path, const ListedFile& file);
+
+}  // namespace kvhost::backup

@@ -1,0 +1,43 @@
+// Runs rclone for one remote. Credentials reach it only through the environment and its own
+// configuration file, never through arguments.
+//
+// Threads:   any; run() blocks.
+// Errors:    NOT_SUPPORTED if rclone is not installed, CANCELLED, and IO_ERROR with rclone's last
+//            message. The reason kNoSuchFolder marks a missing folder or bucket.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "remote/remote_path.hpp"
+
+namespace kvhost::backup {
+
+inline constexpr std::string_view kNoSuchFolder = "no-such-folder";
+
+struct RcloneSettings {
+  // How long one request may make no progress.
+  std::chrono::milliseconds timeout = std::chrono::minutes(1);
+  // See run_child().
+  std::function<bool()> is_cancelled = [] { return false; };
+};
+
+class Rclone {
+ public:
+  static Result<Rclone> find(const RemotePath& remote, RcloneSettings settings);
+
+  // Returns the standard output. `action` completes the sentence "cannot …".
+  Result<std::string> run(const std::string& action, std::vector<std::string> arguments) const;
+
+ private:
+  Rclone() = default;
+
+  std::string program_;
+  std::vector<std::string> environment_;
+  std::function<bool()> is_cancelled_;
+};
+
+}  // namespace kvhost::backup

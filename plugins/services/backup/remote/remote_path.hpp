@@ -1,0 +1,32 @@
+// Tells the places that rclone reaches from local paths.
+//
+// Threads:   any.
+// Errors:    INVALID_ARGUMENT. The message never repeats a text that may hold a secret.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "kvhost/result.hpp"
+
+namespace kvhost::backup {
+
+// "s3://bucket/path", or rclone's "NAME:path" or ":backend:path".
+struct RemotePath {
+  std::string text;
+
+  bool is_s3_url() const { return text.starts_with("s3://"); }
+  std::string for_rclone() const { return is_s3_url() ? ":s3:" + text.substr(5) : text; }
+  RemotePath operator/(const std::string& name) const {
+    return {text + (text.ends_with(':') || text.ends_with('/') ? "" : "/") + name};
+  }
+  // The parent and the last part.
+  Result<std::pair<RemotePath, std::string>> split() const;
+};
+
+// Returns nothing for a local path. A URL is never local. "NAME:path" is local if its first part
+// exists in the working directory, or if the colon belongs to a time of day.
+Result<std::optional<RemotePath>> parse_remote_path(const std::string& text);
+
+}  // namespace kvhost::backup
