@@ -108,6 +108,13 @@ groups:
         annotations:
           summary: "No node of {{ $labels.job }} has been backed up for two days."
           runbook: RUNBOOK.md#kvhostbackupold
+      - alert: KvhostBackupUploadOld
+        expr: time() - max by (job) (kvhost_backup_last_upload_timestamp_seconds) > 2 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "No node of {{ $labels.job }} has uploaded a backup for two days."
+          runbook: RUNBOOK.md#kvhostbackupuploadold
       - alert: KvhostCertificateExpiring
         expr: kvhost_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         for: 1h

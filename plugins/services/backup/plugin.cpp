@@ -1,32 +1,31 @@
-// The service backup: scheduled incremental backups with retention.
-#define KVHOST_PLUGIN_REQUIRES_MINOR 1
+// The service backup: scheduled incremental backups with retention, to a directory and to a remote.
+#define KVHOST_PLUGIN_REQUIRES_MINOR 2
 #include "kvhost/plugin.hpp"
 
 #include <algorithm>
-#include <condition_variable>
-#include <future>
-#include <mutex>
-#include <thread>
+#include <filesystem>
 
-#include "backup_folder.hpp"
-#include "kvhost/assert.hpp"
-#include "kvhost/json_text.hpp"
+#include "schedule.hpp"
 
 namespace kvhost::backup {
 namespace {
 
-using Clock = std::chrono::steady_clock;
-
-constexpr std::chrono::minutes kLongestRetryDelay{1};
-constexpr std::chrono::hours kBackupTimeout{24};
-constexpr uint64_t kCancelToken = 1;
+std::chrono::milliseconds milliseconds_of(const Config& config, std::string_view option) {
+  return std::chrono::ceil<std::chrono::milliseconds>(config.duration(option));
+}
 
 class BackupService final : public Service {
  public:
   static constexpr auto kOptions = options(
       file_path("directory")
-          .required()
-          .doc("the directory for the backups, ideally on another disk"),
+          .doc("the directory for the backups, ideally on another disk; required without remote"),
+      string("remote").doc(
+          "where rclone uploads the backups: s3://BUCKET/PATH, or NAME:PATH for a remote in "
+          "rclone's configuration"),
+      duration("remote_timeout", "1m")
+          .min("100ms")
+          .max("24h")
+          .doc("how long a request to the remote may make no progress"),
       duration("interval", "1h")
           .max("8760h")
           .doc("the time between backups; 0s makes backups only on command"),
@@ -35,146 +34,129 @@ class BackupService final : public Service {
           .doc("make scheduled backups only while this node is the leader"));
   static constexpr std::array kCommands = {
       ServiceCommand("now", "make a backup and wait until it is complete"),
-      ServiceCommand("list", "list this node's backups, oldest first")};
+      ServiceCommand("list", "list this node's backups, oldest first"),
+      ServiceCommand("accept-target", "continue with a directory or remote whose marker is gone")};
 
   static Result<std::unique_ptr<BackupService>> create(Context& context, const Config& config) {
     KVHOST_TRY_ASSIGN(const Store store, Store::from(context));
-    return std::make_unique<BackupService>(context, config, store);
+    auto service = std::make_unique<BackupService>(config.boolean("leader_only"));
+    ScheduleSettings settings{
+        milliseconds_of(config, "interval"),
+        static_cast<std::size_t>(config.integer("keep")),
+        BackupNames(context.node().node_id),
+        context.log(),
+        context.metrics()
+            .counter("kvhost_backup_failures_total",
+                     "Backups that the backup service could not make or prune.")
+            .series(),
+        {}};
+    if (!config.string("directory").empty()) {
+      KVHOST_TRY(service->add_folder(context, config, store, settings));
+    }
+    if (!config.string("remote").empty()) {
+      KVHOST_TRY(service->add_remote(context, config, store, settings));
+    }
+    if (service->schedules_.empty()) {
+      return config.fail("directory", "missing; set directory, remote or both");
+    }
+    return service;
   }
-  BackupService(const Context& context, const Config& config, Store store)
-      : store_(store),
-        log_(context.log()),
-        folder_(config.string("directory"), context.node().node_id),
-        interval_(std::chrono::ceil<std::chrono::milliseconds>(config.duration("interval"))),
-        keep_(static_cast<std::size_t>(config.integer("keep"))),
-        is_leader_only_(config.boolean("leader_only")),
-        failures_(context.metrics()
-                      .counter("kvhost_backup_failures_total",
-                               "Backups that the backup service could not make or prune.")
-                      .series()) {}
+  explicit BackupService(bool is_leader_only) : is_leader_only_(is_leader_only) {}
 
   Status start() override {
-    KVHOST_TRY(folder_.prepare());
-    KVHOST_TRY_ASSIGN(session_, store_.open_session("backup", {}));
-    if (interval_.count() != 0)
-      thread_ = std::thread([this] { detail::swallowed([this] { schedule(); }); });
+    for (const auto& entry : schedules_) {
+      if (Status started = entry.second->start(); !started) {
+        stop({});
+        return started;
+      }
+    }
     return {};
   }
   void on_leadership(bool is_leader) override {
-    const std::lock_guard lock(mutex_);
-    is_on_duty_ = is_leader || !is_leader_only_;
-    changed_.notify_all();
+    for (const auto& entry : schedules_) {
+      entry.second->link().set_on_duty(is_leader || !is_leader_only_);
+    }
   }
   void drain(Deadline /*deadline*/, std::function<void()> drained) override {
-    interrupt();
+    for (const auto& entry : schedules_) entry.second->link().interrupt();
     drained();
   }
   void stop(Deadline /*deadline*/) override {
-    interrupt();
-    if (thread_.joinable()) thread_.join();
-    if (session_ != 0) store_.close_session(std::exchange(session_, 0));
+    for (const auto& entry : schedules_) entry.second->stop();
   }
+  // One target's failure does not keep the command from the other.
   Result<std::string> run(std::string_view command, const Config& /*arguments*/) override {
-    if (command == "now") return back_up();
-    std::string answer = "{";
-    append_bytes_member(answer, "directory", folder_.directory());
-    answer += R"(,"backups":[)";
-    for (const uint64_t time_ms : folder_.list()) {
-      append_json_string(answer += answer.back() == '[' ? "" : ",", folder_.name_at(time_ms));
+    boost::json::object answer;
+    Status failure;
+    for (const auto& [kind, schedule] : schedules_) {
+      const Status status = command == "now"    ? back_up(*schedule, answer)
+                            : command == "list" ? list(kind, *schedule, answer)
+                                                : schedule->accept_target();
+      if (failure.is_ok()) failure = status;
     }
-    return answer + "]}";
+    KVHOST_TRY(failure);
+    return boost::json::serialize(answer);
   }
 
  private:
-  uint64_t newest_ms() const {
-    const std::vector<uint64_t> times = folder_.list();
-    return times.empty() ? 0 : times.back();
-  }
-  void interrupt() {
-    const std::lock_guard lock(mutex_);
-    is_stopping_ = true;
-    changed_.notify_all();
-    if (session_ != 0) store_.cancel(session_, kCancelToken);
-  }
-  // Returns false when the service is stopping.
-  bool wait_for_turn(std::chrono::milliseconds delay) {
-    std::unique_lock lock(mutex_);
-    changed_.wait_for(lock, delay, [this] { return is_stopping_; });
-    changed_.wait(lock, [this] { return is_stopping_ || is_on_duty_; });
-    return !is_stopping_;
-  }
-  // The schedule follows the newest backup, so restarts neither skip nor add backups.
-  void schedule() {
-    std::chrono::milliseconds delay{0};
-    while (wait_for_turn(delay)) {
-      const uint64_t now_ms = store_.now_ms();
-      const uint64_t newest = newest_ms();
-      // A backup from the future shows that the clock was wrong, and must not postpone others.
-      delay =
-          newest > now_ms ? delay.zero() : interval_ - std::chrono::milliseconds(now_ms - newest);
-      if (now_ms == 0) {
-        // A cluster member learns the time from its peers.
-        delay = std::chrono::seconds(1);
-      } else if (delay.count() <= 0) {
-        delay = back_up() ? interval_
-                          : std::min<std::chrono::milliseconds>(interval_, kLongestRetryDelay);
-      }
+  Status add_folder(const Context& context, const Config& config, Store store,
+                    const ScheduleSettings& settings) {
+    const std::string directory = config.string("directory");
+    // The host has made "s3://bucket" into an absolute path with the part "s3:".
+    if (std::ranges::any_of(std::filesystem::path(directory),
+                            [](const auto& part) { return part.native().ends_with(':'); })) {
+      return config.fail("directory",
+                         "expected a local directory, found a URL; use the option remote");
     }
+    auto link = std::make_unique<NodeLink>(store);
+    auto target = make_folder_target(directory, settings.names, *link);
+    schedules_["directory"] =
+        std::make_unique<Schedule>(settings, std::move(link), std::move(target),
+                                   TargetState(context.node().data_dir, directory));
+    return {};
   }
-  Result<std::string> back_up() {
-    const std::lock_guard one_at_a_time(backup_mutex_);
-    const uint64_t now_ms = store_.now_ms();
-    // Pruning goes by name, so the names must rise even if the clock does not.
-    const uint64_t newest_before_ms = newest_ms();
-    const std::string name = folder_.name_at(std::max(now_ms, newest_before_ms + 1));
-    Result<std::string> made =
-        now_ms != 0 ? write_backup(name)
-                    : Status(StatusCode::STARTING, "the node does not know the cluster's time yet");
-    KVHOST_INVARIANT(!made || name > folder_.name_at(newest_before_ms),
-                     "a new backup sorts before an older one, and would be pruned first");
-    if (made) log_.info("wrote the backup " + folder_.directory() + "/" + name);
-    const Status status =
-        made ? folder_.prune(keep_) : made.error().with_context("the backup failed");
-    if (!status.is_ok() && status.code() != StatusCode::CANCELLED) {
-      failures_.add();
-      log_.error(status.message());
+  Status add_remote(const Context& context, const Config& config, Store store,
+                    ScheduleSettings settings) {
+    const auto parsed = parse_remote_path(config.string("remote"));
+    if (!parsed) return config.fail("remote", parsed.error().message());
+    const std::optional<RemotePath>& path = *parsed;
+    if (!path) {
+      return config.fail("remote",
+                         "expected s3://BUCKET/PATH or NAME:PATH; use the option directory for a "
+                         "local path");
     }
-    return made;
-  }
-  Result<std::string> write_backup(const std::string& name) {
-    std::string arguments = "{";
-    append_bytes_member(arguments, "directory", folder_.directory());
-    append_bytes_member(arguments += ',', "name", name);
-    Call call;
-    call.session = session_;
-    call.token = kCancelToken;
-    call.deadline_ns =
-        std::chrono::nanoseconds((Clock::now() + kBackupTimeout).time_since_epoch()).count();
-    const auto answer = std::make_shared<std::promise<Result<std::string>>>();
-    std::unique_lock lock(mutex_);
-    if (is_stopping_) return Status(StatusCode::CANCELLED, "the service is stopping");
-    store_.command(
-        call, "backup", arguments + '}', [answer](const Status& status, std::string text) {
-          answer->set_value(status.is_ok() ? Result<std::string>(std::move(text)) : status);
-        });
-    lock.unlock();
-    return answer->get_future().get();
+    const TargetState state(context.node().data_dir, path->text);
+    auto link = std::make_unique<NodeLink>(store);
+    auto target = make_remote_target(*path, settings.names, *link, settings.log,
+                                     milliseconds_of(config, "remote_timeout"), state.scratch());
+    if (!target) return config.fail("remote", target.error().message());
+    settings.last_success =
+        context.metrics()
+            .gauge("kvhost_backup_last_upload_timestamp_seconds",
+                   "The Unix time of the backup service's last successful upload to its remote, or "
+                   "0 if there was none.")
+            .series();
+    schedules_["remote"] =
+        std::make_unique<Schedule>(settings, std::move(link), std::move(*target), state);
+    return {};
   }
 
-  const Store store_;
-  const Log log_;
-  const BackupFolder folder_;
-  const std::chrono::milliseconds interval_;
-  const std::size_t keep_;
+  // With both targets, the remote's result is the member `remote`.
+  static Status back_up(Schedule& schedule, boost::json::object& answer) {
+    KVHOST_TRY_ASSIGN(boost::json::object made, schedule.back_up_now());
+    (answer.empty() ? answer : answer["remote"].emplace_object()) = std::move(made);
+    return {};
+  }
+  static Status list(const std::string& kind, Schedule& schedule, boost::json::object& answer) {
+    KVHOST_TRY_ASSIGN(const std::vector<std::string> names, schedule.names());
+    answer[kind] = schedule.place();
+    answer[kind == "remote" ? "remote_backups" : "backups"] =
+        boost::json::array(names.begin(), names.end());
+    return {};
+  }
+
   const bool is_leader_only_;
-  const Series failures_;
-  uint64_t session_ = 0;
-  std::mutex backup_mutex_;
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  bool is_on_duty_ = false;
-  bool is_stopping_ = false;
-  std::thread thread_;
+  std::map<std::string, std::unique_ptr<Schedule>> schedules_;  // by the name of the option
 };
 
 }  // namespace

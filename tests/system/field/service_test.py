@@ -68,7 +68,8 @@ class Backup(FieldTest):
         self.assertLess(made[-1][0]["copied_bytes"], made[-1][0]["bytes"] * 0.7)
         names = [Path(answer["path"]).name for answer, _ in made[1:]]
         self.assertEqual(live.ask(node, "backup", "list")["backups"], names)
-        self.assertEqual(sorted(os.listdir(self.backups)), names + ["by-hand"])
+        self.assertEqual(sorted(os.listdir(self.backups)),
+                         [".kvhost-target-node1", *names, "by-hand"])
         self.assertGreater(node.metric("kvhost_backup_last_success_timestamp_seconds"), 0)
         for answer, expected in made[1:]:
             restored = self.node()
@@ -92,7 +93,10 @@ class Backup(FieldTest):
         node.process.send_signal(signal.SIGCONT)
         wait_until(lambda: node.metric("kvhost_backup_failures_total"), "a failure is counted")
         self.backups.unlink()
-        wait_until(lambda: live.ask(node, "backup", "list")["backups"], "backups continue")
+        before = max(os.listdir(self.folder / "moved"))
+        (self.folder / "moved").rename(self.backups)
+        wait_until(lambda: live.ask(node, "backup", "list")["backups"][-1] > before,
+                   "backups continue")
         node.stop()
 
 

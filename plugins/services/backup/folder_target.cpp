@@ -1,0 +1,120 @@
+// A local directory as a target. The node writes the backups, and this file lists and removes them.
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+
+#include "kvhost/listen.hpp"
+#include "remote/remote.hpp"
+#include "remote/scratch.hpp"
+#include "target.hpp"
+
+namespace kvhost::backup {
+namespace {
+
+namespace fs = std::filesystem;
+
+class FolderTarget final : public Target {
+ public:
+  FolderTarget(std::string directory, BackupNames names, NodeLink& link)
+      : directory_(std::move(directory)), names_(std::move(names)), link_(link) {}
+
+  const std::string& place() const override { return directory_; }
+  const char* advice() const override { return "check that its disk is mounted"; }
+
+  Status prepare() override {
+    std::error_code error;
+    fs::create_directories(directory_, error);
+    if (!error && ::access(directory_.c_str(), W_OK | X_OK) != 0) {
+      error = {errno, std::generic_category()};
+    }
+    if (!error) return {};
+    return {StatusCode::IO_ERROR, "cannot write backups to " + directory_ + ": " + error.message()};
+  }
+
+  Result<TargetContents> read() override {
+    TargetContents contents;
+    std::error_code ignored;
+    if (!fs::is_directory(directory_, ignored)) return contents;
+    contents.has_marker = fs::exists(marker(), ignored);
+    KVHOST_TRY_ASSIGN(const auto listed, link_.command("backup-list", {{"directory", directory_}}));
+    for (const auto& backup : listed.at("backups").as_object()) {
+      const std::string name(backup.key());
+      if (!names_.time_of(name)) continue;
+      contents.backups[name] = {std::string(backup.value().at("database").as_string()),
+                                std::string(backup.value().at("incarnation").as_string())};
+    }
+    return contents;
+  }
+
+  Status write_marker() override {
+    KVHOST_TRY(prepare());
+    // The marker is empty, so that it fits on a full disk. A lost marker would stop the backups.
+    const ScopedFd file(::open(marker().c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644));
+    const ScopedFd folder(file.is_open() ? ::open(directory_.c_str(), O_RDONLY | O_CLOEXEC) : -1);
+    if (folder.is_open() && ::fsync(file.get()) == 0 && ::fsync(folder.get()) == 0) return {};
+    return {StatusCode::IO_ERROR,
+            "cannot write " + marker() + ": " + std::generic_category().message(errno)};
+  }
+
+  Result<std::vector<std::string>> names() const override {
+    std::vector<std::string> found = entries();
+    std::erase_if(found, [this](const std::string& name) { return !names_.time_of(name); });
+    return found;
+  }
+
+  Result<boost::json::object> write(const std::string& name) override {
+    return link_.command("backup", {{"directory", directory_}, {"name", name}});
+  }
+
+  // Also removes what interrupted backups and removals have left.
+  Status remove(const std::vector<std::string>& names) override {
+    return with_file_errors([&] {
+      const fs::path root = directory_;
+      // A crash must not leave half a backup under the name of a complete one. Renaming also keeps
+      // a cancelled backup, which may still be running, from completing without its files.
+      for (const std::string& name : names) fs::rename(root / name, root / (name + kDoomed));
+      for (const std::string& name : entries()) {
+        const auto time_ms = names_.time_of(name.substr(1), ".unfinished");
+        if (!name.starts_with('.') || !time_ms) continue;
+        const fs::path doomed = root / (names_.at(*time_ms) + kDoomed);
+        fs::remove_all(doomed);
+        fs::rename(root / name, doomed);
+      }
+      for (const std::string& name : entries()) {
+        if (names_.time_of(name, kDoomed)) fs::remove_all(root / name);
+      }
+      return Status();
+    });
+  }
+
+ private:
+  static constexpr const char* kDoomed = ".tmp";
+
+  std::string marker() const { return directory_ + "/" + kMarkerPrefix + names_.node(); }
+  std::vector<std::string> entries() const {
+    std::vector<std::string> found;
+    std::error_code error;
+    for (fs::directory_iterator entry(directory_, error); !error && entry != fs::end(entry);
+         entry.increment(error)) {
+      found.push_back(entry->path().filename());
+    }
+    std::ranges::sort(found);
+    return found;
+  }
+
+  const std::string directory_;
+  const BackupNames names_;
+  NodeLink& link_;
+};
+
+}  // namespace
+
+std::unique_ptr<Target> make_folder_target(std::string directory, BackupNames names,
+                                           NodeLink& link) {
+  return std::make_unique<FolderTarget>(std::move(directory), std::move(names), link);
+}
+
+}  // namespace kvhost::backup

@@ -1,0 +1,90 @@
+// A remote as a target. The node opens a checkpoint, and rclone uploads from it.
+#include "remote/remote.hpp"
+#include "target.hpp"
+
+namespace kvhost::backup {
+namespace {
+
+class RemoteTarget final : public Target {
+ public:
+  RemoteTarget(Remote remote, BackupNames names, NodeLink& link, const Log& log)
+      : remote_(std::move(remote)), names_(std::move(names)), link_(link), log_(log) {}
+
+  const std::string& place() const override { return remote_.root().text; }
+  const char* advice() const override {
+    return "check the bucket, the endpoint and any encryption password";
+  }
+
+  Result<TargetContents> read() override {
+    KVHOST_TRY_ASSIGN(const RemoteContents found, remote_.read());
+    TargetContents contents;
+    contents.has_marker = found.markers.contains(marker());
+    for (const auto& [name, listing] : found.backups) {
+      if (!listing || !names_.time_of(name)) continue;
+      contents.backups[name] = {listing->database, listing->incarnation};
+    }
+    return contents;
+  }
+
+  Status write_marker() override { return remote_.put(marker(), "kvhost backups\n"); }
+
+  Result<std::vector<std::string>> names() const override {
+    KVHOST_TRY_ASSIGN(const RemoteContents found, remote_.read());
+    std::vector<std::string> own;
+    for (const auto& backup : found.backups) {
+      if (names_.time_of(backup.first)) own.push_back(backup.first);
+    }
+    return own;
+  }
+
+  Result<boost::json::object> write(const std::string& name) override {
+    KVHOST_TRY_ASSIGN(const auto source, link_.command("backup-open", {{"name", name}}));
+    Result<boost::json::object> made = upload(source);
+    // The end of the session would close the source too.
+    static_cast<void>(link_.command("backup-close"));
+    // The backup is good even if the time cannot be recorded.
+    if (made) static_cast<void>(link_.command("backup-done"));
+    return made;
+  }
+
+  Status remove(const std::vector<std::string>& names) override { return remote_.remove(names); }
+
+ private:
+  std::string marker() const { return kMarkerPrefix + names_.node(); }
+
+  Result<boost::json::object> upload(const boost::json::object& source) {
+    if (const auto* const why = source.if_contains("outdated")) {
+      return Status(StatusCode::CONFLICT, std::string(why->as_string()));
+    }
+    KVHOST_TRY_ASSIGN(Listing listing, listing_from_json(source, "the node's answer"));
+    // A restored copy of this node may run at the same time, and must not sweep the same pool.
+    listing.pool = "node-" + names_.node() + "-" + listing.incarnation;
+    const Status swept = remote_.sweep(listing);
+    if (!swept && swept.code() != StatusCode::CANCELLED) log_.warning(swept.message());
+    KVHOST_TRY_ASSIGN(const uint64_t copied,
+                      remote_.upload(listing, files_in(source.at("path").as_string().c_str())));
+    return boost::json::object{{"path", (remote_.root() / listing.name).text},
+                               {"version", listing.last_sequence},
+                               {"bytes", listing.bytes()},
+                               {"copied_bytes", copied}};
+  }
+
+  const Remote remote_;
+  const BackupNames names_;
+  NodeLink& link_;
+  const Log log_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Target>> make_remote_target(const RemotePath& path, BackupNames names,
+                                                   NodeLink& link, const Log& log,
+                                                   std::chrono::milliseconds timeout,
+                                                   const std::string& scratch) {
+  KVHOST_TRY_ASSIGN(Rclone rclone,
+                    Rclone::find(path, {timeout, [&link] { return link.is_interrupted(); }}));
+  return std::unique_ptr<Target>(std::make_unique<RemoteTarget>(
+      Remote(path, std::move(rclone), scratch), std::move(names), link, log));
+}
+
+}  // namespace kvhost::backup

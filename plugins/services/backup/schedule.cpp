@@ -1,0 +1,154 @@
+#include "schedule.hpp"
+
+#include <algorithm>
+
+#include "kvhost/assert.hpp"
+
+namespace kvhost::backup {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr milliseconds kLongestRetryDelay = std::chrono::minutes(1);
+// A node that has just started needs a moment to find its leader and its shard map.
+constexpr std::chrono::seconds kStartAllowance{20};
+
+}  // namespace
+
+struct Schedule::Survey {
+  Origin own;
+  std::string incarnation_without_id;
+  TargetContents contents;
+  uint64_t now_ms = 0;
+};
+
+Status Schedule::start() {
+  // The directory of a known target is not created again, because its disk may be unmounted.
+  if (!state_.is_marked()) KVHOST_TRY(target_->prepare());
+  state_.prepare();
+  settings_.last_success.set(state_.last_success_seconds());
+  KVHOST_TRY(link_->open());
+  if (settings_.interval.count() != 0) {
+    thread_ = std::thread([this] { detail::swallowed([this] { follow_schedule(); }); });
+  }
+  return {};
+}
+
+void Schedule::stop() {
+  link_->interrupt();
+  if (thread_.joinable()) thread_.join();
+  link_->close();
+}
+
+void Schedule::follow_schedule() {
+  const auto allowance_end = std::chrono::steady_clock::now() + kStartAllowance;
+  while (std::chrono::steady_clock::now() < allowance_end &&
+         (link_->now_ms() == 0 || !link_->command("backup-check"))) {
+    if (!link_->wait(milliseconds(250))) return;
+  }
+  milliseconds delay{0};
+  while (link_->wait(delay) && link_->wait_for_duty()) {
+    const Result<milliseconds> next = back_up_if_due();
+    delay = next.value_or(std::min(settings_.interval, kLongestRetryDelay));
+    static_cast<void>(counted(next.status()));
+  }
+}
+
+// The schedule follows the newest backup, so restarts neither skip nor add backups.
+Result<milliseconds> Schedule::back_up_if_due() {
+  KVHOST_TRY_ASSIGN(const ScopedFd lock, state_.lock(*link_));
+  KVHOST_TRY_ASSIGN(Survey found, survey());
+  uint64_t newest_ms = 0;
+  for (const auto& [name, origin] : found.contents.backups) {
+    if (origin == found.own) newest_ms = settings_.names.time_of(name).value_or(0);
+  }
+  // A backup from the future shows that the clock was wrong, and must not postpone others.
+  if (newest_ms <= found.now_ms && milliseconds(found.now_ms - newest_ms) < settings_.interval) {
+    return settings_.interval - milliseconds(found.now_ms - newest_ms);
+  }
+  KVHOST_TRY(back_up(std::move(found)).status());
+  return settings_.interval;
+}
+
+Result<boost::json::object> Schedule::back_up_now() {
+  Result<boost::json::object> made = [this]() -> Result<boost::json::object> {
+    KVHOST_TRY_ASSIGN(const ScopedFd lock, state_.lock(*link_));
+    KVHOST_TRY_ASSIGN(Survey found, survey());
+    return back_up(std::move(found));
+  }();
+  if (!made) return counted(made.error());
+  return made;
+}
+
+Result<Schedule::Survey> Schedule::survey() {
+  KVHOST_TRY_ASSIGN(const boost::json::object node, link_->command("backup-check"));
+  const auto text = [&](const char* name) {
+    return node.contains(name) ? std::string(node.at(name).as_string()) : std::string();
+  };
+  KVHOST_TRY_ASSIGN(TargetContents contents, target_->read());
+  if (state_.is_marked() && !contents.has_marker) {
+    return Status(StatusCode::IO_ERROR,
+                  "the target has lost this node's marker; " + std::string(target_->advice()) +
+                      ", or run `kvctl service backup accept-target` to use it as it is");
+  }
+  const uint64_t now_ms = link_->now_ms();
+  if (now_ms == 0) {
+    return Status(StatusCode::STARTING, "the node does not know the cluster's time yet");
+  }
+  return Survey{{text("database"), text("incarnation")},
+                text("incarnation_without_id"),
+                std::move(contents),
+                now_ms};
+}
+
+Result<boost::json::object> Schedule::back_up(Survey found) {
+  Origins& backups = found.contents.backups;
+  // Pruning goes by name, so the names must rise even if the clock does not.
+  const std::string newest = backups.empty() ? "" : backups.rbegin()->first;
+  const std::string name =
+      settings_.names.at(std::max(found.now_ms, settings_.names.time_of(newest).value_or(0) + 1));
+  KVHOST_INVARIANT(name > newest,
+                   "a new backup sorts before an older one, and would be pruned first");
+  prune(found);
+  if (!state_.is_marked()) KVHOST_TRY(mark());
+  KVHOST_TRY_ASSIGN(boost::json::object made, target_->write(name));
+  settings_.log.info("wrote the backup " + std::string(made.at("path").as_string()));
+  if (const Status noted = state_.note_success(); !noted) settings_.log.warning(noted.message());
+  settings_.last_success.set(state_.last_success_seconds());
+  backups[name] = found.own;
+  prune(found);
+  return made;
+}
+
+// A failure is counted, but does not fail the backup.
+void Schedule::prune(Survey& found) {
+  const std::vector<std::string> names = backups_to_remove(
+      found.contents.backups, found.own, found.incarnation_without_id, settings_.keep);
+  for (const std::string& name : names) found.contents.backups.erase(name);
+  KVHOST_ASSERT(names.empty() || !found.contents.backups.empty(), "pruning would leave no backup");
+  const Status removed = target_->remove(names);
+  if (removed || removed.code() == StatusCode::CANCELLED) return;
+  settings_.failures.add();
+  settings_.log.error("cannot remove old backups from " + place() + ": " + removed.message());
+}
+
+Status Schedule::accept_target() {
+  KVHOST_TRY_ASSIGN(const ScopedFd lock, state_.lock(*link_));
+  return mark();
+}
+
+Status Schedule::mark() {
+  KVHOST_TRY(target_->write_marker());
+  return state_.set_marked();
+}
+
+Status Schedule::counted(const Status& failure) {
+  Status status = failure.with_context("the backup to " + place() + " failed");
+  if (!status && status.code() != StatusCode::CANCELLED) {
+    settings_.failures.add();
+    settings_.log.error(status.message());
+  }
+  return status;
+}
+
+}  // namespace kvhost::backup

@@ -1,0 +1,67 @@
+// Makes and prunes the backups of one target, on a thread of its own, so that a stalled target does
+// not hold up another.
+//
+// 1. Nothing is written or removed unless the node's data is current and the target has its marker.
+// 2. Pruning also runs before a backup, so that a lower `keep` frees space on a full target.
+//
+// Threads:   start() and stop() on the control thread; the others on any thread.
+// Errors:    a failed backup is logged and counted, and also returned.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <thread>
+
+#include "target.hpp"
+#include "target_state.hpp"
+
+namespace kvhost::backup {
+
+struct ScheduleSettings {
+  std::chrono::milliseconds interval;
+  std::size_t keep;
+  BackupNames names;
+  Log log;
+  Series failures;
+  Series last_success;
+};
+
+class Schedule {
+ public:
+  Schedule(ScheduleSettings settings, std::unique_ptr<NodeLink> link,
+           std::unique_ptr<Target> target, TargetState state)
+      : settings_(std::move(settings)),
+        link_(std::move(link)),
+        target_(std::move(target)),
+        state_(std::move(state)) {}
+
+  Status start();
+  void stop();
+  NodeLink& link() { return *link_; }
+  const std::string& place() const { return target_->place(); }
+
+  Result<boost::json::object> back_up_now();
+  Result<std::vector<std::string>> names() const { return target_->names(); }
+  // Accepts the target as it is, and gives it a marker.
+  Status accept_target();
+
+ private:
+  struct Survey;
+
+  void follow_schedule();
+  // Makes a backup if one is due, and returns the time until the next one.
+  Result<std::chrono::milliseconds> back_up_if_due();
+  Result<Survey> survey();
+  Result<boost::json::object> back_up(Survey found);
+  void prune(Survey& found);
+  Status mark();
+  Status counted(const Status& failure);
+
+  const ScheduleSettings settings_;
+  const std::unique_ptr<NodeLink> link_;
+  const std::unique_ptr<Target> target_;
+  const TargetState state_;
+  std::thread thread_;
+};
+
+}  // namespace kvhost::backup

@@ -1,0 +1,52 @@
+// A place to which the service writes this node's backups.
+//
+// Threads:   names() may be called concurrently; the other calls run one at a time.
+// Lifetime:  a target borrows its NodeLink.
+#pragma once
+
+#include <boost/json.hpp>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "backup_names.hpp"
+#include "kvhost/context.hpp"
+#include "node_link.hpp"
+#include "remote/remote_path.hpp"
+#include "retention.hpp"
+
+namespace kvhost::backup {
+
+struct TargetContents {
+  bool has_marker = false;
+  Origins backups;  // this node's, as far as they can be read
+};
+
+class Target {
+ public:
+  virtual ~Target() = default;
+  virtual const std::string& place() const = 0;
+  // Creates the place if it is a directory, and checks that it is writable.
+  virtual Status prepare() { return {}; }
+  // A place that does not exist is empty.
+  virtual Result<TargetContents> read() = 0;
+  virtual Status write_marker() = 0;
+  // The names of this node's complete backups, oldest first.
+  virtual Result<std::vector<std::string>> names() const = 0;
+  // Returns the members `path`, `version`, `bytes` and `copied_bytes`.
+  virtual Result<boost::json::object> write(const std::string& name) = 0;
+  virtual Status remove(const std::vector<std::string>& names) = 0;
+  // What the operator should check when the marker is gone.
+  virtual const char* advice() const = 0;
+};
+
+std::unique_ptr<Target> make_folder_target(std::string directory, BackupNames names,
+                                           NodeLink& link);
+// Temporary files go below `scratch`.
+Result<std::unique_ptr<Target>> make_remote_target(const RemotePath& path, BackupNames names,
+                                                   NodeLink& link, const Log& log,
+                                                   std::chrono::milliseconds timeout,
+                                                   const std::string& scratch);
+
+}  // namespace kvhost::backup

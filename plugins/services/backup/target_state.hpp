@@ -1,0 +1,77 @@
+// What the node remembers about a target across restarts. It is a folder in the data directory with
+// two empty files: `marked` exists once the target has a marker, and the modification time of
+// `success` is that of the last backup. Temporary files lie in its subfolder `scratch`.
+//
+// Threads:   any, while holding the lock.
+// Errors:    IO_ERROR.
+#pragma once
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <string>
+
+#include "kvhost/listen.hpp"
+#include "node_link.hpp"
+#include "remote/listing.hpp"
+
+namespace kvhost::backup {
+
+class TargetState {
+ public:
+  TargetState(const std::string& data_dir, const std::string& place)
+      : folder_(data_dir + "/.backup-targets/" + checksum_text(place)) {}
+
+  std::string scratch() const { return folder_ + "/scratch"; }
+  bool is_marked() const { return time_of("marked") != 0; }
+  Status set_marked() const { return touch("marked"); }
+  // Unix time, or 0.
+  double last_success_seconds() const { return time_of("success"); }
+  Status note_success() const { return touch("success"); }
+
+  // Creates the folders, and removes the temporary files of a process that was killed.
+  void prepare() const {
+    std::error_code ignored;  // a backup reports it; the node must start even on a full disk
+    const ScopedFd folder(::open(folder_.c_str(), O_RDONLY | O_CLOEXEC));
+    if (folder.is_open() && ::flock(folder.get(), LOCK_EX | LOCK_NB) == 0) {
+      std::filesystem::remove_all(scratch(), ignored);
+    }
+    std::filesystem::create_directories(scratch(), ignored);
+  }
+  // Excludes other threads, and the other instance of the service during a reload.
+  Result<ScopedFd> lock(NodeLink& link) const {
+    std::error_code ignored;  // open() reports it
+    std::filesystem::create_directories(scratch(), ignored);
+    ScopedFd folder(::open(folder_.c_str(), O_RDONLY | O_CLOEXEC));
+    if (!folder.is_open()) return failure(folder_);
+    while (::flock(folder.get(), LOCK_EX | LOCK_NB) != 0) {
+      if (errno != EWOULDBLOCK) return failure(folder_);
+      KVHOST_TRY(link.wait(std::chrono::milliseconds(20)));
+    }
+    return folder;
+  }
+
+ private:
+  static Status failure(const std::string& path) {
+    return {StatusCode::IO_ERROR,
+            "cannot use " + path + ": " + std::generic_category().message(errno)};
+  }
+  double time_of(const std::string& name) const {
+    struct stat facts {};
+    if (::stat((folder_ + "/" + name).c_str(), &facts) != 0) return 0;
+    return static_cast<double>(facts.st_mtim.tv_sec) +
+           static_cast<double>(facts.st_mtim.tv_nsec) / 1e9;
+  }
+  Status touch(const std::string& name) const {
+    const std::string path = folder_ + "/" + name;
+    const ScopedFd file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
+    return file.is_open() ? Status() : failure(path);
+  }
+
+  std::string folder_;
+};
+
+}  // namespace kvhost::backup
