@@ -35,7 +35,7 @@ target_include_directories(kvhost_kvctl PUBLIC src)
 target_link_libraries(kvhost_kvctl
   PUBLIC kvhost::client kvhost::sdk Boost::json
   PRIVATE kvhost_warnings kvhost::conformance kvhost::core kvhost::host kvhost::support
-    kvhost::tls kvhost_commit kvhost_users_file Boost::program_options ${HIREDIS_LIBRARY})
+    kvhost::tls kvhost_commit kvhost_users_file kvhost_backup_remote Boost::program_options ${HIREDIS_LIBRARY})
 
 add_executable(kvctl main.cpp)
 target_link_libraries(kvctl PRIVATE kvhost_kvctl kvhost::host kvhost_warnings)

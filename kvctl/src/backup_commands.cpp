@@ -1,13 +1,12 @@
-// backup create, list, verify, restore.
+// backup create, list, verify, restore and remove. The folder backup/ has their sources and places.
+#include <boost/algorithm/string/join.hpp>
 #include <ctime>
 #include <filesystem>
-#include <system_error>
 
+#include "backup/place.hpp"
 #include "command_table.hpp"
 #include "data_owner.hpp"
-#include "kvhost/engine/backup.hpp"
 #include "kvhost/engine/clock.hpp"
-#include "kvhost/engine/state_directory.hpp"
 #include "kvhost/host/replica_log.hpp"
 #include "kvhost/size_text.hpp"
 #include "real_path.hpp"
@@ -20,10 +19,6 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr const char* kCheckpointPrefix = "for-backup-";
-// No backup takes so long.
-constexpr std::chrono::hours kLeftover{7 * 24};
-
 std::string utc_text(uint64_t unix_ms, const char* format) {
   const auto seconds = static_cast<std::time_t>(unix_ms / 1000);
   std::tm parts{};
@@ -32,185 +27,151 @@ std::string utc_text(uint64_t unix_ms, const char* format) {
   return {text, std::strftime(text, sizeof text, format, &parts)};
 }
 
-json::object info_json(const engine::BackupInfo& info) {
-  return {{"name", info.name},
-          {"created_at", utc_text(info.created_at_ms, "%Y-%m-%dT%H:%M:%SZ")},
-          {"last_sequence", info.last_sequence},
-          {"files", info.files.size()},
-          {"bytes", info.bytes()}};
+json::object info_json(const backup::Listing& info) {
+  json::object facts{{"name", info.name},
+                     {"created_at", utc_text(info.created_at_ms, "%Y-%m-%dT%H:%M:%SZ")}};
+  if (!info.shards.empty()) {
+    facts["shards"] = json::array(info.shards.begin(), info.shards.end());
+    return facts;
+  }
+  facts.insert({{"last_sequence", info.last_sequence},
+                {"files", info.files.size()},
+                {"bytes", info.bytes()}});
+  if (!info.database.empty()) {
+    facts.insert({{"database", info.database}, {"incarnation", info.incarnation}});
+  }
+  return facts;
 }
 
-void show_info(Invocation& call, const std::string& path, const engine::BackupInfo& info) {
-  json::object facts = info_json(info);
+void show_info(Invocation& call, const std::string& path, const WrittenBackup& made) {
+  json::object facts = info_json(made.listing);
+  if (made.uploaded_bytes) facts["uploaded_bytes"] = *made.uploaded_bytes;
   facts["path"] = path;
   std::string text = "OK\n" + flat_text(facts);
   text.pop_back();  // print() ends the line
   call.print(text, facts);
 }
 
-// The checkpoint that the node makes for this backup, as a path on this machine.
-Result<std::string> ask_for_checkpoint(Invocation& call, const std::string& name) {
-  KVHOST_TRY_ASSIGN(auto* const client, call.client());
-  client::CallOptions options;
-  options.timeout = call.has("timeout") ? call.timeout : std::chrono::milliseconds(600'000);
-  KVHOST_TRY_ASSIGN(
-      const auto text,
-      client->command("checkpoint", json::serialize(json::object{{"name", name}}), options));
-  boost::system::error_code failure;
-  const json::value answer = json::parse(text, failure);
-  const auto* const object = failure ? nullptr : answer.if_object();
-  const auto* const path = object == nullptr ? nullptr : object->if_contains("path");
-  if (path == nullptr || !path->is_string()) {
-    return Status(StatusCode::PROTOCOL_ERROR,
-                  "the node did not report the location of the checkpoint");
-  }
-  std::string directory(path->as_string());
-  // It is removed in the end: nothing else may be, whatever answers at the node's address.
-  if (std::filesystem::path(directory).filename() != name) {
-    return Status(StatusCode::PROTOCOL_ERROR,
-                  "requested the checkpoint " + name + ", but the node returned " + directory);
-  }
-  KVHOST_TRY_ASSIGN(const bool is_here, engine::posix_file_system().exists(directory));
-  if (!is_here) {
+Result<std::unique_ptr<BackupPlace>> open_place(const Invocation& call, const std::string& path) {
+  KVHOST_TRY_ASSIGN(const auto remote, backup::parse_remote_path(path));
+  if (remote) return make_remote_place(call, *remote);
+  if (path.empty()) {
     return Status(StatusCode::INVALID_ARGUMENT,
-                  "the node created the checkpoint " + directory +
-                      ", but kvctl cannot access it. Run kvctl on the node's machine, or copy the "
-                      "checkpoint and use --from");
+                  "expected a directory or a remote, found an empty string");
   }
-  return directory;
+  return make_folder_place(path);
 }
 
-// A checkpoint that has served is removed; files first, then its folders.
-Status remove_checkpoint(const std::string& directory) {
-  auto& files = engine::posix_file_system();
-  for (const std::string& folder : {directory + "/tables", directory + "/wal", directory}) {
-    KVHOST_TRY_ASSIGN(const bool there, files.exists(folder));
-    if (!there) continue;
-    KVHOST_TRY_ASSIGN(const auto names, files.list(folder));
-    for (const std::string& name : names) KVHOST_TRY(files.remove(folder + "/" + name));
-    KVHOST_TRY(files.remove_directory(folder));
+struct NamedBackup {
+  std::unique_ptr<BackupPlace> place;
+  std::string name;
+};
+
+Result<NamedBackup> open_backup(const Invocation& call, std::string path) {
+  KVHOST_TRY_ASSIGN(const auto remote, backup::parse_remote_path(path));
+  if (remote) {
+    KVHOST_TRY_ASSIGN(const auto parts, remote->split());
+    KVHOST_TRY_ASSIGN(auto place, make_remote_place(call, parts.first));
+    return NamedBackup{std::move(place), parts.second};
   }
-  return {};
+  while (path.size() > 1 && path.ends_with('/')) path.pop_back();
+  const std::filesystem::path local = path;
+  return NamedBackup{make_folder_place(local.parent_path()), local.filename()};
 }
 
-// The checkpoint of a backup that was cut off keeps tables on the disk that the node has long given
-// up.
-void remove_leftovers(const std::string& folder) {
-  std::error_code failure;
-  const auto now = std::filesystem::file_time_type::clock::now();
-  for (const auto& entry : std::filesystem::directory_iterator(folder, failure)) {
-    if (!entry.path().filename().string().starts_with(kCheckpointPrefix)) continue;
-    const auto changed = entry.last_write_time(failure);
-    if (failure || now - changed < kLeftover) continue;
-    // The next backup tries again.
-    static_cast<void>(remove_checkpoint(entry.path().string()));
-  }
+Status check_is_local(const std::string& path, const std::string& what) {
+  const std::size_t colon = path.find("://");
+  if (colon == std::string::npos || colon > path.find('/')) return {};
+  return {StatusCode::INVALID_ARGUMENT, what + " must be a local directory, but it is a URL"};
 }
 
-// A backup has the tables and the engine's log. What only a strategy's log holds would be missing
-// from it without a word.
-Status check_is_put_down(const std::string& data_dir) {
-  KVHOST_TRY_ASSIGN(const auto strategy, host::strategy_left_open(data_dir));
-  if (!strategy) return {};
-  return {
-      StatusCode::INVALID_ARGUMENT,
-      data_dir +
-          ": the node is running or was not shut down cleanly, so some writes may exist only in "
-          "the log of " +
-          *strategy +
-          ". Start the node and stop it with SIGTERM, or omit --from to back up the running node"};
-}
-
-}  // namespace
-
-Status run_backup_create(Invocation& call) {
-  auto& files = engine::posix_file_system();
-  const std::string root = call.arguments[0];
-  const uint64_t now_ms = engine::system_clock().wall_ms();
-  const std::string name = call.option("name").value_or(utc_text(now_ms, "%Y%m%dT%H%M%SZ"));
-  if (const Status fits = engine::check_backup_name(name); !fits) return call.usage(fits.message());
-  if (const auto source = call.option("from")) {
-    KVHOST_TRY(check_is_put_down(*source));
-    KVHOST_TRY_ASSIGN(const std::string database, engine::active_state_directory(files, *source));
-    KVHOST_TRY_ASSIGN(const auto info, engine::create_backup(files, database, root, name, now_ms));
-    show_info(call, root + "/" + name, info);
-    return {};
-  }
-  KVHOST_TRY_ASSIGN(const bool is_taken, files.exists(root + "/" + name));
-  if (is_taken) {
-    return {StatusCode::CONFLICT, root + "/" + name + " already exists; choose another name"};
-  }
-  KVHOST_TRY_ASSIGN(const std::string checkpoint,
-                    ask_for_checkpoint(call, kCheckpointPrefix + name));
-  remove_leftovers(std::filesystem::path(checkpoint).parent_path().string());
-  const auto info = engine::create_backup(files, checkpoint, root, name, now_ms);
-  if (const Status removed = remove_checkpoint(checkpoint); !removed) {
-    call.streams.err << "kvctl: cannot remove the temporary checkpoint " << checkpoint << ": "
-                     << removed.message() << '\n';
-  }
-  if (!info) return info.error();
-  KVHOST_TRY_ASSIGN(auto* const client, call.client());
-  // The node shows the time in a metric. Version 0.1.0 does not know this command.
-  const Status noted = client->command("backup-done", "{}").status();
-  if (!noted.is_ok() && noted.code() != StatusCode::UNKNOWN_ROUTE) {
-    call.streams.err << "kvctl: the node has not recorded the backup: " << noted.message() << '\n';
-  }
-  if (const Result<ShardView> view = client->shards()) {
-    call.streams.err << "kvctl: this backup holds only " << view->ownership.shard
-                     << "; see `kvctl help shard checkpoint` for all shards\n";
-  }
-  show_info(call, root + "/" + name, *info);
-  return {};
-}
-
-Status run_backup_list(Invocation& call) {
-  KVHOST_TRY_ASSIGN(const auto entries,
-                    engine::list_backups(engine::posix_file_system(), call.arguments[0]));
-  json::array list;
-  std::vector<std::vector<std::string>> rows = {{"NAME", "CREATED", "SEQUENCE", "FILES", "SIZE"}};
-  for (const auto& entry : entries) {
-    json::object one = info_json(entry.info);
-    one["name"] = entry.name;
-    if (!entry.status.is_ok()) one = {{"name", entry.name}, {"problem", entry.status.message()}};
-    list.push_back(std::move(one));
-    if (entry.status.is_ok()) {
-      rows.push_back({entry.name, utc_text(entry.info.created_at_ms, "%Y-%m-%d %H:%M:%S UTC"),
-                      std::to_string(entry.info.last_sequence),
-                      std::to_string(entry.info.files.size()),
-                      rounded_size_text(entry.info.bytes())});
-    } else {
-      rows.push_back({entry.name, printable(entry.status.message())});
-    }
-  }
-  if (call.format == Format::kJson) {
-    call.streams.out << json::serialize(list) << '\n';
+Result<WrittenBackup> back_up_node(Invocation& call, BackupPlace& place, const std::string& name,
+                                   uint64_t now_ms) {
+  KVHOST_TRY_ASSIGN(auto* const node, call.client());
+  KVHOST_TRY_ASSIGN(const auto source, BackupSource::of_node(call, *node, name));
+  KVHOST_TRY_ASSIGN(WrittenBackup made, place.write(name, now_ms, *source));
+  if (source->outdated().empty()) {
+    record_backup(call, *node);
   } else {
-    call.print_table(rows);
+    call.streams.err << "kvctl: the copy does not count as a backup, because " << source->outdated()
+                     << '\n';
   }
-  return {};
+  if (const Result<ShardView> view = node->shards()) {
+    call.streams.err << "kvctl: this backup holds only " << view->ownership.shard
+                     << "; add --all-shards for a matching set of all shards\n";
+  }
+  return made;
 }
 
-Status run_backup_verify(Invocation& call) {
-  KVHOST_TRY_ASSIGN(const auto report,
-                    engine::verify_backup(engine::posix_file_system(), call.arguments[0]));
-  return show_report(call, report, call.arguments[0]);
+Result<WrittenBackup> create(Invocation& call, BackupPlace& place, const std::string& name,
+                             uint64_t now_ms) {
+  if (const auto from = call.option("from")) {
+    KVHOST_TRY(check_is_local(*from, "--from"));
+    KVHOST_TRY_ASSIGN(const auto source, BackupSource::of_directory(call, *from));
+    KVHOST_TRY(place.check_is_free(name));
+    KVHOST_TRY_ASSIGN(WrittenBackup made, place.write(name, now_ms, *source));
+    record_backup_of_checkpoint(call, *from);
+    return made;
+  }
+  KVHOST_TRY(place.check_is_free(name));
+  if (!call.has("all-shards")) return back_up_node(call, place, name, now_ms);
+  KVHOST_TRY_ASSIGN(backup::Listing set, write_shard_set(call, place, name, now_ms));
+  return WrittenBackup{std::move(set)};
 }
 
-namespace {
+// Sums up the reports of a set's backups.
+engine::VerifyReport verify_set(BackupPlace& place, const std::string& name,
+                                const std::vector<std::string>& shards) {
+  engine::VerifyReport all;
+  for (const std::string& shard : shards) {
+    const std::string member = backup::member_name(name, shard);
+    const Result<engine::VerifyReport> one = place.verify(member);
+    if (!one) {
+      all.damage.push_back({place.path_of(member), one.error().message()});
+      continue;
+    }
+    all.manifest_records += one->manifest_records;
+    all.tables += one->tables;
+    all.table_bytes += one->table_bytes;
+    all.records += one->records;
+    all.range_tombstones += one->range_tombstones;
+    all.last_sequence = std::max(all.last_sequence, one->last_sequence);
+    all.damage.insert(all.damage.end(), one->damage.begin(), one->damage.end());
+    all.notes.insert(all.notes.end(), one->notes.begin(), one->notes.end());
+  }
+  return all;
+}
+
+// The name of the backup to restore, which --shard chooses from a set.
+Result<std::string> chosen_backup(Invocation& call, const NamedBackup& backup) {
+  KVHOST_TRY_ASSIGN(const auto shards, backup.place->shards_of(backup.name));
+  const auto shard = call.option("shard");
+  if (shards.empty() && !shard) return backup.name;
+  const std::string path = backup.place->path_of(backup.name);
+  if (shards.empty()) return call.usage("--shard: " + path + " is not a set of shards");
+  if (shard && std::ranges::count(shards, *shard) != 0) {
+    return backup::member_name(backup.name, *shard);
+  }
+  return call.usage(path + " is a set; choose one of its shards with --shard: " +
+                    boost::algorithm::join(shards, ", "));
+}
 
 Status restore(Invocation& call, bool as_seed) {
   auto& files = engine::posix_file_system();
+  KVHOST_TRY(check_is_local(call.arguments[1], "DATA_DIR"));
   KVHOST_TRY_ASSIGN(const std::string place, real_path(call.arguments[1]));
   KVHOST_TRY_ASSIGN(const bool is_there, files.exists(place));
   std::string target = call.arguments[1];
   while (target.size() > 1 && target.ends_with('/')) target.pop_back();
-  KVHOST_TRY_ASSIGN(const auto info, engine::restore_backup(files, call.arguments[0], target));
+  KVHOST_TRY_ASSIGN(const NamedBackup backup, open_backup(call, call.arguments[0]));
+  KVHOST_TRY_ASSIGN(const std::string name, chosen_backup(call, backup));
+  KVHOST_TRY_ASSIGN(const auto info, backup.place->restore(name, target));
   if (as_seed) KVHOST_TRY(host::make_seed(target));
   // Where nothing was, whoever owns the folder above is to own this.
   const std::string like = is_there ? place : std::filesystem::path(place).parent_path().string();
   KVHOST_TRY(give_to_owner_of(like, place)
                  .with_context("the backup was restored, but its files are still owned by root"));
-  show_info(call, target, info);
+  show_info(call, target, {info});
   if (as_seed && call.format == Format::kText) {
     call.streams.out << "This node will be the seed (first node) of a new cluster. Start the other "
                         "nodes with empty data directories.\n";
@@ -219,6 +180,86 @@ Status restore(Invocation& call, bool as_seed) {
 }
 
 }  // namespace
+
+Status run_backup_create(Invocation& call) {
+  const uint64_t now_ms = engine::system_clock().wall_ms();
+  const std::string name = call.option("name").value_or(utc_text(now_ms, "%Y%m%dT%H%M%SZ"));
+  if (const Status fits = engine::check_backup_name(name); !fits) return call.usage(fits.message());
+  if (call.has("from") && call.has("all-shards")) {
+    return call.usage("--all-shards backs up a running cluster, so it excludes --from");
+  }
+  KVHOST_TRY_ASSIGN(const auto place, open_place(call, call.arguments[0]));
+  KVHOST_TRY_ASSIGN(const WrittenBackup made, create(call, *place, name, now_ms));
+  show_info(call, place->path_of(name), made);
+  return {};
+}
+
+Status run_backup_list(Invocation& call) {
+  KVHOST_TRY_ASSIGN(const auto place, open_place(call, call.arguments[0]));
+  KVHOST_TRY_ASSIGN(const auto entries, place->list());
+  json::array list;
+  std::vector<std::vector<std::string>> rows = {
+      {"NAME", "CREATED", "SEQUENCE", "FILES", "SIZE", "DATABASE", "INCARNATION"}};
+  std::string sets;
+  for (const auto& [name, info] : entries) {
+    if (!info) {
+      list.push_back(json::object{{"name", name}, {"problem", info.error().message()}});
+      rows.push_back({name, printable(info.error().message())});
+      continue;
+    }
+    json::object& one = list.emplace_back(info_json(*info)).as_object();
+    one["name"] = name;
+    if (!info->shards.empty()) {
+      sets += name + " is a matching set of " + boost::algorithm::join(info->shards, ", ");
+      for (const std::string& shard : info->shards) {
+        if (entries.contains(backup::member_name(name, shard))) continue;
+        one["problem"] = "the backup of " + shard + " is missing";
+        sets += "; the backup of " + shard + " is missing";
+      }
+      sets += '\n';
+      continue;
+    }
+    const auto shown = [](const std::string& id) { return id.empty() ? "-" : printable(id); };
+    rows.push_back({name, utc_text(info->created_at_ms, "%Y-%m-%d %H:%M:%S UTC"),
+                    std::to_string(info->last_sequence), std::to_string(info->files.size()),
+                    rounded_size_text(info->bytes()), shown(info->database),
+                    shown(info->incarnation)});
+  }
+  if (call.format == Format::kJson) {
+    call.streams.out << json::serialize(list) << '\n';
+  } else {
+    call.print_table(rows);
+    call.streams.out << sets;
+  }
+  return {};
+}
+
+Status run_backup_verify(Invocation& call) {
+  KVHOST_TRY_ASSIGN(const NamedBackup backup, open_backup(call, call.arguments[0]));
+  KVHOST_TRY_ASSIGN(const auto shards, backup.place->shards_of(backup.name));
+  if (!shards.empty()) {
+    return show_report(call, verify_set(*backup.place, backup.name, shards), call.arguments[0]);
+  }
+  KVHOST_TRY_ASSIGN(const auto report, backup.place->verify(backup.name));
+  return show_report(call, report, call.arguments[0]);
+}
+
+Status run_backup_remove(Invocation& call) {
+  KVHOST_TRY_ASSIGN(const NamedBackup backup, open_backup(call, call.arguments[0]));
+  KVHOST_TRY_ASSIGN(const auto entries, backup.place->list());
+  const auto found = entries.find(backup.name);
+  if (found == entries.end()) {
+    return {StatusCode::INVALID_ARGUMENT, backup.place->path_of(backup.name) + " is not a backup"};
+  }
+  // A set goes first, so that a listed set is always complete.
+  KVHOST_TRY(backup.place->remove(backup.name));
+  const backup::Listing removed = found->second.value_or(backup::Listing());
+  for (const std::string& shard : removed.shards) {
+    KVHOST_TRY(backup.place->remove(backup::member_name(backup.name, shard)));
+  }
+  call.print("OK", {{"removed", backup.place->path_of(backup.name)}});
+  return {};
+}
 
 Status run_backup_restore(Invocation& call) { return restore(call, /*as_seed=*/false); }
 

@@ -10,6 +10,7 @@ constexpr std::string_view kOffline = "offline";
 constexpr std::string_view kPlugins = "plugins";
 constexpr std::string_view kTools = "tools";
 
+constexpr OptionSpec kShardOfSet = {"shard", "SHARD", "the shard to restore, if BACKUP is a set"};
 constexpr OptionSpec kConfigForPlugin = {
     "config", "FILE",
     "the node's configuration file, if its replication plugin is not in the default directories"};
@@ -125,18 +126,20 @@ std::vector<CommandSpec> node_commands() {
       {kBackups,
        "backup create",
        "DIR",
-       "copy the data to DIR with checksums, and verify the copy",
+       "copy the data to a directory or a remote, with checksums",
        1,
        1,
        {{"name", "NAME", "the name of the backup under DIR (default: the current UTC time)"},
         {"from", "DATA_DIR",
-         "back up a stopped node's data directory or a checkpoint, without contacting a node"}},
+         "back up a stopped node's data directory or a checkpoint, without contacting a node"},
+        {"all-shards", "", "back up every shard of the cluster, as one matching set"}},
        &run_backup_create,
-       "Asks the node for a checkpoint and copies it, so run this command on the node's machine."},
+       "The node sends the data over the connection, which needs the right admin. DIR can be a "
+       "remote that rclone reaches: s3://BUCKET/PATH, or NAME:PATH."},
       {kBackups,
        "backup list",
        "DIR",
-       "list the backups in a directory",
+       "list the backups in a directory or on a remote",
        1,
        1,
        {},
@@ -149,14 +152,25 @@ std::vector<CommandSpec> node_commands() {
        1,
        {},
        &run_backup_verify,
-       "Exits with code 5 if the backup is corrupt."},
+       "Exits with code 5 if the backup is corrupt. A backup on a remote is downloaded to TMPDIR, "
+       "by default /var/tmp."},
+      {kBackups,
+       "backup remove",
+       "BACKUP",
+       "remove a backup, or a set with its backups",
+       1,
+       1,
+       {},
+       &run_backup_remove,
+       "On a remote, it also removes the files that no other backup needs. Do not run it while a "
+       "backup of the same database is being uploaded there."},
       {kBackups,
        "backup restore",
        "BACKUP DATA_DIR",
        "restore a backup into a data directory",
        2,
        2,
-       {},
+       {kShardOfSet},
        &run_backup_restore,
        "DATA_DIR must be empty or not exist. It becomes a usable database only when the restore "
        "completes."},
@@ -238,7 +252,7 @@ std::vector<CommandSpec> cluster_commands() {
        "restore a backup as the seed (first node) of a new cluster",
        2,
        2,
-       {},
+       {kShardOfSet},
        &run_cluster_restore,
        "Run this for one node only, and start the others with empty data directories."},
   };

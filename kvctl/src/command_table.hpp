@@ -92,6 +92,7 @@ Status run_checkpoint(Invocation&);
 Status run_backup_create(Invocation&);
 Status run_backup_list(Invocation&);
 Status run_backup_verify(Invocation&);
+Status run_backup_remove(Invocation&);
 Status run_backup_restore(Invocation&);
 Status run_verify(Invocation&);
 Status run_repair(Invocation&);

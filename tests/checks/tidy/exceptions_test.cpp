@@ -76,7 +76,7 @@ TEST_CASE("bans: nothing reads the time of day without a listed reason") {
         "clock_gettime(CLOCK_REALTIME, &now)", "gettimeofday(&now, nullptr)",
         "std::filesystem::file_time_type::clock::now()"},
        {{"core/src/base/clock.cpp", "this is the Clock"},
-        {"kvctl/src/backup_commands.cpp", "it is compared with the kernel's file times"},
+        {"kvctl/src/backup/source.cpp", "it is compared with the kernel's file times"},
         {"plugins/auth/jwt/plugin.cpp",
          "a token's times are its issuer's; the store's clock can be rewound or be unknown"},
         {"plugins/transport-http/net/http_connection.hpp",

@@ -96,7 +96,9 @@ TEST_CASE("kvctl backup create: checkpoints of backups that were cut off do not 
     std::filesystem::last_write_time(checkpoints + "/" + name, long_ago);
   }
   testing::TcpServer server;
-  server.store.on_command = [&](std::string_view, std::string_view) -> Result<std::string> {
+  server.store.on_command = [&](std::string_view name, std::string_view) -> Result<std::string> {
+    // Only a node that cannot send a backup makes such checkpoints.
+    if (name == "backup-open") return Status(StatusCode::UNKNOWN_ROUTE, {});
     return R"({"path":")" + checkpoints + R"(/for-backup-now"})";
   };
   const auto ran = run(server, {"backup", "create", folder.path() + "/backups", "--name", "now"});

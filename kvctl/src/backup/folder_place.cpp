@@ -1,0 +1,154 @@
+// Backups in a local directory. The engine does the work, and this file adds the sets.
+#include <filesystem>
+
+#include "backup/place.hpp"
+#include "kvhost/engine/identity.hpp"
+#include "kvhost/read_file.hpp"
+#include "remote/scratch.hpp"
+
+namespace kvhost::kvctl {
+namespace {
+
+class FolderPlace final : public BackupPlace {
+ public:
+  explicit FolderPlace(std::string root) : root_(std::move(root)) {}
+
+  std::string path_of(const std::string& name) const override {
+    return root_.empty() ? name : root_ + "/" + name;
+  }
+
+  Result<std::map<std::string, Result<backup::Listing>>> list() override {
+    KVHOST_TRY_ASSIGN(const auto entries,
+                      engine::list_backups(files_, root_.empty() ? "." : root_));
+    std::map<std::string, Result<backup::Listing>> all;
+    for (const engine::BackupEntry& entry : entries) {
+      if (entry.status.is_ok()) {
+        all.emplace(entry.name, listing_of(entry.info, path_of(entry.name)));
+      } else {
+        all.emplace(entry.name, entry.status);
+      }
+    }
+    KVHOST_TRY_ASSIGN(const auto names, files_.list(root_.empty() ? "." : root_));
+    for (const std::string& name : names) {
+      if (engine::check_backup_name(name) && has(name, "SET")) all.emplace(name, read_set(name));
+    }
+    return all;
+  }
+
+  Result<std::vector<std::string>> shards_of(const std::string& name) override {
+    if (!has(name, "SET")) return std::vector<std::string>();
+    KVHOST_TRY_ASSIGN(backup::Listing set, read_set(name));
+    return std::move(set.shards);
+  }
+
+  Status check_is_free(const std::string& name) override {
+    KVHOST_TRY_ASSIGN(const bool is_taken, files_.exists(path_of(name)));
+    if (!is_taken) return {};
+    return {StatusCode::CONFLICT, path_of(name) + " already exists; choose another name"};
+  }
+
+  Result<WrittenBackup> write(const std::string& name, uint64_t now_ms,
+                              BackupSource& source) override {
+    remove_leftovers(root_, ".", ".unfinished");
+    if (!source.directory().empty()) {
+      KVHOST_TRY_ASSIGN(const auto info,
+                        engine::create_backup(files_, source.directory(), root_, name, now_ms));
+      return WrittenBackup{listing_of(info, path_of(name))};
+    }
+    backup::Listing listing = source.listing();
+    listing.name = name;
+    listing.created_at_ms = now_ms;
+    const auto fetch = [&](const std::string& directory) -> Status {
+      for (const backup::ListedFile& file : listing.files) {
+        KVHOST_TRY(source.fetch(file, directory + "/" + file.name));
+      }
+      return {};
+    };
+    KVHOST_TRY(engine::receive_backup(files_, info_of(listing), fetch, root_));
+    return WrittenBackup{std::move(listing)};
+  }
+
+  Status write_set(const backup::Listing& set) override {
+    const std::string partial = unfinished(set.name);
+    std::error_code ignored;  // create() reports it
+    std::filesystem::remove_all(partial, ignored);
+    KVHOST_TRY(files_.create_directories(partial));
+    KVHOST_TRY_ASSIGN(const auto file, files_.create(partial + "/SET"));
+    KVHOST_TRY(file->append(backup::encode_listing(set)));
+    KVHOST_TRY(file->sync());
+    KVHOST_TRY(file->close());
+    KVHOST_TRY(files_.sync_directory(partial));
+    KVHOST_TRY(files_.rename(partial, path_of(set.name)));
+    return files_.sync_directory(root_);
+  }
+
+  Result<engine::VerifyReport> verify(const std::string& name) override {
+    return engine::verify_backup(files_, path_of(name));
+  }
+
+  Result<backup::Listing> restore(const std::string& name, const std::string& data_dir) override {
+    KVHOST_TRY_ASSIGN(const auto info, engine::restore_backup(files_, path_of(name), data_dir));
+    return listing_of(info, path_of(name));
+  }
+
+  Status remove(const std::string& name) override {
+    if (!has(name, "BACKUP") && !has(name, "SET")) return {};
+    return backup::with_file_errors([&] {
+      // A crash must not leave half a backup under the name of a complete one.
+      std::filesystem::remove_all(unfinished(name));
+      std::filesystem::rename(path_of(name), unfinished(name));
+      std::filesystem::remove_all(unfinished(name));
+      return Status();
+    });
+  }
+
+ private:
+  std::string unfinished(const std::string& name) const {
+    return path_of("." + name + ".unfinished");
+  }
+  bool has(const std::string& name, const char* file) const {
+    return files_.exists(path_of(name) + "/" + file).value_or(false);
+  }
+  Result<backup::Listing> read_set(const std::string& name) const {
+    const std::string path = path_of(name) + "/SET";
+    const Result<std::string> text = read_file(path, uint64_t{1} << 20);
+    if (!text) return Status(StatusCode::IO_ERROR, text.error().message());
+    return backup::decode_listing(*text, path);
+  }
+
+  engine::FileSystem& files_ = engine::posix_file_system();
+  const std::string root_;
+};
+
+}  // namespace
+
+std::unique_ptr<BackupPlace> make_folder_place(std::string root) {
+  return std::make_unique<FolderPlace>(std::move(root));
+}
+
+engine::BackupInfo info_of(const backup::Listing& listing) {
+  engine::BackupInfo info{listing.name, listing.created_at_ms, listing.last_sequence, {}};
+  for (const backup::ListedFile& file : listing.files) {
+    info.files.push_back({file.name, file.bytes, file.checksum});
+  }
+  return info;
+}
+
+backup::Listing listing_of(const engine::BackupInfo& info, const std::string& directory) {
+  backup::Listing listing;
+  listing.name = info.name;
+  listing.created_at_ms = info.created_at_ms;
+  listing.last_sequence = info.last_sequence;
+  for (const engine::BackupFile& file : info.files) {
+    listing.files.push_back({file.name, file.bytes, file.checksum});
+  }
+  // `backup verify` reports a MANIFEST that cannot be read.
+  const auto identity = engine::stored_identity(engine::posix_file_system(), directory);
+  if (identity && identity->id != 0) {
+    listing.database = engine::identity_text(identity->id);
+    listing.incarnation = engine::identity_text(identity->incarnation());
+  }
+  return listing;
+}
+
+}  // namespace kvhost::kvctl

@@ -1,0 +1,147 @@
+// Backups on a remote. The library of the service backup transfers them, and the engine checks
+// them.
+#include <filesystem>
+
+#include "backup/place.hpp"
+#include "remote/scratch.hpp"
+
+namespace kvhost::kvctl {
+namespace {
+
+class RemotePlace final : public BackupPlace {
+ public:
+  // `active` names the source, if any, whose connection rclone's waits keep alive.
+  RemotePlace(backup::Remote remote, std::string scratch, std::shared_ptr<BackupSource*> active)
+      : remote_(std::move(remote)), scratch_(std::move(scratch)), active_(std::move(active)) {}
+
+  std::string path_of(const std::string& name) const override {
+    return (remote_.root() / name).text;
+  }
+
+  Result<std::map<std::string, Result<backup::Listing>>> list() override {
+    KVHOST_TRY_ASSIGN(const backup::RemoteContents* const found, contents());
+    if (!found->folder) {
+      return Status(StatusCode::INVALID_ARGUMENT,
+                    remote_.root().text + ": no such bucket or directory");
+    }
+    // An object store has no empty directories, and rclone hides what it cannot decrypt.
+    if (found->backups.empty() && found->markers.empty()) {
+      return Status(
+          StatusCode::INVALID_ARGUMENT,
+          remote_.root().text + " has no backups; check the path and any encryption password");
+    }
+    return found->backups;
+  }
+
+  Result<std::vector<std::string>> shards_of(const std::string& name) override {
+    KVHOST_TRY_ASSIGN(backup::Listing listing, find(name));
+    return std::move(listing.shards);
+  }
+
+  Status check_is_free(const std::string& name) override {
+    KVHOST_TRY_ASSIGN(const backup::RemoteContents* const found, contents());
+    if (!found->backups.contains(name)) return {};
+    return {StatusCode::CONFLICT, path_of(name) + " already exists; choose another name"};
+  }
+
+  Result<WrittenBackup> write(const std::string& name, uint64_t now_ms,
+                              BackupSource& source) override {
+    backup::Listing listing = source.listing();
+    backup::FileSupplier supply = [&](const backup::ListedFile& file, const std::string& path) {
+      return source.fetch(file, path);
+    };
+    std::unique_ptr<engine::FileLock> lock;
+    if (const std::string& from = source.directory(); !from.empty()) {
+      KVHOST_TRY_ASSIGN(const auto info, engine::describe_backup(files_, from, name, now_ms));
+      // A node that started now would change the files.
+      if (files_.exists(from + "/LOCK").value_or(false)) {
+        KVHOST_TRY_ASSIGN(lock, files_.lock(from + "/LOCK"));
+      }
+      listing = listing_of(info, from);
+      supply = backup::files_in(from);
+    }
+    listing.name = name;
+    listing.created_at_ms = now_ms;
+    listing.pool = "kvctl-" + listing.database;
+    *active_ = &source;
+    const Result<uint64_t> uploaded = remote_.upload(listing, supply);
+    *active_ = nullptr;
+    if (uploaded) return WrittenBackup{std::move(listing), *uploaded};
+    if (!contents_ || contents_->folder) return uploaded.error();
+    return uploaded.error().with_context("the bucket or directory does not exist yet");
+  }
+
+  Status write_set(const backup::Listing& set) override {
+    return remote_.put(set.name + "/BACKUP", backup::encode_listing(set));
+  }
+
+  Result<engine::VerifyReport> verify(const std::string& name) override {
+    KVHOST_TRY_ASSIGN(const backup::Listing listing, find(name));
+    return backup::with_file_errors([&]() -> Result<engine::VerifyReport> {
+      const backup::Scratch copy(scratch_);
+      KVHOST_TRY_ASSIGN(const auto bad, remote_.download(listing, copy.path()));
+      if (bad.empty()) return engine::verify_database(files_, copy.path());
+      engine::VerifyReport report;
+      for (const backup::BadObject& one : bad) report.damage.push_back({one.path, one.problem});
+      return report;
+    });
+  }
+
+  Result<backup::Listing> restore(const std::string& name, const std::string& data_dir) override {
+    KVHOST_TRY_ASSIGN(backup::Listing listing, find(name));
+    const auto fetch = [&](const std::string& directory) -> Status {
+      KVHOST_TRY_ASSIGN(const auto bad, remote_.download(listing, directory));
+      if (bad.empty()) return {};
+      return {StatusCode::CORRUPTION,
+              bad.front().path + ": " + bad.front().problem + "; restore another backup"};
+    };
+    KVHOST_TRY(engine::restore_received_backup(files_, info_of(listing), fetch, data_dir));
+    return listing;
+  }
+
+  Status remove(const std::string& name) override { return remote_.remove({name}); }
+
+ private:
+  // As they were at the start of the command.
+  Result<const backup::RemoteContents*> contents() {
+    if (contents_ == nullptr) {
+      KVHOST_TRY_ASSIGN(backup::RemoteContents found, remote_.read());
+      contents_ = std::make_unique<backup::RemoteContents>(std::move(found));
+    }
+    return contents_.get();
+  }
+  Result<backup::Listing> find(const std::string& name) {
+    KVHOST_TRY_ASSIGN(const auto all, list());
+    if (const auto found = all.find(name); found != all.end()) return found->second;
+    return Status(StatusCode::INVALID_ARGUMENT, path_of(name) +
+                                                    " is not a backup; `kvctl backup list " +
+                                                    remote_.root().text + "` shows the names");
+  }
+
+  engine::FileSystem& files_ = engine::posix_file_system();
+  const backup::Remote remote_;
+  const std::string scratch_;
+  const std::shared_ptr<BackupSource*> active_;
+  std::unique_ptr<backup::RemoteContents> contents_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<BackupPlace>> make_remote_place(const Invocation& call,
+                                                       const backup::RemotePath& root) {
+  const auto active = std::make_shared<BackupSource*>(nullptr);
+  backup::RcloneSettings settings;
+  if (call.has("timeout")) settings.timeout = call.timeout;
+  settings.is_cancelled = [active] {
+    if (*active != nullptr) (*active)->keep_alive();
+    return false;
+  };
+  KVHOST_TRY_ASSIGN(backup::Rclone rclone, backup::Rclone::find(root, std::move(settings)));
+  // /tmp is often in memory, and a whole backup may have to fit.
+  const std::string given = call.streams.variable("TMPDIR");
+  const std::string scratch = given.empty() ? "/var/tmp" : given;
+  return std::unique_ptr<BackupPlace>(std::make_unique<RemotePlace>(
+      backup::Remote(root, std::move(rclone), scratch), scratch, active));
+}
+
+}  // namespace kvhost::kvctl
