@@ -14,6 +14,14 @@ def program(name):
     raise unittest.SkipTest(f"{name} is not installed; {INSTALL}")
 
 
+def object_store_program(name):
+    """conda-forge's `weed` or `rclone`."""
+    if not (path := TOOLS / "object-store/bin" / name).exists():
+        raise unittest.SkipTest(f"conda-forge's {name} is not installed; "
+                                f"install micromamba and {INSTALL}")
+    return path
+
+
 def node_modules():
     """The folder with the packages of tests/npm."""
     if not (TOOLS / "npm/node_modules").exists():
