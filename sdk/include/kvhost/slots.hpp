@@ -89,7 +89,10 @@ class SlotSet {
   bool contains(uint32_t slot) const { return (bits_.words[slot / 64] >> slot % 64 & 1) != 0; }
   void add_slot(uint32_t slot) { bits_.words[slot / 64] |= uint64_t{1} << slot % 64; }
   SlotSet& add(SlotRange range) {
-    for (uint32_t slot = range.first; slot <= range.last; ++slot) add_slot(slot);
+    for (uint32_t slot = range.first; slot <= range.last; slot = (slot | 63) + 1) {
+      const uint32_t last = std::min<uint32_t>(slot | 63, range.last);
+      bits_.words[slot / 64] |= ~uint64_t{0} << slot % 64 & ~uint64_t{0} >> (63 - last % 64);
+    }
     return *this;
   }
 
@@ -98,15 +101,17 @@ class SlotSet {
     for (const uint64_t word : bits_.words) total += std::popcount(word);
     return static_cast<uint32_t>(total);
   }
-  bool empty() const { return count() == 0; }
+  bool empty() const { return *this == SlotSet(); }
 
   std::vector<SlotRange> ranges() const {
     std::vector<SlotRange> all;
     for (uint32_t word = 0; word < std::size(bits_.words); ++word) {
-      for (uint64_t rest = bits_.words[word]; rest != 0; rest &= rest - 1) {
-        const auto slot = static_cast<uint16_t>(word * 64 + std::countr_zero(rest));
+      // Adding the lowest bit clears the lowest run of ones.
+      for (uint64_t rest = bits_.words[word]; rest != 0; rest &= rest + (rest & -rest)) {
+        const int bit = std::countr_zero(rest);
+        const auto slot = static_cast<uint16_t>(word * 64 + bit);
         if (all.empty() || all.back().last + 1 != slot) all.push_back({slot, slot});
-        all.back().last = slot;
+        all.back().last = static_cast<uint16_t>(slot + std::countr_one(rest >> bit) - 1);
       }
     }
     return all;
