@@ -10,6 +10,7 @@
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
+#include "kvhost/abi/shard.h"
 
 #define FROZEN(type, member, place) \
   _Static_assert(offsetof(type, member) == (place), #type "." #member " has moved")
@@ -451,3 +452,13 @@ FROZEN(kvh_exporter, size, 0);
 FROZEN(kvh_exporter, reserved, 4);
 FROZEN(kvh_exporter, attach, 8);
 FROZEN(kvh_exporter, addresses, 16);
+
+FROZEN(kvh_shard, size, 0);
+FROZEN(kvh_shard, reserved, 4);
+FROZEN(kvh_shard, self, 8);
+FROZEN(kvh_shard, enable, 16);
+FROZEN(kvh_shard, set_note, 24);
+FROZEN(kvh_shard, read_rows, 32);
+FROZEN(kvh_shard, read_changes, 40);
+FROZEN(kvh_shard, commit, 48);
+FROZEN(kvh_shard, set_hold, 56);
