@@ -124,7 +124,7 @@ Result<MapUpdate> Directory::take_report(const Report& report) const {
 }
 
 Result<Report> Directory::describe(const std::vector<std::string>& endpoints) const {
-  return Link(settings_.peers).call<Report>(endpoints, "describe", false, kDescribeTimeout);
+  return Link(settings_).call<Report>(endpoints, "describe", false, kDescribeTimeout);
 }
 
 Status Directory::add(ShardMap& map, const std::string& endpoint) const {

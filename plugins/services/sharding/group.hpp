@@ -1,9 +1,12 @@
-// Blocking access to the replicated state of this node's own group.
+// Blocking access to this node and to the replicated state of its group. It is all that the service
+// needs from its host, so a test can run whole clusters in one process.
 //
-// Threads:   any that may block, between open() and close().
+// Threads:   any that may block.
 // Errors:    those of the store. A guard that does not hold is CONDITION_FAILED.
 #pragma once
 
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -62,13 +65,30 @@ struct Changes : Page {
   uint64_t newest = 0;
 };
 
+// What the node reports about itself and its group.
+struct NodeStatus {
+  std::string leader;
+  std::vector<ShardNode> members;  // without addresses
+  std::string incarnation;
+  std::vector<std::string> ancestors;
+  uint64_t first_version = 0;  // records below it were written before a restore
+  uint64_t table_bytes = 0;
+};
+
+struct DiskSpace {
+  uint64_t free_bytes = 0;
+  uint64_t size_bytes = 0;
+
+  // A move leaves this much free, so that the target can serve, compact and cancel.
+  uint64_t headroom() const { return std::max<uint64_t>(uint64_t{64} << 20, size_bytes / 20); }
+  uint64_t usable_bytes() const { return free_bytes - std::min(free_bytes, headroom()); }
+};
+
+using Clock = std::chrono::steady_clock;
+
 class Group {
  public:
-  Group(Store store, const kvh_shard& table) : store_(store), table_(table) {}
-
-  Status open();
-  void close();
-  const Store& store() const { return store_; }
+  virtual ~Group() = default;
 
   template <typename Record>
   Result<Stored<Record>> load(std::string_view key,
@@ -86,30 +106,43 @@ class Group {
     return load<ShardMap>(shard_keys::kMap, ReadLevel::kLocal);
   }
   // The first records with the prefix, as keys and values.
-  Result<std::vector<Row>> list(std::string_view prefix, uint64_t max_rows) const;
+  virtual Result<std::vector<Row>> list(std::string_view prefix, uint64_t max_rows) const = 0;
   // Returns the version of the batch's last record.
-  Result<uint64_t> commit(const Batch& batch) const;
+  virtual Result<uint64_t> commit(const Batch& batch) const = 0;
 
-  Result<Page> read_rows(const SlotSet& slots, const CopyRange& range, bool keys_only,
-                         uint64_t max_bytes) const;
-  Result<Changes> read_changes(const SlotSet& slots, uint64_t version, uint64_t max_bytes) const;
-  Result<uint64_t> newest_version() const;
+  virtual Result<Page> read_rows(const SlotSet& slots, const CopyRange& range, bool keys_only,
+                                 uint64_t max_bytes) const = 0;
+  virtual Result<Changes> read_changes(const SlotSet& slots, uint64_t version,
+                                       uint64_t max_bytes) const = 0;
+  Result<uint64_t> newest_version() const {
+    KVHOST_TRY_ASSIGN(const Changes none, read_changes({}, 0, 0));
+    return none.newest;
+  }
   // Deletes for a page of the slots' keys, beginning at `start`.
   Result<Page> deletes_for(const SlotSet& slots, const std::string& start,
-                           const std::optional<std::string>& end) const;
+                           const std::optional<std::string>& end) const {
+    constexpr uint64_t kKeyBytes = 256 << 10;
+    KVHOST_TRY_ASSIGN(Page page, read_rows(slots, {0, start, end}, true, kKeyBytes));
+    for (Row& row : page.rows) row = {false, false, std::move(row.key), {}};
+    return page;
+  }
   // Whether any key space of clients has a key.
-  Result<bool> has_keys() const;
+  virtual Result<bool> has_keys() const = 0;
   // Approximately, in space 0; 0 if it cannot be estimated.
-  uint64_t key_count() const;
+  virtual uint64_t key_count() const = 0;
+
+  // CONFIG_ERROR unless the node replicates with raft and has a tcp transport. It does not block.
+  virtual Result<ShardNode> own_node() const = 0;
+  virtual Result<NodeStatus> status() const = 0;
+  virtual DiskSpace disk() const = 0;
+  // The store's time, which the members of the group share.
+  virtual uint64_t now_ms() const = 0;
+  virtual Clock::time_point now() const = 0;
+  // See kvh_shard.set_hold.
+  virtual void set_hold(std::string_view reason) const = 0;
 
  private:
-  Call call(uint32_t space, ReadLevel level = ReadLevel::kLinearizable) const;
-  Result<Stored<std::string>> read(std::string_view key, ReadLevel level) const;
-  Result<std::vector<Row>> scan(uint32_t space, const RangeRequest& range, uint64_t max_rows) const;
-
-  const Store store_;
-  const kvh_shard& table_;
-  uint64_t session_ = 0;
+  virtual Result<Stored<std::string>> read(std::string_view key, ReadLevel level) const = 0;
 };
 
 }  // namespace kvhost::sharding

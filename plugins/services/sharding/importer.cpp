@@ -31,7 +31,7 @@ Result<ImportState> state_of(const Group& group, const Stored<ImportCursor>& cur
                              bool is_sealed) {
   KVHOST_TRY_ASSIGN(std::optional<PendingRange> pending, first_pending(group));
   return ImportState{cursor.version, cursor.record.source_version, cursor.record.copied_keys,
-                     is_sealed,      std::move(pending),           group.store().now_ms()};
+                     is_sealed,      std::move(pending),           group.now_ms()};
 }
 
 void add_pending(Batch& batch, const PendingRange& pending) {

@@ -32,13 +32,14 @@ Result<std::string> Link::call_any(std::vector<std::string> endpoints, std::stri
   Status failure(StatusCode::CONNECTION_FAILED, "no node has reported a tcp transport");
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
     current_ = endpoints[i];
-    Result<std::string> reply = call_current(arguments, timeout);
+    Result<std::string> reply =
+        wire_ ? wire_(current_, op, body) : call_current(arguments, timeout);
     if (reply) return reply;
     const StatusCode code = reply.error().code();
     // A follower's refusal says less than the leader's failure.
     if (i == 0 || code != StatusCode::NOT_LEADER) failure = without_command_name(reply.error());
     if (code == StatusCode::UNKNOWN_ROUTE) failure = failure.with_context(current_);
-    const bool may_continue = !client_ || is_local_to_node(code);
+    const bool may_continue = (!client_ && !wire_) || is_local_to_node(code);
     if (may_continue || code == StatusCode::OUTCOME_UNKNOWN ||
         code == StatusCode::DEADLINE_EXCEEDED) {
       client_.reset();

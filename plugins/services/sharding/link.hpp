@@ -14,13 +14,16 @@
 
 #include "kvhost/client/client.hpp"
 #include "kvhost/shard_map.hpp"
+#include "settings.hpp"
 
 namespace kvhost::sharding {
 
 class Link {
  public:
-  // `options` has the credentials.
-  explicit Link(client::ClientOptions options) : options_(std::move(options)) {}
+  explicit Link(const Settings& settings) : options_(settings.peers), wire_(settings.wire) {}
+
+  // The next call begins with the first of its endpoints.
+  void rewind() { current_.clear(); }
 
   template <typename Reply, typename Request>
   Result<Reply> call(const std::vector<std::string>& endpoints, std::string_view op,
@@ -36,6 +39,7 @@ class Link {
   Result<std::string> call_current(const std::string& arguments, std::chrono::milliseconds timeout);
 
   client::ClientOptions options_;
+  const Wire& wire_;
   std::string current_;
   std::optional<client::Client> client_;
 };

@@ -55,7 +55,7 @@ Status check_standing(const Ownership& own, const ShardMap& map) {
 }  // namespace
 
 Status Membership::check_configuration() const {
-  const Result<ShardNode> node = describe_own_node(settings_, group_.store());
+  const Result<ShardNode> node = group_.own_node();
   if (node.status().code() == StatusCode::CONFIG_ERROR) return node.error();
   const auto own = group_.ownership(ReadLevel::kLocal);
   return own && own->version != 0 ? check_role(settings_, own->record) : Status();
@@ -84,8 +84,7 @@ Status Membership::check_as_follower() const {
 }
 
 Status Membership::step(bool is_leader) {
-  KVHOST_TRY_ASSIGN(const ShardNode node, describe_own_node(settings_, group_.store()));
-  KVHOST_TRY(register_node(group_, node));
+  KVHOST_TRY(register_node(group_));
   if (!is_leader) return check_as_follower();
   KVHOST_TRY_ASSIGN(const Roster roster, read_roster(group_));
   KVHOST_TRY_ASSIGN(const Stored<Ownership> own, group_.ownership());

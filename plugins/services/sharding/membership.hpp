@@ -20,7 +20,7 @@ class Membership {
         group_(group),
         directory_(directory),
         log_(context.log()),
-        link_(settings.peers) {}
+        link_(settings) {}
 
   // Fails if the node cannot be part of a shard, or its data belongs to another one.
   Status check_configuration() const;

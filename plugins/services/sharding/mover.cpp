@@ -48,7 +48,7 @@ Mover::Mover(const Context& context, const Settings& settings, const Group& grou
                              "How long this node's moves have held writes to the moving slots.", {},
                              {0.01, 0.025, 0.05, 0.1, 0.2, 0.5, 1, 5})
                   .series()),
-      link_(settings.peers) {}
+      link_(settings) {}
 
 Status Mover::step() {
   if (!may_work()) return {};
@@ -136,7 +136,7 @@ Result<bool> Mover::catch_up(Copier& copier) {
     moved_bytes_.add(static_cast<double>(*bytes));
     copied_keys_ = copier.state().copied_keys;
     if (*bytes != 0) next_page = now + std::chrono::microseconds(*bytes * 1'000'000 / rate);
-    if (copier.state().now_ms + kMostClockLagMs < group_.store().now_ms() &&
+    if (copier.state().now_ms + kMostClockLagMs < group_.now_ms() &&
         copier.is_caught_up()) {
       return Status(StatusCode::STALLED,
                     "the move is waiting, because the target's clock is more than 5 s behind");
@@ -190,7 +190,7 @@ Status Mover::hand_over(Stored<Ownership>& own, const ShardMap& map) {
   KVHOST_ASSERT(record.stage == MoveStage::kReleased && (record.moving & record.slots).empty(),
                 "the target would be activated before the source has released the slots");
   if (std::exchange(timed_epoch_, record.epoch) != record.epoch) {
-    release_time_ms_ = group_.store().now_ms();
+    release_time_ms_ = group_.now_ms();
   }
   Copier copier(group_, link_, record, peer_endpoints(record, map));
   Status activated = copier.activate(record.frozen_version, release_time_ms_);

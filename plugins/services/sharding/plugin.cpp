@@ -8,6 +8,7 @@
 #include "kvhost/base64.hpp"
 #include "membership.hpp"
 #include "mover.hpp"
+#include "store_group.hpp"
 
 namespace kvhost::sharding {
 namespace {
@@ -67,7 +68,7 @@ class ShardingService final : public Service {
   ShardingService(const Context& context, Settings settings, Store store)
       : settings_(std::move(settings)),
         table_(*store.table()->shard),
-        group_(store, table_),
+        group_(settings_, store, context.node().data_dir),
         membership_(context, settings_, group_, directory_),
         reporting_(context.log()),
         moving_(context.log()),
@@ -142,7 +143,7 @@ class ShardingService final : public Service {
 
   Result<ShardMap> execute(const Order& order) const {
     if (settings_.is_first()) return directory_.execute(order);
-    return Link(settings_.peers)
+    return Link(settings_)
         .call<ShardMap>(settings_.first_shard, "order", order, kOrderTimeout);
   }
 
@@ -185,7 +186,7 @@ class ShardingService final : public Service {
 
   const Settings settings_;
   const kvh_shard& table_;
-  Group group_;
+  StoreGroup group_;
   const Directory directory_{settings_, group_};
   Membership membership_;
   std::atomic<bool> is_leader_{false};

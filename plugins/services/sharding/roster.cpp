@@ -1,106 +1,79 @@
 #include "roster.hpp"
 
 #include <algorithm>
-#include <boost/json.hpp>
 
-#include "kvhost/address.hpp"
+#include "kvhost/size_text.hpp"
 
 namespace kvhost::sharding {
 namespace {
 
-namespace json = boost::json;
+constexpr const char* kNodePrefix = "sharding/node/";
+constexpr const char* kMemberPrefix = "sharding/member/";
 
-constexpr std::string_view kNodePrefix = "sharding/node/";
+// Releases before 0.3.0 do not write this record.
+struct Member {
+  bool lacks_headroom = false;
 
-// Null if the member is missing.
-const json::value& member_at(const json::value& from, std::string_view pointer) {
-  static const json::value kMissing;
-  boost::system::error_code failure;
-  const json::value* const found = from.find_pointer(pointer, failure);
-  return found == nullptr ? kMissing : *found;
-}
+  template <typename Codec>
+  void fields(Codec& codec) {
+    codec(lacks_headroom);
+  }
+};
 
-std::string string_at(const json::value& from, std::string_view pointer) {
-  const json::string* const text = member_at(from, pointer).if_string();
-  return text == nullptr ? std::string() : std::string(*text);
-}
-
-json::array items_at(const json::value& from, std::string_view pointer) {
-  const json::array* const items = member_at(from, pointer).if_array();
-  return items == nullptr ? json::array() : *items;
-}
-
-Result<json::value> read_section(const Store& store, std::string_view name) {
-  KVHOST_TRY_ASSIGN(const std::string text, store.info(name));
-  return json::parse(text);
-}
-
-bool is_wildcard(const std::string& host) {
-  return host.empty() || host == "0.0.0.0" || host == "::";
+Result<Stored<Member>> load_member(const Group& group, const std::string& id) {
+  return group.load<Member>(kMemberPrefix + id, ReadLevel::kLocal);
 }
 
 }  // namespace
 
-Result<ShardNode> describe_own_node(const Settings& settings, const Store& store) {
-  KVHOST_TRY_ASSIGN(const json::value status, read_section(store, "status"));
-  const std::string strategy = string_at(status, "/replication/strategy");
-  if (strategy.empty())
-    return Status(StatusCode::STARTING, "the node does not report its strategy");
-  if (strategy != "raft") {
-    return Status(StatusCode::CONFIG_ERROR,
-                  "a shard must be a raft group, even if it has only one node; set [replication] "
-                  "plugin = \"raft\"");
-  }
-  KVHOST_TRY_ASSIGN(const json::value config, read_section(store, "config"));
-  std::string raft_address = string_at(config, "/replication/options/address");
-  if (raft_address.empty()) raft_address = string_at(config, "/replication/options/listen");
-  const std::string raft_host = Address::parse(raft_address).value_or(Address()).host;
-
-  ShardNode node{string_at(status, "/node/id"), settings.advertised};
-  for (const json::value& transport : items_at(status, "/transports")) {
-    const std::string name = string_at(transport, "/name");
-    Result<Address> address = Address::parse(string_at(transport, "/addresses/0"));
-    if (!address || node.addresses.contains(name)) continue;
-    if (is_wildcard(address->host)) address->host = raft_host;
-    if (is_wildcard(address->host)) {
-      return Status(StatusCode::CONFIG_ERROR, "the transport " + name +
-                                                  " listens on all addresses; name one of them in "
-                                                  "the option advertise");
-    }
-    node.addresses[name] = address->to_string();
-  }
-  if (node.addresses.contains("tcp")) return node;
-  return Status(
-      StatusCode::CONFIG_ERROR,
-      "shards reach each other over the transport tcp; add a [[transport]] section for it");
-}
-
-Status register_node(const Group& group, const ShardNode& node) {
-  const std::string key = std::string(kNodePrefix) + node.id;
+Status register_node(const Group& group) {
+  KVHOST_TRY_ASSIGN(const ShardNode node, group.own_node());
+  const std::string key = kNodePrefix + node.id;
   KVHOST_TRY_ASSIGN(const Stored<ShardNode> known, group.load<ShardNode>(key, ReadLevel::kLocal));
-  if (known.record.addresses == node.addresses) return {};
-  return group.commit(Batch().put(key, node)).status();
+  KVHOST_TRY_ASSIGN(const Stored<Member> before, load_member(group, node.id));
+  const Member member{group.disk().usable_bytes() == 0};
+  if (known.record.addresses == node.addresses && before.version != 0 &&
+      before.record.lacks_headroom == member.lacks_headroom) {
+    return {};
+  }
+  return group.commit(Batch().put(key, node).put(kMemberPrefix + node.id, member)).status();
 }
 
 Result<Roster> read_roster(const Group& group) {
-  KVHOST_TRY_ASSIGN(const json::value status, read_section(group.store(), "status"));
-  const std::string leader = string_at(status, "/replication/status/leader");
   Roster roster;
-  for (const json::value& peer : items_at(status, "/replication/status/peers")) {
-    const std::string id = string_at(peer, "/id");
+  KVHOST_TRY_ASSIGN(roster.status, group.status());
+  for (const ShardNode& peer : roster.status.members) {
     KVHOST_TRY_ASSIGN(Stored<ShardNode> node,
-                      group.load<ShardNode>(std::string(kNodePrefix) + id, ReadLevel::kLocal));
+                      group.load<ShardNode>(kNodePrefix + peer.id, ReadLevel::kLocal));
+    KVHOST_TRY_ASSIGN(const Stored<Member> member, load_member(group, peer.id));
+    if (member.version == 0) roster.is_upgraded = false;
     if (node.version == 0) {
-      roster.unregistered = id;
+      roster.unregistered = peer.id;
       continue;
     }
-    node.record.is_up = member_at(peer, "/connected") != json::value(false);
+    node.record.is_up = peer.is_up;
     roster.nodes.push_back(std::move(node.record));
   }
-  std::ranges::sort(roster.nodes, {},
-                    [&](const ShardNode& node) { return std::pair(node.id != leader, node.id); });
+  std::ranges::sort(roster.nodes, {}, [&](const ShardNode& node) {
+    return std::pair(node.id != roster.status.leader, node.id);
+  });
   if (!roster.nodes.empty()) return roster;
   return Status(StatusCode::STARTING, "the group has not formed yet");
+}
+
+Status check_headroom(const Group& group) {
+  KVHOST_TRY_ASSIGN(const NodeStatus status, group.status());
+  const DiskSpace disk = group.disk();
+  for (const ShardNode& peer : status.members) {
+    KVHOST_TRY_ASSIGN(const Stored<Member> member, load_member(group, peer.id));
+    if (peer.id == status.leader ? disk.usable_bytes() != 0 : !member.record.lacks_headroom) {
+      continue;
+    }
+    return {StatusCode::NO_SPACE,
+            "its node " + peer.id + " has less than " + rounded_size_text(disk.headroom()) +
+                " of free disk space; free some, or run `kvctl shard cancel`"};
+  }
+  return {};
 }
 
 }  // namespace kvhost::sharding

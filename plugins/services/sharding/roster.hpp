@@ -8,19 +8,20 @@
 #include <vector>
 
 #include "group.hpp"
-#include "settings.hpp"
 
 namespace kvhost::sharding {
 
 struct Roster {
+  NodeStatus status;
   std::vector<ShardNode> nodes;  // the leader comes first
   std::string unregistered;      // a member that has never run the service, if there is one
+  bool is_upgraded = true;       // every member has run a release that knows incarnations
 };
 
-// CONFIG_ERROR unless the node replicates with raft and has a tcp transport. It does not block.
-Result<ShardNode> describe_own_node(const Settings& settings, const Store& store);
-// Writes only if the addresses have changed.
-Status register_node(const Group& group, const ShardNode& node);
+// Writes only if the addresses have changed, or the disk has filled up or emptied.
+Status register_node(const Group& group);
 Result<Roster> read_roster(const Group& group);
+// NO_SPACE if a member of the group has less free space than a move must leave.
+Status check_headroom(const Group& group);
 
 }  // namespace kvhost::sharding

@@ -3,7 +3,9 @@
 // Threads:   a value.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -19,7 +21,8 @@ inline constexpr auto kServiceOptions = options(
     string("shard").required().doc(
         "the id of this node's shard; the same on all nodes of the group"),
     strings("first_shard")
-        .doc("the tcp addresses of the first shard's nodes; leave it empty on the first shard"),
+        .doc("tcp addresses of the first shard's nodes, for the first contact; leave it empty on "
+             "the first shard"),
     strings("initial_shards")
         .doc("on the first shard of a new cluster: the other shards, which get equal shares of the "
              "slots"),
@@ -37,6 +40,10 @@ inline constexpr auto kServiceOptions = options(
     file_path("tls_cert").doc("the client certificate for other shards"),
     file_path("tls_key").doc("the private key for tls_cert"));
 
+// Delivers a message to the node at an endpoint, and returns the reply.
+using Wire = std::function<Result<std::string>(const std::string& endpoint, std::string_view op,
+                                               std::string_view body)>;
+
 struct Settings {
   std::string cluster;
   std::string shard;
@@ -44,10 +51,16 @@ struct Settings {
   std::vector<std::string> initial_shards;
   std::map<std::string, std::string> advertised;  // by transport
   uint64_t bytes_per_second = 0;
+  bool is_drill = false;
   client::ClientOptions peers;
+  Wire wire;  // if set, it takes the place of TCP
+  // Until then, followers may still combine writes to the moving slots with other writes.
+  std::chrono::milliseconds shortest_copy{250};
 
   static Result<Settings> read(const Config& config);
   bool is_first() const { return first_shard.empty(); }
+  // Whether the group serves all slots until it has an ownership record.
+  bool serves_all() const { return is_first() && initial_shards.empty() && !is_drill; }
 };
 
 }  // namespace kvhost::sharding

@@ -1,16 +1,17 @@
-#include "group.hpp"
+#include "store_group.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <future>
 #include <memory>
 
 #include "kvhost/assert.hpp"
+#include "node_sections.hpp"
 
 namespace kvhost::sharding {
 namespace {
 
 constexpr uint32_t kClientSpaces = 16;
-constexpr uint64_t kDeletedKeyBytes = 256 << 10;
 
 // Calls `start(on_done)` and waits for on_done(Status).
 template <typename Start>
@@ -39,16 +40,16 @@ int32_t collect(void* ctx, const kvh_op* op) noexcept {
 
 }  // namespace
 
-Status Group::open() {
+Status StoreGroup::open() {
   KVHOST_TRY_ASSIGN(session_, store_.open_session("sharding", {}));
   return {};
 }
 
-void Group::close() {
+void StoreGroup::close() {
   if (session_ != 0) store_.close_session(std::exchange(session_, 0));
 }
 
-Call Group::call(uint32_t space, ReadLevel level) const {
+Call StoreGroup::call(uint32_t space, ReadLevel level) const {
   Call made;
   made.session = session_;
   made.space = space;
@@ -56,7 +57,7 @@ Call Group::call(uint32_t space, ReadLevel level) const {
   return made;
 }
 
-Result<Stored<std::string>> Group::read(std::string_view key, ReadLevel level) const {
+Result<Stored<std::string>> StoreGroup::read(std::string_view key, ReadLevel level) const {
   Stored<std::string> found;
   const auto take = [&](const EntryView& entry) {
     found = {std::string(entry.value), entry.version};
@@ -67,7 +68,7 @@ Result<Stored<std::string>> Group::read(std::string_view key, ReadLevel level) c
   return found;
 }
 
-Result<std::vector<Row>> Group::scan(uint32_t space, const RangeRequest& range,
+Result<std::vector<Row>> StoreGroup::scan(uint32_t space, const RangeRequest& range,
                                      uint64_t max_rows) const {
   KVHOST_TRY_ASSIGN(const uint64_t cursor, store_.open_cursor(call(space), range));
   std::vector<Row> rows;
@@ -81,12 +82,12 @@ Result<std::vector<Row>> Group::scan(uint32_t space, const RangeRequest& range,
   return rows;
 }
 
-Result<std::vector<Row>> Group::list(std::string_view prefix, uint64_t max_rows) const {
+Result<std::vector<Row>> StoreGroup::list(std::string_view prefix, uint64_t max_rows) const {
   const std::optional<std::string> end = prefix_end(prefix);
   return scan(KVH_SERVICE_SPACE, {prefix, end}, max_rows);
 }
 
-Result<uint64_t> Group::commit(const Batch& batch) const {
+Result<uint64_t> StoreGroup::commit(const Batch& batch) const {
   constexpr uint32_t kPrivate = KVH_IN_SPACE(KVH_SERVICE_SPACE);
   const auto is_fence = [](const auto& guard) { return guard.first == shard_keys::kOwnership; };
   KVHOST_ASSERT(batch.rows.empty() || std::ranges::any_of(batch.guards, is_fence),
@@ -121,7 +122,7 @@ Result<uint64_t> Group::commit(const Batch& batch) const {
   return version;
 }
 
-Result<Page> Group::read_rows(const SlotSet& slots, const CopyRange& range, bool keys_only,
+Result<Page> StoreGroup::read_rows(const SlotSet& slots, const CopyRange& range, bool keys_only,
                               uint64_t max_bytes) const {
   const kvh_range keys = RangeRequest{range.start, range.end, false, keys_only}.to_abi();
   Changes page;
@@ -136,7 +137,7 @@ Result<Page> Group::read_rows(const SlotSet& slots, const CopyRange& range, bool
               has_more != 0 ? std::optional(std::move(next)) : std::nullopt};
 }
 
-Result<Changes> Group::read_changes(const SlotSet& slots, uint64_t version,
+Result<Changes> StoreGroup::read_changes(const SlotSet& slots, uint64_t version,
                                     uint64_t max_bytes) const {
   Changes changes;
   changes.version = version;
@@ -148,19 +149,7 @@ Result<Changes> Group::read_changes(const SlotSet& slots, uint64_t version,
   return changes;
 }
 
-Result<uint64_t> Group::newest_version() const {
-  KVHOST_TRY_ASSIGN(const Changes none, read_changes({}, 0, 0));
-  return none.newest;
-}
-
-Result<Page> Group::deletes_for(const SlotSet& slots, const std::string& start,
-                                const std::optional<std::string>& end) const {
-  KVHOST_TRY_ASSIGN(Page page, read_rows(slots, {0, start, end}, true, kDeletedKeyBytes));
-  for (Row& row : page.rows) row = {false, false, std::move(row.key), {}};
-  return page;
-}
-
-Result<bool> Group::has_keys() const {
+Result<bool> StoreGroup::has_keys() const {
   for (uint32_t space = 1; space < kClientSpaces; ++space) {
     KVHOST_TRY_ASSIGN(const std::vector<Row> rows, scan(space, {{}, {}, false, true}, 1));
     if (!rows.empty()) return true;
@@ -169,11 +158,26 @@ Result<bool> Group::has_keys() const {
   return !page.rows.empty();
 }
 
-uint64_t Group::key_count() const {
+uint64_t StoreGroup::key_count() const {
   const auto count = std::make_shared<std::promise<uint64_t>>();
   store_.estimate_keys(call(0), {},
                        [count](const Status&, KeyCount keys) { count->set_value(keys.keys); });
   return count->get_future().get();
+}
+
+Result<ShardNode> StoreGroup::own_node() const { return describe_own_node(settings_, store_); }
+
+Result<NodeStatus> StoreGroup::status() const { return read_node_status(store_); }
+
+// A disk that cannot be measured does not stop a move.
+DiskSpace StoreGroup::disk() const {
+  std::error_code failure;
+  const std::filesystem::space_info space = std::filesystem::space(data_dir_, failure);
+  return failure ? DiskSpace{UINT64_MAX, 0} : DiskSpace{space.available, space.capacity};
+}
+
+void StoreGroup::set_hold(std::string_view reason) const {
+  table_.set_hold(table_.self, detail::to_bytes(reason));
 }
 
 }  // namespace kvhost::sharding
