@@ -1,9 +1,12 @@
 #include "directory.hpp"
 
+#include <map>
 #include <set>
 
+#include "inquiry.hpp"
 #include "kvhost/size_text.hpp"
 #include "link.hpp"
+#include "own_state.hpp"
 #include "planner.hpp"
 
 namespace kvhost::sharding {
@@ -20,23 +23,6 @@ Status check_known(const ShardMap& map, const std::string& id) {
   for (const Shard& shard : map.shards)
     (text += &shard == map.shards.data() ? " " : ", ") += shard.id;
   return {StatusCode::INVALID_ARGUMENT, text};
-}
-
-Status check_same_cluster(const ShardMap& map, const Report& report) {
-  const Ownership& own = report.ownership;
-  if (report.cluster != map.cluster) {
-    return conflict("the group " + own.shard + " belongs to the cluster \"" + report.cluster +
-                    "\", not to \"" + map.cluster + "\"");
-  }
-  if (own.first_group.empty() || own.first_group == map.shards.front().group) return {};
-  if (own.first_group == own.group) {
-    return conflict(
-        "the group " + own.shard +
-        " lacks the option first_shard, so it has formed another cluster; export any "
-        "keys that it has, set the option, and start the group again with empty data directories");
-  }
-  return conflict("the group " + own.shard + " belongs to another cluster with the name \"" +
-                  map.cluster + "\", or the first shard has lost its data");
 }
 
 Status check_no_move(const ShardMap& map) {
@@ -67,26 +53,69 @@ Status cancel_moves(ShardMap& map) {
   return {};
 }
 
+Status record_report(ShardMap& map, const Report& report) {
+  const Ownership& own = report.ownership;
+  KVHOST_TRY(check_same_cluster(map, report));
+  const bool has_joined = !own.first_group.empty();
+  Shard* shard = map.find(own.shard);
+  if (shard == nullptr && has_joined && own.epoch > map.epoch) {
+    // The map was restored from a backup that predates this group.
+    shard = &map.shards.emplace_back(Shard{own.shard, {}, {}, {}});
+  }
+  if (shard != nullptr && shard->group.empty()) shard->group = own.group;
+  if (!map.has_member(own)) {
+    // A removed group receives the map, from which it learns that it must not serve.
+    if (has_joined) return {};
+    return conflict(shard == nullptr
+                        ? own.shard +
+                              " is not a member of the cluster; add it with `kvctl shard add`"
+                        : "another group has joined as " + own.shard +
+                              "; if this group has lost its data, restore its backup");
+  }
+  // Nobody is redirected to a group before it has taken its slots.
+  if (has_joined) shard->nodes = report.nodes;
+  shard->is_ahead = own.epoch > map.epoch;
+  follow_move(map, own);
+  return {};
+}
+
 }  // namespace
 
-template <typename Change>
-Result<ShardMap> Directory::update(Change change) const {
+Status check_same_cluster(const ShardMap& map, const Report& report) {
+  const Ownership& own = report.ownership;
+  if (report.cluster != map.cluster) {
+    return conflict("the group " + own.shard + " belongs to the cluster \"" + report.cluster +
+                    "\", not to \"" + map.cluster + "\"");
+  }
+  if (own.first_group.empty() || own.first_group == map.shards.front().group) return {};
+  if (own.first_group == own.group) {
+    return conflict(
+        "the group " + own.shard +
+        " lacks the option first_shard, so it has formed another cluster; export any "
+        "keys that it has, set the option, and start the group again with empty data directories");
+  }
+  return conflict("the group " + own.shard + " belongs to another cluster with the name \"" +
+                  map.cluster + "\", or the first shard has lost its data");
+}
+
+Result<Topology> Directory::update(const std::function<Status(Topology&)>& change) const {
   if (!settings_.is_first()) {
     return conflict("this node belongs to " + settings_.shard +
                     ", which is not the first shard; correct the option first_shard");
   }
   for (int attempt = 1;; ++attempt) {
-    KVHOST_TRY_ASSIGN(const Stored<ShardMap> before, group_.load<ShardMap>(shard_keys::kMap));
-    if (before.version == 0) {
+    KVHOST_TRY_ASSIGN(const OwnState before, OwnState::load(group_));
+    if (before.map_version == 0) {
       return Status(StatusCode::STARTING, "the first shard has not created the map yet");
     }
-    ShardMap map = before.record;
-    KVHOST_TRY(change(map));
-    if (encode_shard_record(map) == encode_shard_record(before.record)) return map;
-    ++map.revision;
-    const Result<uint64_t> written =
-        group_.commit(Batch().require(shard_keys::kMap, before.version).put(shard_keys::kMap, map));
-    if (written) return map;
+    Topology next = before.topology;
+    KVHOST_TRY(change(next));
+    if (encode_shard_record(next) == encode_shard_record(before.topology)) return next;
+    // A restored map must not come to look newer than the other shards' copies.
+    if (!before.own.record.is_suspended) ++next.map.revision;
+    Batch batch;
+    const Result<uint64_t> written = group_.commit(before.store(batch, next));
+    if (written) return next;
     if (written.error().code() != StatusCode::CONDITION_FAILED || attempt == kMostMapAttempts) {
       return written.error();
     }
@@ -94,56 +123,48 @@ Result<ShardMap> Directory::update(Change change) const {
 }
 
 Result<MapUpdate> Directory::take_report(const Report& report) const {
-  const Ownership& own = report.ownership;
-  const auto change = [&](ShardMap& map) -> Status {
-    KVHOST_TRY(check_same_cluster(map, report));
-    const bool has_joined = !own.first_group.empty();
-    Shard* shard = map.find(own.shard);
-    if (shard == nullptr && has_joined && own.epoch > map.epoch) {
-      // The map was restored from a backup that predates this group.
-      shard = &map.shards.emplace_back(Shard{own.shard, {}, {}, {}});
-    }
-    if (shard != nullptr && shard->group.empty()) shard->group = own.group;
-    if (!map.has_member(own)) {
-      // A removed group receives the map, from which it learns that it must not serve.
-      if (has_joined) return {};
-      return conflict(shard == nullptr
-                          ? own.shard +
-                                " is not a member of the cluster; add it with `kvctl shard add`"
-                          : "another group has joined as " + own.shard +
-                                "; if this group has lost its data, restore its backup");
-    }
-    // Nobody is redirected to a group before it has taken its slots.
-    if (has_joined) shard->nodes = report.nodes;
-    shard->is_ahead = own.epoch > map.epoch;
-    follow_move(map, own);
-    return {};
-  };
-  KVHOST_TRY_ASSIGN(ShardMap map, update(change));
-  return fingerprint_of(map) == report.known_map ? MapUpdate() : MapUpdate{std::move(map)};
+  KVHOST_TRY_ASSIGN(Topology topology,
+                    update([&](Topology& next) { return record_report(next.map, report); }));
+  if (fingerprint_of(topology.map) == report.known_map) return MapUpdate();
+  return MapUpdate{std::move(topology.map)};
+}
+
+Result<Topology> Directory::take_attendance(const Attendance& group) const {
+  return update([&](Topology& next) -> Status {
+    if (!group.is_current(next)) return conflict("another group has just taken its place");
+    Seat& seat = next.registry.add_seat(group.shard());
+    if (seat.grant && seat.grant->version >= group.version) return {};
+    // A group that serves is not replaced, and it has applied its grant.
+    seat = {group.shard(), group.incarnation};
+    return record_report(next.map, group.report);
+  });
 }
 
 Result<Report> Directory::describe(const std::vector<std::string>& endpoints) const {
   return Link(settings_).call<Report>(endpoints, "describe", false, kDescribeTimeout);
 }
 
-Status Directory::add(ShardMap& map, const std::string& endpoint) const {
+Status Directory::add(Topology& topology, const std::string& endpoint) const {
+  ShardMap& map = topology.map;
   const Result<Report> report = describe({endpoint});
   if (!report) return report.error().with_context("cannot add " + endpoint);
   KVHOST_TRY(check_same_cluster(map, *report));
   const Ownership& own = report->ownership;
   if (const Shard* const known = map.find(own.shard)) {
     if (known->group == own.group || known->group.empty()) return {};
-    return conflict("the cluster already has another group with the id " + own.shard);
+    return conflict("the cluster already has another group with the id " + own.shard +
+                    "; to let this one take its place, use `kvctl shard replace`");
   }
   if (!own.slots.empty() || own.epoch > map.epoch) {
     return conflict("the group " + own.shard + " has slots that this cluster did not give it");
   }
   map.shards.push_back({own.shard, own.group, {}, report->nodes});
+  std::erase(topology.registry.removed, own.group);
   return {};
 }
 
-Status Directory::remove(ShardMap& map, const std::string& id) const {
+Status Directory::remove(Topology& topology, const std::string& id, bool is_suspended) const {
+  ShardMap& map = topology.map;
   KVHOST_TRY(check_known(map, id));
   if (id == map.shards.front().id) {
     return conflict(id + " is the first shard and holds the map, so it cannot be removed");
@@ -152,13 +173,41 @@ Status Directory::remove(ShardMap& map, const std::string& id) const {
     return conflict(id + " owns " + count_text(slots, "slot") +
                     "; move them away with `kvctl shard rebalance --without " + id + "`");
   }
-  KVHOST_TRY(check_no_move(map));
+  if (!is_suspended) KVHOST_TRY(check_no_move(map));
   if (map.find(id)->is_ahead && describe(map.find(id)->addresses("tcp"))) {
     return conflict(id +
                     " has newer data than the first shard, and still serves it; to give that "
                     "data up, stop its nodes before you remove it");
   }
+  Registry& registry = topology.registry;
+  if (!registry.seats.empty()) {
+    registry.removed.push_back(map.find(id)->group);
+    std::erase_if(registry.seats, [&](const Seat& seat) { return seat.shard == id; });
+    if (!is_suspended) ++registry.generation;
+  }
   std::erase_if(map.shards, [&](const Shard& shard) { return shard.id == id; });
+  return {};
+}
+
+// It assumes that the keys spread evenly over the slots. A shard of an older release is not
+// checked.
+Status Directory::check_space(const ShardMap& map) const {
+  const auto ask = [&](const std::string& id) {
+    return inquire(settings_, map.find(id)->addresses("tcp"));
+  };
+  std::map<std::string, uint64_t> needs;
+  for (const SlotMove& move : map.moves) {
+    const uint64_t bytes = ask(move.from).value_or(Attendance()).table_bytes;
+    needs[move.to] += bytes / map.find(move.from)->slots.count() * move.slots.count();
+  }
+  for (const auto& [id, bytes] : needs) {
+    const Result<Attendance> target = ask(id);
+    if (!target || target->usable_bytes > bytes) continue;
+    return {StatusCode::NO_SPACE, "nothing was moved, because " + id + " would get about " +
+                                      rounded_size_text(bytes) + ", and its disk can spare " +
+                                      rounded_size_text(target->usable_bytes) +
+                                      "; free some space, or move fewer slots"};
+  }
   return {};
 }
 
@@ -189,17 +238,23 @@ Status Directory::plan(ShardMap& map, const Order& order) const {
     }
   }
   map.bytes_per_second = order.bytes_per_second;
-  return {};
+  return check_space(map);
 }
 
 Result<ShardMap> Directory::execute(const Order& order) const {
-  return update([&](ShardMap& map) -> Status {
-    if (order.action == "move" || order.action == "rebalance") return plan(map, order);
-    if (order.action == "add") return add(map, order.endpoint);
-    if (order.action == "remove") return remove(map, order.shard);
-    if (order.action == "cancel") return cancel_moves(map);
+  KVHOST_TRY_ASSIGN(const Stored<Ownership> own, group_.ownership());
+  const auto change = [&](Topology& next) -> Status {
+    if (order.action == "remove") return remove(next, order.shard, own.record.is_suspended);
+    if (own.record.is_suspended) {
+      return conflict("the first shard is suspended; see `kvctl shard status`");
+    }
+    if (order.action == "move" || order.action == "rebalance") return plan(next.map, order);
+    if (order.action == "add") return add(next, order.endpoint);
+    if (order.action == "cancel") return cancel_moves(next.map);
     return {StatusCode::NOT_SUPPORTED, "the first shard does not know this command; upgrade it"};
-  });
+  };
+  KVHOST_TRY_ASSIGN(Topology topology, update(change));
+  return std::move(topology.map);
 }
 
 }  // namespace kvhost::sharding

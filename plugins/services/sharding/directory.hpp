@@ -5,10 +5,16 @@
 // Errors:    CONFLICT, INVALID_ARGUMENT or the failure to reach a shard. The map is then unchanged.
 #pragma once
 
+#include <functional>
+
 #include "group.hpp"
+#include "registry.hpp"
 #include "settings.hpp"
 
 namespace kvhost::sharding {
+
+// CONFLICT unless the group has joined this cluster, or is free to join it.
+Status check_same_cluster(const ShardMap& map, const Report& report);
 
 class Directory {
  public:
@@ -16,14 +22,17 @@ class Directory {
 
   // Records a shard's nodes, and the progress of the move whose source it is.
   Result<MapUpdate> take_report(const Report& report) const;
+  // The same for the shard's current incarnation, which gets a seat if it has none.
+  Result<Topology> take_attendance(const Attendance& group) const;
   Result<ShardMap> execute(const Order& order) const;
+  // `change` may run several times.
+  Result<Topology> update(const std::function<Status(Topology&)>& change) const;
 
  private:
-  template <typename Change>
-  Result<ShardMap> update(Change change) const;
   Result<Report> describe(const std::vector<std::string>& endpoints) const;
-  Status add(ShardMap& map, const std::string& endpoint) const;
-  Status remove(ShardMap& map, const std::string& id) const;
+  Status add(Topology& topology, const std::string& endpoint) const;
+  Status remove(Topology& topology, const std::string& id, bool is_suspended) const;
+  Status check_space(const ShardMap& map) const;
   Status plan(ShardMap& map, const Order& order) const;
 
   const Settings& settings_;
