@@ -9,6 +9,8 @@ namespace {
 
 constexpr uint64_t kFewChangeBytes = 128 << 10;
 constexpr uint64_t kFewVersions = 2'000;
+// Each range delete takes a read of its own.
+constexpr uint64_t kMostReads = 256;
 // The timeout of a step grows with its size, at this rate.
 constexpr uint64_t kSlowestBytesPerMs = 1'000;
 
@@ -53,19 +55,39 @@ Status Copier::seal() {
   return send("seal", step, kStepTimeout);
 }
 
+Result<uint64_t> Copier::add_changes(ImportStep& step) {
+  for (uint64_t bytes = 0, reads = 1;; ++reads) {
+    KVHOST_TRY_ASSIGN(Changes changes, group_.read_changes(move_.slots, step.source_version,
+                                                           kMostBatchBytes - bytes));
+    const bool is_stuck = changes.version == std::exchange(step.source_version, changes.version);
+    bytes += changes.bytes;
+    std::ranges::move(changes.rows, std::back_inserter(step.rows));
+    if (const std::optional<CopyRange>& range = changes.deleted_range) {
+      std::erase_if(step.rows, [&](const Row& row) {
+        return !row.is_request && row.key >= range->start && (!range->end || row.key < *range->end);
+      });
+      // Repeated deletes of one range share an entry.
+      const std::string key =
+          "deleted-" + std::to_string(std::hash<std::string>()(encode_shard_record(*range)));
+      if (std::ranges::count(step.pending_ranges, key, &PendingRange::key) == 0) {
+        step.pending_ranges.push_back({key, range});
+      }
+    }
+    if (is_stuck || changes.version >= changes.newest || bytes >= kMostBatchBytes ||
+        reads == kMostReads) {
+      is_near_newest_ = bytes < kFewChangeBytes && changes.version + kFewVersions > changes.newest;
+      return bytes;
+    }
+  }
+}
+
 Result<uint64_t> Copier::advance(uint64_t page_bytes, std::chrono::milliseconds timeout) {
-  KVHOST_TRY_ASSIGN(Changes changes,
-                    group_.read_changes(move_.slots, state_.source_version, kMostBatchBytes));
-  is_near_newest_ =
-      changes.bytes < kFewChangeBytes && changes.version + kFewVersions > changes.newest;
   ImportStep step = next_step();
-  step.source_version = changes.version;
-  step.rows = std::move(changes.rows);
+  KVHOST_TRY_ASSIGN(const uint64_t change_bytes, add_changes(step));
   Page page;
-  if (changes.deleted_range) {
-    step.pending_ranges.push_back(
-        {"deleted-" + std::to_string(changes.version), changes.deleted_range});
-  } else if (page_bytes != 0 && state_.pending && !state_.pending->range->purge_from) {
+  // The page must not complete a range that this step adds again.
+  if (page_bytes != 0 && state_.pending && !state_.pending->range->purge_from &&
+      std::ranges::count(step.pending_ranges, state_.pending->key, &PendingRange::key) == 0) {
     PendingRange pending = *state_.pending;
     KVHOST_TRY_ASSIGN(page, group_.read_rows(move_.slots, *pending.range, false, page_bytes));
     if (pending.range->space == 0) step.copied_keys += page.rows.size();
@@ -74,7 +96,7 @@ Result<uint64_t> Copier::advance(uint64_t page_bytes, std::chrono::milliseconds 
     if (!page.next) pending.range.reset();
     step.pending_ranges.push_back(std::move(pending));
   }
-  const std::chrono::milliseconds for_size((changes.bytes + page.bytes) / kSlowestBytesPerMs);
+  const std::chrono::milliseconds for_size((change_bytes + page.bytes) / kSlowestBytesPerMs);
   KVHOST_TRY(send("copy", step, timeout + for_size));
   return page.bytes;
 }

@@ -5,7 +5,8 @@
 // read
 //    after those changes. Replaying the later changes therefore makes both sides equal.
 // 2. Every batch raises the target's versions above the source's.
-// 3. A range delete on the source makes the target empty that range and copy it again.
+// 3. The target deletes the source's deleted ranges before it writes a batch's rows, so a batch
+//    has no row that one of its ranges has deleted.
 //
 // Threads:   the mover's.
 // Errors:    those of the target and the link. COMPACTED if the copy must be restarted.
@@ -18,6 +19,7 @@
 
 #include "group.hpp"
 #include "link.hpp"
+#include "pending_ranges.hpp"
 
 namespace kvhost::sharding {
 
@@ -39,9 +41,15 @@ class Copier {
   // Whether only a few recent changes are left, and whether those are all that is left.
   bool is_near_newest() const { return is_near_newest_; }
   bool is_caught_up() const { return is_near_newest_ && !state_.pending; }
+  // Whether all that is left to copy is what range deletes have removed from the target.
+  bool has_only_deleted_ranges() const {
+    return is_near_newest_ && state_.pending && state_.pending->key.starts_with(kRecopyPrefix);
+  }
 
  private:
   ImportStep next_step() const;
+  // Adds the changes after the step's source version, and returns their bytes.
+  Result<uint64_t> add_changes(ImportStep& step);
   Status send(std::string_view op, ImportStep& step, std::chrono::milliseconds timeout);
 
   const Group& group_;

@@ -1,6 +1,12 @@
 #include "importer.hpp"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
+
+#include "pending_ranges.hpp"
+#include "registry.hpp"
+#include "roster.hpp"
 
 namespace kvhost::sharding {
 namespace {
@@ -19,43 +25,11 @@ bool is_importing(const Ownership& own) {
   return own.stage == MoveStage::kImporting || own.stage == MoveStage::kSealed;
 }
 
-Result<std::optional<PendingRange>> first_pending(const Group& group) {
-  KVHOST_TRY_ASSIGN(const std::vector<Row> rows, group.list(shard_keys::kToCopy, 1));
-  if (rows.empty()) return std::optional<PendingRange>();
-  KVHOST_TRY_ASSIGN(CopyRange range, decode_shard_record<CopyRange>(rows[0].value, rows[0].key));
-  return std::optional(
-      PendingRange{rows[0].key.substr(shard_keys::kToCopy.size()), std::move(range)});
-}
-
 Result<ImportState> state_of(const Group& group, const Stored<ImportCursor>& cursor,
                              bool is_sealed) {
   KVHOST_TRY_ASSIGN(std::optional<PendingRange> pending, first_pending(group));
   return ImportState{cursor.version, cursor.record.source_version, cursor.record.copied_keys,
                      is_sealed,      std::move(pending),           group.now_ms()};
-}
-
-void add_pending(Batch& batch, const PendingRange& pending) {
-  const std::string key = std::string(shard_keys::kToCopy) + pending.key;
-  pending.range ? batch.put(key, *pending.range) : batch.erase(key);
-}
-
-void copy_everything(Batch& batch, bool purges) {
-  add_pending(
-      batch,
-      {"keys", CopyRange{0, {}, {}, purges ? std::optional<std::string>("") : std::nullopt}});
-  add_pending(batch, {"requests", CopyRange{KVH_REQUEST_SPACE, {}, {}}});
-}
-
-// Deletes a page of the first range, if that range has to be emptied before it is copied.
-Status add_purge(const Group& group, const SlotSet& slots, Batch& batch) {
-  KVHOST_TRY_ASSIGN(std::optional<PendingRange> pending, first_pending(group));
-  if (!pending || !pending->range->purge_from) return {};
-  KVHOST_TRY_ASSIGN(Page page,
-                    group.deletes_for(slots, *pending->range->purge_from, pending->range->end));
-  batch.rows.insert(batch.rows.begin(), page.rows.begin(), page.rows.end());
-  pending->range->purge_from = std::move(page.next);
-  add_pending(batch, *pending);
-  return {};
 }
 
 // The cursor comes last, which hides the batch from watches and makes its version the token.
@@ -69,8 +43,8 @@ Result<ImportState> commit_step(const Group& group, Batch& batch, const ImportSt
 
 Result<ImportState> begin_import(const Group& group, const Stored<Ownership>& own,
                                  const ImportStep& step) {
-  if (own.record.stage != MoveStage::kIdle || own.record.is_suspended) {
-    return Status(StatusCode::CONFLICT, "it is suspended, or still busy with an earlier move");
+  if (own.record.stage != MoveStage::kIdle) {
+    return Status(StatusCode::CONFLICT, "it is still busy with an earlier move");
   }
   if (!(own.record.slots & step.move.slots).empty()) {
     return Status(StatusCode::CONFLICT,
@@ -121,6 +95,11 @@ Result<ImportState> run_import_step(const Group& group, std::string_view op, Imp
                   "cluster as " +
                       step.move.to);
   }
+  KVHOST_TRY_ASSIGN(const auto standing, group.load<Standing>(kStandingKey, ReadLevel::kLocal));
+  if (record.is_suspended || step.move.epoch <= standing.record.closed_epoch) {
+    return Status(StatusCode::CONFLICT,
+                  "it is suspended, or a restore has ended the move; see `kvctl shard status`");
+  }
   if (op == "import" && record.epoch < step.move.epoch) return begin_import(group, own, step);
   const bool is_this_move = record.epoch == step.move.epoch;
   if (op == "activate" && is_this_move && (step.move.slots - record.slots).empty()) {
@@ -140,9 +119,9 @@ Result<ImportState> run_import_step(const Group& group, std::string_view op, Imp
   Batch batch;
   batch.require(shard_keys::kOwnership, own.version).require(shard_keys::kCursor, step.token);
   if (op == "copy") {
-    batch.rows = std::move(step.rows);
-    if (step.pending_ranges.empty()) KVHOST_TRY(add_purge(group, record.moving, batch));
-    for (const PendingRange& pending : step.pending_ranges) add_pending(batch, pending);
+    if (!step.rows.empty()) KVHOST_TRY(check_headroom(group));
+    KVHOST_TRY(update_pending(group, record.moving, step.pending_ranges, batch));
+    std::ranges::move(step.rows, std::back_inserter(batch.rows));
   } else {
     // A restart also lifts the seal, because copying everything again takes long.
     is_sealed = op == "seal";
