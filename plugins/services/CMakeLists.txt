@@ -21,7 +21,14 @@ kvhost_add_plugin(service-changelog
   SOURCES changelog/plugin.cpp changelog/change_files.cpp changelog/follower.cpp
   LIBRARIES Threads::Threads kvhost_warnings)
 
+# The tests run everything but plugin.cpp without a host.
 file(GLOB sharding_sources CONFIGURE_DEPENDS sharding/*.cpp)
-kvhost_add_plugin(service-sharding SOURCES ${sharding_sources}
-  LIBRARIES kvhost::client Boost::json Threads::Threads kvhost_warnings)
-kvhost_unity(service-sharding APART sharding/plugin.cpp)
+list(FILTER sharding_sources EXCLUDE REGEX "/plugin.cpp$")
+add_library(kvhost_sharding STATIC ${sharding_sources})
+kvhost_unity(kvhost_sharding)
+target_include_directories(kvhost_sharding PUBLIC sharding)
+target_compile_options(kvhost_sharding PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)
+target_link_libraries(kvhost_sharding
+  PUBLIC kvhost::sdk kvhost::client Boost::json Threads::Threads PRIVATE kvhost_warnings)
+kvhost_add_plugin(service-sharding SOURCES sharding/plugin.cpp
+  LIBRARIES kvhost_sharding kvhost_warnings)

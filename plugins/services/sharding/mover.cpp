@@ -4,14 +4,13 @@
 #include <string>
 
 #include "kvhost/assert.hpp"
+#include "registry.hpp"
 
 namespace kvhost::sharding {
 namespace {
 
 using namespace std::chrono_literals;
 
-// Until then, followers may still combine writes to the moving slots with other writes.
-constexpr auto kShortestCopy = 250ms;
 // The slots thaw if the last changes need more than one batch and this time.
 constexpr auto kLongestFreeze = 100ms;
 constexpr auto kLongestIdle = 50ms;
@@ -33,10 +32,11 @@ bool was_aborted(const Ownership& own, const ShardMap& map) {
 }  // namespace
 
 Mover::Mover(const Context& context, const Settings& settings, const Group& group, Worker& worker,
-             const std::atomic<bool>& is_leader)
+             const Role& role)
     : group_(group),
       worker_(worker),
-      is_leader_(is_leader),
+      role_(role),
+      shortest_copy_(settings.shortest_copy),
       log_(context.log()),
       moved_bytes_(
           context.metrics()
@@ -54,10 +54,14 @@ Status Mover::step() {
   if (!may_work()) return {};
   KVHOST_TRY_ASSIGN(const Stored<ShardMap> copy_of_map, group_.map());
   KVHOST_TRY_ASSIGN(Stored<Ownership> own, group_.ownership(ReadLevel::kLocal));
+  KVHOST_TRY_ASSIGN(const auto standing, group_.load<Standing>(kStandingKey, ReadLevel::kLocal));
   const ShardMap& map = copy_of_map.record;
   const Ownership& record = own.record;
+  const uint64_t closed_epoch = standing.record.closed_epoch;
+  if (record.is_suspended || closed_epoch == kHalted) return {};
   if (!map.moves.empty() && map.moves.front().from == record.shard &&
-      map.moves.front().epoch > record.epoch && record.stage == MoveStage::kIdle) {
+      map.moves.front().epoch > std::max(record.epoch, closed_epoch) &&
+      record.stage == MoveStage::kIdle) {
     KVHOST_TRY(begin(own, map.moves.front()));
   }
   // An earlier attempt failed while the slots were frozen.
@@ -119,7 +123,7 @@ Status Mover::copy(Stored<Ownership>& own, const ShardMap& map) {
 }
 
 Result<bool> Mover::catch_up(Copier& copier) {
-  const Clock::time_point earliest_freeze = Clock::now() + kShortestCopy;
+  const Clock::time_point earliest_freeze = Clock::now() + shortest_copy_;
   for (Clock::time_point next_page; may_work();) {
     KVHOST_TRY_ASSIGN(const Stored<ShardMap> map, group_.map());
     if (map.record.is_cancelled) break;
@@ -136,8 +140,7 @@ Result<bool> Mover::catch_up(Copier& copier) {
     moved_bytes_.add(static_cast<double>(*bytes));
     copied_keys_ = copier.state().copied_keys;
     if (*bytes != 0) next_page = now + std::chrono::microseconds(*bytes * 1'000'000 / rate);
-    if (copier.state().now_ms + kMostClockLagMs < group_.now_ms() &&
-        copier.is_caught_up()) {
+    if (copier.state().now_ms + kMostClockLagMs < group_.now_ms() && copier.is_caught_up()) {
       return Status(StatusCode::STALLED,
                     "the move is waiting, because the target's clock is more than 5 s behind");
     }
@@ -145,6 +148,9 @@ Result<bool> Mover::catch_up(Copier& copier) {
 
     if (copier.is_caught_up() && now >= earliest_freeze) {
       if (copier.state().is_sealed) return true;
+      KVHOST_TRY(copier.seal());
+    } else if (copier.has_only_deleted_ranges() && !copier.state().is_sealed) {
+      // Otherwise range deletes on the target could add ranges as fast as they are copied.
       KVHOST_TRY(copier.seal());
     } else if (copier.is_near_newest()) {
       const Clock::time_point until = copier.state().pending ? next_page : earliest_freeze;
@@ -209,7 +215,8 @@ Status Mover::hand_over(Stored<Ownership>& own, const ShardMap& map) {
 Status Mover::delete_moving_keys(Stored<Ownership>& own) {
   KVHOST_ASSERT((own.record.moving & own.record.slots).empty(),
                 "a shard is about to delete the keys of slots that it owns");
-  for (std::optional<std::string> next = ""; may_work();) {
+  for (auto next = own.record.moving.empty() ? std::nullopt : std::optional<std::string>("");
+       may_work();) {
     Batch batch;
     if (next) {
       KVHOST_TRY_ASSIGN(Page page, group_.deletes_for(own.record.moving, *next, std::nullopt));

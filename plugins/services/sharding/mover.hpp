@@ -18,6 +18,7 @@
 
 #include "copier.hpp"
 #include "kvhost/context.hpp"
+#include "role.hpp"
 #include "settings.hpp"
 #include "worker.hpp"
 
@@ -26,7 +27,7 @@ namespace kvhost::sharding {
 class Mover {
  public:
   Mover(const Context& context, const Settings& settings, const Group& group, Worker& worker,
-        const std::atomic<bool>& is_leader);
+        const Role& role);
 
   // Works until the group has nothing to do, or something fails.
   Status step();
@@ -34,9 +35,7 @@ class Mover {
   std::pair<uint64_t, uint64_t> progress() const { return {copied_keys_, total_keys_}; }
 
  private:
-  using Clock = std::chrono::steady_clock;
-
-  bool may_work() const { return is_leader_ && !worker_.is_stopping(); }
+  bool may_work() const { return role_.is_leader && role_.is_cleared && !worker_.is_stopping(); }
   Status enter(Stored<Ownership>& own, MoveStage stage);
   Status begin(Stored<Ownership>& own, const SlotMove& move);
   Status copy(Stored<Ownership>& own, const ShardMap& map);
@@ -49,7 +48,8 @@ class Mover {
 
   const Group& group_;
   Worker& worker_;
-  const std::atomic<bool>& is_leader_;
+  const Role& role_;
+  const std::chrono::milliseconds shortest_copy_;
   const Log log_;
   const Series moved_bytes_;
   const Series pauses_;

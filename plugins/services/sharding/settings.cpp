@@ -53,6 +53,7 @@ Result<Settings> Settings::read(const Config& config) {
   settings.first_shard = config.strings("first_shard");
   settings.initial_shards = config.strings("initial_shards");
   settings.bytes_per_second = config.bytes("move_rate");
+  settings.is_drill = config.boolean("drill");
   KVHOST_TRY(check_shards(settings, config));
   for (const std::string& entry : config.strings("advertise")) {
     const std::size_t equals = entry.find('=');

@@ -33,6 +33,8 @@ inline constexpr auto kServiceOptions = options(
     size("move_rate", "32MiB")
         .min("4KiB")
         .doc("how much a move copies per second, unless --rate is given"),
+    boolean("drill", false)
+        .doc("let a restored copy serve its own slots alone; it can never join its cluster again"),
     string("user").doc("the user as whom this node logs in to other shards; a token needs none"),
     string("token").secret().doc(
         "that user's token or password; the user needs the right \"shard\""),
