@@ -50,10 +50,11 @@ Advice advice_for_empty_first_shard(const Attendance& self, const std::string& o
   return advice;
 }
 
+// Empty if nothing is in the way.
 std::string summary(const std::vector<Advice>& advice, const std::string& shard) {
   const auto own = std::ranges::find(advice, shard, &Advice::shard);
   if (own != advice.end()) return own->problem;
-  if (advice.empty()) return "it is being admitted";
+  if (advice.empty()) return {};
   return "it waits for " + advice[0].shard + ": " + advice[0].problem;
 }
 
@@ -147,6 +148,8 @@ Status Admission::recover(const OwnState& state, const Attendance& self) {
   const std::string problem = summary(findings.advice, self.shard());
   publish(std::move(findings));
   if (is_written) return {};
+  if (problem.empty())
+    return {StatusCode::STARTING, "this shard waits for reports of other groups"};
   return {StatusCode::CONFLICT, "this shard is suspended: " + problem};
 }
 

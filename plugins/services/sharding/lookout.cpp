@@ -91,7 +91,8 @@ Result<Attendance> Lookout::ask(const Shard& shard, const OwnState& state,
                                 const std::string& incarnation) {
   KVHOST_TRY_ASSIGN(Attendance answer, inquire(settings_, shard.addresses("tcp")));
   const Ownership& own = state.own.record;
-  if (answer.own().first_group != own.first_group || !answer.topology) {
+  if (answer.own().first_group != own.first_group || !answer.topology ||
+      answer.topology->map.shards.empty()) {
     return Status(StatusCode::CONFLICT, "the address leads to another cluster");
   }
   const Topology& known = *answer.topology;
@@ -126,11 +127,13 @@ Status Lookout::keep_watch() {
   KVHOST_TRY_ASSIGN(const Roster roster, read_roster(group_));
   const std::string& incarnation = roster.status.incarnation;
   const Shard& shard = silent[turn_++ % silent.size()];
-  if (!state.own.record.is_suspended) {
-    static_cast<void>(ask(shard, state, incarnation));
-    if (is_replaced_) return give_way(state);
-  } else if (settings_.is_first() &&
-             state.topology.registry.seat_of(settings_.shard).confirmed == incarnation) {
+  const bool is_expected =
+      state.own.record.is_suspended
+          ? state.topology.registry.seat_of(settings_.shard).confirmed == incarnation
+          : ask(shard, state, incarnation).has_value();
+  if (is_replaced_) return give_way(state);
+  // The shard may know only members that the first shard has lost.
+  if (is_expected && settings_.is_first()) {
     introduce(settings_, shard.addresses("tcp"), tcp_addresses(roster.nodes));
   }
   return {};

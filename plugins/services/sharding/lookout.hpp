@@ -4,7 +4,8 @@
 // 1. The node holds its clients back from its start until it is cleared.
 // 2. It is cleared when its group is suspended, or when the other shards know of no successor. If
 //    none of them answers within a few seconds, it is cleared too.
-// 3. Afterwards a leader keeps asking the shards from which it hears nothing.
+// 3. Afterwards a leader keeps asking the shards from which it hears nothing. The first shard
+//    also gives them its addresses.
 //
 // Threads:   step() on one thread.
 // Errors:    those of the Group. The step is then repeated.

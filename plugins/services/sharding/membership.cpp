@@ -203,6 +203,8 @@ Status Membership::attend(const OwnState& state, const Roster& roster) {
   if (verdict->kind >= Verdict::Kind::kSuspend) {
     return state.suspend(group_, verdict->kind == Verdict::Kind::kReplaced);
   }
+  if (verdict->problem.empty())
+    return {StatusCode::STARTING, "this shard waits for the first shard"};
   return {StatusCode::CONFLICT, standing + ": " + verdict->problem};
 }
 

@@ -180,7 +180,8 @@ struct Verdict {
   }
 };
 
-// The request of "inquire". A first shard that acts for the operator names its own addresses.
+// The request of "inquire". The first shard may name its addresses, to which the group then
+// reports.
 struct Inquiry {
   Names first_shard;
 

@@ -309,7 +309,7 @@ const Attendance* choose_group(const Topology& topology, const std::vector<Atten
 Topology newest_topology(const Topology& own, const std::vector<Attendance>& groups) {
   Topology newest = own;
   for (const Attendance& group : groups) {
-    if (group.is_empty() || !group.topology) continue;
+    if (group.is_empty() || !group.topology || group.topology->map.shards.empty()) continue;
     if (newest.is_older_than(*group.topology)) newest = *group.topology;
   }
   Registry& registry = newest.registry;

@@ -251,17 +251,14 @@ TEST_CASE_METHOD(Formed, "admission: a replaced source cannot finish its move") 
 }
 
 TEST_CASE_METHOD(Formed, "admission: shards follow the first shard to new addresses") {
-  at("home3").is_cut_off = true;
-  // The second shard has heard of the new address, as it does when a member is added.
-  const Data first = stop("home1");
-  start("moved", settings_for(1), first);
-  start("home2", settings_for(2, "moved"), stop("home2"));
+  start("moved", settings_for(1), stop("home1"));
   run(10);
-  start("home2", settings_for(2), stop("home2"));
-  at("home3").is_cut_off = false;
-  run(10);
-  REQUIRE(at("home2").problem);
-  REQUIRE(at("home3").problem);
+  REQUIRE(is_whole());
+  on_message = [](const std::string& to, std::string_view) { REQUIRE(to != "home1"); };
+  for (int shard = 2; shard <= 3; ++shard) {
+    start(home_of(shard), settings_for(shard), stop(home_of(shard)));
+  }
+  REQUIRE(run_until_whole());
 }
 
 TEST_CASE_METHOD(Formed,
