@@ -89,6 +89,8 @@ void Client::Impl::send(const AsyncCall& call, Endpoints& owner, bool may_block,
 Status Client::Impl::visit_shards(const CallOptions& options, const std::function<void()>& reset,
                                   const Visit& visit) {
   const TimePoint deadline = deadline_of(options);
+  // The copy for a drill is the only shard of its map, and has only its own slots.
+  bool is_alone = false;
   const auto visit_one = [&](const ShardRoutes::Route& route) -> Result<SlotSet> {
     Endpoints& shard = *route.endpoints;
     KVHOST_TRY_ASSIGN(const ShardView before, view_at(shard, until({}, deadline)));
@@ -98,6 +100,7 @@ Status Client::Impl::visit_shards(const CallOptions& options, const std::functio
     if (before.ownership.served() != route.slots) return SlotSet();
     KVHOST_TRY(visit(shard, until(options, deadline), before));
     KVHOST_TRY_ASSIGN(const ShardView after, view_at(shard, until({}, deadline)));
+    is_alone = after.map.shards.size() == 1;
     return after.version == before.version ? after.ownership.served() : SlotSet();
   };
   for (;; reset()) {
@@ -116,7 +119,8 @@ Status Client::Impl::visit_shards(const CallOptions& options, const std::functio
       failed = route.endpoints;
       break;
     }
-    if (covered.count() == kSlotCount) return {};
+    if (covered.count() == kSlotCount || (is_alone && routes.all().size() == 1 && !covered.empty()))
+      return {};
     if (!reroute(failure, *failed, deadline)) return failure;
   }
 }

@@ -36,6 +36,8 @@ void Router::enable(std::string_view shard, bool serves_all) {
   if (serves_all) initial->record.slots = SlotSet::all();
   initial->record.has_other_spaces = serves_all;
   const std::lock_guard lock(mutex_);
+  has_released_service_ = true;
+  map_version_ = 0;
   if (is_enabled()) return;
   state_ = initial_ = std::move(initial);
   is_enabled_.store(true, std::memory_order_release);
@@ -87,6 +89,10 @@ Result<Router::MapRef> Router::load_map(engine::Engine& engine, bool memory_only
   const std::lock_guard lock(mutex_);
   if (got.found() && got.version != map_version_) {
     KVHOST_TRY_ASSIGN(ShardMap map, decode_shard_record<ShardMap>(got.value.view(), "shard map"));
+    // The addresses in a restored map may lead to the live cluster.
+    if (!has_released_service_ && got.version < engine.identity().first_sequence) {
+      for (Shard& shard : map.shards) shard.nodes.clear();
+    }
     map_ = std::make_shared<ShardMap>(std::move(map));
     map_version_ = got.version;
   }
@@ -125,6 +131,7 @@ Result<ShardView> Router::view(engine::Engine& engine) {
 
 void Router::set_hold(std::string_view reason) {
   const std::lock_guard lock(mutex_);
+  if (std::exchange(has_released_service_, false)) map_version_ = 0;
   hold_reason_ = reason;
   is_held_.store(!reason.empty(), std::memory_order_release);
 }

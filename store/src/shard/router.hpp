@@ -71,6 +71,8 @@ class Router {
   std::atomic<bool> is_held_{false};
   mutable std::mutex mutex_;
   std::string hold_reason_;
+  // The service of 0.2.0 sets no hold, and does not rewrite a restored map.
+  bool has_released_service_ = false;
   OwnershipRef initial_ = std::make_shared<OwnershipState>();  // applies while there is no record
   OwnershipRef state_ = initial_;
   uint64_t checked_sequence_ = UINT64_MAX;  // state_ is current while the engine is here

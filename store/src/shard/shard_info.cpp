@@ -38,7 +38,10 @@ std::optional<std::string> shard_obstacle(Router& router, engine::Engine& engine
     }
     reachable = reachable | shard.slots;
   }
-  if (reachable.count() != kSlotCount) return "this node has not received the shard map yet";
+  // The copy for a drill is the only shard of its map, and has only its own slots.
+  if (reachable.count() != kSlotCount && view->map.shards.size() != 1) {
+    return "this node has not received the shard map yet";
+  }
   return std::nullopt;
 }
 
