@@ -13,4 +13,17 @@ Result<client::Client> connect_to_shard(const Invocation& call, const Shard& sha
 // The first shard's map, or the copy of the endpoint if the first shard does not answer.
 Result<ShardMap> current_map(Invocation& call);
 
+// Runs a command of the service sharding on the endpoint.
+Result<boost::json::value> order_shards(Invocation& call, const std::string& command,
+                                        const boost::json::object& arguments);
+
+// What the first shard's leader knows about shards that do not serve: objects with `shard`,
+// `problem` and `command`. Empty if it does not answer.
+boost::json::array advice_of(const Invocation& call, const Shard& first);
+
+// The problems that `kvctl shard status` shows, each as "SHARD: text".
+Result<std::vector<std::string>> shard_problems(Invocation& call);
+
+Status run_shard_replace(Invocation& call);
+
 }  // namespace kvhost::kvctl

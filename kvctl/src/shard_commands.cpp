@@ -57,15 +57,6 @@ void await_map(ShardClients& clients, const ShardMap& map, uint64_t revision) {
   }
 }
 
-Result<boost::json::value> order_shards(Invocation& call, const std::string& command,
-                                        const boost::json::object& arguments) {
-  KVHOST_TRY_ASSIGN(auto* const client, call.client());
-  KVHOST_TRY(client->shards().status());
-  Result<boost::json::value> answer = call.run_on_node("service/sharding/" + command, arguments);
-  if (answer) return answer;
-  return answer.error().with_message(std::string(answer.error().cause()));
-}
-
 // Shows the progress of `move` until it has left the map, and keeps `map` current.
 void follow_move(Invocation& call, ShardClients& clients, ShardMap& map, const SlotMove& move) {
   std::optional<ProgressBar> bar;
@@ -272,8 +263,9 @@ std::vector<CommandSpec> shard_commands() {
        "show the shards, their slots and the running move",
        0,
        0,
-       {},
-       &run_shard_status},
+       {{"check", "", "exit with code 1 if a shard has a problem"}},
+       &run_shard_status,
+       "For a shard that does not serve, it names the command that brings its slots back."},
       {kGroup,
        "shard move",
        "",
@@ -329,6 +321,18 @@ std::vector<CommandSpec> shard_commands() {
        1,
        {},
        &run_shard_remove},
+      {kGroup,
+       "shard replace",
+       "SHARD",
+       "let a restored or empty group take a shard's place",
+       1,
+       1,
+       {{"with", "HOST:PORT", "the tcp address of one of the new group's nodes (required)"},
+        {"accept-data-loss", "", "allow an empty group, which gives up the shard's keys"},
+        {"yes", "", "do not ask whether the old group is stopped"}},
+       &run_shard_replace,
+       "It refuses while the old group answers, and prints the slots that will be stale or empty. "
+       "The old group suspends itself if it runs again, and keeps its data."},
       {kGroup,
        "shard checkpoint",
        "NAME",

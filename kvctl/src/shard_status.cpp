@@ -48,7 +48,11 @@ boost::json::object shard_facts(const Invocation& call, const Shard& shard) {
   boost::json::object facts = support::shard_json(shard);
   const Status asked = ask_shard(call, shard, facts);
   facts["reachable"] = asked.is_ok();
-  if (!asked.is_ok()) facts["problem"] = asked.message();
+  if (asked.is_ok()) return facts;
+  facts["problem"] = asked.message() +
+                     ". Start its nodes. If its data is lost, restore its backup or start an empty "
+                     "group, and run `kvctl shard replace " +
+                     shard.id + " --with HOST:PORT`";
   return facts;
 }
 
@@ -66,44 +70,93 @@ std::vector<std::string> shard_row(const Shard& shard, const boost::json::value&
           shard.slots.empty() ? "-" : shard.slots.to_string()};
 }
 
-}  // namespace
+struct ClusterStatus {
+  ShardMap map;
+  boost::json::object all;
+  std::vector<std::string> problems;
+};
 
-Status run_shard_status(Invocation& call) {
-  KVHOST_TRY_ASSIGN(const ShardMap map, current_map(call));
-  KVHOST_TRY_ASSIGN(const boost::json::value own, call.section("shards"));
+// The endpoint may be a group that the map does not name, such as a restored copy.
+std::string problem_outside_map(Invocation& call, const ShardMap& map) {
+  const auto own = call.section("shards").value_or(boost::json::value());
+  const std::string id = text_at(own, {"shard"});
+  const std::string problem = text_at(own, {"problem"});
+  if (map.find(id) == nullptr) {
+    return id + ": " + (problem.empty() ? "this shard has not joined its cluster yet" : problem);
+  }
+  const Result<client::Client*> client = call.client();
+  const Result<ShardView> view = client ? (*client)->shards() : client.error();
+  if (!view || !map.find(id)->nodes.empty() || !view->ownership.is_suspended) return {};
+  return id + ": " + (problem.empty() ? "this shard is suspended" : problem);
+}
+
+Result<ClusterStatus> read_cluster_status(Invocation& call) {
+  ClusterStatus status;
+  KVHOST_TRY_ASSIGN(status.map, current_map(call));
+  const ShardMap& map = status.map;
   std::vector<std::future<boost::json::object>> answers;
   answers.reserve(map.shards.size());
   for (const Shard& shard : map.shards) {
     answers.push_back(std::async(std::launch::async, [&] { return shard_facts(call, shard); }));
   }
-
-  boost::json::object all = support::shard_map_json(map);
-  std::vector<std::vector<std::string>> rows = {
-      {"SHARD", "SLOTS", "KEYS", "TABLES", "UP", "LEADER", "RANGES"}};
-  std::string notes;
+  const boost::json::array advice =
+      map.shards.empty() ? boost::json::array() : advice_of(call, map.shards.front());
+  status.all = support::shard_map_json(map);
   for (std::size_t i = 0; i < answers.size(); ++i) {
-    const boost::json::value& facts = all["shards"].as_array()[i] = answers[i].get();
-    rows.push_back(shard_row(map.shards[i], facts));
+    boost::json::value& facts = status.all["shards"].as_array()[i] = answers[i].get();
+    facts.as_object()["command"] = "";
+    for (const boost::json::value& one : advice) {
+      if (text_at(one, {"shard"}) != map.shards[i].id) continue;
+      facts.as_object()["problem"] = text_at(one, {"problem"});
+      facts.as_object()["command"] = text_at(one, {"command"});
+    }
     if (const std::string problem = text_at(facts, {"problem"}); !problem.empty()) {
-      notes.append(map.shards[i].id).append(": ").append(problem) += '\n';
+      status.problems.push_back(map.shards[i].id + ": " + problem);
     }
   }
-  if (map.find(text_at(own, {"shard"})) == nullptr) {
-    const std::string problem = text_at(own, {"problem"});
-    all["problem"] = problem.empty() ? "this shard has not joined its cluster yet" : problem;
-    notes += text_at(own, {"shard"}) + ": " + text_at(all, {"problem"}) + '\n';
+  if (std::string problem = problem_outside_map(call, map); !problem.empty()) {
+    status.all["problem"] = problem.substr(problem.find(' ') + 1);
+    status.problems.push_back(std::move(problem));
   }
-  for (const SlotMove& move : map.moves) {
-    notes.append(&move == map.moves.data() ? "moving " : "planned: ")
-        .append(move.slots.to_string());
-    notes.append(" from ").append(move.from).append(" to ").append(move.to) += '\n';
+  return status;
+}
+
+// Until the source has released the slots, it can cancel the move without the target.
+std::string move_note(const ClusterStatus& status, const SlotMove& move) {
+  const bool is_running = &move == status.map.moves.data();
+  std::string note = (is_running ? "moving " : "planned: ") + move.slots.to_string() + " from " +
+                     move.from + " to " + move.to;
+  for (const boost::json::value& facts : status.all.at("shards").as_array()) {
+    if (is_running && text_at(facts, {"id"}) == move.from && !status.problems.empty() &&
+        text_at(facts, {"stage"}) == "copying" && text_at(facts, {"command"}).empty()) {
+      note += "; `kvctl shard cancel` gives the move up";
+    }
   }
+  return note;
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> shard_problems(Invocation& call) {
+  KVHOST_TRY_ASSIGN(ClusterStatus status, read_cluster_status(call));
+  return std::move(status.problems);
+}
+
+Status run_shard_status(Invocation& call) {
+  KVHOST_TRY_ASSIGN(const ClusterStatus status, read_cluster_status(call));
+  if (call.has("check") && !status.problems.empty()) call.special_exit = 1;
   if (call.format == Format::kJson) {
-    call.show(all);
-  } else {
-    call.print_table(rows);
-    call.streams.out << notes;
+    call.show(status.all);
+    return {};
   }
+  std::vector<std::vector<std::string>> rows = {
+      {"SHARD", "SLOTS", "KEYS", "TABLES", "UP", "LEADER", "RANGES"}};
+  for (std::size_t i = 0; i < status.map.shards.size(); ++i) {
+    rows.push_back(shard_row(status.map.shards[i], status.all.at("shards").at(i)));
+  }
+  call.print_table(rows);
+  for (const std::string& problem : status.problems) call.streams.out << problem << '\n';
+  for (const SlotMove& move : status.map.moves) call.streams.out << move_note(status, move) << '\n';
   return {};
 }
 
