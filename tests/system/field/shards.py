@@ -144,7 +144,7 @@ class Network:
             while len(head := stream.read(4)) == 4:
                 frame = head + stream.read(struct.unpack("<I", head)[0])
                 found = re.search(rb'\{"op":"(\w+)"', frame[:100])
-                if found and found[1] not in (b"report", b"describe", b"order"):
+                if found and found[1] in (b"import", b"restart", b"copy", b"seal", b"activate"):
                     self.messages.append(frame[found.start():].decode())
                     if (trap := self.trap) and trap.matches(found[1].decode()):
                         reply_traps.append(trap) if trap.holds_reply else trap.hold()
