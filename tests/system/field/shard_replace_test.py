@@ -81,7 +81,8 @@ class RaftForks(ReplacingFieldTest):
         two.start()
         for number in range(40):
             key = key_in(8192, 16383, f"fork{number}-")
-            self.assertIn("CLUSTERDOWN", wait_until(lambda: two.redis("SET", key, "old"), "a reply"))
+            reply = wait_until(lambda: two.redis("SET", key, "old"), "a reply")
+            self.assertIn("CLUSTERDOWN", reply)
             copy.put(key)
             values[key] = "v"
         self.assertEqual(self.contents(), values)
@@ -130,8 +131,8 @@ class RaftDrills(ReplacingFieldTest):
         self.assertEqual(self.export(drill.wait_ready()), own)
         self.assertEqual(self.export(plain), own)
         for copy in (fenced, drill, plain):
-            done = kvctl("--endpoint", copy.endpoint, "--timeout", "2s", "delete", "--prefix", "key",
-                         check=False)
+            done = kvctl("--endpoint", copy.endpoint, "--timeout", "2s", "delete", "--prefix",
+                         "key", check=False)
             self.assertEqual(done.returncode == 0, copy is not fenced, done.stderr)
         self.assertEqual(self.export(drill), {})
         refused = fenced.kvctl("shard", "replace", "shard1", "--with", fenced.endpoint, "--yes",

@@ -69,7 +69,8 @@ class RaftShardUpgrade(ShardedFieldTest):
         values = self.load(many(200))
         for node in nodes:
             node.stop()
-            kvctl("backup", "create", self.folder / "offsite", "--name", node.id, "--from", node.data)
+            kvctl("backup", "create", self.folder / "offsite", "--name", node.id, "--from",
+                  node.data)
         mixed = self.folder / "mixed"
         plugins = "lib/kvhost/plugins"
         shutil.copytree(BUILD / plugins, mixed / plugins)
