@@ -74,13 +74,13 @@ TEST_CASE("moves: a move needs space on its target, and pauses before the disk i
   Cluster cluster;
   cluster.form();
   DiskSpace& space = cluster.at("home3").group.space;
-  space = {uint64_t{100} << 20, uint64_t{1} << 30};
+  space = {uint64_t{228} << 20, uint64_t{1} << 30};
   cluster.at("home2").group.data.status.table_bytes = uint64_t{500} << 20;
   REQUIRE(cluster.move("home1", Cluster::part_of(2), 3).code() == StatusCode::NO_SPACE);
 
-  space.free_bytes = uint64_t{200} << 20;
+  space.free_bytes = uint64_t{328} << 20;
   REQUIRE(cluster.move("home1", Cluster::part_of(2), 3));
-  space.free_bytes = uint64_t{60} << 20;
+  space.free_bytes = uint64_t{188} << 20;
   cluster.run(5);
   REQUIRE(cluster.at("home2").move_problem.code() == StatusCode::NO_SPACE);
   REQUIRE(keys_in(cluster.at("home3").group.data, Cluster::part_of(2)).empty());
@@ -89,7 +89,7 @@ TEST_CASE("moves: a move needs space on its target, and pauses before the disk i
   if (is_cancelled) {
     REQUIRE(cluster.at("home1").coordinator.execute({"cancel", {}, {}, {}}));
   } else {
-    space.free_bytes = uint64_t{200} << 20;
+    space.free_bytes = uint64_t{328} << 20;
   }
   REQUIRE(cluster.run_until_whole());
   REQUIRE((cluster.at("home3").served() & Cluster::part_of(2)).empty() == is_cancelled);
