@@ -151,6 +151,14 @@ TEST_CASE_METHOD(Formed, "admission: a drill copy has no addresses, and serves i
       StatusCode::CONFIG_ERROR);
 }
 
+TEST_CASE_METHOD(Formed, "admission: an empty group takes a shard's place only by command") {
+  stop("home2");
+  const Machine& group = start("home2", settings_for(2), empty());
+  run(15);
+  REQUIRE(group.served().empty());
+  REQUIRE(advised_command() == "kvctl shard replace shard2 --with home2 --accept-data-loss");
+}
+
 TEST_CASE_METHOD(Formed, "admission: an empty first shard is not a new cluster") {
   Settings settings = settings_for(1);
   if (GENERATE(false, true)) settings.initial_shards.clear();
