@@ -167,7 +167,7 @@ Status restore(Invocation& call, bool as_seed) {
   KVHOST_TRY_ASSIGN(const std::string name, chosen_backup(call, backup));
   KVHOST_TRY_ASSIGN(const auto info, backup.place->restore(name, target));
   if (as_seed) KVHOST_TRY(host::make_seed(target));
-  // Where nothing was, whoever owns the folder above is to own this.
+  // A new directory gets the owner of its parent.
   const std::string like = is_there ? place : std::filesystem::path(place).parent_path().string();
   KVHOST_TRY(give_to_owner_of(like, place)
                  .with_context("the backup was restored, but its files are still owned by root"));

@@ -21,9 +21,6 @@ Result<boost::json::value> order_shards(Invocation& call, const std::string& com
 // `problem` and `command`. Empty if it does not answer.
 boost::json::array advice_of(const Invocation& call, const Shard& first);
 
-// The problems that `kvctl shard status` shows, each as "SHARD: text".
-Result<std::vector<std::string>> shard_problems(Invocation& call);
-
 Status run_shard_replace(Invocation& call);
 
 }  // namespace kvhost::kvctl

@@ -7,6 +7,7 @@
 //    from every shard, like a restored one.
 //
 // Threads:   step() on one thread, and the rest on any that may block.
+// Lifetime:  it borrows the objects that its constructor takes by reference.
 // Errors:    a step's failure says why the first shard does not serve.
 #pragma once
 

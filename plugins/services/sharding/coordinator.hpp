@@ -2,7 +2,9 @@
 // other shards and the administrator's commands to them.
 //
 // Threads:   report(), look_out() and move() each on one thread, and the rest on any that may
-// block. Errors:    those of the parts. NOT_LEADER makes the caller try another node of the group.
+//            block.
+// Errors:    those of the parts. NOT_LEADER makes the caller try another node of the group.
+// Lifetime:  it borrows the objects that its constructor takes by reference.
 #pragma once
 
 #include <string>

@@ -2,6 +2,7 @@
 // new leader has to listen for a while before it knows that a group is silent.
 //
 // Threads:   any.
+// Lifetime:  it borrows the objects that its constructor takes by reference.
 #pragma once
 
 #include <map>

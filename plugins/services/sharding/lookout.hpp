@@ -8,6 +8,7 @@
 //    also gives them its addresses.
 //
 // Threads:   step() on one thread.
+// Lifetime:  it borrows the objects that its constructor takes by reference.
 // Errors:    those of the Group. The step is then repeated.
 #pragma once
 

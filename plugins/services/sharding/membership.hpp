@@ -3,6 +3,7 @@
 // release, the group follows the map instead.
 //
 // Threads:   step() on one thread, and the rest on any that may block.
+// Lifetime:  it borrows the objects that its constructor takes by reference.
 // Errors:    a step's failure says what the group is waiting for.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The records and messages that decide which incarnation of a shard may serve. They stand beside
+// The records and messages that decide which incarnation of a shard may serve. They are kept beside
 // the ownership record and the map, whose formats released nodes and clients depend on.
 //
 // Threads:   values.

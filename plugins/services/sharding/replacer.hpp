@@ -2,6 +2,7 @@
 // leaves the settlement to the Admission.
 //
 // Threads:   any that may block.
+// Lifetime:  it borrows the objects that its constructor takes by reference.
 // Errors:    CONFLICT while the old group answers, INVALID_ARGUMENT for a group that cannot be the
 //            successor, or the failure to reach it. Nothing has changed then.
 #pragma once

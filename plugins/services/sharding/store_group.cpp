@@ -69,7 +69,7 @@ Result<Stored<std::string>> StoreGroup::read(std::string_view key, ReadLevel lev
 }
 
 Result<std::vector<Row>> StoreGroup::scan(uint32_t space, const RangeRequest& range,
-                                     uint64_t max_rows) const {
+                                          uint64_t max_rows) const {
   KVHOST_TRY_ASSIGN(const uint64_t cursor, store_.open_cursor(call(space), range));
   std::vector<Row> rows;
   const auto take = [&](const EntryView& row) {
@@ -123,7 +123,7 @@ Result<uint64_t> StoreGroup::commit(const Batch& batch) const {
 }
 
 Result<Page> StoreGroup::read_rows(const SlotSet& slots, const CopyRange& range, bool keys_only,
-                              uint64_t max_bytes) const {
+                                   uint64_t max_bytes) const {
   const kvh_range keys = RangeRequest{range.start, range.end, false, keys_only}.to_abi();
   Changes page;
   std::string next;
@@ -138,7 +138,7 @@ Result<Page> StoreGroup::read_rows(const SlotSet& slots, const CopyRange& range,
 }
 
 Result<Changes> StoreGroup::read_changes(const SlotSet& slots, uint64_t version,
-                                    uint64_t max_bytes) const {
+                                         uint64_t max_bytes) const {
   Changes changes;
   changes.version = version;
   kvh_error error = detail::make_error();

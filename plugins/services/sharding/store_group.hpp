@@ -1,6 +1,7 @@
 // The Group of a running node, on top of its host's store.
 //
 // Threads:   any that may block, between open() and close(). set_hold() works at any time.
+// Lifetime:  it borrows the objects that its constructor takes by reference.
 // Errors:    those of the store.
 #pragma once
 

@@ -1,5 +1,6 @@
 #include "admin/backup_command.hpp"
 
+#include <filesystem>
 #include <mutex>
 
 #include "admin/command_arguments.hpp"
@@ -68,7 +69,7 @@ Result<boost::json::object> run_backup_list(CommandScope scope, std::string_view
   boost::json::object backups;
   for (const std::string& name : names) {
     if (!engine::check_backup_name(name)) continue;
-    const auto identity = engine::stored_identity(files, directory + "/" + name);
+    const auto identity = engine::stored_identity(files, std::filesystem::path(directory) / name);
     if (identity) backups[name] = backup_identity_json(*identity);
   }
   return boost::json::object{{"backups", std::move(backups)}};

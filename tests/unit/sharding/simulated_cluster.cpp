@@ -135,8 +135,9 @@ void Cluster::round() {
   std::vector<Machine*> order;
   order.reserve(machines.size());
   for (const auto& [address, machine] : machines) order.push_back(machine.get());
-  std::ranges::rotate(order,
-                      order.begin() + static_cast<std::ptrdiff_t>(first_to_step % order.size()));
+  std::rotate(order.begin(),
+              order.begin() + static_cast<std::ptrdiff_t>(first_to_step % order.size()),
+              order.end());
   for (Machine* const machine : order) {
     stepping_ = machine;
     static_cast<void>(machine->coordinator.look_out());

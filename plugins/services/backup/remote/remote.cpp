@@ -194,7 +194,7 @@ Status Remote::remove_unlisted(std::set<std::string> paths, const RemoteContents
     if (paths.empty() || listing || listing.error().code() == StatusCode::INVALID_ARGUMENT)
       continue;
     return listing.error().with_context(
-        "cannot tell which files are unused until `kvctl backup remove " + (root_ / name).text +
+        "cannot know which files are unused until `kvctl backup remove " + (root_ / name).text +
         "` has run");
   }
   return remove_objects(paths);

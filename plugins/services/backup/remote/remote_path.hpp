@@ -1,4 +1,4 @@
-// Tells the places that rclone reaches from local paths.
+// Distinguishes rclone's remotes from local paths.
 //
 // Threads:   any.
 // Errors:    INVALID_ARGUMENT. The message never repeats a text that may hold a secret.
