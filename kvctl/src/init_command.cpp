@@ -57,6 +57,7 @@ options = { file = "users.toml" }
 # [[security.role]]
 # name = "orders"
 # grants = [{ prefix = "orders/", access = "write" }]
+# rights = ["script"]  # the locks of Redis libraries need Lua scripts
 )";
 
 constexpr const char* kShardRole = R"(
