@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cmath>
 
-#include "script/pattern_cost.hpp"
 #include "script/script_run.hpp"
 
 extern "C" int luaopen_cjson(lua_State* lua);
@@ -65,9 +64,6 @@ end})
 return globals._G
 )lua";
 
-// The limit of cjson.
-constexpr int kMaxJsonDepth = 1000;
-
 // An argument as Lua's C functions read it, which truncate to int.
 int64_t int_argument(lua_State* lua, int index) {
   return static_cast<int>(lua_tointeger(lua, index));
@@ -109,79 +105,19 @@ void guard_tohex(lua_State* lua) {
   lua_replace(lua, 2);
 }
 
-template <PatternUse kUse>
-void guard_pattern(lua_State* lua) {
-  if (lua_isstring(lua, 1) == 0 || lua_isstring(lua, 2) == 0) return;
-  const std::string_view subject = lua_text(lua, 1);
-  const auto size = static_cast<lua_Integer>(subject.size());
-  const lua_Integer position = kUse == PatternUse::kFirstMatch ? luaL_optinteger(lua, 3, 1) : 1;
-  const auto start = static_cast<std::size_t>(
-      std::clamp<lua_Integer>(position < 0 ? position + size + 1 : position, 1, size + 1) - 1);
-  if (!measure_pattern(subject, lua_text(lua, 2), start, kUse,
-                       [lua](uint64_t steps) { ScriptRun::of(lua).charge(lua, steps); })) {
-    luaL_error(lua, "pattern too complex");
-  }
-  // Each match reads the whole replacement.
-  if (kUse == PatternUse::kSubstitute && lua_type(lua, 3) == LUA_TSTRING) {
-    charge_steps(lua, size * static_cast<int64_t>(lua_objlen(lua, 3)) / 64);
-  }
-}
-
-void guard_find(lua_State* lua) {
-  const std::string_view pattern = lua_isstring(lua, 2) != 0 ? lua_text(lua, 2) : "";
-  const bool has_specials =
-      pattern.substr(0, pattern.find('\0')).find_first_of("^$*+?.([%-") != std::string_view::npos;
-  if (has_specials && lua_toboolean(lua, 4) == 0)
-    return guard_pattern<PatternUse::kFirstMatch>(lua);
-  charge_steps(lua, static_cast<int64_t>(lua_objlen(lua, 1) * pattern.size() / 512));
-}
-
-// Adds the size of the value on top of the stack as JSON. Returns false where cjson will refuse it.
-bool measure_json(lua_State* lua, uint64_t& bytes, int depth) {
-  bytes += 16 + (lua_type(lua, -1) == LUA_TSTRING ? lua_objlen(lua, -1) : 0);
-  ScriptRun::of(lua).require_memory(lua, bytes);
-  charge_steps(lua, 1);
-  if (!lua_istable(lua, -1)) return true;
-  if (depth > kMaxJsonDepth) return false;
-  luaL_checkstack(lua, 3, "JSON");
-  for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
-    if (lua_type(lua, -2) == LUA_TSTRING) bytes += lua_objlen(lua, -2);
-    if (!measure_json(lua, bytes, depth + 1)) return false;
-  }
-  return true;
-}
-
-// cjson's buffer is outside Lua's heap, and cjson ends the process if the buffer cannot grow.
-void guard_encode(lua_State* lua) {
-  uint64_t bytes = 0;
-  if (lua_gettop(lua) != 1) return;
-  measure_json(lua, bytes, 0);
-  lua_settop(lua, 1);
-}
-
-// cjson leaks its buffer if Lua runs out of memory while it decodes.
-void guard_decode(lua_State* lua) {
-  const std::string_view text = lua_text(lua, 1);
-  const auto values =
-      std::ranges::count_if(text, [](char c) { return c == ',' || c == '[' || c == '{'; });
-  ScriptRun::of(lua).require_memory(lua, text.size() + 150 * static_cast<uint64_t>(values));
-}
-
-// The original runs in the guard's frame, so that its errors name the script's line. It finds its
-// own upvalue in the first place.
 template <void (*kGuard)(lua_State*)>
 int call_guarded(lua_State* lua) {
   kGuard(lua);
-  return lua_tocfunction(lua, lua_upvalueindex(2))(lua);
+  return call_original(lua);
 }
 
-template <void (*kGuard)(lua_State*)>
-void add_guard(lua_State* lua, const char* library, const char* name) {
+// Gives `wrapper` the upvalues that call_original() expects.
+void wrap_function(lua_State* lua, const char* library, const char* name, lua_CFunction wrapper) {
   lua_getglobal(lua, library);
   lua_getfield(lua, -1, name);
   if (lua_getupvalue(lua, -1, 1) == nullptr) lua_pushnil(lua);
   lua_insert(lua, -2);
-  lua_pushcclosure(lua, &call_guarded<kGuard>, 2);
+  lua_pushcclosure(lua, wrapper, 2);
   lua_setfield(lua, -2, name);
   lua_pop(lua, 1);
 }
@@ -222,18 +158,18 @@ void open_sandbox_libraries(lua_State* lua) {
   lua_setfield(lua, -2, "randomseed");
   open_redis_library(lua);
 
-  add_guard<&guard_write>(lua, "_G", "rawset");
-  add_guard<&guard_unpack>(lua, "_G", "unpack");
-  add_guard<&guard_insert>(lua, "table", "insert");
-  add_guard<&guard_remove>(lua, "table", "remove");
-  add_guard<&guard_rep>(lua, "string", "rep");
-  add_guard<&guard_find>(lua, "string", "find");
-  add_guard<&guard_pattern<PatternUse::kFirstMatch>>(lua, "string", "match");
-  add_guard<&guard_pattern<PatternUse::kSubstitute>>(lua, "string", "gsub");
-  add_guard<&guard_pattern<PatternUse::kIterate>>(lua, "string", "gmatch");
-  add_guard<&guard_tohex>(lua, "bit", "tohex");
-  add_guard<&guard_encode>(lua, "cjson", "encode");
-  add_guard<&guard_decode>(lua, "cjson", "decode");
+  wrap_function(lua, "_G", "rawset", &call_guarded<&guard_write>);
+  wrap_function(lua, "_G", "unpack", &call_guarded<&guard_unpack>);
+  wrap_function(lua, "table", "insert", &call_guarded<&guard_insert>);
+  wrap_function(lua, "table", "remove", &call_guarded<&guard_remove>);
+  wrap_function(lua, "string", "rep", &call_guarded<&guard_rep>);
+  wrap_function(lua, "string", "find", &script_string_find);
+  wrap_function(lua, "string", "match", &script_string_match);
+  wrap_function(lua, "string", "gsub", &script_string_gsub);
+  wrap_function(lua, "string", "gmatch", &script_string_gmatch);
+  wrap_function(lua, "bit", "tohex", &call_guarded<&guard_tohex>);
+  wrap_function(lua, "cjson", "encode", &script_cjson_encode);
+  wrap_function(lua, "cjson", "decode", &script_cjson_decode);
   if (luaL_loadbuffer(lua, kPrelude.data(), kPrelude.size(), "=sandbox") != 0) lua_error(lua);
   lua_call(lua, 0, 1);
 }

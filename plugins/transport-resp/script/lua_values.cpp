@@ -1,7 +1,6 @@
 // Converts between replies and Lua values by Redis's rules.
 #include <algorithm>
-#include <array>
-#include <cstdio>
+#include <cmath>
 
 #include "script/script_run.hpp"
 #include "wire/quoting.hpp"
@@ -93,9 +92,10 @@ void write_lua_table(lua_State* lua, ReplyWriter& reply, int depth) {
   if (push_member(lua, "err", LUA_TSTRING)) return reply.error(single_line(charged_text(lua)));
   if (push_member(lua, "ok", LUA_TSTRING)) return reply.simple(single_line(charged_text(lua)));
   if (push_member(lua, "double", LUA_TNUMBER)) {
-    std::array<char, 32> text{};
-    std::snprintf(text.data(), text.size(), "%.17g", lua_tonumber(lua, -1));
-    return reply.number(text.data());
+    // Unlike an argument of a command, a reply has -0 but not -nan.
+    const lua_Number number = lua_tonumber(lua, -1);
+    if (number == 0 && std::signbit(number)) return reply.number("-0");
+    return reply.number(std::isnan(number) ? "nan" : number_text(number));
   }
   if (push_member(lua, "big_number", LUA_TSTRING))
     return reply.big_number(single_line(charged_text(lua)));
@@ -134,6 +134,7 @@ void push_reply(lua_State* lua, std::string_view& replies) {
   } else {
     lua_newtable(lua);
     for (int64_t i = 1; i <= number; ++i) {
+      ScriptRun::of(lua).charge(lua, 1);
       type == '%' ? push_reply(lua, replies) : lua_pushinteger(lua, i);
       push_reply(lua, replies);
       lua_rawset(lua, -3);

@@ -75,8 +75,9 @@ class PatternWalk {
   }
   void count(uint64_t steps) {
     steps_ += steps;
-    if (steps_ >= 1000) charge_(std::exchange(steps_, 0));
+    if (steps_ >= 1000) charge_steps();
   }
+  void charge_steps() { charge_(std::exchange(steps_, 0)); }
 
   bool has_ended = false;
   bool is_too_deep = false;
@@ -174,18 +175,23 @@ class PatternWalk {
 
 }  // namespace
 
-bool measure_pattern(std::string_view subject, std::string_view pattern, std::size_t start,
-                     PatternUse use, const std::function<void(uint64_t)>& charge) {
-  pattern = pattern.substr(0, pattern.find('\0'));
-  const bool is_anchored = use != PatternUse::kIterate && pattern.starts_with('^');
+std::optional<uint64_t> measure_pattern(const PatternSearch& search,
+                                        const std::function<void(uint64_t)>& charge) {
+  std::string_view pattern = search.pattern.substr(0, search.pattern.find('\0'));
+  const bool is_anchored = search.has_anchors && pattern.starts_with('^');
   if (is_anchored) pattern.remove_prefix(1);
-  PatternWalk walk(subject, charge);
-  for (std::size_t at = start; at <= subject.size() && !walk.has_ended; walk.count(1)) {
+  PatternWalk walk(search.subject, charge);
+  uint64_t matches = 0;
+  for (std::size_t at = search.start;
+       at <= search.subject.size() && matches < search.most_matches && !walk.has_ended;
+       walk.count(1)) {
     const std::size_t end = walk.match(at, pattern, 0);
-    if (is_anchored || (end != kNoMatch && use == PatternUse::kFirstMatch)) break;
+    if (end != kNoMatch) ++matches;
+    if (is_anchored) break;
     at = end != kNoMatch && end > at ? end : at + 1;
   }
-  return !walk.is_too_deep;
+  walk.charge_steps();
+  return walk.is_too_deep ? std::nullopt : std::optional(matches);
 }
 
 }  // namespace kvhost::resp

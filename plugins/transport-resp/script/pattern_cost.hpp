@@ -7,16 +7,23 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 
 namespace kvhost::resp {
 
-enum class PatternUse : uint8_t { kFirstMatch, kSubstitute, kIterate };
+struct PatternSearch {
+  std::string_view subject;
+  std::string_view pattern;
+  std::size_t start = 0;
+  uint64_t most_matches = 1;
+  bool has_anchors = true;  // gmatch reads ^ as an ordinary character
+};
 
-// Makes the same attempts as Lua, from the offset `start`, and passes their steps to `charge`,
-// which may throw. Returns false if the match would recurse too deeply. It stops at a malformed
-// part of the pattern, where Lua raises an error.
-bool measure_pattern(std::string_view subject, std::string_view pattern, std::size_t start,
-                     PatternUse use, const std::function<void(uint64_t)>& charge);
+// Makes the same attempts as Lua, and passes their steps to `charge`, which may throw. Returns the
+// number of matches, or nothing if a match would recurse too deeply. It stops at a malformed part
+// of the pattern, where Lua raises an error.
+std::optional<uint64_t> measure_pattern(const PatternSearch& search,
+                                        const std::function<void(uint64_t)>& charge);
 
 }  // namespace kvhost::resp

@@ -1,6 +1,5 @@
 // The Lua table `redis`.
 #include <array>
-#include <cstdio>
 #include <vector>
 
 #include "script/script_run.hpp"
@@ -32,9 +31,7 @@ bool execute_command(lua_State* lua) {
   for (int i = 1; i <= lua_gettop(lua) && text.empty(); ++i) {
     if (lua_type(lua, i) == LUA_TNUMBER) {
       // Lua's own conversion keeps only 14 digits.
-      std::array<char, 32> digits{};
-      std::snprintf(digits.data(), digits.size(), "%.17g", lua_tonumber(lua, i));
-      lua_pushstring(lua, digits.data());
+      push_text(lua, number_text(lua_tonumber(lua, i)));
       lua_replace(lua, i);
     }
     if (lua_type(lua, i) != LUA_TSTRING)

@@ -1,9 +1,8 @@
 #include "script/sandbox.hpp"
 
-#include <cstdlib>
 #include <cstring>
 
-#include "kvhost/detail/boundary.hpp"
+#include "kvhost/assert.hpp"
 #include "kvhost/size_text.hpp"
 #include "script/script_run.hpp"
 #include "wire/quoting.hpp"
@@ -17,24 +16,6 @@ constexpr int kInstructionsPerHook = 100;
 constexpr int64_t kKeptHeapBytes = 8 << 20;
 constexpr const char* kChunkName = "@user_script";
 constexpr const char* kEnvironment = "environment";
-
-void* allocate_for_lua(void* context, void* block, std::size_t old_size,
-                       std::size_t new_size) noexcept {
-  auto& run = *static_cast<ScriptRun*>(context);
-  const int64_t growth = static_cast<int64_t>(new_size) - static_cast<int64_t>(old_size);
-  void* resized = nullptr;
-  if (new_size == 0) {
-    std::free(block);
-  } else {
-    bool may_grow = growth <= 0;
-    if (!may_grow) detail::swallowed([&] { may_grow = run.has_memory_for(new_size - old_size); });
-    resized = may_grow ? std::realloc(block, new_size) : nullptr;
-    if (resized == nullptr) return nullptr;
-  }
-  run.heap_bytes += growth;
-  run.own_bytes += growth;
-  return resized;
-}
 
 void count_instructions(lua_State* lua, lua_Debug* /*event*/) {
   ScriptRun::of(lua).charge(lua, kInstructionsPerHook);
@@ -79,15 +60,6 @@ bool push_compiled(lua_State* lua, const Script& script) {
   return true;
 }
 
-void set_global_list(lua_State* lua, const char* name, Arguments words) {
-  lua_createtable(lua, static_cast<int>(words.size()), 0);
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    push_text(lua, words[i]);
-    lua_rawseti(lua, -2, static_cast<int>(i + 1));
-  }
-  lua_setglobal(lua, name);
-}
-
 std::string script_error_text(lua_State* lua) {
   const bool is_table = lua_istable(lua, -1);
   if (is_table) {
@@ -114,8 +86,7 @@ int execute_script(lua_State* lua) {
   if (!has_compiled)
     reply.error("ERR Error compiling script (new function): " + std::string(lua_text(lua, -1)));
   if (!has_compiled || call.only_compiles) return 0;
-  set_global_list(lua, "KEYS", call.keys);
-  set_global_list(lua, "ARGV", call.arguments);
+  set_argument_lists(lua, call.keys, call.arguments);
   const int outcome = lua_pcall(lua, 0, 1, handler);
   const ScriptRun& run = ScriptRun::of(lua);
   run.check(lua);
@@ -190,15 +161,23 @@ Result<bool> Sandbox::run(const ScriptCall& call, const ScriptLimits& limits, Sc
     if (lua_ == nullptr)
       return Status(StatusCode::OUT_OF_MEMORY, "cannot create a Lua interpreter");
   }
-  *run_ = {&host, limits, {}, 0, run_->heap_bytes};
+  const int64_t heap_bytes = run_->heap_bytes;
+  *run_ = {};
+  run_->host = &host;
+  run_->limits = limits;
+  run_->heap_bytes = heap_bytes;
+  run_->collector = lua_;
+  lua_gc(lua_, LUA_GCSETSTEPMUL, LUAI_GCMUL);
   run_->random.seed(static_cast<uint32_t>(limits.deadline.time_since_epoch().count()));
   lua_sethook(lua_, &count_instructions, LUA_MASKCOUNT, kInstructionsPerHook);
   Execution execution{call, reply};
   const bool has_ended = lua_cpcall(lua_, &execute_script, &execution) == 0;
   lua_settop(lua_, 0);
   run_->host = nullptr;
+  run_->collector = nullptr;
+  KVHOST_INVARIANT(!run_->is_in_cjson, "a call of cjson ends with its script");
   Status stop = std::exchange(run_->stop, {});
-  if (run_->heap_bytes > kKeptHeapBytes) close();
+  if (run_->heap_bytes > kKeptHeapBytes || run_->has_erased_string) close();
   if (!stop.is_ok()) return stop;
   if (!has_ended) return stopped_script("ran out of memory or stack space");
   return execution.has_compiled;

@@ -6,12 +6,13 @@
 #include <stdexcept>
 #include <utility>
 
+#include "kvhost/assert.hpp"
 #include "wire/quoting.hpp"
 
 namespace kvhost::resp {
 namespace {
 
-constexpr std::size_t kScriptCacheBytes = 32 << 20;
+constexpr std::size_t kScriptPoolBytes = 32 << 20;
 
 std::size_t cached_bytes(const Script& script) { return script.source.size() + 256; }
 
@@ -66,29 +67,51 @@ Result<std::shared_ptr<const Script>> Script::parse(std::string_view text, std::
   return std::make_shared<const Script>(std::move(script));
 }
 
-std::shared_ptr<const Script> ScriptCache::find(std::string_view sha) const {
+std::shared_ptr<const Script> ScriptCache::find(std::string_view sha) {
   const std::lock_guard lock(mutex_);
-  const auto found = scripts_.find(sha);
-  return found == scripts_.end() ? nullptr : found->second;
+  const auto found = places_.find(sha);
+  if (found == places_.end()) return nullptr;
+  const auto [pool, at] = found->second;
+  pool->by_use.splice(pool->by_use.end(), pool->by_use, at);
+  return *at;
 }
 
-void ScriptCache::add(const std::shared_ptr<const Script>& script) {
+void ScriptCache::add(const std::shared_ptr<const Script>& script, bool is_loaded) {
   const std::lock_guard lock(mutex_);
-  if (scripts_.contains(script->sha)) return;
-  by_age_.push_back(script);
-  bytes_ += cached_bytes(*script);
-  scripts_.emplace(script->sha, script);
-  for (; bytes_ > kScriptCacheBytes; by_age_.pop_front()) {
-    bytes_ -= cached_bytes(*by_age_.front());
-    scripts_.erase(by_age_.front()->sha);
+  Pool& pool = is_loaded ? loaded_ : evaluated_;
+  if (const auto found = places_.find(script->sha); found == places_.end()) {
+    // Everything that can throw comes before the pool changes.
+    std::list added{script};
+    places_.emplace(script->sha, Place{&pool, added.begin()});
+    pool.by_use.splice(pool.by_use.end(), added);
+  } else if (is_loaded && found->second.pool == &evaluated_) {
+    pool.by_use.splice(pool.by_use.end(), evaluated_.by_use, found->second.at);
+    found->second.pool = &pool;
+    evaluated_.bytes -= cached_bytes(*script);
+  } else {
+    return;
   }
+  for (pool.bytes += cached_bytes(*script); pool.bytes > kScriptPoolBytes;
+       pool.by_use.pop_front()) {
+    pool.bytes -= cached_bytes(*pool.by_use.front());
+    places_.erase(pool.by_use.front()->sha);
+    has_evicted_ = true;
+  }
+  KVHOST_INVARIANT(places_.size() == loaded_.by_use.size() + evaluated_.by_use.size(),
+                   "each script is in one pool");
 }
 
 void ScriptCache::clear() {
   const std::lock_guard lock(mutex_);
-  scripts_.clear();
-  by_age_.clear();
-  bytes_ = 0;
+  places_.clear();
+  loaded_ = {};
+  evaluated_ = {};
+  has_evicted_ = false;
+}
+
+bool ScriptCache::has_evicted() const {
+  const std::lock_guard lock(mutex_);
+  return has_evicted_;
 }
 
 }  // namespace kvhost::resp

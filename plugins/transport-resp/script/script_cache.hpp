@@ -1,10 +1,10 @@
-// The scripts that EVALSHA can name. The oldest ones are dropped when the cache is full, and
-// clients send them again after NOSCRIPT.
+// The scripts that EVALSHA can name. Those of SCRIPT LOAD and those of EVAL have a budget each, and
+// a full budget evicts its least recently used script.
 //
 // Threads:   any.
 #pragma once
 
-#include <deque>
+#include <list>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -30,15 +30,28 @@ struct Script {
 
 class ScriptCache {
  public:
-  std::shared_ptr<const Script> find(std::string_view sha) const;
-  void add(const std::shared_ptr<const Script>& script);
+  std::shared_ptr<const Script> find(std::string_view sha);
+  // `is_loaded` is true for SCRIPT LOAD.
+  void add(const std::shared_ptr<const Script>& script, bool is_loaded);
   void clear();
+  // Whether a script has been evicted since the last clear().
+  bool has_evicted() const;
 
  private:
+  struct Pool {
+    std::list<std::shared_ptr<const Script>> by_use;  // the most recently used one is last
+    std::size_t bytes = 0;
+  };
+  struct Place {
+    Pool* pool;
+    std::list<std::shared_ptr<const Script>>::iterator at;
+  };
+
   mutable std::mutex mutex_;
-  std::map<std::string_view, std::shared_ptr<const Script>> scripts_;
-  std::deque<std::shared_ptr<const Script>> by_age_;
-  std::size_t bytes_ = 0;
+  std::map<std::string_view, Place> places_;
+  Pool loaded_;
+  Pool evaluated_;
+  bool has_evicted_ = false;
 };
 
 }  // namespace kvhost::resp

@@ -6,6 +6,8 @@
 
 #include <lua.hpp>
 #include <random>
+#include <span>
+#include <string>
 #include <string_view>
 
 #include "script/sandbox.hpp"
@@ -42,6 +44,14 @@ struct ScriptRun {
   int protocol = 2;       // of redis.setresp
   int error_line = 0;
   std::minstd_rand random;
+
+  // The allocator's state; see heap.cpp.
+  lua_State* collector = nullptr;  // null while the allocator must not request a collection
+  int64_t collect_at_bytes = INT64_MAX;
+  std::size_t unclocked_work = 0;
+  bool is_in_cjson = false;
+  std::span<char> json_input;      // the Lua string that cjson is decoding
+  bool has_erased_string = false;  // if so, the interpreter must not run another script
 };
 
 inline std::string_view lua_text(lua_State* lua, int index) {
@@ -53,6 +63,24 @@ inline void push_text(lua_State* lua, std::string_view text) {
   lua_pushlstring(lua, text.data(), text.size());
 }
 
+// Runs the library function that the current one wraps. The original runs in the wrapper's frame,
+// so that its errors name the script's line. It finds its own upvalue in the first place.
+inline int call_original(lua_State* lua) { return lua_tocfunction(lua, lua_upvalueindex(2))(lua); }
+
+// heap.cpp: the lua_Alloc, whose context is a ScriptRun.
+void* allocate_for_lua(void* context, void* block, std::size_t old_size,
+                       std::size_t new_size) noexcept;
+// argument_lists.cpp: sets the globals KEYS and ARGV.
+void set_argument_lists(lua_State* lua, Arguments keys, Arguments arguments);
+// cjson_calls.cpp and string_search.cpp: wrappers of library functions.
+int script_cjson_encode(lua_State* lua);
+int script_cjson_decode(lua_State* lua);
+int script_string_find(lua_State* lua);
+int script_string_match(lua_State* lua);
+int script_string_gmatch(lua_State* lua);
+int script_string_gsub(lua_State* lua);
+// number_text.cpp: the text of a number in a command or a reply.
+std::string number_text(double number);
 // libraries.cpp: opens the libraries, and leaves the read-only view of the globals on the stack.
 void open_sandbox_libraries(lua_State* lua);
 // redis_library.cpp: sets the global `redis`.

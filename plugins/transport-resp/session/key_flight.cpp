@@ -377,9 +377,9 @@ bool KeyFlight::start_script() {
   const auto deadline = std::chrono::steady_clock::now() + session_.server().node.request_timeout;
   const auto run = [this, deadline](Sandbox& sandbox) noexcept {
     ReplyWriter reply(reply_, protocol_);
-    script_outcome_ =
-        run_script_step({session_, view_, listed_spaces_, sandbox, !uses_thread_, deadline},
-                        command_of(next_step_), words_of(next_step_), reply);
+    script_outcome_ = run_script_step(
+        {session_, view_, listed_spaces_, sandbox, !uses_thread_, deadline, is_transaction_},
+        command_of(next_step_), words_of(next_step_), reply);
   };
   if (!uses_thread_) {
     run(session_.loop().sandbox);
@@ -534,6 +534,8 @@ void KeyFlight::fail(const Status& status) {
   ReplyWriter reply(reply_, protocol_);
   if (redirects_undeclared_key(status)) {
     reply.error("ERR the script uses a key of another shard that it has not declared");
+  } else if (status.reason() == kEvictedScript) {
+    reply.error(kNoScriptError);
   } else {
     reply.error(session_.server().for_client(status));
   }

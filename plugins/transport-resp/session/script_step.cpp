@@ -142,8 +142,7 @@ class ViewHost final : public ScriptHost {
 bool is_by_sha(const Command& command) { return command.name.starts_with("evalsha"); }
 
 // Returns null after an error reply.
-ScriptPtr find_script(const ScriptCache& cache, bool by_sha, std::string_view text,
-                      ReplyWriter& reply) {
+ScriptPtr find_script(ScriptCache& cache, bool by_sha, std::string_view text, ReplyWriter& reply) {
   if (!by_sha && text.size() > kMaxScriptBytes) {
     reply.error("ERR the script is larger than " + exact_size_text(kMaxScriptBytes));
     return nullptr;
@@ -151,7 +150,7 @@ ScriptPtr find_script(const ScriptCache& cache, bool by_sha, std::string_view te
   std::string sha = by_sha ? lower(text) : sha1_hex(text);
   if (ScriptPtr known = cache.find(sha)) return known;
   if (by_sha) {
-    reply.error("NOSCRIPT No matching script. Please use EVAL.");
+    reply.error(kNoScriptError);
     return nullptr;
   }
   const Result<ScriptPtr> parsed = Script::parse(text, std::move(sha));
@@ -191,6 +190,12 @@ Status evaluate_script(const ScriptPlace& place, const Command& command, Argumen
   if (!is_load && !is_malformed && !has_valid_key_count(words, reply)) return {};
   ScriptCache& cache = place.session.server().scripts;
   const ScriptPtr script = find_script(cache, is_by_sha(command), text, reply);
+  if (!script && is_by_sha(command) && place.is_in_transaction && cache.has_evicted()) {
+    // The client could not foresee an eviction, so the other commands must not apply either.
+    outcome.kind = ScriptOutcome::Kind::kFailed;
+    return Status(StatusCode::INVALID_ARGUMENT, "the script is not cached")
+        .with_reason(kEvictedScript);
+  }
   if (!script) return {};
   const bool is_refused = command.has(kReadonly) && script->has_shebang && !script->is_read_only;
   const Arguments keys = script_keys(command, words);
@@ -198,7 +203,7 @@ Status evaluate_script(const ScriptPlace& place, const Command& command, Argumen
   ViewHost host(place, command.has(kReadonly) || script->is_read_only, outcome);
   KVHOST_TRY_ASSIGN(const bool has_compiled,
                     place.sandbox.run(call, limits_at(place), host, reply));
-  if (has_compiled && !is_by_sha(command)) cache.add(script);
+  if (has_compiled && !is_by_sha(command)) cache.add(script, is_load);
   if (has_compiled && is_load) reply.bulk(script->sha);
   if (has_compiled && is_refused)
     reply.error("ERR Can not execute a script with write flag using *_ro command.");

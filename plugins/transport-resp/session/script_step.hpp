@@ -9,12 +9,17 @@
 #include <chrono>
 #include <cstdint>
 #include <set>
+#include <string_view>
 
 #include "command/key_view.hpp"
 #include "script/sandbox.hpp"
 #include "session/session.hpp"
 
 namespace kvhost::resp {
+
+inline constexpr std::string_view kNoScriptError = "NOSCRIPT No matching script. Please use EVAL.";
+// The reason of the failure of a transaction that names a script which may have been evicted.
+inline constexpr std::string_view kEvictedScript = "evicted-script";
 
 struct ScriptOutcome {
   // After any outcome but kDone, the view's changes and the reply are invalid.
@@ -31,6 +36,7 @@ struct ScriptPlace {
   Sandbox& sandbox;
   bool is_on_loop = true;
   std::chrono::steady_clock::time_point deadline;
+  bool is_in_transaction = false;
 };
 
 ScriptOutcome run_script_step(const ScriptPlace& place, const Command& command, Arguments words,
