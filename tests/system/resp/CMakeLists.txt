@@ -6,6 +6,15 @@ if(TARGET kvhost AND TARGET transport-resp)
     # KVHOST_RESP_SECONDS=600 makes the run a long one, with new sequences.
     add_test(NAME "resp: replies are those of redis-server"
       COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/differential.py ${CMAKE_BINARY_DIR} --seconds 8)
+    set(valkey ${PROJECT_SOURCE_DIR}/build/tools/valkey/bin/valkey-server)
+    if(EXISTS ${valkey})
+      add_test(NAME "resp: replies are those of Valkey" COMMAND ${PYTHON3}
+        ${CMAKE_CURRENT_SOURCE_DIR}/differential.py ${CMAKE_BINARY_DIR} --seconds 8 --valkey ${valkey})
+      set_tests_properties("resp: replies are those of Valkey" PROPERTIES TIMEOUT 600)
+    else()
+      kvhost_add_skipped_test("resp: replies are those of Valkey"
+        "Valkey is not installed; run scripts/install-test-tools")
+    endif()
     add_test(NAME "resp: clients"
       COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/clients.py ${CMAKE_BINARY_DIR})
     set(newer_python ${PROJECT_SOURCE_DIR}/build/tools/redis-py/bin/python)

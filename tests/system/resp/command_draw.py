@@ -2,7 +2,7 @@
 
 import hashlib
 
-from script_cases import FORWARDED_COMMANDS, FORWARDERS, SCRIPTS
+from script_cases import FORWARDED_COMMANDS, FORWARDERS, FRACTION_SCRIPTS, SCRIPTS
 
 KEYS = [b"k0", b"k1", b"k2", b"k3", b"k4", b"key:five", b"", b"\x00\xff\r\n"]
 TEXTS = [b"", b"a", b"hello", b"foobar", b"\x00\x01\x02\xff", b"ohmytext", b"mynewtext", b"x" * 45,
@@ -25,7 +25,8 @@ def number(value):
 
 
 class Draw:
-    def __init__(self, random):
+    def __init__(self, random, draws_fractions=False):
+        self.scripts = SCRIPTS + (FRACTION_SCRIPTS if draws_fractions else [])
         self.random = random
         self.makers = [getattr(self, name) for name in dir(self) if name.startswith("do_")]
 
@@ -260,7 +261,7 @@ class Draw:
         return [name, script, count] + keys + arguments
 
     def do_script(self):
-        return self.evaluation(self.pick(SCRIPTS), [self.key()], [self.pick(TEXTS)])
+        return self.evaluation(self.pick(self.scripts), [self.key()], [self.pick(TEXTS)])
 
     def do_command_in_script(self):
         words = [b""]
@@ -269,7 +270,7 @@ class Draw:
         return self.evaluation(self.pick(FORWARDERS), self.keys(2), words)
 
     def do_script_cache(self):
-        script = self.pick(SCRIPTS)
+        script = self.pick(self.scripts)
         if self.chance(0.01):
             return [b"SCRIPT", b"FLUSH"] + self.options(["SYNC", "LATER"])
         return self.pick([[b"SCRIPT", b"LOAD", script],

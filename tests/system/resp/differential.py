@@ -2,7 +2,7 @@
 """Drives random sequences of every command against redis-server and a kvhost node, and compares the
 replies byte for byte. Known differences are listed, with their reasons, in known_differences.txt.
 
-  differential.py BUILD_DIRECTORY [--seconds N] [--seed N] [--sequences N]
+  differential.py BUILD_DIRECTORY [--seconds N] [--seed N] [--sequences N] [--valkey PROGRAM]
 
 KVHOST_RESP_SECONDS overrules --seconds for a long run."""
 
@@ -15,6 +15,7 @@ import shlex
 import sys
 import time
 
+import valkey_differences
 from command_draw import KEYS, Draw
 from resp_pair import Node, Peer, RedisServer, WorkFolder, decode
 
@@ -49,7 +50,8 @@ def read_differences():
 
 
 class Comparison:
-    def __init__(self):
+    def __init__(self, is_valkey):
+        self.is_valkey = is_valkey
         self.differences = read_differences()
         self.met = collections.Counter()
         self.replies = 0
@@ -60,6 +62,9 @@ class Comparison:
         self.replies += 1
         self.by_command[words[0].lower().decode("latin-1")] += 1
         if ours == theirs:
+            return None
+        if self.is_valkey and valkey_differences.is_same(words, ours, theirs):
+            self.met["valkey"] += 1
             return None
         text = b" ".join(words).lower().decode("latin-1")
         for difference in self.differences:
@@ -98,7 +103,7 @@ class Sequence:
 
     def __init__(self, seed, node, redis, comparison):
         self.random = random.Random(seed)
-        self.draw = Draw(self.random)
+        self.draw = Draw(self.random, draws_fractions=comparison.is_valkey)
         self.comparison = comparison
         self.ports = (node.port, redis.port)
         self.said = []
@@ -111,6 +116,8 @@ class Sequence:
             self.both([b"FLUSHALL"])
             self.both([b"HELLO", self.random.choice([b"2", b"3"])])
             commands = [self.next_command() for _ in range(self.random.randint(10, LENGTH))]
+            if self.comparison.is_valkey:
+                commands = valkey_differences.comparable(commands)
             if self.random.random() < 0.4:
                 return self.pipeline(commands) or self.state()
             for words in commands:
@@ -221,6 +228,8 @@ def check_watches(comparison, node, redis):
     """What is a change in the eyes of WATCH: of an absent key, and of some values."""
     for before in ("DEL k", "SET k 12", "SETBIT k 20 1", "SET k 12 EX 100"):
         for command in WATCHED:
+            if comparison.is_valkey and (before, command) == valkey_differences.UNNOTICED_WRITE:
+                continue
             replies = []
             for port in (node.port, redis.port):
                 watcher, other = Peer(port), Peer(port)
@@ -246,15 +255,17 @@ def main():
     parser.add_argument("--seconds", type=float, default=8)
     parser.add_argument("--seed", type=int, default=None)
     parser.add_argument("--sequences", type=int, default=None)
+    parser.add_argument("--valkey", help="compare with this valkey-server instead")
     arguments = parser.parse_args()
     seconds = float(os.environ.get("KVHOST_RESP_SECONDS", arguments.seconds))
     # The short run is the same every time; a long one looks at new sequences.
     first = arguments.seed
     if first is None:
         first = 1 if "KVHOST_RESP_SECONDS" not in os.environ else random.SystemRandom().randrange(1 << 40)
-    comparison = Comparison()
+    comparison = Comparison(is_valkey=bool(arguments.valkey))
     with WorkFolder() as work:
-        redis, node = RedisServer(work), Node(arguments.build, work)
+        redis = RedisServer(work, program=arguments.valkey or "redis-server")
+        node = Node(arguments.build, work)
         try:
             wrong = check_ends(comparison, node, redis)
             if wrong:
@@ -276,8 +287,7 @@ def main():
                     for words in sequence.said[-12:]:
                         print("  said %r" % [word[:80] for word in words])
                     print("DIFFERENCE in sequence %d: %s" % (first + done, wrong))
-                    print("again: %s %s --seed %d --sequences 1" % (sys.argv[0], arguments.build,
-                                                                    first + done))
+                    print("again: %s --seed %d --sequences 1" % (shlex.join(sys.argv), first + done))
                     return 1
                 done += 1
         finally:

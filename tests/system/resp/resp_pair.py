@@ -142,10 +142,10 @@ def wait_for(port, process, log):
 class RedisServer:
     """redis-server with nothing on disk and kvhost's limits."""
 
-    def __init__(self, work, extra=()):
+    def __init__(self, work, extra=(), program="redis-server"):
         self.port = free_port()
         self.log = os.path.join(work, "redis.log")
-        command = ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--save", "",
+        command = [program, "--port", str(self.port), "--bind", "127.0.0.1", "--save", "",
                    "--appendonly", "no", "--dir", work, "--enable-debug-command", "yes",
                    "--proto-max-bulk-len", "64mb", *extra]
         self.process = subprocess.Popen(command, stdout=open(self.log, "w"),

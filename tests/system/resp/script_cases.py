@@ -20,7 +20,7 @@ FORWARDED_COMMANDS = frozenset(
 SCRIPTS = [(line.replace("\\n", "\n") if line[0] == "#" else line).encode() for line in r"""
 if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0
 local n = redis.call('incr', KEYS[1]) if n == 1 then redis.call('expire', KEYS[1], 99) end return n
-return redis.call('set', KEYS[1], tonumber(ARGV[1]) or 0.1)
+return redis.call('set', KEYS[1], #ARGV[1] / 4)
 redis.call('select', 1) return redis.call('append', KEYS[1], ARGV[1])
 return {KEYS[1], ARGV[1], #ARGV[1], redis.sha1hex(ARGV[1])}
 return {string.find(ARGV[1], '%a+')}
@@ -74,3 +74,14 @@ return +
 #!lua flags=x\nreturn 1
 #!py\nreturn 1
 """.strip().split("\n")]
+
+# Redis 7.0 writes these numbers with 17 digits, so only Valkey is compared.
+# For a few others, such as 1e23, Valkey finds a longer text of the same value than the node does.
+FRACTION_SCRIPTS = [
+    b"return redis.call('set', KEYS[1], tonumber(ARGV[1]) or 0.1)",
+    b"local t = {} for e = -25, 22 do for _, n in ipairs{1, -19.99, 1234.567, 1.23456789} do "
+    b"n = tonumber(n .. 'e' .. e) t[#t + 1] = {{double = n}, redis.call('echo', n)} "
+    b"end end return t",
+    b"local t = {} for _, n in ipairs{1 / 0, -1 / 0, 0 / 0, tonumber('-0'), 2^62, 2^63, 1e300} do "
+    b"t[#t + 1] = {{double = n}, redis.call('echo', n)} end return t",
+]
