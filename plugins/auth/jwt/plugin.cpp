@@ -2,7 +2,7 @@
 #define KVHOST_PLUGIN_REQUIRES_MINOR 1
 #include "kvhost/plugin.hpp"
 
-#include <ctime>
+#include <chrono>
 #include <memory>
 
 #include "kvhost/read_file.hpp"
@@ -19,9 +19,9 @@ class JwtAuthenticator final : public Authenticator {
       kvhost::file_path("key_file")
           .required()
           .reloadable()
-          .doc("a PEM file with the issuer's public keys or certificates; any of them may sign a "
-               "token"),
-      kvhost::choice("algorithm", "RS256", "RS256", "RS384", "RS512", "ES256", "ES384", "ES512")
+          .doc("the issuer's public keys, as a JSON Web Key Set or as PEM keys or certificates"),
+      kvhost::choice("algorithm", "RS256", "RS256", "RS384", "RS512", "ES256", "ES384", "ES512",
+                     "PS256", "PS384", "PS512", "EdDSA")
           .reloadable()
           .doc("the only signature algorithm that is accepted"),
       kvhost::string("issuer").required().reloadable().doc(
@@ -30,11 +30,13 @@ class JwtAuthenticator final : public Authenticator {
           .required()
           .reloadable()
           .doc("a value that the claim aud must contain"),
-      kvhost::string("user_claim", "sub").reloadable().doc("the claim that holds the user's name"),
+      kvhost::string("user_claim", "sub")
+          .reloadable()
+          .doc("the claim that holds the user's name; a dot can lead into a nested object"),
       kvhost::string("roles_claim", "roles")
           .reloadable()
-          .doc("the claim that lists the user's roles; a dot leads into a nested object, as in "
-               "realm_access.roles"),
+          .doc("the claim that lists the user's roles; a dot can lead into a nested object, as "
+               "in realm_access.roles"),
       kvhost::duration("leeway", "0s")
           .max("10m")
           .reloadable()
@@ -47,8 +49,8 @@ class JwtAuthenticator final : public Authenticator {
          config.string("user_claim"), config.string("roles_claim"),
          std::chrono::duration_cast<std::chrono::milliseconds>(config.duration("leeway"))});
     if (const std::string path = config.string("key_file"); !path.empty()) {
-      const auto pem = read_file(path, kMaxKeyFileBytes);
-      const Status added = pem ? verifier.add_keys(*pem).with_context(path) : pem.error();
+      const auto text = read_file(path, kMaxKeyFileBytes);
+      const Status added = text ? verifier.add_keys(*text).with_context(path) : text.error();
       if (!added.is_ok()) return config.fail("key_file", added.message());
     }
     return std::make_unique<JwtAuthenticator>(std::move(verifier));
@@ -56,7 +58,8 @@ class JwtAuthenticator final : public Authenticator {
   explicit JwtAuthenticator(Verifier verifier) : verifier_(std::move(verifier)) {}
 
   void authenticate(const Credentials& credentials, LoginDone done) override {
-    const auto now_ms = static_cast<uint64_t>(std::time(nullptr)) * 1000;
+    const auto now_ms = static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
+                                              std::chrono::milliseconds(1));
     const Result<Identity> identity = verifier_.verify(credentials.secret, now_ms);
     if (!identity) return done.fail(identity.error());
     if (!credentials.user.empty() && credentials.user != identity->user) {
@@ -78,4 +81,4 @@ class JwtAuthenticator final : public Authenticator {
 
 KVHOST_PLUGIN("org.kvhost.auth-jwt", KVHOST_VERSION,
               kvhost::authenticator<kvhost::jwt::JwtAuthenticator>(
-                  "jwt", "accepts JSON Web Tokens that are signed with RSA or ECDSA"))
+                  "jwt", "accepts JSON Web Tokens that are signed with RSA, ECDSA or Ed25519"))

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "key_file.hpp"
 #include "kvhost/authenticator.hpp"
 
 namespace kvhost::jwt {
@@ -27,8 +28,8 @@ class Verifier {
  public:
   explicit Verifier(Rules rules) : rules_(std::move(rules)) {}
 
-  // Adds every public key or certificate in `pem`. CONFIG_ERROR if one does not fit the algorithm.
-  Status add_keys(std::string_view pem);
+  // Adds the keys in the content of a key file, as read_keys() finds them.
+  Status add_keys(std::string_view text);
   // NOT_SUPPORTED if the text is not a JWT, and UNAUTHENTICATED if the JWT is not acceptable.
   Result<Identity> verify(std::string_view token, uint64_t now_ms) const;
   // Whether the key and the rules that produced an identity's stamp are still in force.
@@ -37,7 +38,7 @@ class Verifier {
 
  private:
   struct Key {
-    std::string pem;
+    NamedKey named;
     std::string stamp;
   };
 

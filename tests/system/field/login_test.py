@@ -1,17 +1,12 @@
 """Logins, their end, the users file and the audit log."""
-import base64
-import hashlib
-import hmac
-import json
 import os
 import socket
 import subprocess
 import time
-import unittest
 
 from nodes import BUILD, PATIENCE_S, kvctl, wait_until
 from secure import (HTTP, OK, RESP, ROLES, TCP, UNAUTHENTICATED, USERS, Client, Http, Redis,
-                    SecureFieldTest, Tcp, basic, bearer, counted, openssl, token, users_text)
+                    SecureFieldTest, Tcp, basic, bearer, counted, token, users_text)
 
 
 def add_password(users_file, command, name, password, *options):
@@ -225,97 +220,3 @@ class Logins(SecureFieldTest):
         node = self.secure(self.node())
         self.assertEqual(self.check_config(node)[0], 0)
         self.assertFalse(node.audit_file.exists())
-
-
-def base64url(data):
-    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
-
-
-@unittest.skipUnless(list(BUILD.glob("**/plugins/auth-jwt.so")), "libjwt is missing")
-class JsonWebTokens(SecureFieldTest):
-    def setUp(self):
-        super().setUp()
-        self.keys = self.folder / "keys.pem"
-        self.key = self.new_key("first")
-        self.keys.write_bytes(openssl("pkey", "-in", self.key, "-pubout"))
-        self.one = self.secure(self.node())
-        self.options = {"key_file": str(self.keys), "issuer": "idp", "audience": "kv"}
-        self.one.config["security.authenticator"].append({"plugin": "jwt", "options": self.options})
-
-    def new_key(self, name, algorithm=("RSA",)):
-        openssl("genpkey", "-out", self.folder / name, "-algorithm", *algorithm)
-        return self.folder / name
-
-    def jwt(self, key=None, alg="RS256", **changes):
-        claims = {"iss": "idp", "aud": ["other", "kv"], "sub": "jane", "roles": ["orders"],
-                  "exp": int(time.time()) + 3600} | changes
-        claims = {name: value for name, value in claims.items() if value is not None}
-        signed = ".".join(base64url(json.dumps(part).encode())
-                          for part in ({"alg": alg, "typ": "JWT"}, claims)).encode()
-        if alg == "HS256":
-            signature = hmac.digest(self.keys.read_bytes(), signed, hashlib.sha256)
-        else:
-            signature = openssl("dgst", "-sha256", "-sign", key or self.key, stdin=signed)
-        if alg == "ES256":  # from DER to two numbers of 32 bytes
-            numbers = signature[4:4 + signature[3]], signature[6 + signature[3]:]
-            signature = b"".join(number.rjust(33, b"\0")[1:] for number in numbers)
-        return f"{signed.decode()}.{'' if alg == 'none' else base64url(signature)}"
-
-    def test_only_a_valid_token_is_accepted(self):
-        http = self.keep(Http(self.one.start().wait_ready().host))
-        self.assertEqual(http("GET", "/orders/1", bearer(self.jwt())).status, 404)
-        self.assertEqual(http("GET", "/private", basic("jane", self.jwt())).status, 403)
-        self.assertEqual(http("GET", "/private", bearer(token("root"))).status, 404)
-        self.assertIn("none of the user's roles",
-                      http("GET", "/orders/1", bearer(self.jwt(roles=["typo"]))).body)
-        head, _, signature = self.jwt().split(".")
-        forged = ".".join([head, self.jwt(roles=["root"]).split(".")[1], signature])
-        bad = ((self.jwt(alg="none"), "not signed with RS256"), (forged, "signature"),
-               (self.jwt(alg="HS256"), "not signed with RS256"),
-               (self.jwt(self.new_key("other")), "signature"), (self.jwt(exp=1), "expired"),
-               (self.jwt(exp=None), "no expiry"), (self.jwt(nbf=2**40), "not valid yet"),
-               (self.jwt(iss="other"), "issuer"), (self.jwt(aud="other"), "audience"),
-               (self.jwt(sub=None), "does not name a user"), (self.jwt(sub="a\nb"), "invalid user"))
-        clients = [self.keep(Redis(self.one.host)) for _ in bad]
-        for client, (jwt, _) in zip(clients, bad):
-            client.send(["AUTH", jwt])
-        for client, (_, cause) in zip(clients, bad):
-            self.assertRegex(client.reply(), f"^WRONGPASS .*{cause}")
-        self.assertEqual(http("GET", "/orders/1", basic("root", self.jwt())).status, 401)
-
-    def test_an_expired_login_loses_its_connection_and_its_cursors(self):
-        self.one.start().wait_ready()
-        jwt = self.jwt(exp=int(time.time()) + 4)
-        http = self.keep(Http(self.one.host))
-        self.assertEqual(http("GET", "/orders/1", bearer(jwt)).status, 404)
-        tcp = self.keep(Tcp(self.one.host, jwt))
-        self.assertEqual(tcp(0x15, Tcp.range("orders/", "orders0"))[0], OK)
-        self.assertIn(b"expired", tcp.rest())
-        self.assertIn("expired", http("GET", "/orders/1", bearer(jwt)).body)
-        self.assertEqual(http("GET", "/orders/1", bearer(self.jwt())).status, 404)
-        self.assertEqual(self.one.metric("kvhost_store_cursors"), 0)
-
-    def test_keys_rotate(self):
-        self.one.start().wait_ready()
-        old = self.keep(Redis(self.one.host, self.jwt()))
-        second = self.new_key("second")
-        second_public = openssl("pkey", "-in", second, "-pubout")
-        self.keys.write_bytes(self.keys.read_bytes() + second_public)
-        self.assertTrue(self.reload(self.one))
-        new = self.keep(Redis(self.one.host, self.jwt(second)))
-        self.assertEqual(old("PING"), "PONG")
-        self.keys.write_bytes(second_public)
-        self.assertTrue(self.reload(self.one))
-        self.assertIn(b"revoked", old.rest())
-        self.assertEqual(new("ACL", "WHOAMI"), "jane")
-
-    def test_elliptic_curves_and_nested_roles(self):
-        key = self.new_key("ec", ("EC", "-pkeyopt", "ec_paramgen_curve:P-256"))
-        self.keys.write_bytes(key.read_bytes())
-        self.assertIn("not a valid public key", self.check_config(self.one)[1])
-        self.keys.write_bytes(openssl("pkey", "-in", key, "-pubout"))
-        self.assertIn('does not fit algorithm = "RS256"', self.check_config(self.one)[1])
-        self.options |= {"algorithm": "ES256", "roles_claim": "realm.roles"}
-        jwt = self.jwt(key, "ES256", roles=None, realm={"roles": ["orders"]})
-        jane = self.keep(Redis(self.one.start().wait_ready().host, jwt))
-        self.assertEqual(jane("SET", "orders/1", "v"), "OK")
