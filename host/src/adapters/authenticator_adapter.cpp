@@ -74,6 +74,18 @@ std::string AuthenticatorAdapter::fingerprint() const {
   return digest;
 }
 
+std::vector<Identity> AuthenticatorAdapter::list_users() const {
+  std::vector<Identity> users;
+  if (!KVH_HAS(table(), kvh_authenticator, list_users)) return users;
+  const auto add = [](void* ctx, const kvh_identity* raw) noexcept {
+    if (raw == nullptr || !KVH_COVERS(raw, kvh_identity, stamp)) return;
+    detail::swallowed(
+        [&] { static_cast<std::vector<Identity>*>(ctx)->push_back(Identity::from(*raw)); });
+  };
+  table()->list_users(instance_->self(), {add, &users});
+  return users;
+}
+
 void AuthenticatorAdapter::retire() {
   if (is_retired_.exchange(true)) return;
   calls_.wait();

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "access/access_policy.hpp"
 #include "plugin/component_instance.hpp"
@@ -25,6 +26,7 @@ class AuthenticatorAdapter final : public IdentitySource {
   void authenticate(const Credentials& credentials, Done done) override;
   std::optional<Identity> refresh(const Identity& earlier) override;
   std::string fingerprint() const;
+  std::vector<Identity> list_users() const;
 
   // Only before retire().
   ComponentInstance& instance() const { return *instance_; }

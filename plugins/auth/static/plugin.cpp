@@ -84,6 +84,13 @@ class StaticAuthenticator final : public Authenticator {
     return sha256(text);
   }
 
+  std::vector<Identity> list_users() const override {
+    std::vector<Identity> all;
+    all.reserve(by_name_.size());
+    for (const auto& [name, user] : by_name_) all.push_back(identity_of(user, {}));
+    return all;
+  }
+
  private:
   Status load(const std::string& path) {
     KVHOST_TRY_ASSIGN(const std::string text, read_file(path, kMaxFileBytes));

@@ -110,6 +110,8 @@ class Authenticator {
   virtual std::optional<Identity> refresh(const Identity& /*earlier*/) { return std::nullopt; }
   // A digest of the users, which the nodes of a cluster compare.
   virtual std::string fingerprint() const { return {}; }
+  // The users that are known in advance, with their roles. The host warns about undefined roles.
+  virtual std::vector<Identity> list_users() const { return {}; }
 };
 
 // Compares two secrets in a time that depends only on their lengths.

@@ -1,6 +1,7 @@
 /* The place of every slot of every table, frozen. A line that fails says that an old plugin would read
  * the wrong slot: append at the end instead, or make a new interface id. A new slot gets a new line;
  * no line is ever changed. 64-bit targets. */
+#include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/types.h"
 #include "kvhost/abi/host.h"
 #include "kvhost/abi/plugin.h"
@@ -452,6 +453,13 @@ FROZEN(kvh_exporter, size, 0);
 FROZEN(kvh_exporter, reserved, 4);
 FROZEN(kvh_exporter, attach, 8);
 FROZEN(kvh_exporter, addresses, 16);
+
+FROZEN(kvh_authenticator, size, 0);
+FROZEN(kvh_authenticator, reserved, 4);
+FROZEN(kvh_authenticator, authenticate, 8);
+FROZEN(kvh_authenticator, refresh, 16);
+FROZEN(kvh_authenticator, fingerprint, 24);
+FROZEN(kvh_authenticator, list_users, 32);
 
 FROZEN(kvh_shard, size, 0);
 FROZEN(kvh_shard, reserved, 4);

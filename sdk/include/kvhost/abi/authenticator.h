@@ -67,6 +67,9 @@ typedef struct kvh_authenticator {
   /* [control thread] Optional. Sends a digest of its users. Nodes compare their digests, so that
    * `kvctl cluster status` can show when their users differ. */
   int32_t (*fingerprint)(void* self, kvh_bytes_sink sink) KVH_NOEXCEPT;
+  /* Since ABI 1.2. [control thread, before `start`] Optional. Sends `user` and `roles` of every
+   * user that it knows in advance, so that the host can warn about roles that are not defined. */
+  int32_t (*list_users)(void* self, kvh_identity_sink sink) KVH_NOEXCEPT;
 } kvh_authenticator;
 
 #ifdef __cplusplus

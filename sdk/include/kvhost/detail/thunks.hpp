@@ -288,8 +288,14 @@ struct AuthenticatorThunks {
       return KVH_OK;
     });
   }
-  static constexpr kvh_authenticator kTable = {sizeof(kvh_authenticator), 0, &authenticate,
-                                               &refresh, &fingerprint};
+  static int32_t list_users(void* self, kvh_identity_sink sink) noexcept {
+    return guarded(nullptr, "list_users", [&]() -> int32_t {
+      for (const Identity& user : Instance<T>::of(self).list_users()) user.send(sink);
+      return KVH_OK;
+    });
+  }
+  static constexpr kvh_authenticator kTable = {
+      sizeof(kvh_authenticator), 0, &authenticate, &refresh, &fingerprint, &list_users};
 };
 
 // ---- replication
