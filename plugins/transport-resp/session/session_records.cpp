@@ -29,6 +29,14 @@ std::vector<std::string_view> without_secrets(const Command& command, Arguments 
     }
     const auto is_auth = [](std::string_view word) { return equal_ignoring_case(word, "auth"); };
     if (std::ranges::count_if(shown, is_auth) == 1) last = std::min(last, first + 2);
+  } else if (command.full_name == "config|set") {
+    // Redis has settings such as requirepass and masterauth.
+    for (std::size_t i = 2; i + 1 < shown.size(); i += 2) {
+      const std::string_view end = shown[i].substr(std::max<std::size_t>(shown[i].size(), 4) - 4);
+      if (equal_ignoring_case(end, "pass") || equal_ignoring_case(end, "auth")) {
+        shown[i + 1] = kRedacted;
+      }
+    }
   }
   for (std::size_t i = first; i < last; ++i) shown[i] = kRedacted;
   return shown;

@@ -19,6 +19,11 @@ constexpr std::size_t kMaxOps = 1024;
 constexpr std::size_t kMaxBytes = std::size_t{1} << 20;
 constexpr std::size_t kKeptBatches = 8;
 
+// The audit log names the connection that has sent a range delete, so it gets its own batch.
+bool is_range_delete(std::span<const kvh_op> ops) {
+  return !ops.empty() && ops[0].type == KVH_OP_DELETE_RANGE;
+}
+
 }  // namespace
 
 // One batch: filled on the loop, carried out by the store, answered on the loop.
@@ -47,7 +52,9 @@ class CombinedWrite final : public Task {
     to.add(*entry.session, entry.slot, entry.space,
            std::span(ops_).subspan(entry.first_op, entry.op_count), entry.reply);
   }
-  bool is_full() const { return ops_.size() >= kMaxOps || bytes_ >= kMaxBytes; }
+  bool is_full() const {
+    return ops_.size() >= kMaxOps || bytes_ >= kMaxBytes || is_range_delete(ops_);
+  }
   // A conditional write is a batch of its own, and increments keep to themselves.
   bool takes(DirectReply kind) const {
     if (entries_.empty()) return true;
@@ -228,7 +235,8 @@ void WriteCombiner::add(Session& session, uint64_t slot, uint32_t space,
   auto place = std::ranges::find(open_, group, [](const auto& batch) { return batch->group(); });
   if (place == open_.end()) {
     place = open_.insert(place, fresh(reply, group));
-  } else if (ops.size() >= kMaxOps || bytes >= kMaxBytes || !(*place)->takes(reply)) {
+  } else if (ops.size() >= kMaxOps || bytes >= kMaxBytes || is_range_delete(ops) ||
+             !(*place)->takes(reply)) {
     // A large command goes alone: its failure is its own.
     submit(std::exchange(*place, fresh(reply, group)));
   }

@@ -37,11 +37,20 @@ std::string missing_key(const char* access, uint32_t space, std::string_view key
   return std::string(access) + " access to the key " + quoted_key(key) + in_space(space);
 }
 
+std::string range_text(uint32_t space, std::string_view start,
+                       std::optional<std::string_view> end) {
+  return "from " + (start.empty() ? "the first key" : quoted_key(start)) + " to " +
+         (end ? quoted_key(*end) : "the last key") + in_space(space);
+}
+
 std::string missing_range(const char* access, uint32_t space, std::string_view start,
                           std::optional<std::string_view> end) {
-  return std::string(access) + " access to the whole range from " +
-         (start.empty() ? "the first key" : quoted_key(start)) + " to " +
-         (end ? quoted_key(*end) : "the last key") + in_space(space);
+  return std::string(access) + " access to the whole range " + range_text(space, start, end);
+}
+
+std::optional<std::string_view> end_of_range(const kvh_op& op) {
+  if ((op.flags & KVH_OP_TO_END) != 0) return std::nullopt;
+  return detail::to_view(op.value);
 }
 
 std::string missing_for_op(const Permissions& permissions, const kvh_op& op, uint32_t call_space) {
@@ -51,8 +60,7 @@ std::string missing_for_op(const Permissions& permissions, const kvh_op& op, uin
   if (op.type != KVH_OP_DELETE_RANGE) {
     return writable.contains(key) ? std::string() : missing_key("write", space, key);
   }
-  std::optional<std::string_view> end;
-  if ((op.flags & KVH_OP_TO_END) == 0) end = detail::to_view(op.value);
+  const std::optional<std::string_view> end = end_of_range(op);
   return writable.covers(key, end) ? std::string() : missing_range("write", space, key, end);
 }
 
@@ -129,6 +137,19 @@ Status Authorizer::check_write(const kvh_call& call, const WriteInput& input,
     if (call.request_id.size != 0) user = principal->identity.user;
     return std::string();
   });
+}
+
+void Authorizer::audit_range_deletes(const kvh_call& call, const WriteInput& input) const {
+  for (uint64_t i = 0; i < input.op_count; ++i) {
+    const kvh_op op = input.op(i);
+    if (op.type != KVH_OP_DELETE_RANGE) continue;
+    const uint32_t space = space_of(op.flags, call.space);
+    if (space >= kClientSpaces) continue;
+    const std::string range = range_text(space, detail::to_view(op.key), end_of_range(op));
+    sessions_.with_client(call.session, [&](const SessionClient& client) {
+      logins_.audit({.event = "range-delete", .detail = range}, client);
+    });
+  }
 }
 
 Status Authorizer::check_ranges(uint64_t session, uint32_t space,

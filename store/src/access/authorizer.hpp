@@ -32,6 +32,8 @@ class Authorizer {
   Status check_read(const kvh_call& call, const kvh_bytes* keys, uint64_t count) const;
   // Sets `user`, which stays empty without authentication, if the call has a request id.
   Status check_write(const kvh_call& call, const WriteInput& input, std::string& user) const;
+  // For a write that has been admitted, with or without authentication.
+  void audit_range_deletes(const kvh_call& call, const WriteInput& input) const;
   Status check_ranges(uint64_t session, uint32_t space, std::span<const KeyInterval> ranges,
                       std::string_view action = "scan") const;
   // The parts of `range` that the session may read.

@@ -6,6 +6,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/size_text.hpp"
 #include "admin/admin_commands.hpp"
+#include "admin/audited_arguments.hpp"
 #include "admin/backup_source_commands.hpp"
 #include "admin/digest_command.hpp"
 #include "request/store_core.hpp"
@@ -18,6 +19,8 @@ using detail::to_view;
 // What a strategy may take for a command, where the caller does not say.
 constexpr uint64_t kClusterPatienceNs = 60'000'000'000;
 constexpr uint64_t kMaxArgumentBytes = 1 << 20;
+// These are parsed before the right is checked.
+constexpr uint64_t kMaxShownBytes = 16 << 10;
 
 // Shards send this command to each other several times a second, so only denials are audited. Its
 // arguments may hold a value of the largest size.
@@ -128,12 +131,12 @@ int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh
     if (to_view(name) == kBackupReadCommand && arguments.size <= kMaxArgumentBytes) {
       return core.authorizer.check_rights(call->session, KVH_RIGHT_ADMIN, kBackupReadCommand);
     }
-    const bool is_shown = !has_secret_arguments(to_view(name)) && to_view(arguments) != "{}";
+    const bool is_known = is_for_cluster(core, to_view(name)) || is_admin_command(to_view(name));
+    const bool is_shown =
+        is_known && !has_secret_arguments(to_view(name)) && arguments.size <= kMaxShownBytes;
     KVHOST_TRY(core.authorizer.use_rights(call->session, KVH_RIGHT_ADMIN, to_view(name),
-                                          is_shown ? to_view(arguments) : ""));
-    if (!is_for_cluster(core, to_view(name)) && !is_admin_command(to_view(name))) {
-      return unknown_command(to_view(name), core.ordering != nullptr);
-    }
+                                          is_shown ? audited_arguments(to_view(arguments)) : ""));
+    if (!is_known) return unknown_command(to_view(name), core.ordering != nullptr);
     if (arguments.size <= kMaxArgumentBytes) return {};
     return {StatusCode::TOO_LARGE, "the arguments are " + std::to_string(arguments.size) +
                                        " bytes; the limit is " +

@@ -155,6 +155,7 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
   KVHOST_ASSERT(is_service_session(call->session) || !names_private_space(*call, input),
                 "a client's write to an internal key space has been admitted");
   count_operations(input, *core.counters);
+  core.authorizer.audit_range_deletes(*call, input);
   kvh_call timed = *call;
   timed.deadline_ns = time.deadline_ns;
   // One user must not see or block the request ids of another. No user name contains a zero byte.
