@@ -103,6 +103,10 @@ Result<std::shared_ptr<ssl::context>> tls_context(const TlsFiles& files) {
   context->set_options(ssl::context::default_workarounds | ssl::context::no_sslv2 |
                        ssl::context::no_sslv3 | ssl::context::no_tlsv1 | ssl::context::no_tlsv1_1);
   context->set_verify_mode(ssl::verify_peer | ssl::verify_fail_if_no_peer_cert);
+  // Otherwise OpenSSL trusts an issuing authority only together with its root.
+  X509_STORE_set_flags(SSL_CTX_get_cert_store(context->native_handle()), X509_V_FLAG_PARTIAL_CHAIN);
+  // Otherwise OpenSSL asks on the terminal for the password of an encrypted key.
+  context->set_password_callback([](std::size_t, ssl::context::password_purpose) { return ""; });
   boost::system::error_code failure;
   const auto wrong = [&](const char* option, const std::string& file) {
     return Status(StatusCode::CONFIG_ERROR,

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -21,17 +22,22 @@ type peerTLS struct {
 	current atomic.Pointer[tls.Config]
 }
 
+// loadPeerTLS accepts a byte order mark at the start of a file, as OpenSSL and so the host's check do.
 func loadPeerTLS(c *Config) (*tls.Config, error) {
-	certificate, err := tls.LoadX509KeyPair(c.TLSCert, c.TLSKey)
-	if err != nil {
-		return nil, err
+	pem := map[string][]byte{}
+	for _, path := range []string{c.TLSCert, c.TLSKey, c.TLSCA} {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		pem[path] = bytes.TrimPrefix(text, []byte("\ufeff"))
 	}
-	text, err := os.ReadFile(c.TLSCA)
+	certificate, err := tls.X509KeyPair(pem[c.TLSCert], pem[c.TLSKey])
 	if err != nil {
 		return nil, err
 	}
 	authorities := x509.NewCertPool()
-	if !authorities.AppendCertsFromPEM(text) {
+	if !authorities.AppendCertsFromPEM(pem[c.TLSCA]) {
 		return nil, errors.New(c.TLSCA + " holds no PEM certificate")
 	}
 	return &tls.Config{
