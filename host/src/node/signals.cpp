@@ -38,6 +38,7 @@ void Signals::block() {
   struct sigaction ignore {};
   ignore.sa_handler = SIG_IGN;
   sigaction(SIGPIPE, &ignore, nullptr);
+  sigaction(SIGXFSZ, &ignore, nullptr);
 }
 
 Signals::Signals(Callbacks callbacks)

@@ -3,6 +3,7 @@
 // SIGTERM, SIGINT   the first stops the node in order, a second one ends the process at once
 // SIGHUP            reloads the configuration
 // SIGPIPE           ignored: writing to a closed connection is an error like any other
+// SIGXFSZ           ignored: so is writing beyond the limit on the size of files
 //
 // Threads:   block() in main before any other thread is made; the callbacks run on the signal
 // thread.

@@ -1,12 +1,10 @@
 #include "security/audit_log.hpp"
 
-#include <fcntl.h>
 #include <pthread.h>
 
 #include <algorithm>
 #include <array>
 #include <ctime>
-#include <filesystem>
 #include <utility>
 
 #include "kvhost/engine/clock.hpp"
@@ -16,14 +14,10 @@ namespace kvhost::host {
 namespace {
 
 constexpr std::size_t kQueueBytes = 4 << 20;
-// Anyone can cause failures, so they may fill only half of the queue.
+// Anyone can cause failed logins and denials, so they may fill only half of the queue.
 constexpr std::size_t kFailureQueueBytes = kQueueBytes / 2;
 constexpr std::size_t kLongestField = 1024;
-
-Status cannot_write(const std::string& path, int error) {
-  return {StatusCode::CONFIG_ERROR,
-          "audit.file: cannot write to " + path + ": " + std::generic_category().message(error)};
-}
+constexpr std::chrono::seconds kStopPatience{2};
 
 }  // namespace
 
@@ -36,8 +30,8 @@ std::string audit_line(const AuditEvent& event, uint64_t unix_ms) {
                      std::to_string(1000 + unix_ms % 1000).substr(1) + "Z\"";
   const auto add = [&line](const char* name, std::string_view text) {
     if (text.empty()) return;
-    line.append(",\"").append(name).append("\":") +=
-        support::json_string(text.substr(0, kLongestField));
+    line.append(",\"").append(name).append("\":") += support::json_string(
+        std::string(text.substr(0, kLongestField)) + (text.size() > kLongestField ? "..." : ""));
   };
   add("event", event.event);
   line += event.is_ok ? ",\"ok\":true" : ",\"ok\":false";
@@ -52,31 +46,13 @@ std::string audit_line(const AuditEvent& event, uint64_t unix_ms) {
 AuditLog::~AuditLog() {
   {
     const std::lock_guard lock(mutex_);
-    is_stopping_ = true;
+    stop_deadline_ = std::chrono::steady_clock::now() + kStopPatience;
   }
   changed_.notify_all();
   if (thread_.joinable()) thread_.join();
 }
 
-Status AuditLog::check(const std::string& path) {
-  if (path.empty()) return {};
-  std::error_code ignored;
-  if (std::filesystem::is_directory(path, ignored)) return cannot_write(path, EISDIR);
-  if (::access(path.c_str(), W_OK) == 0) return {};
-  if (errno != ENOENT) return cannot_write(path, errno);
-  const std::string directory = std::filesystem::path(path).parent_path();
-  return ::access(directory.c_str(), W_OK | X_OK) == 0 ? Status() : cannot_write(path, errno);
-}
-
-Result<AuditLog::File> AuditLog::open(const std::string& path) {
-  if (path.empty()) return File();
-  // A pipe that nobody reads must not block the thread, which a shutdown waits for.
-  ScopedFd file(::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600));
-  if (!file.is_open()) return cannot_write(path, errno);
-  return std::make_shared<const ScopedFd>(std::move(file));
-}
-
-void AuditLog::use(File file) {
+void AuditLog::use(std::shared_ptr<AuditFile> file) {
   const std::lock_guard lock(mutex_);
   is_on_ = file != nullptr;
   if (!is_on_) return;
@@ -88,7 +64,8 @@ void AuditLog::record(const AuditEvent& event) {
   if (!is_on_) return;
   const std::string line = audit_line(event, engine::system_clock().wall_ms());
   const std::lock_guard lock(mutex_);
-  if (queue_.size() >= (event.is_ok ? kQueueBytes : kFailureQueueBytes)) {
+  const bool is_refusal = !event.is_ok && event.event != "reload";
+  if (queue_.size() >= (is_refusal ? kFailureQueueBytes : kQueueBytes)) {
     ++dropped_;
     return;
   }
@@ -99,44 +76,53 @@ void AuditLog::record(const AuditEvent& event) {
 void AuditLog::run() {
   ::pthread_setname_np(::pthread_self(), "kvhost-audit");
   std::unique_lock lock(mutex_);
-  for (;;) {
-    changed_.wait(lock, [this] { return is_stopping_ || !queue_.empty(); });
-    if (queue_.empty()) return;
-    std::string lines = std::exchange(queue_, {});
-    const File file = file_;
+  for (bool is_last = false; !is_last;) {
+    changed_.wait(lock, [this] { return stop_deadline_ || !queue_.empty(); });
+    is_last = stop_deadline_.has_value();
+    const std::string lines = std::exchange(queue_, {});
     lock.unlock();
-    detail::swallowed([&] { write(*file, std::move(lines)); });
+    detail::swallowed([&] { write_events(lines); });
     lock.lock();
   }
+  if (dropped_ == reported_drops_) return;
+  detail::swallowed([&] {
+    log_.error(std::to_string(dropped_ - reported_drops_) +
+               " audit events were dropped, and the audit file does not record that");
+  });
 }
 
-void AuditLog::write(const ScopedFd& file, std::string lines) {
-  const auto events = static_cast<uint64_t>(std::ranges::count(lines, '\n'));
-  const uint64_t drops = dropped_;
-  if (drops != reported_drops_) {
+void AuditLog::write_events(std::string_view lines) {
+  if (const uint64_t drops = dropped_; drops != reported_drops_) {
     const std::string count = std::to_string(drops - reported_drops_);
-    lines += audit_line({.event = "dropped", .is_ok = false, .detail = count},
-                        engine::system_clock().wall_ms());
+    const std::string notice = audit_line({.event = "dropped", .is_ok = false, .detail = count},
+                                          engine::system_clock().wall_ms());
+    if (write(notice) == 0) reported_drops_ = drops;
   }
-  if (has_torn_line_ && ::write(file.get(), "\n", 1) == 1) has_torn_line_ = false;
-  std::string_view rest = lines;
-  while (!rest.empty()) {
-    const ssize_t written = ::write(file.get(), rest.data(), rest.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written < 0) break;
-    has_torn_line_ = rest[static_cast<std::size_t>(written) - 1] != '\n';
-    rest.remove_prefix(static_cast<std::size_t>(written));
+  if (!lines.empty()) dropped_ += write(lines);
+}
+
+uint64_t AuditLog::write(std::string_view lines) {
+  int error = EAGAIN;
+  for (bool is_late = false; error == EAGAIN && !is_late;) {
+    {
+      const std::lock_guard lock(mutex_);
+      is_late = stop_deadline_ && *stop_deadline_ <= std::chrono::steady_clock::now();
+      // A pipe that was opened again must get the rest of its line first.
+      if (written_file_ == nullptr || !written_file_->is_inside_line() ||
+          written_file_->path() != file_->path()) {
+        written_file_ = file_;
+      }
+    }
+    // After the deadline, a line that the pipe has taken in part is not continued by another.
+    if (is_late && written_file_->is_inside_line()) break;
+    error = written_file_->write(lines);
   }
-  if (rest.empty()) {
-    reported_drops_ = drops;
-    is_failing_ = false;
-    return;
+  if (error != 0 && !is_failing_) {
+    log_.error("cannot write to the audit file, so its events are dropped: " +
+               (error == EAGAIN ? "the pipe is full" : std::generic_category().message(error)));
   }
-  const int error = errno;
-  dropped_ += std::min(events, static_cast<uint64_t>(std::ranges::count(rest, '\n')));
-  if (std::exchange(is_failing_, true)) return;
-  log_.error("cannot write to the audit file, so its events are dropped: " +
-             std::generic_category().message(error));
+  is_failing_ = error != 0;
+  return static_cast<uint64_t>(std::ranges::count(lines, '\n'));
 }
 
 }  // namespace kvhost::host

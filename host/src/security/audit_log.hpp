@@ -2,22 +2,24 @@
 // never delays a request.
 //
 // Threads:   record() and dropped() on any; the rest on the control thread.
-// Lifetime:  the destructor writes what is queued.
+// Lifetime:  the destructor writes what is queued, but waits only briefly for a full pipe.
 // Errors:    a line that does not fit in the queue or cannot be written is counted as dropped.
 // Format:    docs/formats/audit.md
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 
 #include "access/access_policy.hpp"
-#include "kvhost/listen.hpp"
 #include "logging/log.hpp"
+#include "security/audit_file.hpp"
 
 namespace kvhost::host {
 
@@ -26,26 +28,22 @@ std::string audit_line(const AuditEvent& event, uint64_t unix_ms);
 
 class AuditLog {
  public:
-  using File = std::shared_ptr<const ScopedFd>;
-
   explicit AuditLog(ComponentLog log) : log_(std::move(log)) {}
   ~AuditLog();
   AuditLog(const AuditLog&) = delete;
   AuditLog& operator=(const AuditLog&) = delete;
 
-  // Whether open() is likely to succeed. It creates nothing.
-  static Status check(const std::string& path);
-  // Null for an empty path.
-  static Result<File> open(const std::string& path);
   // Null turns the log off.
-  void use(File file);
+  void use(std::shared_ptr<AuditFile> file);
 
   void record(const AuditEvent& event);
   uint64_t dropped() const { return dropped_; }
 
  private:
   void run();
-  void write(const ScopedFd& file, std::string lines);
+  void write_events(std::string_view lines);
+  // Returns the number of lines that could not be written.
+  uint64_t write(std::string_view lines);
 
   ComponentLog log_;
   std::atomic<bool> is_on_{false};
@@ -54,13 +52,13 @@ class AuditLog {
   // The thread's.
   uint64_t reported_drops_ = 0;
   bool is_failing_ = false;
-  bool has_torn_line_ = false;
+  std::shared_ptr<AuditFile> written_file_;
 
   std::mutex mutex_;
   std::condition_variable changed_;
-  File file_;
+  std::shared_ptr<AuditFile> file_;
   std::string queue_;
-  bool is_stopping_ = false;
+  std::optional<std::chrono::steady_clock::time_point> stop_deadline_;
   std::thread thread_;
 };
 

@@ -127,7 +127,7 @@ std::unique_ptr<SecurityState> NodeSecurity::load(
   for (const CertificateExpiry& certificate : state->certificates) {
     if (!certificate.flaw.empty()) log_.error(certificate.file + " " + certificate.flaw);
   }
-  report(values.at("audit.file").place, AuditLog::check(state->settings.audit_file));
+  report(values.at("audit.file").place, AuditFile::check(state->settings.audit_file));
   for (const PlannedComponent& planned : authenticators) {
     const std::size_t errors = diagnostics.items().size();
     auto instance =
@@ -146,7 +146,7 @@ Status NodeSecurity::start(SecurityState& state) {
   for (const auto& authenticator : state.authenticators) {
     KVHOST_TRY(authenticator->instance().start());
   }
-  KVHOST_TRY_ASSIGN(state.audit_file, AuditLog::open(state.settings.audit_file));
+  KVHOST_TRY_ASSIGN(state.audit_file, AuditFile::open(state.settings.audit_file));
   return {};
 }
 

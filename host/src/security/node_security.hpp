@@ -31,7 +31,7 @@ struct SecurityState {
   std::optional<tls::Context> tls;
   std::vector<CertificateExpiry> certificates;
   std::vector<std::shared_ptr<AuthenticatorAdapter>> authenticators;
-  AuditLog::File audit_file;
+  std::shared_ptr<AuditFile> audit_file;
 };
 
 class NodeSecurity final : public AccessHooks {
