@@ -5,7 +5,9 @@
 namespace kvhost::kvctl {
 
 Status run_config_check(Invocation& call) {
-  const auto mistakes = host::check_config_file(call.arguments[0]);
+  std::vector<std::string> warnings;
+  const auto mistakes = host::check_config_file(call.arguments[0], &warnings);
+  for (const auto& warning : warnings) call.streams.err << "kvctl: warning: " << warning << '\n';
   if (call.format == Format::kJson) {
     boost::json::array list;
     for (const auto& mistake : mistakes) list.emplace_back(mistake);

@@ -41,9 +41,12 @@ class Connection final : public kvh_net_connection,
   void settle() noexcept;
   // Closes a connection whose client has not logged in.
   void give_up_login();
+  void close_unless_admitted();
 
   // For the store, until release().
   const std::string& certificate_name() const { return certificate_name_; }
+  // Whether the current TLS settings accept the certificate, if any, that the client has shown.
+  bool is_admitted() const;
   void note_login();
   void end_login();
 
@@ -104,6 +107,7 @@ class Connection final : public kvh_net_connection,
   Alarm alarm_;
   std::string peer_;
   std::string certificate_name_;
+  tls::ClientChain client_chain_;
   std::optional<Loop::PendingLogin> pending_login_;
   std::atomic<bool> has_logged_in_{false};
   void* state_ = nullptr;  // the transport's, until `closed`

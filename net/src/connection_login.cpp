@@ -29,6 +29,9 @@ void Connection::continue_handshake() {
   const Result<Stream::Handshake> step = stream_.handshake(tenant.admission.tls());
   if (!step) {
     loop_.report_handshake_failure(peer_, step.error().message());
+    if (stream_.session().has_rejected_peer()) {
+      tenant.admission.report_rejection(tenant.name, peer_, step.error().message());
+    }
     // The client should get to read the alert that explains the failure.
     stream_.give_up_tls();
     phase_ = Phase::kFlushing;
@@ -48,7 +51,10 @@ void Connection::continue_handshake() {
       loop_.report_handshake_failure(peer_, "the client does not use TLS");
       return hand_to_transport("this port requires TLS, but the client sent plain text");
     case Stream::Handshake::kDone:
-      certificate_name_ = stream_.certificate_name();
+      certificate_name_ = stream_.session().peer_name();
+      client_chain_ = stream_.session().client_chain();
+      // The authorities may have changed during the handshake.
+      if (!is_admitted()) return abort();
       if (!tenant.requires_login) leave_pending_logins();
       return hand_to_transport({});
   }
@@ -102,6 +108,19 @@ void Connection::note_login() {
   if (has_logged_in_.exchange(true)) return;
   loop_.run([weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->leave_pending_logins();
+  });
+}
+
+bool Connection::is_admitted() const {
+  const Tenant& tenant = loop_.endpoint().tenant;
+  return !tenant.uses_tls || tls::admits(tenant.admission.tls(), client_chain_);
+}
+
+void Connection::close_unless_admitted() {
+  contain([&] {
+    if (!is_open() || is_admitted()) return;
+    touch();
+    report_limit(KVH_NET_LOGIN_ENDED);
   });
 }
 

@@ -96,6 +96,10 @@ void Listener::abort_connections() {
   for (const auto& loop : loops_) loop->run([&loop] { loop->abort_connections(); });
 }
 
+void Listener::close_unadmitted() {
+  for (const auto& loop : loops_) loop->run([&loop] { loop->close_unadmitted(); });
+}
+
 void Listener::start() {
   if (tenant_.predecessors.empty()) accept();
   for (; started_ < loops_.size(); ++started_) loops_[started_]->start(started_);

@@ -38,6 +38,7 @@ class Listener final : public kvh_net_listener {
   void begin_accepting();
   void stop_accepting();
   void abort_connections();
+  void close_unadmitted();
   uint64_t handles() const { return endpoint_.handles; }
 
  private:

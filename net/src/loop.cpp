@@ -158,6 +158,11 @@ void Loop::abort_connections() {
   for (const auto& [connection, owner] : connections_) connection->abort();
 }
 
+void Loop::close_unadmitted() {
+  begin_turn();
+  for (const auto& [connection, owner] : connections_) connection->close_unless_admitted();
+}
+
 void Loop::stop() {
   is_stopping_ = true;
   abort_connections();

@@ -49,6 +49,7 @@ class Loop final : public kvh_net_loop {
   // Calls `drained` once, when no socket is open.
   void drain(std::function<void()> drained);
   void abort_connections();
+  void close_unadmitted();
   void stop();
 
   boost::asio::io_context& context() { return context_; }

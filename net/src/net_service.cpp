@@ -140,6 +140,20 @@ uint64_t NetService::unreleased_connections(const kvh_net* table) {
 
 void NetService::set_tls(const tls::Context& context) { admission_->set_tls(context); }
 
+void NetService::close_unadmitted() {
+  for (const auto& tenant : tenants_) {
+    for (Listener* const listener : tenant->listeners) listener->close_unadmitted();
+  }
+}
+
+void NetService::report_rejections_to(RejectionReporter reporter) {
+  admission_->report_rejection = std::move(reporter);
+}
+
+bool NetService::is_admitted(kvh_net_connection* connection) {
+  return of(connection).is_admitted();
+}
+
 std::string NetService::certificate_name(kvh_net_connection* connection) {
   return of(connection).certificate_name();
 }

@@ -43,7 +43,8 @@ class Stream {
   Result<Handshake> handshake(const tls::Context& context);
   // After a failed handshake, so that the rest of the input can be discarded.
   void give_up_tls() { tls_.reset(); }
-  std::string certificate_name() const { return tls_->peer_name(); }
+  // Once the handshake has begun.
+  const tls::Session& session() const { return *tls_; }
 
   // Under TLS, it may complete with no bytes and no failure.
   template <typename Handler>

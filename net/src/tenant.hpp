@@ -12,6 +12,7 @@
 
 #include "kvhost/abi/net.h"
 #include "kvhost/context.hpp"
+#include "kvhost/net/net_service.hpp"
 #include "kvhost/tls/context.hpp"
 #include "memory_budget.hpp"
 
@@ -50,6 +51,8 @@ class Admission {
 
   const uint64_t timeout_ns;
   const uint64_t max_pending;  // for each transport
+  // It is set before the first listener exists.
+  NetService::RejectionReporter report_rejection = [](auto&&... /*facts*/) {};
 
  private:
   mutable std::mutex mutex_;

@@ -62,28 +62,6 @@ Result<int64_t> first_expiry(const File& file) {
   return first;
 }
 
-Result<bool> has_signer_in(const File& certificate, const File& authorities) {
-  KVHOST_TRY_ASSIGN(const auto chain, read_certificates(certificate));
-  KVHOST_TRY_ASSIGN(const auto signers, read_certificates(authorities));
-  for (const auto& link : chain) {
-    for (const auto& signer : signers) {
-      if (is_signed_by(link.get(), signer.get())) return true;
-    }
-  }
-  return false;
-}
-
-Result<bool> has_alternative_name(const File& certificate, const std::string& name) {
-  KVHOST_TRY_ASSIGN(const auto chain, read_certificates(certificate));
-  X509* const leaf = chain.front().get();
-  if (name.empty()) return X509_get_ext_by_NID(leaf, NID_subject_alt_name, -1) >= 0;
-  const bool is_named = X509_check_ip_asc(leaf, name.c_str(), 0) == 1 ||
-                        X509_check_host(leaf, name.data(), name.size(),
-                                        X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr) == 1;
-  ERR_clear_error();
-  return is_named;
-}
-
 Result<bool> share_an_authority(const File& first, const File& second) {
   KVHOST_TRY_ASSIGN(const auto ones, read_certificates(first));
   KVHOST_TRY_ASSIGN(const auto others, read_certificates(second));

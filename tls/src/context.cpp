@@ -52,6 +52,8 @@ Result<Context> Context::load(const Files& files) {
     if (SSL_CTX_load_verify_file(context, files.authorities.path.c_str()) != 1) {
       return files.authorities.error(take_error());
     }
+    // Otherwise OpenSSL trusts an issuing authority only together with its root.
+    X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
   }
   return made;
 }

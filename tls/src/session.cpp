@@ -157,6 +157,15 @@ void Session::end_output() {
   if (SSL_shutdown(ssl_) < 0) ERR_clear_error();
 }
 
+ClientChain Session::client_chain() const {
+  if (SSL_get0_peer_certificate(ssl_) == nullptr) return nullptr;
+  ClientChain chain(X509_chain_up_ref(SSL_get0_verified_chain(ssl_)), Free());
+  if (!chain) throw std::bad_alloc();
+  return chain;
+}
+
+bool Session::has_rejected_peer() const { return SSL_get_verify_result(ssl_) != X509_V_OK; }
+
 std::string Session::peer_name() const {
   const X509* const certificate = SSL_get0_peer_certificate(ssl_);
   if (certificate == nullptr || SSL_get_verify_result(ssl_) != X509_V_OK) return {};

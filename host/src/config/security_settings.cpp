@@ -10,6 +10,13 @@ Role read_role(const OptionValues& values, Diagnostics& diagnostics) {
   for (const OptionValues& grant : values.at("grants").tables) {
     role.grants.push_back({static_cast<uint32_t>(grant.integer("space")), grant.string("prefix"),
                            grant.string("access") == "write"});
+    if (const std::string& prefix = role.grants.back().prefix; prefix.find('*') != prefix.npos) {
+      diagnostics.warn(grant.at("prefix").place,
+                       "[[security.role]] grants: the prefix " + toml_string(prefix) +
+                           " is not a pattern, so its * is matched literally. The prefix " +
+                           toml_string(prefix.substr(0, prefix.find('*'))) +
+                           " covers all keys that begin with that text.");
+    }
   }
   for (const std::string& name : values.at("rights").strings) {
     role.rights |= right_named(name);

@@ -63,8 +63,8 @@ inline constexpr auto kSecurityOptions = kvhost::options(
              "everything"),
     kvhost::file_path("audit.file")
         .reloadable()
-        .doc("the file that records logins, denials, admin commands and reloads; SIGHUP reopens "
-             "it"));
+        .doc("the file that records logins, denials, admin commands, range deletes and reloads; "
+             "SIGHUP reopens it"));
 
 struct SecuritySettings {
   bool allow_insecure = false;

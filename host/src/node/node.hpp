@@ -47,8 +47,8 @@ class Node final : public NodeView {
 
   static Result<std::unique_ptr<Node>> start(NodeParts parts, Log& log, ControlQueue& control);
   // Creates every component and lets it go again: what only a component can say of its options.
-  // Nothing is opened.
-  static Status check(NodeParts parts, Log& log);
+  // Nothing is opened. `diagnostics` must hold no error, and receives the warnings.
+  static Status check(NodeParts parts, Log& log, Diagnostics& diagnostics);
   ~Node() override;
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
@@ -86,7 +86,7 @@ class Node final : public NodeView {
   Node(NodeParts parts, Log& log, ControlQueue& control);
 
   Status run_up();
-  Status create_parts(NodePlan plan);
+  Status create_parts(NodePlan plan, Diagnostics& diagnostics);
   Status start_security();
   Status open_engine();
   // The data, as the strategy needs it: replaceable where there is one.

@@ -148,7 +148,7 @@ std::unique_ptr<SecurityState> Node::load_security(const NodeSettings& settings,
     diagnostics.add({}, started.message());
     return nullptr;
   }
-  if (!state->certificates.empty()) changes.applied.emplace_back("certificates");
+  if (!state->certificates.expiries().empty()) changes.applied.emplace_back("certificates");
   if (!authenticators.empty()) changes.applied.emplace_back("users");
   return state;
 }
@@ -177,6 +177,7 @@ void Node::reload() {
   auto security = diagnostics.empty() ? load_security(*next, changes, diagnostics) : nullptr;
   found_.has_last_reload_failed = security == nullptr || !changes.prepare(diagnostics);
   if (found_.has_last_reload_failed) {
+    security_.reopen_audit_file();
     security_.audit(
         {.event = "reload", .is_ok = false, .detail = diagnostics.to_status().message()});
     publish_pages();
@@ -191,6 +192,7 @@ void Node::reload() {
   settings_ = std::move(*next);
   log_.set_level(settings_.log_level);
   commit(changes);
+  for (const Diagnostic& warning : diagnostics.warnings()) node_log_.warning(warning.to_string());
   node_log_.info(changes.applied.empty() ? "reloaded: no reloadable option has changed"
                                          : "reloaded: " + joined(changes.applied));
   if (!changes.needs_restart.empty()) {

@@ -100,14 +100,17 @@ Result<std::unique_ptr<Node>> Node::start(NodeParts parts, Log& log, ControlQueu
   return node;
 }
 
-Status Node::check(NodeParts parts, Log& log) {
+Status Node::check(NodeParts parts, Log& log, Diagnostics& diagnostics) {
   ControlQueue control;
   Node node(std::move(parts), log, control);
-  return node.create_parts(std::move(node.plan_));
+  node.security_.be_strict();
+  return node.create_parts(std::move(node.plan_), diagnostics);
 }
 
 Status Node::run_up() {
-  KVHOST_TRY(create_parts(std::move(plan_)));
+  Diagnostics diagnostics;
+  KVHOST_TRY(create_parts(std::move(plan_), diagnostics));
+  for (const Diagnostic& warning : diagnostics.warnings()) node_log_.warning(warning.to_string());
   KVHOST_TRY(start_security());
   publish_pages();
   KVHOST_TRY(open_engine());
@@ -130,8 +133,7 @@ Status Node::run_up() {
   return {};
 }
 
-Status Node::create_parts(NodePlan plan) {
-  Diagnostics diagnostics;
+Status Node::create_parts(NodePlan plan, Diagnostics& diagnostics) {
   Status first;
   const auto create = [&](PlannedComponent& planned) {
     auto part = factory_.create(std::move(planned), plan.transports.size(), diagnostics);
@@ -143,6 +145,7 @@ Status Node::create_parts(NodePlan plan) {
   first_security_ =
       security_.load(settings_, plan.authenticators,
                      plan.replication ? &plan.replication->values : nullptr, diagnostics);
+  for (const auto& service : plan.services) security_.check_service(service.values, diagnostics);
   if (plan.compaction) create(*plan.compaction);
   if (plan.replication) create(*plan.replication);
   for (auto* const list : {&plan.transports, &plan.exporters, &plan.services}) {

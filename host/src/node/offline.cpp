@@ -11,14 +11,18 @@
 
 namespace kvhost::host {
 
-std::vector<std::string> check_config_file(const std::string& path) {
+std::vector<std::string> check_config_file(const std::string& path,
+                                           std::vector<std::string>* warnings) {
   Diagnostics diagnostics;
   auto parts = prepare_node({path, {}}, diagnostics);
   std::vector<std::string> mistakes;
   for (const auto& item : diagnostics.items()) mistakes.push_back(item.to_string());
   if (!parts || !mistakes.empty()) return mistakes;
   const auto log = Log::to_stderr(LogLevel::kError, LogFormat::kText);
-  const Status checked = Node::check(std::move(*parts), *log);
+  const Status checked = Node::check(std::move(*parts), *log, diagnostics);
+  if (warnings != nullptr) {
+    for (const auto& warning : diagnostics.warnings()) warnings->push_back(warning.to_string());
+  }
   if (!checked) mistakes.push_back(checked.message());
   return mistakes;
 }

@@ -57,9 +57,9 @@ int check_config(const Console& console, const CommandLine& command) {
   Diagnostics diagnostics;
   auto parts = prepare_node(command.request, diagnostics);
   if (!parts || !diagnostics.empty()) return report(console, diagnostics);
-  report_warnings(console, diagnostics);
   const auto log = Log::to_stderr(LogLevel::kError, parts->settings.log_format);
-  const Status checked = Node::check(std::move(*parts), *log);
+  const Status checked = Node::check(std::move(*parts), *log, diagnostics);
+  report_warnings(console, diagnostics);
   if (!checked) return report(console, checked);
   console.out << (command.request.file ? *command.request.file : "the embedded default")
               << ": no errors\n";

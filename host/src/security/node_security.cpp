@@ -1,74 +1,33 @@
 #include "security/node_security.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "config/did_you_mean.hpp"
 #include "idempotency/request_record.hpp"
-#include "kvhost/address.hpp"
 #include "kvhost/engine/clock.hpp"
-#include "kvhost/tls/certificates.hpp"
 
 namespace kvhost::host {
 namespace {
 
-Status note_expiry(SecurityState& state, const char* use, const tls::File& file) {
-  if (file.path.empty()) return {};
-  KVHOST_TRY_ASSIGN(const int64_t expires_at_s, tls::first_expiry(file));
-  state.certificates.push_back({use, file.path, expires_at_s});
-  return {};
-}
-
-Status load_client_tls(SecurityState& state) {
-  const SecuritySettings& settings = state.settings;
-  if (!settings.has_tls()) return {};
-  KVHOST_TRY_ASSIGN(state.tls,
-                    tls::Context::for_server(settings.tls, settings.require_client_cert));
-  KVHOST_TRY(note_expiry(state, "server", settings.tls.certificate));
-  if (!tls::has_alternative_name(settings.tls.certificate, "").value_or(true)) {
-    state.certificates.back().flaw = "has no subjectAltName, which most clients require";
+// Such a role grants nothing. Each is mentioned once, however many users have it.
+void warn_about_undefined_roles(const AuthenticatorAdapter& authenticator,
+                                const SecuritySettings& settings, const SourcePlace& place,
+                                Diagnostics& diagnostics) {
+  std::vector<std::string> defined = {std::string(kRootRole)};
+  for (const auto& [name, role] : settings.roles) defined.push_back(name);
+  std::set<std::string> seen(defined.begin(), defined.end());
+  for (const Identity& user : authenticator.list_users()) {
+    for (const std::string& role : user.roles) {
+      if (!seen.insert(role).second) continue;
+      const std::string meant = nearest_name(role, defined);
+      diagnostics.warn(place,
+                       "the user " + toml_string(user.user) + " has the role " + toml_string(role) +
+                           ", which no [[security.role]] defines." +
+                           (meant.empty() ? "" : " Did you mean " + toml_string(meant) + "?"));
+    }
   }
-  return note_expiry(state, "client_ca", settings.tls.authorities);
-}
-
-// Open connections hide such a flaw until the next reconnect. It is not an error, because the peers
-// may trust other authorities than this node does.
-std::string flaw_of_peer_certificate(const tls::Files& files, const OptionValues& options,
-                                     const std::string& node_id) {
-  if (!tls::has_signer_in(files.certificate, files.authorities).value_or(true)) {
-    return "is not signed by an authority in tls_ca, so peers will reject it";
-  }
-  const OptionValue* const option = options.find("address");
-  const auto address = Address::parse(option == nullptr ? "" : option->string);
-  for (const std::string& name : {node_id, address ? address->host : node_id}) {
-    if (tls::has_alternative_name(files.certificate, name).value_or(true)) continue;
-    return "lacks " + name + " in its subjectAltName, so peers will reject it";
-  }
-  return {};
-}
-
-// The strategy loads these files itself. Checking them here first keeps a reload from failing
-// halfway.
-Status check_peer_tls(SecurityState& state, const OptionValues& options,
-                      const std::string& node_id) {
-  const auto file = [&](const std::string& option) {
-    const OptionValue* const value = options.find(option);
-    return tls::File{"[replication.options] " + option, value == nullptr ? "" : value->string};
-  };
-  const tls::Files files{file("tls_cert"), file("tls_key"), file("tls_ca"), {}};
-  if (files.certificate.path.empty() || files.key.path.empty() || files.authorities.path.empty()) {
-    return {};
-  }
-  KVHOST_TRY(note_expiry(state, "peer_ca", files.authorities));
-  KVHOST_TRY(note_expiry(state, "peer", files.certificate));
-  state.certificates.back().flaw = flaw_of_peer_certificate(files, options, node_id);
-  KVHOST_TRY(tls::Context::for_server(files, true).status());
-  const tls::File& client_ca = state.settings.tls.authorities;
-  if (client_ca.path.empty()) return {};
-  KVHOST_TRY_ASSIGN(const bool is_shared, tls::share_an_authority(client_ca, files.authorities));
-  if (!is_shared) return {};
-  return client_ca.error(
-      "this authority is also trusted by [replication.options] tls_ca, so a client could act as a "
-      "peer. Use separate authorities for clients and peers");
 }
 
 // An error about a file names the option that holds its path, as "[section] name".
@@ -110,6 +69,32 @@ SecurityState::~SecurityState() {
   for (const auto& authenticator : authenticators) authenticator->retire();
 }
 
+NodeSecurity::NodeSecurity(Log& log, HostServices& services, Members& members)
+    : log_(log, "security"), services_(services), members_(members), audit_(log_) {
+  services_.net().report_rejections_to([this](const std::string& transport, const std::string& peer,
+                                              const std::string& why) {
+    audit_.record(
+        {.event = "login", .is_ok = false, .transport = transport, .peer = peer, .detail = why});
+  });
+}
+
+void NodeSecurity::report(const CertificateFlaw& flaw, const SourcePlace& place,
+                          Diagnostics& diagnostics) {
+  const auto is_same = [&](const CertificateFlaw& other) { return flaw.is_same_as(other); };
+  // The certificates in force are examined again, because they may have expired since.
+  const bool is_new =
+      state_ != nullptr && std::ranges::none_of(state_->certificates.flaws(), is_same);
+  const std::string text = flaw.to_status().message();
+  if (is_new || (is_strict_ && flaw.is_certain)) return diagnostics.add(place, text);
+  flaw.is_certain ? log_.error(text) : diagnostics.warn(place, text);
+}
+
+void NodeSecurity::check_service(const OptionValues& options, Diagnostics& diagnostics) {
+  for (const CertificateFlaw& flaw : flaws_of_service_certificate(options)) {
+    report(flaw, options.at("tls_cert").place, diagnostics);
+  }
+}
+
 std::unique_ptr<SecurityState> NodeSecurity::load(
     const NodeSettings& settings, const std::vector<PlannedComponent>& authenticators,
     const OptionValues* replication, Diagnostics& diagnostics) {
@@ -117,17 +102,22 @@ std::unique_ptr<SecurityState> NodeSecurity::load(
   state->settings = settings.security;
   const std::size_t earlier_errors = diagnostics.items().size();
   const OptionValues& values = settings.sections.find("security")->second;
-  const auto report = [&](const SourcePlace& place, const Status& status) {
-    if (!status.is_ok()) diagnostics.add(place, status.message());
-  };
-  Status files = load_client_tls(*state);
-  if (replication != nullptr && files.is_ok())
-    files = check_peer_tls(*state, *replication, settings.id);
-  if (!files.is_ok()) report(place_of_named_option(files, values, replication), files);
-  for (const CertificateExpiry& certificate : state->certificates) {
-    if (!certificate.flaw.empty()) log_.error(certificate.file + " " + certificate.flaw);
+  if (auto loaded = NodeCertificates::load(settings, replication)) {
+    state->certificates = std::move(*loaded);
+  } else {
+    diagnostics.add(place_of_named_option(loaded.error(), values, replication),
+                    loaded.error().message());
   }
-  report(values.at("audit.file").place, AuditFile::check(state->settings.audit_file));
+  for (const CertificateFlaw& flaw : state->certificates.flaws()) {
+    report(flaw, place_of_named_option(flaw.to_status(), values, replication), diagnostics);
+  }
+  if (const Status usable = AuditFile::check(state->settings.audit_file); !usable) {
+    diagnostics.add(values.at("audit.file").place, usable.message());
+  }
+  if (authenticators.empty() && !state->settings.roles.empty()) {
+    diagnostics.warn(values.at("role").place,
+                     "the roles have no effect, because there is no [[security.authenticator]]");
+  }
   for (const PlannedComponent& planned : authenticators) {
     const std::size_t errors = diagnostics.items().size();
     auto instance =
@@ -135,8 +125,10 @@ std::unique_ptr<SecurityState> NodeSecurity::load(
                                   planned.values, planned.context, diagnostics);
     if (instance) {
       state->authenticators.push_back(std::make_shared<AuthenticatorAdapter>(std::move(*instance)));
+      warn_about_undefined_roles(*state->authenticators.back(), state->settings, planned.place,
+                                 diagnostics);
     } else if (diagnostics.items().size() == errors) {
-      report(planned.place, instance.error());
+      diagnostics.add(planned.place, instance.error().message());
     }
   }
   return diagnostics.items().size() == earlier_errors ? std::move(state) : nullptr;
@@ -151,24 +143,32 @@ Status NodeSecurity::start(SecurityState& state) {
 }
 
 void NodeSecurity::apply(std::unique_ptr<SecurityState> state, StoreFacade& store) {
+  if (state->audit_file == nullptr) {
+    audit_.record({.event = "reload", .detail = "the audit log is turned off"});
+  }
   audit_.use(std::move(state->audit_file));
-  if (state->tls) services_.net().set_tls(*state->tls);
+  const tls::Context* const tls = state->certificates.for_clients();
+  if (tls != nullptr) services_.net().set_tls(*tls);
   store.set_policy(std::make_shared<const AccessPolicy>(AccessPolicy{
       {state->authenticators.begin(), state->authenticators.end()}, state->settings.roles}));
+  // The store has gone first, so that the audit log names the users who lose their connections.
+  if (tls != nullptr) services_.net().close_unadmitted();
   members_.set_access_digest(digest_of(*state));
   const auto now_s = static_cast<int64_t>(engine::system_clock().wall_ms() / 1000);
-  for (const CertificateExpiry& certificate : state->certificates) {
-    if (certificate.expires_at_s > now_s) continue;
+  for (const CertificateExpiry& certificate : state->certificates.expiries()) {
+    if (certificate.expires_at_s > now_s || !certificate.flaw.empty()) continue;
     log_.warning("a certificate in " + certificate.file + " has expired");
-  }
-  if (state->authenticators.empty() && !state->settings.roles.empty()) {
-    log_.warning("the roles have no effect, because there is no [[security.authenticator]]");
   }
   {
     const std::lock_guard lock(mutex_);
-    certificates_ = state->certificates;
+    certificates_ = state->certificates.expiries();
   }
   state_ = std::move(state);
+}
+
+void NodeSecurity::reopen_audit_file() {
+  auto file = AuditFile::open(state_ == nullptr ? "" : state_->settings.audit_file);
+  file ? audit_.use(std::move(*file)) : log_.error(file.error().message());
 }
 
 std::vector<const ComponentInstance*> NodeSecurity::authenticators() const {
@@ -190,6 +190,10 @@ void NodeSecurity::add_findings(NodeFindings& findings) const {
 
 std::string NodeSecurity::certificate_name(kvh_net_connection* connection) {
   return net::NetService::certificate_name(connection);
+}
+
+bool NodeSecurity::is_admitted(kvh_net_connection* connection) {
+  return net::NetService::is_admitted(connection);
 }
 
 void NodeSecurity::note_login(kvh_net_connection* connection) {

@@ -7,7 +7,6 @@
 
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <vector>
 
 #include "adapters/authenticator_adapter.hpp"
@@ -16,6 +15,7 @@
 #include "replica/members.hpp"
 #include "request/store_facade.hpp"
 #include "security/audit_log.hpp"
+#include "security/node_certificates.hpp"
 #include "services/host_services.hpp"
 
 namespace kvhost::host {
@@ -28,26 +28,31 @@ struct SecurityState {
   SecurityState& operator=(const SecurityState&) = delete;
 
   SecuritySettings settings;
-  std::optional<tls::Context> tls;
-  std::vector<CertificateExpiry> certificates;
+  NodeCertificates certificates;
   std::vector<std::shared_ptr<AuthenticatorAdapter>> authenticators;
   std::shared_ptr<AuditFile> audit_file;
 };
 
 class NodeSecurity final : public AccessHooks {
  public:
-  NodeSecurity(Log& log, HostServices& services, Members& members)
-      : log_(log, "security"), services_(services), members_(members), audit_(log_) {}
+  NodeSecurity(Log& log, HostServices& services, Members& members);
 
+  // Makes every certain flaw of a certificate an error. Otherwise only a flaw that a reload would
+  // introduce is one, so that a flaw prevents neither a start nor the revocation of a user.
+  void be_strict() { is_strict_ = true; }
   // Reads the files and creates the authenticators, but starts and changes nothing. `replication`
   // holds the strategy's options and may be null. Returns null after adding to `diagnostics`.
   std::unique_ptr<SecurityState> load(const NodeSettings& settings,
                                       const std::vector<PlannedComponent>& authenticators,
                                       const OptionValues* replication, Diagnostics& diagnostics);
+  // Reports the flaws of the client certificate that a service reads when it is created.
+  void check_service(const OptionValues& options, Diagnostics& diagnostics);
   // Starts the authenticators and opens the audit file.
   static Status start(SecurityState& state);
   // Puts a started state in force. It cannot fail.
   void apply(std::unique_ptr<SecurityState> state, StoreFacade& store);
+  // Lets a rotation of the audit file take effect although the reload has failed.
+  void reopen_audit_file();
   // Ends the logins in flight.
   void stop() { state_.reset(); }
 
@@ -57,15 +62,19 @@ class NodeSecurity final : public AccessHooks {
 
   void audit(const AuditEvent& event) override { audit_.record(event); }
   std::string certificate_name(kvh_net_connection* connection) override;
+  bool is_admitted(kvh_net_connection* connection) override;
   void note_login(kvh_net_connection* connection) override;
   void disconnect(kvh_net_connection* connection) override;
 
  private:
+  void report(const CertificateFlaw& flaw, const SourcePlace& place, Diagnostics& diagnostics);
+
   ComponentLog log_;
   HostServices& services_;
   Members& members_;
   AuditLog audit_;
   std::unique_ptr<SecurityState> state_;
+  bool is_strict_ = false;
 
   mutable std::mutex mutex_;
   std::vector<CertificateExpiry> certificates_;

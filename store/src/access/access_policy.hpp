@@ -37,7 +37,7 @@ struct AccessPolicy {
 
 // One line of the audit log. The views are borrowed.
 struct AuditEvent {
-  std::string_view event{};  // login, logout, denial, admin or reload
+  std::string_view event{};  // login, logout, denial, admin, range-delete or reload
   bool is_ok = true;
   std::string_view user{};
   std::string_view transport{};
@@ -52,6 +52,8 @@ class AccessHooks {
   virtual ~AccessHooks() = default;
   virtual void audit(const AuditEvent& event) = 0;
   virtual std::string certificate_name(kvh_net_connection* connection) = 0;
+  // Whether the TLS settings in force accept the connection's certificate, or its lack of one.
+  virtual bool is_admitted(kvh_net_connection* connection) = 0;
   // Lifts the connection's login deadline.
   virtual void note_login(kvh_net_connection* connection) = 0;
   virtual void disconnect(kvh_net_connection* connection) = 0;

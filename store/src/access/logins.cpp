@@ -95,7 +95,15 @@ void Logins::set_policy(PolicyRef policy) {
   principals_.clear();
   std::unordered_map<uint64_t, PrincipalRef> successors;  // by group
   sessions_.visit_clients([&](SessionClient& client) {
+    bool is_admitted = client.connection == nullptr;
+    if (!is_admitted)
+      detail::swallowed([&] { is_admitted = hooks_->is_admitted(client.connection); });
+    if (!is_admitted) client.certificate_name.clear();
     if (!client.principal || !client.service.empty()) return false;
+    if (!is_admitted) {
+      end_login(client, "the client certificate is missing, or its authority was revoked");
+      return true;
+    }
     PrincipalRef successor;
     detail::swallowed([&] {
       const auto [known, is_new] = successors.try_emplace(client.principal->group);

@@ -34,8 +34,8 @@ class Logins {
   void audit(AuditEvent event, const SessionClient& client) const;
 
   PolicyRef policy() const;
-  // Asks the new authenticators about every login. A login ends if they do not confirm it, or if it
-  // loses a right, because a right may have started a stream such as MONITOR.
+  // Asks the new authenticators about every login. A login ends if they do not confirm it, if its
+  // connection is not admitted, or if it loses a right, which may have started a stream (MONITOR).
   void set_policy(PolicyRef policy);
   void end_expired();
 

@@ -52,22 +52,39 @@ def openssl(*arguments, stdin=b""):
 class Authority:
     NEW_KEY = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes")
 
-    def __init__(self, folder, name):
+    def __init__(self, folder, name, parent=None):
         self.crt, self.key = folder / f"{name}.crt", folder / f"{name}.key"
-        openssl("req", "-x509", *self.NEW_KEY, "-days", 90, "-subj", f"/CN={name}",
+        signer = ("-CA", parent.crt, "-CAkey", parent.key) if parent else ()
+        openssl("req", "-x509", *self.NEW_KEY, "-days", 90, "-subj", f"/CN={name}", *signer,
                 "-keyout", self.key, "-out", self.crt)
 
-    def issue(self, stem, name, hosts="", days=60):
+    def issue(self, stem, name, hosts="", days=60, usage=None):
         """Writes STEM.crt and STEM.key beside the authority, and returns their paths."""
         crt, key = self.crt.with_name(f"{stem}.crt"), self.crt.with_name(f"{stem}.key")
         request = openssl("req", "-new", *self.NEW_KEY, "-subj", f"/CN={name}", "-keyout", key,
-                          "-addext", f"subjectAltName={hosts or 'DNS:client'}")
+                          "-addext", f"subjectAltName={hosts or 'DNS:client'}",
+                          *(("-addext", f"extendedKeyUsage={usage}") if usage else ()))
         openssl("x509", "-req", "-days", days, "-CA", self.crt, "-CAkey", self.key,
                 "-copy_extensions", "copy", "-out", crt, stdin=request)
         return crt, key
 
+    def redate(self, crt, key, start, end):
+        """Signs a certificate again, with dates of the form YYYYMMDDHHMMSSZ."""
+        folder = self.crt.parent
+        (folder / "index").write_text("")
+        (folder / "ca.cnf").write_text(
+            f"[ca]\ndefault_ca=own\n[own]\ndatabase={folder}/index\nnew_certs_dir={folder}\n"
+            "rand_serial=yes\ndefault_md=sha256\ncopy_extensions=copy\npolicy=names\n"
+            "[names]\ncommonName=supplied\n")
+        (folder / "request").write_bytes(
+            openssl("x509", "-x509toreq", "-in", crt, "-key", key, "-copy_extensions", "copy"))
+        crt.write_bytes(openssl("ca", "-batch", "-notext", "-config", folder / "ca.cnf", "-cert",
+                                self.crt, "-keyfile", self.key, "-in", folder / "request",
+                                "-startdate", start, "-enddate", end))
+
     def client(self, certificate=None):
         context = ssl.create_default_context(cafile=self.crt)
+        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
         if certificate:
             context.load_cert_chain(*certificate)
         return context

@@ -1,7 +1,6 @@
 """TLS for clients, metrics and peers, and the files that `kvctl init` writes."""
 import contextlib
 import os
-import signal
 import re
 import shutil
 import socket
@@ -334,14 +333,16 @@ class RaftInit(TlsFieldTest):
                    f"'{directory}/ca.crt' --endpoint {self.nodes[0].host}:21001")
         wait_until(lambda: self.shell(command).returncode == 0, "the cluster is healthy")
         files = directory / "node2"
-        for source, expected in (
-                (["server.crt"], "!!  node2 reload"),
-                (["server.crt", "server.key"], "is not signed by an authority in tls_ca")):
-            for name in source:
-                (files / name.replace("server", "peer")).write_bytes((files / name).read_bytes())
-            self.nodes[1].process.send_signal(signal.SIGHUP)
-            wait_until(lambda: expected in self.shell(command).stdout, f"doctor says {expected}")
-        self.assertNotIn("reload ", self.shell(command).stdout)
+        for kind in ("crt", "key"):
+            shutil.copy(files / f"peer.{kind}", files / f"good.{kind}")
+            shutil.copy(files / f"server.{kind}", files / f"peer.{kind}")
+            self.assertFalse(self.reload(self.nodes[1]))
+            self.assertIn("!!  node2 reload", self.shell(command).stdout)
+        self.assertIn("is not signed by an authority in tls_ca", self.nodes[1].log())
+        for kind in ("crt", "key"):
+            shutil.copy(files / f"good.{kind}", files / f"peer.{kind}")
+        self.assertTrue(self.reload(self.nodes[1]))
+        wait_until(lambda: self.shell(command).returncode == 0, "the cluster is healthy again")
 
     def test_one_node_without_security(self):
         directory, printed = self.initialize(1, "--no-security")

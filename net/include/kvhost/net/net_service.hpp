@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -56,9 +57,17 @@ class NetService {
 
   // Any thread. Later handshakes use `context`. Call it before a component that uses TLS listens.
   void set_tls(const tls::Context& context);
+  // On the control thread. Closes the connections that the current context would not admit.
+  void close_unadmitted();
+  // Before any component listens. The loops call `reporter` for each client certificate that they
+  // reject, so it must not block.
+  using RejectionReporter = std::function<void(const std::string& transport,
+                                               const std::string& peer, const std::string& why)>;
+  void report_rejections_to(RejectionReporter reporter);
 
   // For the store: any thread, until the transport releases the connection.
   static std::string certificate_name(kvh_net_connection* connection);
+  static bool is_admitted(kvh_net_connection* connection);
   static void note_login(kvh_net_connection* connection);
   static void end_login(kvh_net_connection* connection);
 

@@ -13,11 +13,6 @@ namespace kvhost::tls {
 Status check_readable(const File& file);
 // The Unix time, in seconds, at which the first of the file's certificates expires.
 Result<int64_t> first_expiry(const File& file);
-// Whether one of the authorities has signed the certificate or one of its intermediates.
-Result<bool> has_signer_in(const File& certificate, const File& authorities);
-// Whether the subjectAltName of the certificate has this host name or IP address. For an empty
-// name, whether the certificate has a subjectAltName at all.
-Result<bool> has_alternative_name(const File& certificate, const std::string& name);
 // Whether an authority is in both files, or an authority of one file has signed one of the other.
 Result<bool> share_an_authority(const File& first, const File& second);
 

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "kvhost/tls/context.hpp"
+#include "kvhost/tls/verification.hpp"
 
 struct ssl_st;
 
@@ -42,6 +43,10 @@ class Session {
 
   // The common name of the peer's verified certificate. Empty unless it has exactly one.
   std::string peer_name() const;
+  // On the server's side, after the handshake.
+  ClientChain client_chain() const;
+  // Whether the handshake has failed because this side did not accept the other's certificate.
+  bool has_rejected_peer() const;
 
   struct Buffer {
     std::string bytes;

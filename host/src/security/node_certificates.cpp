@@ -1,0 +1,138 @@
+#include "security/node_certificates.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "kvhost/address.hpp"
+#include "kvhost/tls/certificates.hpp"
+#include "kvhost/tls/verification.hpp"
+
+namespace kvhost::host {
+namespace {
+
+std::string text_option(const OptionValues& options, const std::string& name) {
+  const OptionValue* const value = options.find(name);
+  return value == nullptr ? "" : value->string;
+}
+
+tls::Files tls_files_in(const OptionValues& options, const std::string& section) {
+  const auto file = [&](const std::string& option) {
+    return tls::File{section + " " + option, text_option(options, option)};
+  };
+  return {file("tls_cert"), file("tls_key"), file("tls_ca"), {}};
+}
+
+Status check_authorities_differ(const tls::File& client_ca, const tls::File& peer_ca) {
+  if (client_ca.path.empty()) return {};
+  KVHOST_TRY_ASSIGN(const bool is_shared, tls::share_an_authority(client_ca, peer_ca));
+  if (!is_shared) return {};
+  return client_ca.error(
+      "this authority is also trusted by [replication.options] tls_ca, so a client could act as a "
+      "peer. Use separate issuing authorities for clients and peers, and list them without their "
+      "common root");
+}
+
+}  // namespace
+
+Status CertificateFlaw::to_status() const {
+  return Status(StatusCode::CONFIG_ERROR, file.option + ": " + file.path + " " + text)
+      .with(KVH_DETAIL_OPTION, file.option);
+}
+
+Result<NodeCertificates> NodeCertificates::load(const NodeSettings& settings,
+                                                const OptionValues* replication) {
+  NodeCertificates made;
+  if (settings.security.has_tls()) KVHOST_TRY(made.load_for_clients(settings.security));
+  if (replication != nullptr) KVHOST_TRY(made.load_for_peers(settings, *replication));
+  for (const CertificateFlaw& flaw : made.flaws()) {
+    const auto expiry = std::ranges::find(made.expiries_, flaw.file.path, &CertificateExpiry::file);
+    if (expiry != made.expiries_.end() && expiry->flaw.empty()) expiry->flaw = flaw.text;
+  }
+  return made;
+}
+
+Status NodeCertificates::note_expiry(const char* use, const tls::File& file) {
+  if (file.path.empty()) return {};
+  KVHOST_TRY_ASSIGN(const int64_t expires_at_s, tls::first_expiry(file));
+  expiries_.push_back({use, file.path, expires_at_s});
+  return {};
+}
+
+Status NodeCertificates::load_for_clients(const SecuritySettings& settings) {
+  KVHOST_TRY_ASSIGN(for_clients_,
+                    tls::Context::for_server(settings.tls, settings.require_client_cert));
+  server_file_ = settings.tls.certificate;
+  client_ca_file_ = settings.tls.authorities;
+  KVHOST_TRY(note_expiry("server", server_file_));
+  return note_expiry("client_ca", client_ca_file_);
+}
+
+// The strategy loads these files itself. Checking them here first keeps a reload from failing
+// halfway.
+Status NodeCertificates::load_for_peers(const NodeSettings& settings, const OptionValues& options) {
+  const tls::Files files = tls_files_in(options, "[replication.options]");
+  if (files.certificate.path.empty() || files.key.path.empty() || files.authorities.path.empty()) {
+    return {};
+  }
+  KVHOST_TRY(note_expiry("peer_ca", files.authorities));
+  KVHOST_TRY(note_expiry("peer", files.certificate));
+  KVHOST_TRY_ASSIGN(for_peers_, tls::Context::for_server(files, true));
+  peer_file_ = files.certificate;
+
+  // Go's TLS ignores common names and verifies the dialed host. leader-follower verifies only the
+  // node's id, and the rules of other strategies are unknown.
+  const bool is_raft = settings.replication.plugin == "raft";
+  peer_names_.push_back(
+      {settings.id, !is_raft, is_raft || settings.replication.plugin == "leader-follower"});
+  const std::string announced = text_option(options, "address");
+  const auto address =
+      Address::parse(announced.empty() ? text_option(options, "listen") : announced);
+  if (is_raft && address && !address->host.empty() && address->host != "0.0.0.0" &&
+      address->host != "::") {
+    peer_names_.push_back({address->host, false, !announced.empty()});
+  }
+  return check_authorities_differ(client_ca_file_, files.authorities);
+}
+
+std::vector<CertificateFlaw> NodeCertificates::flaws() const {
+  std::vector<CertificateFlaw> all;
+  if (for_clients_) {
+    for (const std::string& flaw : tls::flaws_of_certificate(*for_clients_, tls::Side::kServer)) {
+      all.push_back({server_file_, flaw + ", so clients will reject it"});
+    }
+    if (!tls::has_alternative_names(*for_clients_)) {
+      all.push_back({server_file_, "has no subjectAltName, which most clients require", false});
+    }
+    if (!client_ca_file_.path.empty() && !tls::can_verify_clients(*for_clients_)) {
+      all.push_back({client_ca_file_, "holds no authority that is valid now and for clients"});
+    }
+  }
+  if (!for_peers_) return all;
+  for (const std::string& flaw : tls::flaws_of_peer_certificate(*for_peers_)) {
+    all.push_back({peer_file_, flaw + ", so peers will reject it"});
+  }
+  for (const auto& [name, allows_common_name, is_certain] : peer_names_) {
+    if (tls::is_certificate_for(*for_peers_, name, allows_common_name)) continue;
+    all.push_back({peer_file_,
+                   "lacks " + name + " in its subjectAltName, so peers " +
+                       (is_certain ? "will" : "may") + " reject it",
+                   is_certain});
+  }
+  return all;
+}
+
+std::vector<CertificateFlaw> flaws_of_service_certificate(const OptionValues& options) {
+  tls::Files files = tls_files_in(options, "[service.options]");
+  if (files.certificate.path.empty()) return {};
+  if (files.key.path.empty()) files.key = files.certificate;
+  // The service itself reports files that cannot be loaded.
+  const auto context = tls::Context::for_client(files);
+  if (!context) return {};
+  std::vector<CertificateFlaw> all;
+  for (const std::string& flaw : tls::flaws_of_certificate(*context, tls::Side::kClient)) {
+    all.push_back({files.certificate, flaw + ", so servers will reject it"});
+  }
+  return all;
+}
+
+}  // namespace kvhost::host
