@@ -117,12 +117,19 @@ std::vector<CommandSpec> data_commands() {
        0,
        1,
        {{"from", "URL",
-         "copy the strings of the Redis server at "
+         "copy the strings of the Redis server or cluster at "
          "redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]"},
+        {"single-node", "", "with --from, copy only that node of a Redis Cluster"},
+        {"key-column", "NAME", "the column or member that holds the key (default: key)"},
+        {"value-column", "NAME", "the column or member that holds the value (default: value)"},
+        {"row-as-json", "", "store each whole row as a JSON object"},
+        {"ttl-column", "NAME",
+         "the column or member that holds the TTL (default: ttl, or none with --row-as-json)"},
+        {"decimal-mark", "point|comma", "how to read a TTL such as 86.400"},
         {"ignore", "NAME[,…]", "import the rows without these members or columns"},
         {"batch", "N", "entries per write, 1 to 10000 (default: 100)"}},
        &run_import,
-       "FILE holds JSON Lines, a JSON array, CSV with the columns key and value, or the output of "
+       "FILE holds JSON Lines, a JSON array, CSV with a header, or the output of "
        "`etcdctl get -w json`. Use - for stdin. Expired entries are skipped. The import stops "
        "writing at the first invalid row."},
       {kData,

@@ -5,18 +5,20 @@
 #include <system_error>
 
 #include "command_table.hpp"
-#include "transfer/importer.hpp"
+#include "transfer/sources.hpp"
 
 namespace kvhost::kvctl {
 namespace {
 
-Status import_text(Invocation& call, std::istream& in, uint64_t bytes, std::size_t rows_per_batch) {
+Status import_text(Invocation& call, const RowLayout& layout, std::istream& in, uint64_t bytes,
+                   std::size_t rows_per_batch) {
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   TextInput input(in, call.arguments[0]);
   Importer importer(call, *client, rows_per_batch, &input, bytes);
   const int first = input.peek_past_space();
   const bool is_json = first == '{' || first == '[' || first == TextInput::kEnd;
-  const Status reading = is_json ? read_json_rows(input, importer) : read_csv_rows(input, importer);
+  const Status reading =
+      is_json ? read_json_rows(input, layout, importer) : read_csv_rows(input, layout, importer);
   return importer.finish(input.failure().is_ok() ? reading : input.failure());
 }
 
@@ -29,14 +31,17 @@ Status run_import(Invocation& call) {
   if (call.has("from") != call.arguments.empty()) {
     return call.usage("import needs either FILE or --from URL");
   }
+  KVHOST_TRY_ASSIGN(const RowLayout layout, RowLayout::from(call));
+  if (call.has("single-node") && !call.has("from")) return call.usage("--single-node needs --from");
   if (const auto url = call.option("from")) {
     KVHOST_TRY_ASSIGN(auto* const client, call.client());
     Importer importer(call, *client, rows_per_batch, nullptr, 0);
-    return importer.finish(
-        read_redis_rows(*url, call.streams.variable("REDISCLI_AUTH"), call.timeout, importer));
+    return importer.finish(read_redis_rows(
+        {*url, call.streams.variable("REDISCLI_AUTH"), call.timeout, call.has("single-node")},
+        importer));
   }
   const std::string& path = call.arguments[0];
-  if (path == "-") return import_text(call, call.streams.in, 0, rows_per_batch);
+  if (path == "-") return import_text(call, layout, call.streams.in, 0, rows_per_batch);
   if (path.starts_with("redis://")) return call.usage("to import from Redis, use --from URL");
   std::ifstream file(path, std::ios::binary);
   if (!file) {
@@ -45,7 +50,7 @@ Status run_import(Invocation& call) {
   }
   std::error_code is_pipe;
   const uint64_t bytes = std::filesystem::file_size(path, is_pipe);
-  return import_text(call, file, is_pipe ? 0 : bytes, rows_per_batch);
+  return import_text(call, layout, file, is_pipe ? 0 : bytes, rows_per_batch);
 }
 
 }  // namespace kvhost::kvctl

@@ -14,6 +14,15 @@ constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
 // The batches in flight may need a long time on a slow link, so only --timeout shortens this.
 constexpr std::chrono::milliseconds kImportTimeout = std::chrono::minutes(10);
 constexpr uint64_t kMostWarnings = 10;
+constexpr std::size_t kMostWarnedTopics = 1000;
+
+// It includes an allowance for the columns that are not imported.
+std::size_t largest_row_bytes(client::Client& client) {
+  constexpr std::size_t kLargestValueLimit = std::size_t{512} << 20;
+  const client::NodeFacts node = client.node().value_or(client::NodeFacts());
+  return (node.max_value_bytes == 0 ? kLargestValueLimit : node.max_value_bytes) +
+         node.max_key_bytes + kBatchBytes;
+}
 
 }  // namespace
 
@@ -22,13 +31,9 @@ Importer::Importer(Invocation& call, client::Client& client, std::size_t rows_pe
     : call_(call),
       rows_per_batch_(rows_per_batch),
       input_(input),
-      ignored_(call.list_option("ignore")),
+      most_row_bytes_(largest_row_bytes(client)),
       writer_(client, call.has("timeout") ? call.timeout : kImportTimeout),
       progress_(std::in_place, call.streams, "import", input_bytes) {}
-
-bool Importer::ignores(std::string_view name) const {
-  return std::ranges::find(ignored_, name) != ignored_.end();
-}
 
 void Importer::add(const ImportRow& row, const std::string& place) {
   ++rows_;
@@ -65,6 +70,15 @@ void Importer::warn(const std::string& text) {
   if (++warnings_ > kMostWarnings) return;
   if (progress_) progress_->erase();
   call_.streams.err << "kvctl: " << text << '\n';
+}
+
+void Importer::warn_once(const std::string& topic, const std::string& text) {
+  if (warned_topics_.size() < kMostWarnedTopics && warned_topics_.insert(topic).second) warn(text);
+}
+
+void Importer::fail(const std::string& why) {
+  if (has_failed()) return warn(why);
+  failure_ = {StatusCode::INVALID_ARGUMENT, why};
 }
 
 void Importer::send_batch() {

@@ -11,9 +11,8 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
-#include <string_view>
-#include <vector>
 
 #include "invocation.hpp"
 #include "progress_bar.hpp"
@@ -42,10 +41,13 @@ class Importer {
   void leave_out(const std::string& place, const std::string& why);
   // The row is invalid.
   void reject(const std::string& place, const std::string& why);
+  // The import as a whole has failed, although its rows were valid.
+  void fail(const std::string& why);
   void warn(const std::string& text);
+  void warn_once(const std::string& topic, const std::string& text);
   bool has_failed() const { return !failure_.is_ok(); }
-  // Whether --ignore names this member or column.
-  bool ignores(std::string_view name) const;
+  // No valid row holds more data than this.
+  std::size_t most_row_bytes() const { return most_row_bytes_; }
 
   // Waits for the writes, prints the counts, and returns the first failure. `reading` is not OK if
   // the source could not be read to its end.
@@ -58,7 +60,7 @@ class Importer {
   Invocation& call_;
   const std::size_t rows_per_batch_;
   const TextInput* const input_;
-  const std::vector<std::string> ignored_;
+  const std::size_t most_row_bytes_;
   ImportWriter writer_;
   std::optional<ProgressBar> progress_;
   ImportBatch batch_;
@@ -67,24 +69,9 @@ class Importer {
   uint64_t rows_ = 0;
   uint64_t skipped_ = 0;
   uint64_t warnings_ = 0;
+  std::set<std::string> warned_topics_;
   Status failure_;
   bool has_write_failed_ = false;
 };
-
-// The sources. Each returns an error only if it cannot continue to the next row.
-
-// JSON Lines, an array of such objects, or the output of `etcdctl get -w json`.
-Status read_json_rows(TextInput& input, Importer& importer);
-Status read_csv_rows(TextInput& input, Importer& importer);
-// `default_password` applies if the URL has none.
-Status read_redis_rows(const std::string& url, const std::string& default_password,
-                       std::chrono::milliseconds timeout, Importer& importer);
-
-// The members of a row in JSON, which are also the columns in CSV.
-const std::vector<std::string>& row_members();
-// Explains that the member or column `name` is unknown.
-std::string unknown_member_text(std::string_view noun, const std::string& name);
-// Adds or rejects a row that has the form of one line of an export.
-void add_json_row(const boost::json::object& row, const std::string& place, Importer& importer);
 
 }  // namespace kvhost::kvctl

@@ -1,14 +1,13 @@
-// The JSON forms that import reads.
+// The JSON forms that import reads. Only one row at a time is in memory.
 #include <algorithm>
-#include <boost/algorithm/string/case_conv.hpp>
-#include <cmath>
 
-#include "command_table.hpp"
-#include "kvhost/engine/clock.hpp"
+#include "kvhost/assert.hpp"
+#include "kvhost/size_text.hpp"
 #include "support/strict_base64.hpp"
-#include "support/units.hpp"
 #include "text.hpp"
-#include "transfer/importer.hpp"
+#include "transfer/json_text.hpp"
+#include "transfer/row_builder.hpp"
+#include "transfer/sources.hpp"
 
 namespace kvhost::kvctl {
 
@@ -16,71 +15,22 @@ namespace json = boost::json;
 
 namespace {
 
-using RowTtl = std::optional<std::chrono::milliseconds>;
+// An object with a list is a row if its key follows within this distance, and otherwise a listing.
+constexpr std::size_t kPreviewBytes = 4 << 20;
+constexpr std::size_t kMostJsonDepth = 500;
+// JSON needs up to six bytes for one.
+constexpr std::size_t kJsonBytesPerByte = 6;
 
-Status invalid_row(std::string why) { return {StatusCode::INVALID_ARGUMENT, std::move(why)}; }
+Status invalid_json(std::string why) { return {StatusCode::INVALID_ARGUMENT, std::move(why)}; }
 
-// Null if the member is absent, null or ignored.
-const json::value* used_member(const json::object& row, const char* name,
-                               const Importer& importer) {
-  const json::value* const value = row.if_contains(name);
-  return value == nullptr || value->is_null() || importer.ignores(name) ? nullptr : value;
-}
-
-Result<RowTtl> ttl_of_row(const json::object& row, const Importer& importer) {
+Result<json::object> parse_object(const std::string& text) {
+  json::parse_options options;
+  options.max_depth = kMostJsonDepth;
   boost::system::error_code failure;
-  if (const json::value* const expiry = used_member(row, "expires_at_ms", importer)) {
-    const auto at_ms = expiry->to_number<uint64_t>(failure);
-    // A time before 1973 was most likely given in seconds, and would silently count as expired.
-    if (failure || at_ms < 100'000'000'000) {
-      return invalid_row("\"expires_at_ms\" must be a Unix time in milliseconds, found " +
-                         json::serialize(*expiry));
-    }
-    return RowTtl(static_cast<int64_t>(std::min<uint64_t>(at_ms, INT64_MAX)) -
-                  static_cast<int64_t>(engine::system_clock().wall_ms()));
-  }
-  const json::value* const ttl = used_member(row, "ttl", importer);
-  if (ttl == nullptr) return RowTtl();
-  if (ttl->is_string()) {
-    const RowTtl parsed = support::parse_milliseconds(ttl->get_string());
-    if (parsed && parsed->count() > 0) return parsed;
-  } else if (const auto seconds = ttl->to_number<double>(failure); !failure && seconds > 0) {
-    return RowTtl(std::max<int64_t>(1, std::llround(std::min(seconds, 1e12) * 1000)));
-  }
-  return invalid_row(
-      "\"ttl\" must be a number of seconds above 0 or a duration such as \"1m30s\", found " +
-      json::serialize(*ttl));
-}
-
-Result<ImportRow> row_of_object(const json::object& row, const Importer& importer) {
-  const auto is_known = [](const auto& member) {
-    return std::ranges::count(row_members(),
-                              boost::algorithm::to_lower_copy(std::string(member.key()))) != 0;
-  };
-  if (std::ranges::none_of(row, is_known)) {
-    return invalid_row(R"(expected one object for each entry, such as {"key":"a","value":"1"})");
-  }
-  for (const auto& member : row) {
-    if (std::ranges::count(row_members(), member.key()) == 0 && !importer.ignores(member.key())) {
-      return invalid_row(unknown_member_text("member", member.key()));
-    }
-  }
-  for (const std::string name : {"key", "value"}) {
-    if (row.contains(name) && !row.at(name).is_string()) {
-      return invalid_row("\"" + name + "\" must be a string in quotes, found " +
-                         json::serialize(row.at(name)).substr(0, 60));
-    }
-    if (!row.contains(name) || !row.contains(name + "_base64")) continue;
-    return invalid_row("\"" + name + "\" is given both as text and in base64");
-  }
-  auto key = take_bytes(row, "key");
-  auto value = take_bytes(row, "value");
-  if (!key || !value) {
-    return invalid_row(
-        R"(expected the strings "key" and "value", or "key_base64" and "value_base64")");
-  }
-  KVHOST_TRY_ASSIGN(const RowTtl ttl, ttl_of_row(row, importer));
-  return ImportRow{std::move(*key), std::move(*value), ttl};
+  json::value value = json::parse(text, failure, {}, options);
+  if (failure) return invalid_json("expected a JSON object: " + failure.message());
+  if (!value.is_object()) return invalid_json("expected a JSON object");
+  return std::move(value.get_object());
 }
 
 // etcd omits an empty value.
@@ -90,123 +40,145 @@ std::optional<std::string> etcd_bytes(const json::object& pair, const char* name
   return text->is_string() ? support::decode_padded_base64(text->get_string()) : std::nullopt;
 }
 
-void add_etcd_pair(const json::value& pair, const std::string& place, Importer& importer) {
-  const json::object* const fields = pair.if_object();
-  const auto key = fields == nullptr ? std::nullopt : etcd_bytes(*fields, "key");
-  const auto value = fields == nullptr ? std::nullopt : etcd_bytes(*fields, "value");
-  if (!key || key->empty() || !value) {
-    return importer.reject(place,
-                           R"(expected "key" and "value" in base64, as etcdctl writes them)");
-  }
-  const json::value* const lease = used_member(*fields, "lease", importer);
-  if (lease == nullptr || *lease == 0) return importer.add({*key, *value}, place);
-  importer.leave_out(place,
-                     "\"" + printable(*key) +
-                         "\" has an etcd lease, whose TTL is not in the file. To import such "
-                         "keys without a TTL, pass --ignore lease");
+// etcdctl omits "kvs" if there are no keys.
+bool is_empty_etcd_dump(const json::object& object) {
+  return object.contains("header") && std::ranges::all_of(object, [](const auto& member) {
+           return member.key() == "header" || member.key() == "count" || member.key() == "more";
+         });
 }
 
-void add_json_value(const json::value& value, const std::string& place, Importer& importer) {
-  const json::object* const object = value.if_object();
-  if (object == nullptr) return importer.reject(place, "expected a JSON object");
-  const bool is_etcd = object->contains("header") || object->contains("kvs");
-  if (object->contains("key") || (!is_etcd && !object->contains("items"))) {
-    return add_json_row(*object, place, importer);
-  }
-  // The output of etcdctl, of `kvctl scan --output json`, or of GET /v1/kv.
-  const std::string name = is_etcd ? "kvs" : "items";
-  if (object->contains("next_cursor") || (object->contains("more") && object->at("more") == true)) {
-    importer.warn(place + ": the input is only one page of a longer listing");
-  }
-  const json::value* const list = object->if_contains(name);
-  if (list == nullptr) return;
-  if (!list->is_array()) return importer.reject(place, "\"" + name + "\" must be an array");
-  const std::string list_place = place + ":" + name + "[";
-  std::size_t index = 0;
-  for (const json::value& item : list->get_array()) {
-    const std::string item_place = list_place + std::to_string(index++) + "]";
-    (is_etcd ? add_etcd_pair : add_json_value)(item, item_place, importer);
-  }
-}
+class JsonReader {
+ public:
+  JsonReader(TextInput& input, const RowLayout& layout, Importer& importer)
+      : input_(input), layout_(layout), importer_(importer), rows_(layout, importer, true) {}
 
-// Returns the text up to the brace that closes the next object, so that a large array never has to
-// be in memory as a whole. If no object follows, it returns the rest of the line.
-std::string take_object_text(TextInput& input) {
-  std::string text;
-  int depth = 0;
-  bool is_in_string = false;
-  for (int byte = input.get(); byte != TextInput::kEnd; byte = input.get()) {
-    if (byte == '\n' && (is_in_string || depth == 0)) break;
-    text += static_cast<char>(byte);
-    if (is_in_string && byte == '\\') {
-      text += static_cast<char>(input.get());
-    } else if (byte == '"') {
-      is_in_string = !is_in_string;
-    } else if (!is_in_string && byte == '{') {
-      ++depth;
-    } else if (!is_in_string && byte == '}' && --depth == 0) {
-      break;
+  Status read_all_rows() {
+    while (input_.peek_past_space() != TextInput::kEnd)
+      KVHOST_TRY(input_.peek() == '[' ? read_array({}, {}) : read_object(input_.place(), {}));
+    return {};
+  }
+
+ private:
+  // `list` is the name of the listing's member that is being read, if any.
+  Status read_array(std::string_view list, const std::string& list_place) {
+    input_.get();
+    for (uint64_t index = 0; input_.peek_past_space() == '{'; ++index) {
+      KVHOST_TRY(read_object(
+          list.empty() ? input_.place() : list_place + "[" + std::to_string(index) + "]", list));
+      if (input_.peek_past_space() != ',') break;
+      input_.get();
     }
+    if (input_.peek_past_space() != ']') {
+      return invalid_json(input_.place() +
+                          ": expected objects that are separated by commas, and then \"]\"");
+    }
+    input_.get();
+    return {};
   }
-  return text;
-}
 
-// Returns false if the text was not valid JSON.
-bool read_json_object(TextInput& input, Importer& importer) {
-  const std::string place = input.place();
-  boost::system::error_code failure;
-  const json::value value = json::parse(take_object_text(input), failure);
-  if (failure) {
-    importer.reject(place, "expected a JSON object: " + failure.message());
-  } else {
-    add_json_value(value, place, importer);
+  Status read_object(const std::string& place, std::string_view list) {
+    const std::size_t most_bytes = kJsonBytesPerByte * importer_.most_row_bytes();
+    ObjectText text;
+    const std::string_view inner_list = text.take(input_, most_bytes, list.empty());
+    const bool is_listing =
+        !inner_list.empty() && !names_key(text.with_preview(input_, kPreviewBytes));
+    if (is_listing) {
+      KVHOST_TRY(read_array(inner_list, place + ":" + std::string(inner_list)));
+      text.add_empty_list();
+    }
+    // A second list must not be mistaken for a member that has no meaning.
+    if (!text.take(input_, most_bytes, is_listing).empty())
+      return invalid_json(input_.place() + ": the object has a second list of entries");
+    if (text.text().size() >= most_bytes)
+      return invalid_json(place + ": the object does not end within " +
+                          rounded_size_text(most_bytes));
+    const Result<json::object> object = parse_object(text.text());
+    if (is_listing) return end_listing(object, place);
+    if (!object) {
+      importer_.reject(place, object.error().message());
+    } else if (list == "kvs") {
+      add_etcd_pair(*object, place);
+    } else if (!is_empty_etcd_dump(*object)) {
+      add_row(*object, text.text(), place);
+    }
+    return {};
   }
-  return !failure;
-}
 
-Status read_json_array(TextInput& input, Importer& importer) {
-  input.get();
-  while (input.peek_past_space() == '{' && read_json_object(input, importer)) {
-    if (input.peek_past_space() != ',') break;
-    input.get();
+  bool names_key(const std::string& text) const {
+    return std::ranges::any_of(split_members(text), [this](const JsonMember& member) {
+      boost::system::error_code failure;
+      const json::value name = json::parse(member.name, failure);
+      if (!name.is_string()) return false;
+      const FieldRole role = layout_.role_of(name.get_string(), false);
+      return role == FieldRole::kKey || role == FieldRole::kKeyBase64;
+    });
   }
-  if (input.peek_past_space() != ']') {
-    return invalid_row(input.place() +
-                       ": expected objects that are separated by commas, and then \"]\"");
+
+  // The output of etcdctl, of `kvctl scan --output json`, or of GET /v1/kv, without its entries.
+  Status end_listing(const Result<json::object>& frame, const std::string& place) {
+    if (!frame) return frame.error().with_context(place);
+    if (names_key(json::serialize(*frame))) {
+      return invalid_json(place + ": the row was read as a list of entries, because its key " +
+                          "follows a list of more than " + rounded_size_text(kPreviewBytes));
+    }
+    if (frame->contains("next_cursor") || (frame->contains("more") && frame->at("more") == true))
+      importer_.warn(place + ": the input is only one page of a longer listing");
+    return {};
   }
-  input.get();
-  return {};
-}
+
+  void add_row(const json::object& object, const std::string& text, const std::string& place) {
+    std::vector<JsonMember> members = split_members(text);
+    KVHOST_INVARIANT(members.size() >= object.size(), "the parser drops only repeated members");
+    if (members.size() != object.size()) return importer_.reject(place, "a member appears twice");
+    std::vector<Field> fields;
+    fields.reserve(members.size());
+    for (const auto& member : object) {
+      const json::value& value = member.value();
+      const Field::Type type = value.is_string()   ? Field::Type::kText
+                               : value.is_number() ? Field::Type::kNumber
+                               : value.is_null()   ? Field::Type::kNull
+                                                   : Field::Type::kOtherJson;
+      fields.push_back({member.key(), layout_.role_of(member.key(), false), type,
+                        value.is_string() ? std::string(value.get_string())
+                                          : std::move(members[fields.size()].value)});
+    }
+    const Status names = layout_.check_names(fields, "member");
+    if (!names.is_ok()) return importer_.reject(place, names.message());
+    if (layout_.ttl_column && find_field(fields, FieldRole::kTtl) == nullptr) {
+      importer_.warn_once("no ttl", place + ": rows without \"" + printable(*layout_.ttl_column) +
+                                        "\" never expire");
+    }
+    rows_.add(fields, place);
+  }
+
+  void add_etcd_pair(const json::object& pair, const std::string& place) {
+    if (layout_.is_custom() || layout_.ttl_column)
+      return importer_.reject(place, "the options for columns do not apply to etcdctl's output");
+    const auto key = etcd_bytes(pair, "key");
+    const auto value = etcd_bytes(pair, "value");
+    if (!key || key->empty() || !value) {
+      return importer_.reject(place,
+                              R"(expected "key" and "value" in base64, as etcdctl writes them)");
+    }
+    const json::value* const lease = pair.if_contains("lease");
+    if (lease == nullptr || lease->is_null() || *lease == 0 || layout_.ignores("lease"))
+      return importer_.add({*key, *value}, place);
+    importer_.leave_out(place,
+                        "\"" + printable(*key) +
+                            "\" has an etcd lease, whose TTL is not in the file. To import such "
+                            "keys without a TTL, pass --ignore lease");
+  }
+
+  TextInput& input_;
+  const RowLayout& layout_;
+  Importer& importer_;
+  RowBuilder rows_;
+};
 
 }  // namespace
 
-const std::vector<std::string>& row_members() {
-  static const std::vector<std::string> kNames = {
-      "key", "value", "ttl", "expires_at_ms", "key_base64", "value_base64", "version"};
-  return kNames;
-}
-
-std::string unknown_member_text(std::string_view noun, const std::string& name) {
-  const std::string meant = nearest(boost::algorithm::to_lower_copy(name), row_members());
-  return "unknown " + std::string(noun) + " \"" + printable(name) + "\"" +
-         (meant.empty() ? "." : "; did you mean \"" + meant + "\"?") +
-         " To import without it, pass --ignore '" + printable(name) + "'";
-}
-
-void add_json_row(const json::object& row, const std::string& place, Importer& importer) {
-  const Result<ImportRow> parsed = row_of_object(row, importer);
-  parsed ? importer.add(*parsed, place) : importer.reject(place, parsed.error().message());
-}
-
-Status read_json_rows(TextInput& input, Importer& importer) {
-  while (input.peek_past_space() != TextInput::kEnd) {
-    if (input.peek() == '[') {
-      KVHOST_TRY(read_json_array(input, importer));
-    } else {
-      read_json_object(input, importer);
-    }
-  }
-  return {};
+Status read_json_rows(TextInput& input, const RowLayout& layout, Importer& importer) {
+  return JsonReader(input, layout, importer).read_all_rows();
 }
 
 }  // namespace kvhost::kvctl

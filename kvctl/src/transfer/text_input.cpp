@@ -2,10 +2,9 @@
 
 #include <iconv.h>
 
+#include <array>
 #include <cstdint>
 #include <utility>
-
-#include "text.hpp"
 
 namespace kvhost::kvctl {
 namespace {
@@ -44,11 +43,12 @@ TextInput::TextInput(std::istream& in, std::string name) : in_(in), name_(std::m
   buffer_.resize(kUtf8Mark.size());
   in_.read(buffer_.data(), static_cast<std::streamsize>(buffer_.size()));
   buffer_.resize(static_cast<std::size_t>(in_.gcount()));
-  if (has_utf16_mark(buffer_)) buffer_ += read_all(in_, name_).value_or("");
   bytes_read_ = buffer_.size();
-  Result<std::string> decoded = decode_text(std::move(buffer_), name_);
-  failure_ = decoded.status();
-  buffer_ = decoded ? std::move(*decoded) : std::string();
+  if (buffer_ == kUtf8Mark) buffer_.clear();
+  if (has_utf16_mark(buffer_)) {
+    utf16_ = buffer_.starts_with('\xff') ? "UTF-16LE" : "UTF-16BE";
+    undecoded_ = std::exchange(buffer_, {}).substr(2);
+  }
 }
 
 int TextInput::peek_past_space() {
@@ -58,16 +58,33 @@ int TextInput::peek_past_space() {
 
 // Waits for one byte only, so that a slow pipe is imported as its data arrives.
 bool TextInput::refill() {
-  at_ = 0;
-  buffer_.resize(kInputBufferBytes);
-  std::streamsize count = 0;
-  if (in_.get(buffer_[0])) count = 1 + in_.readsome(&buffer_[1], kInputBufferBytes - 1);
-  buffer_.resize(static_cast<std::size_t>(count));
-  bytes_read_ += buffer_.size();
+  if (!failure_.is_ok()) return false;
+  buffer_.erase(0, std::exchange(at_, 0));
+  std::array<char, kInputBufferBytes> bytes;
+  std::size_t count = 0;
+  if (in_.get(bytes[0]))
+    count = 1 + static_cast<std::size_t>(in_.readsome(&bytes[1], kInputBufferBytes - 1));
+  bytes_read_ += count;
+  (utf16_ == nullptr ? buffer_ : undecoded_).append(bytes.data(), count);
+  if (utf16_ != nullptr) decode_utf16(count == 0);
   if (in_.bad()) {
     failure_ = {StatusCode::IO_ERROR, name_ + ": reading failed before the end of the file"};
   }
-  return !buffer_.empty();
+  return count > 0;
+}
+
+void TextInput::decode_utf16(bool is_at_end) {
+  std::size_t size = undecoded_.size();
+  if (!is_at_end) size -= size % 2;
+  // The first half of a surrogate pair waits for the second.
+  const std::size_t from_end = std::string_view(utf16_).ends_with("LE") ? 1 : 2;
+  if (!is_at_end && size > 0 && (undecoded_[size - from_end] & 0xfc) == 0xd8) size -= 2;
+  if (const auto text = to_utf8(undecoded_.substr(0, size), utf16_)) {
+    buffer_ += *text;
+  } else {
+    failure_ = {StatusCode::INVALID_ARGUMENT, name_ + ": the text is not valid UTF-16"};
+  }
+  undecoded_.erase(0, size);
 }
 
 }  // namespace kvhost::kvctl

@@ -25,8 +25,12 @@ class TextInput {
 
   TextInput(std::istream& in, std::string name);
 
-  int peek() {
-    return at_ < buffer_.size() || refill() ? static_cast<unsigned char>(buffer_[at_]) : kEnd;
+  // Returns a byte without consuming it. All bytes up to that one stay in memory.
+  int peek(std::size_t ahead = 0) {
+    while (at_ + ahead >= buffer_.size()) {
+      if (!refill()) return kEnd;
+    }
+    return static_cast<unsigned char>(buffer_[at_ + ahead]);
   }
   int get() {
     const int byte = peek();
@@ -46,10 +50,13 @@ class TextInput {
 
  private:
   bool refill();
+  void decode_utf16(bool is_at_end);
 
   std::istream& in_;
   const std::string name_;
   std::string buffer_;
+  const char* utf16_ = nullptr;  // the encoding's name, unless the input is in UTF-8
+  std::string undecoded_;        // the start of a character in UTF-16
   std::size_t at_ = 0;
   uint64_t line_ = 1;
   uint64_t bytes_read_ = 0;

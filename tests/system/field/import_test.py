@@ -64,8 +64,9 @@ class Files(ImportFieldTest):
             ("key,value\na,1\nb,2,3\n", ":3: cell 3 has no column name", (1, 0, 1)),
             ("key,value\na,1\nb\n,2\n", ":4: the row has no key", (1, 0, 2)),
             ('key,value\na,"1\nb,2\n', ":2: a quote is never closed", (0, 0, 0)),
-            ("key;value;ttl\na;1;1,5\n", ':2: "ttl" must be', (0, 0, 1)),
-            ("a,1\nb,2\n", "header names the columns key and value", (0, 0, 0)),
+            ("key;value;ttl\na;1;1,5,0\n", ':2: "ttl" must be', (0, 0, 1)),
+            ("a,1\nb,2\n", ':1: there is no column "key"', (0, 0, 0)),
+            ("a\nb\n", "header names the columns key and value", (0, 0, 0)),
         ):
             with self.subTest(message):
                 done = self.load(content, "--output", "json")
