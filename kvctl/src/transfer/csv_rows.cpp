@@ -135,6 +135,7 @@ Result<Header> take_header(TextInput& input, const RowLayout& layout, Importer& 
                                ": expected a JSON object, a JSON array, or CSV whose header names "
                                "the columns key and value");
   std::ptrdiff_t most_names = 1;
+  std::optional<std::string> json_place;
   for (std::size_t titles = 0; titles <= kMostTitleLines && input.peek() != TextInput::kEnd;) {
     const std::string place = input.place();
     const std::string line = take_line(input);
@@ -153,10 +154,13 @@ Result<Header> take_header(TextInput& input, const RowLayout& layout, Importer& 
         failure = layout.check_names(header.columns, "column").with_context(place);
       }
     }
+    if (line.starts_with("{\"") || line.starts_with("[{") || line == "[" || line == "{")
+      json_place = json_place.value_or(place);
     if (line.find_first_not_of(",;\t| ") != std::string::npos && !line.starts_with("sep="))
       ++titles;
   }
-  return failure;
+  if (!json_place) return failure;
+  return invalid_csv(*json_place + ": JSON begins here; remove the text above it");
 }
 
 Status check_unnamed_cells(const Header& header, const std::vector<std::string>& cells) {
@@ -192,12 +196,26 @@ Status choose_column(std::vector<Field>& fields, FieldRole text_role, FieldRole 
   return invalid_csv(is_key ? "the row has no key" : "the row has no value");
 }
 
+// The number of columns up to the last one that has a name.
+std::size_t named_width(const Header& header) {
+  std::size_t width = header.columns.size();
+  while (width > 0 && header.columns[width - 1].name.empty()) --width;
+  return width;
+}
+
+std::string short_row_text(const Header& header, const Record& record) {
+  return "the row has only " + std::to_string(record.cells.size()) + " of " +
+         std::to_string(named_width(header)) + " cells";
+}
+
 Result<std::vector<Field>> fields_of(const Header& header, Record record, const RowLayout& layout) {
   if (record.has_stray_quote)
     return invalid_csv("text follows a closing quote; inside quotes, write each quote twice");
   if (!std::ranges::all_of(record.cells, &is_utf8))
     return invalid_csv("the text is neither UTF-8 nor Windows-1252; save the file as UTF-8");
   KVHOST_TRY(check_unnamed_cells(header, record.cells));
+  if (record.cells.size() == 1 && named_width(header) > 1)
+    return invalid_csv(short_row_text(header, record));
   // Some programs omit the empty cells at the end of a row.
   if (layout.stores_json) record.cells.resize(header.columns.size());
   std::vector<Field> fields = header.columns;
@@ -239,6 +257,13 @@ Status read_csv_rows(TextInput& input, const RowLayout& layout, Importer& import
       importer.warn_once("encoding",
                          place + ": the text is not UTF-8, so it is read as Windows-1252");
     }
+    // This is what joining several files leaves behind.
+    if (std::ranges::equal(record->cells, header.columns, {}, {}, &Field::name)) {
+      importer.leave_out(place, "the row repeats the header");
+      continue;
+    }
+    if (record->cells.size() > 1 && record->cells.size() < named_width(header))
+      importer.warn_once("short row", place + ": " + short_row_text(header, *record));
     const bool has_row_number = header.has_index && !record->cells[0].empty();
     const auto fields = fields_of(header, std::move(*record), layout);
     if (fields && has_row_number)

@@ -27,8 +27,14 @@ Result<json::object> parse_object(const std::string& text) {
   json::parse_options options;
   options.max_depth = kMostJsonDepth;
   boost::system::error_code failure;
-  json::value value = json::parse(text, failure, {}, options);
-  if (failure) return invalid_json("expected a JSON object: " + failure.message());
+  json::parser parser({}, options);
+  const std::size_t valid_bytes = parser.write(text, failure);
+  if (failure) {
+    const std::string rest = text.substr(valid_bytes, 20);
+    return invalid_json("expected a JSON object: " + failure.message() +
+                        (rest.empty() ? "" : " before: " + printable(rest)));
+  }
+  json::value value = parser.release();
   if (!value.is_object()) return invalid_json("expected a JSON object");
   return std::move(value.get_object());
 }

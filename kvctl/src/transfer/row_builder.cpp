@@ -55,6 +55,13 @@ std::string json_of_row(std::span<const Field> fields) {
   return text + '}';
 }
 
+std::string without_last_zeros(std::string number) {
+  if (number.find('.') == std::string::npos) return number;
+  number.erase(number.find_last_not_of('0') + 1);
+  if (number.ends_with('.')) number.pop_back();
+  return number;
+}
+
 // Null if the field is absent, null or an empty cell.
 const Field* filled_field(std::span<const Field> fields, FieldRole role) {
   const Field* const field = find_field(fields, role);
@@ -101,11 +108,15 @@ Result<ImportRow> RowBuilder::row_of(std::span<const Field> fields) {
 }
 
 Result<RowBuilder::Ttl> RowBuilder::ttl_of(const Field& field) {
-  Ttl ttl;
-  if (field.type == Field::Type::kText) {
-    KVHOST_TRY_ASSIGN(const std::string text, with_plain_number(field));
-    ttl = support::parse_milliseconds(text);
-  } else if (const double seconds = std::strtod(field.text.c_str(), nullptr); seconds > 0) {
+  KVHOST_TRY_ASSIGN(const std::string text, field.type == Field::Type::kText
+                                                ? with_plain_number(field)
+                                                : Result<std::string>(field.text));
+  Ttl ttl = field.type == Field::Type::kText ? support::parse_milliseconds(text) : std::nullopt;
+  // JSON and R write numbers such as 1e+05.
+  char* end = nullptr;
+  const double seconds = std::strtod(text.c_str(), &end);
+  if (!ttl && end == text.data() + text.size() && seconds > 0 &&
+      text.find_first_not_of("0123456789.eE+-") == std::string::npos) {
     ttl = Ttl(std::max<int64_t>(1, std::llround(std::min(seconds, 1e12) * 1000)));
   }
   if (!ttl || ttl->count() <= 0)
@@ -136,21 +147,23 @@ Result<RowBuilder::Ttl> RowBuilder::ttl_until(const Field& field) {
              static_cast<int64_t>(engine::system_clock().wall_ms()));
 }
 
-// Rewrites the number at the start of the text, and keeps a unit that follows it. Returns empty
-// text if there is no valid number.
+// Rewrites the number at the start of the text, and keeps a unit or an exponent that follows it.
+// Returns empty text if there is no valid number.
 Result<std::string> RowBuilder::with_plain_number(const Field& field) {
   const std::string text = boost::algorithm::trim_copy(field.text);
-  const std::size_t end = text.find_last_of("0123456789", text.find_first_of("dhmnsuwDHMNSUW")) + 1;
+  const std::size_t end =
+      text.find_last_of("0123456789", text.find_first_of("dehmnsuwDEHMNSUW")) + 1;
   const std::string number = text.substr(0, end);
   const auto with_point = plain_number(number, layout_.decimal_mark.value_or('.'));
   const auto with_comma = plain_number(number, layout_.decimal_mark.value_or(','));
   if (with_point && with_comma && with_point != with_comma) {
     const std::string doubt = "\"" + printable(field.name) + "\" is ambiguous: " + number +
-                              " means " + *with_point + " with --decimal-mark point, and " +
-                              *with_comma + " with --decimal-mark comma";
+                              " means " + without_last_zeros(*with_point) +
+                              " with --decimal-mark point, and " + without_last_zeros(*with_comma) +
+                              " with --decimal-mark comma";
     if (!suggests_point_ || number.find('.') == std::string::npos)
       return Status(StatusCode::INVALID_ARGUMENT, doubt + "; pass one of these options");
-    warn_once("decimal mark", doubt + "; reading it as " + *with_point);
+    warn_once("decimal mark", doubt + "; reading it with a decimal point");
   }
   const auto& plain = with_point ? with_point : with_comma;
   return plain ? *plain + text.substr(end) : std::string();

@@ -45,7 +45,8 @@ class Columns(ImportFieldTest):
             ("86.400", "comma", 86400), ("86,400", "point", 86400), ("864.000", "point", 864),
             ("1.209.600", "", 1209600), ("86\u00a0400", "", 86400), ("86'400", "", 86400),
             ("86400,0", "", 86400), ("86400.000", "", 86400), ("86.400,5", "", 86400),
-            ("1,5h", "", 5400), ("1h30m", "", 5400), (" 900 ", "", 900),
+            ("1,5h", "", 5400), ("1h30m", "", 5400), (" 900 ", "", 900), ("1e+05", "", 100_000),
+            ("8,64E+04", "", 86400),
         ):
             with self.subTest(cell):
                 options = ["--decimal-mark", mark] if mark else []
@@ -98,6 +99,14 @@ class Columns(ImportFieldTest):
         self.refuse('{"header":"a","text":"1"}', "", 'there is no member "key"')
         self.refuse("key,value\na,1".encode("utf-16") + b"2", "", "not valid UTF-16")
         self.check('key,value,"last, first"\na, 1,x\n', "--value-column value", {"a": " 1"})
+
+    def test_lines_that_are_not_rows_are_named(self):
+        self.check("key,value\na,1\nkey,value\n", "", {"a": "1"}, ":3: left out: the row repeats")
+        self.check("key,value,ttl\na,1\n", "", {"a": "1"}, ":2: the row has only 2 of 3 cells")
+        self.refuse("key,n\n```\n", "--row-as-json", ":2: the row has only 1 of 2 cells")
+        self.refuse('# keys\n{"key":"a","value":"1"}', "", ":2: JSON begins here")
+        self.refuse('{"key":"a","value":NaN}', "", "syntax error before: NaN}")
+        self.refuse("key;value;ttl\na;1;7.200", "", "means 7.2 with --decimal-mark point, and 7200")
 
     def test_utf16_is_decoded_across_reads(self):
         value = "a😀" * 50_000

@@ -67,7 +67,7 @@ class Memory(ScriptFieldTest):
         redis = self.connect(script_memory_limit="4MiB")
         for script, argument, expected in (
             ("return #cjson.encode({payload = ARGV[1]})", "a" * 900_000, "^900014$"),
-            ("return #cjson.encode({payload = ARGV[1]})", '"' * 510_000, "^1020014$"),
+            ("return #cjson.encode({payload = ARGV[1]})", "aaa" + '"' * 500_000, "^1000017$"),
             ("return #cjson.encode({ARGV[1]})", "\1" * 900_000, "script_memory_limit"),
             ("return #cjson.decode(ARGV[1])", json.dumps(["a" * 600_000]), "^1$"),
             ("return #cjson.decode(ARGV[1])", json.dumps(["a" * 900_000] + [[]] * 100_000),
@@ -76,8 +76,9 @@ class Memory(ScriptFieldTest):
             with self.subTest(script=script, expected=expected):
                 resident_mib = []
                 for calls in (30, 150):
-                    for _ in range(calls):
-                        self.assertRegex(str(redis("EVAL", script, 0, argument)), expected)
+                    for call in range(calls):
+                        fresh = argument.replace("aaa", f"{call:03}", 1)
+                        self.assertRegex(str(redis("EVAL", script, 0, fresh)), expected)
                     resident_mib.append(self.one.memory_mib("VmRSS"))
                 # A sanitizer holds freed memory back.
                 if not SANITIZED:
