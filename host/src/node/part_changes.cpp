@@ -150,17 +150,26 @@ void PartChanges::restart_exporter(Part& old) {
 }
 
 Status PartChanges::prepare(Diagnostics& diagnostics) {
+  // An undo cannot bring back the earlier content of a file, so files are read as the last step.
+  const auto readers = std::stable_partition(
+      reconfigurations_.begin(), reconfigurations_.end(),
+      [](const auto& one) { return !one.part->plan.has_flag(KVH_COMPONENT_RELOADS_FILES); });
+  auto next = reconfigurations_.begin();
+  const auto reconfigure_up_to = [&](auto end) -> Status {
+    for (; next != end; ++next) {
+      const auto& [part, before, after] = *next;
+      Status status = part->instance->reconfigure(after, part->plan.context, diagnostics);
+      if (status) continue;
+      if (diagnostics.empty()) diagnostics.add(part->plan.place, status.message());
+      return status;
+    }
+    return {};
+  };
   Status status = create_parts(diagnostics);
-  std::size_t reconfigured = 0;
-  for (; status && reconfigured < reconfigurations_.size(); ++reconfigured) {
-    const auto& [part, before, after] = reconfigurations_[reconfigured];
-    status = part->instance->reconfigure(after, part->plan.context, diagnostics);
-    if (status) continue;
-    if (diagnostics.empty()) diagnostics.add(part->plan.place, status.message());
-    break;
-  }
+  if (status) status = reconfigure_up_to(readers);
   if (status) status = start_transports_and_others();
   if (status) status = start_exporters();
+  if (status) status = reconfigure_up_to(reconfigurations_.end());
   if (status) return {};
 
   if (diagnostics.empty()) {
@@ -168,8 +177,8 @@ Status PartChanges::prepare(Diagnostics& diagnostics) {
   } else {
     status = {StatusCode::INVALID_ARGUMENT, diagnostics.to_status().message()};
   }
-  while (reconfigured-- > 0) {
-    const auto& [part, before, after] = reconfigurations_[reconfigured];
+  while (next != reconfigurations_.begin()) {
+    const auto& [part, before, after] = *--next;
     Diagnostics ignored;
     const Status back = part->instance->reconfigure(before, part->plan.context, ignored);
     if (!back) log_.error("cannot restore the previous options: " + back.message());
