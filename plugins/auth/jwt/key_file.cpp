@@ -39,6 +39,7 @@ EVP_PKEY* key_of_pem(std::string_view block) {
 }
 
 Result<std::vector<NamedKey>> read_pem(std::string_view text, const std::string& algorithm) {
+  const std::string misfit = ", which does not fit algorithm = \"" + algorithm + "\"";
   std::vector<NamedKey> keys;
   for (std::size_t begin = text.find(kPemStart); begin != std::string_view::npos;) {
     const std::size_t next = text.find(kPemStart, begin + 1);
@@ -47,14 +48,15 @@ Result<std::vector<NamedKey>> read_pem(std::string_view text, const std::string&
     if (read == nullptr) return invalid(which + " is not a valid public key or certificate");
     const PublicKey key(read, algorithm);
     if (!key.fits_algorithm()) {
-      return invalid(which + " holds a " + key.description() +
-                     ", which does not fit algorithm = \"" + algorithm + "\"");
+      return invalid((which + " holds a ").append(key.description()).append(misfit));
     }
     keys.push_back({"", key});
     begin = next;
   }
   if (!keys.empty()) return keys;
-  return invalid("the file holds no PEM public key or certificate, and no JSON Web Key Set");
+  return invalid(
+      "the file holds no PEM public key or certificate, and does not begin with the { of a "
+      "JSON Web Key Set");
 }
 
 std::string text_member(const json::object& object, const char* name) {
