@@ -76,13 +76,23 @@ class TlsLink final : public Link {
 
 class OpenSslTls final : public Tls {
  public:
-  explicit OpenSslTls(tls::Context context) : context_(std::move(context)) {}
+  explicit OpenSslTls(tls::Files files) : files_(std::move(files)) {}
+
+  Status load() const {
+    KVHOST_TRY_ASSIGN(tls::Context loaded, tls::Context::for_client(files_));
+    const std::lock_guard lock(mutex_);
+    context_ = std::move(loaded);
+    return {};
+  }
   std::unique_ptr<Link> link(const std::string& host, int descriptor) const override {
+    const std::lock_guard lock(mutex_);
     return std::make_unique<TlsLink>(context_, host, descriptor);
   }
 
  private:
-  const tls::Context context_;
+  const tls::Files files_;
+  mutable std::mutex mutex_;
+  mutable tls::Context context_;
 };
 
 }  // namespace
@@ -91,14 +101,16 @@ Result<std::shared_ptr<const Tls>> load_tls(const TlsOptions& options) {
   if (options.cert_file.empty() && !options.key_file.empty()) {
     return Status(StatusCode::CONFIG_ERROR, "a client key requires a client certificate");
   }
-  KVHOST_TRY_ASSIGN(
-      tls::Context context,
-      tls::Context::for_client(
-          {{"client certificate", options.cert_file},
-           {"client key", options.key_file.empty() ? options.cert_file : options.key_file},
-           {"CA certificate", options.ca_file},
-           options.key_password}));
-  return std::shared_ptr<const Tls>(std::make_shared<OpenSslTls>(std::move(context)));
+  auto made = std::make_shared<const OpenSslTls>(
+      tls::Files{{"client certificate", options.cert_file},
+                 {"client key", options.key_file.empty() ? options.cert_file : options.key_file},
+                 {"CA certificate", options.ca_file},
+                 options.key_password});
+  KVHOST_TRY(made->load());
+  return std::shared_ptr<const Tls>(std::move(made));
 }
+
+// Only load_tls() creates a Tls.
+Status reload_tls(const Tls& tls) { return static_cast<const OpenSslTls&>(tls).load(); }
 
 }  // namespace kvhost::client

@@ -114,7 +114,7 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
   MetricFamily& expiry = family(
       MetricType::kGauge, "kvhost_certificate_expiry_timestamp_seconds",
       "The Unix time at which the first certificate in a loaded file expires. The use is server, "
-      "client_ca, peer or peer_ca.",
+      "client_ca, peer, peer_ca or shard.",
       {"use"});
   for (const CertificateExpiry& certificate : found.certificates) {
     expiry.add(static_cast<double>(certificate.expires_at_s), {certificate.use});

@@ -140,9 +140,12 @@ std::unique_ptr<SecurityState> Node::load_security(const NodeSettings& settings,
   const auto authenticators =
       plan_components(settings, settings.authenticators, registry_, diagnostics);
   if (!diagnostics.empty()) return nullptr;
-  auto state =
-      security_.load(settings, authenticators,
-                     replication_ ? &changes.options_of(*replication_) : nullptr, diagnostics);
+  // The services' own errors are reported when the services are planned.
+  Diagnostics ignored;
+  const auto services = plan_components(settings, settings.services, registry_, ignored);
+  auto state = security_.load(settings, authenticators,
+                              replication_ ? &changes.options_of(*replication_) : nullptr, services,
+                              diagnostics);
   if (state == nullptr) return nullptr;
   if (const Status started = NodeSecurity::start(*state); !started) {
     diagnostics.add({}, started.message());

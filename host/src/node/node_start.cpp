@@ -142,10 +142,9 @@ Status Node::create_parts(NodePlan plan, Diagnostics& diagnostics) {
     ((*part)->is(KVH_KIND_REPLICATION) ? replication_ : unstarted_.emplace_back()) =
         std::move(*part);
   };
-  first_security_ =
-      security_.load(settings_, plan.authenticators,
-                     plan.replication ? &plan.replication->values : nullptr, diagnostics);
-  for (const auto& service : plan.services) security_.check_service(service.values, diagnostics);
+  first_security_ = security_.load(settings_, plan.authenticators,
+                                   plan.replication ? &plan.replication->values : nullptr,
+                                   plan.services, diagnostics);
   if (plan.compaction) create(*plan.compaction);
   if (plan.replication) create(*plan.replication);
   for (auto* const list : {&plan.transports, &plan.exporters, &plan.services}) {

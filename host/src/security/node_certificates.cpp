@@ -40,10 +40,13 @@ Status CertificateFlaw::to_status() const {
 }
 
 Result<NodeCertificates> NodeCertificates::load(const NodeSettings& settings,
-                                                const OptionValues* replication) {
+                                                const ComponentTlsOptions& components) {
   NodeCertificates made;
   if (settings.security.has_tls()) KVHOST_TRY(made.load_for_clients(settings.security));
-  if (replication != nullptr) KVHOST_TRY(made.load_for_peers(settings, *replication));
+  if (components.replication != nullptr) {
+    KVHOST_TRY(made.load_for_peers(settings, *components.replication));
+  }
+  if (components.sharding != nullptr) KVHOST_TRY(made.load_for_shards(*components.sharding));
   for (const CertificateFlaw& flaw : made.flaws()) {
     const auto expiry = std::ranges::find(made.expiries_, flaw.file.path, &CertificateExpiry::file);
     if (expiry != made.expiries_.end() && expiry->flaw.empty()) expiry->flaw = flaw.text;
@@ -94,6 +97,17 @@ Status NodeCertificates::load_for_peers(const NodeSettings& settings, const Opti
   return check_authorities_differ(client_ca_file_, files.authorities);
 }
 
+Status NodeCertificates::load_for_shards(const OptionValues& options) {
+  tls::Files files = tls_files_in(options, "[service.options]");
+  if (files.certificate.path.empty() && files.authorities.path.empty()) return {};
+  if (files.key.path.empty()) files.key = files.certificate;
+  KVHOST_TRY_ASSIGN(const tls::Context context, tls::Context::for_client(files));
+  if (files.certificate.path.empty()) return {};
+  for_shards_ = context;
+  shard_file_ = files.certificate;
+  return note_expiry("shard", shard_file_);
+}
+
 std::vector<CertificateFlaw> NodeCertificates::flaws() const {
   std::vector<CertificateFlaw> all;
   if (for_clients_) {
@@ -107,6 +121,11 @@ std::vector<CertificateFlaw> NodeCertificates::flaws() const {
       all.push_back({client_ca_file_, "holds no authority that is valid now and for clients"});
     }
   }
+  if (for_shards_) {
+    for (const std::string& flaw : tls::flaws_of_certificate(*for_shards_, tls::Side::kClient)) {
+      all.push_back({shard_file_, flaw + ", so other shards will reject it"});
+    }
+  }
   if (!for_peers_) return all;
   for (const std::string& flaw : tls::flaws_of_peer_certificate(*for_peers_)) {
     all.push_back({peer_file_, flaw + ", so peers will reject it"});
@@ -117,20 +136,6 @@ std::vector<CertificateFlaw> NodeCertificates::flaws() const {
                    "lacks " + name + " in its subjectAltName, so peers " +
                        (is_certain ? "will" : "may") + " reject it",
                    is_certain});
-  }
-  return all;
-}
-
-std::vector<CertificateFlaw> flaws_of_service_certificate(const OptionValues& options) {
-  tls::Files files = tls_files_in(options, "[service.options]");
-  if (files.certificate.path.empty()) return {};
-  if (files.key.path.empty()) files.key = files.certificate;
-  // The service itself reports files that cannot be loaded.
-  const auto context = tls::Context::for_client(files);
-  if (!context) return {};
-  std::vector<CertificateFlaw> all;
-  for (const std::string& flaw : tls::flaws_of_certificate(*context, tls::Side::kClient)) {
-    all.push_back({files.certificate, flaw + ", so servers will reject it"});
   }
   return all;
 }

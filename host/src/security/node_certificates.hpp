@@ -28,11 +28,16 @@ struct CertificateFlaw {
   }
 };
 
+// The options of the components that read certificates themselves. Each may be null.
+struct ComponentTlsOptions {
+  const OptionValues* replication = nullptr;
+  const OptionValues* sharding = nullptr;
+};
+
 class NodeCertificates {
  public:
-  // `replication` holds the strategy's options and may be null.
   static Result<NodeCertificates> load(const NodeSettings& settings,
-                                       const OptionValues* replication);
+                                       const ComponentTlsOptions& components);
 
   // Null without [security.tls].
   const tls::Context* for_clients() const { return for_clients_ ? &*for_clients_ : nullptr; }
@@ -49,6 +54,7 @@ class NodeCertificates {
 
   Status load_for_clients(const SecuritySettings& settings);
   Status load_for_peers(const NodeSettings& settings, const OptionValues& options);
+  Status load_for_shards(const OptionValues& options);
   Status note_expiry(const char* use, const tls::File& file);
 
   std::optional<tls::Context> for_clients_;
@@ -57,10 +63,9 @@ class NodeCertificates {
   std::optional<tls::Context> for_peers_;
   tls::File peer_file_;
   std::vector<PeerName> peer_names_;
+  std::optional<tls::Context> for_shards_;
+  tls::File shard_file_;
   std::vector<CertificateExpiry> expiries_;
 };
-
-// The flaws of the client certificate that a service names in its options tls_cert and tls_key.
-std::vector<CertificateFlaw> flaws_of_service_certificate(const OptionValues& options);
 
 }  // namespace kvhost::host

@@ -32,11 +32,14 @@ void warn_about_undefined_roles(const AuthenticatorAdapter& authenticator,
 
 // An error about a file names the option that holds its path, as "[section] name".
 SourcePlace place_of_named_option(const Status& error, const OptionValues& security,
-                                  const OptionValues* replication) {
+                                  const ComponentTlsOptions& components) {
   const std::string_view full_name = error.detail(KVH_DETAIL_OPTION).value_or("");
   const std::string name(full_name.substr(full_name.find(' ') + 1));
-  const OptionValue* option = security.find(name);
-  if (option == nullptr && replication != nullptr) option = replication->find(name);
+  const OptionValues* const section = full_name.starts_with("[service") ? components.sharding
+                                      : full_name.starts_with("[replication")
+                                          ? components.replication
+                                          : &security;
+  const OptionValue* const option = section == nullptr ? nullptr : section->find(name);
   return option == nullptr ? SourcePlace() : option->place;
 }
 
@@ -89,27 +92,26 @@ void NodeSecurity::report(const CertificateFlaw& flaw, const SourcePlace& place,
   flaw.is_certain ? log_.error(text) : diagnostics.warn(place, text);
 }
 
-void NodeSecurity::check_service(const OptionValues& options, Diagnostics& diagnostics) {
-  for (const CertificateFlaw& flaw : flaws_of_service_certificate(options)) {
-    report(flaw, options.at("tls_cert").place, diagnostics);
-  }
-}
-
 std::unique_ptr<SecurityState> NodeSecurity::load(
     const NodeSettings& settings, const std::vector<PlannedComponent>& authenticators,
-    const OptionValues* replication, Diagnostics& diagnostics) {
+    const OptionValues* replication, const std::vector<PlannedComponent>& services,
+    Diagnostics& diagnostics) {
   auto state = std::make_unique<SecurityState>();
   state->settings = settings.security;
   const std::size_t earlier_errors = diagnostics.items().size();
   const OptionValues& values = settings.sections.find("security")->second;
-  if (auto loaded = NodeCertificates::load(settings, replication)) {
+  ComponentTlsOptions components{replication};
+  for (const PlannedComponent& service : services) {
+    if (service.component.name == "sharding") components.sharding = &service.values;
+  }
+  if (auto loaded = NodeCertificates::load(settings, components)) {
     state->certificates = std::move(*loaded);
   } else {
-    diagnostics.add(place_of_named_option(loaded.error(), values, replication),
+    diagnostics.add(place_of_named_option(loaded.error(), values, components),
                     loaded.error().message());
   }
   for (const CertificateFlaw& flaw : state->certificates.flaws()) {
-    report(flaw, place_of_named_option(flaw.to_status(), values, replication), diagnostics);
+    report(flaw, place_of_named_option(flaw.to_status(), values, components), diagnostics);
   }
   if (const Status usable = AuditFile::check(state->settings.audit_file); !usable) {
     diagnostics.add(values.at("audit.file").place, usable.message());

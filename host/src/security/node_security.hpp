@@ -44,9 +44,9 @@ class NodeSecurity final : public AccessHooks {
   // holds the strategy's options and may be null. Returns null after adding to `diagnostics`.
   std::unique_ptr<SecurityState> load(const NodeSettings& settings,
                                       const std::vector<PlannedComponent>& authenticators,
-                                      const OptionValues* replication, Diagnostics& diagnostics);
-  // Reports the flaws of the client certificate that a service reads when it is created.
-  void check_service(const OptionValues& options, Diagnostics& diagnostics);
+                                      const OptionValues* replication,
+                                      const std::vector<PlannedComponent>& services,
+                                      Diagnostics& diagnostics);
   // Starts the authenticators and opens the audit file.
   static Status start(SecurityState& state);
   // Puts a started state in force. It cannot fail.

@@ -6,6 +6,7 @@
 
 #include "coordinator.hpp"
 #include "kvhost/base64.hpp"
+#include "kvhost/client/tls.hpp"
 #include "node_sections.hpp"
 #include "store_group.hpp"
 
@@ -90,6 +91,10 @@ class ShardingService final : public Service {
     watching_.start(kLookoutInterval, [this] { return coordinator_.look_out(); });
     moving_.start(kMoverInterval, [this] { return coordinator_.move(); });
     return {};
+  }
+
+  Status reconfigure(const Config& /*config*/) {
+    return settings_.peers.tls ? client::reload_tls(*settings_.peers.tls) : Status();
   }
 
   void on_leadership(bool is_leader) override {
@@ -194,4 +199,5 @@ class ShardingService final : public Service {
 
 KVHOST_PLUGIN("org.kvhost.service-sharding", KVHOST_VERSION,
               kvhost::service<kvhost::sharding::ShardingService>(
-                  "sharding", "makes a raft group one shard of a larger cluster"));
+                  "sharding", "makes a raft group one shard of a larger cluster",
+                  KVH_COMPONENT_RELOADS_FILES));

@@ -21,7 +21,7 @@ struct TransportFacts {
 };
 
 struct CertificateExpiry {
-  std::string use;  // server, client_ca, peer or peer_ca
+  std::string use;  // server, client_ca, peer, peer_ca or shard
   std::string file;
   int64_t expires_at_s = 0;  // Unix time
   std::string flaw{};        // why clients or peers will probably reject it

@@ -1,8 +1,10 @@
 """Certificates as companies issue them, and checks that are as strict as a handshake."""
+import json
 import shutil
+import ssl
 import time
 
-from nodes import kvctl, wait_until
+from nodes import PATIENCE_S, kvctl, wait_until
 from secure import METRICS, OK, ROLES, USERS, Authority, Http, Redis, Tcp, token, users_text
 from tls_test import TlsFieldTest
 
@@ -189,6 +191,23 @@ class PeerCertificates:
                 self.assert_accepted(node)
                 self.assertTrue(self.reload(node))
 
+    def test_a_reload_that_fails_late_keeps_the_peer_certificate(self):
+        node = self.members(2)[0]
+
+        def shown():
+            return ssl.get_server_certificate((node.host, 20001), timeout=PATIENCE_S)
+        old = self.issue_peer(node)[0].read_text()
+        node.start()
+        wait_until(lambda: "ready" in node.log(), "the node runs")
+        new = self.issue_peer(node)[0].read_text()
+        node.config["transport"].append({"plugin": "tcp", "options.listen": node.peer_address})
+        node.config["replication.options.listen"] = f"{node.host}:20002"
+        self.assertFalse(self.reload(node))
+        self.assertEqual(shown(), old)
+        node.config["transport"].pop()
+        self.assertTrue(self.reload(node))
+        wait_until(lambda: shown() == new, "the node shows the new certificate")
+
 
 class Raft(PeerCertificates, CertificateFieldTest):
     strategy = "raft"
@@ -196,3 +215,44 @@ class Raft(PeerCertificates, CertificateFieldTest):
 
 class LeaderFollower(PeerCertificates, CertificateFieldTest):
     strategy = "leader-follower"
+
+
+class RaftShards(CertificateFieldTest):
+    def test_shards_follow_a_new_authority_without_a_restart(self):
+        nodes = first, second = self.node(), self.node()
+        folder = self.folder / "cluster"
+        made = json.loads(kvctl("--output", "json", "init", folder, "--shards", 2, "--hosts",
+                                f"{first.host},{second.host}", "--base-port", 21000).stdout)
+        trusted = self.folder / "trusted.crt"
+        concatenate(trusted, folder / "ca.crt", self.ca.crt)
+        for node in nodes:
+            node.config_file = folder / node.id / "node.toml"
+            node.write_config = lambda node=node: node.config_file
+            crt, key = self.ca.issue(f"{node.id}-shard", "shard")
+            node.config_file.write_text(node.config_file.read_text().replace(
+                'tls_ca = "ca.crt"', f'tls_ca = "ca.crt"\ntls_cert = "{crt}"\ntls_key = "{key}"'))
+
+        def start(node):
+            node.start("--set", f"metrics.listen={node.host}:0", "--set", "engine.memory=128MiB")
+
+        def succeeds(*command):
+            return kvctl("--endpoint", made["nodes"][1]["tcp"], "--cacert", trusted, "--token-file",
+                         made["token_file"], *command, check=False).returncode == 0
+        for node in nodes:
+            shutil.copy(trusted, folder / node.id / "ca.crt")
+            start(node)
+        wait_until(lambda: succeeds("health"), "the cluster has formed")
+
+        successor = Authority(self.folder, "successor")
+        concatenate(trusted, successor.crt)
+        for node in nodes:
+            shutil.copy(trusted, folder / node.id / "ca.crt")
+            successor.issue(f"{node.id}-shard", "shard")
+            for path, name in zip(self.issue(node, successor), ("server.crt", "server.key")):
+                shutil.copy(path, folder / node.id / name)
+            self.assertTrue(self.reload(node))
+        # Each shard has to connect to the other again for a move.
+        wait_until(lambda: succeeds("shard", "move", "--slots", "0-9", "--to", "shard2"),
+                   "slots have moved")
+        successor.issue("node1-shard", "shard", usage="serverAuth")
+        self.assert_refused(first, "is not valid for client authentication")

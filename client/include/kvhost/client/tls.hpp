@@ -25,5 +25,7 @@ struct TlsOptions {
 };
 
 Result<std::shared_ptr<const Tls>> load_tls(const TlsOptions& options);
+// Reads the same files again, for later connections. After an error, the earlier ones stay in use.
+Status reload_tls(const Tls& tls);
 
 }  // namespace kvhost::client
