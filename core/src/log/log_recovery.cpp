@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "log/newest_segment.hpp"
 #include "log/segment_chain.hpp"
 
 namespace kvhost::engine {
@@ -156,7 +157,13 @@ Result<LogEnd> recover_log(FileSystem& files, const std::string& directory, cons
   const std::vector<uint64_t> numbers = segment_numbers(names);
   KVHOST_TRY_ASSIGN(const SegmentChain chain,
                     open_segment_chain(files, directory, numbers, start.from));
-  KVHOST_TRY_ASSIGN(LogEnd end, Recovery(start, chain, callback).run());
+  // The records come first, for callers that keep what precedes a fault. A missing segment is the
+  // better explanation of any corruption that they show.
+  Result<LogEnd> read = Recovery(start, chain, callback).run();
+  if (read || read.error().code() == StatusCode::CORRUPTION) {
+    KVHOST_TRY(check_newest_segment(directory, names));
+  }
+  KVHOST_TRY_ASSIGN(LogEnd end, std::move(read));
   if (start.durable_hint > end.position) {
     return Status(StatusCode::CORRUPTION, directory +
                                               ": the log is truncated: it had been synced up to " +

@@ -1,5 +1,7 @@
 #include "log/segment_writer.hpp"
 
+#include "log/newest_segment.hpp"
+
 namespace kvhost::engine {
 namespace {
 
@@ -46,6 +48,7 @@ Result<std::shared_ptr<SegmentWriter>> SegmentWriter::begin(
     return named;
   }
   KVHOST_TRY(files.sync_directory(directory));
+  KVHOST_TRY(record_newest_segment(files, directory, header.number));
   if (spare.is_blank) {
     KVHOST_TRY_ASSIGN(const auto blank, files.open_positioned(path));
     KVHOST_TRY_ASSIGN(const uint64_t end, blank->size());

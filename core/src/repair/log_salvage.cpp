@@ -6,6 +6,7 @@
 
 #include "format/log_batch.hpp"
 #include "log/log_format.hpp"
+#include "log/newest_segment.hpp"
 #include "log/segment_chain.hpp"
 #include "log/segment_reader.hpp"
 
@@ -103,6 +104,8 @@ class Salvage {
       result_.lost.push_back("all writes in the WAL from " + directory_ + "/" +
                              segment_file_name(start_.from.segment) +
                              " onwards: this file, where the WAL starts, is missing");
+    } else if (const Status whole = check_newest_segment(directory_, names); !whole) {
+      result_.lost.push_back("all writes at the end of the WAL: " + whole.message());
     }
     return Status::ok();
   }

@@ -28,6 +28,10 @@ std::string damage(CrashFileSystem& disk, Random& random) {
   const std::vector<std::string> files = files_of(disk);
   const std::string& path = files[random.below(files.size())];
   const uint64_t size = *disk.file_size(path);
+  if (size == 0) {
+    REQUIRE(disk.remove(path).is_ok());
+    return "removed " + path;
+  }
   const uint64_t at = random.below(std::min<uint64_t>(size, 12'000));
   const std::string place =
       path + " of " + std::to_string(size) + " bytes, offset " + std::to_string(at);

@@ -100,6 +100,8 @@ TEST_CASE("the order of calls: a segment gets its name only after its header is 
         "write spare-000001 0 4096\n"
         "sync spare-000001\n"
         "rename spare-000001 000001.log\n"
+        "syncdir .\n"
+        "create newest-000001\n"
         "syncdir .\n");
   REQUIRE(world.log->prepare_spare().is_ok());
   REQUIRE(world.log->append(std::string(12'250, 'a')).has_value());
@@ -111,6 +113,8 @@ TEST_CASE("the order of calls: a segment gets its name only after its header is 
         "write spare-000002 0 4096\n"
         "sync spare-000002\n"
         "rename spare-000002 000002.log\n"
+        "syncdir .\n"
+        "rename newest-000001 newest-000002\n"
         "syncdir .\n"
         "write 000002.log 4096 32\n"
         "sync 000001.log\n"
@@ -447,7 +451,8 @@ TEST_CASE("a segment whose sync or write failed is removed, never recycled") {
   REQUIRE_FALSE(world.log->sync().is_ok());
   REQUIRE(world.log->rotate().is_ok());
   REQUIRE(world.log->release_before(world.log->end_position()).is_ok());
-  CHECK(world.files.list("/wal").value() == std::vector<std::string>{"000002.log"});
+  CHECK(world.files.list("/wal").value() ==
+        std::vector<std::string>{"000002.log", "newest-000002"});
 }
 
 TEST_CASE("a full disk stops appends, loses nothing and lets go by rotate()") {

@@ -64,6 +64,8 @@ type Log struct {
 	metadata    []byte
 	syncPoint   *os.File // nil: the log is read-only
 
+	newestSegment uint64 // the number that was last written to syncPoint
+
 	mu       sync.RWMutex
 	hard     raftpb.HardState
 	snapshot raftpb.Snapshot // the newest mark
@@ -235,6 +237,7 @@ func (l *Log) Save(hard raftpb.HardState, entries []raftpb.Entry) error {
 	if hasState {
 		l.noteSynced()
 	}
+	l.noteCut()
 	return nil
 }
 
@@ -336,6 +339,7 @@ func (l *Log) SaveSnapshot(snapshot raftpb.Snapshot, hard raftpb.HardState) erro
 		return err
 	}
 	l.noteSynced()
+	l.noteNewestSegment()
 	return l.removeBefore(old, m.Index)
 }
 

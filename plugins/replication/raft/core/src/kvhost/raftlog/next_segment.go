@@ -51,6 +51,7 @@ func (l *Log) Provide() error {
 		}
 		if l.hasNextSegment() {
 			l.unseen = 0
+			l.noteNewestSegment()
 			return nil
 		}
 		if l.unseen < wal.SegmentSizeBytes/2 || !l.lacksNextSegment() {
@@ -154,5 +155,6 @@ func (l *Log) openWAL() error {
 		return err
 	}
 	l.wal, l.unseen = w, wal.SegmentSizeBytes/2 // the last segment may be full
+	l.noteNewestSegment()
 	return nil
 }

@@ -46,6 +46,9 @@ func (s *scan) run() error {
 			return fmt.Errorf("%s, offset %d: %w", s.path, s.end, err)
 		}
 	}
+	if err := checkNewestSegment(s.dir, s.metadata, segments[len(segments)-1].seq); err != nil {
+		return err
+	}
 	if err := s.checkEnd(); err != nil {
 		return fmt.Errorf("records are missing after offset %d of %s: %w", s.end, s.path, err)
 	}

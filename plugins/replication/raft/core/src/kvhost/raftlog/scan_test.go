@@ -158,3 +158,24 @@ func TestTheSyncPointKeepsItsFormat(t *testing.T) {
 		}
 	}
 }
+
+// A follower acknowledges entries before it learns that they are committed.
+func TestAMissingSegmentOfUncommittedEntriesIsNoticed(t *testing.T) {
+	smallSegments(t, 4096)
+	dir, l := made(t, options(1<<20, 1<<30))
+	defer l.Close()
+	for i := uint64(1); i <= 200; i++ {
+		save(t, l, 1, entriesOf(i, i, 1))
+		segments, _ := listSegments(walDir(dir))
+		newest := segments[len(segments)-1].path
+		if err := os.Rename(newest, dir+"/aside"); err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := Inspect(dir, l.options); err == nil {
+			t.Fatalf("after entry %d, the loss of %s is not noticed", i, newest)
+		}
+		if err := os.Rename(dir+"/aside", newest); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

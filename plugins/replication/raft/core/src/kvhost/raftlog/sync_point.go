@@ -13,7 +13,7 @@ import (
 // syncPoint is a lower bound on what the log holds durably. It reveals a loss that leaves no later
 // record behind: a segment that was truncated or removed, or lost sectors at the very end.
 //
-// The file DIR/synced is overwritten after each save and is never synced itself. Its values only
+// The file DIR/synced is overwritten after each save, and the save does not sync it. Its values only
 // grow, so any version that survives a power cut is true. A file that is missing or invalid proves
 // nothing, and is ignored.
 type syncPoint struct {
