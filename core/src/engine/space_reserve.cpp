@@ -15,7 +15,7 @@ SpaceReserve::SpaceReserve(FileSystem& files, const std::string& directory, cons
       path_(directory + "/" + std::string(kReserveName)),
       bytes_(options.reserve_bytes != 0 ? options.reserve_bytes : options.memtable_size),
       min_free_bytes_(options.min_free_bytes),
-      scarce_bytes_(std::max(16 * options.memtable_size, 8 * bytes_)),
+      scarce_bytes_(std::max({16 * options.memtable_size, 16 * min_free_bytes_, 8 * bytes_})),
       logger_(logger) {}
 
 void SpaceReserve::adopt() {
@@ -48,7 +48,7 @@ void SpaceReserve::raise_alarm() {
 }
 
 Status SpaceReserve::make() {
-  KVHOST_TRY(files_.create_preallocated(path_, bytes_).status());
+  KVHOST_TRY(files_.create_allocated(path_, bytes_).status());
   is_held_ = true;
   was_released_ = false;
   return Status::ok();

@@ -105,6 +105,7 @@ class Node final : public NodeView {
   void reread_backup_stamp();
 
   void rescan_plugins();
+  void note_bootstrap(const NodeSettings& settings);
   NodeSettings plan_reload(const NodeSettings& fresh, PartChanges& changes,
                            Diagnostics& diagnostics);
   std::unique_ptr<SecurityState> load_security(const NodeSettings& settings, PartChanges& changes,
@@ -129,6 +130,7 @@ class Node final : public NodeView {
   GuardedClock clock_;
   Members members_;
   WatchFindings found_;
+  uint64_t reserve_bytes_ = 0;
   const std::shared_ptr<support::RequestMemory> request_memory_;
   HostServices services_;
   engine::SharedHistogram journal_syncs_;

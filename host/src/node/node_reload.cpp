@@ -76,6 +76,14 @@ void Node::rescan_plugins() {
   registry_ = PluginRegistry::scan(PluginRegistry::search_path(settings_.plugin_path));
 }
 
+// The option acts only at a start without data, so what counts is the file as it was last read.
+void Node::note_bootstrap(const NodeSettings& settings) {
+  if (replication_ == nullptr || replication_->plan.values.find("bootstrap") == nullptr) return;
+  const auto& options = settings.replication.options;
+  const ConfigValue* const bootstrap = options ? options->find("bootstrap") : nullptr;
+  found_.may_bootstrap = bootstrap == nullptr || bootstrap->text != "existing";
+}
+
 // Returns the settings that will be in force.
 NodeSettings Node::plan_reload(const NodeSettings& fresh, PartChanges& changes,
                                Diagnostics& diagnostics) {
@@ -176,6 +184,7 @@ void Node::reload() {
   PartChanges changes(running_, factory_, node_log_);
   rescan_plugins();
   std::optional<NodeSettings> next = read_node_settings(request_, diagnostics);
+  if (next) note_bootstrap(*next);
   if (next) next = plan_reload(*next, changes, diagnostics);
   auto security = diagnostics.empty() ? load_security(*next, changes, diagnostics) : nullptr;
   found_.has_last_reload_failed = security == nullptr || !changes.prepare(diagnostics);

@@ -115,12 +115,13 @@ Status Node::run_up() {
   publish_pages();
   KVHOST_TRY(open_engine());
   KVHOST_TRY(start_replication());
+  note_bootstrap(settings_);
   const auto post_look = [this] {
     if (!is_look_posted_.exchange(true)) control_.post([this] { look_after_parts(); });
   };
   watch_ = std::make_unique<NodeWatch>(NodeWatch::Parts{*engine_, clock_, members_, ordering_.get(),
                                                         settings_.data_dir, node_log_, found_,
-                                                        facade_, post_look});
+                                                        facade_, post_look, reserve_bytes_});
   if (settings_.history_bytes != 0) facade_.attach_history(history_);
   facade_.serve();
   KVHOST_TRY(start_parts(KVH_KIND_TRANSPORT));
@@ -188,6 +189,8 @@ Status Node::open_engine() {
     if ((traits & KVH_TRAIT_OWN_LOG) != 0) options.wal_sync = engine::WalSync::kOff;
   }
   options.starts_at_wall_clock = false;
+  plan_space_reserve(settings_.data_dir, options);
+  reserve_bytes_ = options.reserve_bytes;
   engine::Environment environment;
   environment.clock = &clock_;
   environment.logger = &engine_log_;

@@ -35,6 +35,7 @@ NodeFindings Node::findings() const {
   NodeFindings found{found_.clock_skew_ms, clock_.max_leap_ms(), members_.level(),
                      members_.with_other_limits(), log_.dropped_lines()};
   found.has_last_reload_failed = found_.has_last_reload_failed;
+  found.may_bootstrap = found_.may_bootstrap;
   found.disk_free_bytes = found_.disk_free_bytes;
   found.disk_size_bytes = found_.disk_size_bytes;
   found.last_backup_ms = found_.last_backup_ms;

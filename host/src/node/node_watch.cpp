@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 
@@ -54,10 +55,17 @@ void NodeWatch::look() {
   // Requests report a record that cannot be read.
   if (with_.ordering != nullptr) static_cast<void>(with_.store.refresh_routing());
   with_.after_look();
+  check_disk();
+}
+
+void NodeWatch::check_disk() {
+  const bool is_full = with_.engine.background_error().code() == StatusCode::NO_SPACE;
+  if (with_.ordering != nullptr) full_disks_.look(*with_.ordering, is_full);
   std::error_code failure;
   const std::filesystem::space_info disk = std::filesystem::space(with_.data_dir, failure);
   if (failure) return;
-  with_.findings.disk_free_bytes = disk.available;
+  with_.findings.disk_free_bytes =
+      disk.available - (is_full ? std::min<uint64_t>(disk.available, with_.reserve_bytes) : 0);
   with_.findings.disk_size_bytes = disk.capacity;
 }
 

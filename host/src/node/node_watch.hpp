@@ -1,6 +1,6 @@
 // Looks after what no request would notice: a wrong clock, a replication log whose directory has
-// disappeared, a removal from the cluster, the members' feature levels and limits, and expired
-// logins.
+// disappeared, a removal from the cluster, the members' feature levels and limits, full disks,
+// and expired logins.
 //
 // Threads:   its own, five times a second; the accessors on any.
 // Lifetime:  borrows its parts, and must be destroyed before the strategy stops.
@@ -17,6 +17,7 @@
 #include "adapters/replication_adapter.hpp"
 #include "kvhost/engine/path_watch.hpp"
 #include "logging/log.hpp"
+#include "node/full_disks.hpp"
 #include "replica/members.hpp"
 #include "request/store_facade.hpp"
 
@@ -29,7 +30,9 @@ struct WatchFindings {
   // The cluster has removed or rejected this node.
   std::atomic<bool> is_expelled{false};
   std::atomic<bool> has_last_reload_failed{false};
-  // Of the file system that holds the data directory.
+  // The configuration file would let this node form a new cluster if it lost its data.
+  std::atomic<bool> may_bootstrap{false};
+  // Of the file system that holds the data directory, without the space that is kept for deletes.
   std::atomic<uint64_t> disk_free_bytes{0};
   std::atomic<uint64_t> disk_size_bytes{0};
   std::atomic<uint64_t> last_backup_ms{0};
@@ -47,6 +50,7 @@ class NodeWatch {
     WatchFindings& findings;
     StoreFacade& store;
     std::function<void()> after_look;
+    uint64_t reserve_bytes = 0;  // of the engine
   };
 
   explicit NodeWatch(Parts parts);
@@ -57,10 +61,12 @@ class NodeWatch {
  private:
   void look();
   void check_clock();
+  void check_disk();
   void check_log_directories(ReplicationAdapter& ordering);
   void check_members(ReplicationAdapter& ordering, bool is_leader);
 
   const Parts with_;
+  FullDisks full_disks_{with_.members, with_.store, with_.log};
   std::list<engine::PathWatch> paths_;
   bool knows_time_ = false;
   bool is_skewed_ = false;

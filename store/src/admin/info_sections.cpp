@@ -109,6 +109,7 @@ json::object replication_json(StoreCore& core) {
   out["durable_index"] = facts.durable_index;
   if (core.node != nullptr) {
     const NodeFindings found = core.node->findings();
+    out["may_bootstrap"] = found.may_bootstrap;
     out["feature_level"] = found.feature_level;
     out["members_with_other_limits"] = foreign_text(found.members_with_other_limits);
     out["members_with_other_access"] = foreign_text(found.members_with_other_access);

@@ -85,6 +85,7 @@ std::string Members::report() const {
                                                     {"max_value", limits_.value},
                                                     {"max_batch", limits_.batch},
                                                     {"access", access_digest_.load()},
+                                                    {"full", is_full_ ? 1 : 0},
                                                     {"endpoints", endpoints}});
 }
 
@@ -105,6 +106,7 @@ Status Members::take_report(std::string_view id, std::string_view report) {
     peer.offset_ms = static_cast<int64_t>(number("wall_ms")) - peer.heard_ms;
     peer.limits = {number("max_key"), number("max_value"), number("max_batch")};
     if (is_valid && fields.get_object().contains("access")) peer.access_digest = number("access");
+    if (is_valid && fields.get_object().contains("full")) peer.is_full = number("full") != 0;
     if (!is_valid) {
       return {StatusCode::PROTOCOL_ERROR,
               "the version and limits reported by " + std::string(id) + " cannot be decoded"};
@@ -218,6 +220,17 @@ Status Members::admit(std::string_view batch) const {
     KVHOST_TRY(check_member_limits(id, peer->second.limits.value_or(limits_), batch));
   }
   return {};
+}
+
+Members::ByFreeSpace Members::by_free_space() const {
+  const std::lock_guard lock(mutex_);
+  const int64_t now = boot_ms();
+  ByFreeSpace members;
+  for (const std::string& id : others_.value_or(std::vector<std::string>())) {
+    const Peer* const peer = recent(id, now);
+    (peer != nullptr && peer->is_full ? members.full : members.roomy).push_back(id);
+  }
+  return members;
 }
 
 std::string Members::with_other_limits() const {

@@ -64,6 +64,14 @@ class Members {
   void set_access_digest(uint64_t digest) { access_digest_ = digest; }
   // The members whose users or roles differ from this node's, separated by commas.
   std::string with_other_access() const;
+  // Whether this node's disk is too full for new data.
+  void set_full(bool is_full) { is_full_ = is_full; }
+  struct ByFreeSpace {
+    std::vector<std::string> full;  // as they have recently reported
+    std::vector<std::string> roomy;
+  };
+  // Divides the other members.
+  ByFreeSpace by_free_space() const;
   void set_transports(const std::vector<TransportFacts>& transports);
   // For each other member that has reported them: its transports' addresses, as a JSON object.
   std::map<std::string, std::string> endpoints() const;
@@ -77,6 +85,7 @@ class Members {
     std::optional<int64_t> offset_ms;
     std::optional<MemberLimits> limits;
     uint64_t access_digest = 0;
+    bool is_full = false;
     std::string endpoints;
   };
   // Null unless the member has reported recently. Requires the mutex.
@@ -88,6 +97,7 @@ class Members {
   const MemberLimits limits_;
   std::atomic<uint64_t> level_{1};
   std::atomic<uint64_t> access_digest_{0};
+  std::atomic<bool> is_full_{false};
   std::atomic<bool> have_other_limits_{false};
 
   mutable std::mutex mutex_;

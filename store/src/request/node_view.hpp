@@ -41,6 +41,7 @@ struct NodeFindings {
   uint64_t disk_free_bytes = 0;
   uint64_t disk_size_bytes = 0;
   uint64_t last_backup_ms = 0;  // Unix time; 0 = none is known
+  bool may_bootstrap = false;
 };
 
 class NodeView {

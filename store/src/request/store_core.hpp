@@ -23,6 +23,7 @@
 #include "request/pending_table.hpp"
 #include "request/request_checks.hpp"
 #include "request/session_table.hpp"
+#include "request/space_gate.hpp"
 #include "request/store_counters.hpp"
 #include "request/store_settings.hpp"
 #include "runtime/executor_service.hpp"
@@ -86,6 +87,10 @@ class StoreCore {
   }
   // Runs `task` on a lane, counted by `count`; the task calls its leave() as its last step.
   Status post(uint32_t lane, ActivityCount& count, ExecutorService::Task task, void* ctx);
+  // NO_SPACE if the batch adds data to a full disk. Ask before batches are merged or submitted.
+  Status check_space(const engine::WriteBatch& batch) const {
+    return space.admit(*engine.load(std::memory_order_acquire), batch);
+  }
   // Orders an encoded batch through the strategy or the engine.
   void submit(const kvh_call& call, const engine::WriteBatch& batch, OutcomeHandler& handler);
 
@@ -98,6 +103,7 @@ class StoreCore {
   const Authorizer authorizer{settings, sessions, logins};
   WatchHub watches{settings, authorizer, *counters};
   PendingTable pending;
+  SpaceGate space;
   Router router;
   ShardGate gate;
   const kvh_shard shard_table = make_shard_table(*this);

@@ -43,6 +43,10 @@ void StoreFacade::attach_history(engine::ChangeHistory& history) {
 
 Status StoreFacade::refresh_routing() { return core_->router.refresh(*core_->engine.load()); }
 
+void StoreFacade::set_cluster_refusal(Status refusal) {
+  core_->space.set_cluster_refusal(std::move(refusal));
+}
+
 void StoreFacade::serve() { core_->state.store(StoreState::kReady, std::memory_order_release); }
 
 void StoreFacade::begin_drain() {

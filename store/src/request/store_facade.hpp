@@ -58,6 +58,8 @@ class StoreFacade {
   // Call it before serve() and then regularly, so that a member of a shard routes requests even if
   // its configuration lacks the service. It may block.
   Status refresh_routing();
+  // Any thread. See SpaceGate.
+  void set_cluster_refusal(Status refusal);
   void serve();
   // Refuses new sessions. Those that are open go on, so that a transport can carry out what it has
   // taken from its clients.

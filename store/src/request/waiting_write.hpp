@@ -15,6 +15,7 @@ namespace kvhost::host {
 class WaitingWrite final : public OutcomeHandler {
  public:
   WriteOutcome run(StoreCore& core, const engine::WriteBatch& batch, uint64_t deadline_ns = 0) {
+    if (Status refusal = core.check_space(batch); !refusal) return WriteOutcome::of(refusal);
     kvh_call call{};
     call.size = sizeof(call);
     call.deadline_ns = deadline_ns;

@@ -61,6 +61,7 @@ Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
                         request.bytes <= kTriedBytes;
   if (is_tried) {
     encode_write(request.call.space, request.input, *batch);
+    KVHOST_TRY(core.check_space(*batch));
     const auto done = core.engine.load(std::memory_order_acquire)->try_write(*batch);
     if (done) return tell(*done, request.sink);
   }
@@ -111,7 +112,9 @@ void PendingWrite::submit(StoreCore& core, const kvh_call& call, const engine::W
                    "a submitted write does not count towards the limit on writes in flight");
   ref();
   try {
-    if (route_.is_fenced()) {
+    if (Status refusal = core.check_space(batch); !refusal) {
+      on_outcome(WriteOutcome::of(std::move(refusal)));
+    } else if (route_.is_fenced()) {
       core.gate.submit(call, batch, std::move(route_), *this);
     } else {
       core.submit(call, batch, *this);

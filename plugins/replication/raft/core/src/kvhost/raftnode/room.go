@@ -10,9 +10,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What the log's disk must have free, in bytes: for all that is written until the next look, which may be
-// a whole round of entries, and for the segment that is allocated after it.
-const leastRoom = 96 << 20
+// What the log's disk must have free, in bytes. Segments are allocated ahead (see Provide), so this is
+// only for a save that runs past the end of one. The host refuses new data well before this point, and
+// the log must go on until then to carry deletes.
+const leastRoom = 4 * saveBytes
 
 // How often the room is looked at, at most.
 const roomLook = 5 * time.Millisecond

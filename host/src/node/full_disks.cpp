@@ -1,0 +1,111 @@
+#include "node/full_disks.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <filesystem>
+#include <system_error>
+
+#include "kvhost/engine/clock.hpp"
+
+namespace kvhost::host {
+namespace {
+
+// Twice what the raft log needs to go on, and half of what makes a move between shards pause.
+constexpr uint64_t kMinFreeBytes = uint64_t{32} << 20;
+// Two segments of the raft log, or four of a journal.
+constexpr uint64_t kStrategyLogBytes = uint64_t{64} << 20;
+constexpr std::chrono::seconds kHandoverInterval{3};
+
+// What a strategy's status says about the members that a write needs.
+struct WriteNeeds {
+  std::string leader;
+  std::vector<std::string> learners;
+  std::size_t quorum = 0;  // 0: a majority
+};
+
+std::string string_member(const boost::json::value& object, const char* name) {
+  const auto* const found = object.is_object() ? object.get_object().if_contains(name) : nullptr;
+  return found != nullptr && found->is_string() ? std::string(found->get_string()) : std::string();
+}
+
+WriteNeeds write_needs(const Ordering& ordering) {
+  boost::system::error_code failure;
+  const boost::json::value status = boost::json::parse(ordering.status(), failure);
+  WriteNeeds needs;
+  if (!status.is_object()) return needs;
+  needs.leader = string_member(status, "leader");
+  if (const auto* const quorum = status.get_object().if_contains("write_quorum")) {
+    needs.quorum = quorum->to_number<std::size_t>(failure);
+  }
+  const auto* const peers = status.get_object().if_contains("peers");
+  if (peers == nullptr || !peers->is_array()) return needs;
+  for (const boost::json::value& peer : peers->get_array()) {
+    if (string_member(peer, "role") == "learner")
+      needs.learners.push_back(string_member(peer, "id"));
+  }
+  return needs;
+}
+
+}  // namespace
+
+void plan_space_reserve(const std::string& data_dir, engine::Options& options) {
+  // The flush of a memtable, a compaction that removes deleted keys, and the log.
+  const bool has_wal = options.wal_sync != engine::WalSync::kOff;
+  options.reserve_bytes =
+      2 * options.memtable_size + (has_wal ? options.wal_segment_size : kStrategyLogBytes);
+  options.min_free_bytes = kMinFreeBytes;
+  // The data directory may not exist yet.
+  for (std::filesystem::path path = data_dir; path.has_relative_path(); path = path.parent_path()) {
+    std::error_code failure;
+    const uint64_t capacity = std::filesystem::space(path, failure).capacity;
+    if (failure) continue;
+    // A small disk is still mostly for data, and one that reports no size is never too full.
+    options.reserve_bytes = std::min(options.reserve_bytes, capacity / 4);
+    options.min_free_bytes = std::min(options.min_free_bytes, capacity / 8);
+    return;
+  }
+}
+
+void FullDisks::look(Ordering& ordering, bool is_full) {
+  members_.set_full(is_full);
+  auto [full, roomy] = members_.by_free_space();
+  if (full.empty() && !is_full) return store_.set_cluster_refusal({});
+  const WriteNeeds needs = write_needs(ordering);
+  for (const std::string& learner : needs.learners) {
+    std::erase(full, learner);
+    std::erase(roomy, learner);
+  }
+  const std::size_t voters = full.size() + roomy.size() + 1;
+  const std::size_t quorum = needs.quorum != 0 ? needs.quorum : voters / 2 + 1;
+  const bool has_quorum = roomy.size() + (is_full ? 0 : 1) >= quorum;
+  Status refusal;
+  if (!full.empty() && (!has_quorum || std::ranges::count(full, needs.leader) != 0)) {
+    std::string ids;
+    for (const std::string& id : full) ids += (ids.empty() ? "" : ", ") + id;
+    refusal = {StatusCode::NO_SPACE,
+               "the disk is full on " + ids +
+                   ", so the cluster accepts only reads and deletes; free some space there"};
+  }
+  store_.set_cluster_refusal(std::move(refusal));
+  // With the other strategies, only the operator chooses the leader.
+  const bool leads_raft = ordering.name() == "raft" && ordering.facts().role == KVH_ROLE_LEADER;
+  if (is_full && has_quorum && leads_raft) hand_over(ordering, roomy);
+}
+
+void FullDisks::hand_over(Ordering& ordering, const std::vector<std::string>& candidates) {
+  const auto now = std::chrono::steady_clock::now();
+  if (candidates.empty() || now < next_handover_) return;
+  next_handover_ = now + kHandoverInterval;
+  // A candidate may be down or lag, so they take turns.
+  const std::string& next = candidates[handovers_++ % candidates.size()];
+  log_.warning("the disk is full, so this node transfers the leadership to " + next);
+  kvh_call call{};
+  call.size = sizeof(call);
+  call.deadline_ns =
+      engine::system_clock().monotonic_ns() + std::chrono::nanoseconds(kHandoverInterval).count();
+  ordering.command(call, "transfer-leader",
+                   boost::json::serialize(boost::json::object{{"node", next}}),
+                   [](const Result<std::string>& /*answer*/) {});
+}
+
+}  // namespace kvhost::host

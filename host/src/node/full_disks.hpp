@@ -1,0 +1,43 @@
+// How a node prepares for a full disk, and what a cluster does about its members' full disks.
+//
+// Threads:   any; FullDisks on one.
+// Lifetime:  FullDisks borrows its arguments.
+// Errors:    none. A transfer of the leadership that fails is tried again.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "kvhost/engine/options.hpp"
+#include "logging/log.hpp"
+#include "replica/members.hpp"
+#include "request/ordering.hpp"
+#include "request/store_facade.hpp"
+
+namespace kvhost::host {
+
+// Sets the reserve and the minimum of free space for an engine in `data_dir`.
+void plan_space_reserve(const std::string& data_dir, engine::Options& options);
+
+class FullDisks {
+ public:
+  FullDisks(Members& members, StoreFacade& store, ComponentLog& log)
+      : members_(members), store_(store), log_(log) {}
+
+  // Reports this node's state to the members, refuses new data that would use up the reserves of
+  // the leader or of a quorum, and hands the leadership of a full node to another one.
+  void look(Ordering& ordering, bool is_full);
+
+ private:
+  void hand_over(Ordering& ordering, const std::vector<std::string>& candidates);
+
+  Members& members_;
+  StoreFacade& store_;
+  ComponentLog& log_;
+  std::chrono::steady_clock::time_point next_handover_;
+  std::size_t handovers_ = 0;
+};
+
+}  // namespace kvhost::host
