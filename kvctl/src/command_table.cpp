@@ -55,7 +55,8 @@ std::vector<CommandSpec> node_commands() {
        {},
        &run_doctor,
        "Exits with code 1 if a problem is found. A line that begins with -- names something that "
-       "was not examined."},
+       "was not examined. A line that begins with ?? is a warning, which does not change the exit "
+       "code."},
       {kNode, "lsm", "", "show the levels and tables of the LSM tree", 0, 0, {}, &run_lsm},
       {kNode, "flush", "", "flush the memtables to disk", 0, 0, {}, &run_flush},
       {kNode,

@@ -1,6 +1,7 @@
 // doctor: what is wrong with a node, in the order in which one would look, and what to do about it.
 #include <algorithm>
 #include <cmath>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,8 @@ struct Finding {
   std::string found;
   std::string remedy;  // empty: all is well
   bool is_examined = true;
+  // A risk rather than a fault: it has a remedy, but does not change the exit code.
+  bool is_warning = false;
 };
 
 class Examination {
@@ -281,6 +284,41 @@ std::vector<Finding> findings_of_other(const Member& member,
   return problems;
 }
 
+bool has_joined(const Member& member) { return member.reached() && member.applied_index() != 0; }
+
+void look_at_bootstrap(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  std::vector<std::string> ids;
+  for (const Member& member : members) {
+    if (has_joined(member) && text_at(member.status, {"replication", "may_bootstrap"}) == "true") {
+      ids.push_back(member.node());
+    }
+  }
+  if (ids.empty()) return;
+  std::ranges::sort(ids);
+  std::string names;
+  for (const std::string& id : ids) names += (names.empty() ? "" : ", ") + id;
+  findings.push_back({.check = "bootstrap",
+                      .found = names + " could form a new, empty cluster after a loss of data",
+                      .remedy = "set bootstrap = \"existing\" in [replication.options] there, and "
+                                "send SIGHUP",
+                      .is_warning = true});
+}
+
+void look_at_identities(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  std::set<std::string> identities;
+  std::string found;
+  for (const Member& member : members) {
+    const std::string id = text_at(member.status, {"database", "id"});
+    if (!has_joined(member) || id.empty()) continue;
+    const std::string identity = id + "/" + text_at(member.status, {"database", "incarnation"});
+    identities.insert(identity);
+    found += (found.empty() ? "" : ", ") + member.node() + " has " + identity;
+  }
+  if (identities.size() < 2) return;
+  findings.push_back({"database", "the ids or incarnations differ: " + found,
+                      "replace the members that differ from the majority"});
+}
+
 }  // namespace
 
 Status run_doctor(Invocation& call) {
@@ -296,17 +334,22 @@ Status run_doctor(Invocation& call) {
     if (&member != &*first)
       std::ranges::move(findings_of_other(member, deadline), std::back_inserter(findings));
   }
+  look_at_identities(members, findings);
+  look_at_bootstrap(members, findings);
   std::size_t wrong = 0;
   json::array list;
   std::vector<std::vector<std::string>> rows = {{"", "CHECK", "FOUND"}};
-  for (const auto& [check, found, remedy, is_examined] : findings) {
-    wrong += remedy.empty() ? 0 : 1;
+  for (const auto& [check, found, remedy, is_examined, is_warning] : findings) {
+    const bool is_ok = remedy.empty() || is_warning;
+    wrong += is_ok ? 0 : 1;
     list.push_back(json::object{{"check", check},
-                                {"ok", remedy.empty()},
+                                {"ok", is_ok},
                                 {"found", found},
                                 {"remedy", remedy},
-                                {"examined", is_examined}});
-    rows.push_back({!is_examined ? "--" : remedy.empty() ? "ok" : "!!", check, found});
+                                {"examined", is_examined},
+                                {"warning", is_warning}});
+    const char* const sign = is_ok ? "ok" : "!!";
+    rows.push_back({is_warning ? "??" : is_examined ? sign : "--", check, found});
     // On its own line, so that one long finding does not widen every row.
     if (!remedy.empty()) rows.push_back({"", "", "what to do: " + remedy});
   }

@@ -34,7 +34,9 @@ std::string replication_section(const NewNode& node, const std::vector<NewNode>&
     if (peer.id == node.id) continue;
     text += "  { id = \"" + peer.id + "\", address = \"" + peer.address(Port::kPeer) + "\" },\n";
   }
-  text += "]\n";
+  text +=
+      "]\n# Once the cluster has formed, enable the next line and send the node SIGHUP.\n"
+      "# bootstrap = \"existing\"\n";
   if (is_secure)
     text += "tls_ca = \"peer-ca.crt\"\ntls_cert = \"peer.crt\"\ntls_key = \"peer.key\"\n";
   return text;
@@ -223,6 +225,11 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
                                        {"tcp", node.address(Port::kTcp)},
                                        {"resp", node.address(Port::kResp)}});
     if (layout.is_sharded()) list.back().as_object()["shard"] = node.shard;
+  }
+  if (layout.is_replicated()) {
+    text +=
+        "\nWhen the nodes are ready, enable the line `bootstrap = \"existing\"` in each "
+        "node.toml,\nand send each node SIGHUP. `kvctl doctor` warns until then.\n";
   }
   if (layout.existing != 0) {
     if (is_secure)

@@ -49,6 +49,26 @@ class OneEndpoint:
         self.assertRegex(doctor.stdout, r"-- +damage +not examined")
         self.assertEqual(doctor.stdout.count("found no problem"), 2)
 
+    def test_doctor_warns_until_no_member_can_form_a_new_cluster(self):
+        nodes, _, follower = self.healthy_cluster()
+
+        def warnings():
+            doctor = ask(follower, "doctor", "--output", "json")
+            self.assertEqual(doctor.returncode, 0, doctor.stdout)
+            return [one for one in json.loads(doctor.stdout)["findings"] if one["warning"]]
+        self.assertRegex(ask(follower, "doctor").stdout,
+                         r'\?\? +bootstrap +node1, node2, node3 .*\n.*bootstrap = "existing"')
+        for node in nodes:
+            self.assertIn(node.id, warnings()[0]["found"])
+            node.config["replication.options.bootstrap"] = "existing"
+            node.write_config()
+            node.process.send_signal(signal.SIGHUP)
+            wait_until(lambda: node.id not in str(warnings()), f"{node.id} is not named")
+        self.assertEqual(warnings(), [])
+        follower.stop()
+        follower.start().wait_ready()
+        self.assertNotIn("??", ask(follower, "doctor").stdout)
+
     def test_the_members_are_known_as_soon_as_the_cluster_is_ready(self):
         status = ask(self.cluster(3)[1], "cluster", "status")
         self.assertNotIn("add its tcp transport", status.stdout)

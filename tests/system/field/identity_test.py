@@ -112,6 +112,21 @@ class Identity:
             restore(self.folder / "offsite/b", nodes[0].data)
             self.check_continues(identity, self.start(nodes), version)
 
+    def test_doctor_reports_a_member_whose_identity_an_old_release_has_dropped(self):
+        nodes = [self.node() for _ in range(3)]
+        nodes[0].start().wait_ready().put("k")
+        nodes[0].stop()
+        use_release(nodes[2], PREVIOUS)
+        self.start([self.make_member(node, nodes) for node in nodes])
+        self.assertNotRegex(nodes[0].kvctl("doctor", check=False).stdout, "!! +database")
+        nodes[2].get("k")
+        nodes[2].stop()
+        nodes[2].build = BUILD
+        nodes[2].start().wait_ready()
+        doctor = nodes[0].kvctl("doctor", check=False)
+        self.assertEqual(doctor.returncode, 1)
+        self.assertRegex(doctor.stdout, f"!! +database .*node3 has {database(nodes[2])['id']}")
+
 
 class Raft(Identity, FieldTest):
     strategy = "raft"
