@@ -67,8 +67,7 @@ class RemotePlace final : public BackupPlace {
     const Result<uint64_t> uploaded = remote_.upload(listing, supply);
     *active_ = nullptr;
     if (uploaded) return WrittenBackup{std::move(listing), *uploaded};
-    if (!contents_ || contents_->folder) return uploaded.error();
-    return uploaded.error().with_context("the bucket or directory does not exist yet");
+    return contents_ == nullptr ? uploaded.error() : contents_->explain(uploaded.error());
   }
 
   Status write_set(const backup::Listing& set) override {
@@ -140,6 +139,7 @@ Result<std::unique_ptr<BackupPlace>> make_remote_place(const Invocation& call,
   // /tmp is often in memory, and a whole backup may have to fit.
   const std::string given = call.streams.variable("TMPDIR");
   const std::string scratch = given.empty() ? "/var/tmp" : given;
+  remove_leftovers(scratch, backup::Scratch::kPrefix, "");
   return std::unique_ptr<BackupPlace>(std::make_unique<RemotePlace>(
       backup::Remote(root, std::move(rclone), scratch), scratch, active));
 }

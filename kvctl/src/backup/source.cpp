@@ -65,6 +65,14 @@ Result<std::unique_ptr<BackupSource>> BackupSource::of_node(Invocation& call, cl
   KVHOST_TRY(opened.status());
   KVHOST_TRY_ASSIGN(source->listing_, backup::listing_from_json(*opened, "the node's answer"));
   source->outdated_ = text_at(*opened, {"outdated"});
+  // Another machine may have the same path, so the MANIFEST must show that it is this checkpoint.
+  const std::string path = text_at(*opened, {"path"});
+  for (const backup::ListedFile& file : source->listing_.files) {
+    if (file.name.starts_with("MANIFEST") &&
+        backup::has_listed_content(fs::path(path) / file.name, file)) {
+      source->shortcut_ = path;
+    }
+  }
   return source;
 }
 
@@ -109,6 +117,12 @@ BackupSource::~BackupSource() {
 }
 
 Status BackupSource::fetch(const backup::ListedFile& file, const std::string& path) {
+  if (!shortcut_.empty()) {
+    keep_alive();
+    std::error_code failure;
+    if (fs::copy_file(fs::path(shortcut_) / file.name, path, failure)) return {};
+    fs::remove(path, failure);
+  }
   KVHOST_TRY_ASSIGN(const auto copy, engine::posix_file_system().create(path));
   for (uint64_t offset = 0; offset < file.bytes;) {
     const auto answer = ask_node(*node_, "backup-read", {{"file", file.name}, {"offset", offset}},

@@ -41,6 +41,7 @@ class BackupSource {
   Invocation& call_;
   client::Client* node_ = nullptr;
   std::string directory_;
+  std::string shortcut_;  // the node's checkpoint, if kvctl can read it without the connection
   std::string outdated_;
   backup::Listing listing_;
   std::chrono::steady_clock::time_point next_ping_;

@@ -26,7 +26,10 @@ class RemoteTarget final : public Target {
     return contents;
   }
 
-  Status write_marker() override { return remote_.put(marker(), "kvhost backups\n"); }
+  Status write_marker() override {
+    KVHOST_TRY_ASSIGN(const RemoteContents found, remote_.read());
+    return found.explain(remote_.put(marker(), "kvhost backups\n"));
+  }
 
   Result<std::vector<std::string>> names() const override {
     KVHOST_TRY_ASSIGN(const RemoteContents found, remote_.read());

@@ -112,7 +112,8 @@ class OnS3:
         self.assertEqual(node.start().wait_ready().metric(UPLOAD), uploaded)
 
     def test_bad_input_is_named_and_harms_no_backup(self):
-        node = self.node().start().wait_ready()
+        node = with_backups(self.node(), remote="s3://no-bucket/kv").start().wait_ready()
+        self.assertIn("create it first", refused_now(node))
         node.put_all(values := random_values("key"))
         create(node, self.url, "--name", "good")
         before, success = self.objects(), node.metric(SUCCESS)
@@ -120,7 +121,7 @@ class OnS3:
         def failure(*words):
             return refusal(node.kvctl("backup", *words, check=False))
         self.assertIn("already exists", failure("create", self.url, "--name", "good"))
-        self.assertIn("does not exist", failure("create", "s3://no-bucket/kv"))
+        self.assertIn("create it first", failure("create", "s3://no-bucket/kv"))
         self.assertIn("no such bucket", failure("list", "s3://no-bucket/kv"))
         self.assertIn("has no backups", failure("list", self.url + "-typo"))
         self.assertIn("is not a backup", failure("verify", self.url + "/typo"))

@@ -8,7 +8,8 @@ import subprocess
 
 from backups import FAILURES, SUCCESS, listed, now, refusal, refused_now, with_backups
 from nodes import BUILD, PATIENCE_S, FieldTest, kvctl, wait_until
-from requirements import denied, release
+from object_store import HOST, isolate
+from requirements import denied, program, release
 from secure import Http, SecureFieldTest, bearer, token
 from shards import ShardedFieldTest, many
 
@@ -205,13 +206,20 @@ class Targets(FieldTest):
 
 
 class FullTarget(SecureFieldTest):
-    def test_lowering_keep_frees_space(self):
+    def test_lowering_keep_frees_space_in_a_directory(self):
+        self.fill_and_lower_keep("directory", self.folder / "offsite")
+
+    def test_lowering_keep_frees_space_on_a_remote(self):
+        isolate(self, program("rclone"), f"http://{HOST}:1")
+        self.fill_and_lower_keep("remote", f":local:{self.folder}/offsite")
+
+    def fill_and_lower_keep(self, option, place):
         if ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
             raise denied("mounts")
         subprocess.run(["mount", "--make-rprivate", "/"], check=True)
-        (place := self.folder / "offsite").mkdir()
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=3500k", "none", place], check=True)
-        node = with_backups(self.node(), directory=place).start().wait_ready()
+        (disk := self.folder / "offsite").mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=3500k", "none", disk], check=True)
+        node = with_backups(self.node(), **{option: place}).start().wait_ready()
 
         def replace_the_data():
             node.put_all({f"key{i}": os.urandom(500).hex() for i in range(1000)})
@@ -221,13 +229,14 @@ class FullTarget(SecureFieldTest):
                 replace_the_data()
                 if (done := node.kvctl("service", "backup", "now", check=False)).returncode != 0:
                     break
-            self.assertIn("no-space", done.stderr)
+            self.assertIn("no space left", done.stderr.lower())
             good = list(listed(place))
-            self.assertTrue(self.reload(with_backups(node, directory=place, keep=2)))
+            self.assertTrue(self.reload(with_backups(node, **{option: place}, keep=2)))
             new = now(node)
             self.assertEqual(list(listed(place)), [good[-1], new])
+            kvctl("backup", "verify", f"{place}/{good[-1]}")
         finally:
-            subprocess.run(["umount", "--lazy", place], check=True)
+            subprocess.run(["umount", "--lazy", disk], check=True)
 
 
 class OtherMachine(SecureFieldTest):

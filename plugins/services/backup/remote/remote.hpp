@@ -32,6 +32,13 @@ struct RemoteContents {
   Status folder;
   std::map<std::string, Result<Listing>> backups;
   std::set<std::string> markers;
+
+  // A server may answer a write to a missing bucket with "access denied".
+  Status explain(const Status& failed_write) const {
+    if (folder.is_ok()) return failed_write;
+    return failed_write.with_message(
+        failed_write.message() + "; the bucket or directory does not exist, so create it first");
+  }
 };
 
 // Makes a listed file available under a new local path, as a link or as a copy.

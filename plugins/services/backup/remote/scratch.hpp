@@ -17,7 +17,10 @@ namespace kvhost::backup {
 
 class Scratch {
  public:
-  explicit Scratch(const std::filesystem::path& parent) : path_(parent / ".kvhost-XXXXXX") {
+  static constexpr const char* kPrefix = ".kvhost-transfer-";
+
+  explicit Scratch(const std::filesystem::path& parent)
+      : path_((parent / kPrefix).string() + "XXXXXX") {
     if (::mkdtemp(path_.data()) == nullptr) fail("cannot create a temporary folder", parent);
     path_ = std::filesystem::absolute(path_);
   }
