@@ -35,7 +35,16 @@ Result<ShardView> Client::Impl::view_at(Endpoints& endpoints, const CallOptions&
 Result<bool> Client::Impl::learn_from(Endpoints& endpoints, const CallOptions& options) {
   std::string source;
   KVHOST_TRY_ASSIGN(const ShardView view, view_at(endpoints, options, &source));
-  return routes.learn(view, source);
+  if (!view.ownership.is_suspended) return routes.learn(view, source);
+  // A group that has been replaced does not know where its successor is, but the others do.
+  const bool is_first_map = !routes.has_map() && routes.learn(view, source);
+  for (const ShardRoutes::Route& route : routes.all()) {
+    if (route.shard == view.ownership.shard) continue;
+    const Result<ShardView> other = view_at(*route.endpoints, options, &source);
+    if (other && !other->ownership.is_suspended)
+      return routes.learn(*other, source) || is_first_map;
+  }
+  return is_first_map;
 }
 
 Result<bool> Client::Impl::spans_shards(const CallOptions& options) {

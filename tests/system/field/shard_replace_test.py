@@ -87,6 +87,7 @@ class RaftForks(ReplacingFieldTest):
             values[key] = "v"
         self.assertEqual(self.contents(), values)
         wait_until(lambda: "has replaced it" in self.info(two)["problem"], "the old group knows")
+        self.assertEqual(self.export(two), values)
         self.assertEqual(two.kvctl("doctor", check=False).returncode, 1)
 
         copy.kill()
