@@ -1,12 +1,12 @@
 // doctor: what is wrong with a node, in the order in which one would look, and what to do about it.
 #include <algorithm>
 #include <cmath>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "cluster_view.hpp"
 #include "command_table.hpp"
+#include "doctor.hpp"
 #include "json_path.hpp"
 #include "kvhost/size_text.hpp"
 #include "text.hpp"
@@ -24,15 +24,6 @@ constexpr double kRenewalDays = 30;
 // A disk counts as almost full if it is below both limits.
 constexpr double kLeastFreeShare = 0.05;
 constexpr double kLeastFreeBytes = 256 << 20;
-
-struct Finding {
-  std::string check;
-  std::string found;
-  std::string remedy;  // empty: all is well
-  bool is_examined = true;
-  // A risk rather than a fault: it has a remedy, but does not change the exit code.
-  bool is_warning = false;
-};
 
 class Examination {
  public:
@@ -284,41 +275,6 @@ std::vector<Finding> findings_of_other(const Member& member,
   return problems;
 }
 
-bool has_joined(const Member& member) { return member.reached() && member.applied_index() != 0; }
-
-void look_at_bootstrap(const std::vector<Member>& members, std::vector<Finding>& findings) {
-  std::vector<std::string> ids;
-  for (const Member& member : members) {
-    if (has_joined(member) && text_at(member.status, {"replication", "may_bootstrap"}) == "true") {
-      ids.push_back(member.node());
-    }
-  }
-  if (ids.empty()) return;
-  std::ranges::sort(ids);
-  std::string names;
-  for (const std::string& id : ids) names += (names.empty() ? "" : ", ") + id;
-  findings.push_back({.check = "bootstrap",
-                      .found = names + " could form a new, empty cluster after a loss of data",
-                      .remedy = "set bootstrap = \"existing\" in [replication.options] there, and "
-                                "send SIGHUP",
-                      .is_warning = true});
-}
-
-void look_at_identities(const std::vector<Member>& members, std::vector<Finding>& findings) {
-  std::set<std::string> identities;
-  std::string found;
-  for (const Member& member : members) {
-    const std::string id = text_at(member.status, {"database", "id"});
-    if (!has_joined(member) || id.empty()) continue;
-    const std::string identity = id + "/" + text_at(member.status, {"database", "incarnation"});
-    identities.insert(identity);
-    found += (found.empty() ? "" : ", ") + member.node() + " has " + identity;
-  }
-  if (identities.size() < 2) return;
-  findings.push_back({"database", "the ids or incarnations differ: " + found,
-                      "replace the members that differ from the majority"});
-}
-
 }  // namespace
 
 Status run_doctor(Invocation& call) {
@@ -334,8 +290,12 @@ Status run_doctor(Invocation& call) {
     if (&member != &*first)
       std::ranges::move(findings_of_other(member, deadline), std::back_inserter(findings));
   }
-  look_at_identities(members, findings);
-  look_at_bootstrap(members, findings);
+  look_at_group(members, findings);
+  if (member_of(first->status, {"shard"}) != nullptr) {
+    call.endpoints = {first->endpoint};
+    call.timeout = std::max(time_until(deadline), call.timeout / 3);
+    look_at_all_shards(call, findings);
+  }
   std::size_t wrong = 0;
   json::array list;
   std::vector<std::vector<std::string>> rows = {{"", "CHECK", "FOUND"}};

@@ -21,6 +21,9 @@ Result<boost::json::value> order_shards(Invocation& call, const std::string& com
 // `problem` and `command`. Empty if it does not answer.
 boost::json::array advice_of(const Invocation& call, const Shard& first);
 
+// What `shard status` shows below its table: one line for each shard that has a problem.
+Result<std::vector<std::string>> problems_of_shards(Invocation& call);
+
 Status run_shard_replace(Invocation& call);
 
 }  // namespace kvhost::kvctl

@@ -137,6 +137,11 @@ std::string move_note(const ClusterStatus& status, const SlotMove& move) {
 
 }  // namespace
 
+Result<std::vector<std::string>> problems_of_shards(Invocation& call) {
+  KVHOST_TRY_ASSIGN(ClusterStatus status, read_cluster_status(call));
+  return std::move(status.problems);
+}
+
 Status run_shard_status(Invocation& call) {
   KVHOST_TRY_ASSIGN(const ClusterStatus status, read_cluster_status(call));
   if (call.has("check") && !status.problems.empty()) call.special_exit = 1;

@@ -63,6 +63,7 @@ class RaftForks(ReplacingFieldTest):
     def test_a_shard_is_restored_elsewhere_and_its_old_machine_boots_again(self):
         one, two = self.shards()
         values = self.load(many(100))
+        self.assertIn("all serve their slots", two.kvctl("doctor").stdout)
         copy = self.spare(two, self.back_up(two, "monday")).start()
         wait_until(lambda: "CLUSTERDOWN" in copy.redis("SET", HIGH, "forked"), "the copy answers")
         replace = ("shard", "replace", "shard2", "--with", copy.endpoint)
@@ -71,6 +72,9 @@ class RaftForks(ReplacingFieldTest):
         two.put(HIGH, "after the backup")
         two.kill()
 
+        examined = one.kvctl("doctor", check=False)
+        self.assertEqual(examined.returncode, 1)
+        self.assertRegex(examined.stdout, "!! +shards +shard2: ")
         self.assertEqual(self.advised(one), list(replace))
         self.assertEqual(one.kvctl("shard", "status", "--check", check=False).returncode, 1)
         self.assertIn("add --yes", one.kvctl(*replace, check=False).stderr)

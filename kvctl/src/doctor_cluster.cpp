@@ -1,0 +1,65 @@
+#include <algorithm>
+#include <set>
+
+#include "doctor.hpp"
+#include "json_path.hpp"
+#include "shard_access.hpp"
+
+namespace kvhost::kvctl {
+namespace {
+
+bool has_joined(const Member& member) { return member.reached() && member.applied_index() != 0; }
+
+void look_at_bootstrap(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  std::vector<std::string> ids;
+  for (const Member& member : members) {
+    if (has_joined(member) && text_at(member.status, {"replication", "may_bootstrap"}) == "true") {
+      ids.push_back(member.node());
+    }
+  }
+  if (ids.empty()) return;
+  std::ranges::sort(ids);
+  std::string names;
+  for (const std::string& id : ids) names += (names.empty() ? "" : ", ") + id;
+  findings.push_back({.check = "bootstrap",
+                      .found = names + " could form a new, empty cluster after a loss of data",
+                      .remedy = "set bootstrap = \"existing\" in [replication.options] there, and "
+                                "send SIGHUP",
+                      .is_warning = true});
+}
+
+void look_at_identities(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  std::set<std::string> identities;
+  std::string found;
+  for (const Member& member : members) {
+    const std::string id = text_at(member.status, {"database", "id"});
+    if (!has_joined(member) || id.empty()) continue;
+    const std::string identity = id + "/" + text_at(member.status, {"database", "incarnation"});
+    identities.insert(identity);
+    found += (found.empty() ? "" : ", ") + member.node() + " has " + identity;
+  }
+  if (identities.size() < 2) return;
+  findings.push_back({"database", "the ids or incarnations differ: " + found,
+                      "replace the members that differ from the majority"});
+}
+
+}  // namespace
+
+void look_at_group(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  look_at_identities(members, findings);
+  look_at_bootstrap(members, findings);
+}
+
+void look_at_all_shards(Invocation& call, std::vector<Finding>& findings) {
+  const Result<std::vector<std::string>> problems = problems_of_shards(call);
+  if (!problems) {
+    findings.push_back({"shards", problems.error().message(), "run `kvctl shard status`"});
+  } else if (problems->empty()) {
+    findings.push_back({"shards", "all serve their slots", {}});
+  }
+  for (const std::string& problem : problems.value_or(std::vector<std::string>())) {
+    findings.push_back({"shards", problem, "run `kvctl shard status`"});
+  }
+}
+
+}  // namespace kvhost::kvctl
