@@ -102,9 +102,11 @@ class BackupService final : public Service {
   Status add_folder(const Context& context, const Config& config, Store store,
                     const ScheduleSettings& settings) {
     const std::string directory = config.string("directory");
-    // The host has made "s3://bucket" into an absolute path with the part "s3:".
-    if (std::ranges::any_of(std::filesystem::path(directory),
-                            [](const auto& part) { return part.native().ends_with(':'); })) {
+    // The host has made "s3://bucket" into an absolute path with the part "s3:". A single letter
+    // is a mounted drive.
+    if (std::ranges::any_of(std::filesystem::path(directory), [](const auto& part) {
+          return part.native().size() > 2 && part.native().ends_with(':');
+        })) {
       return config.fail("directory",
                          "expected a local directory, found a URL; use the option remote");
     }
