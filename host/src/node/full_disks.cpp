@@ -10,7 +10,7 @@
 namespace kvhost::host {
 namespace {
 
-// Twice what the raft log needs to go on, and half of what makes a move between shards pause.
+// Twice what the raft log needs to go on. A move between shards pauses much earlier.
 constexpr uint64_t kMinFreeBytes = uint64_t{32} << 20;
 // Two segments of the raft log, or four of a journal.
 constexpr uint64_t kStrategyLogBytes = uint64_t{64} << 20;

@@ -79,8 +79,8 @@ struct DiskSpace {
   uint64_t free_bytes = 0;
   uint64_t size_bytes = 0;
 
-  // A move leaves this much free, so that the target can serve, compact and cancel. Raft leaves
-  // its cluster below 96 MiB, and allocates its log in segments of 64 MiB.
+  // A move leaves this much free, so that the target can serve, compact and cancel. A node refuses
+  // new data below 32 MiB, and flushes and log segments take up to 64 MiB at a time.
   uint64_t headroom() const { return std::max<uint64_t>(uint64_t{192} << 20, size_bytes / 20); }
   uint64_t usable_bytes() const { return free_bytes - std::min(free_bytes, headroom()); }
 };
