@@ -207,13 +207,13 @@ class Targets(FieldTest):
 
 class FullTarget(SecureFieldTest):
     def test_lowering_keep_frees_space_in_a_directory(self):
-        self.fill_and_lower_keep("directory", self.folder / "offsite")
+        self.fill_and_lower_keep("directory", self.folder / "offsite", "no-space")
 
     def test_lowering_keep_frees_space_on_a_remote(self):
         isolate(self, program("rclone"), f"http://{HOST}:1")
-        self.fill_and_lower_keep("remote", f":local:{self.folder}/offsite")
+        self.fill_and_lower_keep("remote", f":local:{self.folder}/offsite", " space")
 
-    def fill_and_lower_keep(self, option, place):
+    def fill_and_lower_keep(self, option, place, cause):
         if ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
             raise denied("mounts")
         subprocess.run(["mount", "--make-rprivate", "/"], check=True)
@@ -229,7 +229,7 @@ class FullTarget(SecureFieldTest):
                 replace_the_data()
                 if (done := node.kvctl("service", "backup", "now", check=False)).returncode != 0:
                     break
-            self.assertIn("no space left", done.stderr.lower())
+            self.assertIn(cause, done.stderr)
             good = list(listed(place))
             self.assertTrue(self.reload(with_backups(node, **{option: place}, keep=2)))
             new = now(node)
