@@ -24,7 +24,10 @@ CompactionDriver::Impl::Impl(CompactionSettings settings, Dependencies dependenc
                              std::shared_ptr<CompactionPolicy> policy, std::string policy_name)
     : settings_(std::move(settings)),
       dependencies_(dependencies),
-      executor_({settings_.table, settings_.target_file_bytes, settings_.allow_lossy_drop},
+      executor_({.table = settings_.table,
+                 .target_file_bytes = settings_.target_file_bytes,
+                 .allow_lossy_drop = settings_.allow_lossy_drop,
+                 .min_free_bytes = settings_.min_free_bytes},
                 {dependencies.files, dependencies.versions, dependencies.tables, dependencies.clock,
                  dependencies.host}),
       built_in_(built_in_options(settings_)),

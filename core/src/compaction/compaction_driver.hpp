@@ -52,6 +52,7 @@ struct CompactionSettings {
   // How often the files are looked at for what FileWatch tells.
   std::chrono::milliseconds watch_interval{250};
   bool allow_lossy_drop = false;
+  uint64_t min_free_bytes = 0;  // that a merge must leave
   // For how long a table that the disk could not read is left out of compactions.
   std::chrono::milliseconds unreadable_pause{300'000};
 };

@@ -251,7 +251,7 @@ Result<JobResult> JobExecutor::merge(const Job& job, const std::string& policy_n
 }
 
 Status JobExecutor::check_space() const {
-  const uint64_t reserved = reserved_bytes_.load();
+  const uint64_t reserved = reserved_bytes_.load() + settings_.min_free_bytes;
   KVHOST_TRY_ASSIGN(const uint64_t free,
                     dependencies_.files.free_bytes(dependencies_.versions.directory()));
   if (free >= reserved) return {};

@@ -57,6 +57,8 @@ class JobExecutor {
     bool allow_lossy_drop = false;
     // A merge is not cut into smaller parts than this.
     uint64_t least_part_bytes = uint64_t{8} << 20;
+    // A merge leaves this much free for the logs, which carry the deletes on a full disk.
+    uint64_t min_free_bytes = 0;
   };
 
   JobExecutor(Settings settings, Dependencies dependencies)

@@ -232,6 +232,7 @@ CompactionSettings EngineImpl::compaction_settings() const {
   settings.memtable_bytes = options_.memtable_size;
   settings.plan_timeout = options_.plan_timeout;
   settings.allow_lossy_drop = options_.allow_lossy_drop;
+  settings.min_free_bytes = options_.min_free_bytes;
   return settings;
 }
 

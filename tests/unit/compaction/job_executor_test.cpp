@@ -252,6 +252,18 @@ TEST_CASE("merge: without the space for it, it does not begin") {
   CHECK(tables_on_disk(database) == std::set<uint64_t>(inputs.begin(), inputs.end()));
 }
 
+TEST_CASE("merge: it does not take the space that is kept for the logs") {
+  TestDatabase database;
+  const auto inputs = two_flushes(database);
+  database.memory.set_capacity(1 << 20);
+  JobExecutor careful(
+      {.min_free_bytes = 1 << 20},
+      {database.memory, *database.versions, database.tables, system_clock(), database.host});
+  JobControl control([] { return false; });
+  CHECK(careful.run(merge_of(inputs, 3), "test", control).status().code() == StatusCode::NO_SPACE);
+  CHECK(database.run(merge_of(inputs, 3)));
+}
+
 TEST_CASE("merge: a damaged input is named and nothing is installed") {
   TestDatabase database;
   const auto inputs = two_flushes(database);
