@@ -69,6 +69,8 @@ Channel::Channel(Socket socket, std::string endpoint, tcp::ServerHello hello, st
       endpoint_(std::move(endpoint)),
       hello_(std::move(hello)),
       max_in_flight_(std::max<uint32_t>(1, std::min(options.max_in_flight, hello_.max_in_flight))),
+      has_alternatives_(options.endpoints.size() > 1),
+      silence_(options.silence_timeout),
       input_(std::move(rest)) {
   watch_input(EPOLL_CTL_ADD, EPOLLIN);
   thread_ = std::thread([this] { run(); });
@@ -203,7 +205,10 @@ std::optional<tcp::Frame> Channel::await_frame(uint64_t id, TimePoint deadline) 
                           std::string_view(input_).substr(tcp::kHeaderBytes)};
     }
     pollfd one{socket_.descriptor(), POLLIN, 0};
-    if (::poll(&one, 1, poll_timeout(deadline)) <= 0) break;
+    // After an interval the channel's thread takes over, because it may end the wait early.
+    const auto patience = std::min<int64_t>(poll_timeout(deadline), silence_.interval().count());
+    if (::poll(&one, 1, static_cast<int>(patience)) <= 0) break;
+    arrivals_.fetch_add(1, std::memory_order_relaxed);
     if (!socket_.link().receive(input_).is_ok()) {
       ::shutdown(socket_.descriptor(), SHUT_RDWR);
       break;
@@ -261,18 +266,26 @@ bool Channel::wait_for_work() {
     has_output = unsent_bytes() != 0 || socket_.link().has_unsent();
     until = next_expiry_;
   }
+  const TimePoint wake_at = until == TimePoint::max() ? until : std::min(until, next_tick_);
   room_.notify_all();
   std::array<pollfd, 3> events = {
       {{socket_.descriptor(), static_cast<short>(has_output ? POLLOUT : 0), 0},
        {input_events_.descriptor(), POLLIN, 0},
        {wake_.descriptor(), POLLIN, 0}}};
-  ::poll(events.data(), events.size(), until == TimePoint::max() ? -1 : poll_timeout(until));
+  ::poll(events.data(), events.size(), wake_at == TimePoint::max() ? -1 : poll_timeout(wake_at));
   if (events[2].revents != 0) {
     uint64_t count = 0;
     [[maybe_unused]] const ssize_t got = ::read(wake_.descriptor(), &count, sizeof(count));
   }
-  if (std::chrono::steady_clock::now() >= until) expire();
-  return receive((events[0].revents & (POLLERR | POLLHUP)) != 0 || events[1].revents != 0);
+  if (!receive((events[0].revents & (POLLERR | POLLHUP)) != 0 || events[1].revents != 0))
+    return false;
+  const TimePoint now = std::chrono::steady_clock::now();
+  if (now >= until) expire();
+  if (now >= next_tick_) {
+    next_tick_ = now + silence_.interval();
+    check_silence();
+  }
+  return true;
 }
 
 // A caller may have left frames behind, even if the socket has nothing.
@@ -280,6 +293,7 @@ bool Channel::receive(bool is_readable) {
   if (is_reading_.exchange(true)) return true;
   bool goes_on = cut_frames();
   if (goes_on && is_readable) {
+    arrivals_.fetch_add(1, std::memory_order_relaxed);
     end_reason_ = socket_.link().receive(input_).with_context(endpoint_);
     goes_on = end_reason_.is_ok() && cut_frames();
   }
@@ -332,6 +346,7 @@ void Channel::handle(const tcp::Frame& frame) {
   }
   if (was_full) room_.notify_one();
   if (!request) return;
+  if (frame.is_error()) note_refusal(*request, frame);
   request->done(frame);
   request.reset();
   is_calling_back_.store(false, std::memory_order_release);
@@ -343,6 +358,7 @@ void Channel::expire() {
   {
     const std::lock_guard lock(mutex_);
     expired = pending_.take_expired(std::chrono::steady_clock::now());
+    for (const PendingRequest& request : expired) note_expiry(request);
     is_calling_back_.store(!expired.empty(), std::memory_order_relaxed);
     next_expiry_ = pending_.earliest_deadline();
     sent = sent_ + unsent_bytes();  // what waits to be sent may still take effect

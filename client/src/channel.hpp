@@ -24,11 +24,15 @@
 
 #include "kvhost/client/types.hpp"
 #include "pending_requests.hpp"
+#include "silence.hpp"
 #include "socket.hpp"
 #include "wire/handshake.hpp"
 #include "wire/request.hpp"
 
 namespace kvhost::client {
+
+// Whether nothing was executed, and another node may be able to execute it.
+bool is_served_elsewhere(StatusCode code);
 
 class Channel {
  public:
@@ -43,6 +47,8 @@ class Channel {
 
   // False once it is lost or the node asked its clients to go.
   bool is_usable() const { return is_usable_.load(std::memory_order_acquire); }
+  // The node has gone silent or cannot serve. New requests should use another connection.
+  bool is_failing() const { return is_failing_.load(std::memory_order_acquire); }
   NodeFacts facts() const;
   bool is_sharded() const { return (hello_.features & tcp::kFeatureShards) != 0; }
   // Nothing is pending, no callback is under way and this is not its own thread: it may be
@@ -61,6 +67,8 @@ class Channel {
     bool waits = false;
     // False in a callback of another connection, which is then treated like one of its own.
     bool may_block = true;
+    // If the node goes silent, the request expires early, so that the caller can ask another node.
+    bool may_move = false;
   };
   // `encode(RequestEncoder&, id)` appends one frame.
   template <typename Encode>
@@ -71,7 +79,8 @@ class Channel {
       const bool was_empty = unsent_bytes() == 0;
       const std::size_t begin = output_.size();
       const uint64_t id =
-          pending_.add({std::move(done), terms.deadline, sent_ + unsent_bytes(), terms.is_write});
+          pending_.add({std::move(done), terms.deadline, sent_ + unsent_bytes(), terms.is_write,
+                        terms.waits, terms.may_move, arrivals_.load(std::memory_order_relaxed)});
       tcp::RequestEncoder encoder(output_);
       encode(encoder, id);
       refusal = check_size(output_.size() - begin);
@@ -112,6 +121,12 @@ class Channel {
   void end(const Status& why);
   Status without_reply(const PendingRequest& request, const Status& why, uint64_t sent) const;
 
+  void check_silence();
+  void note_refusal(const PendingRequest& request, const tcp::Frame& frame);
+  // These require mutex_.
+  bool has_asynchronous_writes() const;
+  void note_expiry(const PendingRequest& request);
+
   const Socket socket_;
   const Socket wake_;  // an eventfd
   // An epoll instance through which the channel's thread learns of input. It is muted while a
@@ -120,7 +135,10 @@ class Channel {
   const std::string endpoint_;
   const tcp::ServerHello hello_;
   const std::size_t max_in_flight_;
+  const bool has_alternatives_;
   std::atomic<bool> is_usable_{true};
+  std::atomic<bool> is_failing_{false};
+  std::atomic<uint64_t> arrivals_{0};  // counts the reads from the socket
 
   std::mutex mutex_;
   std::condition_variable room_;
@@ -131,7 +149,7 @@ class Channel {
   TimePoint next_expiry_ = TimePoint::max();  // guarded by mutex_
   bool is_closing_ = false;                   // guarded by mutex_
   bool is_lost_ = false;                      // guarded by mutex_
-  bool wants_to_send_ = false;                // guarded by mutex_
+  Silence silence_;                           // guarded by mutex_
 
   // Set under mutex_, together with what it takes from pending_.
   std::atomic<bool> is_calling_back_{false};
@@ -144,6 +162,7 @@ class Channel {
 
   // The channel's thread only.
   Status end_reason_;
+  TimePoint next_tick_;
 
   std::thread thread_;
 };

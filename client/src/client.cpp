@@ -166,7 +166,7 @@ Result<NodeFacts> Client::node() {
 }
 
 Result<ShardView> Client::shards(const CallOptions& options) {
-  KVHOST_TRY_ASSIGN(const auto channel, impl_->routes.home.channel());
+  KVHOST_TRY_ASSIGN(const auto channel, impl_->routes.home.channel(impl_->deadline_of(options)));
   if (channel->is_sharded()) return impl_->view_at(impl_->routes.home, options);
   return Status(StatusCode::NOT_SUPPORTED,
                 "the node " + channel->facts().node_id + " is not sharded");

@@ -42,20 +42,30 @@ class Client::Impl final : AsyncRouter::Shards {
       -> decltype(decode(std::declval<const Result<tcp::Frame>&>())) {
     KVHOST_TRY(check(options));
     const TimePoint deadline = deadline_of(options);
+    Channel::Terms waiting = terms(deadline, effect, true);
+    waiting.may_move = effect == Effect::kRead && options.snapshot == 0;
+    Status no_quorum;
     for (std::size_t attempt = 0;; ++attempt) {
-      KVHOST_TRY_ASSIGN(const auto channel, endpoints.channel());
+      const auto channel = endpoints.channel(deadline);
+      if (!channel) return no_quorum.is_ok() ? channel.error() : no_quorum;
       auto answer = call_and_wait(
-          *channel, terms(deadline, effect, true),
+          **channel, waiting,
           [&](tcp::RequestEncoder& encoder, uint64_t id) {
             encode(encoder, id, context(options, deadline));
           },
           decode);
-      if (answered_by != nullptr) *answered_by = channel;
-      if (answer || attempt >= endpoints.count() || std::chrono::steady_clock::now() >= deadline) {
-        return answer;
-      }
-      if (!may_retry(answer.error().code(), endpoints.count())) return answer;
-      endpoints.leave(channel);
+      if (answered_by != nullptr) *answered_by = *channel;
+      if (answer) return answer;
+      const StatusCode code = answer.error().code();
+      const bool moves = may_retry(code, **channel, endpoints.count());
+      if (moves) endpoints.leave(*channel);
+      // Every node may wait before it reports the missing quorum, so each is asked only once.
+      if (code == StatusCode::NO_QUORUM) no_quorum = answer.error();
+      const std::size_t attempts = endpoints.count() + (no_quorum.is_ok() ? 1 : 0);
+      if (moves && attempt + 1 < attempts && std::chrono::steady_clock::now() < deadline) continue;
+      // A missing quorum explains more than the timeout of a further attempt.
+      if (!no_quorum.is_ok() && (moves || code == StatusCode::DEADLINE_EXCEEDED)) return no_quorum;
+      return answer;
     }
   }
 
@@ -83,21 +93,20 @@ class Client::Impl final : AsyncRouter::Shards {
     OnReply on_reply = [decode, done = std::move(done)](const Result<tcp::Frame>& reply) {
       done(decode(reply));
     };
+    const TimePoint deadline = deadline_of(options);
     const bool may_route = options.snapshot == 0 && routes.home.options().routes;
     if (!may_route || !routes.has_map()) {
-      const auto channel = routes.home.channel();
+      const auto channel = routes.home.channel(deadline);
       if (!channel) return on_reply(channel.error());
       if (!may_route || !(*channel)->is_sharded()) {
-        const TimePoint deadline = deadline_of(options);
         return (*channel)->submit(terms(deadline, effect, false), std::move(on_reply),
                                   [&](tcp::RequestEncoder& encoder, uint64_t id) {
                                     encode(encoder, id, context(options, deadline));
                                   });
       }
     }
-    AsyncCall call{
-        options.space,      key_slot(key), effect == Effect::kWrite, deadline_of(options), {},
-        std::move(on_reply)};
+    AsyncCall call{options.space,      key_slot(key), effect == Effect::kWrite, deadline, {},
+                   std::move(on_reply)};
     constexpr std::size_t kUsualFrameBytes = 240;
     call.frame.reserve(kUsualFrameBytes);
     tcp::RequestEncoder encoder(call.frame);
@@ -161,10 +170,10 @@ class Client::Impl final : AsyncRouter::Shards {
   static Status check(const CallOptions& options);
   // True where nothing was executed, and another connection may do better. DRAINING is also what
   // a connection hears that was idle for too long.
-  static bool may_retry(StatusCode code, std::size_t endpoint_count) {
+  static bool may_retry(StatusCode code, const Channel& channel, std::size_t endpoint_count) {
     if (code == StatusCode::CONNECTION_FAILED || code == StatusCode::DRAINING) return true;
-    const bool is_elsewhere = code == StatusCode::STARTING || code == StatusCode::NOT_LEADER;
-    return is_elsewhere && endpoint_count > 1;
+    const bool is_silent = code == StatusCode::DEADLINE_EXCEEDED && channel.is_failing();
+    return (is_silent || is_served_elsewhere(code)) && endpoint_count > 1;
   }
   Channel::Terms terms(TimePoint deadline, Effect effect, bool at_once) const {
     return {deadline + routes.home.options().answer_grace, effect == Effect::kWrite, at_once};

@@ -138,7 +138,7 @@ Result<Watch> Client::watch(const Range& range, const WatchOptions& options) {
     KVHOST_TRY_ASSIGN(endpoints, shard_to_watch(impl_->routes, range, options.shard));
   }
   auto watch = std::make_unique<Watch::Impl>(*endpoints, range, options);
-  KVHOST_TRY(watch->open());
+  KVHOST_TRY(watch->open(impl_->deadline_of(options)));
   if (spans && (options.shard.empty() || has_one_slot(range))) {
     // A later move ends the watch, but an earlier one would leave it silent.
     KVHOST_TRY_ASSIGN(const ShardView view, impl_->view_at(*endpoints, options));

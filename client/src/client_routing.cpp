@@ -50,7 +50,7 @@ Result<bool> Client::Impl::learn_from(Endpoints& endpoints, const CallOptions& o
 Result<bool> Client::Impl::spans_shards(const CallOptions& options) {
   if (options.snapshot != 0 || !routes.home.options().routes) return false;
   if (!routes.has_map()) {
-    KVHOST_TRY_ASSIGN(const auto channel, routes.home.channel());
+    KVHOST_TRY_ASSIGN(const auto channel, routes.home.channel(deadline_of(options)));
     if (channel->is_sharded()) KVHOST_TRY(learn_from(routes.home, options).status());
   }
   return routes.has_map() && options.space == 0;
@@ -83,7 +83,7 @@ void Client::Impl::refresh(const Status& failure, Endpoints& endpoints) {
 }
 
 void Client::Impl::send(const AsyncCall& call, Endpoints& owner, bool may_block, OnReply on_reply) {
-  const auto channel = owner.channel();
+  const auto channel = owner.channel(call.deadline);
   if (!channel) return on_reply(channel.error());
   Channel::Terms sending =
       terms(call.deadline, call.is_write ? Effect::kWrite : Effect::kRead, false);

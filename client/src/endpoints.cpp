@@ -9,26 +9,52 @@
 #include "waiting.hpp"
 
 namespace kvhost::client {
+namespace {
+
+Status closed() { return {StatusCode::CONNECTION_FAILED, "the client was closed"}; }
+
+bool is_ready(const std::shared_future<Status>& future, TimePoint deadline) {
+  return future.wait_until(deadline) == std::future_status::ready;
+}
+
+}  // namespace
 
 void Endpoints::close() {
   Channels all;
+  std::shared_future<Status> connecting;
   {
     const std::lock_guard lock(mutex_);
     is_closed_ = true;
+    connecting = std::exchange(connecting_, {});
     all = std::exchange(retired_, {});
     if (current_) all.push_back(std::exchange(current_, nullptr));
   }
   // A callback may own one, too, and must not be the last to let go of it.
   for (const auto& channel : all) channel->stop();
+  if (connecting.valid()) connecting.wait();
 }
 
-Result<std::shared_ptr<Channel>> Endpoints::channel() {
-  Channels finished;
-  const std::lock_guard lock(mutex_);
-  if (is_closed_) return Status(StatusCode::CONNECTION_FAILED, "the client was closed");
-  if (current_ && current_->is_usable()) return current_;
-  finished = retire();
-  return connect_next();
+Result<std::shared_ptr<Channel>> Endpoints::channel(TimePoint deadline) {
+  for (bool has_waited = false;; has_waited = true) {
+    Channels finished;
+    std::unique_lock lock(mutex_);
+    if (is_closed_) return closed();
+    // A new connection that has failed already reports that itself.
+    if (current_ && (has_waited || (current_->is_usable() && !current_->is_failing())))
+      return current_;
+    finished = retire();
+    if (!connecting_.valid() || is_ready(connecting_, TimePoint())) {
+      connecting_ = std::async(std::launch::async, &Endpoints::connect_next, this);
+    }
+    const std::shared_future<Status> connecting = connecting_;
+    lock.unlock();
+    if (deadline != TimePoint::max() && !is_ready(connecting, deadline)) {
+      std::string all;
+      for (const std::string& one : options_.endpoints) all += (all.empty() ? "" : ", ") + one;
+      return Status(StatusCode::CONNECTION_FAILED, all + ": timed out while connecting");
+    }
+    KVHOST_TRY(connecting.get());
+  }
 }
 
 void Endpoints::leave(const std::shared_ptr<Channel>& channel) {
@@ -48,7 +74,7 @@ Endpoints::Channels Endpoints::retire() {
   return finished;
 }
 
-Result<std::shared_ptr<Channel>> Endpoints::connect_next() {
+Status Endpoints::connect_next() {
   if (options_.endpoints.empty()) {
     return Status(StatusCode::INVALID_ARGUMENT, "no endpoint was given; expected HOST:PORT");
   }
@@ -60,9 +86,11 @@ Result<std::shared_ptr<Channel>> Endpoints::connect_next() {
     auto channel = Channel::open(endpoint, options_);
     last = channel.status();
     if (last.is_ok()) last = authenticate(**channel).with_context(endpoint);
+    const std::lock_guard lock(mutex_);
+    if (is_closed_) return closed();
     if (last.is_ok()) {
       current_ = std::move(*channel);
-      return current_;
+      return {};
     }
     all += (all.empty() ? "" : "; ") + last.message();
   }

@@ -5,6 +5,7 @@
 // Errors:    CONNECTION_FAILED, or what the last node refused with, naming every endpoint tried.
 #pragma once
 
+#include <future>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -26,15 +27,17 @@ class Endpoints {
 
   const ClientOptions& options() const { return options_; }
   std::size_t count() const { return options_.endpoints.size(); }
-  // The connection in use, or a new one to the first endpoint that answers.
-  Result<std::shared_ptr<Channel>> channel();
+  // The connection in use, or a new one to the first endpoint that answers. Connecting goes on in
+  // the background after the deadline, so that calls with short timeouts get a connection too.
+  Result<std::shared_ptr<Channel>> channel(TimePoint deadline = TimePoint::max());
   // Not to this node again, if there is another: `channel` cannot serve what was asked.
   void leave(const std::shared_ptr<Channel>& channel);
 
  private:
   using Channels = std::vector<std::shared_ptr<Channel>>;
 
-  Result<std::shared_ptr<Channel>> connect_next();
+  // Sets current_. Only one runs at a time, on a thread of its own.
+  Status connect_next();
   // Gives back those that have finished their work. To be destroyed without mutex_: that joins
   // their threads, whose callbacks may want it.
   [[nodiscard]] Channels retire();
@@ -42,7 +45,8 @@ class Endpoints {
 
   const ClientOptions options_;
   std::mutex mutex_;
-  std::size_t next_ = 0;              // guarded by mutex_
+  std::size_t next_ = 0;                   // connect_next() only
+  std::shared_future<Status> connecting_;  // guarded by mutex_: the latest connect_next()
   std::shared_ptr<Channel> current_;  // guarded by mutex_
   Channels retired_;                  // guarded by mutex_: still finish their work
   bool is_closed_ = false;            // guarded by mutex_

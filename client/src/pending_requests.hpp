@@ -4,6 +4,7 @@
 // Limits:    grows to the most requests that were ever in flight at once.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -25,6 +26,9 @@ struct PendingRequest {
   TimePoint deadline;
   uint64_t stream_position = 0;  // of its first byte among all that is ever sent
   bool is_write = false;
+  bool is_awaited = false;  // by a synchronous caller
+  bool may_move = false;    // the caller can repeat it on another connection
+  uint64_t arrivals = 0;    // of the channel, when the request was submitted
 };
 
 class PendingRequests {
@@ -51,6 +55,17 @@ class PendingRequests {
     return remove(static_cast<uint32_t>(index));
   }
   std::size_t count() const { return count_; }
+  template <typename Predicate>
+  bool any(Predicate holds) const {
+    return std::ranges::any_of(
+        slots_, [&](const Slot& slot) { return slot.request && holds(*slot.request); });
+  }
+  template <typename Visit>
+  void for_each(Visit visit) {
+    for (Slot& slot : slots_) {
+      if (slot.request) visit(*slot.request);
+    }
+  }
 
   std::vector<PendingRequest> take_all() { return take_expired(TimePoint::max()); }
   std::vector<PendingRequest> take_expired(TimePoint now) {

@@ -22,6 +22,11 @@ bool is_temporary(const Status& status) {
          code == StatusCode::DEADLINE_EXCEEDED || code == StatusCode::OVERLOADED;
 }
 
+Channel::Terms movable_within(std::chrono::milliseconds timeout) {
+  return {
+      .deadline = std::chrono::steady_clock::now() + timeout, .at_once = true, .may_move = true};
+}
+
 Event owned_event(const EventView& view) {
   Event event{view.type,          std::string(view.key), {}, {}, view.version,
               view.expires_at_ms, view.is_last_of_batch};
@@ -48,11 +53,11 @@ Watch::Impl::~Impl() {
   detail::swallowed([this] { close(); });
 }
 
-Status Watch::Impl::open() {
+Status Watch::Impl::open(TimePoint deadline) {
   Status failure;
   // One more attempt, because the current connection may have ended unnoticed.
   for (std::size_t attempt = 0; attempt <= endpoints_.count(); ++attempt) {
-    KVHOST_TRY_ASSIGN(const auto channel, endpoints_.channel());
+    KVHOST_TRY_ASSIGN(const auto channel, endpoints_.channel(deadline));
     Status opened = open_on(channel);
     if (!is_temporary(opened) && opened.code() != StatusCode::COMPACTED) return opened;
     failure = std::move(opened);
@@ -66,13 +71,13 @@ Status Watch::Impl::open_on(std::shared_ptr<Channel> channel) {
   tcp::RequestContext context;
   context.space = options_.space;
   const auto timeout = options_.timeout.value_or(endpoints_.options().request_timeout);
-  KVHOST_TRY_ASSIGN(const std::string reply,
-                    call_and_wait(
-                        *channel, {std::chrono::steady_clock::now() + timeout, false, true},
-                        [&](tcp::RequestEncoder& encoder, uint64_t id) {
-                          encoder.watch_open(id, context, view_of(range_), version_);
-                        },
-                        to_text));
+  KVHOST_TRY_ASSIGN(const std::string reply, call_and_wait(
+                                                 *channel, movable_within(timeout),
+                                                 [&](tcp::RequestEncoder& encoder, uint64_t id) {
+                                                   encoder.watch_open(id, context, view_of(range_),
+                                                                      version_);
+                                                 },
+                                                 to_text));
   ByteReader reader(reply);
   handle_ = reader.u64("watch");
   const uint64_t start = reader.u64("start version");
@@ -88,7 +93,7 @@ Status Watch::Impl::reopen(TimePoint deadline) {
   const TimePoint now = std::chrono::steady_clock::now();
   if (now < next_attempt_) return {};
   next_attempt_ = now + kReconnectPause;
-  Status opened = open();
+  Status opened = open(deadline);
   if (is_temporary(opened) && now - *failing_since_ < options_.reconnect_timeout) return {};
   return opened;
 }
@@ -97,7 +102,7 @@ void Watch::Impl::request_events() {
   const auto promise = std::make_shared<std::promise<Result<std::string>>>();
   reply_ = promise->get_future();
   channel_->submit(
-      {std::chrono::steady_clock::now() + kLongestSilence, false, true},
+      movable_within(kLongestSilence),
       [promise](const Result<tcp::Frame>& reply) { promise->set_value(to_text(reply)); },
       [this](tcp::RequestEncoder& encoder, uint64_t id) { encoder.watch_credit(id, handle_); });
 }

@@ -26,7 +26,8 @@ class Watch::Impl {
   Impl& operator=(const Impl&) = delete;
 
   // Tries each endpoint once. The histories of the nodes differ, so it continues after COMPACTED.
-  Status open();
+  // `deadline` limits the wait for a connection.
+  Status open(TimePoint deadline);
   Result<std::vector<Event>> next(TimePoint deadline);
   uint64_t version() const { return version_; }
 

@@ -36,6 +36,9 @@ struct ClientOptions {
   // In a sharded cluster, send each request to the shard that owns its keys, and merge ranges over
   // all shards. If it is false, every request goes to `endpoints`.
   bool routes = true;
+  // A node that sends nothing for this long, not even the reply to a ping, is left for another
+  // endpoint.
+  std::chrono::milliseconds silence_timeout{1500};
 };
 
 // The circumstances of one call.
