@@ -2,6 +2,7 @@
 #include <limits>
 
 #include "api/admission.hpp"
+#include "api/conditional_write.hpp"
 #include "api/handlers.hpp"
 #include "api/json_body.hpp"
 #include "api/preconditions.hpp"
@@ -104,12 +105,10 @@ void put_key(const ExchangePtr& exchange) {
   if (!value) return exchange->fail(value.error());
   WriteRequest write;
   write.put(exchange->key(), value->bytes, value->ttl_ms);
-  const Status conditions = add_preconditions(exchange->request(), exchange->key(), write);
-  if (!conditions.is_ok()) return exchange->fail(conditions);
-  store_write(exchange, write, [](const ExchangePtr& done, Status status, WriteReply reply) {
-    if (!status.is_ok()) return done->fail(status, write_problem_extras(status, reply));
-    done->respond(written(key_and_version(done->key(), reply.version) + '}', reply.version));
-  });
+  write_conditionally(
+      exchange, std::move(write), [](const ExchangePtr& done, const WriteReply& reply) {
+        done->respond(written(key_and_version(done->key(), reply.version) + '}', reply.version));
+      });
 }
 
 void get_key(const ExchangePtr& exchange) {
@@ -144,16 +143,14 @@ void respond_with_entry(Exchange& exchange, OwnedEntry entry) {
 void delete_key(const ExchangePtr& exchange) {
   WriteRequest write;
   write.erase(exchange->key(), KVH_OP_WANT_EXISTED);
-  const Status conditions = add_preconditions(exchange->request(), exchange->key(), write);
-  if (!conditions.is_ok()) return exchange->fail(conditions);
-  store_write(exchange, write, [](const ExchangePtr& done, Status status, WriteReply reply) {
-    if (!status.is_ok()) return done->fail(status, write_problem_extras(status, reply));
-    if (reply.items.empty() || reply.items[0].existed == 0) return done->fail(no_such_key());
-    std::string body = "{";
-    append_bytes_member(body, "key", done->key());
-    body += ",\"deleted\":true,\"version\":" + std::to_string(reply.version) + '}';
-    done->respond(written(std::move(body), reply.version));
-  });
+  write_conditionally(
+      exchange, std::move(write), [](const ExchangePtr& done, const WriteReply& reply) {
+        if (reply.items.empty() || reply.items[0].existed == 0) return done->fail(no_such_key());
+        std::string body = "{";
+        append_bytes_member(body, "key", done->key());
+        body += ",\"deleted\":true,\"version\":" + std::to_string(reply.version) + '}';
+        done->respond(written(std::move(body), reply.version));
+      });
 }
 
 void increment_key(const ExchangePtr& exchange) {
@@ -169,17 +166,15 @@ void increment_key(const ExchangePtr& exchange) {
   }
   WriteRequest write;
   write.increment(exchange->key(), by);
-  const Status conditions = add_preconditions(exchange->request(), exchange->key(), write);
-  if (!conditions.is_ok()) return exchange->fail(conditions);
-  store_write(exchange, write, [](const ExchangePtr& done, Status status, WriteReply reply) {
-    if (!status.is_ok()) return done->fail(status, write_problem_extras(status, reply));
-    const int64_t sum = reply.items.empty() ? 0 : reply.items[0].number;
-    std::string body = "{";
-    append_bytes_member(body, "key", done->key());
-    body += ",\"value\":" + std::to_string(sum);
-    body += ",\"version\":" + std::to_string(reply.version) + '}';
-    done->respond(written(std::move(body), reply.version));
-  });
+  write_conditionally(exchange, std::move(write),
+                      [](const ExchangePtr& done, const WriteReply& reply) {
+                        const int64_t sum = reply.items.empty() ? 0 : reply.items[0].number;
+                        std::string body = "{";
+                        append_bytes_member(body, "key", done->key());
+                        body += ",\"value\":" + std::to_string(sum);
+                        body += ",\"version\":" + std::to_string(reply.version) + '}';
+                        done->respond(written(std::move(body), reply.version));
+                      });
 }
 
 }  // namespace kvhost::http

@@ -1,7 +1,6 @@
-// If-Match and If-None-Match as conditions of a write; versions as entity tags.
+// If-Match and If-None-Match of a read; versions as entity tags.
 //
 // Threads:   any.
-// Errors:    INVALID_ARGUMENT for anything but "<version>" and *.
 #pragma once
 
 #include <string>
@@ -12,8 +11,6 @@
 #include "message/response.hpp"
 
 namespace kvhost::http {
-
-Status add_preconditions(const Request& request, std::string_view key, WriteRequest& write);
 
 // Does If-None-Match of a GET name the current version?
 bool is_known_version(const Request& request, uint64_t version);

@@ -17,10 +17,12 @@ constexpr Parameter kTimeout{"Request-Timeout", "header", "number",
 constexpr Parameter kIdempotency{
     "Idempotency-Key", "header", "string",
     "retries with the same idempotency key are applied only once; at most 128 bytes"};
-constexpr Parameter kIfMatch{"If-Match", "header", "string",
-                             "the quoted version that the key must have, or * for any version"};
-constexpr Parameter kIfNoneMatch{"If-None-Match", "header", "string",
-                                 "* requires that the key does not exist"};
+constexpr Parameter kIfMatch{
+    "If-Match", "header", "string",
+    "quoted versions, one of which the key must have, or * for any version"};
+constexpr Parameter kIfNoneMatch{
+    "If-None-Match", "header", "string",
+    "* requires that the key does not exist, and quoted versions that it has none of them"};
 constexpr Parameter kTtl{"ttl", "query", "number",
                          "the TTL in seconds, for an application/octet-stream body"};
 

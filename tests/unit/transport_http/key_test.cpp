@@ -187,7 +187,7 @@ TEST_CASE("conditions hold or 412 tells the current version") {
   CHECK(http.ask("DELETE", "/k", "If-Match: \"3\"\r\n").status == 200);
   CHECK(http.ask("DELETE", "/k", "If-Match: \"3\"\r\n").json().at("version").as_int64() == 0);
   CHECK(put("If-Match: \"seven\"\r\n").status == 400);
-  CHECK(put("If-None-Match: \"7\"\r\n").status == 400);
+  CHECK(put("If-None-Match: \"seven\"\r\n").status == 400);
 }
 
 TEST_CASE("increments add to decimal numbers") {
