@@ -120,7 +120,9 @@ inline Result<ListeningSocket> listen_on(const std::string& address, int family 
   const int unknown = ::getaddrinfo(host, std::to_string(parts.port).c_str(), &hints, &found);
   const std::unique_ptr<addrinfo, detail::AddressListEnd> list(found);
   if (unknown != 0) {
-    return failed(StatusCode::INVALID_ARGUMENT,
+    // The name server may be unreachable only while the machine boots.
+    return failed(unknown == EAI_AGAIN || unknown == EAI_SYSTEM ? StatusCode::IO_ERROR
+                                                                : StatusCode::INVALID_ARGUMENT,
                   std::string("cannot resolve the host name: ") + ::gai_strerror(unknown));
   }
   ListeningSocket made;
@@ -137,6 +139,9 @@ inline Result<ListeningSocket> listen_on(const std::string& address, int family 
     case EADDRINUSE:
       return failed(StatusCode::ADDRESS_IN_USE, why);
     case EADDRNOTAVAIL:
+      // Not a configuration error, because a service manager must try again.
+      return failed(StatusCode::IO_ERROR,
+                    why + "; wait until its interface is up, or choose an address of this machine");
     case EAFNOSUPPORT:
       return failed(StatusCode::INVALID_ARGUMENT, why + "; choose an address of this machine");
     case EACCES:

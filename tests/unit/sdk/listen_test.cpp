@@ -92,7 +92,7 @@ TEST_CASE("listen: what is wrong with an address is said with the remedy") {
   CHECK(refusal(unknown).code() == StatusCode::INVALID_ARGUMENT);
   CHECK(says(refusal(unknown), "cannot resolve the host name"));
   // TEST-NET-1 is nobody's.
-  CHECK(refusal("192.0.2.1:0").code() == StatusCode::INVALID_ARGUMENT);
+  CHECK(refusal("192.0.2.1:0").code() == StatusCode::IO_ERROR);
   CHECK(says(refusal("192.0.2.1:0"), "choose an address of this machine"));
 }
 
