@@ -96,8 +96,10 @@ Status order_cluster(Invocation& call, const std::string& name, json::object arg
   if (member == nullptr) return nobody_answers(members);
   if (member->strategy() == "none") return nobody_replicates();
   client::CallOptions options;
-  // A change of members waits for a quorum: only --timeout shortens it.
-  options.timeout = call.has("timeout") ? time_until(deadline) : std::chrono::milliseconds(60'000);
+  // A member may need long to catch up, but waiting does not bring a lost quorum back.
+  const bool is_led = member->role() == "leader" && member->told("lacks_quorum") != "true";
+  const auto usual = is_led || name == "promote" ? std::chrono::seconds(60) : call.timeout;
+  options.timeout = call.has("timeout") ? time_until(deadline) : usual;
   const auto text = member->client->command("cluster-" + name, json::serialize(arguments), options);
   if (!text) {
     // A change that waits for a quorum fails with a timeout, which does not name the cause.
