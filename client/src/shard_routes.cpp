@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kvhost/transport_address.hpp"
+
 namespace kvhost::client {
 
 void ShardRoutes::close() {
@@ -16,7 +18,7 @@ void ShardRoutes::close() {
 
 Endpoints& ShardRoutes::endpoints_of(const Shard& shard, const std::string& preferred) {
   ClientOptions options = home.options();
-  options.endpoints = shard.addresses("tcp");
+  options.endpoints = addresses_for(shard, "tcp", options.tls != nullptr);
   std::vector<std::string> sorted = options.endpoints;
   std::ranges::sort(sorted);
   if (!preferred.empty()) {

@@ -7,6 +7,7 @@
 
 #include "json_path.hpp"
 #include "kvhost/address.hpp"
+#include "kvhost/transport_address.hpp"
 
 namespace kvhost::kvctl {
 
@@ -45,12 +46,16 @@ Member look_at(Result<client::ClientOptions> options, Member member, Clock::time
 }
 
 // Works out where the tcp transport of one of `source`'s peers can be reached from here.
-Member peer_to_ask(const Member& source, const json::value& peer) {
+Member peer_to_ask(const Member& source, const json::value& peer, bool uses_tls) {
   Member member;
   member.expected_node = text_at(peer, {"id"});
   member.endpoint = "-";
-  auto address = Address::parse(text_at(
-      source.status, {"replication", "member_endpoints", member.expected_node.c_str(), "tcp"}));
+  const auto listed = [&](const std::string& name) {
+    return Address::parse(text_at(source.status, {"replication", "member_endpoints",
+                                                  member.expected_node.c_str(), name.c_str()}));
+  };
+  auto address = listed(alternate_name("tcp", uses_tls));
+  if (!address) address = listed("tcp");
   if (!address) {
     member.failure = {StatusCode::CONNECTION_FAILED,
                       text_at(peer, {"connected"}) == "false"
@@ -183,7 +188,7 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
     members[i].expected_node = expected_node;
     std::vector<Member> peers;
     for (const json::value* const peer : members[i].peers())
-      peers.push_back(peer_to_ask(members[i], *peer));
+      peers.push_back(peer_to_ask(members[i], *peer, options && options->tls != nullptr));
     for (Member& peer : peers) ask_peer(std::move(peer));
   }
   drop_duplicates(members);

@@ -3,12 +3,13 @@
 #include <algorithm>
 
 #include "json_path.hpp"
+#include "kvhost/transport_address.hpp"
 
 namespace kvhost::kvctl {
 
 Result<client::Client> connect_to_shard(const Invocation& call, const Shard& shard) {
   KVHOST_TRY_ASSIGN(client::ClientOptions options, call.client_options());
-  options.endpoints = shard.addresses("tcp");
+  options.endpoints = addresses_for(shard, "tcp", options.tls != nullptr);
   if (options.endpoints.empty()) {
     return Status(StatusCode::CONNECTION_FAILED,
                   "its addresses are unknown, because it has not reported to the first shard");

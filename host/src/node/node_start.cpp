@@ -246,7 +246,8 @@ Status Node::start_replication() {
     if (!transport->is(KVH_KIND_TRANSPORT)) continue;
     const OptionValue* const listen = transport->plan.values.find("listen");
     if (listen == nullptr || listen->string.ends_with(":0")) continue;
-    configured.push_back({transport->plan.component.name, {listen->string}, {}});
+    configured.push_back(
+        {transport->plan.component.name, {listen->string}, {}, transport->needs_tls});
   }
   members_.set_transports(configured);
   if (replication_ != nullptr) {

@@ -87,7 +87,7 @@ std::vector<TransportFacts> Node::transports() const {
   std::vector<TransportFacts> all;
   running_.for_each(KVH_KIND_TRANSPORT, [&](const Part& transport) {
     const auto& instance = *transport.instance;
-    TransportFacts facts{instance.name(), transport.addresses(), ""};
+    TransportFacts facts{instance.name(), transport.addresses(), "", transport.needs_tls};
     const auto* table = instance.table<kvh_transport>();
     if (KVH_HAS(table, kvh_transport, info)) {
       table->info(instance.self(), detail::string_sink(facts.info_json));

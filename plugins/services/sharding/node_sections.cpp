@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "kvhost/address.hpp"
+#include "kvhost/transport_address.hpp"
 
 namespace kvhost::sharding {
 namespace {
@@ -59,8 +60,15 @@ Result<ShardNode> describe_own_node(const Settings& settings, const Store& store
   const std::string raft_host = Address::parse(raft_address).value_or(Address()).host;
 
   ShardNode node{string_at(status, "/node/id"), settings.advertised};
+  std::map<std::string, bool> first_uses_tls;
   for (const json::value& transport : items_at(status, "/transports")) {
-    const std::string name = string_at(transport, "/name");
+    std::string name = string_at(transport, "/name");
+    const json::value* const tls =
+        transport.is_object() ? transport.get_object().if_contains("tls") : nullptr;
+    const bool uses_tls = tls != nullptr && *tls == true;
+    if (first_uses_tls.try_emplace(name, uses_tls).first->second != uses_tls) {
+      name = alternate_name(name, uses_tls);
+    }
     Result<Address> address = Address::parse(string_at(transport, "/addresses/0"));
     if (!address || node.addresses.contains(name)) continue;
     if (is_wildcard(address->host)) address->host = raft_host;

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "kvhost/shard_map.hpp"
+#include "kvhost/transport_address.hpp"
 #include "session/leader_redirect.hpp"
 #include "session/session.hpp"
 
@@ -103,7 +104,8 @@ void Exchange::fail(const Status& status, ProblemExtras extras) {
   std::optional<std::string> elsewhere;
   if (status.code() == StatusCode::NOT_LEADER) {
     elsewhere = leader_url(service().store, status);
-  } else if (const auto owner = ShardRedirect::of(status, "http")) {
+  } else if (const auto owner = ShardRedirect::of(
+                 redirect_for(status, "http", service().limits.uses_tls), "http")) {
     elsewhere = (service().limits.uses_tls ? "https://" : "http://") + owner->address;
   }
   if (!elsewhere) return respond(problem(status, extras));

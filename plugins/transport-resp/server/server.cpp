@@ -7,6 +7,7 @@
 #include <random>
 
 #include "command/table.hpp"
+#include "kvhost/transport_address.hpp"
 
 namespace kvhost::resp {
 
@@ -56,6 +57,8 @@ Status Server::for_client(const Status& failure) const {
     case StatusCode::DRAINING:
     case StatusCode::DEADLINE_EXCEEDED:
       return is_sharded() ? Status(StatusCode::WRONG_SHARD, failure.message()) : failure;
+    case StatusCode::WRONG_SHARD:
+      return redirect_for(failure, "resp", node.uses_tls);
     default:
       return failure;
   }

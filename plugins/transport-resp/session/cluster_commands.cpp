@@ -7,7 +7,7 @@
 
 #include "command/reading.hpp"
 #include "kvhost/address.hpp"
-#include "kvhost/shard_map.hpp"
+#include "kvhost/transport_address.hpp"
 #include "session/script_step.hpp"
 #include "session/session.hpp"
 #include "session/session_handlers.hpp"
@@ -49,7 +49,7 @@ Topology topology_of(const ShardView& view, const NodeInfo& self) {
   for (const Shard& shard : view.map.shards) {
     ClusterShard reachable{shard.slots, {}};
     for (const ShardNode& node : shard.nodes) {
-      const Result<Address> address = Address::parse(node.address("resp"));
+      const Result<Address> address = Address::parse(address_for(node, "resp", self.uses_tls));
       if (!address) continue;
       reachable.nodes.push_back({sha1_hex(shard.id + "/" + node.id), *address, node.is_up});
     }

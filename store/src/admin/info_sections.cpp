@@ -147,7 +147,8 @@ json::array transports_json(StoreCore& core) {
   for (const auto& transport : core.node->transports()) {
     json::array addresses;
     for (const auto& address : transport.addresses) addresses.push_back(foreign_text(address));
-    json::object one{{"name", transport.name}, {"addresses", std::move(addresses)}};
+    json::object one{
+        {"name", transport.name}, {"addresses", std::move(addresses)}, {"tls", transport.uses_tls}};
     if (!transport.info_json.empty()) one["info"] = embedded(transport.info_json);
     out.push_back(std::move(one));
   }

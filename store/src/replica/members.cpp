@@ -6,6 +6,7 @@
 
 #include "kvhost/engine/write_batch.hpp"
 #include "kvhost/size_text.hpp"
+#include "kvhost/transport_address.hpp"
 #include "kvhost/utf8.hpp"
 #include "request/request_checks.hpp"
 
@@ -55,10 +56,12 @@ void Members::set_transports(const std::vector<TransportFacts>& transports) {
   std::size_t bytes = 0;
   for (const TransportFacts& transport : transports) {
     if (transport.addresses.empty() || !is_utf8(transport.addresses[0])) continue;
-    bytes +=
-        boost::json::serialize(boost::json::array{transport.name, transport.addresses[0]}).size();
-    if (bytes <= kMostEndpointBytes)
-      own_endpoints_.try_emplace(transport.name, transport.addresses[0]);
+    const auto first = std::ranges::find(transports, transport.name, &TransportFacts::name);
+    const std::string name = first->uses_tls == transport.uses_tls
+                                 ? transport.name
+                                 : alternate_name(transport.name, transport.uses_tls);
+    bytes += boost::json::serialize(boost::json::array{name, transport.addresses[0]}).size();
+    if (bytes <= kMostEndpointBytes) own_endpoints_.try_emplace(name, transport.addresses[0]);
   }
 }
 

@@ -18,6 +18,7 @@ struct TransportFacts {
   std::string name;
   std::vector<std::string> addresses;
   std::string info_json;  // one JSON object; may be empty
+  bool uses_tls = false;
 };
 
 struct CertificateExpiry {
