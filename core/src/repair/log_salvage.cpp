@@ -44,8 +44,9 @@ class Salvage {
       result_.lost.push_back(directory_ + ": the WAL directory is missing");
       return std::move(result_);
     }
-    KVHOST_TRY_ASSIGN(const bool is_sound, recovers());
-    if (is_sound) {
+    const Status refusal = try_recovery();
+    if (!refusal.is_ok() && !is_damage(refusal)) return refusal;
+    if (refusal.is_ok()) {
       const auto take = [this](std::string_view payload, LogPosition) {
         return this->take(payload);
       };
@@ -55,12 +56,15 @@ class Salvage {
     result_.was_damaged = true;
     KVHOST_TRY(open_segments());
     for (auto& [number, segment] : segments_) KVHOST_TRY(read(*segment));
+    // Every record that is left is intact, so what recovery misses came after them.
+    if (result_.lost.empty() && start_.durable_hint.segment != 0) {
+      result_.lost.push_back("any writes at the end of the WAL: " + refusal.message());
+    }
     return std::move(result_);
   }
 
  private:
-  // Whether recovery would take the log.
-  Result<bool> recovers() const {
+  Status try_recovery() const {
     SequenceNumber last = in_tables_;
     const auto check = [&](std::string_view payload, LogPosition) -> Status {
       KVHOST_TRY(check_batch(payload));
@@ -71,9 +75,7 @@ class Salvage {
       last = newest;
       return Status::ok();
     };
-    const auto end = recover_log(files_, directory_, start_, check);
-    if (!end && !is_damage(end.error())) return end.error();
-    return end.has_value();
+    return recover_log(files_, directory_, start_, check).status();
   }
 
   // The segments whose headers can be read, without those that a later one says were given up.

@@ -96,7 +96,7 @@ class DatabaseVerifier {
   Status check_log(const VersionState& state) {
     const std::string path = log_path(directory_);
     KVHOST_TRY_ASSIGN(const bool there, files_.exists(path));
-    if (!there && state.log_start.segment != 0) {
+    if (!there && (state.log_start.segment != 0 || state.log_durable.segment != 0)) {
       return judge(path, {StatusCode::CORRUPTION,
                           path + ": the MANIFEST refers to a WAL, but its directory is missing"});
     }

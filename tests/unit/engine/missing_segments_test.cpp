@@ -40,4 +40,26 @@ TEST_CASE("deleted newest WAL segments are noticed, and repair is the way out") 
   CHECK(engine->get({}, 0, "key0").value().found());
 }
 
+TEST_CASE("a WAL that lacks its marker too is missed by verify and by repair") {
+  const bool is_all_gone = GENERATE(false, true);
+  Story story(small_options());
+  for (const char* key : {"first", "second"}) {
+    story.put(key, "v");
+    story.disk.kill_process();
+    story.shut();
+    if (*key == 'f') story.open();
+  }
+  const std::vector<std::string> names = story.disk.list("db/wal").value();
+  const uint64_t newest = segment_numbers(names).back();
+  for (const std::string& name : names) {
+    if (is_all_gone || name.starts_with("newest-") || name == segment_file_name(newest)) {
+      REQUIRE(story.disk.remove("db/wal/" + name));
+    }
+  }
+  if (is_all_gone) REQUIRE(story.disk.remove_directory("db/wal"));
+  CHECK_FALSE(verify_database(story.disk, "db").value().is_whole());
+  CHECK_FALSE(repair_database(story.disk, "db", "repaired", {}).value().lost.empty());
+  CHECK(story.try_open().status().code() == StatusCode::CORRUPTION);
+}
+
 }  // namespace kvhost::engine::testing
