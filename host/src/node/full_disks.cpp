@@ -62,6 +62,10 @@ void plan_space_reserve(const std::string& data_dir, engine::Options& options) {
     // A small disk is still mostly for data, and one that reports no size is never too full.
     options.reserve_bytes = std::min(options.reserve_bytes, capacity / 4);
     options.min_free_bytes = std::min(options.min_free_bytes, capacity / 8);
+    // The WAL has several segments at a time, and no delete makes them smaller.
+    if (const uint64_t most = capacity / 16 >> 20 << 20; most != 0) {
+      options.wal_segment_size = std::min(options.wal_segment_size, most);
+    }
     return;
   }
 }

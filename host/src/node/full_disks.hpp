@@ -18,7 +18,8 @@
 
 namespace kvhost::host {
 
-// Sets the reserve and the minimum of free space for an engine in `data_dir`.
+// Sets the reserve and the minimum of free space for an engine in `data_dir`, and limits the WAL's
+// segments on a small disk.
 void plan_space_reserve(const std::string& data_dir, engine::Options& options);
 
 class FullDisks {

@@ -35,6 +35,13 @@ def fill(node):
     wait_until(allocate, "the disk is filled")
 
 
+def take_the_rest(node):
+    """Takes the reserve that the node has released, as a runaway log file would."""
+    disk = os.statvfs(node.data)
+    with open(node.data / "rest", "wb") as rest:
+        os.posix_fallocate(rest.fileno(), 0, disk.f_bavail * disk.f_frsize)
+
+
 def wait_for_alarm(node):
     wait_until(lambda: "only reads and deletes" in str(node.status()["engine"]),
                f"{node.id} reports its full disk", patience_s=PATIENCE_S / 3)
@@ -99,6 +106,19 @@ class AnyStrategy(SmallDisks):
         if self.strategy:
             self.check_replicas(nodes)
 
+    def test_local_reads_go_on_when_another_file_takes_the_reserve_too(self):
+        node, = self.group(1)
+        node.put("kept")
+        fill(node)
+        wait_for_alarm(node)
+        wait_until(lambda: not list(node.data.glob("**/RESERVE")), "the reserve is released")
+        wait_until(lambda: take_the_rest(node) or True, "the reserve is taken")
+        node.request("DELETE", "/v1/kv/other")
+        self.assertEqual(node.get("kept", "local"), "v")
+        for name in ("filler", "rest"):
+            (node.data / name).unlink()
+        wait_until(lambda: try_put(node, "new") == 200, "the node accepts writes")
+
     def test_deleting_the_keys_that_filled_the_disk_brings_writes_back(self):
         node, = self.group(1)
         count = 0
@@ -136,7 +156,17 @@ class AnyCluster(AnyStrategy):
 
 
 class Standalone(AnyStrategy, FieldTest):
-    pass
+    def test_the_wal_does_not_fill_a_small_disk(self):
+        node, = self.start(self.mount([self.node({"engine.memtable_size": "4MiB"})], 200))
+        node.put("kept")
+        fill(node)
+        wait_for_alarm(node)
+        node.stop()
+        take_the_rest(node)
+        node.start().get("kept")
+        for name in ("filler", "rest"):
+            (node.data / name).unlink()
+        wait_until(lambda: try_put(node, "new") == 200, "the node accepts writes")
 
 
 class Raft(AnyCluster, FieldTest):
