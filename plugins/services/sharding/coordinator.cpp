@@ -57,7 +57,8 @@ Result<Attendance> Coordinator::describe(ReadLevel level) const {
   KVHOST_TRY_ASSIGN(const OwnState state, OwnState::load(group_, level));
   if (state.own.version == 0) {
     return Status(StatusCode::STARTING,
-                  "the group is not ready; all its nodes must run, and it must have no keys");
+                  "the group is not ready; all its nodes must run, and it must have no keys. An "
+                  "empty group must start without bootstrap = \"existing\"");
   }
   KVHOST_TRY_ASSIGN(const Roster roster, read_roster(group_));
   Attendance self = state.attendance(settings_.cluster, roster);

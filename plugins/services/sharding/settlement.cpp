@@ -198,7 +198,9 @@ class Settler {
       return "has data that is older than a move, or does not match the other shards; restore "
              "matching backups, or admit it";
     }
-    if (runs_elsewhere(group)) return "has been restored at other addresses; admit it";
+    if (runs_elsewhere(group))
+      return "has been restored at other addresses. If the old group has only stopped, start its "
+             "nodes, because this one lacks the later writes. If it is lost, admit this one";
     return {};
   }
 

@@ -11,10 +11,9 @@ Status OwnershipState::check_other_space() const {
 
 Status OwnershipState::check_active() const {
   if (record.is_suspended) {
-    return {
-        StatusCode::WRONG_SHARD,
-        "the shard " + record.shard +
-            " is suspended, because its data may be older than a move; see `kvctl shard status`"};
+    return {StatusCode::WRONG_SHARD, "the shard " + record.shard +
+                                         " is suspended, because it is restored, replaced or older "
+                                         "than a move; see `kvctl shard status`"};
   }
   if (!record.first_group.empty() || !record.slots.empty()) return {};
   return {StatusCode::WRONG_SHARD, "the shard " + record.shard +

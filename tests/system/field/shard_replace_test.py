@@ -76,6 +76,7 @@ class RaftForks(ReplacingFieldTest):
         self.assertEqual(examined.returncode, 1)
         self.assertRegex(examined.stdout, "!! +shards +shard2: ")
         self.assertEqual(self.advised(one), list(replace))
+        self.assertIn("start its nodes", one.kvctl("shard", "status").stdout)
         self.assertEqual(one.kvctl("shard", "status", "--check", check=False).returncode, 1)
         self.assertIn("add --yes", one.kvctl(*replace, check=False).stderr)
         self.assertIn("CLUSTERDOWN", copy.redis("GET", HIGH))
