@@ -102,18 +102,28 @@ groups:
           summary: "The system clock of {{ $labels.instance }} is wrong."
           runbook: RUNBOOK.md#kvhostclockskew
       - alert: KvhostBackupOld
-        expr: time() - max by (job) (kvhost_backup_last_success_timestamp_seconds) > 2 * 86400
+        expr: >
+          time() - max by (job, shard) (
+            kvhost_backup_last_success_timestamp_seconds
+              * on (job, instance) group_left (shard) (kvhost_shard_slots * 0 + 1)
+            or on (job, instance) kvhost_backup_last_success_timestamp_seconds
+          ) > 2 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "No node of {{ $labels.job }} has been backed up for two days."
+          summary: "No node of {{ or $labels.shard $labels.job }} has been backed up for two days."
           runbook: RUNBOOK.md#kvhostbackupold
       - alert: KvhostBackupUploadOld
-        expr: time() - max by (job) (kvhost_backup_last_upload_timestamp_seconds) > 2 * 86400
+        expr: >
+          time() - max by (job, shard) (
+            kvhost_backup_last_upload_timestamp_seconds
+              * on (job, instance) group_left (shard) (kvhost_shard_slots * 0 + 1)
+            or on (job, instance) kvhost_backup_last_upload_timestamp_seconds
+          ) > 2 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "No node of {{ $labels.job }} has uploaded a backup for two days."
+          summary: "No node of {{ or $labels.shard $labels.job }} has uploaded a backup for two days."
           runbook: RUNBOOK.md#kvhostbackupuploadold
       - alert: KvhostCertificateExpiring
         expr: kvhost_certificate_expiry_timestamp_seconds - time() < 30 * 86400

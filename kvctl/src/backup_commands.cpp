@@ -2,6 +2,7 @@
 #include <boost/algorithm/string/join.hpp>
 #include <ctime>
 #include <filesystem>
+#include <fstream>
 
 #include "backup/place.hpp"
 #include "command_table.hpp"
@@ -10,6 +11,7 @@
 #include "kvhost/host/replica_log.hpp"
 #include "kvhost/size_text.hpp"
 #include "real_path.hpp"
+#include "remote/restore_note.hpp"
 #include "text.hpp"
 #include "verify_report.hpp"
 
@@ -52,8 +54,27 @@ void show_info(Invocation& call, const std::string& path, const WrittenBackup& m
   call.print(text, facts);
 }
 
+// Returns nothing for a local path. Releases before 0.3.0 took every path as local.
+Result<std::optional<backup::RemotePath>> remote_of(const Invocation& call,
+                                                    const std::string& path) {
+  auto remote = backup::parse_remote_path(path);
+  if ((remote && !*remote) || !backup::may_be_local(path)) return remote;
+  const std::string name = path.substr(0, path.find(':'));
+  if (const auto rclone = backup::Rclone::find({path}, {});
+      rclone && rclone->has_remote(name).value_or(false)) {
+    std::error_code ignored;
+    if (!std::filesystem::exists(path.substr(0, path.find('/')), ignored)) return remote;
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  path + " names both rclone's remote " + name + " and a local folder; write ./" +
+                      path + " for the folder, or rename the folder to use the remote");
+  }
+  call.streams.err << "kvctl: " << path << " is taken as a local path, because no remote " << name
+                   << " is known; write ./" << path << " to avoid this note\n";
+  return std::optional<backup::RemotePath>();
+}
+
 Result<std::unique_ptr<BackupPlace>> open_place(const Invocation& call, const std::string& path) {
-  KVHOST_TRY_ASSIGN(const auto remote, backup::parse_remote_path(path));
+  KVHOST_TRY_ASSIGN(const auto remote, remote_of(call, path));
   if (remote) return make_remote_place(call, *remote);
   if (path.empty()) {
     return Status(StatusCode::INVALID_ARGUMENT,
@@ -68,7 +89,7 @@ struct NamedBackup {
 };
 
 Result<NamedBackup> open_backup(const Invocation& call, std::string path) {
-  KVHOST_TRY_ASSIGN(const auto remote, backup::parse_remote_path(path));
+  KVHOST_TRY_ASSIGN(const auto remote, remote_of(call, path));
   if (remote) {
     KVHOST_TRY_ASSIGN(const auto parts, remote->split());
     KVHOST_TRY_ASSIGN(auto place, make_remote_place(call, parts.first));
@@ -120,12 +141,14 @@ Result<WrittenBackup> create(Invocation& call, BackupPlace& place, const std::st
 }
 
 // Sums up the reports of a set's backups.
-engine::VerifyReport verify_set(BackupPlace& place, const std::string& name,
-                                const std::vector<std::string>& shards) {
+Result<engine::VerifyReport> verify_set(BackupPlace& place, const std::string& name,
+                                        const backup::Listing& set) {
+  KVHOST_TRY_ASSIGN(const Listings entries, place.list());
   engine::VerifyReport all;
-  for (const std::string& shard : shards) {
+  for (const std::string& shard : set.shards) {
     const std::string member = backup::member_name(name, shard);
-    const Result<engine::VerifyReport> one = place.verify(member);
+    const Status belongs = check_member(entries, name, set, shard);
+    const Result<engine::VerifyReport> one = belongs ? place.verify(member) : belongs;
     if (!one) {
       all.damage.push_back({place.path_of(member), one.error().message()});
       continue;
@@ -144,16 +167,39 @@ engine::VerifyReport verify_set(BackupPlace& place, const std::string& name,
 
 // The name of the backup to restore, which --shard chooses from a set.
 Result<std::string> chosen_backup(Invocation& call, const NamedBackup& backup) {
-  KVHOST_TRY_ASSIGN(const auto shards, backup.place->shards_of(backup.name));
+  KVHOST_TRY_ASSIGN(const auto set, backup.place->set_named(backup.name));
+  const std::vector<std::string>& shards = set.shards;
   const auto shard = call.option("shard");
   if (shards.empty() && !shard) return backup.name;
   const std::string path = backup.place->path_of(backup.name);
   if (shards.empty()) return call.usage("--shard: " + path + " is not a set of shards");
   if (shard && std::ranges::count(shards, *shard) != 0) {
+    KVHOST_TRY_ASSIGN(const Listings entries, backup.place->list());
+    KVHOST_TRY(check_member(entries, backup.name, set, *shard).with_context(path));
     return backup::member_name(backup.name, *shard);
   }
   return call.usage(path + " is a set; choose one of its shards with --shard: " +
                     boost::algorithm::join(shards, ", "));
+}
+
+Status leave_restore_note(const std::string& data_dir) {
+  const std::filesystem::path note = backup::restore_note_path(data_dir);
+  std::error_code ignored;  // the file then cannot be written
+  std::filesystem::create_directories(note.parent_path(), ignored);
+  if (std::ofstream(note)) return {};
+  return {StatusCode::IO_ERROR,
+          "cannot write " + note.string() + "; empty " + data_dir + " and restore again"};
+}
+
+// The names that an interrupted --all-shards may have left, as a sentence's end.
+std::string possible_members(const Listings& entries, const std::string& name) {
+  std::vector<std::string> found;
+  for (const auto& entry : entries) {
+    if (entry.first.starts_with(backup::member_name(name, ""))) found.push_back(entry.first);
+  }
+  if (found.empty()) return {};
+  return "; if these are the rest of a set, remove each by its name: " +
+         boost::algorithm::join(found, ", ");
 }
 
 Status restore(Invocation& call, bool as_seed) {
@@ -167,6 +213,7 @@ Status restore(Invocation& call, bool as_seed) {
   KVHOST_TRY_ASSIGN(const std::string name, chosen_backup(call, backup));
   KVHOST_TRY_ASSIGN(const auto info, backup.place->restore(name, target));
   if (as_seed) KVHOST_TRY(host::make_seed(target));
+  if (backup.place->has_marker()) KVHOST_TRY(leave_restore_note(target));
   // A new directory gets the owner of its parent.
   const std::string like = is_there ? place : std::filesystem::path(place).parent_path().string();
   KVHOST_TRY(give_to_owner_of(like, place)
@@ -183,12 +230,15 @@ Status restore(Invocation& call, bool as_seed) {
 
 Status run_backup_create(Invocation& call) {
   const uint64_t now_ms = engine::system_clock().wall_ms();
-  const std::string name = call.option("name").value_or(utc_text(now_ms, "%Y%m%dT%H%M%SZ"));
-  if (const Status fits = engine::check_backup_name(name); !fits) return call.usage(fits.message());
+  const auto given = call.option("name");
+  if (const Status fits = given ? engine::check_backup_name(*given) : Status(); !fits) {
+    return call.usage(fits.message());
+  }
   if (call.has("from") && call.has("all-shards")) {
     return call.usage("--all-shards backs up a running cluster, so it excludes --from");
   }
   KVHOST_TRY_ASSIGN(const auto place, open_place(call, call.arguments[0]));
+  const std::string name = given.value_or(place->default_name(utc_text(now_ms, "%Y%m%dT%H%M%SZ")));
   KVHOST_TRY_ASSIGN(const WrittenBackup made, create(call, *place, name, now_ms));
   show_info(call, place->path_of(name), made);
   return {};
@@ -212,9 +262,10 @@ Status run_backup_list(Invocation& call) {
     if (!info->shards.empty()) {
       sets += name + " is a matching set of " + boost::algorithm::join(info->shards, ", ");
       for (const std::string& shard : info->shards) {
-        if (entries.contains(backup::member_name(name, shard))) continue;
-        one["problem"] = "the backup of " + shard + " is missing";
-        sets += "; the backup of " + shard + " is missing";
+        const Status belongs = check_member(entries, name, *info, shard);
+        if (belongs) continue;
+        one["problem"] = belongs.message();
+        sets += "; " + printable(belongs.message());
       }
       sets += '\n';
       continue;
@@ -236,11 +287,10 @@ Status run_backup_list(Invocation& call) {
 
 Status run_backup_verify(Invocation& call) {
   KVHOST_TRY_ASSIGN(const NamedBackup backup, open_backup(call, call.arguments[0]));
-  KVHOST_TRY_ASSIGN(const auto shards, backup.place->shards_of(backup.name));
-  if (!shards.empty()) {
-    return show_report(call, verify_set(*backup.place, backup.name, shards), call.arguments[0]);
-  }
-  KVHOST_TRY_ASSIGN(const auto report, backup.place->verify(backup.name));
+  KVHOST_TRY_ASSIGN(const auto set, backup.place->set_named(backup.name));
+  KVHOST_TRY_ASSIGN(const auto report, set.shards.empty()
+                                           ? backup.place->verify(backup.name)
+                                           : verify_set(*backup.place, backup.name, set));
   return show_report(call, report, call.arguments[0]);
 }
 
@@ -249,15 +299,31 @@ Status run_backup_remove(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto entries, backup.place->list());
   const auto found = entries.find(backup.name);
   if (found == entries.end()) {
-    return {StatusCode::INVALID_ARGUMENT, backup.place->path_of(backup.name) + " is not a backup"};
+    return {StatusCode::INVALID_ARGUMENT, backup.place->path_of(backup.name) + " is not a backup" +
+                                              possible_members(entries, backup.name)};
   }
   // A set goes first, so that a listed set is always complete.
-  KVHOST_TRY(backup.place->remove(backup.name));
-  const backup::Listing removed = found->second.value_or(backup::Listing());
-  for (const std::string& shard : removed.shards) {
-    KVHOST_TRY(backup.place->remove(backup::member_name(backup.name, shard)));
+  KVHOST_TRY_ASSIGN(backup::Removal removal, backup.place->remove({backup.name}));
+  const backup::Listing set = found->second.value_or(backup::Listing());
+  std::vector<std::string> members;
+  for (const std::string& shard : set.shards) {
+    if (check_member(entries, backup.name, set, shard).code() == StatusCode::CONFLICT) continue;
+    members.push_back(backup::member_name(backup.name, shard));
   }
-  call.print("OK", {{"removed", backup.place->path_of(backup.name)}});
+  if (!members.empty()) {
+    KVHOST_TRY_ASSIGN(removal, backup.place->remove(members));
+  }
+  json::object facts{{"removed", backup.place->path_of(backup.name)}};
+  if (!removal.files) {
+    facts["files_kept"] = removal.files.message();
+    call.streams.err << "kvctl: the backup is removed, but its files stay: "
+                     << removal.files.message() << '\n';
+  }
+  if (const std::string rest = possible_members(entries, backup.name);
+      !found->second && !rest.empty()) {
+    call.streams.err << "kvctl: " << backup.name << " was unreadable" << rest << '\n';
+  }
+  call.print("OK", facts);
   return {};
 }
 

@@ -46,6 +46,7 @@ class Examination {
     if (member_of(status, {"shard"}) != nullptr) KVHOST_TRY(look_at_shard());
     look_at_security(status);
     look_at_plugins(plugins);
+    look_at_backups(plugins);
     return {};
   }
   const std::vector<Finding>& findings() const { return findings_; }
@@ -245,6 +246,26 @@ class Examination {
     }
     add("plugins", failed.empty() ? "none failed" : "failed: " + failed,
         failed.empty() ? "" : "run `kvctl plugin inspect` on each file");
+  }
+  void look_at_backups(const json::value& plugins) {
+    const bool is_loaded = std::ranges::any_of(array_at(plugins, {"plugins"}), [](const auto& one) {
+      const std::string state = text_at(one, {"state"});
+      return text_at(one, {"id"}) == "org.kvhost.service-backup" &&
+             (state == "loaded" || state == "changed");
+    });
+    if (!is_loaded) return;
+    client::CallOptions options;
+    options.timeout = std::max(time_until(deadline_), std::chrono::milliseconds(1));
+    const auto answer = member_.client->command("service/backup/status", "{}", options);
+    if (!answer && answer.error().code() == StatusCode::UNKNOWN_ROUTE) return;
+    if (!answer) {
+      findings_.push_back({"backups", "not examined: " + answer.error().message(), {}, false});
+      return;
+    }
+    boost::system::error_code ignored;  // the member is then missing
+    const std::string problems = text_at(json::parse(*answer, ignored), {"problems"});
+    add("backups", problems.empty() ? "none is failing" : problems,
+        problems.empty() ? "" : "fix the cause, then run `kvctl service backup now`");
   }
 
   const Member& member_;

@@ -148,8 +148,8 @@ Status check_is_empty(FileSystem& files, const std::string& data_dir) {
   KVHOST_TRY_ASSIGN(const auto names, files.list(data_dir));
   const std::string earlier = restore_path(data_dir, true).substr(data_dir.size() + 1);
   for (const std::string& name : names) {
-    // A new file system has the one, an attempt that was killed leaves the other.
-    if (is_volume_entry(name) || name == earlier) continue;
+    // A killed attempt leaves its folder, and a node that then refuses to start leaves its lock.
+    if (is_volume_entry(name) || name == earlier || name == kLockName) continue;
     return {StatusCode::CONFLICT, data_dir + ": expected an empty directory, found \"" + name +
                                       "\" in it; restore to another directory, or empty this one"};
   }
@@ -181,34 +181,47 @@ Status move_up(FileSystem& files, const std::string& partial, const std::string&
   return files.remove_directory(partial);
 }
 
+// Creates the backup `path`, whose files `write` puts into an empty folder. A lock keeps a second
+// writer of the same name from removing that folder as the remains of an earlier attempt.
+Status write_exclusively(FileSystem& files, const std::string& path, const BackupFetch& write) {
+  const std::string partial = unfinished_path(path);
+  const std::string lock_file = unfinished_path(path + ".lock");
+  KVHOST_TRY(files.create_directories(parent_directory(path)));
+  const auto lock = files.lock(lock_file);
+  // A file system without locks can still take backups.
+  if (!lock && lock.error().code() == StatusCode::LOCKED) {
+    return {StatusCode::CONFLICT,
+            "another backup is being written to " + path + "; choose another name"};
+  }
+  const Status written = [&]() -> Status {
+    KVHOST_TRY_ASSIGN(const bool taken, files.exists(path));
+    if (taken) return {StatusCode::CONFLICT, path + " already exists; choose another name"};
+    KVHOST_TRY(remove_file_tree(files, partial));
+    KVHOST_TRY(write(partial).with_context("backup " + path));
+    return publish(files, partial, path).with_context("backup " + path);
+  }();
+  // What cannot be removed now is removed by the next attempt.
+  if (!written.is_ok()) static_cast<void>(remove_file_tree(files, partial));
+  static_cast<void>(files.remove(lock_file));
+  return written;
+}
+
 Result<BackupInfo> write_backup(FileSystem& files, const std::string& source,
                                 const std::string& root, const std::string& name,
                                 uint64_t created_at_ms, BackupBase& base) {
   KVHOST_TRY(check_backup_name(name));
   KVHOST_TRY(check_is_database(files, source));
-  const std::string path = root + "/" + name;
-  KVHOST_TRY_ASSIGN(const bool taken, files.exists(path));
-  if (taken) {
-    return Status(StatusCode::CONFLICT, path + " already exists; choose another name");
-  }
   KVHOST_TRY_ASSIGN(const bool has_lock, files.exists(lock_path(source)));
   std::unique_ptr<FileLock> lock;
   if (has_lock) {
     KVHOST_TRY_ASSIGN(lock, files.lock(lock_path(source)));
   }
-  KVHOST_TRY(files.create_directories(root));
-  const std::string partial = unfinished_path(path);
-  KVHOST_TRY(remove_file_tree(files, partial));
-  BackupInfo info;
-  info.name = name;
-  info.created_at_ms = created_at_ms;
-  auto made = fill(files, source, partial, std::move(info), base);
-  Status failure = made.status();
-  if (failure.is_ok()) failure = publish(files, partial, path);
-  if (failure.is_ok()) return made;
-  // What cannot be removed now is removed by the next attempt.
-  static_cast<void>(remove_file_tree(files, partial));
-  return failure.with_context("backup " + path);
+  BackupInfo info{name, created_at_ms, 0, {}};
+  KVHOST_TRY(write_exclusively(files, root + "/" + name, [&](const std::string& partial) -> Status {
+    KVHOST_TRY_ASSIGN(info, fill(files, source, partial, info, base));
+    return {};
+  }));
+  return info;
 }
 
 }  // namespace
@@ -249,8 +262,8 @@ Result<std::vector<BackupEntry>> list_backups(FileSystem& files, const std::stri
   KVHOST_TRY_ASSIGN(const auto names, files.list(root));
   for (const std::string& name : names) {
     if (!check_backup_name(name).is_ok()) continue;
-    KVHOST_TRY_ASSIGN(const bool is_backup, files.exists(info_path(root + "/" + name)));
-    if (!is_backup) continue;
+    // A folder that cannot be examined is listed with that error.
+    if (!files.exists(info_path(root + "/" + name)).value_or(true)) continue;
     BackupEntry entry;
     entry.name = name;
     auto info = read_info(files, root + "/" + name);
@@ -361,25 +374,16 @@ Result<BackupInfo> describe_backup(FileSystem& files, const std::string& source,
 Status receive_backup(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
                       const std::string& root) {
   KVHOST_TRY(check_backup_name(info.name));
-  const std::string path = root + "/" + info.name;
-  KVHOST_TRY_ASSIGN(const bool taken, files.exists(path));
-  if (taken) return {StatusCode::CONFLICT, path + " already exists; choose another name"};
-  KVHOST_TRY(files.create_directories(root));
-  const std::string partial = unfinished_path(path);
-  KVHOST_TRY(remove_file_tree(files, partial));
-  const auto receive = [&]() -> Status {
-    KVHOST_TRY(make_folders(files, partial));
-    KVHOST_TRY(fetch_and_compare(files, info, fetch, partial));
-    KVHOST_TRY(sync_folders(files, partial));
-    KVHOST_TRY_ASSIGN(const VerifyReport copy, verify_database(files, partial));
-    if (!copy.is_whole()) return damaged(copy, "the received data is corrupt");
-    KVHOST_TRY(
-        write_file_atomically(files, partial, std::string(kInfoName), encode_backup_info(info)));
-    return publish(files, partial, path);
-  };
-  const Status received = receive();
-  if (!received.is_ok()) static_cast<void>(remove_file_tree(files, partial));
-  return received.with_context("backup " + path);
+  return write_exclusively(
+      files, root + "/" + info.name, [&](const std::string& partial) -> Status {
+        KVHOST_TRY(make_folders(files, partial));
+        KVHOST_TRY(fetch_and_compare(files, info, fetch, partial));
+        KVHOST_TRY(sync_folders(files, partial));
+        KVHOST_TRY_ASSIGN(const VerifyReport copy, verify_database(files, partial));
+        if (!copy.is_whole()) return damaged(copy, "the received data is corrupt");
+        return write_file_atomically(files, partial, std::string(kInfoName),
+                                     encode_backup_info(info));
+      });
 }
 
 }  // namespace kvhost::engine

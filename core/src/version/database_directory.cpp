@@ -48,6 +48,10 @@ Status prepare_directory(FileSystem& files, const std::string& directory) {
 
 Status check_fit_for_creation(FileSystem& files, const std::string& directory) {
   KVHOST_TRY_ASSIGN(const auto names, files.list(directory));
+  if (std::ranges::count(names, unfinished_path("restore")) != 0) {
+    return {StatusCode::CONFLICT,
+            directory + ": a restore into this directory has not finished; run the restore again"};
+  }
   for (const std::string& name : names) {
     bool is_ours = name == kLockName || name == std::string(kCurrentName) + ".tmp" ||
                    parse_manifest_name(name).has_value() || is_volume_entry(name);

@@ -229,7 +229,11 @@ class Validator {
     KVHOST_TRY_ASSIGN(auto value, read_scalar(option, found));
     KVHOST_TRY(check_bounds(option, value));
     if (option.type == OptionType::kPath) {
-      KVHOST_TRY_ASSIGN(value.string, path_of(value.string, found.place));
+      const std::string written = value.string;
+      KVHOST_TRY_ASSIGN(value.string, path_of(written, found.place));
+      if (option.path == "directory") {
+        KVHOST_TRY(check_is_not_remote(written, value.string, found.place, diagnostics_));
+      }
     }
     return value;
   }

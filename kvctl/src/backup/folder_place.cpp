@@ -1,5 +1,7 @@
 // Backups in a local directory. The engine does the work, and this file adds the sets.
+#include <algorithm>
 #include <filesystem>
+#include <fstream>
 
 #include "backup/place.hpp"
 #include "kvhost/engine/identity.hpp"
@@ -17,15 +19,16 @@ class FolderPlace final : public BackupPlace {
     return root_.empty() ? name : root_ + "/" + name;
   }
 
-  Result<std::map<std::string, Result<backup::Listing>>> list() override {
+  Result<Listings> list() override {
     KVHOST_TRY_ASSIGN(const auto entries,
                       engine::list_backups(files_, root_.empty() ? "." : root_));
-    std::map<std::string, Result<backup::Listing>> all;
+    Listings all;
     for (const engine::BackupEntry& entry : entries) {
       if (entry.status.is_ok()) {
         all.emplace(entry.name, listing_of(entry.info, path_of(entry.name)));
       } else {
-        all.emplace(entry.name, entry.status);
+        const Status local = check_is_not_remote(entry.name);
+        all.emplace(entry.name, local ? entry.status : local);
       }
     }
     KVHOST_TRY_ASSIGN(const auto names, files_.list(root_.empty() ? "." : root_));
@@ -35,11 +38,18 @@ class FolderPlace final : public BackupPlace {
     return all;
   }
 
-  Result<std::vector<std::string>> shards_of(const std::string& name) override {
-    if (!has(name, "SET")) return std::vector<std::string>();
-    KVHOST_TRY_ASSIGN(backup::Listing set, read_set(name));
-    return std::move(set.shards);
+  Result<backup::Listing> set_named(const std::string& name) override {
+    KVHOST_TRY(check_is_not_remote(name));
+    return has(name, "SET") ? read_set(name) : backup::Listing();
   }
+
+  bool has_marker() override {
+    return std::ranges::any_of(
+        files_.list(root_.empty() ? "." : root_).value_or(std::vector<std::string>()),
+        [](const std::string& name) { return name.starts_with(backup::kMarkerPrefix); });
+  }
+
+  std::string default_name(const std::string& time) const override { return time; }
 
   Status check_is_free(const std::string& name) override {
     KVHOST_TRY_ASSIGN(const bool is_taken, files_.exists(path_of(name)));
@@ -91,8 +101,15 @@ class FolderPlace final : public BackupPlace {
     return listing_of(info, path_of(name));
   }
 
-  Status remove(const std::string& name) override {
-    if (!has(name, "BACKUP") && !has(name, "SET")) return {};
+  Result<backup::Removal> remove(const std::vector<std::string>& names) override {
+    for (const std::string& name : names) KVHOST_TRY(withdraw(name));
+    return backup::Removal{};
+  }
+
+  Status withdraw(const std::string& name) override {
+    KVHOST_TRY(check_is_not_remote(name));
+    KVHOST_TRY_ASSIGN(const bool is_backup, files_.exists(path_of(name) + "/BACKUP"));
+    if (!is_backup && !has(name, "SET")) return {};
     return backup::with_file_errors([&] {
       // A crash must not leave half a backup under the name of a complete one.
       std::filesystem::remove_all(unfinished(name));
@@ -108,6 +125,13 @@ class FolderPlace final : public BackupPlace {
   }
   bool has(const std::string& name, const char* file) const {
     return files_.exists(path_of(name) + "/" + file).value_or(false);
+  }
+  Status check_is_not_remote(const std::string& name) const {
+    std::string first_line;
+    std::ifstream in(path_of(name) + "/BACKUP");
+    if (!std::getline(in, first_line) || !first_line.starts_with(backup::kListMagic)) return {};
+    return {StatusCode::INVALID_ARGUMENT,
+            path_of(name) + " has the layout of a remote; use :local:" + path_of(name)};
   }
   Result<backup::Listing> read_set(const std::string& name) const {
     const std::string path = path_of(name) + "/SET";

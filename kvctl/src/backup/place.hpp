@@ -20,14 +20,20 @@ struct WrittenBackup {
   std::optional<uint64_t> uploaded_bytes{};
 };
 
+using Listings = std::map<std::string, Result<backup::Listing>>;
+
 class BackupPlace {
  public:
   virtual ~BackupPlace() = default;
   virtual std::string path_of(const std::string& name) const = 0;
   // Fails if the place does not exist.
-  virtual Result<std::map<std::string, Result<backup::Listing>>> list() = 0;
-  // The shards of the set `name`, or none if it is a single backup.
-  virtual Result<std::vector<std::string>> shards_of(const std::string& name) = 0;
+  virtual Result<Listings> list() = 0;
+  // The record of the set `name`. It has no shards if `name` is a single backup.
+  virtual Result<backup::Listing> set_named(const std::string& name) = 0;
+  // Whether a node's service uses this place.
+  virtual bool has_marker() = 0;
+  // The name of a backup without --name, given the time as text.
+  virtual std::string default_name(const std::string& time) const = 0;
   // CONFLICT if the name is taken.
   virtual Status check_is_free(const std::string& name) = 0;
   virtual Result<WrittenBackup> write(const std::string& name, uint64_t now_ms,
@@ -35,8 +41,10 @@ class BackupPlace {
   virtual Status write_set(const backup::Listing& set) = 0;
   virtual Result<engine::VerifyReport> verify(const std::string& name) = 0;
   virtual Result<backup::Listing> restore(const std::string& name, const std::string& data_dir) = 0;
-  // Removes one backup, or only the record of a set. A name that is not there is not an error.
-  virtual Status remove(const std::string& name) = 0;
+  // Removes backups and records of sets. A name that is not there is not an error.
+  virtual Result<backup::Removal> remove(const std::vector<std::string>& names) = 0;
+  // Removes a backup that this command has written, but not the files that others may share.
+  virtual Status withdraw(const std::string& name) = 0;
 };
 
 std::unique_ptr<BackupPlace> make_folder_place(std::string root);
@@ -47,7 +55,13 @@ engine::BackupInfo info_of(const backup::Listing& listing);
 // Takes the database id and the incarnation from the copy in `directory`.
 backup::Listing listing_of(const engine::BackupInfo& info, const std::string& directory);
 
-// Backs up every shard, and then records the set. Requires a free name.
+// Fails unless `entries` has the very backup of `shard` that `set` was made with. The code is
+// CONFLICT if another backup has its name.
+Status check_member(const Listings& entries, const std::string& set_name,
+                    const backup::Listing& set, const std::string& shard);
+
+// Backs up every shard, and then records the set. Requires a free name. After a failure, it removes
+// the backups that it has made.
 Result<backup::Listing> write_shard_set(Invocation& call, BackupPlace& place,
                                         const std::string& name, uint64_t now_ms);
 

@@ -18,7 +18,7 @@ class RemotePlace final : public BackupPlace {
     return (remote_.root() / name).text;
   }
 
-  Result<std::map<std::string, Result<backup::Listing>>> list() override {
+  Result<Listings> list() override {
     KVHOST_TRY_ASSIGN(const backup::RemoteContents* const found, contents());
     if (!found->folder) {
       return Status(StatusCode::INVALID_ARGUMENT,
@@ -33,14 +33,21 @@ class RemotePlace final : public BackupPlace {
     return found->backups;
   }
 
-  Result<std::vector<std::string>> shards_of(const std::string& name) override {
-    KVHOST_TRY_ASSIGN(backup::Listing listing, find(name));
-    return std::move(listing.shards);
+  Result<backup::Listing> set_named(const std::string& name) override { return find(name); }
+
+  bool has_marker() override {
+    const auto found = contents();
+    return found && !(*found)->markers.empty();
+  }
+
+  // Many databases share a bucket, and their backups often start in the same second.
+  std::string default_name(const std::string& time) const override {
+    return time + "-" + backup::random_suffix();
   }
 
   Status check_is_free(const std::string& name) override {
     KVHOST_TRY_ASSIGN(const backup::RemoteContents* const found, contents());
-    if (!found->backups.contains(name)) return {};
+    if (!found->backups.contains(name)) return remote_.check_is_writable(*found);
     return {StatusCode::CONFLICT, path_of(name) + " already exists; choose another name"};
   }
 
@@ -62,17 +69,15 @@ class RemotePlace final : public BackupPlace {
     }
     listing.name = name;
     listing.created_at_ms = now_ms;
-    listing.pool = "kvctl-" + listing.database;
+    listing.pool = backup::kManualPoolPrefix + listing.database;
     *active_ = &source;
     const Result<uint64_t> uploaded = remote_.upload(listing, supply);
     *active_ = nullptr;
     if (uploaded) return WrittenBackup{std::move(listing), *uploaded};
-    return contents_ == nullptr ? uploaded.error() : contents_->explain(uploaded.error());
+    return uploaded.error();
   }
 
-  Status write_set(const backup::Listing& set) override {
-    return remote_.put(set.name + "/BACKUP", backup::encode_listing(set));
-  }
+  Status write_set(const backup::Listing& set) override { return remote_.publish(set); }
 
   Result<engine::VerifyReport> verify(const std::string& name) override {
     KVHOST_TRY_ASSIGN(const backup::Listing listing, find(name));
@@ -98,7 +103,10 @@ class RemotePlace final : public BackupPlace {
     return listing;
   }
 
-  Status remove(const std::string& name) override { return remote_.remove({name}); }
+  Result<backup::Removal> remove(const std::vector<std::string>& names) override {
+    return remote_.remove(names);
+  }
+  Status withdraw(const std::string& name) override { return remote_.withdraw(name); }
 
  private:
   // As they were at the start of the command.

@@ -17,17 +17,51 @@ Status check_map_is_unchanged(Invocation& call, const ShardMap& before) {
   }
   return {StatusCode::CONFLICT,
           "the shards changed meanwhile, so their backups do not match; run `kvctl shard wait` and "
-          "try again with another name"};
+          "try again"};
 }
 
-Status write_shard(Invocation& call, BackupPlace& place, client::Client& node,
-                   const std::string& name, uint64_t now_ms) {
-  KVHOST_TRY_ASSIGN(const auto source, BackupSource::of_node(call, node, name));
-  if (!source->outdated().empty()) return {StatusCode::CONFLICT, source->outdated()};
-  return place.write(name, now_ms, *source).status();
+// Adds each backup that it has written to the members of `set`.
+Status write_members(Invocation& call, BackupPlace& place, const ShardMap& map,
+                     std::vector<client::Client>& nodes, backup::Listing& set) {
+  const auto write = [&](client::Client& node, const std::string& shard) -> Status {
+    const std::string name = backup::member_name(set.name, shard);
+    KVHOST_TRY_ASSIGN(const auto source, BackupSource::of_node(call, node, name));
+    if (!source->outdated().empty()) return {StatusCode::CONFLICT, source->outdated()};
+    KVHOST_TRY_ASSIGN(const WrittenBackup made, place.write(name, set.created_at_ms, *source));
+    set.members[shard] = made.listing.fingerprint();
+    return {};
+  };
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    KVHOST_TRY(
+        write(nodes[i], set.shards[i]).with_context("the set is incomplete: " + set.shards[i]));
+    KVHOST_TRY(check_map_is_unchanged(call, map));
+  }
+  return {};
+}
+
+void withdraw_members(Invocation& call, BackupPlace& place, const backup::Listing& set) {
+  for (const auto& member : set.members) {
+    const std::string name = backup::member_name(set.name, member.first);
+    if (place.withdraw(name)) continue;
+    call.streams.err << "kvctl: a part of the set is left; run `kvctl backup remove "
+                     << place.path_of(name) << "`\n";
+  }
 }
 
 }  // namespace
+
+Status check_member(const Listings& entries, const std::string& set_name,
+                    const backup::Listing& set, const std::string& shard) {
+  const std::string name = backup::member_name(set_name, shard);
+  const auto found = entries.find(name);
+  if (found == entries.end()) {
+    return {StatusCode::CORRUPTION, "the backup of " + shard + " is missing"};
+  }
+  KVHOST_TRY(found->second.status());
+  if (found->second->fingerprint() == set.members.at(shard)) return {};
+  return {StatusCode::CONFLICT, "the backup of " + shard + " is missing, and " + name +
+                                    " is another backup; use another set"};
+}
 
 Result<backup::Listing> write_shard_set(Invocation& call, BackupPlace& place,
                                         const std::string& name, uint64_t now_ms) {
@@ -54,10 +88,9 @@ Result<backup::Listing> write_shard_set(Invocation& call, BackupPlace& place,
     nodes.push_back(std::move(*node));
     set.shards.push_back(shard.id);
   }
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    KVHOST_TRY(write_shard(call, place, nodes[i], backup::member_name(name, set.shards[i]), now_ms)
-                   .with_context("the set is incomplete: " + set.shards[i]));
-    KVHOST_TRY(check_map_is_unchanged(call, map));
+  if (const Status written = write_members(call, place, map, nodes, set); !written) {
+    withdraw_members(call, place, set);
+    return written;
   }
   KVHOST_TRY(place.write_set(set));
   for (client::Client& node : nodes) record_backup(call, node);

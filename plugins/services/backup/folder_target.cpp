@@ -39,6 +39,8 @@ class FolderTarget final : public Target {
     std::error_code ignored;
     if (!fs::is_directory(directory_, ignored)) return contents;
     contents.has_marker = fs::exists(marker(), ignored);
+    contents.has_any_marker = std::ranges::any_of(
+        entries(), [](const std::string& name) { return name.starts_with(kMarkerPrefix); });
     KVHOST_TRY_ASSIGN(const auto listed, link_.command("backup-list", {{"directory", directory_}}));
     for (const auto& backup : listed.at("backups").as_object()) {
       const std::string name(backup.key());
@@ -77,6 +79,7 @@ class FolderTarget final : public Target {
       // a cancelled backup, which may still be running, from completing without its files.
       for (const std::string& name : names) fs::rename(root / name, root / (name + kDoomed));
       for (const std::string& name : entries()) {
+        if (names_.time_of(name.substr(1), ".lock.unfinished")) fs::remove(root / name);
         const auto time_ms = names_.time_of(name.substr(1), ".unfinished");
         if (!name.starts_with('.') || !time_ms) continue;
         const fs::path doomed = root / (names_.at(*time_ms) + kDoomed);

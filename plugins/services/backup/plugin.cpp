@@ -35,11 +35,13 @@ class BackupService final : public Service {
   static constexpr std::array kCommands = {
       ServiceCommand("now", "make a backup and wait until it is complete"),
       ServiceCommand("list", "list this node's backups, oldest first"),
+      ServiceCommand("status", "show why the latest backups failed, if they did"),
       ServiceCommand("accept-target", "continue with a directory or remote whose marker is gone")};
 
   static Result<std::unique_ptr<BackupService>> create(Context& context, const Config& config) {
     KVHOST_TRY_ASSIGN(const Store store, Store::from(context));
-    auto service = std::make_unique<BackupService>(config.boolean("leader_only"));
+    auto service = std::make_unique<BackupService>(config.boolean("leader_only"),
+                                                   restore_note_path(context.node().data_dir));
     ScheduleSettings settings{
         milliseconds_of(config, "interval"),
         static_cast<std::size_t>(config.integer("keep")),
@@ -61,7 +63,8 @@ class BackupService final : public Service {
     }
     return service;
   }
-  explicit BackupService(bool is_leader_only) : is_leader_only_(is_leader_only) {}
+  BackupService(bool is_leader_only, std::string restore_note)
+      : is_leader_only_(is_leader_only), restore_note_(std::move(restore_note)) {}
 
   Status start() override {
     for (const auto& entry : schedules_) {
@@ -69,6 +72,12 @@ class BackupService final : public Service {
         stop({});
         return started;
       }
+    }
+    if (std::ranges::all_of(schedules_, [](const auto& entry) {
+          return entry.second->state().copy_restore_note().is_ok();
+        })) {
+      std::error_code ignored;  // the next start tries again
+      std::filesystem::remove(restore_note_, ignored);
     }
     return {};
   }
@@ -86,6 +95,7 @@ class BackupService final : public Service {
   }
   // One target's failure does not keep the command from the other.
   Result<std::string> run(std::string_view command, const Config& /*arguments*/) override {
+    if (command == "status") return problems();
     boost::json::object answer;
     Status failure;
     for (const auto& [kind, schedule] : schedules_) {
@@ -143,6 +153,15 @@ class BackupService final : public Service {
     return {};
   }
 
+  std::string problems() const {
+    boost::json::array found;
+    for (const auto& entry : schedules_) {
+      if (const std::string problem = entry.second->problem(); !problem.empty()) {
+        found.emplace_back(problem);
+      }
+    }
+    return boost::json::serialize(boost::json::object{{"problems", std::move(found)}});
+  }
   // With both targets, the remote's result is the member `remote`.
   static Status back_up(Schedule& schedule, boost::json::object& answer) {
     KVHOST_TRY_ASSIGN(boost::json::object made, schedule.back_up_now());
@@ -158,6 +177,7 @@ class BackupService final : public Service {
   }
 
   const bool is_leader_only_;
+  const std::string restore_note_;
   std::map<std::string, std::unique_ptr<Schedule>> schedules_;  // by the name of the option
 };
 

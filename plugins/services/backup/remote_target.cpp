@@ -19,6 +19,7 @@ class RemoteTarget final : public Target {
     KVHOST_TRY_ASSIGN(const RemoteContents found, remote_.read());
     TargetContents contents;
     contents.has_marker = found.markers.contains(marker());
+    contents.has_any_marker = !found.markers.empty();
     for (const auto& [name, listing] : found.backups) {
       if (!listing || !names_.time_of(name)) continue;
       contents.backups[name] = {listing->database, listing->incarnation};
@@ -28,7 +29,8 @@ class RemoteTarget final : public Target {
 
   Status write_marker() override {
     KVHOST_TRY_ASSIGN(const RemoteContents found, remote_.read());
-    return found.explain(remote_.put(marker(), "kvhost backups\n"));
+    KVHOST_TRY(remote_.check_is_writable(found));
+    return remote_.put(marker(), "kvhost backups\n");
   }
 
   Result<std::vector<std::string>> names() const override {
@@ -50,7 +52,10 @@ class RemoteTarget final : public Target {
     return made;
   }
 
-  Status remove(const std::vector<std::string>& names) override { return remote_.remove(names); }
+  Status remove(const std::vector<std::string>& names) override {
+    KVHOST_TRY_ASSIGN(const Removal removal, remote_.remove(names));
+    return removal.files;
+  }
 
  private:
   std::string marker() const { return kMarkerPrefix + names_.node(); }

@@ -24,7 +24,7 @@ struct Schedule::Survey {
 
 Status Schedule::start() {
   // The directory of a known target is not created again, because its disk may be unmounted.
-  if (!state_.is_marked()) KVHOST_TRY(target_->prepare());
+  if (!state_.is_marked() && !state_.is_restored()) KVHOST_TRY(target_->prepare());
   state_.prepare();
   settings_.last_success.set(state_.last_success_seconds());
   KVHOST_TRY(link_->open());
@@ -76,6 +76,10 @@ Result<boost::json::object> Schedule::back_up_now() {
     KVHOST_TRY_ASSIGN(Survey found, survey());
     return back_up(std::move(found));
   }();
+  if (!made && made.error().code() == StatusCode::CANCELLED) {
+    return Status(StatusCode::CANCELLED, "a reload or a shutdown has cancelled the backup to " +
+                                             place() + "; run the command again");
+  }
   if (!made) return counted(made.error());
   return made;
 }
@@ -89,6 +93,13 @@ Result<Schedule::Survey> Schedule::survey() {
   if (state_.is_marked() && !contents.has_marker) {
     return Status(StatusCode::IO_ERROR,
                   "the target has lost this node's marker; " + std::string(target_->advice()) +
+                      ", or run `kvctl service backup accept-target` to use it as it is");
+  }
+  // The backup may have been another member's.
+  if (!state_.is_marked() && state_.is_restored() && !contents.has_any_marker) {
+    return Status(StatusCode::IO_ERROR,
+                  "this node was restored from a target with a marker, but this target has none; " +
+                      std::string(target_->advice()) +
                       ", or run `kvctl service backup accept-target` to use it as it is");
   }
   const uint64_t now_ms = link_->now_ms();
@@ -115,6 +126,7 @@ Result<boost::json::object> Schedule::back_up(Survey found) {
   settings_.log.info("wrote the backup " + std::string(made.at("path").as_string()));
   if (const Status noted = state_.note_success(); !noted) settings_.log.warning(noted.message());
   settings_.last_success.set(state_.last_success_seconds());
+  set_problem({});
   backups[name] = found.own;
   prune(found);
   return made;
@@ -129,7 +141,10 @@ void Schedule::prune(Survey& found) {
   const Status removed = target_->remove(names);
   if (removed || removed.code() == StatusCode::CANCELLED) return;
   settings_.failures.add();
-  settings_.log.error("cannot remove old backups from " + place() + ": " + removed.message());
+  const std::string problem =
+      "cannot remove old backups from " + place() + ": " + removed.message();
+  settings_.log.error(problem);
+  set_problem(problem);
 }
 
 Status Schedule::accept_target() {
@@ -147,8 +162,19 @@ Status Schedule::counted(const Status& failure) {
   if (!status && status.code() != StatusCode::CANCELLED) {
     settings_.failures.add();
     settings_.log.error(status.message());
+    set_problem(status.message());
   }
   return status;
+}
+
+std::string Schedule::problem() const {
+  const std::lock_guard lock(problem_mutex_);
+  return problem_;
+}
+
+void Schedule::set_problem(std::string problem) {
+  const std::lock_guard lock(problem_mutex_);
+  problem_ = std::move(problem);
 }
 
 }  // namespace kvhost::backup

@@ -10,6 +10,7 @@
 
 #include <chrono>
 #include <memory>
+#include <mutex>
 #include <thread>
 
 #include "target.hpp"
@@ -34,16 +35,22 @@ class Schedule {
         link_(std::move(link)),
         target_(std::move(target)),
         state_(std::move(state)) {}
+  Schedule(const Schedule&) = delete;
+  Schedule& operator=(const Schedule&) = delete;
+  ~Schedule() { Series(settings_.last_success).retire(); }
 
   Status start();
   void stop();
   NodeLink& link() { return *link_; }
+  const TargetState& state() const { return state_; }
   const std::string& place() const { return target_->place(); }
 
   Result<boost::json::object> back_up_now();
   Result<std::vector<std::string>> names() const { return target_->names(); }
   // Accepts the target as it is, and gives it a marker.
   Status accept_target();
+  // Why the latest backup or its pruning failed, or an empty string.
+  std::string problem() const;
 
  private:
   struct Survey;
@@ -56,11 +63,14 @@ class Schedule {
   void prune(Survey& found);
   Status mark();
   Status counted(const Status& failure);
+  void set_problem(std::string problem);
 
   const ScheduleSettings settings_;
   const std::unique_ptr<NodeLink> link_;
   const std::unique_ptr<Target> target_;
   const TargetState state_;
+  mutable std::mutex problem_mutex_;
+  std::string problem_;
   std::thread thread_;
 };
 

@@ -20,7 +20,8 @@ namespace kvhost::backup {
 
 struct TargetContents {
   bool has_marker = false;
-  Origins backups;  // this node's, as far as they can be read
+  bool has_any_marker = false;  // of any node
+  Origins backups;              // this node's, as far as they can be read
 };
 
 class Target {

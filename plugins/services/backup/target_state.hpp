@@ -1,6 +1,7 @@
 // What the node remembers about a target across restarts. It is a folder in the data directory with
-// two empty files: `marked` exists once the target has a marker, and the modification time of
-// `success` is that of the last backup. Temporary files lie in its subfolder `scratch`.
+// empty files: `marked` exists once the target has a marker, `restored` if a restore expects it to
+// have one, and the modification time of `success` is that of the last backup. Temporary files lie
+// in its subfolder `scratch`.
 //
 // Threads:   any, while holding the lock.
 // Errors:    IO_ERROR.
@@ -9,6 +10,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <filesystem>
@@ -17,17 +19,22 @@
 #include "kvhost/listen.hpp"
 #include "node_link.hpp"
 #include "remote/listing.hpp"
+#include "remote/restore_note.hpp"
 
 namespace kvhost::backup {
 
 class TargetState {
  public:
   TargetState(const std::string& data_dir, const std::string& place)
-      : folder_(data_dir + "/.backup-targets/" + checksum_text(place)) {}
+      : folder_(data_dir + "/.backup-targets/" + checksum_text(place)),
+        restore_note_(restore_note_path(data_dir)) {}
 
   std::string scratch() const { return folder_ + "/scratch"; }
   bool is_marked() const { return time_of("marked") != 0; }
   Status set_marked() const { return touch("marked"); }
+  bool is_restored() const { return has_restore_note() || time_of("restored") != 0; }
+  // Once every target has its copy, the note can go, so that it does not apply to later targets.
+  Status copy_restore_note() const { return has_restore_note() ? touch("restored") : Status(); }
   // Unix time, or 0.
   double last_success_seconds() const { return time_of("success"); }
   Status note_success() const { return touch("success"); }
@@ -59,6 +66,7 @@ class TargetState {
     return {StatusCode::IO_ERROR,
             "cannot use " + path + ": " + std::generic_category().message(errno)};
   }
+  bool has_restore_note() const { return ::access(restore_note_.c_str(), F_OK) == 0; }
   double time_of(const std::string& name) const {
     struct stat facts {};
     if (::stat((folder_ + "/" + name).c_str(), &facts) != 0) return 0;
@@ -72,6 +80,7 @@ class TargetState {
   }
 
   std::string folder_;
+  std::string restore_note_;
 };
 
 }  // namespace kvhost::backup

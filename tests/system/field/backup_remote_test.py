@@ -146,6 +146,17 @@ class OnS3:
         create(node, self.url, "--name", "next")
         self.assertEqual(restored(self, self.url + "/good"), values)
 
+    def test_a_missing_bucket_gets_no_upload_and_an_empty_part_of_a_path_is_dropped(self):
+        node = self.node().start().wait_ready()
+        node.kvctl("backup", "create", f"s3://bucket//{self.folder.name}//new", "--name", "b")
+        self.assertEqual(list(listed(f"{self.url}/new")), ["b"])
+        # Some servers create a bucket at the first upload.
+        intercept(self, f'[ "$1" != copyto -a "$2" != --checksum ] || touch {self.folder}/uploaded')
+        for place in ("s3://nobucket/kv", "store:nobucket/kv"):
+            self.assertIn("create it first",
+                          refusal(node.kvctl("backup", "create", place, check=False)))
+        self.assertFalse((self.folder / "uploaded").exists())
+
     def test_an_encrypted_remote_shows_nothing_and_needs_its_password(self):
         os.environ.update(RCLONE_CONFIG_VAULT_TYPE="crypt", RCLONE_CONFIG_VAULT_REMOTE=self.raw,
                           RCLONE_CONFIG_VAULT_PASSWORD=rclone("obscure", "dummy").strip())
@@ -279,7 +290,8 @@ class RaftSets(ShardedFieldTest):
         remote = f":local:{self.folder}/remote"
         self.assertIn("do not match", refusal(one.kvctl("backup", "create", remote, "--name", "set",
                                                         "--all-shards", check=False)))
-        self.assertEqual((list(listed(remote)), one.metric(SUCCESS)), (["set.shard1"], 0))
+        self.assertIn("has no backups", refusal(kvctl("backup", "list", remote, check=False)))
+        self.assertEqual(one.metric(SUCCESS), 0)
 
     def test_a_set_is_complete_and_matching_or_it_is_refused(self):
         one, two = self.shards()

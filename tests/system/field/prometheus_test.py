@@ -19,7 +19,8 @@ SHARD_METRICS = {name for name in METRICS if name.startswith("kvhost_shard_")}
 DASHBOARD = json.loads((SOURCE / "deploy/monitoring/dashboard.json").read_text())
 PANELS = {target["expr"].replace("$instance", ".*").replace("$__rate_interval", "1m")
           for panel in DASHBOARD["panels"] for target in panel["targets"]}
-SHARD_PANELS = {expression for expression in PANELS if "kvhost_shard_" in expression}
+SHARD_PANELS = {expression for expression in PANELS if "kvhost_shard_" in expression
+                and "kvhost_backup_" not in expression}
 CLONE_NEWNS = 0x20000
 # For each alert: series without the prefix "kvhost_", with values that are fine and that are not.
 CASES = {
@@ -67,6 +68,24 @@ class Rules(FieldTest):
                 "expr": f'count(ALERTS{{alertname="Kvhost{alert}",alertstate="firing"}})',
                 "eval_time": "70m", "exp_samples": [{"labels": "{}", "value": 1}] * fires}],
         } for alert, series in CASES.items() for fires in (0, 1)]
+        path = self.folder / "tests.yml"
+        path.write_text(json.dumps({"rule_files": [str(RULES)], "tests": tests}))
+        subprocess.run([program("promtool"), "test", "rules", path], check=True, timeout=PATIENCE_S)
+
+    def test_the_backups_of_one_shard_do_not_silence_the_alerts_of_another(self):
+        members = {"a": ("shard1", 0), "b": ("shard1", -200000), "c": ("shard2", -200000)}
+        tests = [{
+            "interval": "1m",
+            "input_series": [
+                {"series": f'kvhost_{name}job="kvhost",instance="{instance}"}}',
+                 "values": f"{value}+0x70"}
+                for instance, (shard, time) in members.items()
+                for name, value in ((CASES[alert][0][0] + "{", time),
+                                    (f'shard_slots{{shard="{shard}",', 0))],
+            "promql_expr_test": [{
+                "expr": f'count by (shard) (ALERTS{{alertname="Kvhost{alert}"}})',
+                "eval_time": "70m", "exp_samples": [{"labels": '{shard="shard2"}', "value": 1}]}],
+        } for alert in ("BackupOld", "BackupUploadOld")]
         path = self.folder / "tests.yml"
         path.write_text(json.dumps({"rule_files": [str(RULES)], "tests": tests}))
         subprocess.run([program("promtool"), "test", "rules", path], check=True, timeout=PATIENCE_S)

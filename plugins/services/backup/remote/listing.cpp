@@ -13,7 +13,6 @@
 namespace kvhost::backup {
 namespace {
 
-constexpr std::string_view kListMagic = "kvhost backup list ";
 constexpr std::string_view kListHeader = "kvhost backup list 1\n";
 
 std::string hex_text(uint64_t number) {
@@ -46,7 +45,10 @@ Listing members_of_listing(const boost::json::object& json) {
                              std::stoull(text(file.at("checksum")))});
   }
   if (!json.contains("shards")) return listing;
-  for (const auto& shard : json.at("shards").as_array()) listing.shards.push_back(text(shard));
+  for (const auto& shard : json.at("shards").as_array()) {
+    listing.shards.push_back(text(shard));
+    listing.members[text(shard)] = text(json.at("members").at(text(shard)));
+  }
   return listing;
 }
 
@@ -58,6 +60,12 @@ uint64_t Listing::bytes() const {
   uint64_t sum = 0;
   for (const ListedFile& file : files) sum += file.bytes;
   return sum;
+}
+
+std::string Listing::fingerprint() const {
+  std::string text = std::to_string(created_at_ms) + "\n";
+  for (const ListedFile& file : files) text += file.object() + " " + file.name + "\n";
+  return checksum_text(text);
 }
 
 Result<Listing> listing_from_json(const boost::json::value& json, const std::string& source) {
@@ -81,7 +89,7 @@ std::string encode_listing(const Listing& listing) {
     files.push_back(boost::json::object{
         {"name", file.name}, {"bytes", file.bytes}, {"checksum", std::to_string(file.checksum)}});
   }
-  const boost::json::object json{
+  boost::json::object json{
       {"name", listing.name},
       {"created_at_ms", listing.created_at_ms},
       {"last_sequence", listing.last_sequence},
@@ -90,6 +98,7 @@ std::string encode_listing(const Listing& listing) {
       {"pool", listing.pool},
       {"files", std::move(files)},
       {"shards", boost::json::array(listing.shards.begin(), listing.shards.end())}};
+  if (!listing.members.empty()) json["members"] = boost::json::value_from(listing.members);
   const std::string text = std::string(kListHeader) + boost::json::serialize(json) + "\n";
   return text + checksum_line(text);
 }

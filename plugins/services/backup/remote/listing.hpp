@@ -7,6 +7,7 @@
 
 #include <boost/json/fwd.hpp>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,9 +33,12 @@ struct Listing {
   std::string incarnation;
   std::string pool;  // the remote's folder with the files
   std::vector<ListedFile> files;
-  std::vector<std::string> shards;  // only a set has shards, and it has no files
+  std::vector<std::string> shards;             // only a set has shards, and it has no files
+  std::map<std::string, std::string> members;  // the fingerprint of each shard's backup
 
   uint64_t bytes() const;
+  // Identifies a backup by its time and its files.
+  std::string fingerprint() const;
 };
 
 // The name of the backup that holds `shard` of a set.
@@ -44,6 +48,9 @@ inline std::string member_name(const std::string& set, const std::string& shard)
 
 // Also reads the answer of the node's command backup-open. `source` is for errors.
 Result<Listing> listing_from_json(const boost::json::value& json, const std::string& source);
+
+// The first bytes of every list.
+inline constexpr std::string_view kListMagic = "kvhost backup list ";
 
 std::string encode_listing(const Listing& listing);
 Result<Listing> decode_listing(std::string_view text, const std::string& source);

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "remote/remote_path.hpp"
+#include "remote/rclone_environment.hpp"
 
 namespace kvhost::backup {
 
@@ -31,12 +31,18 @@ class Rclone {
 
   // Returns the standard output. `action` completes the sentence "cannot …".
   Result<std::string> run(const std::string& action, std::vector<std::string> arguments) const;
+  // Whether rclone's configuration or the environment defines a remote with this name.
+  Result<bool> has_remote(const std::string& name) const;
 
  private:
   Rclone() = default;
+  Result<boost::json::value> configuration() const;
+  Result<std::string> run_with(const Variables& variables, const std::string& action,
+                               std::vector<std::string> arguments) const;
 
+  RemotePath remote_;
   std::string program_;
-  std::vector<std::string> environment_;
+  Variables variables_;
   std::function<bool()> is_cancelled_;
 };
 

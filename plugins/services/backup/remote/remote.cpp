@@ -1,5 +1,9 @@
 #include "remote/remote.hpp"
 
+#include <algorithm>
+#include <boost/json.hpp>
+#include <ctime>
+#include <random>
 #include <sstream>
 
 #include "kvhost/assert.hpp"
@@ -14,6 +18,20 @@ namespace fs = std::filesystem;
 constexpr uint64_t kMaxListBytes = uint64_t{64} << 20;
 // A supplier that copies needs this much temporary space, and one file more.
 constexpr uint64_t kBatchBytes = uint64_t{512} << 20;
+// An older claim on a name is that of a process that was killed.
+constexpr std::time_t kClaimSeconds = 3600;
+constexpr std::string_view kClaimPrefix = "claim-";
+
+std::vector<std::string> with_lists_and_markers(std::vector<std::string> arguments) {
+  arguments.insert(arguments.end(), {"--max-depth=2", "--include=/*/BACKUP",
+                                     std::string("--include=/") + kMarkerPrefix + "*"});
+  return arguments;
+}
+
+// Such a backup has its own files.
+bool is_copy_of_local_backup(const Result<Listing>& listing) {
+  return !listing && listing.error().code() == StatusCode::INVALID_ARGUMENT;
+}
 
 std::string pool_path(const std::string& pool) { return ".files/" + pool; }
 
@@ -35,6 +53,10 @@ std::string lines_of(const std::set<std::string>& paths) {
 
 }  // namespace
 
+std::string random_suffix() {
+  return checksum_text(std::to_string(std::random_device()())).substr(0, 8);
+}
+
 FileSupplier files_in(const std::string& directory) {
   return [directory](const ListedFile& file, const std::string& path) {
     fs::create_symlink(fs::absolute(directory) / file.name, path);
@@ -46,16 +68,15 @@ Result<RemoteContents> Remote::read() const {
   return with_file_errors([&]() -> Result<RemoteContents> {
     const Scratch copy(scratch_);
     RemoteContents contents;
-    contents.folder =
+    const Status copied =
         rclone_
-            .run("read " + root_.text, {"copy", "--max-depth=2", "--include=/*/BACKUP",
-                                        std::string("--include=/") + kMarkerPrefix + "*",
-                                        root_.for_rclone(), copy.path()})
+            .run("read " + root_.text,
+                 with_lists_and_markers({"copy", root_.for_rclone(), copy.path()}))
             .status();
     // rclone also reports a folder that vanished while it copied others.
-    if (!contents.folder &&
-        (contents.folder.reason() != kNoSuchFolder || !fs::is_empty(copy.path()))) {
-      return contents.folder;
+    if (copied.reason() == kNoSuchFolder && fs::is_empty(copy.path())) {
+      contents.folder = copied;
+      return contents;
     }
     for (const fs::directory_entry& entry : fs::directory_iterator(copy.path())) {
       const std::string name = entry.path().filename();
@@ -65,8 +86,38 @@ Result<RemoteContents> Remote::read() const {
       contents.backups.emplace(
           name, text ? decode_listing(*text, (root_ / name / "BACKUP").text) : text.error());
     }
+    if (!copied) KVHOST_TRY(read_one_by_one(contents, copied));
     return contents;
   });
+}
+
+Status Remote::read_one_by_one(RemoteContents& contents, const Status& failure) const {
+  if (failure.code() == StatusCode::CANCELLED) return failure;
+  const auto objects = objects_in("", with_lists_and_markers({"--recursive"}));
+  if (!objects || objects->empty()) return failure;
+  for (const auto& object : *objects) {
+    const std::string name = object.first.substr(0, object.first.find('/'));
+    if (name.starts_with(kMarkerPrefix)) contents.markers.insert(name);
+    if (!is_plain_name(name) || contents.backups.contains(name)) continue;
+    const RemotePath path = root_ / object.first;
+    const Result<std::string> text = rclone_.run("read " + path.text, {"cat", path.for_rclone()});
+    if (!text && text.error().code() == StatusCode::CANCELLED) return text.error();
+    contents.backups.emplace(name, text ? decode_listing(*text, path.text) : text.error());
+  }
+  return {};
+}
+
+// Only a missing bucket makes an object store report a missing folder.
+Status Remote::check_is_writable(const RemoteContents& contents) const {
+  if (contents.folder.is_ok()) return {};
+  KVHOST_TRY_ASSIGN(
+      const std::string text,
+      rclone_.run("examine " + root_.text, {"backend", "features", root_.for_rclone()}));
+  boost::system::error_code ignored;  // the member is then missing
+  const boost::json::value facts = boost::json::parse(text, ignored);
+  const auto* const has_buckets = facts.find_pointer("/Features/BucketBased", ignored);
+  if (has_buckets != nullptr && *has_buckets == false) return {};
+  return {StatusCode::IO_ERROR, root_.text + ": the bucket does not exist, so create it first"};
 }
 
 Status Remote::put(const std::string& name, const std::string& text) const {
@@ -84,11 +135,55 @@ Status Remote::put(const std::string& name, const std::string& text) const {
   });
 }
 
-Result<std::map<std::string, uint64_t>> Remote::objects_in(const std::string& pool) const {
-  const RemotePath path = root_ / pool_path(pool);
-  const Result<std::string> listed =
-      rclone_.run("list " + path.text,
-                  {"lsf", "--files-only", "--format=sp", "--separator= ", path.for_rclone()});
+// Object stores have no lock in common. Each writer puts a claim and then looks for others, so at
+// least the later one sees the earlier one's claim or list.
+Status Remote::publish(const Listing& listing) const {
+  const std::string claim =
+      std::string(kClaimPrefix) + std::to_string(std::time(nullptr)) + "-" + random_suffix();
+  const RemotePath path = root_ / listing.name / claim;
+  const Status published = with_file_errors([&]() -> Status {
+    const Scratch folder(scratch_);
+    KVHOST_TRY(
+        rclone_
+            .run("write " + path.text, {"copyto", folder.write("claim", claim), path.for_rclone()})
+            .status());
+    KVHOST_TRY(check_is_only_claim(listing.name, claim));
+    return put(listing.name + "/BACKUP", encode_listing(listing));
+  });
+  // A claim that stays expires.
+  static_cast<void>(rclone_.run("remove " + path.text, {"deletefile", path.for_rclone()}));
+  return published;
+}
+
+Status Remote::check_is_only_claim(const std::string& name, const std::string& claim) const {
+  KVHOST_TRY_ASSIGN(const auto objects, objects_in(name));
+  const std::string path = (root_ / name).text;
+  if (objects.contains("BACKUP")) {
+    return {StatusCode::CONFLICT, path + " already exists; choose another name"};
+  }
+  for (const auto& object : objects) {
+    if (object.first == claim || !object.first.starts_with(kClaimPrefix)) continue;
+    const std::time_t made = std::strtoll(&object.first[kClaimPrefix.size()], nullptr, 10);
+    if (made < std::time(nullptr) - kClaimSeconds) continue;
+    return {StatusCode::CONFLICT, "another backup is being written to " + path +
+                                      "; choose another name, or wait an hour if it was killed"};
+  }
+  return {};
+}
+
+Result<std::set<std::string>> Remote::paths_in(const std::string& folder) const {
+  KVHOST_TRY_ASSIGN(const auto objects, objects_in(folder, {"--recursive"}));
+  std::set<std::string> paths;
+  for (const auto& object : objects) paths.insert(folder + "/" + object.first);
+  return paths;
+}
+
+Result<std::map<std::string, uint64_t>> Remote::objects_in(const std::string& folder,
+                                                           std::vector<std::string> flags) const {
+  const RemotePath path = root_ / folder;
+  flags.insert(flags.begin(),
+               {"lsf", "--files-only", "--format=sp", "--separator= ", path.for_rclone()});
+  const Result<std::string> listed = rclone_.run("list " + path.text, std::move(flags));
   if (!listed && listed.error().reason() != kNoSuchFolder) return listed.error();
   std::map<std::string, uint64_t> sizes;
   std::istringstream lines(listed.value_or(""));
@@ -124,10 +219,10 @@ Status Remote::upload_files(const Listing& listing, const FileSupplier& supply) 
 Result<uint64_t> Remote::upload(const Listing& listing, const FileSupplier& supply) const {
   KVHOST_ASSERT(is_plain_name(listing.name) && is_plain_name(listing.pool),
                 "a name could lead out of the remote's folder");
-  KVHOST_TRY_ASSIGN(auto before, objects_in(listing.pool));
+  KVHOST_TRY_ASSIGN(auto before, objects_in(pool_path(listing.pool)));
   KVHOST_TRY(with_file_errors([&] { return upload_files(listing, supply); }));
   // rclone's exit code is 0 even if it has skipped a file.
-  KVHOST_TRY_ASSIGN(const auto after, objects_in(listing.pool));
+  KVHOST_TRY_ASSIGN(const auto after, objects_in(pool_path(listing.pool)));
   uint64_t new_bytes = 0;
   for (const ListedFile& file : listing.files) {
     const auto found = after.find(file.object());
@@ -137,20 +232,34 @@ Result<uint64_t> Remote::upload(const Listing& listing, const FileSupplier& supp
     }
     if (std::exchange(before[file.object()], file.bytes) != file.bytes) new_bytes += file.bytes;
   }
-  KVHOST_TRY(put(listing.name + "/BACKUP", encode_listing(listing)));
+  KVHOST_TRY(publish(listing));
   return new_bytes;
+}
+
+// The download may have failed for a local reason, such as a full disk, or because the remote was
+// away. Neither says anything about the object.
+Result<std::string> Remote::problem_of(const Listing& listing, const ListedFile& file,
+                                       const Status& failure) const {
+  if (failure.is_ok()) return std::string("is missing");
+  const RemotePath path = root_ / object_path(listing, file);
+  const Status fetched = rclone_.run("read it", {"cat", "--discard", path.for_rclone()}).status();
+  const auto objects = objects_in(pool_path(listing.pool));
+  if (objects && !objects->contains(file.object())) return std::string("is missing");
+  if (!objects || fetched.is_ok()) return failure;
+  return "is corrupt or inaccessible: " + fetched.message();
 }
 
 Result<std::vector<BadObject>> Remote::download(const Listing& listing,
                                                 const std::string& directory) const {
   return with_file_errors([&]() -> Result<std::vector<BadObject>> {
     const Scratch copy(directory);
-    KVHOST_TRY(rclone_
-                   .run("download " + (root_ / listing.name).text,
-                        {"copy", "--no-traverse", "--files-from-raw",
-                         copy.write("wanted", lines_of(object_paths(listing))), root_.for_rclone(),
-                         copy.path()})
-                   .status());
+    // With --no-traverse, one forbidden object would keep rclone from copying the others.
+    const Status copied =
+        rclone_
+            .run("download " + (root_ / listing.name).text,
+                 {"copy", "--files-from-raw", copy.write("wanted", lines_of(object_paths(listing))),
+                  root_.for_rclone(), copy.path()})
+            .status();
     std::vector<BadObject> bad;
     std::map<std::string, fs::path> moved;
     for (const ListedFile& file : listing.files) {
@@ -163,9 +272,11 @@ Result<std::vector<BadObject>> Remote::download(const Listing& listing,
       } else if (has_listed_content(from, file)) {
         fs::rename(from, moved[object] = to);
       } else {
-        bad.push_back({(root_ / object).text,
-                       "the object that holds " + file.name +
-                           (fs::exists(from) ? " has a wrong size or checksum" : " is missing")});
+        Result<std::string> problem = std::string("has a wrong size or checksum");
+        if (!fs::exists(from)) problem = problem_of(listing, file, copied);
+        KVHOST_TRY(problem.status());
+        bad.push_back(
+            {(root_ / object).text, "the object that holds " + file.name + " " + *problem});
       }
     }
     return bad;
@@ -178,8 +289,8 @@ Status Remote::remove_objects(const std::set<std::string>& paths) const {
     const Scratch folder(scratch_);
     return rclone_
         .run("remove files from " + root_.text,
-             {"delete", "--no-traverse", "--files-from-raw",
-              folder.write("unwanted", lines_of(paths)), root_.for_rclone()})
+             {"delete", "--files-from-raw", folder.write("unwanted", lines_of(paths)),
+              root_.for_rclone()})
         .status();
   });
 }
@@ -190,9 +301,7 @@ Status Remote::remove_unlisted(std::set<std::string> paths, const RemoteContents
     for (const std::string& path : object_paths(*entry.second)) paths.erase(path);
   }
   for (const auto& [name, listing] : contents.backups) {
-    // A copy of a local backup has its own files.
-    if (paths.empty() || listing || listing.error().code() == StatusCode::INVALID_ARGUMENT)
-      continue;
+    if (paths.empty() || listing || is_copy_of_local_backup(listing)) continue;
     return listing.error().with_context(
         "cannot know which files are unused until `kvctl backup remove " + (root_ / name).text +
         "` has run");
@@ -200,34 +309,70 @@ Status Remote::remove_unlisted(std::set<std::string> paths, const RemoteContents
   return remove_objects(paths);
 }
 
-Status Remote::remove(const std::vector<std::string>& names) const {
-  if (names.empty()) return {};
+// Besides the listed files, this takes those that earlier removals and uploads have left. A pool
+// that a service still uses is that service's to sweep.
+Status Remote::remove_files_of(const std::vector<Result<Listing>>& removed,
+                               const RemoteContents& rest) const {
+  std::set<std::string> paths;
+  std::set<std::string> pools;
+  bool has_unknown_files = false;
+  for (const Result<Listing>& listing : removed) {
+    has_unknown_files = has_unknown_files || !listing;
+    if (!listing || listing->files.empty()) continue;
+    paths.merge(object_paths(*listing));
+    // All databases without an id share one pool.
+    if (listing->database.empty()) continue;
+    const bool is_in_use = std::ranges::any_of(rest.backups, [&](const auto& other) {
+      return other.second && other.second->pool == listing->pool;
+    });
+    if (!is_in_use || listing->pool.starts_with(kManualPoolPrefix)) pools.insert(listing->pool);
+  }
+  for (const std::string& pool : pools) {
+    KVHOST_TRY_ASSIGN(auto found, paths_in(pool_path(pool)));
+    paths.merge(found);
+  }
+  if (has_unknown_files) {
+    KVHOST_TRY_ASSIGN(auto found, paths_in(".files"));
+    std::erase_if(found, [](const std::string& path) {
+      return !path.starts_with(pool_path(kManualPoolPrefix));
+    });
+    paths.merge(found);
+  }
+  return remove_unlisted(std::move(paths), rest);
+}
+
+Result<Removal> Remote::remove(const std::vector<std::string>& names) const {
+  if (names.empty()) return Removal{};
   KVHOST_TRY_ASSIGN(const RemoteContents before, read());
   std::set<std::string> lists;
-  std::set<std::string> files;
+  std::vector<Result<Listing>> removed;
   for (const std::string& name : names) {
     const auto found = before.backups.find(name);
     if (found == before.backups.end()) continue;
+    if (is_copy_of_local_backup(found->second)) {
+      const RemotePath folder = root_ / name;
+      KVHOST_TRY(rclone_.run("remove " + folder.text, {"purge", folder.for_rclone()}).status());
+      continue;
+    }
     lists.insert(name + "/BACKUP");
-    if (found->second) files.merge(object_paths(*found->second));
+    removed.push_back(found->second);
   }
   KVHOST_TRY(remove_objects(lists));
   KVHOST_TRY_ASSIGN(const RemoteContents after, read());
   KVHOST_TRY(after.folder);
   for (const std::string& name : names) {
     if (after.backups.contains(name)) {
-      return {StatusCode::IO_ERROR, (root_ / name).text + " is still there after its removal"};
+      return Status(StatusCode::IO_ERROR,
+                    (root_ / name).text + " is still there after its removal");
     }
     // Only some remotes have folders, and an empty one does no harm.
     static_cast<void>(rclone_.run("remove a folder", {"rmdir", (root_ / name).for_rclone()}));
   }
-  return remove_unlisted(std::move(files), after);
+  return Removal{remove_files_of(removed, after)};
 }
 
 Status Remote::sweep(const Listing& next) const {
-  KVHOST_TRY_ASSIGN(const auto objects, objects_in(next.pool));
-  std::set<std::string> paths;
-  for (const auto& object : objects) paths.insert(pool_path(next.pool) + "/" + object.first);
+  KVHOST_TRY_ASSIGN(std::set<std::string> paths, paths_in(pool_path(next.pool)));
   for (const std::string& path : object_paths(next)) paths.erase(path);
   if (paths.empty()) return {};
   KVHOST_TRY_ASSIGN(const RemoteContents contents, read());

@@ -4,7 +4,10 @@
 // 1. A list is uploaded after its files, and removed before them. So every listed backup survives
 //    a kill at any point.
 // 2. A file is removed only if all lists could be read and none of them names it.
-// 3. Only the one writer of a pool sweeps it, because another's upload may not have its list yet.
+// 3. Nothing sweeps a pool while another process may upload to it, because that upload has no list
+//    yet. A service sweeps its own pool, and the operator chooses the time of a removal.
+// 4. Of two writers of the same name, at most one succeeds.
+// 5. An object that cannot be read affects only the backups that need it.
 //
 // Threads:   any; the calls block.
 // Errors:    those of rclone.hpp and listing.hpp, and CONFLICT if a name is taken.
@@ -26,19 +29,17 @@ namespace kvhost::backup {
 
 // The files with which nodes mark their targets begin with this.
 inline constexpr const char* kMarkerPrefix = ".kvhost-target-";
+// The pools of kvctl begin with this.
+inline constexpr const char* kManualPoolPrefix = "kvctl-";
+
+// Eight random hexadecimal digits.
+std::string random_suffix();
 
 struct RemoteContents {
   // OK, or the error of a missing folder or bucket. An object store has no folders to miss.
   Status folder;
   std::map<std::string, Result<Listing>> backups;
   std::set<std::string> markers;
-
-  // A server may answer a write to a missing bucket with "access denied".
-  Status explain(const Status& failed_write) const {
-    if (folder.is_ok()) return failed_write;
-    return failed_write.with_message(
-        failed_write.message() + "; the bucket or directory does not exist, so create it first");
-  }
 };
 
 // Makes a listed file available under a new local path, as a link or as a copy.
@@ -51,6 +52,11 @@ struct BadObject {
   std::string problem;
 };
 
+struct Removal {
+  // OK, or why the files of the removed backups are still there.
+  Status files;
+};
+
 class Remote {
  public:
   // Temporary files go below `scratch`.
@@ -59,22 +65,39 @@ class Remote {
 
   const RemotePath& root() const { return root_; }
   Result<RemoteContents> read() const;
+  // Fails if the bucket is missing. Some servers would create it, and others deny the access.
+  Status check_is_writable(const RemoteContents& contents) const;
   // Writes a small object and reads it back.
   Status put(const std::string& name, const std::string& text) const;
+  // Writes the list of a backup or a set, unless its name is taken.
+  Status publish(const Listing& listing) const;
 
   // Uploads the files that the pool lacks, and then the list. Returns the size of the new files.
   Result<uint64_t> upload(const Listing& listing, const FileSupplier& supply) const;
   // Puts the files into `directory`, except for those that are missing or corrupt.
   Result<std::vector<BadObject>> download(const Listing& listing,
                                           const std::string& directory) const;
-  // Removes these backups, and the files that only they name.
-  Status remove(const std::vector<std::string>& names) const;
+  // Removes these backups, and then the files that no list names. An error means that a backup may
+  // still be there.
+  Result<Removal> remove(const std::vector<std::string>& names) const;
+  // Removes only a list, which is safe during any upload. The next backup may use the files.
+  Status withdraw(const std::string& name) const { return remove_objects({name + "/BACKUP"}); }
   // Removes the files of interrupted uploads from the pool of `next`, unless `next` needs them.
   Status sweep(const Listing& next) const;
 
  private:
-  // The size of each object in a pool.
-  Result<std::map<std::string, uint64_t>> objects_in(const std::string& pool) const;
+  // The size of each object that `rclone lsf` finds with these flags. A missing folder is empty.
+  Result<std::map<std::string, uint64_t>> objects_in(const std::string& folder,
+                                                     std::vector<std::string> flags = {}) const;
+  Result<std::set<std::string>> paths_in(const std::string& folder) const;
+  // Completes `contents` after `failure` has kept rclone from copying all lists.
+  Status read_one_by_one(RemoteContents& contents, const Status& failure) const;
+  Status check_is_only_claim(const std::string& name, const std::string& claim) const;
+  // Says what is wrong with an object that a download has failed to copy.
+  Result<std::string> problem_of(const Listing& listing, const ListedFile& file,
+                                 const Status& failure) const;
+  Status remove_files_of(const std::vector<Result<Listing>>& removed,
+                         const RemoteContents& rest) const;
   Status upload_files(const Listing& listing, const FileSupplier& supply) const;
   Status remove_unlisted(std::set<std::string> paths, const RemoteContents& contents) const;
   Status remove_objects(const std::set<std::string>& paths) const;

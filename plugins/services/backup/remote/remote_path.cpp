@@ -27,16 +27,12 @@ Status check_url(const std::string& text, std::size_t colon) {
             "expected s3://BUCKET/PATH without credentials, a port or a query; set "
             "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_ENDPOINT_URL instead"};
   }
+  if ((text + "/").find("/./") != std::string::npos ||
+      (text + "/").find("/../") != std::string::npos) {
+    return {StatusCode::INVALID_ARGUMENT, "expected s3://BUCKET/PATH without the parts . and .."};
+  }
   if (!bucket.empty()) return {};
   return {StatusCode::INVALID_ARGUMENT, "expected s3://BUCKET/PATH, but the bucket is missing"};
-}
-
-bool is_local_despite_colon(const std::string& text, std::size_t colon) {
-  const auto is_digit = [](unsigned char c) { return std::isdigit(c) != 0; };
-  std::error_code ignored;
-  return (colon >= 2 && is_digit(text[colon - 2]) && is_digit(text[colon - 1]) &&
-          is_digit(text[colon + 1])) ||
-         std::filesystem::exists(text.substr(0, text.find('/')), ignored);
 }
 
 }  // namespace
@@ -63,8 +59,6 @@ Result<std::optional<RemotePath>> parse_remote_path(const std::string& text) {
   if (!is_remote_name(std::string_view(text).substr(begin, end - begin))) return local;
   if (begin == 0 && end == colon && text.compare(colon, 3, "://") == 0) {
     KVHOST_TRY(check_url(text, colon));
-  } else if (is_local_despite_colon(text, colon)) {
-    return local;
   } else if (end != colon) {
     return Status(
         StatusCode::INVALID_ARGUMENT,
@@ -72,8 +66,22 @@ Result<std::optional<RemotePath>> parse_remote_path(const std::string& text) {
         "of processes; define the remote with `rclone config` or RCLONE_CONFIG_* variables");
   }
   RemotePath path{text};
+  // rclone keeps an empty part in some commands and drops it in others.
+  for (std::size_t at = 0; (at = path.text.find("//", colon + 2)) != std::string::npos;) {
+    path.text.erase(at, 1);
+  }
   while (path.text.ends_with('/') && !path.text.ends_with(":/")) path.text.pop_back();
   return std::optional(path);
+}
+
+bool may_be_local(const std::string& text) {
+  const std::size_t colon = text.find(':');
+  if (colon == 0 || colon >= text.find('/') || text.compare(colon, 3, "://") == 0) return false;
+  const auto is_digit = [](unsigned char c) { return std::isdigit(c) != 0; };
+  std::error_code ignored;
+  return (colon >= 2 && is_digit(text[colon - 2]) && is_digit(text[colon - 1]) &&
+          is_digit(text[colon + 1])) ||
+         std::filesystem::exists(text.substr(0, text.find('/')), ignored);
 }
 
 }  // namespace kvhost::backup

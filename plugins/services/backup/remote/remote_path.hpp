@@ -25,8 +25,11 @@ struct RemotePath {
   Result<std::pair<RemotePath, std::string>> split() const;
 };
 
-// Returns nothing for a local path. A URL is never local. "NAME:path" is local if its first part
-// exists in the working directory, or if the colon belongs to a time of day.
+// Returns nothing for a text that can only be a local path. A URL is never local.
 Result<std::optional<RemotePath>> parse_remote_path(const std::string& text);
+
+// Whether a text of the form NAME:PATH is also plausible as a local path: its first part exists in
+// the working directory, or the colon belongs to a time of day.
+bool may_be_local(const std::string& text);
 
 }  // namespace kvhost::backup
