@@ -141,7 +141,7 @@ Status Remote::publish(const Listing& listing) const {
   const std::string claim =
       std::string(kClaimPrefix) + std::to_string(std::time(nullptr)) + "-" + random_suffix();
   const RemotePath path = root_ / listing.name / claim;
-  const Status published = with_file_errors([&]() -> Status {
+  Status published = with_file_errors([&]() -> Status {
     const Scratch folder(scratch_);
     KVHOST_TRY(
         rclone_
