@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "backup/place.hpp"
+#include "kvhost/engine/clock.hpp"
 #include "remote/scratch.hpp"
 
 namespace kvhost::kvctl {
@@ -148,8 +149,10 @@ Result<std::unique_ptr<BackupPlace>> make_remote_place(const Invocation& call,
   const std::string given = call.streams.variable("TMPDIR");
   const std::string scratch = given.empty() ? "/var/tmp" : given;
   remove_leftovers(scratch, backup::Scratch::kPrefix, "");
-  return std::unique_ptr<BackupPlace>(std::make_unique<RemotePlace>(
-      backup::Remote(root, std::move(rclone), scratch), scratch, active));
+  return std::unique_ptr<BackupPlace>(
+      std::make_unique<RemotePlace>(backup::Remote(root, std::move(rclone), scratch,
+                                                   [] { return engine::system_clock().wall_ms(); }),
+                                    scratch, active));
 }
 
 }  // namespace kvhost::kvctl

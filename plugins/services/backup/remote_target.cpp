@@ -92,7 +92,8 @@ Result<std::unique_ptr<Target>> make_remote_target(const RemotePath& path, Backu
   KVHOST_TRY_ASSIGN(Rclone rclone,
                     Rclone::find(path, {timeout, [&link] { return link.is_interrupted(); }}));
   return std::unique_ptr<Target>(std::make_unique<RemoteTarget>(
-      Remote(path, std::move(rclone), scratch), std::move(names), link, log));
+      Remote(path, std::move(rclone), scratch, [&link] { return link.now_ms(); }), std::move(names),
+      link, log));
 }
 
 }  // namespace kvhost::backup

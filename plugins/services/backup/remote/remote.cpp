@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <ctime>
+#include <cstdlib>
 #include <random>
 #include <sstream>
 
@@ -19,7 +19,7 @@ constexpr uint64_t kMaxListBytes = uint64_t{64} << 20;
 // A supplier that copies needs this much temporary space, and one file more.
 constexpr uint64_t kBatchBytes = uint64_t{512} << 20;
 // An older claim on a name is that of a process that was killed.
-constexpr std::time_t kClaimSeconds = 3600;
+constexpr uint64_t kClaimSeconds = 3600;
 constexpr std::string_view kClaimPrefix = "claim-";
 
 std::vector<std::string> with_lists_and_markers(std::vector<std::string> arguments) {
@@ -139,7 +139,7 @@ Status Remote::put(const std::string& name, const std::string& text) const {
 // least the later one sees the earlier one's claim or list.
 Status Remote::publish(const Listing& listing) const {
   const std::string claim =
-      std::string(kClaimPrefix) + std::to_string(std::time(nullptr)) + "-" + random_suffix();
+      std::string(kClaimPrefix) + std::to_string(now_ms_() / 1000) + "-" + random_suffix();
   const RemotePath path = root_ / listing.name / claim;
   Status published = with_file_errors([&]() -> Status {
     const Scratch folder(scratch_);
@@ -163,8 +163,8 @@ Status Remote::check_is_only_claim(const std::string& name, const std::string& c
   }
   for (const auto& object : objects) {
     if (object.first == claim || !object.first.starts_with(kClaimPrefix)) continue;
-    const std::time_t made = std::strtoll(&object.first[kClaimPrefix.size()], nullptr, 10);
-    if (made < std::time(nullptr) - kClaimSeconds) continue;
+    const uint64_t made = std::strtoull(&object.first[kClaimPrefix.size()], nullptr, 10);
+    if (made < now_ms_() / 1000 - kClaimSeconds) continue;
     return {StatusCode::CONFLICT, "another backup is being written to " + path +
                                       "; choose another name, or wait an hour if it was killed"};
   }

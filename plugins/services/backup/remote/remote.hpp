@@ -60,8 +60,11 @@ struct Removal {
 class Remote {
  public:
   // Temporary files go below `scratch`.
-  Remote(RemotePath root, Rclone rclone, std::string scratch)
-      : root_(std::move(root)), rclone_(std::move(rclone)), scratch_(std::move(scratch)) {}
+  Remote(RemotePath root, Rclone rclone, std::string scratch, std::function<uint64_t()> now_ms)
+      : root_(std::move(root)),
+        rclone_(std::move(rclone)),
+        scratch_(std::move(scratch)),
+        now_ms_(std::move(now_ms)) {}
 
   const RemotePath& root() const { return root_; }
   Result<RemoteContents> read() const;
@@ -105,6 +108,7 @@ class Remote {
   RemotePath root_;
   Rclone rclone_;
   std::string scratch_;
+  std::function<uint64_t()> now_ms_;
 };
 
 }  // namespace kvhost::backup
