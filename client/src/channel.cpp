@@ -23,6 +23,11 @@ constexpr std::size_t kKeptBytes = std::size_t{1} << 20;
 // Lengths have 32 bits, whatever the node says that it takes.
 constexpr uint64_t kMaxFrameBytes = uint64_t{1} << 32;
 
+uint64_t next_serial() {
+  static std::atomic<uint64_t> last{0};
+  return ++last;
+}
+
 Status connection_failed(const std::string& why) { return {StatusCode::CONNECTION_FAILED, why}; }
 
 Result<tcp::Greeting<tcp::ServerHello>> shake_hands(const Socket& socket, std::string& received,
@@ -69,6 +74,7 @@ Channel::Channel(Socket socket, std::string endpoint, tcp::ServerHello hello, st
       endpoint_(std::move(endpoint)),
       hello_(std::move(hello)),
       max_in_flight_(std::max<uint32_t>(1, std::min(options.max_in_flight, hello_.max_in_flight))),
+      serial_(next_serial()),
       has_alternatives_(options.endpoints.size() > 1),
       silence_(options.silence_timeout),
       input_(std::move(rest)) {

@@ -49,6 +49,10 @@ class Channel {
   bool is_usable() const { return is_usable_.load(std::memory_order_acquire); }
   // The node has gone silent or cannot serve. New requests should use another connection.
   bool is_failing() const { return is_failing_.load(std::memory_order_acquire); }
+  // Returns when no asynchronous write is pending, or fails at the deadline.
+  Status await_asynchronous_writes(TimePoint deadline);
+  // Differs from that of the process's other connections.
+  uint64_t serial() const { return serial_; }
   NodeFacts facts() const;
   bool is_sharded() const { return (hello_.features & tcp::kFeatureShards) != 0; }
   // Nothing is pending, no callback is under way and this is not its own thread: it may be
@@ -123,8 +127,7 @@ class Channel {
 
   void check_silence();
   void note_refusal(const PendingRequest& request, const tcp::Frame& frame);
-  // These require mutex_.
-  bool has_asynchronous_writes() const;
+  // Requires mutex_.
   void note_expiry(const PendingRequest& request);
 
   const Socket socket_;
@@ -135,6 +138,7 @@ class Channel {
   const std::string endpoint_;
   const tcp::ServerHello hello_;
   const std::size_t max_in_flight_;
+  const uint64_t serial_;
   const bool has_alternatives_;
   std::atomic<bool> is_usable_{true};
   std::atomic<bool> is_failing_{false};

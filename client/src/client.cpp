@@ -56,17 +56,27 @@ Result<std::vector<std::optional<Entry>>> Client::multi_get(std::span<const std:
 }
 
 Result<uint64_t> Client::open_snapshot(const CallOptions& options) {
-  return impl_->call(
-      impl_->routes.home, options, Effect::kRead,
-      [](auto& encoder, uint64_t id, const auto& context) { encoder.snapshot_open(id, context); },
-      to_handle);
+  std::shared_ptr<Channel> channel;
+  const auto encode = [](auto& encoder, uint64_t id, const auto& context) {
+    encoder.snapshot_open(id, context);
+  };
+  KVHOST_TRY_ASSIGN(const uint64_t id, impl_->call(impl_->routes.home, options, Effect::kRead,
+                                                   encode, to_handle, &channel));
+  return snapshot_id(*channel, id);
 }
 
 Status Client::close_snapshot(uint64_t snapshot) {
+  KVHOST_TRY_ASSIGN(const auto channel, impl_->routes.home.channel(impl_->deadline_of({})));
+  // It has ended with its connection.
+  if (!check_snapshot(*channel, snapshot)) return {};
+  CallOptions options;
+  options.snapshot = snapshot;
   return impl_
       ->call(
-          impl_->routes.home, {}, Effect::kRead,
-          [&](auto& encoder, uint64_t id, const auto&) { encoder.snapshot_close(id, snapshot); },
+          impl_->routes.home, options, Effect::kRead,
+          [](auto& encoder, uint64_t id, const auto& context) {
+            encoder.snapshot_close(id, context.snapshot);
+          },
           to_text)
       .status();
 }

@@ -29,7 +29,7 @@ tcp::RequestContext Client::Impl::context(const CallOptions& options, TimePoint 
       std::clamp<int64_t>(left.count(), 1, std::numeric_limits<uint32_t>::max()));
   context.space = options.space;
   context.read_level = static_cast<uint8_t>(options.read_level);
-  context.snapshot = options.snapshot;
+  context.snapshot = snapshot_at_node(options.snapshot);
   context.idempotency_id = options.request_id;
   context.trace = options.trace;
   return context;

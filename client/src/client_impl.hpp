@@ -17,6 +17,7 @@
 #include "kvhost/client/client.hpp"
 #include "replies.hpp"
 #include "shard_routes.hpp"
+#include "snapshot_id.hpp"
 #include "waiting.hpp"
 
 namespace kvhost::client {
@@ -48,6 +49,7 @@ class Client::Impl final : AsyncRouter::Shards {
     for (std::size_t attempt = 0;; ++attempt) {
       const auto channel = endpoints.channel(deadline);
       if (!channel) return no_quorum.is_ok() ? channel.error() : no_quorum;
+      KVHOST_TRY(check_snapshot(**channel, options.snapshot));
       auto answer = call_and_wait(
           **channel, waiting,
           [&](tcp::RequestEncoder& encoder, uint64_t id) {
@@ -96,8 +98,10 @@ class Client::Impl final : AsyncRouter::Shards {
     const TimePoint deadline = deadline_of(options);
     const bool may_route = options.snapshot == 0 && routes.home.options().routes;
     if (!may_route || !routes.has_map()) {
-      const auto channel = routes.home.channel(deadline);
-      if (!channel) return on_reply(channel.error());
+      const auto channel = effect == Effect::kWrite ? routes.home.channel_in_order(deadline)
+                                                    : routes.home.channel(deadline);
+      const Status usable = channel ? check_snapshot(**channel, options.snapshot) : channel.error();
+      if (!usable.is_ok()) return on_reply(usable);
       if (!may_route || !(*channel)->is_sharded()) {
         return (*channel)->submit(terms(deadline, effect, false), std::move(on_reply),
                                   [&](tcp::RequestEncoder& encoder, uint64_t id) {

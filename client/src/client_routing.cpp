@@ -83,7 +83,8 @@ void Client::Impl::refresh(const Status& failure, Endpoints& endpoints) {
 }
 
 void Client::Impl::send(const AsyncCall& call, Endpoints& owner, bool may_block, OnReply on_reply) {
-  const auto channel = owner.channel(call.deadline);
+  const auto channel =
+      call.is_write ? owner.channel_in_order(call.deadline) : owner.channel(call.deadline);
   if (!channel) return on_reply(channel.error());
   Channel::Terms sending =
       terms(call.deadline, call.is_write ? Effect::kWrite : Effect::kRead, false);

@@ -57,6 +57,21 @@ Result<std::shared_ptr<Channel>> Endpoints::channel(TimePoint deadline) {
   }
 }
 
+Result<std::shared_ptr<Channel>> Endpoints::channel_in_order(TimePoint deadline) {
+  Result<std::shared_ptr<Channel>> next = channel(deadline);
+  while (next && has_left_) {
+    std::unique_lock lock(mutex_);
+    if (left_.empty()) break;
+    const std::shared_ptr<Channel> old = left_.front().lock();
+    lock.unlock();
+    if (old) KVHOST_TRY(old->await_asynchronous_writes(deadline));
+    lock.lock();
+    std::erase_if(left_, [&](const auto& one) { return one.expired() || one.lock() == old; });
+    has_left_ = !left_.empty();
+  }
+  return next;
+}
+
 void Endpoints::leave(const std::shared_ptr<Channel>& channel) {
   Channels finished;
   const std::lock_guard lock(mutex_);
@@ -64,6 +79,11 @@ void Endpoints::leave(const std::shared_ptr<Channel>& channel) {
 }
 
 Endpoints::Channels Endpoints::retire() {
+  if (current_ && current_->is_usable()) {
+    std::erase_if(left_, [](const auto& one) { return one.expired(); });
+    left_.emplace_back(current_);
+    has_left_ = true;
+  }
   if (current_) retired_.push_back(std::exchange(current_, nullptr));
   // Another owner may be about to submit a request, or be a callback, which must not be the last.
   const auto first = std::partition(retired_.begin(), retired_.end(), [](const auto& channel) {

@@ -5,6 +5,7 @@
 // Errors:    CONNECTION_FAILED, or what the last node refused with, naming every endpoint tried.
 #pragma once
 
+#include <atomic>
 #include <future>
 #include <memory>
 #include <mutex>
@@ -30,6 +31,9 @@ class Endpoints {
   // The connection in use, or a new one to the first endpoint that answers. Connecting goes on in
   // the background after the deadline, so that calls with short timeouts get a connection too.
   Result<std::shared_ptr<Channel>> channel(TimePoint deadline = TimePoint::max());
+  // The same for an asynchronous write. It also waits until those on a node that the client has
+  // left have ended, so that it cannot overtake them.
+  Result<std::shared_ptr<Channel>> channel_in_order(TimePoint deadline);
   // Not to this node again, if there is another: `channel` cannot serve what was asked.
   void leave(const std::shared_ptr<Channel>& channel);
 
@@ -49,6 +53,8 @@ class Endpoints {
   std::shared_future<Status> connecting_;  // guarded by mutex_: the latest connect_next()
   std::shared_ptr<Channel> current_;  // guarded by mutex_
   Channels retired_;                  // guarded by mutex_: still finish their work
+  std::vector<std::weak_ptr<Channel>> left_;  // guarded by mutex_: retired while still usable
+  std::atomic<bool> has_left_{false};         // whether left_ has any
   bool is_closed_ = false;            // guarded by mutex_
 };
 

@@ -25,6 +25,7 @@ class FrozenNode {
  public:
   FrozenNode() : listener_(std::move(*listen_on("127.0.0.1:0"))) {}
   const std::string& endpoint() const { return listener_.address; }
+  void hang_up() { connection_ = Socket(); }
 
   Client connect(ClientOptions options) {
     options.endpoints.insert(options.endpoints.begin(), endpoint());
@@ -96,13 +97,38 @@ TEST_CASE("client: a write to a silent node is not repeated, but the next call g
   CHECK_FALSE(healthy.store.get("lost"));
 }
 
-TEST_CASE("client: it stays with a silent node while an asynchronous write waits") {
+TEST_CASE("client: an asynchronous write does not overtake one that waits for a silent node") {
   FrozenNode frozen;
   TcpServer healthy;
-  Client client = frozen.connect(patient_options({healthy.endpoint()}, milliseconds(5)));
+  Client client = frozen.connect(patient_options({healthy.endpoint()}, kLong));
   client.async_put("k", "first", {}, [](const auto&) {});
-  CHECK(client.get("k", briefly()).status().code() == StatusCode::DEADLINE_EXCEEDED);
-  CHECK(client.node()->endpoint == frozen.endpoint());
+  CHECK(client.put("other", "v", briefly()).status().code() == StatusCode::OUTCOME_UNKNOWN);
+  REQUIRE(client.put("other", "v"));
+  std::promise<Status> second;
+  client.async_put("k", "second", briefly(),
+                   [&](const auto& put) { second.set_value(put.status()); });
+  CHECK(second.get_future().get().code() == StatusCode::CONNECTION_FAILED);
+  CHECK_FALSE(healthy.store.get("k"));
+
+  frozen.hang_up();
+  std::promise<Status> third;
+  client.async_put("k", "third", {}, [&](const auto& put) { third.set_value(put.status()); });
+  CHECK(third.get_future().get().is_ok());
+}
+
+TEST_CASE("client: the id of a lost snapshot does not name one of the next connection") {
+  TcpServer first;
+  TcpServer second;
+  auto client = Client::connect(patient_options({first.endpoint(), second.endpoint()}, kLong));
+  REQUIRE(client);
+  CallOptions lost;
+  lost.snapshot = client->open_snapshot().value();
+  first.stop();
+  CallOptions open;
+  open.snapshot = client->open_snapshot().value();
+  CHECK(client->get("k", lost).status().code() == StatusCode::INVALID_ARGUMENT);
+  CHECK(client->close_snapshot(lost.snapshot).is_ok());
+  CHECK(client->get("k", open));
 }
 
 TEST_CASE("client: connecting again does not outlast the call's timeout") {
