@@ -44,6 +44,7 @@ Result<Record> take_record(TextInput& input, Dialect dialect, std::size_t most_b
           (state == State::kQuoted ? "a quote is not closed within " : "the row is larger than ") +
           rounded_size_text(most_bytes));
     }
+    reserve_if_large(record.cells.back(), most_bytes);
     if (state == State::kQuoted) {
       if (byte == '"' && input.peek() != '"') state = State::kAfterQuote;
       if (state == State::kQuoted)
@@ -114,6 +115,18 @@ Status check_header(const Header& header, const RowLayout& layout) {
     if (column.role == FieldRole::kIgnored || column.role == FieldRole::kLeftOver) continue;
     if (!seen.emplace(column.role, column.role == FieldRole::kData ? column.name : "").second)
       return invalid_csv("the column \"" + printable(column.name) + "\" appears twice");
+  }
+  return {};
+}
+
+// With --row-as-json, a misspelled name would store the column that it was meant to leave out.
+Status check_ignored_names(const Header& header, const RowLayout& layout, Importer& importer) {
+  std::vector<std::string> missing = layout.ignored;
+  RowLayout::erase_found(missing, header.columns);
+  for (const std::string& name : missing) {
+    const std::string text = "--ignore: there is no column \"" + printable(name) + "\"";
+    if (layout.stores_json) return invalid_csv(text + "; correct the name or remove it");
+    importer.warn(text);
   }
   return {};
 }
@@ -243,11 +256,14 @@ bool is_blank_record(const std::vector<std::string>& cells) {
 
 Status read_csv_rows(TextInput& input, const RowLayout& layout, Importer& importer) {
   KVHOST_TRY_ASSIGN(const Header header, take_header(input, layout, importer));
+  KVHOST_TRY(check_ignored_names(header, layout, importer));
+  const bool has_base64 = find_field(header.columns, FieldRole::kValueBase64) != nullptr;
+  const std::size_t most_bytes =
+      has_base64 ? importer.most_row_bytes() / 3 * 4 : importer.most_row_bytes();
   RowBuilder rows(layout, importer, header.dialect.delimiter == ',');
   while (input.peek() != TextInput::kEnd) {
     const std::string place = input.place();
-    // Doubled quotes and base64 take up to two bytes for one.
-    Result<Record> record = take_record(input, header.dialect, 2 * importer.most_row_bytes());
+    Result<Record> record = take_record(input, header.dialect, most_bytes);
     // A failed read may have cut the record short.
     KVHOST_TRY(input.failure());
     if (!record) return record.error().with_context(place);

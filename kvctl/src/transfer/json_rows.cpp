@@ -18,8 +18,6 @@ namespace {
 // An object with a list is a row if its key follows within this distance, and otherwise a listing.
 constexpr std::size_t kPreviewBytes = 4 << 20;
 constexpr std::size_t kMostJsonDepth = 500;
-// JSON needs up to six bytes for one.
-constexpr std::size_t kJsonBytesPerByte = 6;
 
 Status invalid_json(std::string why) { return {StatusCode::INVALID_ARGUMENT, std::move(why)}; }
 
@@ -61,6 +59,11 @@ class JsonReader {
   Status read_all_rows() {
     while (input_.peek_past_space() != TextInput::kEnd)
       KVHOST_TRY(input_.peek() == '[' ? read_array({}, {}) : read_object(input_.place(), {}));
+    if (!has_rows_ || importer_.has_failed()) return {};
+    for (const std::string& name : missing_names_) {
+      importer_.warn("--ignore: there is no member \"" + printable(name) + "\" in any row" +
+                     (layout_.stores_json ? ", so that name kept nothing out of the values" : ""));
+    }
     return {};
   }
 
@@ -83,9 +86,15 @@ class JsonReader {
   }
 
   Status read_object(const std::string& place, std::string_view list) {
-    const std::size_t most_bytes = kJsonBytesPerByte * importer_.most_row_bytes();
+    // The value may be in base64.
+    const std::size_t most_bytes = importer_.most_row_bytes() / 3 * 4;
     ObjectText text;
-    const std::string_view inner_list = text.take(input_, most_bytes, list.empty());
+    const std::size_t first_bytes = std::min(most_bytes, kPreviewBytes / 4);
+    std::string_view inner_list = text.take(input_, first_bytes, list.empty());
+    if (text.has_reached(first_bytes)) {
+      KVHOST_TRY(check_holds_no_rows(text.with_preview(input_, kPreviewBytes)).with_context(place));
+      inner_list = text.take(input_, most_bytes, list.empty());
+    }
     const bool is_listing =
         !inner_list.empty() && !names_key(text.with_preview(input_, kPreviewBytes));
     if (is_listing) {
@@ -95,7 +104,7 @@ class JsonReader {
     // A second list must not be mistaken for a member that has no meaning.
     if (!text.take(input_, most_bytes, is_listing).empty())
       return invalid_json(input_.place() + ": the object has a second list of entries");
-    if (text.text().size() >= most_bytes)
+    if (text.has_reached(most_bytes))
       return invalid_json(place + ": the object does not end within " +
                           rounded_size_text(most_bytes));
     const Result<json::object> object = parse_object(text.text());
@@ -106,18 +115,43 @@ class JsonReader {
       add_etcd_pair(*object, place);
     } else if (!is_empty_etcd_dump(*object)) {
       add_row(*object, text.text(), place);
+    } else if (const json::value* const count = object->if_contains("count");
+               count != nullptr && *count != 0) {
+      importer_.fail(place +
+                     ": the dump counts keys but holds none; create it without --count-only");
     }
     return {};
   }
 
+  FieldRole role_of(const JsonMember& member) const {
+    boost::system::error_code failure;
+    const json::value name = json::parse(member.name, failure);
+    return name.is_string() ? layout_.role_of(name.get_string(), false) : FieldRole::kUnknown;
+  }
+
   bool names_key(const std::string& text) const {
     return std::ranges::any_of(split_members(text), [this](const JsonMember& member) {
-      boost::system::error_code failure;
-      const json::value name = json::parse(member.name, failure);
-      if (!name.is_string()) return false;
-      const FieldRole role = layout_.role_of(name.get_string(), false);
-      return role == FieldRole::kKey || role == FieldRole::kKeyBase64;
+      return role_of(member) == FieldRole::kKey || role_of(member) == FieldRole::kKeyBase64;
     });
+  }
+
+  // Fails for an object such as {"data":[{...}]}, whose text may be incomplete.
+  Status check_holds_no_rows(const std::string& text) const {
+    if (names_key(text)) return {};
+    for (const JsonMember& member : split_members(text)) {
+      if (!member.value.starts_with("[{") || member.name == R"("items")" ||
+          member.name == R"("kvs")" || role_of(member) == FieldRole::kValue ||
+          role_of(member) == FieldRole::kIgnored) {
+        continue;
+      }
+      const std::string name = one_line(member.name.substr(0, 60));
+      std::string why = "the object has the list " + name + ", but no member \"";
+      why.append(printable(layout_.key_column.value_or("key")));
+      why.append("\" before it. If the list holds the rows, extract them with `jq -c '.[");
+      why.append(name).append("][]'`. If the object is a row, name its key with --key-column");
+      return invalid_json(why + " and put the key first");
+    }
+    return {};
   }
 
   // The output of etcdctl, of `kvctl scan --output json`, or of GET /v1/kv, without its entries.
@@ -127,7 +161,12 @@ class JsonReader {
       return invalid_json(place + ": the row was read as a list of entries, because its key " +
                           "follows a list of more than " + rounded_size_text(kPreviewBytes));
     }
-    if (frame->contains("next_cursor") || (frame->contains("more") && frame->at("more") == true))
+    if (frame->contains("more") && frame->at("more") == true && !layout_.ignores("more")) {
+      importer_.fail(place +
+                     ": the dump holds only a part of the keys. Create it without --limit, "
+                     "or pass --ignore more to import one part at a time");
+    }
+    if (frame->contains("next_cursor"))
       importer_.warn(place + ": the input is only one page of a longer listing");
     return {};
   }
@@ -149,7 +188,12 @@ class JsonReader {
                                           : std::move(members[fields.size()].value)});
     }
     const Status names = layout_.check_names(fields, "member");
-    if (!names.is_ok()) return importer_.reject(place, names.message());
+    if (!names.is_ok()) {
+      const Status shape = check_holds_no_rows(text);
+      return importer_.reject(place, (shape.is_ok() ? names : shape).message());
+    }
+    has_rows_ = true;
+    RowLayout::erase_found(missing_names_, fields);
     if (layout_.ttl_column && find_field(fields, FieldRole::kTtl) == nullptr) {
       importer_.warn_once("no ttl", place + ": rows without \"" + printable(*layout_.ttl_column) +
                                         "\" never expire");
@@ -179,6 +223,8 @@ class JsonReader {
   const RowLayout& layout_;
   Importer& importer_;
   RowBuilder rows_;
+  bool has_rows_ = false;
+  std::vector<std::string> missing_names_ = layout_.ignored;  // that no row has had so far
 };
 
 }  // namespace

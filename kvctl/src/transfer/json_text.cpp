@@ -1,5 +1,6 @@
 #include "transfer/json_text.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace kvhost::kvctl {
@@ -34,6 +35,7 @@ std::vector<JsonMember> split_members(std::string_view object) {
     }
     at = end;
   }
+  if (depth > 0 && !members.empty()) members.back().value = std::move(part);
   return members;
 }
 
@@ -46,6 +48,8 @@ bool ObjectText::add(int byte) {
                (byte == '\n' && (is_in_string_ || depth_ == 0));
   if (has_ended_) return false;
   text_ += static_cast<char>(byte);
+  if (is_escaped_) syntax_bytes_ += byte == 'u' ? 5 : 1;
+  if (!is_in_string_ && is_json_space(byte)) ++syntax_bytes_;
   if (is_in_string_) {
     is_in_string_ = is_escaped_ || byte != '"';
     is_escaped_ = !is_escaped_ && byte == '\\';
@@ -60,7 +64,8 @@ bool ObjectText::add(int byte) {
 }
 
 std::string_view ObjectText::take(TextInput& input, std::size_t most_bytes, bool stops_at_list) {
-  for (; !has_ended_ && text_.size() < most_bytes; input.get()) {
+  for (; !has_ended_ && !has_reached(most_bytes); input.get()) {
+    reserve_if_large(text_, most_bytes);
     const int byte = input.peek();
     if (stops_at_list && byte == '[' && !is_in_string_ && depth_ == 1 && last_ == ':') {
       const std::string_view name = std::string_view(text_).substr(string_start_);
@@ -70,6 +75,11 @@ std::string_view ObjectText::take(TextInput& input, std::size_t most_bytes, bool
     if (!add(byte)) break;
   }
   return {};
+}
+
+bool ObjectText::has_reached(std::size_t most_bytes) const {
+  // An escape takes up to six bytes for one, and white space gets no more than that.
+  return text_.size() >= most_bytes + std::min(syntax_bytes_, 5 * most_bytes);
 }
 
 std::string ObjectText::with_preview(TextInput& input, std::size_t most_bytes) const {

@@ -25,9 +25,11 @@ std::vector<JsonMember> split_members(std::string_view object);
 // Collects the text of one object. If the input has no object, it collects the rest of the line.
 class ObjectText {
  public:
-  // Takes bytes up to the object's end, or until the text has `most_bytes`. With `stops_at_list`,
+  // Takes bytes up to the object's end, or until has_reached(most_bytes). With `stops_at_list`,
   // it also stops before the array of a member "items" or "kvs", and returns that name.
   std::string_view take(TextInput& input, std::size_t most_bytes, bool stops_at_list);
+  // Whether the text holds this much data, apart from escapes and white space.
+  bool has_reached(std::size_t most_bytes) const;
   // The text with up to `most_bytes` of the object's remainder, which stays in the input.
   std::string with_preview(TextInput& input, std::size_t most_bytes) const;
   // Stands in for the array before which take() has stopped, if the caller has read that array.
@@ -39,6 +41,7 @@ class ObjectText {
 
   std::string text_;
   std::size_t string_start_ = 0;  // of the latest string
+  std::size_t syntax_bytes_ = 0;  // in escapes and white space
   std::size_t depth_ = 0;         // in braces
   char last_ = 0;                 // the latest byte outside strings that is not white space
   bool is_in_string_ = false;

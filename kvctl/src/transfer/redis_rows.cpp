@@ -28,6 +28,27 @@ std::optional<int64_t> info_number(const std::string& info, const std::string& n
   return parse_integer(info.substr(start, info.find('\r', start) - start));
 }
 
+bool has_line(const std::string& info, const std::string& line) {
+  return info.find("\n" + line + "\r") != std::string::npos;
+}
+
+bool is_in_cluster(const std::string& facts) {
+  return has_line(facts, "cluster_enabled:1") || has_line(facts, "mode:cluster");
+}
+
+// The server's mode and role in the form of INFO. ACLs cannot deny HELLO, so only a server without
+// ACLs can leave the text empty.
+Result<std::string> ask_hello(RedisLink& redis) {
+  redis.send({"HELLO", "2"});
+  KVHOST_TRY_ASSIGN(const RedisReply reply, redis.receive());
+  std::string lines;
+  for (std::size_t i = 0; i + 1 < reply->elements; i += 2) {
+    lines.append("\n").append(text_of_reply(*reply->element[i])).append(":");
+    lines.append(text_of_reply(*reply->element[i + 1])).append("\r");
+  }
+  return lines;
+}
+
 // Each line of CLUSTER NODES is: ID HOST:PORT@BUS FLAGS PRIMARY PING PONG EPOCH LINK SLOTS...
 Result<Primaries> ask_primaries(RedisLink& redis) {
   KVHOST_TRY_ASSIGN(const std::string nodes, ask_text(redis, {"CLUSTER", "NODES"}));
@@ -58,10 +79,21 @@ class RedisCopy {
     const Result<std::string> info = ask_text(redis, {"INFO"});
     // A user without the right to run INFO can still copy one database.
     if (!info && !url_.database) return info.error();
-    const bool is_cluster = info && info_number(*info, "cluster_enabled") == 1;
+    KVHOST_TRY_ASSIGN(const std::string facts, info ? info : ask_hello(redis));
+    KVHOST_TRY(check_holds_data(redis, facts));
+    const bool is_cluster = is_in_cluster(facts);
     std::optional<Primaries> primaries;
-    if (!source_.is_single_node && (is_cluster || !info)) {
-      if (Result<Primaries> listed = ask_primaries(redis)) primaries = std::move(*listed);
+    if (!source_.is_single_node && (is_cluster || facts.empty())) {
+      Result<Primaries> listed = ask_primaries(redis);
+      if (listed) {
+        primaries = std::move(*listed);
+      } else if (is_cluster) {
+        return {listed.error().code(),
+                listed.error().message() +
+                    ". The server is part of a cluster, whose primaries could not be listed. Give "
+                    "the user the right +cluster|nodes, or import from each primary with "
+                    "--single-node"};
+      }
     }
     if (is_cluster && !primaries) {
       importer_.warn(redis.name() +
@@ -78,6 +110,32 @@ class RedisCopy {
   }
 
  private:
+  // `facts` comes from INFO or from ask_hello().
+  Status check_holds_data(const RedisLink& redis, const std::string& facts) {
+    if (has_line(facts, "redis_mode:sentinel") || has_line(facts, "server_mode:sentinel") ||
+        has_line(facts, "mode:sentinel")) {
+      return {StatusCode::INVALID_ARGUMENT,
+              redis.name() +
+                  " is a Sentinel, which holds no keys; import from the primary that SENTINEL "
+                  "MASTERS names"};
+    }
+    // Any node of a cluster can name the primaries.
+    if (is_in_cluster(facts)) return {};
+    if (has_line(facts, "role:replica")) {
+      importer_.warn(redis.name() +
+                     " is a replica, and without the right +info it is unknown whether it has its "
+                     "primary's keys");
+    }
+    if (!has_line(facts, "master_link_status:down")) return {};
+    const std::string what = redis.name() + " is a replica that is not in sync with its primary";
+    if (facts.find(":keys=") == std::string::npos) {
+      return {StatusCode::INVALID_ARGUMENT,
+              what + ", and it holds no keys; import from the primary, or wait for the sync"};
+    }
+    importer_.warn(what + ", so its keys may be out of date");
+    return {};
+  }
+
   Status copy_cluster(const Primaries& primaries) {
     for (const auto& [address, slots] : primaries) {
       RedisUrl url = url_;

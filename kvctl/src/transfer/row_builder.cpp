@@ -44,11 +44,11 @@ Result<std::string> bytes_of_fields(const Field* text, const Field* coded) {
   return std::move(*bytes);
 }
 
-std::string json_of_row(std::span<const Field> fields) {
-  std::string text;
+std::string json_of_row(std::span<const Field> fields, const RowLayout& layout) {
+  std::string text = "{";
   for (const Field& field : fields) {
-    if (field.role == FieldRole::kIgnored) continue;
-    text += text.empty() ? '{' : ',';
+    if (field.role == FieldRole::kIgnored || layout.ignores(field.name)) continue;
+    if (text.size() > 1) text += ',';
     text += boost::json::serialize(boost::json::string_view(field.name));
     (text += ':') += json_of_field(field);
   }
@@ -94,7 +94,7 @@ Result<ImportRow> RowBuilder::row_of(std::span<const Field> fields) {
     return invalid_field(*key, "a string or a number");
   KVHOST_TRY_ASSIGN(row.key, bytes_of_fields(key, find_field(fields, FieldRole::kKeyBase64)));
   if (layout_.stores_json) {
-    row.value = json_of_row(fields);
+    row.value = json_of_row(fields, layout_);
   } else {
     KVHOST_TRY_ASSIGN(row.value, bytes_of_fields(find_field(fields, FieldRole::kValue),
                                                  find_field(fields, FieldRole::kValueBase64)));

@@ -70,7 +70,10 @@ FieldRole RowLayout::role_of(std::string_view name, bool is_column) const {
   if (std::ranges::any_of(ignored, is)) return FieldRole::kIgnored;
   if (!key_column && is("key")) return FieldRole::kKey;
   if (!key_column && is("key_base64")) return FieldRole::kKeyBase64;
-  if (stores_json) return FieldRole::kData;
+  // A secret must not be stored because its member has another case.
+  const auto is_in_any_case = [&](std::string_view one) { return is_same_name(name, one, true); };
+  if (stores_json)
+    return std::ranges::any_of(ignored, is_in_any_case) ? FieldRole::kIgnored : FieldRole::kData;
   if (!value_column && is("value")) return FieldRole::kValue;
   if (!value_column && is("value_base64")) return FieldRole::kValueBase64;
   if (!ttl_column && is("ttl")) return FieldRole::kTtl;
@@ -81,6 +84,14 @@ FieldRole RowLayout::role_of(std::string_view name, bool is_column) const {
 
 bool RowLayout::ignores(std::string_view name) const {
   return std::ranges::find(ignored, name) != ignored.end();
+}
+
+void RowLayout::erase_found(std::vector<std::string>& names, std::span<const Field> fields) {
+  for (const Field& field : fields) {
+    std::erase_if(names, [&](const std::string& name) {
+      return is_same_name(name, field.name, field.role == FieldRole::kIgnored);
+    });
+  }
 }
 
 bool RowLayout::has_key(std::span<const Field> fields) {
@@ -98,7 +109,9 @@ Status RowLayout::check_names(std::span<const Field> fields, const std::string& 
   const bool is_complete = has_key(fields) && has_value(fields);
   if (unknown == nullptr && is_complete) return {};
   if (is_complete) {
-    const std::string meant = standard_name_near(unknown->name);
+    std::string meant = standard_name_near(unknown->name);
+    // An option may have given that name's role to another column.
+    if (role_of(meant, false) == FieldRole::kUnknown) meant.clear();
     return {StatusCode::INVALID_ARGUMENT,
             "unknown " + noun + " " + quoted_name(unknown->name) +
                 (meant.empty() ? "." : "; did you mean \"" + meant + "\"?") +

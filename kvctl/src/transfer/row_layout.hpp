@@ -44,9 +44,11 @@ const Field* find_field(std::span<const Field> fields, FieldRole role);
 struct RowLayout {
   static Result<RowLayout> from(Invocation& call);
 
-  // Only the names of columns are read in any case.
+  // The names of columns are read in any case, and so is --ignore with --row-as-json.
   FieldRole role_of(std::string_view name, bool is_column) const;
   bool ignores(std::string_view name) const;
+  // Removes those of the names from --ignore that apply to one of the fields.
+  static void erase_found(std::vector<std::string>& names, std::span<const Field> fields);
   // Whether the options describe a file that is not in the format of an export.
   bool is_custom() const { return key_column || value_column || stores_json; }
   static bool has_key(std::span<const Field> fields);

@@ -19,6 +19,13 @@ std::optional<std::string> to_utf8(std::string text, const char* encoding);
 // Removes a byte-order mark, and converts UTF-16.
 Result<std::string> decode_text(std::string text, const std::string& name);
 
+// Call this before each byte that is appended to a text that can reach `most_bytes`. A string that
+// doubles needs twice its size while it moves, whereas reserved pages cost nothing until written.
+inline void reserve_if_large(std::string& text, std::size_t most_bytes) {
+  constexpr std::size_t kLargeBytes = 2 << 20;
+  if (text.size() == kLargeBytes) text.reserve(most_bytes);
+}
+
 class TextInput {
  public:
   static constexpr int kEnd = -1;

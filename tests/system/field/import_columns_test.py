@@ -87,6 +87,33 @@ class Columns(ImportFieldTest):
                        {"5": '{"items":[{"id":1}],"id":5,"price":19.90}'})
         self.check(order, "--key-column id --value-column items", {"5": '[{"id":1}]'})
 
+    def test_an_ignored_name_that_never_appears_is_reported(self):
+        as_json = "--key-column id --row-as-json --ignore "
+        self.refuse("id,pw\n1,x\n", as_json + "pww", '--ignore: there is no column "pww"')
+        self.check("key,value\na,1\n", "--ignore pw", {"a": "1"}, 'there is no column "pw"')
+        self.check('{"id":1,"pw":2}', as_json + "pww", {"1": '{"id":1,"pw":2}'}, 'no member "pww"')
+        self.check('{"id":1,"Password":2}', as_json + "password", {"1": '{"id":1}'})
+        self.check("id,n\n1,x\n", as_json + "id", {"1": '{"n":"x"}'})
+        done = self.load('{"id":1}\n{"id":2,"pw":3}', *(as_json + "pw").split())
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+
+    def test_a_replaced_column_is_not_suggested(self):
+        self.refuse("id,value,key\n1,2,3\n", "--key-column id", 'unknown column "key". To import')
+
+    def test_a_part_of_an_etcd_dump_is_an_error(self):
+        dump = json.dumps({"header": {}, "kvs": [{"key": encoded("a")}], "more": True, "count": 5})
+        done = self.load(dump)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn("--ignore more", done.stderr)
+        self.check(dump, "--ignore more", {"a": ""})
+        self.refuse('{"header":{},"count":5}', "", "--count-only")
+
+    def test_rows_inside_another_object_get_advice(self):
+        self.refuse('{"n":1,"data":[{"key":"a","value":1}]}', "", """jq -c '.["data"][]'""")
+        rows = [{"n": "x" * 100}] * 50_000
+        done = self.load(json.dumps({"value": rows, "key": "a"}))
+        self.assertEqual(done.returncode, 0, done.stderr)
+
     def test_a_stored_row_expires_only_on_request(self):
         ttl, warning = self.ttl_of("key,ttl\na,900\n", "--row-as-json")
         self.assertEqual(ttl, -1)
@@ -118,13 +145,28 @@ class Streaming(ImportFieldTest):
     ROWS = int(os.environ.get("KVHOST_IMPORT_ROWS", 60_000))
     VALUE = "v" * (60_000_000 // ROWS)
 
-    def peak_mib(self, *options):
+    def peak_mib(self, *options, code=0):
         """Imports the file. GNU time is the parent, because a child inherits its parent's peak."""
         done = subprocess.run(["/usr/bin/time", "--format", "%M", BUILD / "bin/kvctl", "--endpoint",
                                self.one.endpoint, "import", self.path, *options],
                               capture_output=True, text=True, timeout=10 * PATIENCE_S)
-        self.assertEqual(done.returncode, 0, done.stderr)
-        return done.stdout, int(done.stderr.split()[-1]) / 1024
+        self.assertEqual(done.returncode, code, done.stderr)
+        return done.stderr if code else done.stdout, int(done.stderr.split()[-1]) / 1024
+
+    def test_a_row_without_an_end_takes_no_more_memory_than_the_largest_value(self):
+        self.one.stop()
+        self.one.config["engine.max_value_size"] = "8MiB"
+        self.one.start().wait_ready()
+        self.path.write_text("key,value\na,1\n")
+        least = self.peak_mib()[1]
+        for start, message in (('{"data":[', "jq -c"), ('{"key":1,"value":[', "does not end"),
+                               ('key,value\na,"', "a quote is not closed")):
+            with self.subTest(start):
+                self.path.write_text(start + "{}," * 20_000_000)
+                printed, peak = self.peak_mib(code=1)
+                self.assertIn(message, printed)
+                if not SANITIZED:
+                    self.assertLess(peak - least, 25)
 
     def test_memory_does_not_grow_with_the_file(self):
         row = json.dumps({"key": "%08d", "value": self.VALUE})

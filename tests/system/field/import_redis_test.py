@@ -15,12 +15,12 @@ def info_number(redis, name):
 
 
 class Sources(ImportFieldTest):
-    def server(self, port, *options):
+    def server(self, port, *options, config=()):
         folder = self.folder / str(port)
         folder.mkdir()
-        process = subprocess.Popen(["redis-server", "--bind", self.one.host, "--port", str(port),
-                                    "--save", "", "--dir", folder, "--requirepass", "pw",
-                                    "--loglevel", "warning", *options])
+        process = subprocess.Popen(["redis-server", *config, "--bind", self.one.host,
+                                    "--port", str(port), "--save", "", "--dir", folder,
+                                    "--requirepass", "pw", "--loglevel", "warning", *options])
         self.addCleanup(process.wait, PATIENCE_S)
         self.addCleanup(process.kill)
         redis = wait_until(lambda: Redis(self.one.host, "pw", port=port), "Redis is up")
@@ -71,6 +71,36 @@ class Sources(ImportFieldTest):
             done = self.copy(login="few:pw", path="/0")
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertTrue(self.one.get_all() == values)
+
+    def test_a_cluster_is_not_copied_in_part_for_lack_of_a_right(self):
+        source = self.server(16379, "--cluster-enabled", "yes")
+        source("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        wait_until(lambda: "cluster_state:ok" in source("CLUSTER", "INFO"), "the cluster is up")
+        source("SET", "a", 1)
+        for right, path in (("+info", ""), ("-info", "/0")):
+            source("ACL", "SETUSER", "few", "on", ">pw", "~*", "+@read", right)
+            done = self.copy(login="few:pw", path=path)
+            self.assertEqual((done.returncode, self.one.get_all()), (1, {}), done.stderr)
+            self.assertRegex(done.stderr, r"\+cluster\|nodes.*--single-node")
+            done = self.copy("--single-node", login="few:pw", path=path)
+            self.assertEqual((done.returncode, self.one.get_all()), (0, {"a": "1"}), done.stderr)
+
+    def test_a_server_without_the_data_is_an_error(self):
+        (self.folder / "sentinel.conf").touch()
+        self.server(16378, "--sentinel", config=[self.folder / "sentinel.conf"])
+        done = self.copy(port=16378)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn("is a Sentinel", done.stderr)
+
+        source = self.server(16379, "--replicaof", self.one.host, "16377")
+        done = self.copy()
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn("import from the primary", done.stderr)
+        source.pipeline(["REPLICAOF", "NO", "ONE"], ["SET", "a", 1],
+                        ["REPLICAOF", self.one.host, 16377])
+        done = self.copy()
+        self.assertEqual((done.returncode, self.one.get_all()), (0, {"a": "1"}), done.stderr)
+        self.assertIn("may be out of date", done.stderr)
 
     def test_an_evicted_key_is_an_error_and_has_not_expired(self):
         source = self.server(16379, "--maxmemory-policy", "volatile-lru")
