@@ -18,7 +18,23 @@ local raw_pcall, raw_sort, raw_collect = pcall, table.sort, collectgarbage
 for _, name in pairs{"dofile", "getfenv", "load", "loadfile", "loadstring", "newproxy", "print", "setfenv"} do
   _G[name] = nil
 end
-string.dump, string.gfind, table.foreach, table.foreachi, table.setn = nil
+string.dump, table.setn = nil
+string.gfind = string.gmatch
+
+-- A loop in Lua counts instructions.
+function table.foreach(t, visit)
+  for key, value in pairs(t) do
+    local result = visit(key, value)
+    if result ~= nil then return result end
+  end
+end
+function table.foreachi(t, visit)
+  for index = 1, #t do
+    local result = visit(index, rawget(t, index))
+    if result ~= nil then return result end
+  end
+end
+
 cjson = {encode = cjson.encode, decode = cjson.decode, null = cjson.null}
 
 local function with_error_text(ok, ...)

@@ -138,6 +138,14 @@ class Clients(ScriptFieldTest):
                           f"return {{redis.call('get', 'n'), {{double = {number}}}}}")
                 self.assertEqual(redis("EVAL", script, 0), [text, text])
 
+    def test_the_functions_of_lua_5_0_that_redis_has(self):
+        redis = self.connect()
+        for script, expected in (
+                ("return string.gfind('ab c', '%a+')()", "ab"),
+                ("return table.foreach({a = 'b'}, function(k, v) return k .. v end)", "ab"),
+                ("return table.foreachi({5, 6}, function(i, v) return i + v end)", 6)):
+            self.assertEqual(redis("EVAL", script, 0), expected)
+
     def test_the_example_role_of_init_can_release_a_lock(self):
         kvctl("init", self.folder / "made")
         config = next((self.folder / "made").glob("*/node.toml")).read_text()
