@@ -44,11 +44,24 @@ Status ask_shard(const Invocation& call, const Shard& shard, boost::json::object
   return {};
 }
 
+bool is_tls_failure(const Status& status) {
+  const auto reason = status.reason();
+  return reason == KVH_REASON_CERTIFICATE_REJECTED || reason == KVH_REASON_CERTIFICATE_REQUIRED ||
+         reason == KVH_REASON_TLS_REQUIRED || reason == KVH_REASON_TLS_FAILED;
+}
+
 boost::json::object shard_facts(const Invocation& call, const Shard& shard) {
   boost::json::object facts = support::shard_json(shard);
   const Status asked = ask_shard(call, shard, facts);
   facts["reachable"] = asked.is_ok();
   if (asked.is_ok()) return facts;
+  if (is_tls_failure(asked)) {
+    facts["reason"] = std::string(asked.reason());
+    facts["problem"] = asked.message() +
+                       ". The node is running, but TLS failed. Check --cacert, --cert and --key, "
+                       "or correct the certificate on that node and send it SIGHUP";
+    return facts;
+  }
   facts["problem"] = asked.message() +
                      ". Start its nodes. If its data is lost, restore its backup or start an empty "
                      "group, and run `kvctl shard replace " +
@@ -106,7 +119,9 @@ Result<ClusterStatus> read_cluster_status(Invocation& call) {
     boost::json::value& facts = status.all["shards"].as_array()[i] = answers[i].get();
     facts.as_object()["command"] = "";
     for (const boost::json::value& one : advice) {
-      if (text_at(one, {"shard"}) != map.shards[i].id) continue;
+      // The first shard takes a shard with a bad certificate for a stopped one.
+      if (text_at(one, {"shard"}) != map.shards[i].id || facts.as_object().contains("reason"))
+        continue;
       facts.as_object()["problem"] = text_at(one, {"problem"});
       facts.as_object()["command"] = text_at(one, {"command"});
     }

@@ -1,8 +1,12 @@
 #include "kvhost/tls/verification.hpp"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
+#include <array>
 #include <new>
 
+#include "go_rules.hpp"
 #include "kvhost/assert.hpp"
 #include "openssl.hpp"
 
@@ -27,9 +31,10 @@ int note_problem(int is_ok, X509_STORE_CTX* verification) noexcept {
 }
 
 // Unlike a handshake, it continues after the first problem. `configure` sets the rules.
+// `chain` receives the certificates from this one up to the trusted one.
 template <typename Configure>
 std::vector<Problem> problems_of(X509* certificate, STACK_OF(X509) * issuers, X509_STORE* trusted,
-                                 Configure configure) {
+                                 Configure configure, Owned<STACK_OF(X509)>* chain = nullptr) {
   KVHOST_INVARIANT(certificate != nullptr, "there is no certificate to verify");
   const Owned<X509_STORE_CTX> verification(X509_STORE_CTX_new());
   if (!verification ||
@@ -43,6 +48,7 @@ std::vector<Problem> problems_of(X509* certificate, STACK_OF(X509) * issuers, X5
   if (X509_verify_cert(verification.get()) != 1) {
     problems.push_back({X509_STORE_CTX_get_error(verification.get()), 0});
   }
+  if (chain != nullptr) chain->reset(X509_STORE_CTX_get1_chain(verification.get()));
   ERR_clear_error();
   return problems;
 }
@@ -78,18 +84,66 @@ STACK_OF(X509) * issuers_of(const Context& context) {
   return issuers;
 }
 
-std::vector<Problem> own_problems(const Context& context, X509_STORE* trusted, Side side) {
-  return problems_of(SSL_CTX_get0_certificate(context.get()), issuers_of(context), trusted,
-                     [&](X509_STORE_CTX* verification) {
-                       X509_STORE_CTX_set_default(
-                           verification, side == Side::kServer ? "ssl_server" : "ssl_client");
-                       X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(verification),
-                                                        SSL_CTX_get_security_level(context.get()));
-                     });
+std::vector<Problem> own_problems(const Context& context, X509_STORE* trusted, Side side,
+                                  Owned<STACK_OF(X509)>* chain = nullptr) {
+  return problems_of(
+      SSL_CTX_get0_certificate(context.get()), issuers_of(context), trusted,
+      [&](X509_STORE_CTX* verification) {
+        X509_STORE_CTX_set_default(verification,
+                                   side == Side::kServer ? "ssl_server" : "ssl_client");
+        X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(verification),
+                                         SSL_CTX_get_security_level(context.get()));
+      },
+      chain);
 }
 
 void add_once(std::vector<std::string>& flaws, std::string flaw) {
   if (std::ranges::count(flaws, flaw) == 0) flaws.push_back(std::move(flaw));
+}
+
+// Go accepts anyExtendedKeyUsage in place of serverAuth and clientAuth, and OpenSSL does not.
+bool is_accepted_by_go(const Problem& problem, const STACK_OF(X509) * chain) {
+  X509* const certificate = sk_X509_value(chain, problem.depth);
+  return problem.code == X509_V_ERR_INVALID_PURPOSE && certificate != nullptr &&
+         (X509_get_extension_flags(certificate) & EXFLAG_XKUSAGE) != 0 &&
+         (X509_get_extended_key_usage(certificate) & XKU_ANYEKU) != 0;
+}
+
+// The host names and IP addresses in the subjectAltName.
+std::vector<std::string> alternative_names_of(const Context& context) {
+  const Owned<GENERAL_NAMES> names(static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(
+      SSL_CTX_get0_certificate(context.get()), NID_subject_alt_name, nullptr, nullptr)));
+  std::vector<std::string> texts;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    int type = 0;
+    const auto* const value = static_cast<const ASN1_STRING*>(
+        GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names.get(), i), &type));
+    if (type != GEN_DNS && type != GEN_IPADD) continue;
+    const unsigned char* const bytes = ASN1_STRING_get0_data(value);
+    const int size = ASN1_STRING_length(value);
+    if (type == GEN_DNS) {
+      texts.emplace_back(bytes, bytes + size);
+    } else if (size == 4 || size == 16) {
+      std::array<char, INET6_ADDRSTRLEN> text{};
+      texts.emplace_back(
+          inet_ntop(size == 4 ? AF_INET : AF_INET6, bytes, text.data(), text.size()));
+    }
+  }
+  return texts;
+}
+
+// The issuer that each certificate of the context's file names, from the first to the last.
+std::vector<std::string> issuer_names_of(const Context& context) {
+  const STACK_OF(X509)* const issuers = issuers_of(context);
+  std::vector<std::string> names;
+  const auto add = [&](const X509* certificate) {
+    std::array<char, 256> text{};
+    X509_NAME_oneline(X509_get_issuer_name(certificate), text.data(), text.size());
+    names.emplace_back(text[0] == '/' ? &text[1] : text.data());
+  };
+  add(SSL_CTX_get0_certificate(context.get()));
+  for (int i = 0; i < sk_X509_num(issuers); ++i) add(sk_X509_value(issuers, i));
+  return names;
 }
 
 }  // namespace
@@ -111,15 +165,40 @@ std::vector<std::string> flaws_of_certificate(const Context& context, Side side)
   return flaws;
 }
 
-std::vector<std::string> flaws_of_peer_certificate(const Context& context) {
+std::vector<std::string> flaws_of_peer_certificate(const Context& context, Library library) {
   std::vector<std::string> flaws;
+  Owned<STACK_OF(X509)> chain;
   for (const Side side : {Side::kServer, Side::kClient}) {
     X509_STORE* const trusted = SSL_CTX_get_cert_store(context.get());
-    for (const Problem& problem : own_problems(context, trusted, side)) {
+    for (const Problem& problem : own_problems(context, trusted, side, &chain)) {
+      if (library == Library::kGo && is_accepted_by_go(problem, chain.get())) continue;
       add_once(flaws, flaw_of(problem, side));
     }
   }
+  for (int depth = 0; library == Library::kGo && depth < sk_X509_num(chain.get()); ++depth) {
+    for (const std::string& flaw : flaws_for_go(chain.get(), depth)) {
+      add_once(flaws, (depth == 0 ? "" : "has an issuer that ") + flaw);
+    }
+  }
   return flaws;
+}
+
+std::vector<std::string> losses_of_certificate(const Context& context, const Context& in_use) {
+  std::vector<std::string> losses;
+  for (const std::string& name : alternative_names_of(in_use)) {
+    if (is_certificate_for(context, name, false)) continue;
+    losses.push_back("lacks " + name +
+                     " in its subjectAltName, unlike the certificate in use, so clients that "
+                     "connect to that name will reject it");
+  }
+  const std::string authority = issuer_names_of(in_use).back();
+  if (std::ranges::count(issuer_names_of(context), authority) == 0) {
+    losses.push_back("does not lead to " + authority +
+                     ", unlike the certificate in use, so clients that trust only that authority "
+                     "will reject it. If an intermediate certificate is missing, append it to the "
+                     "file and reload again");
+  }
+  return losses;
 }
 
 bool can_verify_clients(const Context& context) {

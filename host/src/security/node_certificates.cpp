@@ -84,13 +84,13 @@ Status NodeCertificates::load_for_peers(const NodeSettings& settings, const Opti
 
   // Go's TLS ignores common names and verifies the dialed host. leader-follower verifies only the
   // node's id, and the rules of other strategies are unknown.
-  const bool is_raft = settings.replication.plugin == "raft";
+  is_raft_ = settings.replication.plugin == "raft";
   peer_names_.push_back(
-      {settings.id, !is_raft, is_raft || settings.replication.plugin == "leader-follower"});
+      {settings.id, !is_raft_, is_raft_ || settings.replication.plugin == "leader-follower"});
   const std::string announced = text_option(options, "address");
   const auto address =
       Address::parse(announced.empty() ? text_option(options, "listen") : announced);
-  if (is_raft && address && !address->host.empty() && address->host != "0.0.0.0" &&
+  if (is_raft_ && address && !address->host.empty() && address->host != "0.0.0.0" &&
       address->host != "::") {
     peer_names_.push_back({address->host, false, !announced.empty()});
   }
@@ -127,7 +127,8 @@ std::vector<CertificateFlaw> NodeCertificates::flaws() const {
     }
   }
   if (!for_peers_) return all;
-  for (const std::string& flaw : tls::flaws_of_peer_certificate(*for_peers_)) {
+  const tls::Library library = is_raft_ ? tls::Library::kGo : tls::Library::kOpenSsl;
+  for (const std::string& flaw : tls::flaws_of_peer_certificate(*for_peers_, library)) {
     all.push_back({peer_file_, flaw + ", so peers will reject it"});
   }
   for (const auto& [name, allows_common_name, is_certain] : peer_names_) {
@@ -136,6 +137,15 @@ std::vector<CertificateFlaw> NodeCertificates::flaws() const {
                    "lacks " + name + " in its subjectAltName, so peers " +
                        (is_certain ? "will" : "may") + " reject it",
                    is_certain});
+  }
+  return all;
+}
+
+std::vector<CertificateFlaw> NodeCertificates::losses_since(const NodeCertificates& in_use) const {
+  std::vector<CertificateFlaw> all;
+  if (!for_clients_ || !in_use.for_clients_) return all;
+  for (const std::string& loss : tls::losses_of_certificate(*for_clients_, *in_use.for_clients_)) {
+    all.push_back({server_file_, loss, false});
   }
   return all;
 }

@@ -43,6 +43,8 @@ class NodeCertificates {
   const tls::Context* for_clients() const { return for_clients_ ? &*for_clients_ : nullptr; }
   // The result depends on the current time.
   std::vector<CertificateFlaw> flaws() const;
+  // What the server certificate lacks compared with the one in use. That may be intended.
+  std::vector<CertificateFlaw> losses_since(const NodeCertificates& in_use) const;
   const std::vector<CertificateExpiry>& expiries() const { return expiries_; }
 
  private:
@@ -62,6 +64,7 @@ class NodeCertificates {
   tls::File client_ca_file_;
   std::optional<tls::Context> for_peers_;
   tls::File peer_file_;
+  bool is_raft_ = false;
   std::vector<PeerName> peer_names_;
   std::optional<tls::Context> for_shards_;
   tls::File shard_file_;

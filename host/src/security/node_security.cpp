@@ -83,13 +83,14 @@ NodeSecurity::NodeSecurity(Log& log, HostServices& services, Members& members)
 
 void NodeSecurity::report(const CertificateFlaw& flaw, const SourcePlace& place,
                           Diagnostics& diagnostics) {
+  const std::string text = flaw.to_status().message();
+  // What passes --check-config must pass a reload too.
+  if (!flaw.is_certain) return diagnostics.warn(place, text);
   const auto is_same = [&](const CertificateFlaw& other) { return flaw.is_same_as(other); };
   // The certificates in force are examined again, because they may have expired since.
   const bool is_new =
       state_ != nullptr && std::ranges::none_of(state_->certificates.flaws(), is_same);
-  const std::string text = flaw.to_status().message();
-  if (is_new || (is_strict_ && flaw.is_certain)) return diagnostics.add(place, text);
-  flaw.is_certain ? log_.error(text) : diagnostics.warn(place, text);
+  is_new || is_strict_ ? diagnostics.add(place, text) : log_.error(text);
 }
 
 std::unique_ptr<SecurityState> NodeSecurity::load(
@@ -110,7 +111,10 @@ std::unique_ptr<SecurityState> NodeSecurity::load(
     diagnostics.add(place_of_named_option(loaded.error(), values, components),
                     loaded.error().message());
   }
-  for (const CertificateFlaw& flaw : state->certificates.flaws()) {
+  std::vector<CertificateFlaw> flaws;
+  if (state_ != nullptr) flaws = state->certificates.losses_since(state_->certificates);
+  std::ranges::move(state->certificates.flaws(), std::back_inserter(flaws));
+  for (const CertificateFlaw& flaw : flaws) {
     report(flaw, place_of_named_option(flaw.to_status(), values, components), diagnostics);
   }
   if (const Status usable = AuditFile::check(state->settings.audit_file); !usable) {

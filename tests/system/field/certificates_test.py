@@ -5,7 +5,8 @@ import ssl
 import time
 
 from nodes import PATIENCE_S, kvctl, wait_until
-from secure import METRICS, OK, ROLES, USERS, Authority, Http, Redis, Tcp, token, users_text
+from secure import (METRICS, OK, ROLES, USERS, Authority, Http, Redis, Tcp, openssl, token,
+                    users_text)
 from tls_test import TlsFieldTest
 
 PAST = "20200101000000Z", "20210101000000Z"
@@ -14,6 +15,20 @@ FUTURE = "20900101000000Z", "20910101000000Z"
 
 def concatenate(target, *sources):
     target.write_text("".join(source.read_text() for source in sources))
+
+
+def sign_again(crt, authority, *options, extensions=""):
+    """Keeps the certificate's name and key, and its extensions unless others are given."""
+    request = openssl("x509", "-x509toreq", "-in", crt, "-key", crt.with_suffix(".key"),
+                      "-copy_extensions", "copy")
+    crt.with_suffix(".ext").write_text(extensions)
+    options += ("-extfile", crt.with_suffix(".ext")) if extensions else ("-copy_extensions", "copy")
+    crt.write_bytes(openssl("x509", "-req", "-CA", authority.crt, "-CAkey", authority.key, *options,
+                            stdin=request))
+
+
+class RsaAuthority(Authority):
+    NEW_KEY = ("-newkey", "rsa:2048", "-nodes")
 
 
 class CertificateFieldTest(TlsFieldTest):
@@ -51,6 +66,38 @@ class ClientCertificates(CertificateFieldTest):
         node.config["security.tls.client_ca"] = str(issuer.crt)
         self.assert_refused(node, "holds no authority that is valid")
         self.await_ready(node)
+
+    def test_a_reload_warns_about_what_the_new_certificate_loses(self):
+        node = self.await_ready(self.encrypt(self.node()).start())
+
+        def warnings():
+            before = len(node.log())
+            self.assertTrue(self.reload(node))
+            return node.log()[before:]
+        issuer = Authority(self.folder, "issuer", self.ca)
+        crt, _ = self.issue(node, issuer)
+        concatenate(crt, crt, issuer.crt)
+        self.assertNotIn("in use", warnings())
+        self.issue(node, issuer)
+        self.assertRegex(warnings(), "does not lead to CN=ca.*intermediate")
+        issuer.issue("node1-server", "server", "DNS:a.example.org")
+        self.assertIn(f"lacks {node.host}", warnings())
+        issuer.issue("node1-server", "server", "DNS:*.example.org")
+        self.assertNotIn("in use", warnings())
+        issuer.issue("node1-server", "server", "DNS:a.example.org")
+        self.assertIn("lacks *.example.org", warnings())
+
+    def test_a_certificate_that_passes_the_check_does_not_block_a_revocation(self):
+        node = self.await_ready(self.encrypt(self.secure(self.node())).start())
+        alice = self.keep(Redis(node.host, token("alice"), self.tls))
+        sign_again(self.issue(node, self.ca)[0], self.ca, extensions="basicConstraints=CA:FALSE")
+        node.users_file.write_text(users_text({"root": ["root"]}))
+        code, text = self.check_config(node)
+        self.assertEqual(code, 0, text)
+        self.assertTrue(self.reload(node))
+        self.assertIn(b"revoked", alice.rest())
+        for output in (text, node.log()):
+            self.assertIn("has no subjectAltName", output)
 
     def test_a_flaw_that_is_in_force_prevents_neither_a_start_nor_a_revocation(self):
         node = self.encrypt(self.secure(self.node()))
@@ -191,6 +238,38 @@ class PeerCertificates:
                 self.assert_accepted(node)
                 self.assertTrue(self.reload(node))
 
+    def test_the_rules_are_those_of_the_strategys_tls_library(self):
+        self.peers = RsaAuthority(self.folder, "rsa")
+        nodes = node, other = self.members(2)
+        pss = ("-sigopt", "rsa_padding_mode:pss", "-sigopt")
+        sign_again(self.issue_peer(node)[0], self.peers, *pss, "rsa_pss_saltlen:digest")
+        self.issue_peer(other, usage="anyExtendedKeyUsage")
+        if self.strategy != "raft":
+            self.assertIn("is not valid for server authentication", self.check_config(other)[1])
+            self.issue_peer(other)
+        for one in nodes:
+            self.assert_accepted(one)
+            one.start()
+        wait_until(lambda: other.kvctl("put", "a", "1", check=False).returncode == 0, "a write")
+
+        def assert_only_raft_refuses(cause):
+            self.assert_refused(node, cause) if self.strategy == "raft" else (
+                self.assert_accepted(node))
+        for options in ((*pss, "rsa_pss_saltlen:max"), ("-sha224",)):
+            sign_again(self.issue_peer(node)[0], self.peers, *options)
+            assert_only_raft_refuses("has a signature that raft does not support")
+        issuer = Authority(self.folder, "issuer", self.peers)
+        for extension in ("policyConstraints=critical,inhibitPolicyMapping:0",
+                          "nameConstraints=critical,excluded;dirName:dn\n[dn]\nO=Other"):
+            sign_again(issuer.crt, self.peers,
+                       extensions=f"basicConstraints=critical,CA:TRUE\n{extension}\n")
+            crt, _ = self.issue_peer(node, authority=issuer)
+            concatenate(crt, crt, issuer.crt)
+            assert_only_raft_refuses("has an issuer that has a critical extension")
+        node.stop()
+        node.start()
+        wait_until(lambda: node.log().count("ready\n") == 2, "the node starts nevertheless")
+
     def test_a_reload_that_fails_late_keeps_the_peer_certificate(self):
         node = self.members(2)[0]
 
@@ -254,5 +333,13 @@ class RaftShards(CertificateFieldTest):
         # Each shard has to connect to the other again for a move.
         wait_until(lambda: succeeds("shard", "move", "--slots", "0-9", "--to", "shard2"),
                    "slots have moved")
+
+        for path, name in zip(successor.issue("other", "other"), ("server.crt", "server.key")):
+            shutil.copy(path, folder / second.id / name)
+        self.assertTrue(self.reload(second))
+        status = kvctl("--endpoint", made["nodes"][0]["tcp"], "--cacert", trusted, "--token-file",
+                       made["token_file"], "shard", "status").stdout
+        self.assertRegex(status, "shard2: .*correct the certificate")
+        self.assertNotIn("replace", status)
         successor.issue("node1-shard", "shard", usage="serverAuth")
         self.assert_refused(first, "is not valid for client authentication")

@@ -18,11 +18,15 @@ struct stack_st_X509;
 namespace kvhost::tls {
 
 enum class Side : uint8_t { kServer, kClient };
+// The implementation of TLS that the other side uses.
+enum class Library : uint8_t { kOpenSsl, kGo };
 
 // Why the other side will reject the context's certificate now, whichever authorities it trusts.
 std::vector<std::string> flaws_of_certificate(const Context& context, Side side);
 // The same for both sides, if the other side trusts the context's own authorities.
-std::vector<std::string> flaws_of_peer_certificate(const Context& context);
+std::vector<std::string> flaws_of_peer_certificate(const Context& context, Library library);
+// Why clients that accept the certificate of `in_use` may reject that of `context`.
+std::vector<std::string> losses_of_certificate(const Context& context, const Context& in_use);
 // Whether any of the context's authorities can vouch for a client now.
 bool can_verify_clients(const Context& context);
 
