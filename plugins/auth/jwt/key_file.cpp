@@ -38,7 +38,7 @@ EVP_PKEY* key_of_pem(std::string_view block) {
   return key;
 }
 
-Result<std::vector<NamedKey>> read_pem(std::string_view text, const std::string& algorithm) {
+Result<KeyFile> read_pem(std::string_view text, const std::string& algorithm) {
   const std::string misfit = ", which does not fit algorithm = \"" + algorithm + "\"";
   std::vector<NamedKey> keys;
   for (std::size_t begin = text.find(kPemStart); begin != std::string_view::npos;) {
@@ -53,10 +53,16 @@ Result<std::vector<NamedKey>> read_pem(std::string_view text, const std::string&
     keys.push_back({"", key});
     begin = next;
   }
-  if (!keys.empty()) return keys;
+  if (!keys.empty()) return KeyFile{std::move(keys), {}};
   return invalid(
       "the file holds no PEM public key or certificate, and does not begin with the { of a "
       "JSON Web Key Set");
+}
+
+// A member that is null counts as absent.
+bool has_member(const json::object& object, const char* name) {
+  const json::value* const value = object.if_contains(name);
+  return value != nullptr && !value->is_null();
 }
 
 std::string text_member(const json::object& object, const char* name) {
@@ -101,7 +107,15 @@ EVP_PKEY* rsa_key_of(const json::object& jwk) {
 // OpenSSL checks that the point is on the curve.
 EVP_PKEY* ec_key_of(const json::object& jwk) {
   const std::string curve = text_member(jwk, "crv");
-  const std::string point = "\x04" + bytes_member(jwk, "x") + bytes_member(jwk, "y");
+  const std::size_t size = curve == "P-256" ? 32 : curve == "P-384" ? 48 : 66;
+  std::string point = "\x04";
+  for (const char* const name : {"x", "y"}) {
+    // Some providers write a coordinate as an integer: without leading zeros, or with a sign byte.
+    std::string bytes = bytes_member(jwk, name);
+    bytes.erase(0, bytes.find_first_not_of('\0'));
+    if (bytes.empty() || bytes.size() > size) return nullptr;
+    point.append(size - bytes.size(), '\0').append(bytes);
+  }
   const auto builder = owned(OSSL_PARAM_BLD_new(), &OSSL_PARAM_BLD_free);
   const bool is_built = OSSL_PARAM_BLD_push_utf8_string(builder.get(), OSSL_PKEY_PARAM_GROUP_NAME,
                                                         curve.c_str(), 0) == 1 &&
@@ -132,7 +146,7 @@ std::pair<std::string, std::string> key_type_for(const std::string& algorithm) {
 // Why the key's own members exclude it, or an empty string.
 std::string other_purpose_of(const json::object& jwk, const std::string& algorithm) {
   const auto differs = [&](const char* name, const std::string& wanted) {
-    return jwk.contains(name) && text_member(jwk, name) != wanted;
+    return has_member(jwk, name) && text_member(jwk, name) != wanted;
   };
   const auto shown = [&](const char* name) {
     return json::serialize(json::value(text_member(jwk, name)));
@@ -169,37 +183,44 @@ Result<json::array> parse_key_set(std::string_view text) {
                      : "expected a JSON Web Key Set, which has the list \"keys\"");
 }
 
-Result<std::vector<NamedKey>> read_key_set(std::string_view text, const std::string& algorithm) {
+Result<NamedKey> usable_key_of(const json::object* jwk, const std::string& algorithm) {
+  if (jwk == nullptr) return invalid("is not a JSON object");
+  EVP_PKEY* const read = key_of_jwk(*jwk);
+  if (read == nullptr) return invalid("is not a valid public key");
+  const PublicKey key(read, algorithm);
+  if (!key.fits_algorithm()) return invalid("is a " + key.description());
+  return NamedKey{text_member(*jwk, "kid"), key};
+}
+
+Result<KeyFile> read_key_set(std::string_view text, const std::string& algorithm) {
   KVHOST_TRY_ASSIGN(const json::array all, parse_key_set(text));
-  std::vector<NamedKey> keys;
+  KeyFile file;
   std::string skipped;
   for (std::size_t i = 0; i < all.size(); ++i) {
-    const std::string which = "key " + std::to_string(i + 1);
+    const std::string which = "key " + std::to_string(i + 1) + " ";
     const json::object* const jwk = all[i].if_object();
-    if (jwk == nullptr) return invalid(which + " is not a JSON object");
-    if (jwk->contains("d") || jwk->contains("k")) {
-      return invalid(which + " is a private or secret key; use the issuer's public keys");
+    if (jwk != nullptr && (has_member(*jwk, "d") || has_member(*jwk, "k"))) {
+      return invalid(which + "is a private or secret key; use the issuer's public keys");
     }
-    std::string reason = other_purpose_of(*jwk, algorithm);
+    std::string reason = jwk == nullptr ? "" : other_purpose_of(*jwk, algorithm);
     if (reason.empty()) {
-      EVP_PKEY* const read = key_of_jwk(*jwk);
-      if (read == nullptr) return invalid(which + " is not a valid public key");
-      const PublicKey key(read, algorithm);
-      if (key.fits_algorithm()) {
-        keys.push_back({text_member(*jwk, "kid"), key});
+      Result<NamedKey> key = usable_key_of(jwk, algorithm);
+      if (key) {
+        file.keys.push_back(std::move(*key));
         continue;
       }
-      reason = "is a " + key.description();
+      reason = key.error().message();
+      file.warnings.push_back(which + reason + ", so it is ignored");
     }
-    skipped.append(skipped.empty() ? ": " : ", ").append(which).append(" ").append(reason);
+    skipped.append(skipped.empty() ? ": " : ", ").append(which).append(reason);
   }
-  if (!keys.empty()) return keys;
+  if (!file.keys.empty()) return file;
   return invalid("the file holds no key for algorithm = \"" + algorithm + "\"" + skipped);
 }
 
 }  // namespace
 
-Result<std::vector<NamedKey>> read_keys(std::string_view text, const std::string& algorithm) {
+Result<KeyFile> read_keys(std::string_view text, const std::string& algorithm) {
   if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) {
     return invalid("the file is in UTF-16; save it as UTF-8");
   }

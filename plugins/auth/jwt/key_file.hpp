@@ -18,8 +18,13 @@ struct NamedKey {
   PublicKey key;
 };
 
+struct KeyFile {
+  std::vector<NamedKey> keys;
+  std::vector<std::string> warnings;  // one for each unusable key
+};
+
 // Returns at least one key, and only keys that fit the algorithm. Every PEM block must fit. A key
-// set may also hold keys for other algorithms and uses, because providers publish them together.
-Result<std::vector<NamedKey>> read_keys(std::string_view text, const std::string& algorithm);
+// set may also hold keys for other algorithms and uses, and unusable ones (RFC 7517, section 5).
+Result<KeyFile> read_keys(std::string_view text, const std::string& algorithm);
 
 }  // namespace kvhost::jwt

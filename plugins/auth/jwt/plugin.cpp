@@ -42,8 +42,7 @@ class JwtAuthenticator final : public Authenticator {
           .reloadable()
           .doc("the tolerated difference between the issuer's clock and this node's"));
 
-  static Result<std::unique_ptr<JwtAuthenticator>> create(Context& /*context*/,
-                                                          const Config& config) {
+  static Result<std::unique_ptr<JwtAuthenticator>> create(Context& context, const Config& config) {
     Verifier verifier(
         {config.string("algorithm"), config.string("issuer"), config.string("audience"),
          config.string("user_claim"), config.string("roles_claim"),
@@ -52,6 +51,8 @@ class JwtAuthenticator final : public Authenticator {
       const auto text = read_file(path, kMaxKeyFileBytes);
       const Status added = text ? verifier.add_keys(*text).with_context(path) : text.error();
       if (!added.is_ok()) return config.fail("key_file", added.message());
+      for (const std::string& warning : verifier.warnings())
+        context.log().warning((path + ": ").append(warning));
     }
     return std::make_unique<JwtAuthenticator>(std::move(verifier));
   }

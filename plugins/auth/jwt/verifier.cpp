@@ -114,8 +114,9 @@ Result<Identity> identity_in(const json::object& claims, const Rules& rules, uin
 }  // namespace
 
 Status Verifier::add_keys(std::string_view text) {
-  KVHOST_TRY_ASSIGN(const std::vector<NamedKey> keys, read_keys(text, rules_.algorithm));
-  for (const NamedKey& named : keys) {
+  KVHOST_TRY_ASSIGN(const KeyFile file, read_keys(text, rules_.algorithm));
+  warnings_.insert(warnings_.end(), file.warnings.begin(), file.warnings.end());
+  for (const NamedKey& named : file.keys) {
     keys_.push_back({named, digest_of(json::serialize(json::array{
                                 named.key.to_pem(), rules_.algorithm, rules_.issuer,
                                 rules_.audience, rules_.user_claim, rules_.roles_claim}))});

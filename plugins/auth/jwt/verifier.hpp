@@ -30,6 +30,8 @@ class Verifier {
 
   // Adds the keys in the content of a key file, as read_keys() finds them.
   Status add_keys(std::string_view text);
+  // About the unusable keys that add_keys() has ignored.
+  const std::vector<std::string>& warnings() const { return warnings_; }
   // NOT_SUPPORTED if the text is not a JWT, and UNAUTHENTICATED if the JWT is not acceptable.
   Result<Identity> verify(std::string_view token, uint64_t now_ms) const;
   // Whether the key and the rules that produced an identity's stamp are still in force.
@@ -44,6 +46,7 @@ class Verifier {
 
   Rules rules_;
   std::vector<Key> keys_;
+  std::vector<std::string> warnings_;
 };
 
 }  // namespace kvhost::jwt

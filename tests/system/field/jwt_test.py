@@ -169,6 +169,30 @@ class JsonWebTokens(SecureFieldTest):
         self.assertTrue(self.reload(self.one))
         self.assertIn(b"revoked", before.rest())
 
+    def test_an_unusable_key_does_not_reject_its_set(self):
+        good = jwk("RS256", self.key, use=None, alg=None, kid=None, key_ops=None, d=None)
+        self.keys.write_text(json.dumps({"keys": [{"kty": "RSA", "x5c": ["AA"]}, 7, good]}))
+        code, text = self.check_config(self.one)
+        self.assertEqual(code, 0, text)
+        self.one.start().wait_ready()
+        self.assertEqual(self.log_in(self.jwt()), "OK")
+        self.assertRegex(self.one.log(), "(?s)key 1 is not a valid public key.*key 2 is not")
+
+    def test_coordinates_without_leading_zeros(self):
+        def coordinate(name):
+            return base64.urlsafe_b64decode(public[name] + "==")
+        # Every second coordinate on this curve begins with a zero byte.
+        public = None
+        while public is None or coordinate("x")[0] != 0:
+            key = self.new_key("ec", ("EC", "-pkeyopt", "ec_paramgen_curve:P-521"))
+            public = jwk("ES512", key)
+        self.keys.write_text(json.dumps(public | {"x": base64url(coordinate("x").lstrip(b"\0")),
+                                                  "y": base64url(b"\0" + coordinate("y"))}))
+        self.options["algorithm"] = "ES512"
+        self.assertEqual(self.check_config(self.one)[0], 0)
+        self.one.start().wait_ready()
+        self.assertEqual(self.log_in(self.jwt(key, "ES512")), "OK")
+
     def test_errors_in_a_key_set(self):
         good = jwk("RS256", self.key)
         weak = jwk("RS256", self.new_key("weak", ("RSA", "-pkeyopt", "rsa_keygen_bits:1024")))
@@ -176,7 +200,7 @@ class JsonWebTokens(SecureFieldTest):
                 (json.dumps({"keys": [good]})[:-2].encode(), "invalid JSON"),
                 (json.dumps({"keys": [good]}).encode("utf-16"), "UTF-16"),
                 ({"jwks_uri": "https://idp/keys"}, "jwks_uri"), ({"keys": 1}, 'list "keys"'),
-                ({"keys": []}, "holds no key"), ({"keys": [good, 7]}, "key 2 is not"),
+                ({"keys": []}, "holds no key"), ({"keys": [7]}, "key 1 is not"),
                 ({"keys": [good | {"n": "???"}]}, "key 1 is not a valid"),
                 ({"keys": [good | {"e": "AQ"}]}, "key 1 is not a valid"),
                 ({"keys": [good | {"d": "AQAB"}]}, "private"), ({"keys": [weak]}, "1024-bit"),
