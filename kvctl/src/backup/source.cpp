@@ -56,8 +56,10 @@ Result<std::unique_ptr<BackupSource>> BackupSource::of_node(Invocation& call, cl
                                                             const std::string& name) {
   auto source = std::make_unique<BackupSource>(call);
   source->node_ = &node;
-  // The node reads all its data before it answers, which --timeout must not limit.
-  const auto opened = ask_node(node, "backup-open", {{"name", name}}, std::chrono::hours(24));
+  // The node reads all its data before it answers, so --timeout limits only its wait for a quorum.
+  boost::json::object arguments = {{"name", name}};
+  if (call.has("timeout")) arguments["wait_ms"] = call.timeout.count();
+  const auto opened = ask_node(node, "backup-open", arguments, std::chrono::hours(24));
   if (!opened && opened.error().code() == StatusCode::UNKNOWN_ROUTE) {
     KVHOST_TRY(source->ask_for_checkpoint(kCheckpointPrefix + name));
     return source;

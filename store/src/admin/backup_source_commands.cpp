@@ -1,5 +1,8 @@
 #include "admin/backup_source_commands.hpp"
 
+#include <algorithm>
+#include <chrono>
+
 #include "admin/backup_command.hpp"
 #include "admin/command_arguments.hpp"
 #include "admin/current_data.hpp"
@@ -10,10 +13,15 @@
 namespace kvhost::host {
 
 Result<boost::json::object> run_backup_open(CommandScope scope, std::string_view text) {
-  KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse("backup-open", text, {"name"}));
+  KVHOST_TRY_ASSIGN(const auto arguments,
+                    CommandArguments::parse("backup-open", text, {"name", "wait_ms"}));
   KVHOST_TRY_ASSIGN(const std::string name, arguments.required_text("name"));
   KVHOST_TRY(engine::check_backup_name(name));
-  const Status current = check_is_current(scope);
+  const auto longest =
+      std::chrono::ceil<std::chrono::milliseconds>(scope.core.settings.request_timeout);
+  KVHOST_TRY_ASSIGN(const uint64_t wait_ms, arguments.number("wait_ms", INT64_MAX, INT64_MAX));
+  const Status current =
+      check_is_current(scope, std::min(longest, std::chrono::milliseconds(wait_ms)));
   const std::shared_ptr<BackupSource> source = scope.core.backup_sources.make();
   KVHOST_TRY(scope.engine.checkpoint(source->directory));
   auto& files = engine::posix_file_system();

@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import subprocess
+import time
 
 from backups import FAILURES, SUCCESS, listed, now, refusal, refused_now, with_backups
 from nodes import BUILD, PATIENCE_S, FieldTest, kvctl, wait_until
@@ -52,6 +53,19 @@ class CurrentData:
         self.assertEqual(node.metric(SUCCESS), before)
         self.assertEqual(set(found := listed(self.place)), self.good)
         self.assertEqual(len({(one["database"], one["incarnation"]) for one in found.values()}), 1)
+
+
+class RaftTimeout(FieldTest):
+    strategy = "raft"
+
+    def test_the_timeout_limits_the_wait_for_a_quorum(self):
+        nodes = self.members(2, {"node.request_timeout": "20s"})
+        first = self.leader(self.start(nodes))
+        next(node for node in nodes if node is not first).kill()
+        start = time.monotonic()
+        done = first.kvctl("--timeout", "1s", "backup", "create", self.folder / "copy")
+        self.assertIn("does not count", done.stderr)
+        self.assertLess(time.monotonic() - start, 15)
 
 
 class RaftCurrentData(CurrentData, FieldTest):
