@@ -36,7 +36,10 @@ class Leveled final : public kvhost::LeveledPolicy {
           .min("0s")
           .max("1h")
           .doc("how long a write burst can postpone merging level 0. The merge starts earlier if "
-               "level 0 would outgrow the lower levels; 0s disables the delay"));
+               "level 0 would outgrow the lower levels; 0s disables the delay"),
+      kvhost::choice("last_level_compression", "default", "default", "zstd")
+          .doc("zstd compresses the last level, which holds most of the data, with Zstandard "
+               "instead of [engine] compression"));
 
   using LeveledPolicy::LeveledPolicy;
 
@@ -50,6 +53,8 @@ class Leveled final : public kvhost::LeveledPolicy {
     options.expiry_lag_ms =
         static_cast<uint64_t>(config.duration("expiry_lag").count()) / 1'000'000;
     options.burst_seconds = static_cast<uint32_t>(config.duration("burst").count() / 1'000'000'000);
+    if (config.string("last_level_compression") == "zstd")
+      options.last_level_codec = kvhost::Codec::kZstd;
     if (options.target_file_bytes > options.level_base_bytes) {
       return config.fail("target_file", "must not exceed level_base");
     }

@@ -51,6 +51,8 @@ struct LeveledOptions {
   // Level 0 may hold what writers bring within this time, seconds, up to what lies below; 0 = never
   // more than its trigger.
   uint32_t burst_seconds = 30;
+  // Of the tables in the last level. With a codec, tables are rewritten instead of moved there.
+  Codec last_level_codec = Codec::kDefault;
 };
 
 namespace leveled_detail {
@@ -240,6 +242,7 @@ class LeveledRound {
     }
     job.priority = static_cast<uint32_t>(std::clamp(priority * 100.0, 0.0, 1e6));
     job.reason = std::move(reason);
+    if (type == JobType::kMerge && label >= bottom_) job.codec = options_.last_level_codec;
     return plan_.add(std::move(job), selection);
   }
 
@@ -251,7 +254,9 @@ class LeveledRound {
     const std::size_t upper_files = selection.files.size();
     if (target != nullptr && !plan_.gather(first_below, target->end_run, selection)) return false;
     const uint64_t run = target == nullptr ? 0 : tree_.runs[target->end_run - 1].id;
-    const bool moves = may_move && selection.files.size() == upper_files && selection.is_disjoint();
+    const bool recompresses = label >= bottom_ && options_.last_level_codec != Codec::kDefault;
+    const bool moves = may_move && !recompresses && selection.files.size() == upper_files &&
+                       selection.is_disjoint();
     return emit(moves ? JobType::kMove : JobType::kMerge, selection, label, run, priority, reason);
   }
 
