@@ -46,7 +46,7 @@ Laid lay_columns(const std::vector<std::string>& keys, const std::string& value)
   SequenceNumber sequence = 0;
   for (const std::string& key : keys) {
     const Record record{key, value, ++sequence};
-    if (!builder.empty() && builder.block_bytes_with(record) > kBlockBytes) {
+    if (builder.block_bytes() != 0 && !builder.fits(record, kBlockBytes)) {
       laid.blocks.push_back(builder.finish());
     }
     builder.add(record, key_tag(key_hash(key)));
@@ -100,14 +100,14 @@ double measure(const std::vector<std::string>& keys, const Laid& laid, std::size
 std::string_view by_tags(const std::string& bytes, const std::string& key, uint64_t hash) {
   const DataBlock block(bytes);
   const auto match = block.find(key, key_tag(hash), kMaxSequence);
-  return match.entry ? block.value(*match.entry) : std::string_view();
+  return match.position ? block.value(*match.position) : std::string_view();
 }
 
-std::string_view by_heads(const std::string& bytes, const std::string& key, uint64_t) {
+std::string_view by_seek(const std::string& bytes, const std::string& key, uint64_t) {
   const DataBlock block(bytes);
-  const std::size_t entry = block.lower_bound(key, kMaxSequence);
-  if (entry == block.entries() || block.key_size(entry) != key.size()) return {};
-  return block.value(entry);
+  const BlockPosition at = block.lower_bound(key, kMaxSequence);
+  if (at.entry == block.entries() || block.key_size(at.entry) != key.size()) return {};
+  return block.value(at);
 }
 
 void run(std::size_t count, std::size_t value_bytes) {
@@ -129,9 +129,9 @@ void run(std::size_t count, std::size_t value_bytes) {
     const auto blocks = [hot](const Laid& laid) {
       return hot ? std::size_t{32} : laid.blocks.size();
     };
-    std::printf("  %s blocks: tags %5.1f ns   heads %5.1f ns   restart points %5.1f ns\n",
+    std::printf("  %s blocks: tags %5.1f ns   seek %5.1f ns   restart points %5.1f ns\n",
                 hot ? "  32" : " all", measure(keys, columns, blocks(columns), by_tags),
-                measure(keys, columns, blocks(columns), by_heads),
+                measure(keys, columns, blocks(columns), by_seek),
                 measure(keys, restarts, blocks(restarts), by_restarts));
   }
   std::printf("  bytes per entry: columns %.1f   restart points %.1f\n", per_entry(columns),

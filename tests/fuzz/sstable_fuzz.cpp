@@ -75,7 +75,7 @@ std::string table_with(Role role, std::string_view payload) {
   BlockSealer sealer(identity, 1);
   TableFooter footer;
   footer.identity = identity;
-  std::string file = encode_table_header(identity);
+  std::string file = encode_table_header(identity, kTableFormatVersion);
   if (role == kLz4 || role == kZstd) {
     const uint64_t claimed = payload.size() < 2 ? 0 : load_fixed16(payload.data());
     file += sealed_as(sealer, payload.substr(std::min<std::size_t>(2, payload.size())),

@@ -9,7 +9,7 @@ namespace kvhost::engine {
 
 namespace {
 
-// The header, heads, tags and numbers of an ordinary block: the reader's search would fetch these
+// The header, tags, lengths and numbers of an ordinary block: the reader's search would fetch these
 // lines one after the other, and only after the frame's.
 void prefetch_front(const char* block) {
   constexpr std::size_t kLine = 64;

@@ -37,6 +37,8 @@ Status check_options(const Options& options) {
     return Status(StatusCode::INVALID_ARGUMENT, "engine options: " + what);
   };
   if (options.memtable_size < 4096) return refuse("memtable_size must be at least 4 KiB");
+  if (options.table_format < 1 || options.table_format > kTableFormatVersion)
+    return refuse("table_format must be 1 or 2");
   if (options.max_immutable_memtables < 1) return refuse("max_immutable_memtables must be above 0");
   if (options.wal_segment_size < 8192 || options.wal_segment_size % 4096 != 0) {
     return refuse("wal_segment_size must be at least 8 KiB and a multiple of 4 KiB");
@@ -221,6 +223,8 @@ TableOptions EngineImpl::table_options() const {
   table.codec = table_codec(options_.compression);
   table.block_bytes = options_.block_size;
   table.filter_bits_per_key = options_.bits_per_key;
+  table.version = options_.table_format;
+  table.version_limit = environment_.table_format_limit;
   return table;
 }
 

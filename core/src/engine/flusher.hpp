@@ -37,7 +37,7 @@ class Flusher {
   };
 
   Flusher(const Dependencies& dependencies, TableOptions table)
-      : with_(dependencies), table_(table) {}
+      : with_(dependencies), table_(std::move(table)) {}
 
   // The log whose segments are given up after flushes; null while there is none.
   void set_wal(Wal* wal) { wal_ = wal; }

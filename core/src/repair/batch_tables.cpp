@@ -44,6 +44,7 @@ Status BatchTables::write() {
   TableOptions options;
   options.identity = FileIdentity::random();
   options.codec = Codec::kLz4;
+  options.version = kFirstTableFormatVersion;
   TableBuilder builder(options, std::move(file), path);
   const auto records = memtable_->iterator();
   for (records->seek_to_first(); records->valid(); records->next()) {

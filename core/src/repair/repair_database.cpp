@@ -260,6 +260,7 @@ class Repair {
     const OlderData nothing_older;
     TableOptions table_options;
     table_options.codec = Codec::kLz4;
+    table_options.version = kFirstTableFormatVersion;
     SplitRules split;
     split.file_bytes = options_.target_file_size;
     MergePart merge(

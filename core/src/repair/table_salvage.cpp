@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "repair/whole_tables.hpp"
+#include "sstable/block_upgrade.hpp"
 #include "sstable/data_block.hpp"
 #include "sstable/fences.hpp"
 #include "sstable/filter.hpp"
@@ -124,8 +125,8 @@ class BlockCopier {
   Status copy_records(const FileMetadata* known) {
     uint64_t copied_to = kTableHeaderBytes;
     for (const BlockHandle& handle : from_.data_blocks()) {
-      const auto opened = from_.open(handle, BlockKind::kData);
-      if (!opened || !DataBlock::check(opened->payload).empty()) continue;
+      auto opened = from_.open(handle, BlockKind::kData);
+      if (!opened || !check_and_upgrade(*opened).empty()) continue;
       const DataBlock block(opened->payload);
       if (handle.offset != copied_to) note_gap(copied_to, shown_key(block.key(0)));
       for (std::size_t i = 0; i < block.entries(); ++i) KVHOST_TRY(copy_record(block, i));
@@ -165,8 +166,8 @@ class BlockCopier {
     }
     last_key_ = std::move(key);
     last_sequence_ = sequence;
-    return to_.add(
-        {last_key_, block.value(entry), sequence, block.type(entry), block.expires_at_ms(entry)});
+    return to_.add({last_key_, block.value(block.position(entry)), sequence, block.type(entry),
+                    block.expires_at_ms(entry)});
   }
 
   void note_gap(uint64_t offset, const std::string& until) {
@@ -197,6 +198,7 @@ Result<SalvagedTable> salvage_table(FileSystem& files, const std::string& path,
   TableOptions options;
   options.identity = FileIdentity::random();
   options.codec = known != nullptr ? known->codec : Codec::kLz4;
+  options.version = kFirstTableFormatVersion;
   TableBuilder builder(options, std::move(file), new_path);
   BlockCopier copier(corrupt, builder, path);
   KVHOST_TRY(copier.copy_records(known));

@@ -16,9 +16,10 @@ namespace kvhost::engine {
 
 class BlockBatch {
  public:
-  // From the entry `first` on, at least one and at most `wanted`. Requires first < block.entries()
-  // and 1 <= wanted <= kBatchRecords.
-  std::span<const Record> decode(const DataBlock& block, std::size_t first, std::size_t wanted);
+  // From `first` on, at least one and at most `wanted`, and moves `first` past them. `previous` is
+  // the key before `first`. Requires an entry and 1 <= wanted <= kBatchRecords.
+  std::span<const Record> decode(const DataBlock& block, BlockPosition& first,
+                                 std::string_view previous, std::size_t wanted);
 
  private:
   BatchRoom records_;

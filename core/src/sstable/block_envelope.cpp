@@ -174,9 +174,8 @@ Result<OpenedBlock> open_block(std::string_view stored, BlockKind kind, uint64_t
       return block;
     case Codec::kLz4:
     case Codec::kZstd: {
-      KVHOST_TRY_ASSIGN(block.decompressed,
-                        decompress(body, block.codec, payload_bytes, offset, path));
-      block.payload = block.decompressed.view();
+      KVHOST_TRY_ASSIGN(block.owned, decompress(body, block.codec, payload_bytes, offset, path));
+      block.payload = block.owned.view();
       return block;
     }
   }

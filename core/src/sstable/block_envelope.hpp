@@ -69,10 +69,10 @@ class BlockSealer {
   std::unique_ptr<Zstd> zstd_;
 };
 
-// A block that passed: its payload is a part of the stored bytes, or was decompressed.
+// A block that passed: its payload is a part of the stored bytes, or of `owned`.
 struct OpenedBlock {
   // Empty when the payload lies in the stored bytes.
-  BlockBuffer decompressed;
+  BlockBuffer owned;
   std::string_view payload;
   Codec codec = Codec::kNone;
 };

@@ -1,264 +1,226 @@
 #include "sstable/data_block.hpp"
 
-#include <bit>
+#include <algorithm>
 #include <cstring>
 
 #include "base/prefetch.hpp"
-
-#if defined(__SSE2__)
-#include <emmintrin.h>
-#endif
+#include "sstable/block_envelope.hpp"
+#include "sstable/shared_prefix.hpp"
 
 namespace kvhost::engine {
 namespace {
 
-uint64_t tail_bytes_of(uint64_t suffix_size) {
-  return suffix_size <= kHeadBytes ? 0 : suffix_size - kHeadBytes;
+// The last lines of a range, as many as a processor fetches at a time.
+void prefetch_range(const char* begin, const char* end) {
+  constexpr std::ptrdiff_t kLine = 64;
+  constexpr std::ptrdiff_t kMostLines = 16;
+  prefetch_line(begin);
+  const std::ptrdiff_t bytes = std::min(end - begin, kMostLines * kLine);
+  for (std::ptrdiff_t back = 0; back < bytes; back += kLine) prefetch_line(end - back);
 }
 
-bool is_one_of(uint8_t width, std::initializer_list<uint8_t> allowed) {
-  for (const uint8_t one : allowed) {
-    if (width == one) return true;
-  }
-  return false;
-}
-
-uint64_t load_width(const char* from, uint8_t width, std::size_t entry) {
-  return width == 2 ? load_fixed16(from + entry * 2) : load_fixed32(from + entry * 4);
-}
-
-// Ends of a column never go back and the last is `total`.
-bool ends_are_sound(const char* ends, uint8_t width, std::size_t entries, uint64_t total) {
-  uint64_t last = 0;
-  for (std::size_t i = 0; i < entries; ++i) {
-    const uint64_t end = load_width(ends, width, i);
-    if (end < last) return false;
-    last = end;
-  }
-  return last == total;
+bool has_known_widths(const DataBlockHeader& header) {
+  const auto is_number = [](uint8_t width) { return width <= 4 || width == 8; };
+  return header.key_width >= 1 && header.key_width <= 4 && header.value_width <= 4 &&
+         is_number(header.sequence_width) && is_number(header.expiry_width) &&
+         header.types <= DataBlockHeader::Types::kColumn;
 }
 
 }  // namespace
 
 void DataBlockHeader::store(char* to) const {
-  std::memset(to, 0, kBytes);
   store_fixed32(to, entries);
-  to[4] = static_cast<char>(sequence_width);
-  to[5] = static_cast<char>(expiry_width);
-  to[6] = static_cast<char>(key_width);
-  to[7] = static_cast<char>(value_width);
-  store_fixed32(to + 8, prefix_size);
-  store_fixed32(to + 12, suffix_size);
-  store_fixed32(to + 16, value_size);
-  to[20] = static_cast<char>(types);
-  store_fixed64(to + 24, sequence_base);
-  store_fixed64(to + 32, expiry_base);
-  store_fixed32(to + 40, tails_bytes);
-  store_fixed32(to + 44, values_bytes);
+  to[kMarkerOffset] = kMarker;
+  to[5] = static_cast<char>(key_width);
+  to[6] = static_cast<char>(value_width);
+  to[7] = static_cast<char>(sequence_width);
+  to[8] = static_cast<char>(expiry_width);
+  to[9] = static_cast<char>(types);
+  to[10] = to[11] = 0;
+  store_fixed32(to + 12, key_bytes);
+  store_fixed32(to + 16, value_bytes);
+  store_fixed64(to + 20, sequence_base);
+  store_fixed64(to + 28, expiry_base);
 }
 
 DataBlockHeader DataBlockHeader::load(const char* from) {
-  DataBlockHeader header;
-  header.entries = load_fixed32(from);
-  header.sequence_width = static_cast<uint8_t>(from[4]);
-  header.expiry_width = static_cast<uint8_t>(from[5]);
-  header.key_width = static_cast<uint8_t>(from[6]);
-  header.value_width = static_cast<uint8_t>(from[7]);
-  header.prefix_size = load_fixed32(from + 8);
-  header.suffix_size = load_fixed32(from + 12);
-  header.value_size = load_fixed32(from + 16);
-  header.types = static_cast<Types>(from[20]);
-  header.sequence_base = load_fixed64(from + 24);
-  header.expiry_base = load_fixed64(from + 32);
-  header.tails_bytes = load_fixed32(from + 40);
-  header.values_bytes = load_fixed32(from + 44);
-  return header;
+  return {.entries = load_fixed32(from),
+          .key_width = static_cast<uint8_t>(from[5]),
+          .value_width = static_cast<uint8_t>(from[6]),
+          .sequence_width = static_cast<uint8_t>(from[7]),
+          .expiry_width = static_cast<uint8_t>(from[8]),
+          .types = static_cast<Types>(from[9]),
+          .key_bytes = load_fixed32(from + 12),
+          .value_bytes = load_fixed32(from + 16),
+          .sequence_base = load_fixed64(from + 20),
+          .expiry_base = load_fixed64(from + 28)};
 }
 
-uint64_t DataBlockHeader::block_bytes() const {
-  const uint64_t per_entry = kHeadBytes + 1 + sequence_width + expiry_width +
-                             (types == Types::kColumn ? 1u : 0u) + 2u * key_width + value_width;
-  return kBytes + entries * per_entry + prefix_size + tails_bytes + values_bytes;
+DataBlock::DataBlock(std::string_view bytes) {
+  const DataBlockHeader header = DataBlockHeader::load(bytes.data());
+  entries_ = header.entries;
+  const char* at = bytes.data() + DataBlockHeader::kBytes;
+  const auto next_column = [&](uint8_t width) {
+    const BlockColumn column(at, width);
+    at += entries_ * width;
+    return column;
+  };
+  tags_ = next_column(1);
+  shared_ = next_column(header.key_width);
+  rests_ = next_column(header.key_width);
+  value_sizes_ = next_column(header.value_width);
+  sequences_ = next_column(header.sequence_width);
+  types_ = next_column(header.types == DataBlockHeader::Types::kColumn ? 1 : 0);
+  expiries_ = next_column(header.expiry_width);
+  keys_ = at;
+  values_ = keys_ + header.key_bytes;
+  end_ = values_ + header.value_bytes;
+  sequence_base_ = header.sequence_base;
+  expiry_base_ = header.expiry_base;
+  if (header.value_width == 0) value_size_ = header.value_bytes / header.entries;
+  if (header.types == DataBlockHeader::Types::kAllTombstones) one_type_ = RecordType::kTombstone;
 }
 
 std::string DataBlock::check(std::string_view bytes) {
-  const auto differ = [](const char* what, uint64_t expected, uint64_t found) {
-    return std::string(what) + ": expected " + std::to_string(expected) + ", found " +
-           std::to_string(found);
-  };
   if (bytes.size() < DataBlockHeader::kBytes) {
-    return differ("data block is shorter than its header", DataBlockHeader::kBytes, bytes.size());
+    return "data block is shorter than its header: " +
+           expected_found(DataBlockHeader::kBytes, bytes.size());
   }
   const DataBlockHeader header = DataBlockHeader::load(bytes.data());
-  if (!is_one_of(header.sequence_width, {0, 1, 2, 4, 8}) ||
-      !is_one_of(header.expiry_width, {0, 1, 2, 4, 8}) || !is_one_of(header.key_width, {0, 2, 4}) ||
-      !is_one_of(header.value_width, {0, 2, 4}) || header.types > DataBlockHeader::Types::kColumn) {
+  if (bytes[DataBlockHeader::kMarkerOffset] != DataBlockHeader::kMarker ||
+      !has_known_widths(header)) {
     return "data block has a column width or type that this version does not support";
   }
   if (header.entries == 0) return "data block has no entries";
   if (header.block_bytes() != bytes.size()) {
-    return differ("data block's size does not match its header", bytes.size(),
-                  header.block_bytes());
-  }
-  const uint64_t n = header.entries;
-  if (header.key_width == 0 && n * tail_bytes_of(header.suffix_size) != header.tails_bytes) {
-    return differ("data block has the wrong total key size", n * tail_bytes_of(header.suffix_size),
-                  header.tails_bytes);
-  }
-  if (header.value_width == 0 && n * header.value_size != header.values_bytes) {
-    return differ("data block has the wrong total value size", n * header.value_size,
-                  header.values_bytes);
+    return "data block's size does not match its header: " +
+           expected_found(bytes.size(), header.block_bytes());
   }
   const DataBlock block(bytes);
-  if (header.value_width != 0 &&
-      !ends_are_sound(block.value_ends_, header.value_width, n, header.values_bytes)) {
-    return "data block's value offsets are out of order";
+  const BlockPosition end = block.position(header.entries);
+  if (end.key_offset != header.key_bytes) {
+    return "data block has the wrong total key size: " +
+           expected_found(end.key_offset, header.key_bytes);
   }
-  if (header.key_width != 0) {
-    if (!ends_are_sound(block.tail_ends_, header.key_width, n, header.tails_bytes)) {
-      return "data block's key offsets are out of order";
-    }
-    for (std::size_t i = 0; i < n; ++i) {
-      if (tail_bytes_of(block.suffix_size(i)) != block.tail(i).size()) {
-        return "data block's key sizes and key offsets disagree at entry " + std::to_string(i);
-      }
-    }
+  if (end.value_offset != header.value_bytes) {
+    return "data block has the wrong total value size: " +
+           expected_found(end.value_offset, header.value_bytes);
   }
-  for (std::size_t i = 0; block.types_ != nullptr && i < n; ++i) {
-    if (block.type(i) != RecordType::kPut && block.type(i) != RecordType::kTombstone) {
-      return "data block has a record of unknown type at entry " + std::to_string(i);
+  std::size_t previous_size = 0;
+  for (std::size_t entry = 0; entry < header.entries; ++entry) {
+    if (block.shared(entry) > previous_size) {
+      return "data block's entry " + std::to_string(entry) +
+             " shares more bytes than the previous key has";
+    }
+    previous_size = block.key_size(entry);
+  }
+  for (std::size_t entry = 0; block.types_.width() != 0 && entry < header.entries; ++entry) {
+    if (block.type(entry) != RecordType::kPut && block.type(entry) != RecordType::kTombstone) {
+      return "data block has a record of unknown type at entry " + std::to_string(entry);
     }
   }
   return {};
 }
 
-DataBlock::DataBlock(std::string_view bytes) {
-  const DataBlockHeader header = DataBlockHeader::load(bytes.data());
-  const std::size_t n = header.entries;
-  entries_ = n;
-  sequence_width_ = header.sequence_width;
-  expiry_width_ = header.expiry_width;
-  key_width_ = header.key_width;
-  value_width_ = header.value_width;
-  prefix_size_ = header.prefix_size;
-  suffix_size_ = header.suffix_size;
-  tail_size_ = tail_bytes_of(header.suffix_size);
-  value_size_ = header.value_size;
-  sequence_base_ = header.sequence_base;
-  expiry_base_ = header.expiry_base;
-  heads_ = bytes.data() + DataBlockHeader::kBytes;
-  tags_ = heads_ + n * kHeadBytes;
-  sequences_ = tags_ + n;
-  const char* at = sequences_ + n * sequence_width_;
-  if (header.types == DataBlockHeader::Types::kColumn) {
-    types_ = at;
-    at += n;
-  } else {
-    one_type_ = static_cast<uint8_t>(header.types == DataBlockHeader::Types::kAllPuts
-                                         ? RecordType::kPut
-                                         : RecordType::kTombstone);
+// The bytes before `needed` come from the last earlier entry that shares fewer. There is one,
+// because the first entry shares nothing, and check() has proved that its key is long enough.
+template <typename Visit>
+bool DataBlock::visit_key(const BlockPosition& at, std::size_t known, Visit visit) const {
+  std::size_t entry = at.entry;
+  std::size_t offset = at.key_offset;
+  std::size_t needed = key_size(entry);
+  for (;;) {
+    const std::size_t begin = shared(entry);
+    if (!visit(begin, std::string_view(keys_ + offset, needed - begin))) return false;
+    if (begin <= known) return true;
+    needed = begin;
+    const std::size_t source = shared_.last_below(entry, needed);
+    offset -= rests_.sum(source, entry);
+    entry = source;
   }
-  expiries_ = at;
-  suffix_sizes_ = expiries_ + n * expiry_width_;
-  tail_ends_ = suffix_sizes_ + n * key_width_;
-  value_ends_ = tail_ends_ + n * key_width_;
-  prefix_ = value_ends_ + n * value_width_;
-  tails_ = prefix_ + prefix_size_;
-  values_ = tails_ + header.tails_bytes;
 }
 
-std::optional<std::size_t> DataBlock::find_first(std::string_view suffix, uint64_t suffix_head,
-                                                 uint8_t tag) const {
-  std::size_t from = 0;
-#if defined(__SSE2__)
-  const __m128i wanted = _mm_set1_epi8(static_cast<char>(tag));
-  for (; from + 16 <= entries_; from += 16) {
-    const __m128i tags = _mm_loadu_si128(reinterpret_cast<const __m128i*>(tags_ + from));
-    auto hits = static_cast<unsigned>(_mm_movemask_epi8(_mm_cmpeq_epi8(tags, wanted)));
-    for (; hits != 0; hits &= hits - 1) {
-      const std::size_t entry = from + static_cast<unsigned>(std::countr_zero(hits));
-      prefetch(entry);
-      if (is_key(entry, suffix, suffix_head)) return entry;
-    }
-  }
-#endif
-  for (; from < entries_; ++from) {
-    if (this->tag(from) == tag && is_key(from, suffix, suffix_head)) return from;
-  }
-  return std::nullopt;
+void DataBlock::store_key(const BlockPosition& at, std::size_t known, char* to) const {
+  visit_key(at, known, [to](std::size_t begin, std::string_view bytes) {
+    bytes.copy(to + begin, bytes.size());
+    return true;
+  });
 }
 
-void DataBlock::prefetch_tags() const {
-  constexpr std::size_t kLine = 64;
-  for (std::size_t at = 0; at < entries_; at += kLine) prefetch_line(tags_ + at);
-  prefetch_line(tags_ + entries_ - 1);
-  prefetch_line(prefix_);
-  prefetch_line(prefix_ + prefix_size_);
-}
-
-void DataBlock::prefetch_tagged(uint8_t tag) const {
-  const std::string_view tags(tags_, entries_);
-  const auto wanted = static_cast<char>(tag);
-  for (auto entry = tags.find(wanted); entry != tags.npos; entry = tags.find(wanted, entry + 1)) {
-    prefetch_line(heads_ + entry * kHeadBytes);
-    prefetch_line(sequences_ + entry * sequence_width_);
-    if (key_width_ == 0 && value_width_ == 0) {
-      prefetch(entry);
-    } else {
-      // Where its bytes lie would have to be waited for.
-      prefetch_line(suffix_sizes_ + entry * key_width_);
-      prefetch_line(tail_ends_ + entry * key_width_);
-      prefetch_line(value_ends_ + entry * value_width_);
-    }
-  }
+std::string DataBlock::key(std::size_t entry) const {
+  std::string key(key_size(entry), '\0');
+  store_key(position(entry), 0, key.data());
+  return key;
 }
 
 DataBlock::Match DataBlock::find(std::string_view key, uint8_t tag,
                                  SequenceNumber max_sequence) const {
-  if (key.size() < prefix_size_) return {};
-  const std::string_view suffix = key.substr(prefix_size_);
-  const uint64_t suffix_head = key_head(suffix);
-  const std::optional<std::size_t> first = find_first(suffix, suffix_head, tag);
-  // The prefix lies in a line of its own, which has had time to arrive.
-  if (!first || !key.starts_with(prefix())) return {};
-  for (std::size_t entry = *first;; ++entry) {
-    if (entry == entries_) return {std::nullopt, true};
-    if (entry != *first && !is_key(entry, suffix, suffix_head)) return {};
-    if (sequence(entry) <= max_sequence) return {entry, false};
+  BlockPosition at;
+  const bool is_found = tags_.find_byte(entries_, tag, [&](std::size_t entry) {
+    if (key_size(entry) != key.size()) return false;
+    at = position(entry);
+    prefetch(at);
+    return visit_key(at, 0, [key](std::size_t begin, std::string_view bytes) {
+      return shared_prefix({key.data() + begin, bytes.size()}, bytes) == bytes.size();
+    });
+  });
+  if (!is_found) return {};
+  while (sequence(at.entry) > max_sequence) {
+    at = after(at);
+    if (at.entry == entries_) return {std::nullopt, true};
+    if (shared(at.entry) != key.size() || rests_[at.entry] != 0) return {};
   }
+  return {at, false};
 }
 
-std::size_t DataBlock::lower_bound(std::string_view key, SequenceNumber wanted) const {
-  const int by_prefix = prefix().compare(key.substr(0, prefix_size_));
-  if (by_prefix != 0) return by_prefix > 0 ? 0 : entries_;
-  const std::string_view suffix = key.substr(prefix_size_);
-  const uint64_t suffix_head = key_head(suffix);
-  const std::string_view suffix_tail = key_tail(suffix);
-  std::size_t low = heads_below(heads_, entries_, suffix_head);
-  std::size_t high = suffix_head == UINT64_MAX ? entries_
-                                               : low + heads_below(heads_ + low * kHeadBytes,
-                                                                   entries_ - low, suffix_head + 1);
-  while (low < high) {
-    const std::size_t middle = low + (high - low) / 2;
-    const int order =
-        compare_past_head(suffix_size(middle), tail(middle), suffix.size(), suffix_tail);
-    const bool before = order != 0 ? order < 0 : sequence(middle) > wanted;
-    if (before) {
-      low = middle + 1;
-    } else {
-      high = middle;
+// An entry that shares more than `matched` bytes with its predecessor is lower than the key for the
+// same reason, and one that shares fewer is higher. Only the others are compared.
+BlockPosition DataBlock::lower_bound_from(const BlockPosition& first, std::size_t matched,
+                                          std::string_view key, SequenceNumber sequence) const {
+  std::size_t entry = first.entry;
+  std::size_t offset = first.key_offset;
+  for (; entry < entries_; offset += rests_[entry++]) {
+    if (shared(entry) > matched) {
+      const std::size_t next = shared_.first_at_most(entry + 1, entries_, matched);
+      offset += rests_.sum(entry, next);
+      entry = next;
+      if (entry == entries_) break;
+    }
+    if (shared(entry) < matched) break;
+    const std::string_view own(keys_ + offset, rests_[entry]);
+    const std::size_t same = shared_prefix(own, key.substr(matched));
+    matched += same;
+    if (matched == key.size()) {
+      if (same != own.size() || this->sequence(entry) <= sequence) break;
+    } else if (same != own.size() &&
+               static_cast<uint8_t>(own[same]) > static_cast<uint8_t>(key[matched])) {
+      break;
     }
   }
-  return low;
+  return {entry, offset, value_offset(entry)};
 }
 
-std::string DataBlock::key(std::size_t entry) const {
-  const std::size_t size = key_size(entry);
-  std::string key(std::max(size, prefix_size_) + kHeadBytes, '\0');
-  std::memcpy(key.data(), prefix_, prefix_size_);
-  store_suffix(entry, key.data());
-  key.resize(size);
-  return key;
+BlockPosition DataBlock::lower_bound(std::string_view key, SequenceNumber sequence) const {
+  prefetch_range(keys_, values_);
+  return lower_bound_from({}, 0, key, sequence);
+}
+
+void DataBlock::prefetch(const BlockPosition& at) const {
+  const std::string_view bytes = value(at);
+  prefetch_range(keys_, keys_ + at.key_offset + rests_[at.entry]);
+  prefetch_line(sequences_.address(at.entry));
+  prefetch_line(bytes.data());
+  prefetch_line(bytes.data() + bytes.size() / 2);
+  prefetch_line(bytes.data() + bytes.size());
+}
+
+void DataBlock::prefetch_tags() const { prefetch_range(tags_.address(0), sequences_.address(0)); }
+
+void DataBlock::prefetch_tagged(uint8_t tag) const {
+  tags_.find_byte(entries_, tag, [this](std::size_t entry) {
+    prefetch(position(entry));
+    return false;
+  });
 }
 
 }  // namespace kvhost::engine

@@ -1,9 +1,11 @@
-// A data block as it lies on disk and in memory: columns of one table's block, searched in place.
+// A data block as it lies on disk and in memory. Each key is stored without the bytes that it
+// shares with the previous one, and neither a lookup nor a seek rebuilds a key.
 //
 // Threads:   a view; any.
 // Lifetime:  borrows the block's bytes.
-// Errors:    check() must have passed once on these bytes; the other functions then stay inside
-// them. Format:    docs/formats/sstable.md, "Data block"
+// Errors:    check() must have passed once on these bytes. The other functions then stay inside
+//            them.
+// Format:    docs/formats/sstable.md, "Data block"
 #pragma once
 
 #include <cstddef>
@@ -12,163 +14,144 @@
 #include <string>
 #include <string_view>
 
-#include "base/coding.hpp"
-#include "base/prefetch.hpp"
 #include "format/key_head.hpp"
 #include "format/record.hpp"
+#include "sstable/block_column.hpp"
 
 namespace kvhost::engine {
 
-// How many bytes an entry takes in a column: 0 says that all entries share one value.
+// A width is the number of bytes that an entry takes in a column.
 struct DataBlockHeader {
-  static constexpr std::size_t kBytes = 48;
+  static constexpr std::size_t kBytes = 36;
+  // At this offset, version 1 has a width, which is never this large.
+  static constexpr std::size_t kMarkerOffset = 4;
+  static constexpr char kMarker = '\xF2';
   enum class Types : uint8_t { kAllPuts = 0, kAllTombstones = 1, kColumn = 2 };
 
   uint32_t entries = 0;
-  uint8_t sequence_width = 0;  // 0 1 2 4 8
-  uint8_t expiry_width = 0;    // 0 1 2 4 8
-  uint8_t key_width = 0;       // 0 2 4
-  uint8_t value_width = 0;     // 0 2 4
-  uint32_t prefix_size = 0;
-  uint32_t suffix_size = 0;  // of every key, when key_width is 0
-  uint32_t value_size = 0;   // of every value, when value_width is 0
+  uint8_t key_width = 1;
+  uint8_t value_width = 0;  // 0: all values have the same size
+  uint8_t sequence_width = 0;
+  uint8_t expiry_width = 0;
   Types types = Types::kAllPuts;
+  uint32_t key_bytes = 0;
+  uint32_t value_bytes = 0;
   uint64_t sequence_base = 0;
   uint64_t expiry_base = 0;
-  uint32_t tails_bytes = 0;
-  uint32_t values_bytes = 0;
 
   void store(char* to) const;
   static DataBlockHeader load(const char* from);
-  // Bytes of the whole block.
-  uint64_t block_bytes() const;
+  uint64_t block_bytes() const {
+    const uint64_t per_entry = 1U + 2U * key_width + value_width + sequence_width + expiry_width +
+                               (types == Types::kColumn ? 1U : 0U);
+    return kBytes + entries * per_entry + key_bytes + value_bytes;
+  }
 };
 
-// One byte of a key's hash, so that an exact search touches few heads.
+// One byte of a key's hash, so that a lookup compares few keys.
 inline uint8_t key_tag(uint64_t hash) { return static_cast<uint8_t>(hash >> 24); }
+
+// The key_head() of a key that has `shared` bytes of the key with the head `previous`, followed by
+// `rest`. Loading it from a key that was just put together would wait for those stores.
+inline uint64_t next_head(uint64_t previous, std::size_t shared, std::string_view rest) {
+  if (shared >= kHeadBytes) return previous;
+  return (previous & ~(UINT64_MAX >> (8 * shared))) | key_head(rest) >> (8 * shared);
+}
+
+// An entry, and where the rest of its key and its value begin.
+struct BlockPosition {
+  std::size_t entry = 0;
+  std::size_t key_offset = 0;
+  std::size_t value_offset = 0;
+};
 
 class DataBlock {
  public:
   DataBlock() = default;
   explicit DataBlock(std::string_view bytes);
 
-  // Says what is wrong with the structure of bytes that are to be a data block; empty when nothing
-  // is.
+  // Says what is wrong with the structure of the bytes; empty if nothing is.
   static std::string check(std::string_view bytes);
 
   std::size_t entries() const { return entries_; }
-  std::string_view prefix() const { return {prefix_, prefix_size_}; }
 
   struct Match {
-    // The entry, or none.
-    std::optional<std::size_t> entry;
-    // Older versions of the key may stand in the next block.
-    bool at_end = false;
+    std::optional<BlockPosition> position;
+    bool at_end = false;  // older versions of the key may be in the next block
   };
   // The newest version of `key` with a number not above `max_sequence`.
   Match find(std::string_view key, uint8_t tag, SequenceNumber max_sequence) const;
-  // The first entry at or after (key, sequence) in internal order; entries() when there is none.
-  std::size_t lower_bound(std::string_view key, SequenceNumber sequence) const;
+  // The first entry at or after (key, sequence) in internal order, or position(entries()). That
+  // entry's shared bytes are a prefix of `key`.
+  BlockPosition lower_bound(std::string_view key, SequenceNumber sequence) const;
+  // The same from `first` on. The entry before it is lower, and has `matched` bytes of `key`.
+  BlockPosition lower_bound_from(const BlockPosition& first, std::size_t matched,
+                                 std::string_view key, SequenceNumber sequence) const;
 
-  SequenceNumber sequence(std::size_t entry) const {
-    return sequence_base_ + column(sequences_, sequence_width_, entry);
+  BlockPosition position(std::size_t entry) const {
+    return {entry, rests_.sum(0, entry), value_offset(entry)};
   }
+  BlockPosition after(const BlockPosition& at) const {
+    return {at.entry + 1, at.key_offset + rests_[at.entry], at.value_offset + value_size(at.entry)};
+  }
+  BlockPosition before(const BlockPosition& at) const {
+    const std::size_t entry = at.entry - 1;
+    return {entry, at.key_offset - rests_[entry], at.value_offset - value_size(entry)};
+  }
+
+  uint8_t tag(std::size_t entry) const { return static_cast<uint8_t>(tags_[entry]); }
+  SequenceNumber sequence(std::size_t entry) const { return sequence_base_ + sequences_[entry]; }
   RecordType type(std::size_t entry) const {
-    return static_cast<RecordType>(types_ == nullptr ? one_type_
-                                                     : static_cast<uint8_t>(types_[entry]));
+    return types_.width() == 0 ? one_type_ : static_cast<RecordType>(types_[entry]);
   }
   uint64_t expires_at_ms(std::size_t entry) const {
-    if (expiry_width_ == 0) return 0;
-    const uint64_t stored = column(expiries_, expiry_width_, entry);
+    const uint64_t stored = expiries_[entry];
     return stored == 0 ? 0 : expiry_base_ + stored - 1;
   }
-  std::string_view value(std::size_t entry) const {
-    if (value_width_ == 0) return {values_ + entry * value_size_, value_size_};
-    const uint64_t begin = entry == 0 ? 0 : column(value_ends_, value_width_, entry - 1);
-    return {values_ + begin, column(value_ends_, value_width_, entry) - begin};
+  std::string_view value(const BlockPosition& at) const {
+    return {values_ + at.value_offset, value_size(at.entry)};
   }
-  uint64_t head(std::size_t entry) const { return load_fixed64(heads_ + entry * kHeadBytes); }
-  // What follows prefix and head in the key.
-  std::string_view tail(std::size_t entry) const {
-    if (key_width_ == 0) return {tails_ + entry * tail_size_, tail_size_};
-    const uint64_t begin = entry == 0 ? 0 : column(tail_ends_, key_width_, entry - 1);
-    return {tails_ + begin, column(tail_ends_, key_width_, entry) - begin};
+  // The key is this many bytes of the previous key, followed by rest().
+  std::size_t shared(std::size_t entry) const { return shared_[entry]; }
+  std::string_view rest(const BlockPosition& at) const {
+    return {keys_ + at.key_offset, rests_[at.entry]};
   }
-  uint8_t tag(std::size_t entry) const { return static_cast<uint8_t>(tags_[entry]); }
-  std::size_t key_size(std::size_t entry) const { return prefix_size_ + suffix_size(entry); }
-  // Brings the rest of the key and the value near: they lie in lines of their own.
-  void prefetch(std::size_t entry) const {
-    const std::string_view bytes = value(entry);
-    prefetch_line(tail(entry).data());
-    prefetch_line(bytes.data());
-    prefetch_line(bytes.data() + bytes.size() / 2);
-    prefetch_line(bytes.data() + bytes.size());
-  }
-  // Ahead of find(), one after the other: the tags and the prefix; the entries that have `tag`.
+  std::size_t key_size(std::size_t entry) const { return shared_[entry] + rests_[entry]; }
+  // Completes the key in `to`, which has key_size() bytes, of which the first `known` are right.
+  void store_key(const BlockPosition& at, std::size_t known, char* to) const;
+  std::string key(std::size_t entry) const;
+  const char* end() const { return end_; }
+
+  // Ahead of find(), one after the other: the columns, and then the entries that have `tag`.
   void prefetch_tags() const;
   void prefetch_tagged(uint8_t tag) const;
-  // Writes the key to `to`, which has room for key_size() + 8 bytes and holds the prefix already.
-  void store_suffix(std::size_t entry, char* to) const {
-    store_head(to + prefix_size_, head(entry));
-    const std::string_view rest = tail(entry);
-    std::memcpy(to + prefix_size_ + kHeadBytes, rest.data(), rest.size());
-  }
-  std::string key(std::size_t entry) const;
-  // The entry whose key the caller has put together; `prefix_head` is key_head(prefix()).
-  Record record(std::size_t entry, std::string_view key, uint64_t prefix_head) const {
-    const uint64_t whole_head =
-        prefix_size_ >= kHeadBytes ? prefix_head : prefix_head | head(entry) >> (8 * prefix_size_);
-    return {key, value(entry), sequence(entry), type(entry), expires_at_ms(entry), whole_head};
-  }
 
  private:
-  static uint64_t column(const char* from, uint8_t width, std::size_t entry) {
-    switch (width) {
-      case 0:
-        return 0;
-      case 1:
-        return static_cast<uint8_t>(from[entry]);
-      case 2:
-        return load_fixed16(from + entry * 2);
-      case 4:
-        return load_fixed32(from + entry * 4);
-      default:
-        return load_fixed64(from + entry * 8);
-    }
+  std::size_t value_size(std::size_t entry) const { return value_size_ + value_sizes_[entry]; }
+  std::size_t value_offset(std::size_t entry) const {
+    return value_sizes_.width() == 0 ? entry * value_size_ : value_sizes_.sum(0, entry);
   }
-  std::size_t suffix_size(std::size_t entry) const {
-    return key_width_ == 0 ? suffix_size_ : column(suffix_sizes_, key_width_, entry);
-  }
-  bool is_key(std::size_t entry, std::string_view suffix, uint64_t suffix_head) const {
-    return head(entry) == suffix_head && suffix_size(entry) == suffix.size() &&
-           tail(entry) == key_tail(suffix);
-  }
-  std::optional<std::size_t> find_first(std::string_view suffix, uint64_t suffix_head,
-                                        uint8_t tag) const;
+  void prefetch(const BlockPosition& at) const;
+  // Calls `visit(begin, bytes)` for each piece of the key that is not among its first `known`
+  // bytes, from the last piece to the first, while it returns true.
+  template <typename Visit>
+  bool visit_key(const BlockPosition& at, std::size_t known, Visit visit) const;
 
   std::size_t entries_ = 0;
-  const char* heads_ = nullptr;
-  const char* tags_ = nullptr;
-  const char* sequences_ = nullptr;
-  const char* types_ = nullptr;  // null: one_type_
-  const char* expiries_ = nullptr;
-  const char* suffix_sizes_ = nullptr;
-  const char* tail_ends_ = nullptr;
-  const char* value_ends_ = nullptr;
-  const char* prefix_ = nullptr;
-  const char* tails_ = nullptr;
+  BlockColumn tags_;
+  BlockColumn shared_;
+  BlockColumn rests_;
+  BlockColumn value_sizes_;
+  BlockColumn sequences_;
+  BlockColumn types_;
+  BlockColumn expiries_;
+  const char* keys_ = nullptr;
   const char* values_ = nullptr;
+  const char* end_ = nullptr;
   uint64_t sequence_base_ = 0;
   uint64_t expiry_base_ = 0;
-  std::size_t prefix_size_ = 0;
-  std::size_t suffix_size_ = 0;
-  std::size_t tail_size_ = 0;
-  std::size_t value_size_ = 0;
-  uint8_t sequence_width_ = 0;
-  uint8_t expiry_width_ = 0;
-  uint8_t key_width_ = 0;
-  uint8_t value_width_ = 0;
-  uint8_t one_type_ = 0;
+  std::size_t value_size_ = 0;  // of every value; 0 if there is a column
+  RecordType one_type_ = RecordType::kPut;
 };
 
 }  // namespace kvhost::engine

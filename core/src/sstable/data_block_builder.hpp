@@ -16,74 +16,69 @@
 
 namespace kvhost::engine {
 
-class DataBlockBuilder {
+// What TableBuilder needs of each version of the format.
+class BlockBuilder {
  public:
-  bool empty() const { return entries_.empty(); }
-  std::size_t entries() const { return entries_.size(); }
-  // Of the block as finish() would write it now; 0 when empty.
-  std::size_t block_bytes() const { return empty() ? 0 : measure(figures_, prefix_size_); }
-  // No less than block_bytes_with(), without the sums.
-  std::size_t upper_bound_with(const Record& record) const {
-    constexpr std::size_t kPerEntry = kHeadBytes + 1 + 8 + 1 + 8 + 2 * 4 + 4;
-    return DataBlockHeader::kBytes + (entries_.size() + 1) * kPerEntry + keys_.size() +
-           record.key.size() + values_.size() + record.value.size() + record.key.size();
+  virtual ~BlockBuilder() = default;
+
+  // Of the block as finish() would write it now; 0 if it is empty.
+  virtual std::size_t block_bytes() const = 0;
+  // Whether block_bytes() would stay within `limit` with `record` added.
+  virtual bool fits(const Record& record, std::size_t limit) const = 0;
+  // Requires internal order. Returns true if it has borrowed the value, which it does with a large
+  // one that starts a block. That value must then live until finish().
+  virtual bool add(const Record& record, uint8_t tag) = 0;
+  // Returns the block's bytes, and leaves the builder empty. These require an entry.
+  virtual std::string finish() = 0;
+  virtual std::string_view first_key() const = 0;
+  virtual std::string_view last_key() const = 0;
+};
+
+class DataBlockBuilder final : public BlockBuilder {
+ public:
+  std::size_t block_bytes() const override {
+    return entries_.empty() ? 0 : extremes_.header().block_bytes();
   }
-  // The same as block_bytes() with `record` added.
-  std::size_t block_bytes_with(const Record& record) const;
-
-  // Requires internal order; the caller has asserted it.
-  // A large value that starts a block is borrowed, and finish() must follow immediately.
-  void add(const Record& record, uint8_t tag);
-  bool is_borrowing() const { return !borrowed_.empty(); }
-  // The block's bytes; the builder is empty afterwards. Requires an entry.
-  std::string finish();
-
-  std::string_view first_key() const { return key(0); }
-  std::string_view last_key() const { return key(entries() - 1); }
+  void reserve(std::size_t entries, std::size_t bytes);
+  bool fits(const Record& record, std::size_t limit) const override;
+  bool add(const Record& record, uint8_t tag) override;
+  std::string finish() override;
+  // The same into `to`, which has block_bytes() bytes.
+  void finish_into(char* to);
+  std::string_view first_key() const override { return {keys_.data(), entries_.front().rest}; }
+  std::string_view last_key() const override { return last_key_; }
 
  private:
   struct Entry {
-    std::size_t key_begin;
-    uint32_t key_size;
+    uint32_t shared;
+    uint32_t rest;
     uint32_t value_size;
+    uint8_t tag;
+    RecordType type;
     SequenceNumber sequence;
     uint64_t expires_at_ms;
-    RecordType type;
-    uint8_t tag;
   };
-  // All that the widths of the columns depend on.
-  struct Figures {
+  // All that the header depends on.
+  struct Extremes {
     uint64_t entries = 0;
     uint64_t key_bytes = 0;
     uint64_t value_bytes = 0;
-    uint32_t min_key = UINT32_MAX, max_key = 0;
-    uint32_t min_value = UINT32_MAX, max_value = 0;
+    uint64_t max_key_part = 1;
+    uint64_t min_value = UINT64_MAX, max_value = 0;
     SequenceNumber min_sequence = UINT64_MAX, max_sequence = 0;
-    uint64_t min_expiry = UINT64_MAX, max_expiry = 0;  // of those that have one
-    bool puts = false, tombstones = false;
+    uint64_t min_expiry = UINT64_MAX, max_expiry = 0;  // of the records that have one
+    bool has_puts = false, has_tombstones = false;
 
-    void add(const Record& record);
+    void add(const Record& record, std::size_t shared);
+    DataBlockHeader header() const;
   };
-
-  std::string_view key(std::size_t entry) const {
-    return std::string_view(keys_).substr(entries_[entry].key_begin, entries_[entry].key_size);
-  }
-  uint64_t tail_bytes(const Figures& figures, std::size_t prefix_size) const;
-  DataBlockHeader header(const Figures& figures, std::size_t prefix_size) const;
-  std::size_t measure(const Figures& figures, std::size_t prefix_size) const;
-  void write_columns(const DataBlockHeader& header, char* to) const;
 
   std::vector<Entry> entries_;
   std::string keys_;
   std::string values_;
   std::string_view borrowed_;
-  Figures figures_;
-  // Shared by the first and the last key, and so by all between.
-  std::size_t prefix_size_ = 0;
-  // tail_bytes() of the records here under this prefix, so that it is not summed up for each
-  // record.
-  mutable uint64_t known_tails_ = 0;
-  mutable std::size_t known_tails_prefix_ = SIZE_MAX;
+  std::string last_key_;
+  Extremes extremes_;
 };
 
 }  // namespace kvhost::engine

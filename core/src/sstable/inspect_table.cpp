@@ -11,7 +11,6 @@ namespace {
 
 void describe_properties(const TableProperties& properties, InspectedTable& report) {
   report.identity = properties.identity.to_string();
-  report.format_version = kTableFormatVersion;
   report.codec = codec_name(properties.codec);
   report.entries = properties.entries;
   report.tombstones = properties.tombstones;
@@ -38,10 +37,12 @@ Status describe_data_blocks(const OpenTable& table, InspectedTable& report) {
     KVHOST_TRY_ASSIGN(const BlockBuffer stored, table.read(handle));
     KVHOST_TRY_ASSIGN(const OpenedBlock opened, table.open_data_block(stored.view(), i));
     const DataBlock block(opened.payload);
+    // A converted block has another size than the one in the file.
+    const uint64_t payload_bytes =
+        load_fixed32(stored.data() + stored.size() - kBlockTrailerBytes + 4);
     report.blocks.push_back({std::string(block_kind_name(BlockKind::kData)), handle.offset,
-                             handle.size, opened.payload.size(),
-                             std::string(codec_name(opened.codec)), block.entries(), block.key(0),
-                             block.key(block.entries() - 1)});
+                             handle.size, payload_bytes, std::string(codec_name(opened.codec)),
+                             block.entries(), block.key(0), block.key(block.entries() - 1)});
   }
   return Status::ok();
 }
@@ -79,6 +80,7 @@ Result<InspectedTable> inspect_table(FileSystem& file_system, const std::string&
                     OpenTable::open(std::move(file), path, nullptr, nullptr, std::nullopt));
   InspectedTable report;
   describe_properties(table->properties(), report);
+  report.format_version = table->footer().version;
   KVHOST_TRY(describe_data_blocks(*table, report));
   KVHOST_TRY(describe_other_blocks(*table, report));
   for (const RangeTombstone& one : table->range_tombstones()->tombstones()) {

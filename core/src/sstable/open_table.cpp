@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "sstable/block_upgrade.hpp"
 #include "sstable/small_blocks.hpp"
 
 namespace kvhost::engine {
@@ -109,7 +110,7 @@ Result<OpenedBlock> OpenTable::open_data_block(std::string_view stored, std::siz
   const uint64_t offset = fences_.handle(index).offset;
   KVHOST_TRY_ASSIGN(OpenedBlock block,
                     open_block(stored, BlockKind::kData, offset, footer_.identity, path_));
-  if (std::string wrong = DataBlock::check(block.payload); !wrong.empty()) {
+  if (std::string wrong = check_and_upgrade(block); !wrong.empty()) {
     return table_corruption(path_, offset, wrong);
   }
   return block;
@@ -141,7 +142,7 @@ bool OpenTable::keep_in_cache(std::size_t index) const {
 Result<PinnedBlock> OpenTable::keep_block(BlockBuffer stored, std::size_t index,
                                           bool fill_cache) const {
   KVHOST_TRY_ASSIGN(OpenedBlock opened, open_data_block(stored.view(), index));
-  BlockBuffer& bytes = opened.codec == Codec::kNone ? stored : opened.decompressed;
+  BlockBuffer& bytes = opened.owned.size() == 0 ? stored : opened.owned;
   if (cache_ != nullptr && fill_cache) return cache_->insert(index, std::move(bytes));
   return PinnedBlock(std::move(bytes));
 }

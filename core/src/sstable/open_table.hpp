@@ -75,7 +75,8 @@ class OpenTable {
   bool keep_in_cache(std::size_t index) const;
   // The stored bytes of a place in the file, unchecked.
   Result<BlockBuffer> read(const BlockHandle& handle) const;
-  // Checks the stored bytes of data block `index`, envelope and structure.
+  // Checks the stored bytes of data block `index`, envelope and structure. The payload has the
+  // current format.
   Result<OpenedBlock> open_data_block(std::string_view stored, std::size_t index) const;
 
  private:

@@ -7,7 +7,7 @@
 #include "base/assert.hpp"
 #include "format/entry_hash.hpp"
 #include "sstable/block_envelope.hpp"
-#include "sstable/data_block_builder.hpp"
+#include "sstable/data_block_v1_builder.hpp"
 #include "sstable/fences.hpp"
 #include "sstable/filter.hpp"
 #include "sstable/small_blocks.hpp"
@@ -25,6 +25,17 @@ constexpr std::size_t kMaxRecordBytes = 1u << 30;
 
 constexpr uint64_t round_up(uint64_t value, uint64_t to) { return (value + to - 1) / to * to; }
 
+uint32_t version_for(const TableOptions& options) {
+  return options.version_limit ? std::min(options.version, options.version_limit())
+                               : options.version;
+}
+
+std::unique_ptr<BlockBuilder> make_block_builder(uint32_t version) {
+  KVHOST_ASSERT(version >= 1 && version <= kTableFormatVersion, "unknown table format version");
+  if (version == 1) return std::make_unique<DataBlockV1Builder>();
+  return std::make_unique<DataBlockBuilder>();
+}
+
 }  // namespace
 
 class TableBuilder::Impl {
@@ -34,9 +45,13 @@ class TableBuilder::Impl {
         file_(std::move(file)),
         path_(std::move(path)),
         is_aligned_(options.codec == Codec::kNone && options.block_bytes >= kPage),
+        version_(version_for(options)),
+        block_limit_(options.block_bytes +
+                     (version_ > 1 && options.codec != Codec::kNone ? options.block_bytes / 8 : 0)),
         sealer_(options.identity, options.zstd_level),
+        block_(make_block_builder(version_)),
         filter_(options.filter_bits_per_key) {
-    pending_ = encode_table_header(options.identity);
+    pending_ = encode_table_header(options.identity, version_);
     offset_ = pending_.size();
     properties_.identity = options.identity;
     properties_.codec = options.codec;
@@ -52,7 +67,7 @@ class TableBuilder::Impl {
 
   uint64_t entries() const { return properties_.entries; }
   uint64_t estimated_file_size() const {
-    return offset_ + block_.block_bytes() + filter_.block_bytes() + fences_.block_bytes() +
+    return offset_ + block_->block_bytes() + filter_.block_bytes() + fences_.block_bytes() +
            tombstone_bytes_ + 2 * kTableFooterBytes + 6 * kBlockTrailerBytes;
   }
 
@@ -77,8 +92,11 @@ class TableBuilder::Impl {
   const std::string path_;
   // Blocks end at multiples of kPage, where that takes little padding.
   const bool is_aligned_;
+  const uint32_t version_;
+  const std::size_t block_limit_;
   BlockSealer sealer_;
-  DataBlockBuilder block_;
+  const std::unique_ptr<BlockBuilder> block_;
+  bool is_block_empty_ = true;
   FilterBuilder filter_;
   FenceBuilder fences_;
   TableProperties properties_;
@@ -119,28 +137,27 @@ Status TableBuilder::Impl::add(const Record& record) {
   } else {
     KVHOST_ASSERT(record.sequence < last_sequence_, "versions of a key were added out of order");
   }
-  if (!block_.empty() && must_cut_before(record)) {
+  if (!is_block_empty_ && must_cut_before(record)) {
     failed_ = write_data_block(false);
     KVHOST_TRY(failed_);
   }
-  const bool starts_block = block_.empty();
-  block_.add(record, key_tag(last_hash_));
+  const bool starts_block = std::exchange(is_block_empty_, false);
+  const bool is_borrowed = block_->add(record, key_tag(last_hash_));
   if (starts_block && is_aligned_) {
     const uint64_t wanted = (offset_ + options_.block_bytes) / kPage * kPage;
-    const uint64_t needed = offset_ + block_.block_bytes() + kBlockTrailerBytes;
+    const uint64_t needed = offset_ + block_->block_bytes() + kBlockTrailerBytes;
     block_end_ = std::max(wanted, round_up(needed, kPage));
   }
   last_sequence_ = record.sequence;
   count(record);
-  if (!block_.is_borrowing()) return Status::ok();
+  if (!is_borrowed) return Status::ok();
   failed_ = write_data_block(false);
   return failed_;
 }
 
 bool TableBuilder::Impl::must_cut_before(const Record& record) {
-  const uint64_t limit =
-      is_aligned_ ? block_end_ - offset_ - kBlockTrailerBytes : options_.block_bytes;
-  return block_.upper_bound_with(record) > limit && block_.block_bytes_with(record) > limit;
+  const uint64_t limit = is_aligned_ ? block_end_ - offset_ - kBlockTrailerBytes : block_limit_;
+  return !block_->fits(record, limit);
 }
 
 void TableBuilder::Impl::count(const Record& record) {
@@ -177,9 +194,10 @@ void TableBuilder::Impl::add_range_tombstone(const RangeTombstone& tombstone) {
 
 // The last block is not padded: a small table stays small.
 Status TableBuilder::Impl::write_data_block(bool is_last) {
-  const std::string first(block_.first_key());
-  const std::string last(block_.last_key());
-  std::string payload = block_.finish();
+  const std::string first(block_->first_key());
+  const std::string last(block_->last_key());
+  std::string payload = block_->finish();
+  is_block_empty_ = true;
   const uint64_t end = offset_ + payload.size() + kBlockTrailerBytes;
   const bool is_padded = is_aligned_ && !is_last && block_end_ <= end + options_.block_bytes / 8;
   const uint64_t stored_bytes = is_padded ? block_end_ - offset_ : 0;
@@ -239,9 +257,10 @@ Result<TableProperties> TableBuilder::Impl::finish() {
   KVHOST_ASSERT(file_ != nullptr, "finish() was called twice");
   KVHOST_ASSERT(!properties_.empty(), "finish() was called on an empty table");
   KVHOST_TRY(failed_);
-  if (!block_.empty()) KVHOST_TRY(write_data_block(true));
+  if (!is_block_empty_) KVHOST_TRY(write_data_block(true));
   TableFooter footer;
   footer.identity = options_.identity;
+  footer.version = version_;
   footer.data_end = offset_;
   if (const std::string filter = filter_.finish(); !filter.empty()) {
     KVHOST_TRY(write(std::string(round_up(offset_, Filter::kLineBytes) - offset_, '\0')));

@@ -10,16 +10,16 @@ constexpr std::string_view kHeaderMagic("KVHTABLE", 8);
 constexpr std::string_view kFooterMagic("ELBATHVK", 8);
 
 Status check_version(uint32_t version, const std::string& path) {
-  if (version == kTableFormatVersion) return Status::ok();
+  if (version >= 1 && version <= kTableFormatVersion) return Status::ok();
   return {StatusCode::FORMAT_UNSUPPORTED,
           path + ": table format version: " + expected_found(kTableFormatVersion, version)};
 }
 
 }  // namespace
 
-std::string encode_table_header(const FileIdentity& identity) {
+std::string encode_table_header(const FileIdentity& identity, uint32_t version) {
   std::string bytes(kHeaderMagic);
-  append_fixed32(bytes, kTableFormatVersion);
+  append_fixed32(bytes, version);
   append_fixed32(bytes, kTableHeaderBytes);
   append_fixed64(bytes, identity.high);
   append_fixed64(bytes, identity.low);
@@ -59,7 +59,7 @@ std::string TableFooter::encode() const {
   append_fixed64(bytes, identity.low);
   append_fixed64(bytes, data_end);
   append_fixed64(bytes, file_size);
-  append_fixed32(bytes, kTableFormatVersion);
+  append_fixed32(bytes, version);
   bytes.resize(kTableFooterBytes - 16, '\0');
   append_fixed64(bytes, checksum64(bytes));
   bytes.append(kFooterMagic);
@@ -96,6 +96,7 @@ Result<TableFooter> TableFooter::decode(std::string_view bytes, uint64_t file_si
   footer.identity.low = decoder.fixed64();
   footer.data_end = decoder.fixed64();
   footer.file_size = decoder.fixed64();
+  footer.version = decoder.fixed32();
   if (footer.file_size != file_size) {
     return damaged("file size: " + expected_found(footer.file_size, file_size));
   }

@@ -13,14 +13,14 @@
 #include "format/file_identity.hpp"
 #include "kvhost/result.hpp"
 #include "sstable/block_envelope.hpp"
+#include "sstable/table_options.hpp"
 
 namespace kvhost::engine {
 
-inline constexpr uint32_t kTableFormatVersion = 1;
 inline constexpr std::size_t kTableHeaderBytes = 64;
 inline constexpr std::size_t kTableFooterBytes = 128;
 
-std::string encode_table_header(const FileIdentity& identity);
+std::string encode_table_header(const FileIdentity& identity, uint32_t version);
 // The identity that the header states. `bytes` are the first kTableHeaderBytes of the file.
 Result<FileIdentity> decode_table_header(std::string_view bytes, const std::string& path);
 
@@ -34,6 +34,7 @@ struct TableFooter {
   // Where the last data block ends.
   uint64_t data_end = 0;
   uint64_t file_size = 0;
+  uint32_t version = kTableFormatVersion;
 
   std::string encode() const;
   // `bytes` are the last kTableFooterBytes of a file of `file_size` bytes.

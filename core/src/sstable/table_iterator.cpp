@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "base/prefetch.hpp"
+#include "sstable/shared_prefix.hpp"
 
 namespace kvhost::engine {
 
@@ -13,23 +15,23 @@ namespace {
 // Entries before the end of a block at which the next one's slot and front are fetched.
 constexpr std::size_t kSlotAhead = 8;
 constexpr std::size_t kBlockAhead = 4;
-// Entries ahead of a step whose values are fetched.
-constexpr std::size_t kValuesAhead = 3;
+// How far ahead of a step the values are fetched.
+constexpr std::size_t kValueBytesAhead = 256;
 constexpr std::size_t kFirstBatch = 4;
-// Bytes behind the prefix that a key has room for from the beginning.
-constexpr std::size_t kUsualSuffix = 32;
+// Bytes behind a key that key_ has when it grows.
+constexpr std::size_t kSpareKeyBytes = 32;
 
 }  // namespace
 
 void TableIterator::seek_to_first() {
   status_ = Status::ok();
-  if (go_to_block(0)) show(0);
+  if (go_to_block(0)) show({}, 0);
 }
 
 void TableIterator::seek_to_last() {
   status_ = Status::ok();
   const std::size_t blocks = table_.fences().blocks();
-  if (go_to_block(blocks == 0 ? kNoBlock : blocks - 1)) show(block_.entries() - 1);
+  if (go_to_block(blocks == 0 ? kNoBlock : blocks - 1)) show_last();
 }
 
 void TableIterator::seek(std::string_view key, SequenceNumber sequence) {
@@ -55,12 +57,15 @@ void TableIterator::finish_seek(std::string_view key, SequenceNumber sequence) {
   status_ = Status::ok();
   walked_ = 0;
   for (std::size_t index = prepared_index_; go_to_block(index); ++index) {
-    const std::size_t entry = block_.lower_bound(key, sequence);
-    if (entry == block_.entries()) continue;
-    block_.prefetch(entry);
-    for (std::size_t ahead = 1; ahead <= kValuesAhead; ++ahead) prefetch_value(entry + ahead);
-    if (block_.entries() - entry < kBlockAhead) table_.prefetch_block(index + 1);
-    return show(entry);
+    const BlockPosition at = block_.lower_bound(key, sequence);
+    if (at.entry == block_.entries()) continue;
+    prefetch_value_front(block_.value(at).data());
+    prefetch_value_front(block_.value(at).data() + kValueBytesAhead / 2);
+    if (block_.entries() - at.entry < kBlockAhead) table_.prefetch_block(index + 1);
+    const std::size_t known = block_.shared(at.entry);
+    if (key_.size() < known) key_.resize(known + kSpareKeyBytes);
+    if (known != 0) std::memmove(key_.data(), key.data(), known);
+    return show(at, known);
   }
 }
 
@@ -74,44 +79,55 @@ void TableIterator::seek_for_prev(std::string_view key, SequenceNumber sequence)
 void TableIterator::next() {
   KVHOST_ASSERT(valid(), "next() was called on an invalid iterator");
   ++walked_;
-  if (entry_ + 1 < block_.entries()) {
-    // Near the end of a block the front of the next one is fetched, its slot before.
-    const std::size_t left = block_.entries() - entry_;
-    if (left == kSlotAhead) table_.prefetch_slot(block_index_ + 1);
-    if (left == kBlockAhead) table_.prefetch_block(block_index_ + 1);
-    prefetch_value(entry_ + 1 + kValuesAhead);
-    return show(entry_ + 1);
+  const std::size_t left = block_.entries() - at_.entry;
+  if (left == 1) {
+    if (!go_to_block(block_index_ + 1)) return;
+    prefetch_value_front(block_.value({}).data());
+    prefetch_value_front(block_.value({}).data() + kValueBytesAhead / 2);
+    return show({}, 0);
   }
-  if (!go_to_block(block_index_ + 1)) return;
-  for (std::size_t entry = 0; entry <= kValuesAhead; ++entry) prefetch_value(entry);
-  show(0);
+  // Near the end of a block the front of the next one is fetched, its slot before.
+  if (left == kSlotAhead) table_.prefetch_slot(block_index_ + 1);
+  if (left == kBlockAhead) table_.prefetch_block(block_index_ + 1);
+  const BlockPosition at = block_.after(at_);
+  const std::size_t shared = block_.shared(at.entry);
+  const std::string_view rest = block_.rest(at);
+  if (key_.size() < shared + rest.size()) key_.resize(shared + rest.size() + kSpareKeyBytes);
+  std::memcpy(key_.data() + shared, rest.data(), rest.size());
+  at_ = at;
+  show_record(shared + rest.size(), next_head(record_.head, shared, rest));
+  prefetch_value_front(record_.value.data() + kValueBytesAhead);
 }
 
 std::span<const Record> TableIterator::next_batch() {
-  std::size_t first = entry_ + 1;
   if (!status_.is_ok()) return {};
-  if (first == block_.entries()) {
+  BlockPosition first = block_.after(at_);
+  if (first.entry == block_.entries()) {
     if (!go_to_block(block_index_ + 1)) return {};
-    first = 0;
+    first = {};
   }
   // A walk is likely to go as far again as it has come; what is decoded beyond its end is in vain.
   const std::size_t wanted = std::min(walked_ + kFirstBatch, kBatchRecords);
-  if (first + wanted >= block_.entries()) {
+  if (first.entry + wanted >= block_.entries()) {
     table_.prefetch_block(block_index_ + 1);
     table_.prefetch_slot(block_index_ + 2);
   }
-  const std::span<const Record> records = batch_.decode(block_, first, wanted);
-  entry_ = first + records.size() - 1;
+  const std::span<const Record> records = batch_.decode(block_, first, record_.key, wanted);
+  at_ = block_.before(first);
+  record_.key = records.back().key;
   walked_ += records.size();
   return records;
 }
 
 void TableIterator::prev() {
   KVHOST_ASSERT(valid(), "prev() was called on an invalid iterator");
-  if (entry_ > kValuesAhead) block_.prefetch(entry_ - 1 - kValuesAhead);
-  if (entry_ == kBlockAhead) table_.prefetch_block(block_index_ - 1);
-  if (entry_ > 0) return show(entry_ - 1);
-  if (go_to_block(block_index_ == 0 ? kNoBlock : block_index_ - 1)) show(block_.entries() - 1);
+  if (at_.entry == kBlockAhead) table_.prefetch_block(block_index_ - 1);
+  if (at_.entry > 0) {
+    show(block_.before(at_), block_.shared(at_.entry));
+    return prefetch_value_front(record_.value.data() -
+                                std::min(at_.value_offset, kValueBytesAhead));
+  }
+  if (go_to_block(block_index_ == 0 ? kNoBlock : block_index_ - 1)) show_last();
 }
 
 bool TableIterator::go_to_block(std::size_t index) {
@@ -124,8 +140,11 @@ bool TableIterator::go_to_block(std::size_t index) {
 }
 
 std::size_t TableIterator::steps_before(std::optional<std::string_view> bound) const {
-  const std::size_t end = bound ? block_.lower_bound(*bound, kMaxSequence) : block_.entries();
-  return end > entry_ ? end - entry_ - 1 : 0;
+  if (!bound) return block_.entries() - at_.entry - 1;
+  if (record_.key >= *bound) return 0;
+  const BlockPosition end = block_.lower_bound_from(
+      block_.after(at_), shared_prefix(record_.key, *bound), *bound, kMaxSequence);
+  return end.entry - at_.entry - 1;
 }
 
 Status TableIterator::load(std::size_t index) {
@@ -134,7 +153,7 @@ Status TableIterator::load(std::size_t index) {
     read_ahead(index);
   }
   KVHOST_TRY_ASSIGN(pin_, table_.load_block(index, options_.fill_cache));
-  adopt(pin_.view());
+  block_ = DataBlock(pin_.view());
   return Status::ok();
 }
 
@@ -156,12 +175,9 @@ Status TableIterator::load_from_chunk(std::size_t index) {
   }
   const std::string_view stored = chunk_.view().substr(handle.offset - chunk_begin_, handle.size);
   KVHOST_TRY_ASSIGN(OpenedBlock opened, table_.open_data_block(stored, index));
-  if (opened.codec == Codec::kNone) {
-    adopt(opened.payload);
-  } else {
-    pin_ = PinnedBlock(std::move(opened.decompressed));
-    adopt(pin_.view());
-  }
+  // The payload stays where it is when its buffer moves.
+  if (opened.owned.size() != 0) pin_ = PinnedBlock(std::move(opened.owned));
+  block_ = DataBlock(opened.payload);
   return Status::ok();
 }
 
@@ -174,22 +190,18 @@ void TableIterator::read_ahead(std::size_t index) {
   asked_until_ = offset + length;
 }
 
-void TableIterator::adopt(std::string_view payload) {
-  block_index_ = kNoBlock;  // the former block is gone, even if no room for the key can be had
-  block_ = DataBlock(payload);
-  const std::string_view prefix = block_.prefix();
-  if (key_.size() < prefix.size() + kUsualSuffix) key_.resize(prefix.size() + 2 * kUsualSuffix);
-  prefix.copy(key_.data(), prefix.size());
-  prefix_head_ = key_head(prefix);
+void TableIterator::show(const BlockPosition& at, std::size_t known) {
+  const std::size_t size = block_.key_size(at.entry);
+  if (key_.size() < size) key_.resize(size + kSpareKeyBytes);
+  block_.store_key(at, known, key_.data());
+  at_ = at;
+  show_record(size, key_head({key_.data(), size}));
 }
 
-void TableIterator::show(std::size_t entry) {
-  const std::size_t size = block_.key_size(entry);
-  // The head is stored whole, also where the key ends within it.
-  if (key_.size() < size + kHeadBytes) key_.resize(size + kHeadBytes);
-  block_.store_suffix(entry, key_.data());
-  entry_ = entry;
-  record_ = block_.record(entry, {key_.data(), size}, prefix_head_);
+void TableIterator::show_record(std::size_t key_size, uint64_t head) {
+  const std::size_t entry = at_.entry;
+  record_ = {{key_.data(), key_size}, block_.value(at_),           block_.sequence(entry),
+             block_.type(entry),      block_.expires_at_ms(entry), head};
   current_ = &record_;
 }
 

@@ -39,7 +39,7 @@ class TableIterator final : public RecordIterator {
 
   // Where the record is; for checks of the whole table. Require valid().
   std::size_t block_index() const { return block_index_; }
-  uint8_t tag() const { return block_.tag(entry_); }
+  uint8_t tag() const { return block_.tag(at_.entry); }
 
  private:
   static constexpr std::size_t kNoBlock = SIZE_MAX;
@@ -49,11 +49,10 @@ class TableIterator final : public RecordIterator {
   Status load(std::size_t index);
   Status load_from_chunk(std::size_t index);
   void read_ahead(std::size_t index);
-  void adopt(std::string_view payload);
-  void show(std::size_t entry);
-  void prefetch_value(std::size_t entry) const {
-    if (entry < block_.entries()) prefetch_value_front(block_.value(entry).data());
-  }
+  // The first `known` bytes of key_ are those of the entry's key already.
+  void show(const BlockPosition& at, std::size_t known);
+  void show_record(std::size_t key_size, uint64_t head);
+  void show_last() { show(block_.position(block_.entries() - 1), 0); }
 
   const OpenTable& table_;
   const TableReadOptions options_;
@@ -63,11 +62,10 @@ class TableIterator final : public RecordIterator {
   std::size_t prepared_index_ = kNoBlock;
   PinnedBlock pin_;
   DataBlock block_;
-  std::size_t entry_ = 0;
+  BlockPosition at_;
   std::size_t walked_ = 0;  // entries since the last seek()
-  // The key is put together here: the block's prefix, then what the entry adds.
+  // The key is put together here. It is longer than the key.
   std::string key_;
-  uint64_t prefix_head_ = 0;
   Record record_;
   BlockBatch batch_;
   // Several blocks read at once, past the cache: the file's bytes from chunk_begin_.

@@ -3,11 +3,16 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 
 #include "format/codec.hpp"
 #include "format/file_identity.hpp"
 
 namespace kvhost::engine {
+
+// The newest version, and the oldest, which every release reads.
+inline constexpr uint32_t kTableFormatVersion = 2;
+inline constexpr uint32_t kFirstTableFormatVersion = 1;
 
 struct TableOptions {
   FileIdentity identity;
@@ -15,10 +20,14 @@ struct TableOptions {
   // 1–19; faster to slower.
   int zstd_level = 1;
   // What a block is filled up to. An uncompressed block is padded to a multiple of 4 KiB in the
-  // file where that takes no more than an eighth of this.
+  // file where that takes no more than an eighth of this. Version 2 fills a compressed block to
+  // an eighth more.
   std::size_t block_bytes = 4096;
   // 0 = no filter.
   uint32_t filter_bits_per_key = 10;
+  uint32_t version = kTableFormatVersion;
+  // If set, it is asked at the start of each table for the newest version that is allowed.
+  std::function<uint32_t()> version_limit{};
 };
 
 }  // namespace kvhost::engine

@@ -66,9 +66,9 @@ Result<std::optional<TableHit>> TableReader::get_at(LocatedBlock&& located, std:
     }
     const DataBlock block(pin->view());
     const DataBlock::Match match = block.find(key, key_tag(hash), max_sequence);
-    if (match.entry) {
-      const std::size_t entry = *match.entry;
-      return std::optional<TableHit>(TableHit{{block.value(entry), block.sequence(entry),
+    if (match.position) {
+      const std::size_t entry = match.position->entry;
+      return std::optional<TableHit>(TableHit{{block.value(*match.position), block.sequence(entry),
                                                block.expires_at_ms(entry), block.type(entry)},
                                               std::move(*pin)});
     }

@@ -50,6 +50,7 @@ Result<RewindReport> rewind_log_time(const std::string& directory, std::span<con
   Options options;
   options.wal_segment_size = uint64_t{4} << 20;
   options.max_key_size = UINT64_MAX;
+  options.table_format = 1;  // the node may have peers that read no other
   KVHOST_TRY_ASSIGN(const auto engine, Engine::open(directory, options, environment));
   const uint64_t ahead_ms = engine->now_ms();
   const uint64_t wall_ms = clock.wall_ms();

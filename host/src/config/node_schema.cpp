@@ -83,6 +83,11 @@ constexpr auto kEngineOptions = kvhost::options(
         .doc("the size of each preallocated WAL file"),
     kvhost::choice("compression", "lz4", "none", "lz4", "zstd")
         .doc("the compression algorithm for table blocks"),
+    kvhost::integer("table_format", 2)
+        .min(1)
+        .max(2)
+        .doc("the format of new SSTables; 1 is larger, but releases before 0.3.0 can read it. A "
+             "cluster writes 1 until all its members can read 2"),
     kvhost::integer("compaction_workers", 1)
         .min(1)
         .max(64)

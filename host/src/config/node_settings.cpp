@@ -216,6 +216,7 @@ class SettingsReader {
     engine.compression = codec == "lz4"    ? Codec::kLz4
                          : codec == "zstd" ? Codec::kZstd
                                            : Codec::kNone;
+    engine.table_format = static_cast<uint32_t>(given.integer("table_format"));
     engine.compaction_workers = static_cast<uint32_t>(given.integer("compaction_workers"));
     engine.max_key_size = given.bytes("max_key_size");
     engine.max_value_size = given.bytes("max_value_size");

@@ -194,6 +194,11 @@ Status Node::open_engine() {
   engine::Environment environment;
   environment.clock = &clock_;
   environment.logger = &engine_log_;
+  if (replication_ != nullptr) {
+    environment.table_format_limit = [this] {
+      return members_.level() >= kTableFormat2Level ? 2U : 1U;
+    };
+  }
   if (settings_.history_bytes != 0) environment.history = &history_;
   KVHOST_TRY(start_parts(KVH_KIND_COMPACTION));
   for (const Part* const part : running_.of_kind(KVH_KIND_COMPACTION)) {

@@ -115,6 +115,7 @@ Result<ReplicaLog::Replayed> ReplicaLog::apply_to(const std::string& directory,
   options.memory = uint64_t{256} << 20;
   options.wal_sync = engine::WalSync::kOff;
   options.starts_at_wall_clock = false;
+  options.table_format = 1;  // the node may have peers that read no other
   KVHOST_TRY_ASSIGN(const auto engine, engine::Engine::open(directory, options, {}));
   Replayed replayed;
   if (must_be_whole) {

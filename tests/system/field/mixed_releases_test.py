@@ -3,7 +3,6 @@ from nodes import BUILD, FieldTest, wait_until
 from requirements import release
 
 PREVIOUS = "0.2.0"
-# Only this release has a lower feature level than the current one.
 FIRST = "0.1.0"
 
 
@@ -38,7 +37,7 @@ class MixedReleases:
                 written[f"{upgraded.id}-{leader.id}"] = "v"
                 upgraded.put(f"{upgraded.id}-{leader.id}", ttl=3600)
             self.assertEqual([node.get_all() for node in nodes], [written] * 3)
-        wait_until(lambda: all(level(node) == 4 for node in nodes), "the level is 4")
+        wait_until(lambda: all(level(node) == 5 for node in nodes), "the level is 5")
         return nodes
 
     def test_rolling_upgrade_from_the_previous_release(self):
@@ -50,7 +49,7 @@ class MixedReleases:
         wait_until(old.start().status, "the old node answers")
         refused = self.leader(nodes).kvctl("cluster", "add", old.id, "--address", old.peer_address,
                                            check=False)
-        self.assertIn("requires level 4", refused.stderr)
+        self.assertIn("requires level 5", refused.stderr)
         self.check_replicas(nodes)
 
     def test_a_new_operation_waits_for_the_last_upgrade(self):

@@ -23,28 +23,22 @@ void dump_data_block(HexDump& dump, const OpenTable& table) {
   const std::size_t n = header.entries;
   dump.title("data block");
   dump.field(4, "entries: " + std::to_string(n));
-  dump.field(4, "widths: sequences, expiries, key sizes, value ends");
-  dump.field(4, "bytes of the shared prefix: " + std::to_string(header.prefix_size));
-  dump.field(4, "suffix bytes of every key (0: the column says)");
-  dump.field(4, "bytes of every value (0: the column says)");
-  dump.field(4, "types: 2, a column of them; zeros");
+  dump.field(1, "marker");
+  dump.field(4, "widths: key lengths, value lengths, sequences, expiries");
+  dump.field(3, "types: 2, a column of them; zeros");
+  dump.field(4, "bytes of all rests: " + std::to_string(header.key_bytes));
+  dump.field(4, "bytes of all values: " + std::to_string(header.value_bytes));
   dump.field(8, "lowest sequence number: " + std::to_string(header.sequence_base));
   dump.field(8, "earliest expiry: " + std::to_string(header.expiry_base) + " ms");
-  dump.field(4, "bytes of all tails: " + std::to_string(header.tails_bytes));
-  dump.field(4, "bytes of all values: " + std::to_string(header.values_bytes));
-  for (std::size_t i = 0; i < n; ++i) {
-    dump.field(8, "head " + std::to_string(i) + ": the suffix's first bytes, big-endian number");
-  }
   dump.field(n, "tags: one byte of each key's hash");
+  dump.field(n * header.key_width, "bytes shared with the previous key");
+  dump.field(n * header.key_width, "bytes of each rest");
+  dump.field(n * header.value_width, "bytes of each value");
   dump.field(n * header.sequence_width, "sequence numbers above the lowest");
   dump.field(n, "types: 1 put, 0 tombstone");
   dump.field(n * header.expiry_width, "expiries: 0 never, else 1 + ms above the earliest");
-  dump.field(n * header.key_width, "suffix bytes of each key");
-  dump.field(n * header.key_width, "where each tail ends");
-  dump.field(n * header.value_width, "where each value ends");
-  dump.field(header.prefix_size, "the prefix");
-  dump.field(header.tails_bytes, "tails: what follows the heads");
-  dump.field(header.values_bytes, "values");
+  dump.field(header.key_bytes, "rests");
+  dump.field(header.value_bytes, "values");
   dump.field(8, "trailer: codec 0 (none), kind 1 (data), zeros, payload bytes");
   dump.field(8, "checksum");
 }
@@ -66,7 +60,7 @@ std::string dump_table(const std::string& bytes) {
   HexDump dump(bytes);
   dump.title("header");
   dump.field(8, "magic: KVHTABLE");
-  dump.field(4, "format version: 1");
+  dump.field(4, "format version: 2");
   dump.field(4, "bytes of the header: 64");
   dump.field(16, "file identity: high half, low half");
   dump.field(24, "zeros");
@@ -91,7 +85,7 @@ std::string dump_table(const std::string& bytes) {
   dump.field(16, "file identity: high half, low half");
   dump.field(8, "end of the data blocks: " + std::to_string(footer.data_end));
   dump.field(8, "bytes of the file: " + std::to_string(footer.file_size));
-  dump.field(4, "format version: 1");
+  dump.field(4, "format version: 2");
   dump.field(12, "zeros");
   dump.field(8, "checksum of the bytes before");
   dump.field(8, "magic: ELBATHVK");
@@ -99,17 +93,26 @@ std::string dump_table(const std::string& bytes) {
   return dump.text();
 }
 
-std::string golden_table() {
+std::string golden_table(uint32_t version) {
   RecordModel model;
   model.add({"user:alice", "engineer", 42});
   model.add({"user:alice", "student", 17});
   model.add({"user:bob", "", 43, RecordType::kTombstone});
   model.add({"user:catherine", "on leave", 44, RecordType::kPut, 1'767'225'600'000});
-  return build_table(options_for_test(), model, {{"user:d", "user:f", 45}}).bytes;
+  TableOptions options = options_for_test();
+  options.version = version;
+  return build_table(options, model, {{"user:d", "user:f", 45}}).bytes;
+}
+
+TEST_CASE("a table of version 1 has the bytes that the releases wrote") {
+  const std::string bytes = golden_table(1);
+  HexDump dump(bytes);
+  dump.field(bytes.size(), "the example of the format page, in version 1");
+  CHECK(testing::golden_text("tests/data/sstable/table-v1.txt", dump.text()) == dump.text());
 }
 
 TEST_CASE("the bytes of a table are those that the format page explains") {
-  const std::string dump = dump_table(golden_table());
+  const std::string dump = dump_table(golden_table(2));
   CHECK(testing::golden_text("tests/data/sstable/table.txt", dump) == dump);
 
   // The page shows the same dump between its fences.

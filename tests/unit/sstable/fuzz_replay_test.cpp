@@ -1,5 +1,5 @@
 // The fuzz target's corpus, and mutations of it, as an ordinary test. The corpus is small:
-// tests/data/sstable/*.sst are tables of format version 1, written once and kept for ever.
+// tests/data/sstable/*.sst are tables of each format version, written once and kept for ever.
 #include <catch2/catch.hpp>
 #include <cstdint>
 #include <filesystem>
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "sstable/data_block_builder.hpp"
+#include "sstable/data_block_v1_builder.hpp"
 #include "sstable/fences.hpp"
 #include "sstable/filter.hpp"
 #include "sstable/small_blocks.hpp"
@@ -40,8 +40,9 @@ RecordModel kept_model() {
   return model;
 }
 
-std::string kept_path(Codec codec) {
-  return kvhost::testing::test_data() + "/sstable/v1-" + std::string(codec_name(codec)) + ".sst";
+std::string kept_path(uint32_t version, Codec codec) {
+  return kvhost::testing::test_data() + "/sstable/v" + std::to_string(version) + "-" +
+         std::string(codec_name(codec)) + ".sst";
 }
 
 std::string read_file(const std::string& path) {
@@ -51,13 +52,15 @@ std::string read_file(const std::string& path) {
   return bytes.str();
 }
 
-TEST_CASE("tables of format version 1 are read for ever") {
+TEST_CASE("tables of every format version are read for ever") {
+  const uint32_t version = GENERATE(1U, 2U);
   const RecordModel model = kept_model();
   for (const Codec codec : {Codec::kNone, Codec::kLz4, Codec::kZstd}) {
     TableOptions options = options_for_test();
     options.codec = codec;
     options.block_bytes = 400;
-    const std::string path = kept_path(codec);
+    options.version = version;
+    const std::string path = kept_path(version, codec);
     // Only what is missing is written: a kept table never changes.
     if (testing::is_rewriting() && !std::filesystem::exists(path)) {
       std::filesystem::create_directories(std::filesystem::path(path).parent_path());
@@ -79,14 +82,18 @@ TEST_CASE("tables of format version 1 are read for ever") {
 std::vector<std::string> corpus() {
   std::vector<std::string> inputs;
   for (const Codec codec : {Codec::kNone, Codec::kLz4, Codec::kZstd}) {
-    inputs.push_back(std::string(1, '\0') + read_file(kept_path(codec)));
+    for (const uint32_t version : {1, 2})
+      inputs.push_back(std::string(1, '\0') + read_file(kept_path(version, codec)));
   }
   DataBlockBuilder block;
+  DataBlockV1Builder old_block;
   const RecordModel model = kept_model();
   for (const auto& [place, record] : model.records()) {
     block.add(record.view(), key_tag(key_hash(record.key)));
+    old_block.add(record.view(), key_tag(key_hash(record.key)));
   }
   inputs.push_back("\1" + block.finish());
+  inputs.push_back("\1" + old_block.finish());
   FilterBuilder filter(10);
   for (uint64_t i = 0; i < 100; ++i) filter.add(key_hash(std::to_string(i)));
   inputs.push_back("\2" + filter.finish());

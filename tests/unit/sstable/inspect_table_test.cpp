@@ -41,7 +41,7 @@ TEST_CASE("inspection tells what a table holds, block by block") {
   const auto report = inspect_table(files, "/000007.sst", inspect);
   REQUIRE(report.status().to_string() == "ok");
   CHECK(report->identity == "0123456789abcdeffedcba9876543210");
-  CHECK(report->format_version == 1);
+  CHECK(report->format_version == 2);
   CHECK(report->codec == "lz4");
   CHECK(report->entries == 50);
   CHECK(report->tombstones == 5);

@@ -29,6 +29,8 @@ std::vector<Kind> kinds() {
       all.push_back({"any keys, any values", options, false, false});
       if (block_bytes != 65536) all.push_back({"fixed keys and values", options, true, true});
       all.push_back({"fixed keys", options, true, false});
+      options.version = 1;
+      all.push_back({"version 1", options, codec == Codec::kLz4, false});
     }
   }
   return all;

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -61,6 +62,8 @@ struct Options {
   // reports NO_SPACE from background_error(), but goes on executing writes. The owner then has to
   // refuse those that add data. 0: the engine refuses all writes until its reserve fits again.
   uint64_t min_free_bytes = 0;
+  // The version of new SSTables, 1 or 2. Releases before 0.3.0 read only 1.
+  uint32_t table_format = 2;
 };
 
 // References and components. The pointed-to objects outlive the engine.
@@ -73,6 +76,8 @@ struct Environment {
   std::string policy_name = "built-in";
   // Receives every committed change, and counts against Options::memory. It may be null.
   ChangeHistory* history = nullptr;
+  // If set, any thread may call it for the newest version that a new SSTable may have.
+  std::function<uint32_t()> table_format_limit{};
 };
 
 }  // namespace kvhost::engine
