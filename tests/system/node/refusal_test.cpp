@@ -98,19 +98,20 @@ TEST_CASE("what is no TOML, and what is no file") {
   CHECK(says(missing.err, "nothing.toml: cannot open the configuration file"));
 }
 
-TEST_CASE("an address that this machine does not have is the configuration's mistake") {
+TEST_CASE("an address that is not up exits with 74, and a name that cannot exist with 78") {
   const NodeFolder folder;
   folder.write("[security]\nallow_insecure = true\n[engine]\nmemory = \"32MiB\"\n");
-  // TEST-NET-1, and a name that never resolves.
-  for (const std::string host : {"192.0.2.1", "no-host.invalid"}) {
+  // TEST-NET-1, and a name that is too long to be looked up.
+  for (const std::string& host : {std::string("192.0.2.1"), std::string(64, 'x')}) {
+    const int code = host == "192.0.2.1" ? 74 : 78;
     for (const std::string transport : {"http", "tcp", "resp"}) {
       const std::string listen = "transport." + transport + ".listen=" + host + ":0";
-      const auto text = refusal(folder, 78, {"--set", "metrics.plugin=none", "--set", listen});
+      const auto text = refusal(folder, code, {"--set", "metrics.plugin=none", "--set", listen});
       CHECK(says(text, host));
       CHECK_FALSE(says(text, "kernel log"));
     }
-    refusal(folder, 78, {"--set", "metrics.listen=" + host + ":0"});
-    refusal(folder, 78,
+    refusal(folder, code, {"--set", "metrics.listen=" + host + ":0"});
+    refusal(folder, code,
             {"--set", "replication.plugin=leader-follower", "--set",
              "replication.listen=" + host + ":0"});
   }
