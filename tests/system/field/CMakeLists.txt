@@ -31,5 +31,10 @@ foreach(file IN LISTS files)
       COMMAND ${Python3_EXECUTABLE} run.py ${module}.${class})
     set_tests_properties("field: ${module}.${class}" PROPERTIES TIMEOUT 900 LABELS process
       ENVIRONMENT "${environment}" SKIP_RETURN_CODE 77)
+    # These keep a core busy in one step: rclone derives its key at each call, and promtool
+    # evaluates every rule for each case.
+    if(class MATCHES "^(Encrypted|Rules$)")
+      set_tests_properties("field: ${module}.${class}" PROPERTIES PROCESSORS 3)
+    endif()
   endforeach()
 endforeach()

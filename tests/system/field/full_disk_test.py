@@ -27,24 +27,39 @@ def fill(node):
                 and (state / "RESERVE").stat().st_size)
     wait_until(has_one_reserve, "the node has its reserve")
 
-    def allocate():
-        with open(node.data / "filler", "wb") as filler:
-            disk = os.statvfs(node.data)
-            os.posix_fallocate(filler.fileno(), 0, disk.f_bavail * disk.f_frsize)
-        return True
-    wait_until(allocate, "the disk is filled")
+    def is_full():
+        # The node raises its alarm before it releases the reserve, so this order leaves that free.
+        free = free_bytes(node)
+        if has_alarm(node):
+            return True
+        grow(node.data / "filler", free)
+        return False
+    wait_until(is_full, "the disk is filled")
+
+
+def free_bytes(node):
+    disk = os.statvfs(node.data)
+    return disk.f_bavail * disk.f_frsize
+
+
+def grow(path, count):
+    with open(path, "ab") as file:
+        if count:
+            os.posix_fallocate(file.fileno(), file.tell(), count)
 
 
 def take_the_rest(node):
     """Takes the reserve that the node has released, as a runaway log file would."""
-    disk = os.statvfs(node.data)
-    with open(node.data / "rest", "wb") as rest:
-        os.posix_fallocate(rest.fileno(), 0, disk.f_bavail * disk.f_frsize)
+    wait_until(lambda: grow(node.data / "rest", free_bytes(node)) or True, "the reserve is taken")
+
+
+def has_alarm(node):
+    return "only reads and deletes" in str(node.status()["engine"])
 
 
 def wait_for_alarm(node):
-    wait_until(lambda: "only reads and deletes" in str(node.status()["engine"]),
-               f"{node.id} reports its full disk", patience_s=PATIENCE_S / 3)
+    wait_until(lambda: has_alarm(node), f"{node.id} reports its full disk",
+               patience_s=PATIENCE_S / 3)
 
 
 def try_put(node, key, value="v"):
@@ -112,7 +127,7 @@ class AnyStrategy(SmallDisks):
         fill(node)
         wait_for_alarm(node)
         wait_until(lambda: not list(node.data.glob("**/RESERVE")), "the reserve is released")
-        wait_until(lambda: take_the_rest(node) or True, "the reserve is taken")
+        take_the_rest(node)
         node.request("DELETE", "/v1/kv/other")
         self.assertEqual(node.get("kept", "local"), "v")
         for name in ("filler", "rest"):

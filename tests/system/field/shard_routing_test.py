@@ -147,7 +147,9 @@ class RaftFailures(ShardedFieldTest):
         wait_until(lambda: leader.host in first[0].redis("GET", HIGH), "the redirect is current")
         wait_until(lambda: "slave,fail" in first[0].redis("CLUSTER", "NODES"), "the node is marked")
         next(node for node in second if node.is_running() and node is not leader).kill()
-        wait_until(lambda: not leader.is_ready(), "the leader has stepped down")
+        wait_until(lambda: not leader.is_ready()
+                   and not leader.status()["replication"]["status"].get("leader"),
+                   "the node knows no leader")
         for command in (("GET", HIGH), ("SET", HIGH, 1), ("APPEND", HIGH, 1), ("DBSIZE",)):
             self.assertRegex(leader.redis(*command), "^-CLUSTERDOWN", command)
 
