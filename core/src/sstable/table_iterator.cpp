@@ -21,6 +21,12 @@ constexpr std::size_t kFirstBatch = 4;
 // Bytes behind a key that key_ has when it grows.
 constexpr std::size_t kSpareKeyBytes = 32;
 
+// The fronts of the values that a short scan reads first.
+void prefetch_values(const DataBlock& block, BlockPosition at) {
+  const std::size_t end = std::min(at.entry + kFirstBatch, block.entries());
+  for (; at.entry < end; at = block.after(at)) prefetch_value_front(block.value(at).data());
+}
+
 }  // namespace
 
 void TableIterator::seek_to_first() {
@@ -59,8 +65,7 @@ void TableIterator::finish_seek(std::string_view key, SequenceNumber sequence) {
   for (std::size_t index = prepared_index_; go_to_block(index); ++index) {
     const BlockPosition at = block_.lower_bound(key, sequence);
     if (at.entry == block_.entries()) continue;
-    prefetch_value_front(block_.value(at).data());
-    prefetch_value_front(block_.value(at).data() + kValueBytesAhead / 2);
+    prefetch_values(block_, at);
     if (block_.entries() - at.entry < kBlockAhead) table_.prefetch_block(index + 1);
     const std::size_t known = block_.shared(at.entry);
     if (key_.size() < known) key_.resize(known + kSpareKeyBytes);
@@ -82,8 +87,7 @@ void TableIterator::next() {
   const std::size_t left = block_.entries() - at_.entry;
   if (left == 1) {
     if (!go_to_block(block_index_ + 1)) return;
-    prefetch_value_front(block_.value({}).data());
-    prefetch_value_front(block_.value({}).data() + kValueBytesAhead / 2);
+    prefetch_values(block_, {});
     return show({}, 0);
   }
   // Near the end of a block the front of the next one is fetched, its slot before.
