@@ -43,9 +43,11 @@ def free_bytes(node):
 
 
 def grow(path, count):
+    """Allocates in pieces, because one that fails gives all its space back."""
     with open(path, "ab") as file:
-        if count:
-            os.posix_fallocate(file.fileno(), file.tell(), count)
+        end = file.tell() + count
+        for offset in range(file.tell(), end, MIB):
+            os.posix_fallocate(file.fileno(), offset, min(MIB, end - offset))
 
 
 def take_the_rest(node):
