@@ -46,6 +46,7 @@ class RaftShardUpgrade(ShardedFieldTest):
         for node in second:
             node.kill()
             node.wipe()
+        for node in second:
             node.start()
         wait_until(lambda: "--accept-data-loss" in first[0].kvctl("shard", "status").stdout,
                    "the empty shard is noticed")
