@@ -1,6 +1,6 @@
 // The head of a key: its first eight bytes as a number that sorts as they do, so that most
-// comparisons are one of integers. Shorter keys are filled up with zeros; compare_past_head() tells
-// keys of equal heads apart.
+// comparisons are one of integers. Shorter keys are filled up with zeros; keys with equal heads
+// need a full comparison.
 #pragma once
 
 #include <algorithm>
@@ -58,16 +58,6 @@ inline void store_head(char* to, uint64_t head) {
 // What follows the head.
 inline std::string_view key_tail(std::string_view key) {
   return key.size() <= kHeadBytes ? std::string_view() : key.substr(kHeadBytes);
-}
-
-// The order of two keys whose heads are equal, given by their sizes and tails.
-inline int compare_past_head(std::size_t a_size, std::string_view a_tail, std::size_t b_size,
-                             std::string_view b_tail) {
-  if (std::min(a_size, b_size) <= kHeadBytes) {
-    // The shorter one, filled up with zeros, is a prefix of the longer one.
-    return a_size == b_size ? 0 : (a_size < b_size ? -1 : 1);
-  }
-  return a_tail.compare(b_tail);
 }
 
 // How many of the sorted heads are below `head`, without branches on their values.
