@@ -22,7 +22,7 @@ struct Chunk {
   Chunk* previous = nullptr;
   Chunk* next = nullptr;
   FreeBlock* free = nullptr;
-  std::size_t class_index = 0;
+  std::size_t block_bytes = 0;
   std::size_t used = 0;   // blocks
   std::size_t fresh = 0;  // bytes from the beginning that were handed out once
 };
@@ -30,10 +30,9 @@ struct Chunk {
 // Blocks of one size.
 class SizeClass {
  public:
-  char* take(std::size_t index) {
-    const std::size_t bytes = (index + 1) * BlockMemory::kPage;
+  char* take(std::size_t bytes) {
     MutexLock lock(mutex_);
-    if (with_room_ == nullptr && !add_chunk(index)) return nullptr;
+    if (with_room_ == nullptr && !add_chunk(bytes)) return nullptr;
     Chunk* const chunk = with_room_;
     ++chunk->used;
     char* block = reinterpret_cast<char*>(chunk->free);
@@ -60,15 +59,14 @@ class SizeClass {
 
  private:
   static bool has_room(const Chunk& chunk) {
-    const std::size_t bytes = (chunk.class_index + 1) * BlockMemory::kPage;
-    return chunk.free != nullptr || chunk.fresh + bytes <= kHuge;
+    return chunk.free != nullptr || chunk.fresh + chunk.block_bytes <= kHuge;
   }
-  bool add_chunk(std::size_t index) KVHOST_REQUIRES(mutex_) {
+  bool add_chunk(std::size_t bytes) KVHOST_REQUIRES(mutex_) {
     void* const memory = std::aligned_alloc(kHuge, kHuge);
     if (memory == nullptr) return false;
     ask_for_huge_pages(static_cast<char*>(memory), kHuge);
     auto* const chunk = std::construct_at(static_cast<Chunk*>(memory));
-    chunk->class_index = index;
+    chunk->block_bytes = bytes;
     chunk->fresh = BlockMemory::kPage;
     link(chunk);
     return true;
@@ -90,22 +88,21 @@ class SizeClass {
 };
 
 // Never destroyed: blocks may be given back until the very end.
-std::array<SizeClass, BlockMemory::kMaxPages>& classes() {
+SizeClass& class_of(std::size_t footprint) {
   static auto* const all =
-      std::make_unique<std::array<SizeClass, BlockMemory::kMaxPages>>().release();
-  return *all;
+      std::make_unique<std::array<SizeClass, BlockMemory::kMaxPages + 1>>().release();
+  return (*all)[footprint == BlockMemory::kCompressedBlock ? 0 : footprint / BlockMemory::kPage];
 }
 
 }  // namespace
 
 char* BlockMemory::take(std::size_t bytes) {
-  const std::size_t index = (bytes - 1) / kPage;
-  return classes()[index].take(index);
+  return class_of(footprint(bytes)).take(footprint(bytes));
 }
 
 void BlockMemory::give(char* memory) {
   auto* const chunk = reinterpret_cast<Chunk*>(reinterpret_cast<uintptr_t>(memory) & ~(kHuge - 1));
-  classes()[chunk->class_index].give(chunk, memory);
+  class_of(chunk->block_bytes).give(chunk, memory);
 }
 
 }  // namespace kvhost::engine
