@@ -18,6 +18,7 @@
 #include "kvhost/abi/store.h"
 #include "kvhost/context.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/moment.hpp"
 
 namespace kvhost {
 
@@ -38,16 +39,19 @@ struct Call {
   uint64_t snapshot = 0;
   std::string_view request_id;  // a retry with the same id is applied once
   std::string_view trace;
+  // For read(), open_cursor() and estimate_keys(): the past state to read. It overrides `snapshot`.
+  std::optional<Moment> at{};
 
   kvh_call to_abi() const {
+    const uint32_t at_flag = at && at->is_time() ? KVH_CALL_AT_TIME : KVH_CALL_AT_VERSION;
     return {sizeof(kvh_call),
             space,
             static_cast<uint32_t>(read_level),
-            0,
+            at ? at_flag : 0,
             session,
             deadline_ns,
             token,
-            snapshot,
+            at ? at->value : snapshot,
             detail::to_bytes(request_id),
             detail::to_bytes(trace)};
   }
@@ -146,6 +150,12 @@ struct KeyCount {
   uint64_t keys = 0;
   uint64_t keys_with_ttl = 0;
   bool is_exact = false;
+};
+
+// The oldest version and the earliest time that a node can read.
+struct HistoryFloor {
+  uint64_t version = 0;
+  uint64_t time_ms = 0;
 };
 
 struct SessionUser {
@@ -278,6 +288,7 @@ class Store {
   template <typename OnEntry, typename OnDone>
   void read(const Call& call, std::span<const std::string_view> keys, OnEntry on_entry,
             OnDone on_done) const {
+    if (!understands(call)) return on_done(refuse_past());
     std::vector<kvh_bytes> raw;
     raw.reserve(keys.size());
     for (const auto key : keys) raw.push_back(detail::to_bytes(key));
@@ -331,6 +342,7 @@ class Store {
   }
 
   Result<uint64_t> open_cursor(const Call& call, const RangeRequest& range) const {
+    if (!understands(call)) return refuse_past();
     const kvh_call abi_call = call.to_abi();
     const kvh_range raw = range.to_abi();
     uint64_t cursor = 0;
@@ -358,6 +370,16 @@ class Store {
     return table_->cursor_version(table_->self, session, cursor);
   }
 
+  // Returns nothing if the node has no [history] retention.
+  std::optional<HistoryFloor> history_floor() const {
+    HistoryFloor floor;
+    if (!KVH_HAS(table_, kvh_store, history_floor) ||
+        table_->history_floor(table_->self, &floor.version, &floor.time_ms) == 0) {
+      return std::nullopt;
+    }
+    return floor;
+  }
+
   // on_done(Status, KeyCount). Counts a small range and samples a large one.
   template <typename OnDone>
   void estimate_keys(const Call& call, const RangeRequest& range, OnDone on_done) const {
@@ -365,6 +387,7 @@ class Store {
       return on_done(Status(StatusCode::NOT_SUPPORTED, "counting keys needs plugin ABI 1.1"),
                      KeyCount());
     }
+    if (!understands(call)) return on_done(refuse_past(), KeyCount());
     struct State {
       OnDone on_done;
       KeyCount count;
@@ -457,6 +480,13 @@ class Store {
   }
 
  private:
+  // An older host would mistake the moment for a snapshot.
+  bool understands(const Call& call) const {
+    return !call.at || KVH_HAS(table_, kvh_store, history_floor);
+  }
+  static Status refuse_past() {
+    return {StatusCode::NOT_SUPPORTED, "reading the past needs plugin ABI 1.2; upgrade kvhost"};
+  }
   bool has_logins() const { return KVH_HAS(table_, kvh_store, session_info); }
   template <typename OnEntry, typename OnDone, typename Start>
   static void start_entries(OnEntry on_entry, OnDone on_done, Start&& start) {

@@ -44,10 +44,19 @@ struct EventView {
   bool has_end = true;
   bool is_last_of_batch = true;  // only then is it safe to resume from `version`
   StatusCode code = StatusCode::OK;
+  // Of a change: the time and the last version of its batch. Both are 0 before ABI 1.2.
+  uint64_t time_ms = 0;
+  uint64_t batch_version = 0;
+  // With WatchRequest::previous: what a put or delete replaced. The version is 0 if it was absent.
+  uint64_t previous_version = 0;
+  uint64_t previous_expires_at_ms = 0;
+  std::string_view previous_value{};
 
   Status status() const { return {code, std::string(value)}; }
   // The credit that the event has used.
-  uint64_t cost() const { return KVH_EVENT_COST + key.size() + value.size(); }
+  uint64_t cost() const {
+    return KVH_EVENT_COST + key.size() + value.size() + previous_value.size();
+  }
 };
 
 // Appends a change or a progress mark as the JSON object that the HTTP API sends.
@@ -66,6 +75,14 @@ inline void append_event_json(std::string& out, const EventView& event) {
   (out += R"(,"version":)") += std::to_string(event.version);
   if (event.expires_at_ms != 0)
     (out += R"(,"expires_at_ms":)") += std::to_string(event.expires_at_ms);
+  if (event.time_ms != 0) (out += R"(,"time_ms":)") += std::to_string(event.time_ms);
+  if (event.previous_version != 0) {
+    append_bytes_member(out += R"(,"previous":{)", "value", event.previous_value);
+    (out += R"(,"version":)") += std::to_string(event.previous_version);
+    if (event.previous_expires_at_ms != 0)
+      (out += R"(,"expires_at_ms":)") += std::to_string(event.previous_expires_at_ms);
+    out += '}';
+  }
   out += event.is_last_of_batch ? "}" : R"(,"more":true})";
 }
 
@@ -73,6 +90,7 @@ struct WatchRequest {
   RangeRequest range;
   std::optional<uint64_t> from{};  // exclusive; without it, the node's newest version
   uint64_t credit = 64 << 10;      // bytes
+  bool previous = false;           // events carry the replaced value; it needs [history] retention
 };
 
 class Watch {
@@ -93,9 +111,13 @@ class Watch {
     if (!KVH_HAS(&store_, kvh_store, watch_drain)) {
       return {StatusCode::NOT_SUPPORTED, "a watch needs plugin ABI 1.1; upgrade kvhost"};
     }
+    if (request.previous && !KVH_HAS(&store_, kvh_store, history_floor)) {
+      return {StatusCode::NOT_SUPPORTED, "previous values need plugin ABI 1.2; upgrade kvhost"};
+    }
     session_ = call.session;
     const kvh_call raw_call = call.to_abi();
-    const kvh_range range = request.range.to_abi();
+    kvh_range range = request.range.to_abi();
+    if (request.previous) range.flags |= KVH_RANGE_PREVIOUS;
     kvh_error error = detail::make_error();
     return detail::read_status(
         store_.watch_open(store_.self, &raw_call, &range, request.from.value_or(KVH_WATCH_NOW),
@@ -120,6 +142,13 @@ class Watch {
                          detail::to_view(event.value), event.version, event.expires_at_ms,
                          (event.flags & KVH_EVENT_TO_END) == 0, (event.flags & KVH_EVENT_MORE) == 0,
                          static_cast<StatusCode>(event.status)});
+        if (!KVH_COVERS(&event, kvh_watch_event, previous_value)) continue;
+        EventView& view = views.back();
+        view.time_ms = event.time_ms;
+        view.batch_version = event.batch_version;
+        view.previous_version = event.previous_version;
+        view.previous_expires_at_ms = event.previous_expires_at_ms;
+        view.previous_value = detail::to_view(event.previous_value);
       }
       static_cast<Watch*>(self)->on_events_(views);
       spare = std::move(views);

@@ -221,6 +221,8 @@ FROZEN(kvh_watch_event, type, 4);
 FROZEN(kvh_watch_event, key, 8);
 FROZEN(kvh_watch_event, value, 24);
 FROZEN(kvh_watch_event, version, 40);
+FROZEN(kvh_watch_event, time_ms, 64);
+FROZEN(kvh_watch_event, previous_value, 96);
 
 FROZEN(kvh_watch_sink, fn, 0);
 FROZEN(kvh_watch_sink, ctx, 8);

@@ -32,7 +32,11 @@ inline constexpr const char* kErrorDetailsSection =
     "the shard that owns it. |\n"
     "| `" KVH_DETAIL_ADDRESS
     "TRANSPORT` | With `wrong-shard`: the owner's `HOST:PORT` for each "
-    "transport, as in `address.tcp`. |\n\n"
+    "transport, as in `address.tcp`. |\n"
+    "| `" KVH_DETAIL_FLOOR_VERSION "`, `" KVH_DETAIL_FLOOR_MS
+    "` | With `compacted`: the oldest version and the earliest Unix time in milliseconds that can "
+    "be "
+    "read. |\n\n"
     "| reason | meaning |\n"
     "|---|---|\n"
     "| `" KVH_REASON_LOGIN_REQUIRED
@@ -49,4 +53,10 @@ inline constexpr const char* kErrorDetailsSection =
     "` | TLS failed for another reason. |\n"
     "| `" KVH_REASON_SHARD_REQUIRED
     "` | A watch spans all shards, so the caller must choose one. "
-    "|\n";
+    "|\n"
+    "| `" KVH_REASON_NO_HISTORY
+    "` | The node has no `[history] retention`. |\n"
+    "| `" KVH_REASON_FUTURE
+    "` | The node has not reached that version or time. |\n"
+    "| `" KVH_REASON_SLOTS_MOVED
+    "` | The shard's slots have changed since that version or time. |\n";

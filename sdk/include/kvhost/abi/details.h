@@ -24,6 +24,10 @@
 #define KVH_DETAIL_SHARD "shard"       /* KVH_WRONG_SHARD: the id of the slot's owner */
 #define KVH_DETAIL_ADDRESS "address."  /* KVH_WRONG_SHARD: a prefix, as in "address.tcp" */
 
+/* KVH_COMPACTED: the oldest version and the earliest Unix time in milliseconds that can be read. */
+#define KVH_DETAIL_FLOOR_VERSION "floor_version"
+#define KVH_DETAIL_FLOOR_MS "floor_ms"
+
 #define KVH_REASON_LOGIN_REQUIRED "login-required"
 #define KVH_REASON_WRONG_CREDENTIALS "wrong-credentials"
 #define KVH_REASON_TLS_REQUIRED "tls-required"
@@ -31,6 +35,9 @@
 #define KVH_REASON_CERTIFICATE_REQUIRED "certificate-required"
 #define KVH_REASON_CERTIFICATE_REJECTED "certificate-rejected"
 #define KVH_REASON_SHARD_REQUIRED "shard-required"
+#define KVH_REASON_NO_HISTORY "no-history"
+#define KVH_REASON_FUTURE "future"
+#define KVH_REASON_SLOTS_MOVED "slots-moved"
 
 /* Returns the complete name and value pairs of `error`, which may be null or of an older ABI. */
 static inline kvh_bytes kvh_error_details(const kvh_error* error) {

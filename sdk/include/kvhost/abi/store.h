@@ -118,6 +118,8 @@ typedef struct kvh_result_sink {
 #define KVH_RANGE_KEYS_ONLY 4u /* values come empty */
 /* Skips the keys that the session may not read, instead of failing. Since ABI 1.1. */
 #define KVH_RANGE_GRANTED_ONLY 8u
+/* A watch's puts and deletes carry the value that they replaced. Since ABI 1.2. */
+#define KVH_RANGE_PREVIOUS 16u
 
 typedef struct kvh_range {
   uint32_t size;
@@ -184,6 +186,14 @@ typedef struct kvh_watch_event {
   uint64_t expires_at_ms; /* put: absolute, Unix; 0 = never */
   uint32_t flags;         /* KVH_EVENT_… */
   int32_t status;
+  /* The rest is since ABI 1.2, and is 0 in the events KVH_WATCH_…. */
+  uint64_t time_ms;       /* of the batch: absolute, Unix */
+  uint64_t batch_version; /* the last version of the batch */
+  /* With KVH_RANGE_PREVIOUS. The version is 0 if the key was absent, or has expired by now. The
+   * value counts against the credit too. */
+  uint64_t previous_version;
+  uint64_t previous_expires_at_ms;
+  kvh_bytes previous_value;
 } kvh_watch_event;
 /* Called on a thread of the host, one call at a time, and must not block. The events are borrowed.
  * A return other than 0 ends the watch with that status code. */
@@ -302,6 +312,10 @@ typedef struct kvh_store {
                         kvh_error* error) KVH_NOEXCEPT;
   /* The operations that move slots (abi/shard.h). Null for a transport. */
   const struct kvh_shard* shard;
+
+  /* Since ABI 1.2. Sets the oldest version and the earliest time that this node can read. Returns 0
+   * if the node has no [history] retention. */
+  uint32_t (*history_floor)(void* self, uint64_t* version, uint64_t* time_ms) KVH_NOEXCEPT;
 } kvh_store;
 
 #ifdef __cplusplus

@@ -92,6 +92,12 @@ typedef struct kvh_bytes_sink {
 /* The call combines several requests. If it is denied, the caller repeats them one at a time, so
  * this denial is not audited. Since ABI 1.1. */
 #define KVH_CALL_COMBINED 1u
+/* With one of these, kvh_call.snapshot is a version or a Unix time in milliseconds, and read,
+ * cursor_open and estimate_keys see the state at that point (kvhost/moment.hpp). They fail with
+ * KVH_COMPACTED below the history's floor, and with KVH_INVALID_ARGUMENT in the future. Set them
+ * only if the store has history_floor. Since ABI 1.2. */
+#define KVH_CALL_AT_VERSION 2u
+#define KVH_CALL_AT_TIME 4u
 
 /* The circumstances of one request. */
 typedef struct kvh_call {

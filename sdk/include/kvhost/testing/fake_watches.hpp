@@ -84,7 +84,19 @@ class FakeWatches {
  private:
   static kvh_watch_event mark(uint32_t type, uint64_t version, int32_t status = KVH_OK,
                               std::string_view text = {}) {
-    return {sizeof(kvh_watch_event), type, {}, detail::to_bytes(text), version, 0, 0, status};
+    return {sizeof(kvh_watch_event),
+            type,
+            {},
+            detail::to_bytes(text),
+            version,
+            0,
+            0,
+            status,
+            0,
+            0,
+            0,
+            0,
+            {}};
   }
   void send(uint64_t id, const std::vector<kvh_watch_event>& events) {
     if (events.empty()) return;
