@@ -5,30 +5,9 @@
 #include <new>
 #include <string>
 
-#include "format/log_batch.hpp"
-#include "format/space_key.hpp"
+#include "history/history_page.hpp"
 
 namespace kvhost::engine {
-namespace {
-
-constexpr std::size_t kHistoryChunkBytes = 64 << 10;
-constexpr std::size_t kHistoryLengthBytes = 4;
-
-Change change_of(const Effect& effect) {
-  Change change;
-  change.space = space_of_key(effect.key);
-  change.key = user_key_of(effect.key);
-  change.value = effect.value;
-  change.expires_at_ms = effect.expires_at_ms;
-  if (effect.type == EffectType::kTombstone) change.type = OpType::kDelete;
-  if (effect.type != EffectType::kRangeTombstone) return change;
-  change.type = OpType::kDeleteRange;
-  change.has_end = effect.value != space_end_key(change.space);
-  change.value = change.has_end ? user_key_of(effect.value) : std::string_view();
-  return change;
-}
-
-}  // namespace
 
 // Resolved batches, each after its length. Readers take no lock for the bytes below `used`.
 struct ChangeHistory::Chunk {
@@ -68,21 +47,7 @@ Status ChangeHistory::read(uint64_t version, Page& page) const {
     if (next == chunks_.begin()) return {};
     chunk = *std::prev(next);
   }
-  std::string_view rest(chunk->bytes.get(), chunk->used.load(std::memory_order_acquire));
-  while (!rest.empty()) {
-    const std::string_view payload = rest.substr(kHistoryLengthBytes, load_fixed32(rest.data()));
-    rest.remove_prefix(kHistoryLengthBytes + payload.size());
-    const uint64_t last = last_sequence_of(payload);
-    if (last <= version) continue;
-    page.version = last;
-    LogBatchDecoder batch(payload);
-    for (uint64_t next = batch.header().first_sequence; const auto effect = batch.next(); ++next) {
-      if (next <= version || effect->type == EffectType::kNothing) continue;
-      Change& change = page.changes.emplace_back(change_of(*effect));
-      change.version = next;
-      change.batch_version = last;
-    }
-  }
+  decode_changes({chunk->bytes.get(), chunk->used.load(std::memory_order_acquire)}, page);
   page.pin = std::move(chunk);
   return {};
 }
@@ -119,7 +84,7 @@ void ChangeHistory::reset(uint64_t last_write, uint64_t version) {
 void ChangeHistory::start_chunk(std::size_t bytes, uint64_t after_version) {
   auto chunk = std::make_shared<Chunk>();
   chunk->after_version = after_version;
-  chunk->capacity = std::max<uint64_t>(bytes, std::min(kHistoryChunkBytes, capacity_bytes_ / 4));
+  chunk->capacity = std::max<uint64_t>(bytes, std::min(kHistoryPageBytes, capacity_bytes_ / 4));
   chunk->bytes = std::make_unique_for_overwrite<char[]>(chunk->capacity);
   const std::lock_guard lock(mutex_);
   chunks_.push_back(chunk);

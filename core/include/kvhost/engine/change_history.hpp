@@ -31,6 +31,7 @@ struct Change {
   uint64_t version = 0;
   uint64_t batch_version = 0;  // the last version of the change's batch
   uint64_t expires_at_ms = 0;
+  uint64_t time_ms = 0;  // of the change's batch
 };
 
 class ChangeHistory {
