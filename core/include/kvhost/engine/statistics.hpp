@@ -31,6 +31,17 @@ struct LevelStatistics {
   uint64_t bytes = 0;
 };
 
+struct HistoryStatistics {
+  bool is_enabled = false;
+  // The oldest version and the earliest time that can be read.
+  uint64_t floor_version = 0;
+  uint64_t floor_ms = 0;
+  uint64_t files = 0;
+  uint64_t bytes = 0;
+  // How often changes were lost from the history, because of an error or a slow or full disk.
+  uint64_t gaps = 0;
+};
+
 struct Statistics {
   // Operations, by kind.
   uint64_t gets = 0;
@@ -110,6 +121,7 @@ struct Statistics {
   // The policy that was quarantined for a fault, and why; empty while none is.
   std::string quarantined_policy;
   std::string quarantine_reason;
+  HistoryStatistics history;
 
   // (log + flush + compaction bytes) ÷ user bytes; 0 before the first write.
   double write_amplification() const {
