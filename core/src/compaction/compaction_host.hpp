@@ -22,6 +22,9 @@ class CompactionHost {
   //   * a read without a snapshot pins its Version before it chooses its number, and
   //   * no table ever holds a number that was not published when the table was installed.
   virtual std::vector<SequenceNumber> live_snapshots() = 0;
+  // Every number from this one on counts as a snapshot. Ask for it before live_snapshots(), because
+  // a reader may take a snapshot at any such number.
+  virtual SequenceNumber history_floor() { return kMaxSequence; }
   // Log time of the newest batch that is durable (or whose replay comes with at least this time):
   // what is expired then is dropped for good. Never goes back.
   virtual uint64_t durable_log_time_ms() = 0;

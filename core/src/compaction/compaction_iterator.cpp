@@ -57,8 +57,15 @@ void CompactionIterator::next() {
 }
 
 SequenceNumber CompactionIterator::stripe_of(SequenceNumber sequence) const {
+  if (sequence >= inputs_.floor) return sequence;
   const auto at = std::lower_bound(inputs_.snapshots.begin(), inputs_.snapshots.end(), sequence);
-  return at == inputs_.snapshots.end() ? kMaxSequence : *at;
+  return at == inputs_.snapshots.end() ? inputs_.floor : std::min(*at, inputs_.floor);
+}
+
+SequenceNumber CompactionIterator::stripe_before(SequenceNumber sequence) const {
+  if (sequence > inputs_.floor) return sequence - 1;
+  const auto at = std::lower_bound(inputs_.snapshots.begin(), inputs_.snapshots.end(), sequence);
+  return at == inputs_.snapshots.begin() ? 0 : *std::prev(at);
 }
 
 void CompactionIterator::skip_to_kept() {
@@ -136,7 +143,6 @@ std::vector<RangeTombstone> CompactionIterator::range_tombstones() const {
   // By number: where in `kept` the stretch is that ends where the fragment at hand may begin.
   std::map<SequenceNumber, std::size_t> open;
   const FragmentedRangeTombstones& all = inputs_.tombstones;
-  const auto& snapshots = inputs_.snapshots;
   for (std::size_t i = 0; i < all.fragment_count(); ++i) {
     SequenceNumber sequence = all.newest_over(i, kMaxSequence);
     if (sequence == 0) continue;
@@ -152,8 +158,7 @@ std::vector<RangeTombstone> CompactionIterator::range_tombstones() const {
         kept.push_back({start, end, sequence});
       }
       // Of each stripe the newest: the next one is what the snapshot before this number sees.
-      const auto stripe = std::lower_bound(snapshots.begin(), snapshots.end(), sequence);
-      sequence = stripe == snapshots.begin() ? 0 : all.newest_over(i, *std::prev(stripe));
+      sequence = all.newest_over(i, stripe_before(sequence));
     }
   }
   return kept;

@@ -58,6 +58,8 @@ class CompactionIterator {
     // What has expired by then is gone for every reader.
     uint64_t now_ms = 0;
     const OlderData& older;
+    // Every number from this one on counts as a snapshot.
+    SequenceNumber floor = kMaxSequence;
   };
 
   explicit CompactionIterator(Inputs inputs);
@@ -85,8 +87,11 @@ class CompactionIterator {
   SequenceNumber stripe_of(SequenceNumber sequence) const;
   // No snapshot is older, so that nothing hidden by it is kept for one.
   bool is_in_oldest_stripe(SequenceNumber sequence) const {
-    return inputs_.snapshots.empty() || inputs_.snapshots.front() >= sequence;
+    return sequence <= inputs_.floor &&
+           (inputs_.snapshots.empty() || inputs_.snapshots.front() >= sequence);
   }
+  // The number of the newest snapshot that does not see `sequence`; 0 if there is none.
+  SequenceNumber stripe_before(SequenceNumber sequence) const;
   void step();
   void skip_to_kept();
   bool is_past_end(const Record& record) const;

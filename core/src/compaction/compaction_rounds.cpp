@@ -120,6 +120,11 @@ TreeFacts CompactionDriver::Impl::facts() const {
   if (state.policy_name == facts.policy_name) facts.policy_state = state.policy_state;
   facts.now_ms = dependencies_.host.durable_log_time_ms();
   facts.snapshots = dependencies_.host.live_snapshots();
+  // A policy sees the floor as a snapshot, so it does not plan merges that could free nothing.
+  if (const SequenceNumber floor = dependencies_.host.history_floor(); floor != kMaxSequence) {
+    const auto at = std::ranges::lower_bound(facts.snapshots, floor);
+    if (at == facts.snapshots.end() || *at != floor) facts.snapshots.insert(at, floor);
+  }
   facts.last_sequence = dependencies_.host.last_sequence();
   facts.memtable_bytes = settings_.memtable_bytes;
   facts.write_bytes_per_s = has_pause ? 0 : dependencies_.host.write_bytes_per_second();

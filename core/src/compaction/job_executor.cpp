@@ -194,6 +194,7 @@ Result<JobResult> JobExecutor::merge(const Job& job, const std::string& policy_n
   KVHOST_TRY(dependencies_.versions.status());
   // The Version before the snapshots: what a later reader sees is newer than all of these tables.
   const VersionPtr version = dependencies_.versions.current();
+  const SequenceNumber floor = dependencies_.host.history_floor();
   const std::vector<SequenceNumber> snapshots = dependencies_.host.live_snapshots();
   const AdmissionRules admission = rules();
   KVHOST_TRY_ASSIGN(const JobPlacement placement,
@@ -221,7 +222,7 @@ Result<JobResult> JobExecutor::merge(const Job& job, const std::string& policy_n
     parts.push_back(std::make_unique<MergePart>(
         std::move(stretch),
         CompactionIterator::Inputs{std::move(inputs), tombstones->all(), snapshots,
-                                   admission.now_ms, older},
+                                   admission.now_ms, older, floor},
         target, OutputSplitter(splits, run_below(*version, placement))));
   }
   KVHOST_TRY(run_together(parts, [&control] { return control.at_block_border(); }));

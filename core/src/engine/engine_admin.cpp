@@ -50,6 +50,7 @@ Status EngineImpl::advance_sequence() {
   edit.identity = next_incarnation(versions_->identity(), *edit.reserved_sequence);
   const Status reserved = versions_->log_and_apply(edit).status();
   if (reserved) {
+    if (history_ != nullptr) history_->follow(*edit.identity, *edit.reserved_sequence);
     const SequenceNumber before = visible_.exchange(*edit.reserved_sequence);
     if (environment_.history != nullptr) environment_.history->reset(before, last_sequence());
   }
@@ -170,6 +171,7 @@ Statistics EngineImpl::statistics() {
   add_memory(result);
   add_tree(result);
   result.snapshots = snapshots_->count();
+  result.history = history_statistics();
   result.last_sequence = last_sequence();
   return result;
 }

@@ -29,6 +29,7 @@
 #include "engine/space_reserve.hpp"
 #include "engine/worker_thread.hpp"
 #include "engine/write_controller.hpp"
+#include "history/disk_history.hpp"
 #include "kvhost/engine/engine.hpp"
 
 namespace kvhost::engine {
@@ -77,6 +78,13 @@ class EngineImpl final : public Engine, private CompactionHost {
   TreeSnapshot tree() override;
   Status close() override;
 
+  Result<std::unique_ptr<Snapshot>> snapshot_at(Moment moment) override;
+  Result<std::unique_ptr<Snapshot>> snapshot_before(uint64_t version) override;
+  Result<KeyEstimate> estimate_keys_in(const Snapshot& state, const Range& range) override;
+  Status read_history(uint64_t version, ChangeHistory::Page& page) override;
+  Result<ClosedHistory> closed_history(bool up_to_now) override;
+  HistoryStatistics history_statistics() override;
+
  private:
   // What needs the directory holds this meanwhile; close() waits for it.
   EngineUse use() { return {use_mutex_, is_open_}; }
@@ -95,6 +103,13 @@ class EngineImpl final : public Engine, private CompactionHost {
   void start_threads();
   CompactionSettings compaction_settings() const;
   TableOptions table_options() const;
+
+  // The history on disk (engine_history.cpp).
+  Status open_history();
+  Status resume_history(const ReplayedLog& replayed);
+  // Returns whether it has recorded a new floor in the MANIFEST.
+  bool record_floor();
+  Result<std::unique_ptr<Snapshot>> pin_past(SequenceNumber sequence, Moment asked);
 
   // Leading the writes (engine_write.cpp). The caller leads: serves one group and hands the lead
   // on. True when `mine` was in it.
@@ -127,6 +142,7 @@ class EngineImpl final : public Engine, private CompactionHost {
   void note_flushed(const MemtableUnit& unit);
   Status flush_everything();
   std::vector<SequenceNumber> live_snapshots() override;
+  SequenceNumber history_floor() override { return snapshots_->floor(); }
   uint64_t durable_log_time_ms() override;
   uint64_t write_bytes_per_second() override;
   bool is_flush_urgent() override;
@@ -145,6 +161,7 @@ class EngineImpl final : public Engine, private CompactionHost {
   MemoryBudget budget_;
   BlockCache cache_;
   BudgetCharge history_charge_;
+  BudgetCharge history_queue_charge_;
   BackgroundErrors errors_;
   StatisticsCounters counters_;
   LogTime log_time_;
@@ -161,6 +178,8 @@ class EngineImpl final : public Engine, private CompactionHost {
   std::unique_ptr<SequenceReserve> reserve_;
   std::unique_ptr<Flusher> flusher_;
   std::unique_ptr<Wal> wal_;
+  // Null without a retention. It is stopped before the WAL closes.
+  std::unique_ptr<DiskHistory> history_;
   std::unique_ptr<GroupCommit> commit_;
   std::unique_ptr<CompactionDriver> compaction_;
   std::unique_ptr<Scrubber> scrubber_;
@@ -201,6 +220,7 @@ class EngineImpl final : public Engine, private CompactionHost {
   ReplicationPosition durable_ KVHOST_GUARDED_BY(position_mutex_);
   std::function<void(ReplicationPosition)> on_durable_ KVHOST_GUARDED_BY(position_mutex_);
 
+  std::atomic<bool> is_log_open_{false};  // the history's thread may sync the WAL
   std::atomic<bool> is_open_{false};
   std::shared_mutex use_mutex_;
   Mutex close_mutex_;

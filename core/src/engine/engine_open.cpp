@@ -39,6 +39,7 @@ Status check_options(const Options& options) {
   if (options.memtable_size < 4096) return refuse("memtable_size must be at least 4 KiB");
   if (options.table_format < 1 || options.table_format > kTableFormatVersion)
     return refuse("table_format must be 1 or 2");
+  if (options.history_retention.count() < 0) return refuse("history_retention cannot be negative");
   if (options.max_immutable_memtables < 1) return refuse("max_immutable_memtables must be above 0");
   if (options.wal_segment_size < 8192 || options.wal_segment_size % 4096 != 0) {
     return refuse("wal_segment_size must be at least 8 KiB and a multiple of 4 KiB");
@@ -82,10 +83,11 @@ Status EngineImpl::start(const std::string& directory) {
   reserve_ = std::make_unique<SequenceReserve>(*versions_, may_lose_acknowledged());
   reads_ = std::make_unique<ReadPath>(
       ReadPath::Dependencies{super_versions_, *tables_, log_time_, visible_, counters_});
-  flusher_ =
-      std::make_unique<Flusher>(Flusher::Dependencies{files_, *versions_, *memtables_, *snapshots_,
-                                                      errors_, counters_, clock_, logger_},
-                                table_options());
+  KVHOST_TRY(open_history());
+  flusher_ = std::make_unique<Flusher>(
+      Flusher::Dependencies{files_, *versions_, *memtables_, *snapshots_, errors_, counters_,
+                            clock_, logger_, history_.get()},
+      table_options());
   scrubber_ = std::make_unique<Scrubber>(files_, *versions_, counters_, logger_);
   space_ = std::make_unique<SpaceReserve>(files_, directory, options_, logger_);
   space_->adopt();
@@ -103,8 +105,8 @@ Status EngineImpl::start(const std::string& directory) {
 
 Status EngineImpl::recover() {
   const VersionState state = versions_->state();
-  KVHOST_TRY_ASSIGN(const ReplayedLog replayed,
-                    replay_log(files_, versions_->directory(), state, *memtables_, *flusher_));
+  KVHOST_TRY_ASSIGN(const ReplayedLog replayed, replay_log(files_, versions_->directory(), state,
+                                                           *memtables_, *flusher_, history_.get()));
   // Numbers up to the reserved mark may have been seen by somebody before a power cut.
   visible_.store(std::max(replayed.last_sequence, state.reserved_sequence));
   if (ChangeHistory* const history = environment_.history) {
@@ -123,7 +125,8 @@ Status EngineImpl::recover() {
                                      std::to_string(replayed.end.discarded_bytes) +
                                      " bytes of an incomplete write at the end");
   }
-  return open_log(replayed);
+  KVHOST_TRY(open_log(replayed));
+  return resume_history(replayed);
 }
 
 Status EngineImpl::open_log(const ReplayedLog& replayed) {
@@ -175,7 +178,8 @@ Status EngineImpl::note_durable_log() {
 void EngineImpl::build_write_path() {
   commit_ = std::make_unique<GroupCommit>(
       GroupCommit::Dependencies{*reads_, log_time_, wal_.get(), *memtables_, errors_, *reserve_,
-                                counters_, visible_, environment_.history},
+                                counters_, visible_, environment_.history,
+                                history_ != nullptr ? &history_->queue() : nullptr},
       SizeLimits{options_.max_key_size, options_.max_value_size, options_.max_batch_size},
       options_.wal_sync == WalSync::kAlways);
   compaction_ = std::make_unique<CompactionDriver>(
@@ -259,6 +263,7 @@ Status EngineImpl::close() {
   flush_thread_.join();
 
   const Status finished = finish_log();
+  if (history_ != nullptr) history_->stop();
   versions_->remove_obsolete_files();
   // The closed driver stays: a snapshot that is given back at this moment may still tell it so.
   commit_.reset();
@@ -278,6 +283,7 @@ Status EngineImpl::finish_log() {
     commit_->switch_memtable();
     while (memtables_->immutable_count() > 0) KVHOST_TRY(flusher_->flush_oldest());
   }
+  if (history_ != nullptr) history_->stop();
   if (wal_ != nullptr) KVHOST_TRY(wal_->close());
   // Everything is durable: what was reserved and not used is given back.
   VersionEdit edit;

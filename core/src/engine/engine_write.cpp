@@ -108,7 +108,7 @@ std::optional<Result<WriteResult>> EngineImpl::try_write(const WriteBatch& batch
 bool EngineImpl::is_at_ease() const {
   return !errors_.any() && !memtables_->is_active_full() &&
          controller_.rate(pressure()) == WriteController::kUnlimited &&
-         !wal_->writer().needs_next() &&
+         !wal_->writer().needs_next() && (history_ == nullptr || history_->queue().has_space()) &&
          !reserve_->is_low(visible_.load(std::memory_order_relaxed));
 }
 
@@ -153,6 +153,9 @@ bool EngineImpl::make_room(WriteRequest* mine) {
     const uint64_t begin_ns = clock_.monotonic_ns();
     memtables_->wait_for_fewer(waiting, kStallCheck);
     counters_.stall_memtables_ns.add(clock_.monotonic_ns() - begin_ns);
+    if (queue_.refuse_overdue(mine)) return false;
+  }
+  while (history_ != nullptr && !history_->queue().wait_for_space(kStallCheck)) {
     if (queue_.refuse_overdue(mine)) return false;
   }
   const WritePressure now = pressure();
@@ -203,6 +206,7 @@ Status EngineImpl::adopt_cluster_identity(const ReplicationPosition& first) {
   edit.identity->predates_ids = versions_->identity().predates_ids;
   const Status recorded = versions_->log_and_apply(edit).status();
   errors_.report("recording the database id", recorded);
+  if (recorded && history_ != nullptr) history_->follow(*edit.identity, last_sequence());
   return recorded;
 }
 

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "engine/hidden_tables.hpp"
+#include "history/disk_history.hpp"
 #include "sstable/table_builder.hpp"
 #include "version/file_names.hpp"
 
@@ -19,8 +20,8 @@ constexpr uint64_t kTellingFlush = uint64_t{1} << 20;
 // snapshot held and from every later reader. Readers of before keep the memtable itself.
 class VersionFilter {
  public:
-  explicit VersionFilter(std::vector<SequenceNumber> snapshots)
-      : snapshots_(std::move(snapshots)) {}
+  explicit VersionFilter(const SnapshotList& snapshots)
+      : floor_(snapshots.floor()), snapshots_(snapshots.held()) {}
 
   bool keeps(const Record& record) {
     const bool is_newest = !has_key_ || record.key != key_;
@@ -28,13 +29,14 @@ class VersionFilter {
       key_ = record.key;
       has_key_ = true;
     }
-    const bool is_seen = is_newest || is_between_snapshots(record.sequence, newer_);
+    const bool is_seen =
+        is_newest || newer_ > floor_ || is_between_snapshots(record.sequence, newer_);
     newer_ = record.sequence;
     return is_seen;
   }
   // Whether a snapshot could need a version older than `sequence`.
   bool may_keep_below(SequenceNumber sequence) const {
-    return !snapshots_.empty() && snapshots_.front() < sequence;
+    return floor_ < sequence || (!snapshots_.empty() && snapshots_.front() < sequence);
   }
 
  private:
@@ -44,6 +46,7 @@ class VersionFilter {
     return first != snapshots_.end() && *first < newer;
   }
 
+  const SequenceNumber floor_;
   const std::vector<SequenceNumber> snapshots_;
   std::string_view key_;  // lies in the memtable
   bool has_key_ = false;
@@ -59,7 +62,7 @@ Result<FileMetadata> Flusher::write_table(const MemtableUnit& unit, uint64_t num
   TableOptions options = table_;
   options.identity = FileIdentity::random();
   TableBuilder builder(options, std::move(file), path);
-  VersionFilter filter(with_.snapshots.held());
+  VersionFilter filter(with_.snapshots);
   const auto records = unit.table.iterator();
   const FragmentedRangeTombstones deletes(unit.table.range_tombstones());
   const SequenceNumber oldest = oldest_snapshot();
@@ -83,8 +86,9 @@ Result<FileMetadata> Flusher::write_table(const MemtableUnit& unit, uint64_t num
 }
 
 SequenceNumber Flusher::oldest_snapshot() const {
+  const SequenceNumber floor = with_.snapshots.floor();
   const std::vector<SequenceNumber> held = with_.snapshots.held();
-  return held.empty() ? kMaxSequence : held.front();
+  return held.empty() ? floor : std::min(floor, held.front());
 }
 
 uint64_t Flusher::hidden_bytes(const SuperVersion& now) const {
@@ -126,6 +130,8 @@ Status Flusher::flush(const MemtableUnit& unit) {
     bytes = table->bytes;
     edit.add_level0_run(with_.versions.new_run_id(), std::move(*table));
   }
+  // After this edit, no log can replay the memtable's batches for the history.
+  if (with_.history != nullptr) with_.history->wait_until_synced();
   const FragmentedRangeTombstones deletes(unit.table.range_tombstones());
   bool was_tried = false;
   const auto without_hidden = [&](const Version& base) -> Result<VersionEdit> {

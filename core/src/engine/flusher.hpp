@@ -23,6 +23,8 @@
 
 namespace kvhost::engine {
 
+class DiskHistory;
+
 class Flusher {
  public:
   struct Dependencies {
@@ -34,6 +36,7 @@ class Flusher {
     StatisticsCounters& counters;
     Clock& clock;
     Logger& logger;
+    DiskHistory* history;  // may be null
   };
 
   Flusher(const Dependencies& dependencies, TableOptions table)

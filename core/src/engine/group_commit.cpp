@@ -120,6 +120,7 @@ void GroupCommit::publish(std::span<const std::string_view> payloads,
     KVHOST_ASSERT(inserted.has_value(), "a resolved batch is malformed");
     last_group_bytes_ += payload.size();
   }
+  if (with_.history_queue != nullptr && !payloads.empty()) with_.history_queue->append(payloads);
   with_.visible.store(resolver.next_sequence() - 1, std::memory_order_release);
   // A watcher that reads a key after its event must find the change.
   if (with_.history != nullptr && !payloads.empty()) {

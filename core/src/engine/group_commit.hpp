@@ -20,6 +20,7 @@
 #include "engine/statistics_counters.hpp"
 #include "engine/wal.hpp"
 #include "engine/write_queue.hpp"
+#include "history/history_queue.hpp"
 
 namespace kvhost::engine {
 
@@ -34,7 +35,8 @@ class GroupCommit {
     SequenceReserve& reserve;
     StatisticsCounters& counters;
     std::atomic<SequenceNumber>& visible;
-    ChangeHistory* history;  // may be null
+    ChangeHistory* history;       // may be null
+    HistoryQueue* history_queue;  // may be null
   };
 
   GroupCommit(const Dependencies& dependencies, SizeLimits limits, bool always_syncs)

@@ -5,13 +5,14 @@
 #include "engine/memtable_insert.hpp"
 #include "file/passing_error.hpp"
 #include "format/log_batch.hpp"
+#include "history/disk_history.hpp"
 #include "version/file_names.hpp"
 
 namespace kvhost::engine {
 
 Result<ReplayedLog> replay_log(FileSystem& files, const std::string& directory,
-                               const VersionState& state, MemtableSet& memtables,
-                               Flusher& flusher) {
+                               const VersionState& state, MemtableSet& memtables, Flusher& flusher,
+                               DiskHistory* history) {
   ReplayedLog replayed;
   replayed.last_sequence = state.last_sequence;
   replayed.last_now_ms = state.log_time_ms;
@@ -36,6 +37,7 @@ Result<ReplayedLog> replay_log(FileSystem& files, const std::string& directory,
     }
     const auto inserted = insert_payload(payload, memtables.active(), memtables.empty_ranges());
     if (!inserted) return inserted.error().with_context("WAL record at " + to_string(position));
+    if (history != nullptr) history->replay(payload, replayed.last_sequence, replayed.last_now_ms);
     replayed.last_sequence = header.first_sequence + header.effects - 1;
     replayed.last_now_ms = std::max(replayed.last_now_ms, header.now_ms);
     return Status::ok();

@@ -22,8 +22,10 @@ struct ReplayedLog {
 };
 
 // Replays what `state` does not say is in the tables. A memtable that is full is flushed before the
-// replay goes on, unless the disk is full, too.
+// replay goes on, unless the disk is full, too. `history`, which may be null, gets the batches as
+// well.
 Result<ReplayedLog> replay_log(FileSystem& files, const std::string& directory,
-                               const VersionState& state, MemtableSet& memtables, Flusher& flusher);
+                               const VersionState& state, MemtableSet& memtables, Flusher& flusher,
+                               DiskHistory* history);
 
 }  // namespace kvhost::engine

@@ -23,6 +23,10 @@ std::unique_ptr<Snapshot> SnapshotList::acquire(const std::atomic<SequenceNumber
   return std::make_unique<Handle>(shared_from_this(), sequence);
 }
 
+std::unique_ptr<Snapshot> SnapshotList::acquire_at(SequenceNumber sequence) {
+  return acquire(std::atomic<SequenceNumber>(sequence));
+}
+
 void SnapshotList::release(SequenceNumber sequence) {
   std::function<void()> callback;
   {
@@ -31,7 +35,7 @@ void SnapshotList::release(SequenceNumber sequence) {
     KVHOST_ASSERT(found != held_.end(), "a snapshot was released twice");
     if (--found->second > 0) return;
     held_.erase(found);
-    callback = on_release_;
+    if (sequence < floor()) callback = on_release_;
   }
   if (callback) callback();
 }

@@ -23,18 +23,27 @@ class SnapshotList : public std::enable_shared_from_this<SnapshotList> {
   // held() sees every snapshot that could need an older number than the newest visible one.
   std::unique_ptr<Snapshot> acquire(const std::atomic<SequenceNumber>& visible);
 
+  // Pins an older state. The caller must check afterwards that the history still covers it.
+  std::unique_ptr<Snapshot> acquire_at(SequenceNumber sequence);
+
+  // Flushes and compactions treat every number from the floor on as a snapshot. They read it before
+  // held().
+  SequenceNumber floor() const { return floor_.load(); }
+  void set_floor(SequenceNumber floor) { floor_ = floor; }
+
   // Ascending, each number once.
   std::vector<SequenceNumber> held() const;
   std::size_t count() const;
 
-  // Called after the last snapshot of a number is gone, under no lock. Set before the first
-  // acquire(); withdrawn by an empty function.
+  // Called after the last snapshot of a number below the floor is gone, under no lock. Set before
+  // the first acquire(); withdrawn by an empty function.
   void on_release(std::function<void()> callback);
 
  private:
   class Handle;
   void release(SequenceNumber sequence);
 
+  std::atomic<SequenceNumber> floor_{kMaxSequence};
   mutable Mutex mutex_;
   std::map<SequenceNumber, uint64_t> held_ KVHOST_GUARDED_BY(mutex_);
   std::function<void()> on_release_ KVHOST_GUARDED_BY(mutex_);

@@ -22,6 +22,9 @@ class HeldSnapshot final : public Snapshot {
  public:
   explicit HeldSnapshot(HeldStatePointer state)
       : state_(std::move(state)), snapshot_(state_->engine->snapshot()) {}
+  // `snapshot` belongs to `state`.
+  HeldSnapshot(HeldStatePointer state, std::unique_ptr<Snapshot> snapshot)
+      : state_(std::move(state)), snapshot_(std::move(snapshot)) {}
   uint64_t sequence() const override { return snapshot_->sequence(); }
   const HeldStatePointer& state() const { return state_; }
   const Snapshot* inner() const { return snapshot_.get(); }

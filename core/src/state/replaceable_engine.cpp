@@ -144,6 +144,28 @@ class Replaceable final : public ReplaceableEngine {
   Statistics statistics() override { return current()->engine->statistics(); }
   TreeSnapshot tree() override { return current()->engine->tree(); }
 
+  Result<std::unique_ptr<Snapshot>> snapshot_at(Moment moment) override {
+    const HeldStatePointer state = current();
+    return hold(state, state->engine->snapshot_at(moment));
+  }
+  Result<std::unique_ptr<Snapshot>> snapshot_before(uint64_t version) override {
+    const HeldStatePointer state = current();
+    return hold(state, state->engine->snapshot_before(version));
+  }
+  Result<KeyEstimate> estimate_keys_in(const Snapshot& state, const Range& range) override {
+    const auto& pinned = static_cast<const HeldSnapshot&>(state);
+    return pinned.state()->engine->estimate_keys_in(*pinned.inner(), range);
+  }
+  Status read_history(uint64_t version, ChangeHistory::Page& page) override {
+    return current()->engine->read_history(version, page);
+  }
+  Result<ClosedHistory> closed_history(bool up_to_now) override {
+    return current()->engine->closed_history(up_to_now);
+  }
+  HistoryStatistics history_statistics() override {
+    return current()->engine->history_statistics();
+  }
+
   Status replace(const std::string& directory) override;
   std::size_t retired() const override {
     MutexLock lock(mutex_);
@@ -159,6 +181,11 @@ class Replaceable final : public ReplaceableEngine {
   HeldStatePointer state_of(const ReadOptions& options) const {
     if (options.snapshot == nullptr) return current();
     return static_cast<const HeldSnapshot*>(options.snapshot)->state();
+  }
+  static Result<std::unique_ptr<Snapshot>> hold(const HeldStatePointer& state,
+                                                Result<std::unique_ptr<Snapshot>> snapshot) {
+    KVHOST_TRY(snapshot.status());
+    return std::unique_ptr<Snapshot>(std::make_unique<HeldSnapshot>(state, std::move(*snapshot)));
   }
   static ReadOptions inner(ReadOptions options) {
     if (options.snapshot != nullptr) {

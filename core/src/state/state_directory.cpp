@@ -78,6 +78,7 @@ Status remove_first_state(FileSystem& files, const std::string& data_dir) {
   // The marker stands: nobody looks here any more.
   KVHOST_TRY(remove_file_tree(files, tables_path(data_dir)));
   KVHOST_TRY(remove_file_tree(files, log_path(data_dir)));
+  KVHOST_TRY(remove_file_tree(files, history_path(data_dir)));
   KVHOST_TRY_ASSIGN(const auto names, files.list(data_dir));
   for (const std::string& name : names) {
     if (!parse_manifest_name(name) && name != kCurrentName && name != kReserveName) continue;

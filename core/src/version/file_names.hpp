@@ -1,6 +1,6 @@
 // Names of the files of a database directory, and what a name says.
 //
-//   LOCK  CURRENT  MANIFEST-NNNNNN  RESERVE  tables/NNNNNN.sst  wal/NNNNNN.log
+//   LOCK  CURRENT  MANIFEST-NNNNNN  RESERVE  tables/NNNNNN.sst  wal/NNNNNN.log  history/
 //
 // Numbers have at least six digits and grow beyond them. A name that this page does not know is
 // nobody's: it is left alone.
@@ -30,6 +30,7 @@ std::string manifest_path(const std::string& directory, uint64_t number);
 std::string tables_path(const std::string& directory);
 std::string table_path(const std::string& directory, uint64_t number);
 std::string log_path(const std::string& directory);
+inline std::string history_path(const std::string& directory) { return directory + "/history"; }
 
 // The number in a name that one of the functions above made; empty for every other name.
 std::optional<uint64_t> parse_manifest_name(std::string_view name);

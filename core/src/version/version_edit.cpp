@@ -153,6 +153,7 @@ std::string VersionEdit::encode() const {
   for (const NewRun& run : new_runs) out.new_run(run);
   for (const AddedFile& file : added_files) out.added_file(file);
   if (identity) out.identity(*identity);
+  out.number(EditField::kHistoryFloor, history_floor);
   return out.take();
 }
 
@@ -180,6 +181,7 @@ std::vector<std::string> VersionEdit::describe() const {
   for (const NewRun& run : new_runs) lines.push_back(describe_run(run));
   for (const AddedFile& file : added_files) lines.push_back(describe_file(file));
   if (identity) lines.push_back(describe_identity(*identity));
+  number("history_floor", history_floor);
   return lines;
 }
 
@@ -199,6 +201,7 @@ void VersionState::apply(const VersionEdit& edit) {
   if (edit.policy_name) policy_name = *edit.policy_name;
   if (edit.policy_state) policy_state = *edit.policy_state;
   if (edit.identity) identity = *edit.identity;
+  if (edit.history_floor) history_floor = edit.history_floor;
 }
 
 }  // namespace kvhost::engine

@@ -63,6 +63,9 @@ struct VersionEdit {
   std::optional<std::string> policy_name;
   std::optional<std::string> policy_state;
   std::optional<DatabaseIdentity> identity;
+  // The tables have every version from this one on. A MANIFEST that the running engine did not
+  // write lacks it, and the history's files are then discarded.
+  std::optional<SequenceNumber> history_floor;
 
   // The usual flush: the newest run of level 0, made of one table.
   void add_level0_run(uint64_t run_id, FileMetadata metadata);
@@ -86,6 +89,7 @@ struct VersionState {
   std::string policy_name;
   std::string policy_state;
   DatabaseIdentity identity;
+  std::optional<SequenceNumber> history_floor;
 
   // Takes over what `edit` sets. Numbers and times never go back, but for reserved_sequence, which
   // goes back no further than last_sequence.

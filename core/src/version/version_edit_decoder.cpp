@@ -110,6 +110,9 @@ Status decode_field(EditField field, Decoder& in, VersionEdit& edit) {
       KVHOST_TRY_ASSIGN(edit.identity, decode_identity(in));
       break;
     }
+    case EditField::kHistoryFloor:
+      edit.history_floor = in.varint64();
+      break;
     default:
       if (static_cast<uint64_t>(field) >= kSkippableFields) return {};
       return {StatusCode::FORMAT_UNSUPPORTED,

@@ -24,6 +24,7 @@ enum class EditField : uint64_t {
   kNewRun = 12,
   kAddedFile = 13,
   kIdentity = 128,
+  kHistoryFloor = 129,
 };
 inline constexpr uint64_t kSkippableFields = 128;
 

@@ -102,7 +102,9 @@ VersionState VersionSet::state_now() const {
 
 Status VersionSet::switch_manifest() {
   const uint64_t number = new_file_number();
-  const std::string payload = full_edit(*current(), state_now()).encode();
+  VersionEdit whole = full_edit(*current(), state_now());
+  whole.history_floor = state().history_floor;
+  const std::string payload = whole.encode();
   auto fresh = ManifestWriter::create(files_, directory_, number, payload);
   if (!fresh) {
     // The old one is still good, unless it was its failure that brought us here.

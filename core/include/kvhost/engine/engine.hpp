@@ -17,6 +17,8 @@
 #include <string_view>
 #include <vector>
 
+#include "kvhost/engine/change_history.hpp"
+#include "kvhost/engine/history_files.hpp"
 #include "kvhost/engine/identity.hpp"
 #include "kvhost/engine/iterator.hpp"
 #include "kvhost/engine/options.hpp"
@@ -24,6 +26,7 @@
 #include "kvhost/engine/statistics.hpp"
 #include "kvhost/engine/tree_snapshot.hpp"
 #include "kvhost/engine/write_batch.hpp"
+#include "kvhost/moment.hpp"
 #include "kvhost/result.hpp"
 
 namespace kvhost::engine {
@@ -235,6 +238,36 @@ class Engine {
 
   // Does not touch the disk. The id is 0 after close(), and in an engine that keeps no identity.
   virtual DatabaseIdentity identity() { return {}; }
+
+  // The following calls need Options::history_retention, and fail with NOT_SUPPORTED without it.
+  // They fail with COMPACTED below the history's floor, and for the version of a lost write.
+
+  // Pins a past state, which stays readable when the floor passes it. Keys that have expired by now
+  // are absent from it. It reads from the disk. A moment in the future is an INVALID_ARGUMENT.
+  virtual Result<std::unique_ptr<Snapshot>> snapshot_at(Moment /*moment*/) { return no_history(); }
+  // Pins the state that precedes the change with this version, which may be inside a batch.
+  virtual Result<std::unique_ptr<Snapshot>> snapshot_before(uint64_t /*version*/) {
+    return no_history();
+  }
+  // Like estimate_keys(), for a pinned state.
+  virtual Result<KeyEstimate> estimate_keys_in(const Snapshot& /*state*/, const Range& /*range*/) {
+    return no_history();
+  }
+  // Like ChangeHistory::read(), but from the files.
+  virtual Status read_history(uint64_t /*version*/, ChangeHistory::Page& /*page*/) {
+    return no_history();
+  }
+  // With `up_to_now`, it first closes the open file, so that the list covers every finished write.
+  virtual Result<ClosedHistory> closed_history(bool /*up_to_now*/) { return no_history(); }
+  // Does not touch the disk.
+  virtual HistoryStatistics history_statistics() { return {}; }
+
+ protected:
+  static Status no_history() {
+    return Status(StatusCode::NOT_SUPPORTED,
+                  "this node keeps no history on disk; set [history] retention, for example to 1h")
+        .with_reason(KVH_REASON_NO_HISTORY);
+  }
 };
 
 }  // namespace kvhost::engine

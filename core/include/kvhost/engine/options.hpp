@@ -64,6 +64,12 @@ struct Options {
   uint64_t min_free_bytes = 0;
   // The version of new SSTables, 1 or 2. Releases before 0.3.0 read only 1.
   uint32_t table_format = 2;
+
+  // How long the engine keeps its changes in files, and the values that they replaced in the
+  // tables. 0 keeps neither, and deletes the files of an earlier run.
+  std::chrono::milliseconds history_retention{0};
+  // The engine trims the history early when its files exceed this size.
+  uint64_t history_max_bytes = uint64_t{4} << 30;
 };
 
 // References and components. The pointed-to objects outlive the engine.
