@@ -66,6 +66,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has corrupt data."
           runbook: RUNBOOK.md#kvhostcorruption
+      - alert: KvhostHistoryGap
+        expr: increase(kvhost_history_gaps_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped changes from its history."
+          runbook: RUNBOOK.md#kvhosthistorygap
       - alert: KvhostSlowSyncs
         expr: histogram_quantile(0.99, rate(kvhost_wal_sync_duration_seconds_bucket[5m])) > 0.5
         for: 10m

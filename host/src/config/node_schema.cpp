@@ -104,6 +104,16 @@ constexpr auto kWatchOptions = kvhost::options(
              "It is part of [engine] memory, and at most a quarter of it. The default is capped at "
              "a sixteenth"));
 
+constexpr auto kHistoryOptions = kvhost::options(
+    kvhost::duration("retention", "0s")
+        .min("0s")
+        .max("3650d")
+        .doc("how long changes and the values that they replaced stay on disk; 0s keeps none, and "
+             "deletes an existing history"),
+    kvhost::size("max_size", "4GiB")
+        .min("1MiB")
+        .doc("the size of the history's files at which the oldest changes are dropped early"));
+
 constexpr auto kCompactionOptions =
     kvhost::options(kvhost::boolean("allow_lossy_drop", false)
                         .doc("allow the compaction policy to delete the oldest live data to stay "
@@ -139,6 +149,8 @@ const std::vector<SectionSchema>& host_sections() {
       make_section("node", "General settings of the node.", kNodeOptions),
       make_section("engine", "The storage engine.", kEngineOptions),
       make_section("watch", "The history of changes.", kWatchOptions),
+      make_section("history", "The history on disk, for undo, reads of the past and recovery.",
+                   kHistoryOptions),
       make_section("security", "TLS, roles and the audit log.", kSecurityOptions),
   };
   return *kSections;

@@ -31,6 +31,7 @@ class SettingsReader {
     fill_node();
     fill_engine();
     fill_watch();
+    fill_history();
     for (const auto& section : component_sections()) read_components(section, *root);
     return std::move(settings_);
   }
@@ -240,6 +241,13 @@ class SettingsReader {
                    std::to_string(memory >> 20) + "MiB.");
     }
     settings_.history_bytes = static_cast<uint64_t>(history.integer);
+  }
+
+  void fill_history() {
+    const auto& given = settings_.sections.find("history")->second;
+    settings_.engine.history_retention =
+        std::chrono::ceil<std::chrono::milliseconds>(given.duration("retention"));
+    settings_.engine.history_max_bytes = given.bytes("max_size");
   }
 
   std::vector<ComponentSettings>& list_of(const ComponentSection& section) {

@@ -265,6 +265,19 @@ void scrub_families(const Statistics& all, std::vector<MetricFamily>& out) {
           all.scrub_damaged_tables);
 }
 
+void history_families(const Statistics& all, std::vector<MetricFamily>& out) {
+  const engine::HistoryStatistics& history = all.history;
+  family(out, kGauge, "kvhost_history_size_bytes", "Bytes in the history's files.")
+      .add(number(history.bytes));
+  family(out, kGauge, "kvhost_history_floor_version",
+         "The oldest version that can be read; 0 without a [history] retention.")
+      .add(number(history.floor_version));
+  family(out, kCounter, "kvhost_history_gaps_total",
+         "Times that changes were dropped from the history because of an error, or a slow or full "
+         "disk.")
+      .add(number(history.gaps));
+}
+
 void error_families(const Status& fault, std::vector<MetricFamily>& out) {
   family(out, kGauge, "kvhost_engine_background_error",
          "1 while the node refuses writes because of a background error; the label is the error's "
@@ -289,6 +302,7 @@ void EngineMetrics::collect(std::vector<MetricFamily>& out) {
   write_stall_families(all, out);
   read_families(all, out);
   scrub_families(all, out);
+  history_families(all, out);
   error_families(engine_.background_error(), out);
 }
 

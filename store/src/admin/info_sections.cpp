@@ -172,6 +172,15 @@ Result<json::value> status(StoreCore& core, engine::Engine* engine) {
   json::object out{{"node", node_json(core)}};
   out["engine"] = engine == nullptr ? json::value(nullptr) : engine_summary(*engine);
   out["database"] = engine == nullptr ? json::value(nullptr) : database_json(engine->identity());
+  if (const auto history =
+          engine == nullptr ? engine::HistoryStatistics() : engine->history_statistics();
+      history.is_enabled) {
+    out["history"] = json::object{{"floor_version", history.floor_version},
+                                  {"floor_ms", history.floor_ms},
+                                  {"files", history.files},
+                                  {"bytes", history.bytes},
+                                  {"gaps", history.gaps}};
+  }
   out["replication"] = replication_json(core);
   if (core.router.is_enabled()) out["shard"] = core.router.cached()->record.shard;
   out["transports"] = transports_json(core);

@@ -53,6 +53,9 @@ class Cursor {
   // Fixes what the pages show: `snapshot`, or else the newest state, at `now_ms`, or else now.
   void open(engine::Engine& engine, std::shared_ptr<const engine::Snapshot> snapshot = nullptr,
             uint64_t now_ms = 0);
+  // The past state that the owner of the first page has to open.
+  void set_moment(Moment moment) { moment_ = moment; }
+  std::optional<Moment> moment() const { return moment_; }
   bool is_open() const { return snapshot_ != nullptr; }
   uint64_t version() const { return is_open() ? snapshot_->sequence() : 0; }
   const engine::Snapshot* snapshot() const { return snapshot_.get(); }
@@ -78,6 +81,7 @@ class Cursor {
   const ByteReservation key_bytes_;
   std::atomic<bool> busy_{false};
   std::shared_ptr<const engine::Snapshot> snapshot_;
+  std::optional<Moment> moment_;
   uint64_t opened_ms_ = 0;
   struct Position {
     std::size_t finished_ranges = 0;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
+#include "request/past_state.hpp"
 #include "request/request_checks.hpp"
 #include "request/store_core.hpp"
 
@@ -69,7 +70,13 @@ class PendingPage final : public PendingCall {
   }
   Result<CursorPage> read() {
     engine::Engine& engine = *core_.engine.load(std::memory_order_acquire);
-    if (!cursor_->is_open()) cursor_->open(engine, nullptr, now_ms_);
+    if (!cursor_->is_open()) {
+      SessionTable::SnapshotRef past;
+      if (const std::optional<Moment> at = cursor_->moment()) {
+        KVHOST_TRY_ASSIGN(past, pin_past(engine, core_.router, *at, cursor_->space()));
+      }
+      cursor_->open(engine, std::move(past), now_ms_);
+    }
     if (!core_.router.is_enabled() || cursor_->space() != 0) {
       return cursor_->read_page(engine, max_rows_, max_bytes_);
     }
@@ -167,6 +174,10 @@ int32_t open_snapshot(StoreCore& core, const kvh_call* call, uint64_t* snapshot,
   const auto opened = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY(core.authorizer.check_rights(call->session, 0, "snapshot"));
+    if (moment_of(*call)) {
+      return {StatusCode::NOT_SUPPORTED,
+              "a snapshot shows the present; name the version in each read of the past"};
+    }
     if (core.ordering != nullptr && call->read_level > KVH_READ_LOCAL) {
       return {StatusCode::NOT_SUPPORTED,
               "on a replicated node, a snapshot shows only this node's data; use read level local"};
@@ -194,7 +205,9 @@ int32_t open_cursor(StoreCore& core, const kvh_call* call, const kvh_range* rang
         call->space, std::move(ranges), (range->flags & KVH_RANGE_REVERSE) != 0,
         (range->flags & KVH_RANGE_KEYS_ONLY) != 0, std::move(key_bytes));
     engine::Engine& engine = *core.engine.load(std::memory_order_acquire);
-    if (call->snapshot != 0) {
+    if (const std::optional<Moment> at = moment_of(*call)) {
+      made->set_moment(*at);
+    } else if (call->snapshot != 0) {
       KVHOST_TRY_ASSIGN(const auto pinned, core.sessions.snapshot(call->session, call->snapshot));
       made->open(engine, pinned);
     } else if (!core.needs_barrier(level)) {

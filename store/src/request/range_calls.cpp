@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
+#include "request/past_state.hpp"
 #include "request/store_core.hpp"
 
 namespace kvhost::host {
@@ -16,10 +17,11 @@ KeyInterval interval_of(const kvh_range& range) {
 
 // Counts the keys that lie in `visible`. For a large range, it scales `all` by their share of the
 // first keys.
-Result<engine::KeyEstimate> visible_part(engine::Engine& engine, const engine::Range& range,
-                                         const SlotSet& visible, engine::KeyEstimate all) {
+Result<engine::KeyEstimate> visible_part(engine::Engine& engine, const engine::Snapshot* state,
+                                         const engine::Range& range, const SlotSet& visible,
+                                         engine::KeyEstimate all) {
   constexpr uint64_t kSampledKeys = 250'000;
-  KVHOST_TRY_ASSIGN(const auto rows, engine.iterator({}, range));
+  KVHOST_TRY_ASSIGN(const auto rows, engine.iterator({state}, range));
   engine::KeyEstimate part;
   uint64_t sampled = 0;
   for (rows->seek_to_first(); rows->valid() && sampled < kSampledKeys; rows->next(), ++sampled) {
@@ -36,12 +38,13 @@ Result<engine::KeyEstimate> visible_part(engine::Engine& engine, const engine::R
 
 class PendingEstimate final : public PendingCall {
  public:
-  PendingEstimate(StoreCore& core, const PendingFacts& facts, uint32_t space,
+  PendingEstimate(StoreCore& core, const PendingFacts& facts, const kvh_call& call,
                   std::vector<KeyInterval> ranges, ByteReservation key_bytes,
                   kvh_key_count_sink sink)
       : PendingCall(core.pending, facts),
         core_(core),
-        space_(space),
+        space_(call.space),
+        at_(moment_of(call)),
         ranges_(std::move(ranges)),
         key_bytes_(std::move(key_bytes)),
         sink_(sink) {}
@@ -76,16 +79,22 @@ class PendingEstimate final : public PendingCall {
     self->core_.work.leave();
   }
   Status count(kvh_key_count& total) const {
+    engine::Engine& engine = *core_.engine.load();
+    SessionTable::SnapshotRef past;
+    if (at_) {
+      KVHOST_TRY_ASSIGN(past, pin_past(engine, core_.router, *at_, space_));
+    }
     for (const KeyInterval& range : ranges_) {
       if (is_taken()) break;
-      engine::Engine& engine = *core_.engine.load();
       const engine::Range keys{space_, range.start, range.end};
-      KVHOST_TRY_ASSIGN(engine::KeyEstimate part, engine.estimate_keys(keys));
+      KVHOST_TRY_ASSIGN(engine::KeyEstimate part,
+                        past ? engine.estimate_keys_in(*past, keys) : engine.estimate_keys(keys));
       if (core_.router.is_enabled() && space_ == 0) {
         KVHOST_TRY(core_.router.check_not_held());
-        KVHOST_TRY_ASSIGN(const OwnershipRef state, core_.router.load(engine, nullptr, false));
+        KVHOST_TRY_ASSIGN(const OwnershipRef state, core_.router.load(engine, past.get(), false));
         if (state->record.has_hidden_keys()) {
-          KVHOST_TRY_ASSIGN(part, visible_part(engine, keys, state->record.served(), part));
+          KVHOST_TRY_ASSIGN(part,
+                            visible_part(engine, past.get(), keys, state->record.served(), part));
         }
       }
       total.keys += part.keys;
@@ -97,6 +106,7 @@ class PendingEstimate final : public PendingCall {
 
   StoreCore& core_;
   const uint32_t space_;
+  const std::optional<Moment> at_;
   const std::vector<KeyInterval> ranges_;
   const ByteReservation key_bytes_;
   const kvh_key_count_sink sink_;
@@ -122,7 +132,8 @@ int32_t open_watch(StoreCore& core, const kvh_call* call, const kvh_range* range
     KVHOST_TRY(check_range(core.settings, range));
     KeyInterval keys = interval_of(*range);
     KVHOST_TRY(core.authorizer.check_ranges(call->session, call->space, {&keys, 1}, "watch"));
-    if (sink.fn == nullptr || watch == nullptr || (range->flags & ~KVH_RANGE_TO_END) != 0) {
+    if (sink.fn == nullptr || watch == nullptr ||
+        (range->flags & ~(KVH_RANGE_TO_END | KVH_RANGE_PREVIOUS)) != 0) {
       return {StatusCode::INVALID_ARGUMENT,
               "a watch needs a sink, and its range cannot be reversed, keys-only or granted-only"};
     }
@@ -131,7 +142,8 @@ int32_t open_watch(StoreCore& core, const kvh_call* call, const kvh_range* range
               "the range of the watch is empty: its end must come after its start"};
     }
     KVHOST_TRY(core.resolve_level(KVH_READ_LOCAL).status());
-    return core.watches.open(*call, std::move(keys), from, credit, sink, *watch);
+    return core.watches.open(*call, std::move(keys), from, credit,
+                             (range->flags & KVH_RANGE_PREVIOUS) != 0, sink, *watch);
   };
   const Status status = opened();
   return core.answer(RequestKind::kWatch, time, status, error);
@@ -147,8 +159,8 @@ int32_t start_estimate(StoreCore& core, const kvh_call* call, const kvh_range* r
     KVHOST_TRY_ASSIGN(auto key_bytes, core.reserve_keys(range->start.size + range->end.size));
     const PendingFacts facts{RequestKind::kCount, call->session,   call->token,
                              time.deadline_ns,    time.started_ns, done};
-    const auto estimate = CallRef<PendingEstimate>::adopt(new PendingEstimate(
-        core, facts, call->space, std::move(ranges), std::move(key_bytes), sink));
+    const auto estimate = CallRef<PendingEstimate>::adopt(
+        new PendingEstimate(core, facts, *call, std::move(ranges), std::move(key_bytes), sink));
     KVHOST_TRY(core.pending.add(*estimate));
     estimate->start();
     return {};

@@ -8,6 +8,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "request/entry_ttl.hpp"
 #include "request/node_view.hpp"
+#include "request/past_state.hpp"
 #include "request/request_checks.hpp"
 #include "request/store_core.hpp"
 #include "shard/read_fence.hpp"
@@ -222,12 +223,20 @@ class PendingRead final : public PendingCall {
     });
   }
 
+  Result<Step> read(bool memory_only) {
+    if (const std::optional<Moment> at = moment_of(call_); at && snapshot_ == nullptr) {
+      if (memory_only) return Step::kNeedsDisk;
+      KVHOST_TRY_ASSIGN(snapshot_, pin_past(*view_.engine, core_.router, *at, call_.space, keys_));
+      view_.snapshot = snapshot_.get();
+    }
+    return keys_.size() == 1 ? read_one(view_, keys_[0].key, memory_only, sink_, this)
+                             : read_many(view_, keys_, memory_only, sink_, this);
+  }
+
   void run(bool memory_only) noexcept {
     Status failure;
     try {
-      const Result<Step> step = keys_.size() == 1
-                                    ? read_one(view_, keys_[0].key, memory_only, sink_, this)
-                                    : read_many(view_, keys_, memory_only, sink_, this);
+      const Result<Step> step = read(memory_only);
       if (step && *step == Step::kAnswered) return finish({});
       if (step && *step == Step::kDropped) return;
       if (step && *step == Step::kHeld) return wait_for_move();
@@ -241,7 +250,7 @@ class PendingRead final : public PendingCall {
   const ByteReservation key_bytes_;
   StoreCore& core_;
   kvh_call call_;
-  const SessionTable::SnapshotRef snapshot_;
+  SessionTable::SnapshotRef snapshot_;
   const kvh_entry_sink sink_;
   std::optional<ReadFence> fence_;
   ReadView view_;
@@ -297,7 +306,7 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY(check_read(core.settings, keys, count));
     KVHOST_TRY(core.authorizer.check_read(*call, keys, count));
-    if (call->snapshot != 0) {
+    if (call->snapshot != 0 && !moment_of(*call)) {
       KVHOST_TRY_ASSIGN(snapshot, core.sessions.snapshot(call->session, call->snapshot));
     }
     KVHOST_TRY_ASSIGN(level, core.resolve_level(call->read_level));
@@ -311,7 +320,7 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
   KVHOST_INVARIANT(call->space < kClientSpaces || is_service_session(call->session),
                    "a client's read of an internal key space has been admitted");
   core.counters->operations(OperationKind::kGet, count);
-  if (snapshot != nullptr || !core.needs_barrier(level)) {
+  if (snapshot != nullptr || (!core.needs_barrier(level) && !moment_of(*call))) {
     const ReadView view{core.engine.load(std::memory_order_acquire),
                         call->space,
                         snapshot.get(),

@@ -121,7 +121,7 @@ class StoreCore {
   std::atomic<engine::Engine*> engine{nullptr};
   Ordering* ordering = nullptr;
   NodeView* node = nullptr;
-  const engine::ChangeHistory* history = nullptr;
+  std::optional<ChangeSource> history;
 };
 
 // The calls of kvh_store, one file each. All follow KVH_PENDING and count themselves.

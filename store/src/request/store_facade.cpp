@@ -37,8 +37,7 @@ void StoreFacade::attach(engine::Engine& engine, Ordering* ordering, NodeView* n
 void StoreFacade::attach_history(engine::ChangeHistory& history) {
   WatchHub::Obstacle obstacle;
   if (core_->ordering != nullptr) obstacle = [this] { return obstacle_of(*core_->ordering); };
-  core_->history = &history;
-  core_->watches.start(history, std::move(obstacle));
+  core_->watches.start(core_->history.emplace(history, *core_->engine.load()), std::move(obstacle));
 }
 
 Status StoreFacade::refresh_routing() { return core_->router.refresh(*core_->engine.load()); }

@@ -281,6 +281,14 @@ StoreTable::StoreTable(StoreCore& store_core) : core(store_core) {
     engine::Engine* const engine = core_of(self).engine.load(std::memory_order_acquire);
     return engine == nullptr ? 0 : engine->now_ms();
   };
+  table.history_floor = [](void* self, uint64_t* version, uint64_t* time_ms) noexcept -> uint32_t {
+    engine::Engine* const engine = core_of(self).engine.load(std::memory_order_acquire);
+    const auto history =
+        engine == nullptr ? engine::HistoryStatistics() : engine->history_statistics();
+    *version = history.floor_version;
+    *time_ms = history.floor_ms;
+    return history.is_enabled ? 1 : 0;
+  };
   table.log_in = &log_in;
   table.log_out = &log_out;
   table.user_of = &user_of;

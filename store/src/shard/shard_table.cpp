@@ -92,14 +92,15 @@ Status export_rows(engine::Engine& engine, uint32_t space, const kvh_range& rang
   return rows->status();
 }
 
-Status export_changes(const engine::ChangeHistory* history, uint64_t& version, SlotExport& out) {
-  if (history == nullptr) {
+Status export_changes(const std::optional<ChangeSource>& history, uint64_t& version,
+                      SlotExport& out) {
+  if (!history) {
     return {StatusCode::NOT_SUPPORTED,
             "moving slots needs a history of changes; set [watch] history above 0"};
   }
   engine::ChangeHistory::Page page;
   while (!out.is_full()) {
-    KVHOST_TRY(history->read(version, page));
+    KVHOST_TRY(history->read(version, page, /*may_block=*/true));
     if (page.version <= version) break;
     for (const engine::Change& change : page.changes) {
       const bool is_range = change.type == engine::OpType::kDeleteRange && change.space == 0;

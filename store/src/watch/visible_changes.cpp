@@ -6,12 +6,9 @@
 
 namespace kvhost::host {
 
-Status read_visible_changes(const engine::ChangeHistory& history, uint64_t version,
-                            engine::ChangeHistory::Page& page) {
-  if (Status read = history.read(version, page); !read.is_ok()) {
-    page.version = history.oldest_version();
-    return read;
-  }
+Status read_visible_changes(const ChangeSource& source, uint64_t version,
+                            engine::ChangeHistory::Page& page, bool may_block) {
+  KVHOST_TRY(source.read(version, page, may_block));
   auto& changes = page.changes;
   for (auto mark = changes.begin(); mark != changes.end();) {
     if (mark->space != KVH_SERVICE_SPACE ||
@@ -31,9 +28,10 @@ Status read_visible_changes(const engine::ChangeHistory& history, uint64_t versi
       break;
     } else {
       page.version = mark->batch_version;
-      return {StatusCode::COMPACTED, "slots have moved to or from this shard at version " +
-                                         std::to_string(page.version) +
-                                         "; list the keys again, and start a new watch"};
+      return Status(StatusCode::COMPACTED, "slots have moved to or from this shard at version " +
+                                               std::to_string(page.version) +
+                                               "; list the keys again, and start a new watch")
+          .with_reason(KVH_REASON_SLOTS_MOVED);
     }
   }
   return {};

@@ -4,12 +4,12 @@
 // Threads:   any.
 #pragma once
 
-#include "kvhost/engine/change_history.hpp"
+#include "watch/change_source.hpp"
 
 namespace kvhost::host {
 
-// Like ChangeHistory::read(). After COMPACTED, a new watch can start from page.version.
-Status read_visible_changes(const engine::ChangeHistory& history, uint64_t version,
-                            engine::ChangeHistory::Page& page);
+// Like ChangeSource::read().
+Status read_visible_changes(const ChangeSource& source, uint64_t version,
+                            engine::ChangeHistory::Page& page, bool may_block);
 
 }  // namespace kvhost::host

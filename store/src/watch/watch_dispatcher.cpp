@@ -26,11 +26,39 @@ void WatchDispatcher::attend(const WatcherRef& watcher) {
   has_closed_watchers_ = has_closed_watchers_ || watcher->is_closed();
   if (watcher->is_closed()) return;
   if (std::exchange(watcher->has_begun, true)) return fall_behind(watcher, position_of(*watcher));
-  if (const Status kept = history_.check(watcher->position); !kept) return end(*watcher, kept);
+  const Status kept = history_.check(watcher->position);
+  if (!kept && !source_.has_files()) return end(*watcher, kept, history_.oldest_version());
+  if (const uint64_t last = history_.last_version();
+      source_.has_files() && watcher->position < last) {
+    watcher->awaited_version = last;
+  }
   index_.insert(watcher);
   fall_behind(watcher, watcher->position);
-  watcher->add_mark(KVH_WATCH_BEGIN, watcher->position);
-  deliver(*watcher);
+  // Only a read shows whether the files have the position, and a refused watch must not begin.
+  kept.is_ok() ? begin(*watcher) : load(watcher, Watcher::Load::kFirstPage);
+}
+
+void WatchDispatcher::begin(Watcher& watcher) {
+  watcher.add_mark(KVH_WATCH_BEGIN, watcher.position);
+  deliver(watcher);
+}
+
+void WatchDispatcher::load(const WatcherRef& watcher, Watcher::Load kind) {
+  loader_.request(watcher, watcher->position);
+  watcher->load = kind;
+}
+
+void WatchDispatcher::continue_with(const LoadedPage& loaded) {
+  Watcher& watcher = *loaded.watcher;
+  const Watcher::Load kind = std::exchange(watcher.load, Watcher::Load::kNone);
+  if (!loaded.status.is_ok()) return end(watcher, loaded.status, loaded.page.version);
+  if (kind == Watcher::Load::kFirstPage) begin(watcher);
+  if (watcher.is_closed() || watcher.credit <= 0) return;
+  for (std::size_t i = 0; i < loaded.page.changes.size(); ++i) {
+    watcher.add(loaded.page.changes[i], loaded.previous.empty() ? nullptr : &loaded.previous[i]);
+  }
+  advance(watcher, loaded.page.version);
+  if (watcher.position != loaded.page.version) watcher.load = Watcher::Load::kRefused;
 }
 
 void WatchDispatcher::fall_behind(const WatcherRef& watcher, uint64_t position) {
@@ -42,6 +70,7 @@ WatchDispatcher::Round WatchDispatcher::dispatch() {
   now_ns_ = monotonic_ns();
   if (std::exchange(has_closed_watchers_, false)) index_.erase_closed();
   Round round = dispatch_new_page();
+  for (const LoadedPage& loaded : loader_.take_loaded()) continue_with(loaded);
   for (const WatcherRef& watcher : behind_) {
     if (catch_up(watcher)) round = Round::kBusy;
   }
@@ -56,7 +85,7 @@ WatchDispatcher::Round WatchDispatcher::dispatch_new_page() {
   const uint64_t last = history_.last_version();
   if (last == position_) return Round::kIdle;
   if (index_.all().empty() || last < position_ ||
-      !read_visible_changes(history_, position_, page_)) {
+      !read_visible_changes(source_, position_, page_, /*may_block=*/false)) {
     // Each watcher finds out by its own read whether it can continue.
     for (const WatcherRef& watcher : index_.all()) fall_behind(watcher, position_of(*watcher));
     position_ = last;
@@ -65,6 +94,7 @@ WatchDispatcher::Round WatchDispatcher::dispatch_new_page() {
   for (const engine::Change& change : page_.changes) {
     index_.find(change, [&](const WatcherRef& watcher) {
       if (watcher->is_behind || watcher->is_closed()) return;
+      if (watcher->options.wants_previous) return fall_behind(watcher, position_of(*watcher));
       const bool is_first = !watcher->has_events();
       watcher->add(change);
       if (is_first && watcher->has_events()) matched_.push_back(watcher);
@@ -85,21 +115,38 @@ WatchDispatcher::Round WatchDispatcher::dispatch_new_page() {
 
 // Returns whether the watcher has advanced.
 bool WatchDispatcher::catch_up(const WatcherRef& watcher) {
-  if (watcher->is_closed() || watcher->credit <= 0) return false;
-  if (const Status read = read_visible_changes(history_, watcher->position, page_); !read) {
+  if (!watcher->is_behind || watcher->is_closed() || watcher->credit <= 0 ||
+      watcher->load != Watcher::Load::kNone) {
+    return false;
+  }
+  const Status read = read_visible_changes(source_, watcher->position, page_, /*may_block=*/false);
+  const auto concerns = [&](const engine::Change& change) { return watcher->concerns(change); };
+  if (read.is_ok() ? watcher->options.wants_previous && std::ranges::any_of(page_.changes, concerns)
+                   : source_.has_files()) {
+    load(watcher, Watcher::Load::kPage);
+    return false;
+  }
+  if (!read.is_ok()) {
     end(*watcher, read, page_.version);
     return false;
   }
   for (const engine::Change& change : page_.changes) watcher->add(change);
-  if (watcher->has_events() && !offer(*watcher)) return false;
-  watcher->position = page_.version;
-  if (watcher->position < position_) return true;
-  if (watcher->drain_version == Watcher::kNotDraining) {
-    watcher->is_behind = watcher->credit <= 0;
-  } else if (watcher->position >= watcher->drain_version) {
-    watcher->add_mark(KVH_WATCH_PROGRESS, watcher->position);
-    end(*watcher, {StatusCode::DRAINING,
-                   "the node is shutting down or reloading a plugin; resume the watch"});
+  return advance(*watcher, page_.version);
+}
+
+bool WatchDispatcher::advance(Watcher& watcher, uint64_t version) {
+  const bool is_awaited = watcher.awaited_version != 0 && version >= watcher.awaited_version;
+  if (is_awaited) watcher.add_mark(KVH_WATCH_PROGRESS, version);
+  if (watcher.has_events() && !offer(watcher)) return false;
+  if (is_awaited) watcher.awaited_version = 0;
+  watcher.position = version;
+  if (watcher.position < position_) return true;
+  if (watcher.drain_version == Watcher::kNotDraining) {
+    watcher.is_behind = watcher.credit <= 0;
+  } else if (watcher.position >= watcher.drain_version) {
+    watcher.add_mark(KVH_WATCH_PROGRESS, watcher.position);
+    end(watcher, {StatusCode::DRAINING,
+                  "the node is shutting down or reloading a plugin; resume the watch"});
   }
   return false;
 }
@@ -137,10 +184,7 @@ void WatchDispatcher::end(Watcher& watcher, const Status& why, uint64_t oldest_v
   if (watcher.is_closed()) return;
   const bool is_compacted = why.code() == StatusCode::COMPACTED;
   if (is_compacted) ++counters_.compacted_watches;
-  watcher.add_mark(
-      KVH_WATCH_END,
-      is_compacted ? std::max(oldest_version, history_.oldest_version()) : watcher.last_version(),
-      why);
+  watcher.add_mark(KVH_WATCH_END, is_compacted ? oldest_version : watcher.last_version(), why);
   watcher.deliver();
   watcher.close();
   has_closed_watchers_ = true;
@@ -152,6 +196,7 @@ void WatchDispatcher::tick() {
   for (const WatcherRef& watcher : index_.all()) {
     const uint64_t quiet_ns = now_ns_ - watcher->delivered_ns;
     if (watcher->is_closed()) continue;
+    if (watcher->load == Watcher::Load::kRefused) watcher->load = Watcher::Load::kNone;
     if (!watcher->is_behind) {
       // A watcher that waits for a future version has made no progress.
       const bool is_due =
@@ -160,8 +205,9 @@ void WatchDispatcher::tick() {
       if (!is_due) continue;
       watcher->add_mark(KVH_WATCH_PROGRESS, position_);
       deliver(*watcher);
-    } else if (const Status kept = history_.check(watcher->position); !kept) {
-      end(*watcher, kept);
+    } else if (const Status kept = history_.check(watcher->position);
+               !kept && !source_.has_files()) {
+      end(*watcher, kept, history_.oldest_version());
     } else if (is_short_of_memory && quiet_ns >= kHeartbeatNs &&
                watcher->credit < -kLargeDeliveryBytes / 2) {
       end(*watcher, {StatusCode::OVERLOADED,

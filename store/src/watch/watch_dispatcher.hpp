@@ -1,6 +1,6 @@
 // Delivers the history's changes to watchers. It reads each new page once, for all watchers that
 // keep up. A watcher that starts in the past or runs out of credit is behind, and reads the history
-// by itself until it has caught up.
+// by itself until it has caught up. The PageLoader does those of its reads that need the disk.
 //
 // 1. A watcher is offered each change once, by the shared read or by its own.
 // 2. A progress mark names a position up to which the watcher has got everything.
@@ -17,6 +17,8 @@
 
 #include "access/authorizer.hpp"
 #include "request/store_counters.hpp"
+#include "request/store_settings.hpp"
+#include "watch/page_loader.hpp"
 #include "watch/watcher_index.hpp"
 
 namespace kvhost::host {
@@ -30,14 +32,16 @@ class WatchDispatcher {
     kBusy,
   };
 
-  // Large deliveries pause while watchers have overdrawn their credit by `max_overdraft_bytes`.
-  WatchDispatcher(const engine::ChangeHistory& history, const Authorizer& authorizer,
-                  StoreCounters& counters, uint64_t max_overdraft_bytes)
-      : history_(history),
+  // Large deliveries pause while watchers have overdrawn their credit by max_watch_overdraft_bytes.
+  WatchDispatcher(const ChangeSource& source, const Authorizer& authorizer, StoreCounters& counters,
+                  const StoreSettings& settings)
+      : source_(source),
+        history_(source.memory()),
+        loader_(source, settings.max_answer_bytes),
         authorizer_(authorizer),
         counters_(counters),
-        max_overdraft_bytes_(max_overdraft_bytes),
-        position_(history.last_version()) {}
+        max_overdraft_bytes_(settings.max_watch_overdraft_bytes),
+        position_(history_.last_version()) {}
 
   uint64_t position() const { return position_; }
   // For a watcher that is new, draining or closed.
@@ -51,14 +55,23 @@ class WatchDispatcher {
  private:
   Round dispatch_new_page();
   bool catch_up(const WatcherRef& watcher);
+  void load(const WatcherRef& watcher, Watcher::Load kind);
+  void continue_with(const LoadedPage& loaded);
+  // Offers the queued events, which reach up to `version`. Returns whether the watcher is still
+  // behind and can advance further.
+  bool advance(Watcher& watcher, uint64_t version);
+  void begin(Watcher& watcher);
   void fall_behind(const WatcherRef& watcher, uint64_t position);
   // Delivers the queued events. Returns false, and drops them, if the watcher must wait.
   bool offer(Watcher& watcher);
   void deliver(Watcher& watcher);
+  // After COMPACTED, a new watch can start from `oldest_version`.
   void end(Watcher& watcher, const Status& why, uint64_t oldest_version = 0);
   uint64_t position_of(const Watcher& watcher) const;
 
+  const ChangeSource& source_;
   const engine::ChangeHistory& history_;
+  PageLoader loader_;
   const Authorizer& authorizer_;
   StoreCounters& counters_;
   const uint64_t max_overdraft_bytes_;

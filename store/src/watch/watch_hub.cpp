@@ -27,9 +27,10 @@ uint64_t key_bytes_of(const KeyInterval& range) {
 
 }  // namespace
 
-void WatchHub::start(engine::ChangeHistory& history, Obstacle obstacle) {
+void WatchHub::start(const ChangeSource& source, Obstacle obstacle) {
   const std::lock_guard lock(mutex_);
-  history_ = &history;
+  source_ = &source;
+  history_ = &source.memory();
   obstacle_ = std::move(obstacle);
   refusal_ = {};
   thread_ = std::thread([this] { run(); });
@@ -47,10 +48,15 @@ void WatchHub::stop() {
 }
 
 Status WatchHub::open(const kvh_call& call, KeyInterval range, uint64_t from, uint64_t credit,
-                      kvh_watch_sink sink, uint64_t& id) {
+                      bool wants_previous, kvh_watch_sink sink, uint64_t& id) {
   const uint64_t key_bytes = key_bytes_of(range);
   const std::lock_guard lock(mutex_);
   KVHOST_TRY(refusal_);
+  if (wants_previous && !source_->has_files()) {
+    return Status(StatusCode::NOT_SUPPORTED,
+                  "this node keeps no previous values; set [history] retention, for example to 1h")
+        .with_reason(KVH_REASON_NO_HISTORY);
+  }
   if (watchers_.size() >= settings_.max_watches ||
       key_bytes_ + key_bytes > settings_.max_held_key_bytes) {
     return {StatusCode::OVERLOADED,
@@ -58,7 +64,8 @@ Status WatchHub::open(const kvh_call& call, KeyInterval range, uint64_t from, ui
   }
   if (from == KVH_WATCH_NOW) from = history_->last_version();
   const auto watcher =
-      std::make_shared<Watcher>(call.session, call.space, std::move(range), from, sink);
+      std::make_shared<Watcher>(call.session, call.space, std::move(range), from, sink,
+                                Watcher::Options{source_->has_files(), wants_previous});
   watcher->credit = bounded_credit(credit);
   changed_.reserve(changed_.size() + 1);
   watchers_.emplace(std::pair(call.session, last_id_ + 1), watcher);
@@ -122,8 +129,7 @@ void WatchHub::check_cluster(WatchDispatcher& dispatcher) {
 
 void WatchHub::run() {
   ::pthread_setname_np(::pthread_self(), "kvhost-events");
-  WatchDispatcher dispatcher(*history_, authorizer_, counters_,
-                             settings_.max_watch_overdraft_bytes);
+  WatchDispatcher dispatcher(*source_, authorizer_, counters_, settings_);
   auto next_tick = std::chrono::steady_clock::now() + kWatchTick;
   for (bool goes_on = true; goes_on;) {
     try {

@@ -32,13 +32,13 @@ class WatchHub {
   WatchHub(const WatchHub&) = delete;
   WatchHub& operator=(const WatchHub&) = delete;
 
-  void start(engine::ChangeHistory& history, Obstacle obstacle);
+  void start(const ChangeSource& source, Obstacle obstacle);
   // Ends all watches.
   void stop();
 
   // As the slots of kvh_store.
   Status open(const kvh_call& call, KeyInterval range, uint64_t from, uint64_t credit,
-              kvh_watch_sink sink, uint64_t& id);
+              bool wants_previous, kvh_watch_sink sink, uint64_t& id);
   void add_credit(uint64_t session, uint64_t id, uint64_t credit);
   void drain(uint64_t session, uint64_t id);
   void close(uint64_t session, uint64_t id) { close_between(session, id, id); }
@@ -56,7 +56,8 @@ class WatchHub {
   const StoreSettings& settings_;
   const Authorizer& authorizer_;
   StoreCounters& counters_;
-  engine::ChangeHistory* history_ = nullptr;
+  const ChangeSource* source_ = nullptr;
+  engine::ChangeHistory* history_ = nullptr;  // the source's
   Obstacle obstacle_;
   int obstructed_ticks_ = 0;
   std::thread thread_;

@@ -7,8 +7,14 @@
 
 namespace kvhost::host {
 
-void Watcher::add(const engine::Change& change) {
-  if (change.space != space || change.version <= position) return;
+bool Watcher::concerns(const engine::Change& change) const {
+  if (change.space != space || (range.end && change.key >= *range.end)) return false;
+  if (change.type != engine::OpType::kDeleteRange) return change.key >= range.start;
+  return !change.has_end || change.value > range.start;
+}
+
+void Watcher::add(const engine::Change& change, const engine::GetResult* previous) {
+  if (change.version <= position || !concerns(change)) return;
   std::string_view key = change.key;
   std::string_view value = change.value;
   uint32_t type = change.type == engine::OpType::kPut ? KVH_OP_PUT : KVH_OP_DELETE;
@@ -18,23 +24,27 @@ void Watcher::add(const engine::Change& change) {
     key = std::max<std::string_view>(key, range.start);
     if (range.end && (!change.has_end || *range.end < value)) value = *range.end;
     flags = change.has_end || range.end ? 0 : KVH_EVENT_TO_END;
-    if (flags == 0 && value <= key) return;
-  } else if (key < range.start || (range.end && key >= *range.end)) {
-    return;
   }
   if (std::exchange(last_batch_version_, change.batch_version) == change.batch_version &&
       has_events()) {
     events_.back().flags |= KVH_EVENT_MORE;
   }
   events_.push_back({sizeof(kvh_watch_event), type, detail::to_bytes(key), detail::to_bytes(value),
-                     change.version, change.expires_at_ms, flags, KVH_OK});
+                     change.version, change.expires_at_ms, flags, KVH_OK,
+                     options.wants_times ? change.time_ms : 0, change.batch_version, 0, 0,
+                     kvh_bytes{}});
   cost_ += KVH_EVENT_COST + key.size() + value.size();
+  if (previous == nullptr || !previous->found()) return;
+  events_.back().previous_version = previous->version;
+  events_.back().previous_expires_at_ms = previous->expires_at_ms;
+  events_.back().previous_value = detail::to_bytes(previous->value.view());
+  cost_ += previous->value.view().size();
 }
 
 void Watcher::add_mark(uint32_t type, uint64_t version, const Status& status) {
   const kvh_bytes text = status.is_ok() ? kvh_bytes{} : detail::to_bytes(status.message());
   events_.push_back({sizeof(kvh_watch_event), type, kvh_bytes{}, text, version, 0, 0,
-                     static_cast<int32_t>(status.code())});
+                     static_cast<int32_t>(status.code()), 0, 0, 0, 0, kvh_bytes{}});
   cost_ += KVH_EVENT_COST + text.size;
 }
 

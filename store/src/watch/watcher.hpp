@@ -12,7 +12,7 @@
 
 #include "access/permissions.hpp"
 #include "kvhost/abi/store.h"
-#include "kvhost/engine/change_history.hpp"
+#include "kvhost/engine/engine.hpp"
 
 namespace kvhost::host {
 
@@ -20,16 +20,24 @@ class Watcher {
  public:
   static constexpr uint64_t kNotDraining = UINT64_MAX;
 
+  struct Options {
+    bool wants_times = false;
+    bool wants_previous = false;
+  };
+
   Watcher(uint64_t session_id, uint32_t key_space, KeyInterval keys, uint64_t from,
-          kvh_watch_sink sink)
+          kvh_watch_sink sink, Options event_options)
       : session(session_id),
         space(key_space),
         range(std::move(keys)),
+        options(event_options),
         position(from),
         sink_(sink) {}
 
+  // Whether `change` touches the range. Any thread may ask.
+  bool concerns(const engine::Change& change) const;
   // Queues the part of `change` that is in the range and after the position, if there is one.
-  void add(const engine::Change& change);
+  void add(const engine::Change& change, const engine::GetResult* previous = nullptr);
   // Queues an event of the type KVH_WATCH_…. It borrows the message of `status`.
   void add_mark(uint32_t type, uint64_t version, const Status& status = {});
   // Of the last event that is queued or was delivered.
@@ -46,6 +54,7 @@ class Watcher {
   const uint64_t session;
   const uint32_t space;
   const KeyInterval range;
+  const Options options;
   std::atomic<int64_t> credit{0};
   // The watch ends when it has reached this version.
   std::atomic<uint64_t> drain_version{kNotDraining};
@@ -55,8 +64,12 @@ class Watcher {
   uint64_t position;
   uint64_t reported_version = 0;  // of the last event that it got
   uint64_t delivered_ns = 0;
+  // It gets a progress mark as soon as it has reached this version, if that is not 0.
+  uint64_t awaited_version = 0;
   bool has_begun = false;
   bool is_behind = false;
+  // kRefused: its last page was too large to deliver, so it waits for the next tick.
+  enum class Load : uint8_t { kNone, kFirstPage, kPage, kRefused } load = Load::kNone;
 
  private:
   const kvh_watch_sink sink_;

@@ -33,6 +33,7 @@ CASES = {
     "DiskAlmostFull": [("disk_free_bytes", "11+0", "9+0"), ("disk_size_bytes", "100+0", "100+0")],
     "DiskFull": [("disk_free_bytes", "999999999+0", "4096+0"), ("node_ready", "0+0", "0+0")],
     "Corruption": [('store_requests_total{status="corruption"', "0+0", "1+0")],
+    "HistoryGap": [("history_gaps_total", "2+0", "0+1")],
     "SlowSyncs": [('wal_sync_duration_seconds_bucket{le="0.1"', "0+100", "0+90"),
                   ('wal_sync_duration_seconds_bucket{le="1"', "0+100", "0+100"),
                   ('wal_sync_duration_seconds_bucket{le="+Inf"', "0+100", "0+100")],
