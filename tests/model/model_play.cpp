@@ -50,6 +50,7 @@ void ModelRunner::play(const Step& step) {
                       static_cast<int64_t>(random.below(100)) - 50);
       return write(batch, how);
     case StepKind::kGet:
+      check_past(step.seed);
       return check_get(step.seed);
     case StepKind::kMultiGet:
       return check_multi_get(step.seed);

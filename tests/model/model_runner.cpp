@@ -130,8 +130,10 @@ void ModelRunner::after_crash(bool power_was_cut) {
   open();
   if (is_ordered) replay();
   const uint64_t now_ms = engine_->now_ms();
+  const uint64_t promised = moments_.front().last_sequence;
   while (!moments_.empty() && !matches(moments_.back().state, now_ms)) moments_.pop_back();
   if (moments_.empty()) throw Difference{"after a crash the state is none that was promised"};
+  past_.crash(promised, moments_.back().last_sequence);
   promise_durable();
   newest_is_doubtful_ = false;
   const uint64_t sequence = engine_->last_sequence();
@@ -205,14 +207,16 @@ void ModelRunner::play_fault(uint64_t seed) {
     // What was refused has not happened, and will not once the engine has resumed.
     if (!result) continue;
     Moment next = moments_.back();
-    check_outcome(*result, next.state.apply(batch, result->now_ms, before));
+    const ModelState::Outcome expected = next.state.apply(batch, result->now_ms, before);
+    check_outcome(*result, expected);
     highest_sequence_ = engine_->last_sequence();
-    moments_.push_back(std::move(next));
+    add_moment(std::move(next), expected, result->now_ms);
   }
   if (random.one_in(2)) static_cast<void>(engine_->flush());
   if (random.one_in(4)) static_cast<void>(engine_->compact(std::nullopt));
   faults_.heal();
   resume();
+  past_.allow_gap();
   check_everything();
 }
 
@@ -236,17 +240,23 @@ void ModelRunner::write(const WriteBatch& batch, const WriteOptions& how) {
   Moment next = moments_.back();
   if (!result) {
     if (!is_dying_) throw Difference{"write failed: " + result.status().to_string()};
-    next.state.apply(batch, stamp, before);
-    moments_.push_back(std::move(next));
+    const ModelState::Outcome doubtful = next.state.apply(batch, stamp, before);
+    add_moment(std::move(next), doubtful, stamp);
     newest_is_doubtful_ = true;
     return cut_power();
   }
   const ModelState::Outcome expected = next.state.apply(batch, result->now_ms, before);
   check_outcome(*result, expected);
   highest_sequence_ = engine_->last_sequence();
-  moments_.push_back(std::move(next));
+  add_moment(std::move(next), expected, result->now_ms);
   if (how.sync && options_.wal_sync != WalSync::kOff) promise_durable();
   if (options_.wal_sync == WalSync::kAlways) promise_durable();
+}
+
+void ModelRunner::add_moment(Moment next, const ModelState::Outcome& outcome, uint64_t now_ms) {
+  if (!outcome.ops.empty()) next.last_sequence = outcome.ops.back().version;
+  if (options_.history_retention.count() != 0) past_.add(next.last_sequence, now_ms, next.state);
+  moments_.push_back(std::move(next));
 }
 
 void ModelRunner::check_outcome(const WriteResult& seen, const ModelState::Outcome& expected) {

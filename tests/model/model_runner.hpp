@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "model_past.hpp"
 #include "model_policies.hpp"
 #include "model_state.hpp"
 #include "model_step.hpp"
@@ -70,6 +71,10 @@ class ModelRunner {
   void check_scan(uint64_t seed, bool back, const Snapshot* snapshot, const ModelState& expected);
   void check_zigzag(uint64_t seed);
   void check_everything();
+  void check_past(uint64_t seed);
+  void check_changes_after(const PastState& past);
+  // Appends the state after a batch.
+  void add_moment(Moment next, const ModelState::Outcome& outcome, uint64_t now_ms);
   void check_copy(const std::string& directory);
 
   // Of something other than a write: an error is only right on a dying machine.
@@ -101,6 +106,7 @@ class ModelRunner {
   bool had_fault_ = false;
   uint64_t highest_sequence_ = 0;
   std::deque<HeldSnapshot> snapshots_;
+  ModelPast past_;
   uint64_t copies_ = 0;
   // Every batch since the beginning; its index is its place from 1.
   std::vector<Ordered> ordered_;

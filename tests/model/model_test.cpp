@@ -63,6 +63,14 @@ std::vector<OptionSet> option_sets() {
 
   one.max_immutable_memtables = 3;
   sets.push_back({"a strategy's log", one, true});
+
+  one.history_retention = std::chrono::seconds(3);
+  sets.push_back({"a strategy's log, with a history", one, true});
+  one.wal_sync = WalSync::kNever;
+  sets.push_back({"never, with a history", one});
+  one.wal_sync = WalSync::kAlways;
+  one.history_retention = std::chrono::hours(1);
+  sets.push_back({"always, with a long history", one});
   return sets;
 }
 

@@ -1,0 +1,306 @@
+// Reads of the past, the floor, and the history's files across restarts and faults.
+#include <chrono>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "engine_story.hpp"
+
+namespace kvhost::engine::testing {
+namespace {
+
+constexpr uint64_t kRetentionMs = 3'600'000;
+
+Options with_history(WalSync sync = WalSync::kAlways) {
+  Options options = small_options();
+  options.wal_sync = sync;
+  options.history_retention = std::chrono::milliseconds(kRetentionMs);
+  return options;
+}
+
+// The keys at `moment` as `a=1 b=2`, or the name of the error.
+std::string state_at(Story& story, Moment moment) {
+  const auto past = story.engine().snapshot_at(moment);
+  return past ? story.scan({}, past->get()) : std::string(past.error().info().name);
+}
+std::string state_at(Story& story, uint64_t version) {
+  return state_at(story, Moment::of_version(version));
+}
+
+// The keys that change after `version`, or the name of the error.
+std::string changes_after(Story& story, uint64_t version) {
+  std::string keys;
+  for (ChangeHistory::Page page; version < story.engine().last_sequence(); version = page.version) {
+    const Status read = story.engine().read_history(version, page);
+    if (!read) return std::string(read.info().name);
+    REQUIRE(page.version > version);
+    for (const Change& change : page.changes) keys += change.key;
+  }
+  return keys;
+}
+
+std::vector<HistoryFile> closed_files(Story& story) {
+  const auto closed = story.engine().closed_history(true);
+  REQUIRE(closed.has_value());
+  return closed->files;
+}
+
+// The history and the compactions work in the background.
+template <typename Holds>
+bool comes_true(const Holds& holds) {
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  while (!holds() && std::chrono::steady_clock::now() < until) std::this_thread::yield();
+  return holds();
+}
+
+void fill(Story& story, int keys) {
+  for (int i = 0; i < keys; ++i) story.put("key" + std::to_string(i), std::string(1000, 'v'));
+}
+
+}  // namespace
+
+TEST_CASE("history: every version and time stays readable through flushes and compactions") {
+  Story story(with_history());
+  const uint64_t start_ms = story.clock.wall_ms();
+  story.put("a", "1");
+  story.clock.advance_ms(10);
+  WriteBatch batch;
+  batch.put(0, "a", "2");
+  batch.put(0, "b", "2");
+  story.write(batch);
+  story.clock.advance_ms(10);
+  story.erase_range("a", "b");
+  story.erase("b");
+  for (int round = 0; round < 3; ++round) {
+    CHECK(state_at(story, 0).empty());
+    CHECK(state_at(story, 1) == "a=1");
+    CHECK(state_at(story, 2) == "a=1");  // inside the batch
+    CHECK(state_at(story, 3) == "a=2 b=2");
+    CHECK(state_at(story, 4) == "b=2");
+    CHECK(state_at(story, Moment::of_time(start_ms - 1)).empty());
+    CHECK(state_at(story, Moment::of_time(start_ms + 9)) == "a=1");
+    CHECK(state_at(story, Moment::of_time(start_ms + 10)) == "a=2 b=2");
+    CHECK(story.scan({}, story.engine().snapshot_before(3)->get()) == "a=2");
+    CHECK(story.engine().estimate_keys_in(**story.engine().snapshot_before(4), {})->keys == 2);
+    round == 0 ? story.compact() : story.reopen();
+  }
+  CHECK(story.engine().snapshot_at(Moment::of_version(6)).error().reason() == KVH_REASON_FUTURE);
+  CHECK(story.engine().snapshot_at(Moment::of_time(start_ms + 21)).error().reason() ==
+        KVH_REASON_FUTURE);
+}
+
+TEST_CASE("history: without a retention there are no files, and old ones are deleted") {
+  Story story(with_history());
+  story.put("a", "1");
+  story.put("a", "2");
+  story.options().history_retention = {};
+  story.reopen();
+  CHECK(story.engine().snapshot_at(Moment::of_version(1)).error().reason() ==
+        KVH_REASON_NO_HISTORY);
+  CHECK_FALSE(*story.disk.exists("db/history"));
+  story.compact();
+  story.options() = with_history();
+  story.reopen();
+  CHECK(state_at(story, 1) == "compacted");
+  CHECK(state_at(story, 2) == "a=2");
+}
+
+TEST_CASE("history: an idle engine frees the deleted data when the retention has passed") {
+  const bool is_range = GENERATE(true, false);
+  const bool is_flushed = GENERATE(true, false);
+  Options options = with_history();
+  options.compression = ::kvhost::Codec::kNone;
+  Story story(options);
+  fill(story, 400);
+  story.compact();
+  const uint64_t before = story.engine().last_sequence();
+  if (is_range) story.erase_range("", std::nullopt);
+  for (int i = 0; i < 400 && !is_range; ++i) story.erase("key" + std::to_string(i));
+  if (is_flushed) story.compact();
+  auto pinned = story.engine().snapshot_at(Moment::of_version(before));
+  closed_files(story);
+  story.clock.advance_ms(kRetentionMs);
+  REQUIRE(comes_true([&] { return state_at(story, before) == "compacted"; }));
+  const Status refusal = story.engine().snapshot_at(Moment::of_version(before)).error();
+  CHECK(refusal.detail(KVH_DETAIL_FLOOR_VERSION) == std::to_string(story.engine().last_sequence()));
+  CHECK(story.get("key7", pinned->get()) == std::string(1000, 'v'));
+  pinned->reset();
+  CHECK(comes_true([&] {
+    story.clock.advance_ms(1);
+    return story.engine().statistics().table_bytes < 40'000;
+  }));
+}
+
+TEST_CASE("history: a quiet hour and a restart leave the time before the next write readable") {
+  Story story(with_history());
+  story.put("a", "1");
+  closed_files(story);
+  story.clock.advance_ms(2 * kRetentionMs);
+  REQUIRE(comes_true([&] { return story.engine().history_statistics().floor_version == 1; }));
+  story.reopen();
+  story.erase("a");
+  CHECK(state_at(story, Moment::of_time(story.clock.wall_ms() - 60'000)) == "a=1");
+}
+
+TEST_CASE("history: the size limit raises the floor") {
+  Options options = with_history();
+  options.history_max_bytes = 256 << 10;
+  Story story(options);
+  fill(story, 1000);
+  CHECK(comes_true([&] {
+    const HistoryStatistics history = story.engine().history_statistics();
+    return history.floor_version > 700 && history.bytes <= options.history_max_bytes;
+  }));
+  CHECK(story.engine().history_statistics().gaps == 0);
+  CHECK(story.engine().snapshot_at(Moment::of_version(950)).has_value());
+}
+
+TEST_CASE("history: kills leave no gap, and the versions of lost writes cannot be read") {
+  Story story(with_history(WalSync::kNever));
+  std::vector<uint64_t> starts;
+  for (const char* key : {"a", "b"}) {
+    story.put(key, "1");
+    story.kill();
+    starts.push_back(story.engine().last_sequence());
+    story.kill();
+  }
+  const uint64_t lost = story.put("lost", "1");
+  CHECK(changes_after(story, 0) == "ablost");
+  story.crash();
+  story.put("c", "1");
+  CHECK(changes_after(story, 0) == "abc");
+  CHECK(changes_after(story, starts[0]) == "bc");
+  CHECK(changes_after(story, lost) == "compacted");
+  CHECK(state_at(story, lost) == "compacted");
+  CHECK(state_at(story, starts[1]) == "a=1 b=1");
+  CHECK(story.engine().history_statistics().gaps == 0);
+}
+
+TEST_CASE("history: a closed file holds only writes that survive a power cut") {
+  Story story(with_history(WalSync::kNever));
+  story.put("a", "1");
+  const std::vector<HistoryFile> before = closed_files(story);
+  story.crash();
+  CHECK(story.get("a") == "1");
+  CHECK(closed_files(story).front() == before.front());
+}
+
+TEST_CASE("history: a new incarnation continues the files of the earlier one") {
+  Story story(with_history());
+  story.put("a", "1");
+  REQUIRE(story.engine().advance_sequence().is_ok());
+  story.put("b", "1");
+  story.crash();
+  CHECK(changes_after(story, 0) == "ab");
+  CHECK(state_at(story, 2) == "compacted");
+  const std::vector<HistoryFile> files = closed_files(story);
+  REQUIRE(files.size() == 2);
+  CHECK(files[0].incarnation == story.engine().identity().incarnations[0]);
+  CHECK(files[1].incarnation == story.engine().identity().incarnation());
+}
+
+TEST_CASE("history: the power fails at each call of writing, closing, flushing and recovering") {
+  const WalSync sync = GENERATE(WalSync::kAlways, WalSync::kNever);
+  for (uint64_t nth = 1;; ++nth) {
+    INFO("the power fails at call " << nth);
+    Story story(with_history(sync));
+    story.put("a", "0");
+    story.flush();
+    story.disk.set_crash_after(nth, nth);
+    for (const char* value : {"1", "2", "3", "4"}) {
+      WriteBatch batch;
+      batch.put(0, "a", value);
+      if (!story.engine().write({}, batch)) break;
+      if (*value == '1') static_cast<void>(story.engine().closed_history(true));
+      if (*value == '2') static_cast<void>(story.engine().compact(std::nullopt));
+      if (*value == '4') static_cast<void>(story.engine().snapshot_at(Moment::of_version(1)));
+    }
+    const bool has_died = story.disk.is_dead();
+    story.disk.crash({nth % 2 == 0, nth});
+    story.shut();
+    story.disk.set_crash_after(1 + nth % 40, nth);
+    static_cast<void>(story.try_open());
+    story.disk.crash({nth % 3 == 0, nth + 1});
+    story.open();
+    const uint64_t last = story.version_of("a");
+    REQUIRE(changes_after(story, 0) == std::string(last, 'a'));
+    for (uint64_t version = 1; version <= last; ++version) {
+      REQUIRE(state_at(story, version) == "a=" + std::to_string(version - 1));
+    }
+    if (has_died) continue;
+    CHECK(nth > 20);
+    break;
+  }
+}
+
+TEST_CASE("history: a corrupt, truncated or missing file raises the floor and loses no data") {
+  const int fault = GENERATE(0, 1, 2, 3);
+  Story story(with_history());
+  for (const char* value : {"1", "2", "3"}) {
+    story.put("a", value);
+    story.put("b", value);
+    closed_files(story);
+  }
+  const HistoryFile second = closed_files(story)[1];
+  const std::string path = "db/history/" + second.name();
+  if (fault == 0) story.disk.flip_bits(path, second.bytes - 12, 1);
+  if (fault == 1) story.disk.flip_bits(path, 20, 1);
+  if (fault == 2) REQUIRE(story.disk.truncate(path, second.bytes - 8).is_ok());
+  if (fault == 3) REQUIRE(story.disk.remove(path).is_ok());
+  const Status refusal = story.engine().snapshot_at(Moment::of_version(3)).error();
+  CHECK(refusal.code() == StatusCode::COMPACTED);
+  CHECK(refusal.detail(KVH_DETAIL_FLOOR_VERSION) == "4");
+  CHECK(story.engine().history_statistics().gaps == 1);
+  story.reopen();
+  CHECK(changes_after(story, 1) == "compacted");
+  CHECK(state_at(story, 5) == "a=3 b=2");
+  CHECK(story.scan() == "a=3 b=3");
+}
+
+TEST_CASE("history: writes and flushes go on while its files cannot be written") {
+  const std::string call = GENERATE("append", "sync", "create");
+  Story story(with_history());
+  story.put("a", "1");
+  closed_files(story);
+  story.faults.fail(call + " open.log nth=1 always EIO");
+  for (int i = 0; i < 3; ++i) {
+    story.put("a", "2");
+    story.flush();
+  }
+  CHECK(story.engine().history_statistics().gaps == 1);
+  CHECK(state_at(story, 1) == "compacted");
+  story.faults.heal();
+  story.put("b", "3");
+  CHECK(state_at(story, 4) == "a=2");
+  CHECK(changes_after(story, 4) == "b");
+}
+
+TEST_CASE("history: a disk that runs low loses the history before it refuses a write") {
+  Story story(with_history());
+  fill(story, 200);
+  story.flush();
+  REQUIRE(state_at(story, 0).empty());
+  const uint64_t used = UINT64_MAX - *story.disk.free_bytes("db");
+  story.disk.set_capacity(used + (100 << 10));
+  CHECK(comes_true([&] { return story.engine().history_statistics().floor_version == 200; }));
+  CHECK(story.engine().history_statistics().gaps == 1);
+  story.put("a", "1");
+  CHECK(story.engine().background_error().is_ok());
+}
+
+TEST_CASE("history: files are discarded unless the MANIFEST vouches for the old versions") {
+  Story story(with_history());
+  story.put("a", "1");
+  story.put("a", "2");
+  REQUIRE(story.engine().checkpoint("copy").is_ok());
+  story.shut();
+  REQUIRE(story.disk.rename("db/history", "copy/history").is_ok());
+  Environment environment;
+  environment.file_system = &story.disk;
+  environment.clock = &story.clock;
+  const auto copy = Engine::open("copy", with_history(), environment);
+  REQUIRE(copy.has_value());
+  CHECK((*copy)->history_statistics().floor_version == 2);
+}
+
+}  // namespace kvhost::engine::testing
