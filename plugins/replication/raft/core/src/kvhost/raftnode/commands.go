@@ -420,6 +420,9 @@ func (n *Node) transferLeader(ctx context.Context, id string) ([]byte, bool, err
 	if target == 0 {
 		return nil, false, &Error{CodeNoQuorum, "transfer-leader: no other voter is reachable"}
 	}
+	// A new voter ignores the request until it has applied its own promotion, and raft gives up after one
+	// election timeout. Writes wait meanwhile, so only a target that answers gets a second request.
+	retry := time.After(3 * n.config.ElectionTimeout / 2)
 	patience := time.After(3 * n.config.ElectionTimeout)
 	for {
 		n.mu.Lock()
@@ -429,6 +432,12 @@ func (n *Node) transferLeader(ctx context.Context, id string) ([]byte, bool, err
 			return []byte(fmt.Sprintf(`{"leader":%q}`, conf.members.Members[target].ID)), false, nil
 		}
 		select {
+		case <-retry:
+			n.onLoop(ctx, func(r *runningRaft) {
+				if status := r.node.Status(); status.RaftState == raft.StateLeader && status.Progress[target].RecentActive {
+					r.node.TransferLeader(target)
+				}
+			})
 		case <-patience:
 			return nil, false, &Error{CodeConflict, fmt.Sprintf("transfer-leader: %s did not take over: it cannot be reached, or lags too far "+
 				"behind", conf.members.Members[target].ID)}
