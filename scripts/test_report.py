@@ -19,6 +19,12 @@ def reasons_of(case: ElementTree.Element) -> set[str]:
     return set(SKIP_LINE.findall(case.findtext("system-out") or ""))
 
 
+def last_lines_of(case: ElementTree.Element) -> list[str]:
+    """A CI service often shows only the end of a log, which lacks the output of early tests."""
+    lines = (case.findtext("system-out") or "").splitlines()
+    return [line[:300] for line in lines if line.strip()][-25:]
+
+
 def outcome_of(case: ElementTree.Element) -> str:
     if case.get("status") == "run":
         return "skipped" if reasons_of(case) else "passed"
@@ -39,6 +45,8 @@ def main() -> int:
     for case in ElementTree.parse(options.junit).iter("testcase"):
         name, outcome = case.attrib["name"], outcome_of(case)
         names[outcome].append(name)
+        if outcome == "failed":
+            print(f"\nThe end of the output of {name}:", *last_lines_of(case), sep="\n  ")
         if outcome == "skipped":
             for reason in reasons_of(case):
                 skipped_for[reason].append(name)

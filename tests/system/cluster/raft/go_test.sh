@@ -4,6 +4,8 @@ set -euo pipefail
 
 output=$("$@" 2>&1) || {
   echo "$output"
+  # The nodes' logs are long, so the failures are repeated at the end.
+  grep -E '^ *(--- FAIL|panic:|[a-z_]+_test.go:)' <<<"$output" | grep -v fake_host_test.go || true
   exit 1
 }
 # The reason for a skip is on the line before the result.

@@ -66,12 +66,17 @@ func TestASegmentThatCouldNotBeMadeOnceEndsNothing(t *testing.T) {
 	}
 }
 
-func TestASlowAllocationIsWaitedFor(t *testing.T) {
-	dir, l := made(t, options(1<<20, 1<<30))
-	defer l.Close()
+// etcd's wal allocates the next segment in the background.
+func waitForNextSegment(l *Log) {
 	for !l.hasNextSegment() {
 		time.Sleep(time.Millisecond)
 	}
+}
+
+func TestASlowAllocationIsWaitedFor(t *testing.T) {
+	dir, l := made(t, options(1<<20, 1<<30))
+	defer l.Close()
+	waitForNextSegment(l)
 	before := l.wal
 	if err := os.Truncate(nextSegments(dir)[0], 100); err != nil { // as if it had just begun
 		t.Fatal(err)
@@ -87,7 +92,8 @@ func TestNothingIsSavedWhileNoSegmentCanBeMade(t *testing.T) {
 	dir, l := made(t, options(1<<20, 1<<30))
 	defer l.Close()
 	save(t, l, 0, entriesOf(1, 10, 1))
-	if err := os.Remove(nextSegments(dir)[0]); err != nil && !os.IsNotExist(err) {
+	waitForNextSegment(l)
+	if err := os.Remove(nextSegments(dir)[0]); err != nil {
 		t.Fatal(err)
 	}
 	withoutDescriptors(t, func() {
