@@ -112,10 +112,12 @@ void ModelRunner::play(const Step& step) {
     case StepKind::kKill:
       snapshots_.clear();
       if (is_dying_) disk_.set_crash_after(0);
+      faults_.fail_everything();
       disk_.kill_process();
       return after_crash(false);
     case StepKind::kPowerCut:
       snapshots_.clear();
+      faults_.fail_everything();
       disk_.crash({random.one_in(2), step.seed});
       return after_crash(true);
     case StepKind::kDieSoon:

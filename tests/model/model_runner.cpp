@@ -42,6 +42,7 @@ Status ModelRunner::again_after_fault(const std::function<Status()>& call) {
 }
 
 void ModelRunner::cut_power() {
+  faults_.fail_everything();
   disk_.crash({highest_sequence_ % 2 == 0, highest_sequence_ + 1});
   after_crash(true);
 }
@@ -125,6 +126,7 @@ void ModelRunner::after_crash(bool power_was_cut) {
     while (moments_.size() > certain) moments_.pop_front();
   }
   engine_.reset();
+  faults_.heal();
   is_dying_ = false;
   verify_files();
   open();
@@ -133,7 +135,10 @@ void ModelRunner::after_crash(bool power_was_cut) {
   const uint64_t promised = moments_.front().last_sequence;
   while (!moments_.empty() && !matches(moments_.back().state, now_ms)) moments_.pop_back();
   if (moments_.empty()) throw Difference{"after a crash the state is none that was promised"};
-  past_.crash(promised, moments_.back().last_sequence);
+  // A lost write that was never acknowledged leaves its version to the next one.
+  uint64_t& matched = moments_.back().last_sequence;
+  matched = std::min(matched, engine_->last_sequence());
+  past_.crash(promised, matched);
   promise_durable();
   newest_is_doubtful_ = false;
   const uint64_t sequence = engine_->last_sequence();

@@ -28,6 +28,8 @@ class FaultFileSystem final : private FileInterceptor, public InterceptingFileSy
 
   // Adds a rule; its count starts now. A text that is no rule is a fault of the test.
   void fail(std::string_view rule);
+  // Fails every call until heal(), so that a process that has died changes nothing more.
+  void fail_everything() { fail("* * nth=1 always EIO"); }
   // Forgets every rule: the disk is well again.
   void heal();
   // How many calls have been failed since the last heal().

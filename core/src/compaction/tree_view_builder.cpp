@@ -1,5 +1,6 @@
 #include "compaction/tree_view_builder.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace kvhost::engine {
@@ -28,6 +29,15 @@ FileView view_of(const TableFile& file, const TreeFacts& facts) {
   return view;
 }
 
+// The records that a table's own range deletes hide are not counted anywhere. With nothing older
+// below it, one rewrite removes them together with those deletes.
+bool hides_its_own_records(const Version& version, std::size_t run, const TableFile& file) {
+  return file.metadata().range_deletes > 0 &&
+         std::none_of(
+             version.runs().begin() + static_cast<std::ptrdiff_t>(run) + 1, version.runs().end(),
+             [&](const SortedRunPtr& older) { return !older->overlapping(file.range()).empty(); });
+}
+
 }  // namespace
 
 OwnedTree::OwnedTree(const Version& version, TreeFacts facts) : facts_(std::move(facts)) {
@@ -39,6 +49,9 @@ OwnedTree::OwnedTree(const Version& version, TreeFacts facts) : facts_(std::move
     const FileView* first = files_.data() + files_.size();
     for (const TableFilePtr& file : run->files()) {
       files_.push_back(view_of(*file, facts_));
+      if (!facts_.snapshots.empty() && hides_its_own_records(version, runs_.size(), *file)) {
+        files_.back().estimated_garbage_bytes = files_.back().bytes;
+      }
       files_.back().smallest_key = keys_.emplace_back(file->range().smallest);
       files_.back().largest_key = keys_.emplace_back(file->range().largest);
     }

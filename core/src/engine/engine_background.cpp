@@ -23,10 +23,7 @@ void EngineImpl::maintain() {
     count(counters_.stall_no_space_ns, elapsed_ns);
     retry_after_soft_error();
   }
-  if (record_floor()) {
-    compaction_->notify(TreeEventType::kSnapshotReleased);
-    judged_range_deletes_ = {};
-  }
+  if (history_ != nullptr) follow_floor();
   super_versions_.reclaim();
   versions_->remove_obsolete_files();
   debt_bytes_.store(compaction_->pending_bytes(), std::memory_order_relaxed);

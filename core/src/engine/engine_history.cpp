@@ -3,8 +3,11 @@
 // The floor rises in three steps. The history first stops accepting older reads, the MANIFEST then
 // records the floor, and only then may flushes and compactions drop the versions below it.
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "engine/engine_impl.hpp"
+#include "engine/hidden_tables.hpp"
 #include "engine/key_sampler.hpp"
 #include "engine/memory_guard.hpp"
 #include "file/file_tree.hpp"
@@ -77,7 +80,7 @@ Status EngineImpl::resume_history(const ReplayedLog& replayed) {
 }
 
 bool EngineImpl::record_floor() {
-  if (history_ == nullptr || !versions_->status().is_ok()) return false;
+  if (!versions_->status().is_ok()) return false;
   VersionEdit edit;
   edit.history_floor = history_->floor();
   if (edit.history_floor == versions_->state().history_floor) return false;
@@ -85,6 +88,46 @@ bool EngineImpl::record_floor() {
   errors_.report("recording the history's floor", recorded);
   if (recorded) snapshots_->set_floor(*edit.history_floor);
   return recorded.is_ok();
+}
+
+void EngineImpl::follow_floor() {
+  if (record_floor()) compaction_->notify(TreeEventType::kSnapshotReleased);
+  const std::pair now(snapshots_->oldest(), counters_.flushes.load());
+  if (now == searched_for_hidden_ || !versions_->status().is_ok()) return;
+  // The range deletes of the memtable may free space now, too.
+  judged_range_deletes_ = {};
+  const Status dropped = or_out_of_memory([&] { return drop_hidden_tables(now.first); });
+  if (dropped.is_ok() || dropped.code() == StatusCode::CORRUPTION) searched_for_hidden_ = now;
+  if (!versions_->status().is_ok()) errors_.report("dropping deleted tables", dropped);
+}
+
+// A flush drops the tables that its range deletes hide, unless the floor still needs them. This
+// drops them later, without a merge, for which a full disk would have no space.
+Status EngineImpl::drop_hidden_tables(SequenceNumber oldest_reader) {
+  const VersionPtr version = versions_->current();
+  std::vector<RangeTombstone> all;
+  for (const SortedRunPtr& run : version->runs()) {
+    for (const TableFilePtr& file : run->files()) {
+      const FileMetadata& metadata = file->metadata();
+      if (metadata.range_deletes == 0 || metadata.min_sequence > oldest_reader) continue;
+      KVHOST_TRY_ASSIGN(const TableReader* const table, tables_->reader(*file));
+      const auto tombstones = table->range_tombstones()->tombstones();
+      all.insert(all.end(), tombstones.begin(), tombstones.end());
+    }
+  }
+  const FragmentedRangeTombstones deletes(all);
+  if (hidden_tables(*version, deletes, oldest_reader).empty()) return {};
+  const auto without_hidden = [&](const Version& base) -> Result<VersionEdit> {
+    VersionEdit edit;
+    for (const TableFilePtr& table : hidden_tables(base, deletes, oldest_reader)) {
+      edit.removed_files.push_back(table->number());
+    }
+    return edit;
+  };
+  KVHOST_TRY(versions_->log_and_apply(without_hidden).status());
+  tree_changed();
+  compaction_->notify(TreeEventType::kSnapshotReleased);
+  return {};
 }
 
 // A job reads the floor before the snapshots, so it sees either a lower floor or this snapshot.
@@ -134,8 +177,7 @@ Result<ClosedHistory> EngineImpl::closed_history(bool up_to_now) {
   const EngineUse in_use = use();
   if (!in_use) return refuse_closed();
   if (history_ == nullptr) return no_history();
-  return or_out_of_memory(
-      [&]() -> Result<ClosedHistory> { return history_->closed_files(up_to_now); });
+  return or_out_of_memory([&] { return history_->closed_files(up_to_now); });
 }
 
 HistoryStatistics EngineImpl::history_statistics() {

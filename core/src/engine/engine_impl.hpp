@@ -109,6 +109,8 @@ class EngineImpl final : public Engine, private CompactionHost {
   Status resume_history(const ReplayedLog& replayed);
   // Returns whether it has recorded a new floor in the MANIFEST.
   bool record_floor();
+  void follow_floor();
+  Status drop_hidden_tables(SequenceNumber oldest_reader);
   Result<std::unique_ptr<Snapshot>> pin_past(SequenceNumber sequence, Moment asked);
 
   // Leading the writes (engine_write.cpp). The caller leads: serves one group and hands the lead
@@ -205,6 +207,8 @@ class EngineImpl final : public Engine, private CompactionHost {
   using RangeDeletes = std::pair<uint64_t, uint64_t>;
   RangeDeletes last_range_deletes_;
   RangeDeletes judged_range_deletes_;
+  // The oldest reader and the number of flushes at the last search for hidden tables.
+  std::pair<SequenceNumber, uint64_t> searched_for_hidden_;
   // The same pair for point deletes, and when it last changed.
   RangeDeletes last_deletes_;
   uint64_t last_delete_ns_ = 0;

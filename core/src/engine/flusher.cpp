@@ -65,7 +65,7 @@ Result<FileMetadata> Flusher::write_table(const MemtableUnit& unit, uint64_t num
   VersionFilter filter(with_.snapshots);
   const auto records = unit.table.iterator();
   const FragmentedRangeTombstones deletes(unit.table.range_tombstones());
-  const SequenceNumber oldest = oldest_snapshot();
+  const SequenceNumber oldest = with_.snapshots.oldest();
   records->seek_to_first();
   while (records->valid()) {
     const Record& record = records->record();
@@ -85,16 +85,10 @@ Result<FileMetadata> Flusher::write_table(const MemtableUnit& unit, uint64_t num
   return FileMetadata::of_table(number, properties, unit.last_now_ms);
 }
 
-SequenceNumber Flusher::oldest_snapshot() const {
-  const SequenceNumber floor = with_.snapshots.floor();
-  const std::vector<SequenceNumber> held = with_.snapshots.held();
-  return held.empty() ? floor : std::min(floor, held.front());
-}
-
 uint64_t Flusher::hidden_bytes(const SuperVersion& now) const {
   const FragmentedRangeTombstones deletes(now.active->table.range_tombstones());
   uint64_t bytes = 0;
-  for (const auto& table : hidden_tables(*now.version, deletes, oldest_snapshot())) {
+  for (const auto& table : hidden_tables(*now.version, deletes, with_.snapshots.oldest())) {
     bytes += table->metadata().bytes;
   }
   // Of the memtable's records nothing counts them: one stretch may hide the first and the last.
@@ -102,8 +96,9 @@ uint64_t Flusher::hidden_bytes(const SuperVersion& now) const {
   records->seek_to_first();
   if (!records->valid()) return bytes;
   const std::size_t fragment = deletes.find_fragment(records->record().key);
-  const bool is_hidden = deletes.covering_sequence(records->record().key, oldest_snapshot()) >
-                         records->record().sequence;
+  const bool is_hidden =
+      deletes.covering_sequence(records->record().key, with_.snapshots.oldest()) >
+      records->record().sequence;
   records->seek_to_last();
   if (is_hidden && deletes.find_fragment(records->record().key) == fragment) {
     bytes += now.active->table.approximate_bytes();
@@ -136,7 +131,7 @@ Status Flusher::flush(const MemtableUnit& unit) {
   bool was_tried = false;
   const auto without_hidden = [&](const Version& base) -> Result<VersionEdit> {
     was_tried = true;
-    for (const auto& table : hidden_tables(base, deletes, oldest_snapshot())) {
+    for (const auto& table : hidden_tables(base, deletes, with_.snapshots.oldest())) {
       edit.removed_files.push_back(table->number());
     }
     return edit;

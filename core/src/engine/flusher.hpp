@@ -66,7 +66,6 @@ class Flusher {
  private:
   Status flush(const MemtableUnit& unit);
   void note_speed(const MemtableUnit& unit, uint64_t took_ns);
-  SequenceNumber oldest_snapshot() const;
   Result<FileMetadata> write_table(const MemtableUnit& unit, uint64_t number);
 
   const Dependencies with_;

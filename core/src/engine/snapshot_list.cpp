@@ -1,5 +1,7 @@
 #include "engine/snapshot_list.hpp"
 
+#include <algorithm>
+
 #include "base/assert.hpp"
 
 namespace kvhost::engine {
@@ -46,6 +48,12 @@ std::vector<SequenceNumber> SnapshotList::held() const {
   numbers.reserve(held_.size());
   for (const auto& [sequence, holders] : held_) numbers.push_back(sequence);
   return numbers;
+}
+
+SequenceNumber SnapshotList::oldest() const {
+  const SequenceNumber lowest = floor();
+  MutexLock lock(mutex_);
+  return held_.empty() ? lowest : std::min(lowest, held_.begin()->first);
 }
 
 std::size_t SnapshotList::count() const {

@@ -33,6 +33,8 @@ class SnapshotList : public std::enable_shared_from_this<SnapshotList> {
 
   // Ascending, each number once.
   std::vector<SequenceNumber> held() const;
+  // The lowest of those numbers and the floor.
+  SequenceNumber oldest() const;
   std::size_t count() const;
 
   // Called after the last snapshot of a number below the floor is gone, under no lock. Set before

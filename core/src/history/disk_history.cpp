@@ -85,7 +85,7 @@ void DiskHistory::stop() {
   thread_.join();
   const MutexLock lock(mutex_);
   write_queued();
-  directory_.close_file();
+  static_cast<void>(directory_.close_file());
   directory_.sync();
 }
 
@@ -121,7 +121,7 @@ void DiskHistory::write_queued() {
       if (directory_.open_file().is_empty()) open_since_ns_ = with_.clock.monotonic_ns();
       directory_.add_page(page);
       if (directory_.open_file().bytes >= std::min(kLargestFileBytes, settings_.max_bytes / 8)) {
-        directory_.close_file();
+        static_cast<void>(directory_.close_file());
       }
     }
   } catch (const std::bad_alloc&) {
@@ -134,7 +134,9 @@ void DiskHistory::write_queued() {
 
 void DiskHistory::close_when_due() {
   const std::chrono::nanoseconds open_time(with_.clock.monotonic_ns() - open_since_ns_);
-  if (open_time >= std::min(kLongestOpenTime, settings_.retention / 4)) directory_.close_file();
+  if (open_time < std::min(kLongestOpenTime, settings_.retention / 4)) return;
+  // The engine reports a failed sync of its log, and a later round tries again.
+  static_cast<void>(directory_.close_file());
 }
 
 void DiskHistory::trim() {
@@ -168,14 +170,14 @@ HistoryStatistics DiskHistory::statistics() const {
   return statistics_;
 }
 
-ClosedHistory DiskHistory::closed_files(bool up_to_now) {
+Result<ClosedHistory> DiskHistory::closed_files(bool up_to_now) {
   const MutexLock lock(mutex_);
   if (up_to_now) {
     write_queued();
-    directory_.close_file();
+    KVHOST_TRY(directory_.close_file());
     publish_state();
   }
-  return {directory_.path(), directory_.chain().closed()};
+  return ClosedHistory{directory_.path(), directory_.chain().closed()};
 }
 
 Result<uint64_t> DiskHistory::scan(MutexLock& lock, HistoryChain::Entry& entry, Moment moment,

@@ -79,7 +79,7 @@ class DiskHistory {
   // The tables must keep this version and all later ones.
   uint64_t floor() const { return floor_.load(); }
   HistoryStatistics statistics() const;
-  ClosedHistory closed_files(bool up_to_now);
+  Result<ClosedHistory> closed_files(bool up_to_now);
   // The last version of the state at `moment`. Both calls ignore the batches above `visible`.
   Result<uint64_t> resolve(Moment moment, uint64_t visible);
   Status read(uint64_t version, uint64_t visible, ChangeHistory::Page& page);

@@ -51,7 +51,7 @@ void HistoryDirectory::adopt(std::vector<HistoryFile> closed, const HistoryFile&
 
 Status HistoryDirectory::cut(const HistoryFile& present) {
   if (open_file().last <= present.after && open_file().start <= present.start) return {};
-  close_file();
+  KVHOST_TRY(close_file());
   replace_open_file(open_file());
   std::vector<HistoryFile> closed = chain_.closed();
   KVHOST_TRY(cut_history(files_, path_, closed, present.after, present.start));
@@ -69,9 +69,11 @@ void HistoryDirectory::begin(const HistoryHead& head, uint64_t now_ms, std::stri
   } else {
     report_gap(gap_cause);
   }
-  // An empty file is worth keeping if a reader may be at the version to which it has jumped.
+  // Even an empty file is worth keeping if a reader may be at the version to which it has jumped.
   HistoryFile& file = chain_.open().file;
-  if (!file.is_empty() || (file.start != file.after && file.start != next.start)) {
+  const bool is_worth_keeping =
+      !file.is_empty() || (file.start != file.after && file.start != next.start);
+  if (is_worth_keeping && sync_log_().is_ok()) {
     if (file.is_empty()) file.last_ms = now_ms;
     switch_to(next);
   } else {
@@ -126,14 +128,16 @@ void HistoryDirectory::sync() {
   if (const Status synced = sync_open_file(); !synced) discard(open_file(), synced.message());
 }
 
-void HistoryDirectory::close_file() {
-  if (!open_file().is_empty()) switch_to(successor_of(open_file()));
+Status HistoryDirectory::close_file() {
+  if (open_file().is_empty()) return {};
+  KVHOST_TRY(sync_log_());
+  switch_to(successor_of(open_file()));
+  return {};
 }
 
 void HistoryDirectory::switch_to(const HistoryFile& next) {
   const std::string closed_path = path_ + "/" + open_file().name();
   const auto close = [&]() -> Status {
-    KVHOST_TRY(sync_log_());
     KVHOST_TRY(sync_open_file());
     KVHOST_TRY(writer_->close());
     KVHOST_TRY(files_.rename(open_path(), closed_path));

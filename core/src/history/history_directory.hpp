@@ -42,8 +42,8 @@ class HistoryDirectory {
 
   void add_page(std::string_view page);
   void sync();
-  // Closes the open file, unless it is empty.
-  void close_file();
+  // Closes the open file, unless it is empty. If the log cannot be synced, the file stays open.
+  Status close_file();
   // Deletes a file, which may be the open one. Unless the file has expired, give the cause.
   void discard(const HistoryFile& file, std::string_view cause = {});
 

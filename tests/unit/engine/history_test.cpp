@@ -53,6 +53,23 @@ bool comes_true(const Holds& holds) {
   return holds();
 }
 
+// The old engine must not tidy up on the disk that has come back.
+template <typename End>
+void end_abruptly(Story& story, const End& end) {
+  story.faults.fail_everything();
+  end();
+  story.shut();
+  story.faults.heal();
+}
+void kill(Story& story) {
+  end_abruptly(story, [&] { story.disk.kill_process(); });
+  story.open();
+}
+void crash(Story& story) {
+  end_abruptly(story, [&] { story.disk.crash(); });
+  story.open();
+}
+
 void fill(Story& story, int keys) {
   for (int i = 0; i < keys; ++i) story.put("key" + std::to_string(i), std::string(1000, 'v'));
 }
@@ -107,7 +124,9 @@ TEST_CASE("history: without a retention there are no files, and old ones are del
 
 TEST_CASE("history: an idle engine frees the deleted data when the retention has passed") {
   const bool is_range = GENERATE(true, false);
-  const bool is_flushed = GENERATE(true, false);
+  enum class Then : uint8_t { kNothing, kFlush, kCompact };
+  const Then then = GENERATE(Then::kNothing, Then::kFlush, Then::kCompact);
+  CAPTURE(is_range, then);
   Options options = with_history();
   options.compression = ::kvhost::Codec::kNone;
   Story story(options);
@@ -116,7 +135,9 @@ TEST_CASE("history: an idle engine frees the deleted data when the retention has
   const uint64_t before = story.engine().last_sequence();
   if (is_range) story.erase_range("", std::nullopt);
   for (int i = 0; i < 400 && !is_range; ++i) story.erase("key" + std::to_string(i));
-  if (is_flushed) story.compact();
+  story.put("kept", "1");
+  if (then == Then::kFlush) story.flush();
+  if (then == Then::kCompact) story.compact();
   auto pinned = story.engine().snapshot_at(Moment::of_version(before));
   closed_files(story);
   story.clock.advance_ms(kRetentionMs);
@@ -129,6 +150,20 @@ TEST_CASE("history: an idle engine frees the deleted data when the retention has
     story.clock.advance_ms(1);
     return story.engine().statistics().table_bytes < 40'000;
   }));
+}
+
+TEST_CASE("history: an idle engine frees overwritten values that were flushed for the history") {
+  const bool is_range = GENERATE(true, false);
+  Options options = with_history();
+  options.compression = ::kvhost::Codec::kNone;
+  Story story(options);
+  for (int round = 0; round < 10; ++round) fill(story, 4);
+  if (is_range) story.erase_range("", std::nullopt);
+  story.flush();
+  REQUIRE(story.engine().statistics().table_bytes > 40'000);
+  closed_files(story);
+  story.clock.advance_ms(kRetentionMs);
+  CHECK(comes_true([&] { return story.engine().statistics().table_bytes < 20'000; }));
 }
 
 TEST_CASE("history: a quiet hour and a restart leave the time before the next write readable") {
@@ -160,13 +195,13 @@ TEST_CASE("history: kills leave no gap, and the versions of lost writes cannot b
   std::vector<uint64_t> starts;
   for (const char* key : {"a", "b"}) {
     story.put(key, "1");
-    story.kill();
+    kill(story);
     starts.push_back(story.engine().last_sequence());
-    story.kill();
+    kill(story);
   }
   const uint64_t lost = story.put("lost", "1");
   CHECK(changes_after(story, 0) == "ablost");
-  story.crash();
+  crash(story);
   story.put("c", "1");
   CHECK(changes_after(story, 0) == "abc");
   CHECK(changes_after(story, starts[0]) == "bc");
@@ -180,7 +215,7 @@ TEST_CASE("history: a closed file holds only writes that survive a power cut") {
   Story story(with_history(WalSync::kNever));
   story.put("a", "1");
   const std::vector<HistoryFile> before = closed_files(story);
-  story.crash();
+  crash(story);
   CHECK(story.get("a") == "1");
   CHECK(closed_files(story).front() == before.front());
 }
@@ -190,7 +225,7 @@ TEST_CASE("history: a new incarnation continues the files of the earlier one") {
   story.put("a", "1");
   REQUIRE(story.engine().advance_sequence().is_ok());
   story.put("b", "1");
-  story.crash();
+  crash(story);
   CHECK(changes_after(story, 0) == "ab");
   CHECK(state_at(story, 2) == "compacted");
   const std::vector<HistoryFile> files = closed_files(story);
@@ -216,8 +251,7 @@ TEST_CASE("history: the power fails at each call of writing, closing, flushing a
       if (*value == '4') static_cast<void>(story.engine().snapshot_at(Moment::of_version(1)));
     }
     const bool has_died = story.disk.is_dead();
-    story.disk.crash({nth % 2 == 0, nth});
-    story.shut();
+    end_abruptly(story, [&] { story.disk.crash({nth % 2 == 0, nth}); });
     story.disk.set_crash_after(1 + nth % 40, nth);
     static_cast<void>(story.try_open());
     story.disk.crash({nth % 3 == 0, nth + 1});
@@ -275,15 +309,26 @@ TEST_CASE("history: writes and flushes go on while its files cannot be written")
   CHECK(changes_after(story, 4) == "b");
 }
 
+TEST_CASE("history: a failed sync of the WAL leaves no gap") {
+  Story story(with_history(WalSync::kNever));
+  story.put("a", "1");
+  story.faults.fail("sync db/wal/*.log nth=1 once EIO");
+  CHECK(story.engine().closed_history(true).status().code() == StatusCode::IO_ERROR);
+  REQUIRE(story.engine().resume().is_ok());
+  CHECK(closed_files(story).size() == 1);
+  CHECK(changes_after(story, 0) == "a");
+}
+
 TEST_CASE("history: a disk that runs low loses the history before it refuses a write") {
   Story story(with_history());
   fill(story, 200);
   story.flush();
   REQUIRE(state_at(story, 0).empty());
-  const uint64_t used = UINT64_MAX - *story.disk.free_bytes("db");
-  story.disk.set_capacity(used + (100 << 10));
-  CHECK(comes_true([&] { return story.engine().history_statistics().floor_version == 200; }));
-  CHECK(story.engine().history_statistics().gaps == 1);
+  constexpr uint64_t kAmple = uint64_t{1} << 30;
+  story.disk.set_capacity(kAmple);
+  story.disk.set_capacity(kAmple - *story.disk.free_bytes("db") + (100 << 10));
+  CHECK(comes_true([&] { return story.engine().history_statistics().gaps == 1; }));
+  CHECK(state_at(story, 0) == "compacted");
   story.put("a", "1");
   CHECK(story.engine().background_error().is_ok());
 }

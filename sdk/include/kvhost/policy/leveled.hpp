@@ -384,6 +384,7 @@ class LeveledRound {
 
   void rewrite_garbage() {
     for (const Level& level : levels_) {
+      if (level.label == 0) merge_level0_garbage(level);
       if (level.label == 0 || level.runs() > 1) continue;
       const RunView& run = tree_.runs[level.first_run];
       for (const FileView& file : run.files) {
@@ -404,6 +405,18 @@ class LeveledRound {
         }
       }
     }
+  }
+
+  // A flush leaves obsolete records behind only for a snapshot or the history's floor.
+  void merge_level0_garbage(const Level& level) {
+    if (tree_.snapshots.empty() || level0_score() >= 1) return;
+    Selection all = plan_.whole_runs(level.first_run, level.end_run);
+    const auto is_obsolete = [this](const FileView* file) {
+      return policy::is_mostly_garbage(tree_, *file, options_.garbage_percent);
+    };
+    if (std::none_of(all.files.begin(), all.files.end(), is_obsolete)) return;
+    push_down(std::move(all), level.end_run, label_below(level), 0.5,
+              "level 0 holds mostly obsolete records", /*may_move=*/false);
   }
 
   // No level is full, but reads look into several runs, or tombstones hide much: see
