@@ -35,7 +35,7 @@ Result<tcp::Greeting<tcp::ServerHello>> shake_hands(const Socket& socket, std::s
                                                     TimePoint deadline) {
   tcp::ClientHello hello;
   hello.name = options.name;
-  hello.features = tcp::kFeatureShards | tcp::kFeatureErrorDetails;
+  hello.features = tcp::kFeatureShards | tcp::kFeatureErrorDetails | tcp::kFeatureHistory;
   KVHOST_TRY(socket.send_all(tcp::encode_client_hello(hello), deadline));
   for (;;) {
     KVHOST_TRY_ASSIGN(const auto piece, socket.receive_some(deadline));
@@ -93,6 +93,14 @@ void Channel::stop() {
   is_usable_.store(false, std::memory_order_release);
   wake();
   thread_.join();
+}
+
+Status Channel::require_history() const {
+  if ((hello_.features & tcp::kFeatureHistory) != 0) return {};
+  return Status(StatusCode::NOT_SUPPORTED,
+                "the node " + hello_.text +
+                    " runs a release that keeps no history, so it can read only the present")
+      .with_reason(KVH_REASON_NO_HISTORY);
 }
 
 NodeFacts Channel::facts() const {

@@ -55,6 +55,8 @@ class Channel {
   uint64_t serial() const { return serial_; }
   NodeFacts facts() const;
   bool is_sharded() const { return (hello_.features & tcp::kFeatureShards) != 0; }
+  // Fails if the node does not have kFeatureHistory.
+  Status require_history() const;
   // Nothing is pending, no callback is under way and this is not its own thread: it may be
   // destroyed here and now, by who is its only owner.
   bool may_be_dropped();

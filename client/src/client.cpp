@@ -55,7 +55,21 @@ Result<std::vector<std::optional<Entry>>> Client::multi_get(std::span<const std:
   return entries;
 }
 
+Result<ResolvedMoment> Client::resolve(std::string_view key, const CallOptions& options) {
+  Endpoints& owner = impl_->routes.of_key(options.space, key);
+  KVHOST_TRY_ASSIGN(const auto channel, owner.channel(impl_->deadline_of(options)));
+  KVHOST_TRY(channel->require_history());
+  const Range range = Range::of_key(key);
+  return impl_->call_owner(
+      key, options, Effect::kRead,
+      [&](auto& encoder, uint64_t id, const auto& context) {
+        encoder.resolve(id, context, view_of(range));
+      },
+      to_resolved_moment);
+}
+
 Result<uint64_t> Client::open_snapshot(const CallOptions& options) {
+  if (options.at) return Status(StatusCode::INVALID_ARGUMENT, "at: a snapshot holds the present");
   std::shared_ptr<Channel> channel;
   const auto encode = [](auto& encoder, uint64_t id, const auto& context) {
     encoder.snapshot_open(id, context);
@@ -104,6 +118,7 @@ Result<WriteResult> Client::write(const WriteBatch& batch, const CallOptions& op
                   "operations or conditions");
   }
   WriteResult result;
+  std::map<std::string, uint64_t> versions;
   const auto erase = [&](Endpoints& shard, CallOptions rest, const ShardView& view) -> Status {
     // A shard that has gained slots since an earlier attempt must delete the range again.
     if (!rest.request_id.empty()) {
@@ -111,10 +126,12 @@ Result<WriteResult> Client::write(const WriteBatch& batch, const CallOptions& op
                         std::to_string(view.version);
     }
     KVHOST_TRY_ASSIGN(result, impl_->call(shard, rest, Effect::kWrite, encode, to_write_result));
+    versions[view.ownership.shard] = result.version;
     return {};
   };
   const Status erased = impl_->visit_shards(
       options, [] {}, erase);
+  result.shard_versions = std::move(versions);
   if (erased.is_ok()) return result;
   if (result.items.empty()) return erased;
   return Status(

@@ -4,12 +4,14 @@
 
 namespace kvhost::client {
 
-Status Client::Impl::check(const CallOptions& options) {
+Status Client::Impl::check(const CallOptions& options, Effect effect) {
   const auto wrong = [](const std::string& why) {
     return Status(StatusCode::INVALID_ARGUMENT, why);
   };
   if (options.timeout && options.timeout->count() <= 0)
     return wrong("timeout: must be greater than 0");
+  if (options.at && effect == Effect::kWrite) return wrong("at: only a read can name a moment");
+  if (options.at && options.snapshot != 0) return wrong("at: cannot be used with a snapshot");
   if (options.request_id.size() > tcp::kMaxRequestIdBytes) {
     return wrong("the request_id has " + std::to_string(options.request_id.size()) +
                  " bytes, at most 128 are allowed");
@@ -32,6 +34,7 @@ tcp::RequestContext Client::Impl::context(const CallOptions& options, TimePoint 
   context.snapshot = snapshot_at_node(options.snapshot);
   context.idempotency_id = options.request_id;
   context.trace = options.trace;
+  context.at = options.at;
   return context;
 }
 
@@ -80,7 +83,7 @@ Client::Impl::RawBatch Client::Impl::raw(const WriteBatch& batch) {
   raw.ops.reserve(batch.ops_.size());
   for (const auto& op : batch.ops_) {
     raw.ops.push_back({op.type, op.flags, detail::to_bytes(op.key), detail::to_bytes(op.value),
-                       op.ttl_ms, 0, op.by});
+                       op.ttl_ms, op.expires_at_ms, op.by});
   }
   for (const auto& condition : batch.conditions_) {
     raw.conditions.push_back({condition.type, 0, detail::to_bytes(condition.key), condition.version,

@@ -41,7 +41,7 @@ class Client::Impl final : AsyncRouter::Shards {
   auto call(Endpoints& endpoints, const CallOptions& options, Effect effect, Encode encode,
             Decode decode, std::shared_ptr<Channel>* answered_by = nullptr)
       -> decltype(decode(std::declval<const Result<tcp::Frame>&>())) {
-    KVHOST_TRY(check(options));
+    KVHOST_TRY(check(options, effect));
     const TimePoint deadline = deadline_of(options);
     Channel::Terms waiting = terms(deadline, effect, true);
     waiting.may_move = effect == Effect::kRead && options.snapshot == 0;
@@ -49,7 +49,7 @@ class Client::Impl final : AsyncRouter::Shards {
     for (std::size_t attempt = 0;; ++attempt) {
       const auto channel = endpoints.channel(deadline);
       if (!channel) return no_quorum.is_ok() ? channel.error() : no_quorum;
-      KVHOST_TRY(check_snapshot(**channel, options.snapshot));
+      KVHOST_TRY(check_channel(**channel, options));
       auto answer = call_and_wait(
           **channel, waiting,
           [&](tcp::RequestEncoder& encoder, uint64_t id) {
@@ -90,7 +90,7 @@ class Client::Impl final : AsyncRouter::Shards {
   template <typename Encode, typename Decode, typename Done>
   void call_async(std::string_view key, const CallOptions& options, Effect effect, Encode encode,
                   Decode decode, Done done) {
-    const Status wrong = check(options);
+    const Status wrong = check(options, effect);
     if (!wrong.is_ok()) return done(wrong);
     OnReply on_reply = [decode, done = std::move(done)](const Result<tcp::Frame>& reply) {
       done(decode(reply));
@@ -100,7 +100,7 @@ class Client::Impl final : AsyncRouter::Shards {
     if (!may_route || !routes.has_map()) {
       const auto channel = effect == Effect::kWrite ? routes.home.channel_in_order(deadline)
                                                     : routes.home.channel(deadline);
-      const Status usable = channel ? check_snapshot(**channel, options.snapshot) : channel.error();
+      const Status usable = channel ? check_channel(**channel, options) : channel.error();
       if (!usable.is_ok()) return on_reply(usable);
       if (!may_route || !(*channel)->is_sharded()) {
         return (*channel)->submit(terms(deadline, effect, false), std::move(on_reply),
@@ -144,6 +144,10 @@ class Client::Impl final : AsyncRouter::Shards {
   Status visit_shards(const CallOptions& options, const std::function<void()>& reset,
                       const Visit& visit);
 
+  // The same for a read. A version has a meaning only on the one shard that holds the range.
+  Status visit_range(const Range& range, const CallOptions& options,
+                     const std::function<void()>& reset, const Visit& visit);
+
   // The calls on one shard's part of a range.
   Result<Rows> scan_at(Endpoints& endpoints, const Range& range, const CallOptions& options,
                        uint32_t max_rows, uint32_t max_bytes);
@@ -171,7 +175,10 @@ class Client::Impl final : AsyncRouter::Shards {
   bool reroute(const Status& failure, Endpoints& endpoints, TimePoint deadline);
   static CallOptions until(CallOptions options, TimePoint deadline);
 
-  static Status check(const CallOptions& options);
+  static Status check(const CallOptions& options, Effect effect);
+  static Status check_channel(const Channel& channel, const CallOptions& options) {
+    return options.at ? channel.require_history() : check_snapshot(channel, options.snapshot);
+  }
   // True where nothing was executed, and another connection may do better. DRAINING is also what
   // a connection hears that was idle for too long.
   static bool may_retry(StatusCode code, const Channel& channel, std::size_t endpoint_count) {

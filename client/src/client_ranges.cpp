@@ -44,17 +44,9 @@ Rows merge_pages(std::vector<Rows> pages, bool is_reverse, uint32_t max_rows) {
   return all;
 }
 
-bool has_one_slot(const Range& range) {
-  if (range.end == range.start + '\0') return true;
-  const std::string_view tag = hash_tag(range.start);
-  if (tag.empty() || !range.end) return false;
-  const std::size_t tag_end = static_cast<std::size_t>(tag.end() - range.start.data()) + 1;
-  return range.end <= prefix_end(range.start.substr(0, tag_end));
-}
-
 Result<Endpoints*> shard_to_watch(ShardRoutes& routes, const Range& range, const std::string& id) {
   const std::vector<ShardRoutes::Route> all = routes.all();
-  if (id.empty() && (all.size() == 1 || has_one_slot(range))) return &routes.of_key(0, range.start);
+  if (id.empty() && (all.size() == 1 || range.slot())) return &routes.of_key(0, range.start);
   std::string known;
   for (const ShardRoutes::Route& route : all) {
     if (route.shard == id) return route.endpoints;
@@ -89,8 +81,8 @@ Result<ScanPage> Client::scan(const Range& range, const ScanOptions& options) {
     pages.push_back(std::move(rows));
     return {};
   };
-  KVHOST_TRY(impl_->visit_shards(
-      options, [&] { pages.clear(); }, read));
+  KVHOST_TRY(impl_->visit_range(
+      range, options, [&] { pages.clear(); }, read));
   return page_of(range, merge_pages(std::move(pages), range.reverse, options.max_rows));
 }
 
@@ -103,8 +95,8 @@ Result<Cursor> Client::open_cursor(const Range& range, const CallOptions& option
     KVHOST_TRY_ASSIGN(Cursor cursor, impl_->open_cursor_at(shard, range, rest, timeout));
     return merge->add(std::move(cursor));
   };
-  KVHOST_TRY(impl_->visit_shards(
-      options, [&] { merge->clear(); }, open));
+  KVHOST_TRY(impl_->visit_range(
+      range, options, [&] { merge->clear(); }, open));
   return Cursor(std::move(merge));
 }
 
@@ -118,8 +110,8 @@ Result<KeyCount> Client::count(const Range& range, const CallOptions& options) {
              total.is_exact && part.is_exact};
     return {};
   };
-  KVHOST_TRY(impl_->visit_shards(
-      options,
+  KVHOST_TRY(impl_->visit_range(
+      range, options,
       [&] {
         total = {0, 0, true};
       },
@@ -128,6 +120,7 @@ Result<KeyCount> Client::count(const Range& range, const CallOptions& options) {
 }
 
 Result<Watch> Client::watch(const Range& range, const WatchOptions& options) {
+  if (options.at) return Status(StatusCode::INVALID_ARGUMENT, "at: a watch starts at `from`");
   KVHOST_TRY_ASSIGN(const bool spans, impl_->spans_shards(options));
   if (!spans && !options.shard.empty()) {
     return Status(StatusCode::INVALID_ARGUMENT, "a shard was named, but the keys are not sharded");
@@ -139,11 +132,11 @@ Result<Watch> Client::watch(const Range& range, const WatchOptions& options) {
   }
   auto watch = std::make_unique<Watch::Impl>(*endpoints, range, options);
   KVHOST_TRY(watch->open(impl_->deadline_of(options)));
-  if (spans && (options.shard.empty() || has_one_slot(range))) {
+  if (spans && (options.shard.empty() || range.slot())) {
     // A later move ends the watch, but an earlier one would leave it silent.
     KVHOST_TRY_ASSIGN(const ShardView view, impl_->view_at(*endpoints, options));
     const SlotSet served = view.ownership.served();
-    if (has_one_slot(range) ? !served.contains(key_slot(range.start)) : served != SlotSet::all()) {
+    if (range.slot() ? !served.contains(*range.slot()) : served != SlotSet::all()) {
       return Status(StatusCode::WRONG_SHARD,
                     "the shard " + view.ownership.shard + " does not serve the keys of the range");
     }

@@ -135,4 +135,20 @@ Status Client::Impl::visit_shards(const CallOptions& options, const std::functio
   }
 }
 
+Status Client::Impl::visit_range(const Range& range, const CallOptions& options,
+                                 const std::function<void()>& reset, const Visit& visit) {
+  if (!options.at || options.at->is_time()) return visit_shards(options, reset, visit);
+  const std::optional<uint32_t> slot = range.slot();
+  const auto visit_owner = [&](Endpoints& shard, const CallOptions& rest, const ShardView& view) {
+    const SlotSet served = view.ownership.served();
+    if (slot && !served.contains(*slot)) return Status();
+    if (slot || served == SlotSet::all()) return visit(shard, rest, view);
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  "each shard has its own versions, but the range spans all shards; name a time, "
+                  "or read one key or a range with one hash tag")
+        .with_reason(KVH_REASON_SHARD_REQUIRED);
+  };
+  return visit_shards(options, reset, visit_owner);
+}
+
 }  // namespace kvhost::client

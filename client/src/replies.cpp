@@ -102,6 +102,17 @@ Result<KeyCount> to_count(const Result<tcp::Frame>& reply) {
   return count;
 }
 
+Result<ResolvedMoment> to_resolved_moment(const Result<tcp::Frame>& reply) {
+  KVHOST_TRY_ASSIGN(const auto frame, checked(reply));
+  ByteReader reader(frame.payload);
+  ResolvedMoment resolved{reader.u64("version"), reader.u64("now"), {}};
+  const bool has_history = reader.u8("has history") != 0;
+  const HistoryFloor floor{reader.u64("floor version"), reader.u64("floor time")};
+  if (has_history) resolved.floor = floor;
+  KVHOST_TRY(reader.finish("resolve reply"));
+  return resolved;
+}
+
 Result<ShardView> to_shard_view(const Result<tcp::Frame>& reply) {
   KVHOST_TRY_ASSIGN(const auto frame, checked(reply));
   return ShardView::decode(frame.payload);

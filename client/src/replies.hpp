@@ -27,6 +27,7 @@ Result<Rows> to_rows(const Result<tcp::Frame>& reply);
 Result<WriteResult> to_write_result(const Result<tcp::Frame>& reply);
 Result<uint64_t> to_handle(const Result<tcp::Frame>& reply);
 Result<KeyCount> to_count(const Result<tcp::Frame>& reply);
+Result<ResolvedMoment> to_resolved_moment(const Result<tcp::Frame>& reply);
 Result<ShardView> to_shard_view(const Result<tcp::Frame>& reply);
 Result<std::string> to_text(const Result<tcp::Frame>& reply);
 

@@ -32,6 +32,12 @@ Event owned_event(const EventView& view) {
               view.expires_at_ms, view.is_last_of_batch};
   if (view.type == EventType::kPut) event.value = view.value;
   if (view.type == EventType::kDeleteRange && view.has_end) event.end = view.value;
+  event.time_ms = view.time_ms;
+  event.batch_version = view.batch_version;
+  if (view.previous_version != 0) {
+    event.previous = Entry{event.key, std::string(view.previous_value), view.previous_version,
+                           view.previous_expires_at_ms};
+  }
   return event;
 }
 
@@ -68,14 +74,18 @@ Status Watch::Impl::open(TimePoint deadline) {
 }
 
 Status Watch::Impl::open_on(std::shared_ptr<Channel> channel) {
+  tcp::RangeMessage range = view_of(range_);
+  if (options_.previous) {
+    KVHOST_TRY(channel->require_history());
+    range.flags |= KVH_RANGE_PREVIOUS;
+  }
   tcp::RequestContext context;
   context.space = options_.space;
   const auto timeout = options_.timeout.value_or(endpoints_.options().request_timeout);
   KVHOST_TRY_ASSIGN(const std::string reply, call_and_wait(
                                                  *channel, movable_within(timeout),
                                                  [&](tcp::RequestEncoder& encoder, uint64_t id) {
-                                                   encoder.watch_open(id, context, view_of(range_),
-                                                                      version_);
+                                                   encoder.watch_open(id, context, range, version_);
                                                  },
                                                  to_text));
   ByteReader reader(reply);

@@ -1,4 +1,5 @@
 #include "kvhost/client/types.hpp"
+#include "kvhost/slots.hpp"
 
 namespace kvhost::client {
 
@@ -24,6 +25,12 @@ WriteBatch& WriteBatch::put(std::string_view key, std::string_view value,
                             std::chrono::milliseconds ttl, bool keep_ttl) {
   add(KVH_OP_PUT, keep_ttl ? KVH_OP_KEEP_TTL : 0, key, value).ttl_ms =
       ttl.count() > 0 ? static_cast<uint64_t>(ttl.count()) : 0;
+  return *this;
+}
+
+WriteBatch& WriteBatch::put_until(std::string_view key, std::string_view value,
+                                  uint64_t expires_at_ms) {
+  add(KVH_OP_PUT, 0, key, value).expires_at_ms = expires_at_ms;
   return *this;
 }
 
@@ -71,6 +78,17 @@ Range Range::with_prefix(std::string_view prefix) {
   range.start = prefix;
   range.end = prefix_end(prefix);
   return range;
+}
+
+Range Range::of_key(std::string_view key) { return {std::string(key), std::string(key) + '\0'}; }
+
+std::optional<uint32_t> Range::slot() const {
+  if (end == start + '\0') return key_slot(start);
+  const std::string_view tag = hash_tag(start);
+  if (tag.empty() || !end) return std::nullopt;
+  const std::size_t tag_end = static_cast<std::size_t>(tag.end() - start.data()) + 1;
+  if (end > prefix_end(start.substr(0, tag_end))) return std::nullopt;
+  return key_slot(start);
 }
 
 }  // namespace kvhost::client

@@ -9,14 +9,30 @@
 
 namespace kvhost::tcp {
 
-inline void encode_event(const EventView& event, std::string& out) {
+inline constexpr uint8_t kEventHasTime = 0x04;
+inline constexpr uint8_t kEventHasPrevious = 0x08;
+
+// `with_history` is whether the client has kFeatureHistory.
+inline void encode_event(const EventView& event, bool with_history, std::string& out) {
+  const bool has_time = with_history && event.time_ms != 0;
+  const bool has_previous = with_history && event.previous_version != 0;
   ByteWriter writer(out);
   writer.u8(static_cast<uint8_t>(event.type));
-  writer.u8((event.is_last_of_batch ? 0 : KVH_EVENT_MORE) | (event.has_end ? 0 : KVH_EVENT_TO_END));
+  writer.u8((event.is_last_of_batch ? 0 : KVH_EVENT_MORE) | (event.has_end ? 0 : KVH_EVENT_TO_END) |
+            (has_time ? kEventHasTime : 0) | (has_previous ? kEventHasPrevious : 0));
   writer.u64(event.version);
   writer.u64(event.expires_at_ms);
   writer.counted32(event.key);
   writer.counted32(event.value);
+  if (has_time) {
+    writer.u64(event.time_ms);
+    writer.u64(event.batch_version);
+  }
+  if (has_previous) {
+    writer.u64(event.previous_version);
+    writer.u64(event.previous_expires_at_ms);
+    writer.counted32(event.previous_value);
+  }
 }
 
 // The views point into the reader's input. The reader reports errors.
@@ -34,6 +50,15 @@ inline EventView decode_event(ByteReader& reader) {
   event.expires_at_ms = reader.u64("event expiry");
   event.key = reader.counted32("event key");
   event.value = reader.counted32("event value");
+  if ((flags & kEventHasTime) != 0) {
+    event.time_ms = reader.u64("event time");
+    event.batch_version = reader.u64("event batch version");
+  }
+  if ((flags & kEventHasPrevious) != 0) {
+    event.previous_version = reader.u64("previous version");
+    event.previous_expires_at_ms = reader.u64("previous expiry");
+    event.previous_value = reader.counted32("previous value");
+  }
   return event;
 }
 

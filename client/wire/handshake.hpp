@@ -21,6 +21,8 @@ inline constexpr std::size_t kMaxNameBytes = 256;
 inline constexpr uint32_t kFeatureShards = 1;
 // Error replies end with their details.
 inline constexpr uint32_t kFeatureErrorDetails = 2;
+// Requests can name a moment, and events carry their time and previous value.
+inline constexpr uint32_t kFeatureHistory = 4;
 
 struct ClientHello {
   uint16_t min_version = kProtocolVersion;

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 
 #include "kvhost/abi/store.h"
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/moment.hpp"
 #include "kvhost/result.hpp"
 #include "wire/frame.hpp"
 
@@ -32,10 +34,11 @@ struct RequestContext {
   uint64_t snapshot = 0;
   std::string_view idempotency_id;  // at most kMaxRequestIdBytes
   std::string_view trace;           // at most kMaxTraceBytes
+  std::optional<Moment> at{};
 
   bool is_default() const {
     return deadline_ms == 0 && space == 0 && read_level == 0 && snapshot == 0 &&
-           idempotency_id.empty() && trace.empty();
+           idempotency_id.empty() && trace.empty() && !at;
   }
 };
 
@@ -74,6 +77,7 @@ class RequestEncoder {
   void info(uint64_t id, std::string_view section);
   void shard_view(uint64_t id);
   void count(uint64_t id, const RequestContext& context, const RangeMessage& range);
+  void resolve(uint64_t id, const RequestContext& context, const RangeMessage& range);
   // `from` is a version or KVH_WATCH_NOW.
   void watch_open(uint64_t id, const RequestContext& context, const RangeMessage& range,
                   uint64_t from);
@@ -94,7 +98,7 @@ struct DecodedRequest {
   std::vector<kvh_bytes> keys;            // read
   std::vector<kvh_op> ops;                // write
   std::vector<kvh_condition> conditions;  // write
-  RangeMessage range;                     // scan, cursor_open, count, watch_open
+  RangeMessage range;                     // scan, cursor_open, count, resolve, watch_open
   uint64_t from = 0;                      // watch_open
   uint64_t handle = 0;                    // a snapshot, cursor or watch, or the request to cancel
   uint32_t max_rows = 0;                  // scan, cursor_next; 0 = the server's choice

@@ -28,7 +28,17 @@ uint32_t read_item_count(ByteReader& reader, const char* field, uint64_t element
   return count;
 }
 
-RequestContext read_context(ByteReader& reader) {
+Moment read_moment(ByteReader& reader, Opcode opcode) {
+  if (opcode != Opcode::kRead && opcode != Opcode::kScan && opcode != Opcode::kCursorOpen &&
+      opcode != Opcode::kCount && opcode != Opcode::kResolve) {
+    reader.refuse("moment", "applies only to read, scan, cursor open, count and resolve");
+  }
+  const uint8_t kind = reader.u8("moment kind");
+  if (kind > 1) reader.refuse("moment kind", "must be 0 or 1");
+  return {kind == 1 ? Moment::Kind::kTime : Moment::Kind::kVersion, reader.u64("moment")};
+}
+
+RequestContext read_context(ByteReader& reader, Opcode opcode) {
   RequestContext context;
   const uint8_t mask = reader.u8("context mask");
   if ((mask & ~kContextKnown) != 0) reader.refuse("context mask", "has unknown bits");
@@ -46,13 +56,16 @@ RequestContext read_context(ByteReader& reader) {
     }
   }
   if ((mask & kContextTrace) != 0) context.trace = reader.counted8("trace");
+  if ((mask & kContextMoment) != 0) context.at = read_moment(reader, opcode);
+  if (context.at && context.snapshot != 0) reader.refuse("moment", "excludes a snapshot");
   return context;
 }
 
-RangeMessage read_range(ByteReader& reader) {
+RangeMessage read_range(ByteReader& reader, uint32_t more_flags = 0) {
   RangeMessage range;
   range.flags = reader.u8("range flags");
-  if (range.flags > (KVH_RANGE_TO_END | KVH_RANGE_REVERSE | KVH_RANGE_KEYS_ONLY)) {
+  if ((range.flags & ~(KVH_RANGE_TO_END | KVH_RANGE_REVERSE | KVH_RANGE_KEYS_ONLY | more_flags)) !=
+      0) {
     reader.refuse("range flags", "has unknown bits");
   }
   range.start = reader.counted32("start");
@@ -160,10 +173,11 @@ void read_body(Opcode opcode, ByteReader& reader, DecodedRequest& request) {
       read_limits(reader, request);
       break;
     case Opcode::kWatchOpen:
-      request.range = read_range(reader);
+      request.range = read_range(reader, KVH_RANGE_PREVIOUS);
       request.from = reader.u64("from");
       break;
     case Opcode::kCount:
+    case Opcode::kResolve:
     case Opcode::kCursorOpen:
       request.range = read_range(reader);
       break;
@@ -199,10 +213,11 @@ Status RequestDecoder::decode(const Frame& frame) {
             "opcode " + std::to_string(frame.opcode) + " is not defined in protocol version 1"};
   }
   ByteReader reader(frame.payload);
+  const auto opcode = static_cast<Opcode>(frame.opcode);
   request_.context = {};
   if ((frame.flags & ~kHasContext) != 0) reader.refuse("frame flags", "has unknown bits");
-  if ((frame.flags & kHasContext) != 0) request_.context = read_context(reader);
-  if (reader.ok()) read_body(static_cast<Opcode>(frame.opcode), reader, request_);
+  if ((frame.flags & kHasContext) != 0) request_.context = read_context(reader, opcode);
+  if (reader.ok()) read_body(opcode, reader, request_);
   if (reader.ok() && reader.left() == 0) return {};
   return reader.finish(std::string(kRequestOpcodes[index].name) + " request");
 }

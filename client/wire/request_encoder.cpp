@@ -34,6 +34,11 @@ void write_context(ByteWriter& writer, const RequestContext& context) {
     mask |= kContextTrace;
     writer.counted8(context.trace);
   }
+  if (context.at) {
+    mask |= kContextMoment;
+    writer.u8(context.at->is_time() ? 1 : 0);
+    writer.u64(context.at->value);
+  }
   writer.overwrite_u8(mask_position, mask);
 }
 
@@ -182,6 +187,13 @@ void RequestEncoder::shard_view(uint64_t id) { begin(Opcode::kShardView, id, {})
 
 void RequestEncoder::count(uint64_t id, const RequestContext& context, const RangeMessage& range) {
   auto writer = begin(Opcode::kCount, id, context);
+  write_range(writer, range);
+  writer.finish();
+}
+
+void RequestEncoder::resolve(uint64_t id, const RequestContext& context,
+                             const RangeMessage& range) {
+  auto writer = begin(Opcode::kResolve, id, context);
   write_range(writer, range);
   writer.finish();
 }

@@ -15,7 +15,8 @@ inline constexpr uint8_t kContextReadLevel = 0x04;
 inline constexpr uint8_t kContextSnapshot = 0x08;
 inline constexpr uint8_t kContextIdempotencyId = 0x10;
 inline constexpr uint8_t kContextTrace = 0x20;
-inline constexpr uint8_t kContextKnown = 0x3f;
+inline constexpr uint8_t kContextMoment = 0x40;
+inline constexpr uint8_t kContextKnown = 0x7f;
 
 // The flags that the store knows keep their numbers; these say which fields follow.
 inline constexpr uint32_t kOpStoreFlags = KVH_OP_WANT_EXISTED | KVH_OP_KEEP_TTL | KVH_OP_TO_END;

@@ -56,6 +56,9 @@ std::string nearest(std::string_view wrong, const std::vector<std::string>& know
 Status run_put(Invocation&);
 Status run_get(Invocation&);
 Status run_delete(Invocation&);
+Status run_delete_range(Invocation&);
+Status run_history(Invocation&);
+Status run_undo(Invocation&);
 Status run_scan(Invocation&);
 Status run_incr(Invocation&);
 Status run_count(Invocation&);

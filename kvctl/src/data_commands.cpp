@@ -63,31 +63,6 @@ class RowPrinter {
   std::vector<std::vector<std::string>> rows_;
 };
 
-Status delete_prefix(Invocation& call, const std::string& prefix) {
-  // An unset variable in a script must not delete everything.
-  if (prefix.empty()) return call.usage("--prefix is empty, which would delete all keys");
-  const client::Range range = client::Range::with_prefix(prefix);
-  client::WriteBatch batch;
-  batch.erase_range(range.start, range.end);
-  KVHOST_TRY_ASSIGN(auto* const client, call.client());
-  client::Range probe = range;
-  probe.keys_only = true;
-  client::ScanOptions first_key;
-  first_key.max_rows = 1;
-  KVHOST_TRY_ASSIGN(const auto page, client->scan(probe, first_key));
-  KVHOST_TRY_ASSIGN(const auto result, client->write(batch));
-  if (page.rows.empty()) {
-    call.streams.err << "kvctl: no key had the prefix \"" << printable(prefix) << "\""
-                     << (prefix.ends_with('*') ? "; a prefix is not a pattern, so omit the *\n"
-                                               : "\n");
-  }
-  json::object members;
-  put_bytes(members, "prefix", prefix);
-  members["version"] = result.version;
-  call.print("OK", members);
-  return {};
-}
-
 }  // namespace
 
 Status run_put(Invocation& call) {
@@ -115,7 +90,7 @@ Status run_put(Invocation& call) {
 
 Status run_get(Invocation& call) {
   const std::string& key = call.arguments[0];
-  KVHOST_TRY_ASSIGN(const auto options, call.read_options());
+  KVHOST_TRY_ASSIGN(const auto options, call.read_options(key));
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   KVHOST_TRY_ASSIGN(const auto entry, client->get(key, options));
   if (!entry) return absent(key);
@@ -132,10 +107,12 @@ Status run_get(Invocation& call) {
 }
 
 Status run_delete(Invocation& call) {
-  if (call.has("prefix") != call.arguments.empty()) {
-    return call.usage("delete needs either KEY or --prefix P");
+  const bool has_range = call.has("prefix") || call.has("start") || call.has("end");
+  if (has_range != call.arguments.empty()) {
+    return call.usage("delete needs either KEY, --prefix P, or --start A and --end B");
   }
-  if (const auto prefix = call.option("prefix")) return delete_prefix(call, *prefix);
+  if (has_range) return run_delete_range(call);
+  if (call.has("dry-run")) return call.usage("--dry-run needs --prefix, or --start and --end");
   const std::string& key = call.arguments[0];
   client::EraseOptions options;
   options.want_existed = true;
@@ -154,27 +131,30 @@ Status run_scan(Invocation& call) {
   KVHOST_TRY_ASSIGN(auto range, call.range_options());
   KVHOST_TRY_ASSIGN(const auto limit, call.integer_option("limit"));
   if (limit && *limit < 1) return call.usage("--limit: expected 1 or more");
-  KVHOST_TRY_ASSIGN(const auto read_options, call.read_options());
+  KVHOST_TRY_ASSIGN(const auto read_options, call.read_options(range.start));
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
-  RowPrinter printer(call, range.keys_only);
+  // It is created after the first page, so that a refused scan prints nothing.
+  std::optional<RowPrinter> printer;
   int64_t left = limit.value_or(INT64_MAX);
   std::optional<client::Range> next = std::move(range);
   while (next && left > 0) {
     client::ScanOptions options{read_options};
     options.max_rows = static_cast<uint32_t>(std::min<int64_t>(left, 1000));
     KVHOST_TRY_ASSIGN(auto page, client->scan(*next, options));
-    for (const auto& row : page.rows) printer.add(row);
+    if (!printer) printer.emplace(call, next->keys_only);
+    for (const auto& row : page.rows) printer->add(row);
     left -= static_cast<int64_t>(page.rows.size());
     next = std::move(page.next);
   }
-  printer.finish();
+  if (printer) printer->finish();
   return {};
 }
 
 Status run_count(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto range, call.range_options());
+  KVHOST_TRY_ASSIGN(const auto options, call.read_options(range.start));
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
-  KVHOST_TRY_ASSIGN(const KeyCount count, client->count(range));
+  KVHOST_TRY_ASSIGN(const KeyCount count, client->count(range, options));
   const bool is_marked = !count.is_exact && call.is_read_by_person();
   call.print(
       (is_marked ? "about " : "") + std::to_string(count.keys),

@@ -8,6 +8,13 @@ std::vector<CommandSpec> data_commands() {
   constexpr OptionSpec kConsistency = {
       "consistency", "LEVEL",
       "local, leader or linearizable (default: the strongest level available)"};
+  constexpr OptionSpec kAt = {
+      "at", "MOMENT",
+      "read the past: a version, a time such as 2026-03-01T12:00:05Z, or a duration before now"};
+  constexpr OptionSpec kPrevious = {"previous", "", "also print the value that a change replaced"};
+  constexpr OptionSpec kUntil = {"until", "MOMENT",
+                                 "the changes up to and including this moment (default: now)"};
+  constexpr OptionSpec kShard = {"shard", "SHARD", "in a sharded cluster, only this shard"};
 
   return {
       {kData,
@@ -28,18 +35,23 @@ std::vector<CommandSpec> data_commands() {
        "print a key's value",
        1,
        1,
-       {{"raw", "", "print only the value's bytes, without a newline"}, kConsistency},
+       {{"raw", "", "print only the value's bytes, without a newline"}, kAt, kConsistency},
        &run_get,
        "Exits with code 3 if the key does not exist."},
       {kData,
        "delete",
        "[KEY]",
-       "delete a key, or all keys with a prefix",
+       "delete a key, or a range of keys",
        0,
        1,
-       {{"prefix", "P", "delete all keys with this prefix in one atomic write"}},
+       {{"prefix", "P", "delete all keys with this prefix in one atomic write"},
+        {"start", "A", "with --end, delete the range that starts at this key"},
+        {"end", "B", "with --start, stop before this key"},
+        {"dry-run", "", "only report how many keys the range has"},
+        {"yes", "", "do not ask before deleting a range on a terminal"}},
        &run_delete,
-       "Exits with code 3 if KEY did not exist."},
+       "Exits with code 3 if KEY did not exist. After deleting a range, it reports on stderr about "
+       "how many keys that removed, and the command that brings them back."},
       {kData,
        "scan",
        "",
@@ -52,6 +64,7 @@ std::vector<CommandSpec> data_commands() {
         {"limit", "N", "list at most N keys"},
         {"keys-only", "", "omit the values"},
         {"reverse", "", "list in descending order"},
+        kAt,
         kConsistency},
        &run_scan},
       {kData,
@@ -62,7 +75,8 @@ std::vector<CommandSpec> data_commands() {
        0,
        {{"prefix", "P", "only keys with this prefix"},
         {"start", "A", "start at this key"},
-        {"end", "B", "stop before this key"}},
+        {"end", "B", "stop before this key"},
+        kAt},
        &run_count,
        "A large range is estimated from samples."},
       {kData,
@@ -104,12 +118,50 @@ std::vector<CommandSpec> data_commands() {
         {"end", "B", "stop before this key"},
         {"from", "VERSION", "print the changes after this version (default: the newest)"},
         {"count", "N", "stop after N changes"},
+        {"time", "", "begin each line with the time of the change"},
+        kPrevious,
         {"shard", "SHARD",
          "in a sharded cluster, the shard to watch; a prefix with a hash tag needs none"}},
        &run_watch,
        "Prints the version, the type, the key and the value of each change; with --output json, "
        "one "
        "object per line. When a node fails, the watch resumes on the next endpoint."},
+      {kData,
+       "history",
+       "[KEY]",
+       "list past changes with their times",
+       0,
+       1,
+       {{"prefix", "P", "only keys with this prefix"},
+        {"start", "A", "start at this key"},
+        {"end", "B", "stop before this key"},
+        {"since", "MOMENT", "the changes after this moment (default: the start of the history)"},
+        kUntil,
+        {"limit", "N", "list at most N changes"},
+        kPrevious,
+        kShard},
+       &run_history,
+       "A MOMENT is a version, a time such as 2026-03-01T12:00:05Z, or a duration before now such "
+       "as 10m. Prints the time, the version, the type, the key and the value of each change, "
+       "oldest first; with --output json, one object per line."},
+      {kData,
+       "undo",
+       "[KEY]",
+       "give keys the values that they had at an earlier moment",
+       0,
+       1,
+       {{"prefix", "P", "the keys with this prefix"},
+        {"start", "A", "with --end, the range that starts at this key"},
+        {"end", "B", "with --start, stop before this key"},
+        {"all", "", "all keys"},
+        {"since", "MOMENT", "undo the changes after this moment (required)"},
+        kUntil,
+        {"dry-run", "", "only list what would change"},
+        kShard},
+       &run_undo,
+       "A MOMENT is a version, a time such as 2026-03-01T12:00:05Z, or a duration before now such "
+       "as 10m. Keys that were written after --until are left alone and listed. An undo is not "
+       "atomic. You can interrupt and repeat it, and it prints the command that reverses it."},
       {kData,
        "import",
        "[FILE]",
@@ -141,6 +193,7 @@ std::vector<CommandSpec> data_commands() {
        {{"prefix", "P", "only keys with this prefix"},
         {"format", "jsonl|csv",
          "the file's format (default: csv if FILE ends in .csv, otherwise jsonl)"},
+        kAt,
         kConsistency},
        &run_export,
        "Use - for stdout. Redis databases 1 to 15 are not exported; use backup to copy "

@@ -41,6 +41,7 @@ class Examination {
     look_at_clock(status);
     look_at_disk(status);
     look_at_data(stats);
+    look_at_history(status);
     look_at_compaction(status, stats);
     look_at_replication(status);
     if (member_of(status, {"shard"}) != nullptr) KVHOST_TRY(look_at_shard());
@@ -141,6 +142,16 @@ class Examination {
               "excluded from compaction", "see the node's log for what is wrong with them");
     add_count("jobs", number_at(stats, {"engine", "compactions_failed"}), "compaction", "failed",
               "see the node's log for the cause");
+  }
+  void look_at_history(const json::value& status) {
+    if (member_of(status, {"history"}) == nullptr) return;
+    const auto gaps = static_cast<uint64_t>(number_at(status, {"history", "gaps"}));
+    // It is only a warning, because the data is intact.
+    findings_.push_back({"history", count_text(gaps, "gap") + " since startup",
+                         gaps == 0 ? ""
+                                   : "see the node's log for the cause; `kvctl status` shows how "
+                                     "far back the history reaches",
+                         true, gaps != 0});
   }
   void look_at_compaction(const json::value& status, const json::value& stats) {
     const std::string policy = text_at(status, {"engine", "quarantined_policy"});

@@ -11,6 +11,7 @@
 #include "kvhost/tls/authority.hpp"
 #include "private_file.hpp"
 #include "secrets.hpp"
+#include "text.hpp"
 #include "users_file.hpp"
 
 namespace kvhost::kvctl {
@@ -90,6 +91,7 @@ std::string sharding_section(const NewNode& node, const Layout& layout) {
 
 std::string node_file(const NewNode& node, const Layout& layout) {
   std::string text = "[node]\nid = \"" + node.id + "\"\ndata_dir = \"data\"\n";
+  text += "\n[history]\nretention = \"1h\"\n";
   for (const auto& [plugin, port] :
        {std::pair("http", Port::kHttp), {"tcp", Port::kTcp}, {"resp", Port::kResp}}) {
     text += std::string("\n[[transport]]\nplugin = \"") + plugin + "\"\noptions = { listen = \"" +
@@ -190,17 +192,6 @@ Status write_new_files(const std::filesystem::path& directory, const NewFiles& f
                 failure);
   }
   return {};
-}
-
-std::string shell_word(const std::string& text) {
-  const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 ||
-           std::string_view("/._-+:,").find(static_cast<char>(c)) != std::string_view::npos;
-  };
-  if (std::ranges::all_of(text, is_plain)) return text;
-  std::string quoted = "'";
-  for (const char c : text) quoted += c == '\'' ? "'\\''" : std::string(1, c);
-  return quoted + "'";
 }
 
 void print_next_steps(Invocation& call, const std::filesystem::path& directory,

@@ -1,6 +1,7 @@
 #include "invocation.hpp"
 
 #include <algorithm>
+#include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/trim.hpp>
 #include <charconv>
 #include <iterator>
@@ -9,6 +10,7 @@
 #include "json_path.hpp"
 #include "kvhost/client/tls.hpp"
 #include "kvhost/read_file.hpp"
+#include "moment_option.hpp"
 #include "support/units.hpp"
 #include "terminal.hpp"
 #include "text.hpp"
@@ -110,19 +112,38 @@ Result<std::chrono::milliseconds> Invocation::duration_of(const std::string& pla
                text + "\"");
 }
 
-Result<client::CallOptions> Invocation::read_options() {
+Result<client::CallOptions> Invocation::read_options(std::string_view first_key) {
   static const std::map<std::string, ReadLevel> kLevels = {
       {"local", ReadLevel::kLocal},
       {"leader", ReadLevel::kLeader},
       {"linearizable", ReadLevel::kLinearizable}};
   client::CallOptions made;
   const auto name = option("consistency");
-  if (!name) return made;
-  if (!kLevels.contains(*name)) {
+  if (name && !kLevels.contains(*name)) {
     return usage("--consistency: expected local, leader or linearizable, found \"" + *name + "\"");
   }
-  made.read_level = kLevels.at(*name);
+  if (name) made.read_level = kLevels.at(*name);
+  const auto at = option("at");
+  if (!at) return made;
+  bool has_asked = false;
+  const auto moment = parse_moment_option("--at", *at, [&]() -> Result<uint64_t> {
+    has_asked = true;
+    KVHOST_TRY_ASSIGN(auto* const node, client());
+    KVHOST_TRY_ASSIGN(const auto present, node->resolve(first_key, made));
+    return present.now_ms;
+  });
+  if (!moment) return has_asked ? moment.error() : usage(moment.error().message());
+  made.at = *moment;
   return made;
+}
+
+Status Invocation::confirm(const std::string& question) {
+  streams.err << question << " [y/N] " << std::flush;
+  std::string answer;
+  std::getline(streams.in, answer);
+  boost::algorithm::to_lower(answer);
+  if (answer == "y" || answer == "yes") return {};
+  return {StatusCode::CANCELLED, "nothing was changed"};
 }
 
 Result<boost::json::value> Invocation::section(std::string_view name) {

@@ -55,8 +55,10 @@ class Invocation {
   // The range of --prefix, --start, --end, --reverse and --keys-only.
   Result<client::Range> range_options();
 
-  // With the read level of --consistency.
-  Result<client::CallOptions> read_options();
+  // With the read level of --consistency and the moment of --at. `first_key` begins what is read.
+  Result<client::CallOptions> read_options(std::string_view first_key);
+  // Asks a question on the terminal. CANCELLED unless the answer is yes.
+  Status confirm(const std::string& question);
 
   // The argument, or all of stdin for "-".
   Result<std::string> argument_or_input(std::size_t index);

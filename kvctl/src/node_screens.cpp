@@ -8,6 +8,7 @@
 #include "cluster_view.hpp"
 #include "json_path.hpp"
 #include "kvhost/size_text.hpp"
+#include "kvhost/time_text.hpp"
 
 namespace kvhost::kvctl {
 
@@ -95,6 +96,19 @@ void add_cluster_rows(const json::value& status, ScreenRows& rows) {
   if (!peers.empty()) rows.push_back({"peers", peers});
 }
 
+std::string history_text(const json::value& status) {
+  if (member_of(status, {"history"}) == nullptr) return "none; set [history] retention to undo";
+  const auto history = [&](const char* name) { return number_at(status, {"history", name}); };
+  const double age_s = (number_at(status, {"engine", "now_ms"}) - history("floor_ms")) / 1000;
+  const std::string reach = history("floor_ms") == 0
+                                ? "to the first write"
+                                : seconds_text(std::max(0.0, std::floor(age_s))) + " to " +
+                                      utc_time_text(whole(history("floor_ms"))) + ", version " +
+                                      text_at(status, {"history", "floor_version"});
+  return "reaches back " + reach + ", " + bytes_text(history("bytes")) +
+         (history("gaps") > 0 ? ", " + count_text(whole(history("gaps")), "GAP", "GAPS") : "");
+}
+
 }  // namespace
 
 ScreenRows status_rows(const json::value& status) {
@@ -115,6 +129,7 @@ ScreenRows status_rows(const json::value& status) {
   rows.push_back({"data", bytes_text(engine("table_bytes")) + " in " +
                               count_text(whole(engine("tables")), "table") + ", " +
                               bytes_text(engine("memtable_bytes")) + " in the memtable"});
+  rows.push_back({"history", history_text(status)});
   const std::string quarantined = text_at(status, {"engine", "quarantined_policy", "policy"});
   rows.push_back(
       {"compaction", text_at(status, {"engine", "compaction_policy"}) + ", " +

@@ -34,12 +34,7 @@ Status confirm_is_stopped(Invocation& call, const std::string& shard) {
     return {StatusCode::CANCELLED, "nothing was changed; make sure that all nodes of the old " +
                                        shard + " are stopped, and add --yes"};
   }
-  call.streams.err << "Are all nodes of the old " << shard << " stopped? [y/N] " << std::flush;
-  std::string answer;
-  std::getline(call.streams.in, answer);
-  std::ranges::transform(answer, answer.begin(), [](unsigned char c) { return std::tolower(c); });
-  if (answer == "y" || answer == "yes") return {};
-  return {StatusCode::CANCELLED, "nothing was changed"};
+  return call.confirm("Are all nodes of the old " + shard + " stopped?");
 }
 
 Result<ShardView> view_of(const Invocation& call, const Shard& group) {

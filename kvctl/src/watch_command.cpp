@@ -1,27 +1,8 @@
 // watch: prints changes as they happen.
 #include "command_table.hpp"
-#include "text.hpp"
+#include "history/change_line.hpp"
 
 namespace kvhost::kvctl {
-namespace {
-
-std::string change_line(const client::Event& event, Format format) {
-  const bool is_range = event.type == EventType::kDeleteRange;
-  const std::string& value = event.end ? *event.end : event.value;
-  std::string line;
-  if (format == Format::kJson) {
-    append_event_json(line, {event.type, event.key, value, event.version, event.expires_at_ms,
-                             event.end.has_value(), event.is_last_of_batch});
-    return line;
-  }
-  line = std::to_string(event.version);
-  line += event.type == EventType::kPut ? "\tput\t" : is_range ? "\tdelete_range\t" : "\tdelete\t";
-  line += printable(event.key);
-  if (event.type == EventType::kPut || event.end) (line += '\t') += printable(value);
-  return line;
-}
-
-}  // namespace
 
 Status run_watch(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto range, call.range_options());
@@ -31,6 +12,7 @@ Status run_watch(Invocation& call) {
   if (count && *count < 1) return call.usage("--count: expected 1 or more");
   client::WatchOptions options;
   options.from = from;
+  options.previous = call.has("previous");
   options.shard = call.option("shard").value_or("");
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   Result<client::Watch> opened = client->watch(range, options);
@@ -48,7 +30,7 @@ Status run_watch(Invocation& call) {
       return events.error().with_context("the watch ended after version " +
                                          std::to_string(watch.version()));
     for (const client::Event& event : *events) {
-      if (left-- > 0) call.streams.out << change_line(event, call.format) << '\n';
+      if (left-- > 0) call.streams.out << change_line(event, call.format, call.has("time")) << '\n';
     }
     if (!call.streams.out.flush()) return {StatusCode::IO_ERROR, "cannot write to stdout"};
   }

@@ -70,6 +70,7 @@ Session Connection::make_session() {
   ServerHello offer;
   offer.features =
       kFeatureErrorDetails | (Store(&environment_.store).is_sharded() ? kFeatureShards : 0);
+  if (KVH_HAS(&environment_.store, kvh_store, history_floor)) offer.features |= kFeatureHistory;
   offer.max_in_flight = options_.max_in_flight;
   offer.idle_timeout_ms = to_u32(static_cast<uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(options_.idle_timeout).count()));

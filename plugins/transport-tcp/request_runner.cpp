@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
+#include "wire/handshake.hpp"
 
 namespace kvhost::tcp {
 
@@ -18,7 +19,12 @@ std::optional<std::string_view> RequestRunner::run(const Frame& frame) {
   if (!idle_) idle_ = std::make_unique<StoreCall>(box_, metrics_, max_frame_bytes_);
   now_ns_ = monotonic_ns();
   idle_->restart(frame.opcode, frame.request_id, now_ns_);
-  const Status decoded = decoder_.decode(frame);
+  Status decoded = decoder_.decode(frame);
+  // A host without the feature would mistake the moment for a snapshot.
+  if (decoded.is_ok() && decoder_.request().context.at &&
+      (box_->features() & kFeatureHistory) == 0) {
+    decoded = {StatusCode::NOT_SUPPORTED, "a moment needs feature bit 2 in the handshake"};
+  }
   if (!decoded.is_ok()) {
     idle_->finish_error(decoded);
     return idle_->frame();
@@ -47,7 +53,8 @@ kvh_call RequestRunner::circumstances(uint64_t id, uint64_t now_ns) const {
     call.deadline_ns = now_ns + uint64_t{context.deadline_ms} * 1'000'000;
   }
   call.token = id;
-  call.snapshot = context.snapshot;
+  call.snapshot = context.at ? context.at->value : context.snapshot;
+  if (context.at) call.flags |= context.at->is_time() ? KVH_CALL_AT_TIME : KVH_CALL_AT_VERSION;
   call.request_id = detail::to_bytes(context.idempotency_id);
   call.trace = detail::to_bytes(context.trace);
   return call;
@@ -62,6 +69,7 @@ bool RequestRunner::start(StoreCall& call, Opcode opcode, uint64_t id) {
     case Opcode::kWrite:
       return call.write(around, request);
     case Opcode::kScan:
+    case Opcode::kResolve:
       return call.scan(around, request);
     case Opcode::kCursorNext:
       return call.cursor_next(around, request);

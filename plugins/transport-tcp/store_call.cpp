@@ -183,9 +183,12 @@ bool StoreCall::log_in(const kvh_call& call, const DecodedRequest& request) {
 bool StoreCall::scan(const kvh_call& call, const DecodedRequest& request) {
   rows_.emplace(frame_, Opcode::kScan, id_);
   scan_ = Scan{};
-  scan_->max_rows = row_limit(request.max_rows);
+  // A cursor knows its version after its first page, so resolve is a scan of one row.
+  const bool resolves = opcode_ == static_cast<uint16_t>(Opcode::kResolve);
+  scan_->max_rows = resolves ? 1 : row_limit(request.max_rows);
   scan_->max_bytes = byte_limit(request.max_bytes, max_frame_bytes_);
-  const kvh_range range = request.range.to_abi();
+  kvh_range range = request.range.to_abi();
+  if (resolves) range.flags |= KVH_RANGE_KEYS_ONLY;
   const kvh_store& store = box_->store();
   kvh_error error = detail::make_error();
   const int32_t code = store.cursor_open(store.self, &call, &range, &scan_->cursor, &error);
@@ -219,6 +222,7 @@ bool StoreCall::scan_advance(int32_t code, const kvh_error* error) {
   const bool is_over = code != KVH_OK || is_too_large_ || !thrown_.is_ok() || scan_->has_more ||
                        rows_->rows() == rows_before_;
   if (!is_over) return false;
+  if (opcode_ == static_cast<uint16_t>(Opcode::kResolve)) describe_history();
   const kvh_store& store = box_->store();
   store.cursor_close(store.self, box_->session(), scan_->cursor);
   // A page that is full is an answer, even where one more row would not have fitted.
@@ -228,6 +232,21 @@ bool StoreCall::scan_advance(int32_t code, const kvh_error* error) {
   }
   complete(code, error);
   return true;
+}
+
+// Replaces the rows with the reply to resolve.
+void StoreCall::describe_history() {
+  rows_.reset();
+  frame_.clear();
+  is_too_large_ = false;
+  const Store store(&box_->store());
+  const std::optional<HistoryFloor> floor = store.history_floor();
+  ByteWriter writer(text_);
+  writer.u64(store.cursor_version(box_->session(), scan_->cursor));
+  writer.u64(store.now_ms());
+  writer.u8(floor ? 1 : 0);
+  writer.u64(floor ? floor->version : 0);
+  writer.u64(floor ? floor->time_ms : 0);
 }
 
 // ---- the end

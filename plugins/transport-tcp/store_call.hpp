@@ -63,6 +63,7 @@ class StoreCall {
   // Carries a scan on until it is pending (false) or at its end (true).
   bool scan_on();
   bool scan_advance(int32_t code, const kvh_error* error);
+  void describe_history();
   bool settle(int32_t code, const kvh_error* error);
   void complete(int32_t code, const kvh_error* error);
   void record(StatusCode code);

@@ -4,6 +4,7 @@
 
 #include "release.hpp"
 #include "wire/event.hpp"
+#include "wire/handshake.hpp"
 #include "wire/reply.hpp"
 
 namespace kvhost::tcp {
@@ -26,8 +27,9 @@ std::size_t fitting_bytes(std::string_view events, uint64_t limit) {
 WatchTable::Entry::Entry(ReplyBox& box, std::atomic<bool>& table_has_news)
     : watch(
           Store(&box.store()),
-          [this](const EventView& event, std::string& out) {
-            if (event.type != EventType::kBegin) return encode_event(event, out);
+          [this, with_history = (box.features() & kFeatureHistory) != 0](const EventView& event,
+                                                                         std::string& out) {
+            if (event.type != EventType::kBegin) return encode_event(event, with_history, out);
             start_version = event.version;
           },
           [this, &box, &table_has_news] {
@@ -61,6 +63,10 @@ Status WatchTable::open(uint64_t id, const DecodedRequest& request) {
                        (flags & KVH_RANGE_KEYS_ONLY) != 0},
                       request.from};
   if ((flags & KVH_RANGE_TO_END) != 0) wanted.range.end.reset();
+  wanted.previous = (flags & KVH_RANGE_PREVIOUS) != 0;
+  if (wanted.previous && (box_.features() & kFeatureHistory) == 0) {
+    return {StatusCode::NOT_SUPPORTED, "previous values need feature bit 2 in the handshake"};
+  }
   Call call;
   call.session = box_.session();
   call.space = request.context.space;

@@ -137,8 +137,8 @@ Status run_export(Invocation& call) {
   if (format != "csv" && format != "jsonl") {
     return call.usage("--format: expected jsonl or csv, found \"" + format + "\"");
   }
-  KVHOST_TRY_ASSIGN(const client::CallOptions options, call.read_options());
   const auto range = client::Range::with_prefix(call.option("prefix").value_or(""));
+  KVHOST_TRY_ASSIGN(const client::CallOptions options, call.read_options(range.start));
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   uint64_t entries = 0;
   auto cursor = client->open_cursor(range, options);

@@ -57,10 +57,9 @@ Status ImportWriter::write(ImportBatch batch, std::string place) {
   sent.place = std::move(place);
   sent.request_id = new_request_id();
   lock.unlock();
-  client_.async_write(sent.batch.puts, options_of(sent),
-                      [this, &sent](const Result<client::WriteResult>& result) {
-                        take_answer(sent, result.status());
-                      });
+  client_.async_write(
+      sent.batch.puts, options_of(sent),
+      [this, &sent](const Result<client::WriteResult>& result) { take_answer(sent, result); });
   return {};
 }
 
@@ -86,8 +85,10 @@ client::CallOptions ImportWriter::options_of(const Sent& sent) const {
   return options;
 }
 
-void ImportWriter::take_answer(Sent& sent, const Status& status) {
+void ImportWriter::take_answer(Sent& sent, const Result<client::WriteResult>& result) {
   const std::lock_guard lock(mutex_);
+  const Status status = result.status();
+  if (result && sent.batch.on_result) sent.batch.on_result(*result);
   sent.is_answered = true;
   sent.status = status;
   if (!status.is_ok()) has_failed_ = true;
@@ -146,7 +147,9 @@ Status ImportWriter::write_in_order(std::unique_lock<std::mutex>& lock, Sent& se
 Status ImportWriter::send_again(std::unique_lock<std::mutex>& lock, const Sent& sent) {
   std::optional<std::chrono::steady_clock::time_point> end;
   for (std::chrono::milliseconds pause(50);; pause = std::min(2 * pause, kLongestPause)) {
-    const Status status = client_.write(sent.batch.puts, options_of(sent)).status();
+    const auto result = client_.write(sent.batch.puts, options_of(sent));
+    if (result && sent.batch.on_result) sent.batch.on_result(*result);
+    const Status status = result.status();
     const auto next = std::chrono::steady_clock::now() + pause;
     if (!end) end = next + kPatience;
     if (status.is_ok() || !may_repeat(status) || next > *end) {

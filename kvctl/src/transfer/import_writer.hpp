@@ -14,6 +14,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -29,6 +30,8 @@ struct ImportBatch {
   client::WriteBatch puts;
   std::vector<std::string> keys;
   uint32_t space = 0;
+  // If set, it gets the result once, on any thread. It must not call the writer.
+  std::function<void(const client::WriteResult&)> on_result{};
 
   void put(std::string_view key, std::string_view value, std::chrono::milliseconds ttl) {
     puts.put(key, value, ttl);
@@ -63,7 +66,7 @@ class ImportWriter {
 
   std::string new_request_id();
   client::CallOptions options_of(const Sent& sent) const;
-  void take_answer(Sent& sent, const Status& status);
+  void take_answer(Sent& sent, const Result<client::WriteResult>& result);
   void wait_for_answers(std::unique_lock<std::mutex>& lock);
   Status repeat(std::unique_lock<std::mutex>& lock);
   Status write_in_order(std::unique_lock<std::mutex>& lock, Sent& sent,

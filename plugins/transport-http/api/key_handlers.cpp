@@ -112,7 +112,11 @@ void put_key(const ExchangePtr& exchange) {
 }
 
 void get_key(const ExchangePtr& exchange) {
-  if (exchange->request().target.parameter("wait")) return wait_for_key(exchange);
+  if (exchange->request().target.parameter("wait")) {
+    if (!exchange->call().at) return wait_for_key(exchange);
+    return exchange->fail({StatusCode::INVALID_ARGUMENT,
+                           R"(the parameters "wait" and "at" cannot be used together)"});
+  }
   store_read(exchange, exchange->key(),
              [](const ExchangePtr& done, Status status, OwnedEntry entry) {
                status.is_ok() ? respond_with_entry(*done, std::move(entry)) : done->fail(status);

@@ -39,6 +39,9 @@ constexpr std::string_view kSchemas = R"({
   "key":{"type":"string"},"key_base64":{"type":"string"},"value":{"type":"string"},
   "value_base64":{"type":"string"},"end":{"type":"string"},"end_base64":{"type":"string"},
   "version":{"type":"integer"},"expires_at_ms":{"type":"integer"},
+  "time_ms":{"type":"integer"},"previous":{"type":"object","required":["version"],"properties":{
+    "value":{"type":"string"},"value_base64":{"type":"string"},"version":{"type":"integer"},
+    "expires_at_ms":{"type":"integer"}}},
   "more":{"const":true,"description":"another event of the same batch follows"},
   "error":{"$ref":"#/components/schemas/Problem"}}},
 "Increment":{"type":"object","additionalProperties":false,"properties":{
@@ -116,8 +119,8 @@ json::object error_responses(const Route& route) {
   add(true, "403", "The client may not make this request.");
   add(route.pattern.ends_with('}') && route.method != "PUT", "404",
       "The key, command or file does not exist.");
-  add(route.response_schema == "Event", "410",
-      "The history no longer reaches back to the version.");
+  add(route.uses_store && !writes, "410",
+      "The history no longer reaches back to the version or time.");
   add(has_key || route.body == BodyKind::kBatch, "412", "A condition was not met.");
   add(route.body != BodyKind::kNone, "413", "The request is too large.");
   add(route.uses_store, "429", "The node is overloaded. Nothing was executed.");

@@ -54,7 +54,7 @@ class OpenCursor {
   OpenCursor& operator=(const OpenCursor&) = delete;
   ~OpenCursor() { store_.close_cursor(session_, id_); }
   uint64_t id() const { return id_; }
-  std::string version() const { return std::to_string(store_.cursor_version(session_, id_)); }
+  uint64_t version() const { return store_.cursor_version(session_, id_); }
 
  private:
   const Store store_;
@@ -77,7 +77,9 @@ void fetch(const ExchangePtr& exchange, const OpenCursor& cursor, bool keys_only
 
 Result<std::shared_ptr<OpenCursor>> open_cursor(const Exchange& exchange, const RangeQuery& query) {
   const Store& store = exchange.service().store;
-  KVHOST_TRY_ASSIGN(const uint64_t id, store.open_cursor(exchange.call(), query.range()));
+  Call call = exchange.call();
+  if (query.at_version) call.at = Moment::of_version(*query.at_version);
+  KVHOST_TRY_ASSIGN(const uint64_t id, store.open_cursor(call, query.range()));
   return std::make_shared<OpenCursor>(store, exchange.call().session, id);
 }
 
@@ -113,18 +115,21 @@ class Page : public std::enable_shared_from_this<Page> {
     go_on(exchange);
   }
   void finish(const ExchangePtr& exchange, bool more) {
+    const uint64_t version = cursor_->version();
+    const bool is_past = exchange->call().at || query_.at_version;
     Response response;
-    response.body = "{\"items\":[" + body_ + "],\"version\":" + cursor_->version();
-    response.add("Kvhost-Version", cursor_->version());
+    response.body = "{\"items\":[" + body_ + "],\"version\":" + std::to_string(version);
+    response.add("Kvhost-Version", std::to_string(version));
     cursor_.reset();
-    if (more) response.body += ",\"next_cursor\":\"" + next_cursor() + '"';
+    if (more) response.body += ",\"next_cursor\":\"" + next_cursor(is_past, version) + '"';
     response.body += '}';
     response.add("Vary", "Accept");
     exchange->name_shard(response);
     exchange->respond(std::move(response));
   }
-  std::string next_cursor() const {
+  std::string next_cursor(bool is_past, uint64_t version) const {
     RangeCursor next;
+    if (is_past) next.at_version = version;
     next.reverse = query_.reverse;
     next.last_key = last_key_;
     if (!query_.reverse) {
@@ -183,7 +188,7 @@ class RowStream : public std::enable_shared_from_this<RowStream> {
     Response head;
     head.content_type = kNdjson;
     head.add("Vary", "Accept");
-    head.add("Kvhost-Version", cursor_->version());
+    head.add("Kvhost-Version", std::to_string(cursor_->version()));
     exchange->begin_stream(std::move(head));
   }
   // Once rows were sent the status cannot change: the last line tells, and the stream breaks off.

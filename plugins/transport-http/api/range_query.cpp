@@ -52,6 +52,7 @@ Status apply_cursor(RangeQuery& query, const Target& target) {
         "the parameter \"reverse\" must be the same as in the request that returned the cursor");
   }
   query.reverse = cursor.reverse;
+  query.at_version = cursor.at_version;
   if (cursor.reverse) {
     lower_end(query, cursor.last_key);
     if (cursor.bound) raise_start(query, *cursor.bound);
@@ -69,6 +70,7 @@ Result<RangeQuery> RangeQuery::parse(const Target& target) {
   KVHOST_TRY_ASSIGN(query.limit, read_limit(target));
   KVHOST_TRY_ASSIGN(query.reverse, flag(target, "reverse"));
   KVHOST_TRY_ASSIGN(query.keys_only, flag(target, "keys_only"));
+  KVHOST_TRY_ASSIGN(query.previous, flag(target, "previous"));
   if (const auto prefix = given(target, "prefix")) {
     raise_start(query, *prefix);
     if (const auto end = prefix_end(*prefix)) lower_end(query, *end);

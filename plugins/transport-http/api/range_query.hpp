@@ -19,6 +19,8 @@ struct RangeQuery {
   std::optional<uint64_t> limit;  // 1 to 10000
   bool reverse = false;
   bool keys_only = false;
+  bool previous = false;               // of a watch
+  std::optional<uint64_t> at_version;  // from the cursor of a read of the past
 
   // What the cursor leaves of prefix, start and end together. An empty parameter is an absent one.
   static Result<RangeQuery> parse(const Target& target);

@@ -12,6 +12,9 @@ namespace {
 constexpr Parameter kConsistency{
     "consistency", "query", "string",
     "local, leader or linearizable (default: the strongest level available)"};
+constexpr Parameter kAt{
+    "at", "query", "string",
+    "read the past state at this version, or at this RFC 3339 time with a zone"};
 constexpr Parameter kTimeout{"Request-Timeout", "header", "number",
                              "the request's timeout in seconds"};
 constexpr Parameter kIdempotency{
@@ -32,17 +35,20 @@ constexpr std::array kGetParameters = {
               "a previously returned ETag; the response is 304 if it is still current"},
     Parameter{"wait", "query", "string",
               "how long to wait for the key to differ from If-None-Match, such as 30s"},
-    kConsistency, kTimeout};
+    kAt, kConsistency, kTimeout};
 constexpr std::array kWriteParameters = {kIfMatch, kIfNoneMatch, kTimeout, kIdempotency};
 constexpr std::array kBatchParameters = {kTimeout, kIdempotency};
 constexpr Parameter kPrefix{"prefix", "query", "string", "only keys with this prefix"};
 constexpr Parameter kStart{"start", "query", "string", "the start of the range (inclusive)"};
 constexpr Parameter kEnd{"end", "query", "string", "the end of the range (exclusive)"};
-constexpr std::array kCountParameters = {kPrefix, kStart, kEnd, kTimeout};
+constexpr std::array kCountParameters = {kPrefix, kStart, kEnd, kAt, kTimeout};
 constexpr std::array kWatchParameters = {
-    kPrefix, kStart, kEnd,
+    kPrefix,
+    kStart,
+    kEnd,
     Parameter{"from", "query", "integer",
               "send the changes after this version (default: the newest)"},
+    Parameter{"previous", "query", "boolean", "add the entry that each change replaced"},
     Parameter{"Last-Event-ID", "header", "integer", "overrides from"}};
 constexpr std::array kRangeParameters = {
     kPrefix,
@@ -53,6 +59,7 @@ constexpr std::array kRangeParameters = {
     Parameter{"cursor", "query", "string", "the next_cursor value from the previous page"},
     Parameter{"reverse", "query", "boolean", "list in descending order"},
     Parameter{"keys_only", "query", "boolean", "omit the values"},
+    kAt,
     kConsistency,
     kTimeout};
 constexpr std::array kReadyParameters = {

@@ -97,7 +97,8 @@ void watch_range(const ExchangePtr& exchange) {
   const auto from = start_version(exchange->request());
   if (!from) return exchange->fail(from.error());
   auto stream = std::make_shared<EventStream>(*exchange, !from->has_value());
-  const Status opened = stream->open(exchange->call(), {query->range(), *from});
+  const Status opened = stream->open(
+      exchange->call(), {.range = query->range(), .from = *from, .previous = query->previous});
   opened.is_ok() ? exchange->wait(std::move(stream)) : exchange->fail(opened);
 }
 

@@ -7,10 +7,12 @@ export class ApiError extends Error {
   /**
    * @param {number} status The HTTP status, or 0 if the node did not answer.
    * @param {string} message
+   * @param {Record<string, string>} details
    */
-  constructor(status, message) {
+  constructor(status, message, details = {}) {
     super(message);
     this.status = status;
+    this.details = details;
   }
 }
 
@@ -59,6 +61,36 @@ export async function nextChange(query, signal) {
   return response.status;
 }
 
+/** @type {(text: string) => any} */
+const parse = (text) => JSON.parse(text.replace(/([{,]"version":)(\d+)/g, '$1"$2"'));
+
+/**
+ * Passes the events of a watch to `onEvent`, until that returns false.
+ * @param {string} query The parameters of /v1/watch.
+ * @param {(event: any) => boolean} onEvent
+ * @returns {Promise<number>} The node's Unix time in milliseconds, to within a second.
+ */
+export async function readChanges(query, onEvent) {
+  const response = await fetch(`../watch?${query}`, { headers: headersFor("application/x-ndjson"), cache: "no-store" });
+  if (!response.ok || !response.body) throw new ApiError(response.status, (await response.json()).detail);
+  const reader = response.body.getReader();
+  const decoder = new TextDecoder();
+  try {
+    for (let rest = ""; ;) {
+      const { done, value } = await reader.read();
+      if (done) throw new ApiError(0, "The node has ended the list early.");
+      const lines = (rest + decoder.decode(value, { stream: true })).split("\n");
+      rest = lines.pop() || "";
+      for (const event of lines.map(parse)) {
+        if (event.error) throw new ApiError(event.error.status, event.error.detail);
+        if (!onEvent(event)) return Date.parse(response.headers.get("Date") || "") || Date.now();
+      }
+    }
+  } finally {
+    await reader.cancel();
+  }
+}
+
 /**
  * Sends a GET, or a POST if there is a body. A version can exceed the range of exact JavaScript
  * numbers, so it is a string in the body and in the result.
@@ -83,7 +115,7 @@ export async function call(path, body) {
     });
     status = response.type === "opaqueredirect" ? 307 : response.status;
     const text = status === 307 ? "{}" : await response.text();
-    answer = JSON.parse(text.replace(/([{,]"version":)(\d+)/g, '$1"$2"'));
+    answer = parse(text);
   } catch (error) {
     throw new ApiError(0, `The node does not answer.${body ? " The change may have been applied." : ""}`);
   } finally {
@@ -91,5 +123,5 @@ export async function call(path, body) {
   }
   if (status === 307) throw new ApiError(status, "Only the console of the leader, or of the key's shard, can do this.");
   if (status === 200 || "ready" in answer) return answer;
-  throw new ApiError(status, answer.detail || answer.title);
+  throw new ApiError(status, answer.detail || answer.title, answer.details);
 }

@@ -1,5 +1,7 @@
 // Builds elements and formats numbers. Strings always become text nodes, never markup.
 
+const PREVIEW_CHARACTERS = 100;
+
 /**
  * @template {HTMLElement} T
  * @param {string} id
@@ -37,6 +39,23 @@ export function table(headings, rows) {
 export function say(id, text) {
   if (part(id).textContent !== text) part(id).textContent = text;
   part(id).hidden = text === "";
+}
+
+/**
+ * Makes invisible characters visible, including those that reverse the direction of text.
+ * @type {(text: string | undefined, encoded: string | undefined) => string}
+ */
+export function visible(text, encoded) {
+  if (text === undefined) return `(base64) ${encoded}`;
+  return text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, (character) =>
+    `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+/** @type {(text: string | undefined, encoded: string | undefined) => HTMLElement} */
+export function preview(text, encoded) {
+  const isCut = (text || encoded || "").length > PREVIEW_CHARACTERS;
+  const [shortText, shortEncoded] = [text, encoded].map((one) => one && one.slice(0, PREVIEW_CHARACTERS));
+  return make("code", "", visible(shortText, shortEncoded), isCut ? "…" : "");
 }
 
 /** @type {(number: number) => string} */

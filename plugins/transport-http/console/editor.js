@@ -4,6 +4,7 @@
 // write has a condition, so it never overwrites a change that the user has not seen.
 import { ApiError, base64, call, messageOf } from "./api.js";
 import { find, part, say } from "./dom.js";
+import { hideHistory, showHistory } from "./history.js";
 
 const LONGEST_EDITABLE = 1 << 20;
 
@@ -40,6 +41,7 @@ export function openEditor(entry, keyText, onChange) {
 
   say("editor-title", entry ? "Edit key" : "New key");
   say("edit-problem", "");
+  hideHistory();
   key.value = keyText;
   key.readOnly = entry !== null;
   value.disabled = original.length > LONGEST_EDITABLE;
@@ -49,9 +51,10 @@ export function openEditor(entry, keyText, onChange) {
   remove.hidden = entry === null;
   remove.textContent = "Delete";
 
+  const nameOfKey = () => (entry ? { key: entry.key, key_base64: entry.key_base64 } : { key: key.value });
   /** @type {(operation: object, outcome: string) => Promise<void>} */
   const write = async (operation, outcome) => {
-    const name = entry ? { key: entry.key, key_base64: entry.key_base64 } : { key: key.value };
+    const name = nameOfKey();
     const condition = entry ? { version: entry.version } : { absent: true };
     try {
       await call("batch", { if: [{ ...name, ...condition }], ops: [{ ...name, ...operation }] });
@@ -73,6 +76,8 @@ export function openEditor(entry, keyText, onChange) {
       ttl: seconds || undefined,
     }, "The key was saved.");
   };
+  part("edit-history").onclick = () =>
+    showHistory(nameOfKey(), entry && entry.version, (operation) => write(operation, "The value was restored."));
   remove.onclick = () => {
     if (remove.textContent === "Delete") remove.textContent = "Delete permanently?";
     else write({ op: "delete" }, "The key was deleted.");
@@ -81,4 +86,6 @@ export function openEditor(entry, keyText, onChange) {
   (entry && !value.disabled ? value : key).focus();
 }
 
+// The listed values belong to the key that was in the field.
+key.addEventListener("input", hideHistory);
 part("edit-cancel").addEventListener("click", () => dialog.close());

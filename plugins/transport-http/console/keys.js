@@ -1,11 +1,10 @@
 // Lists the keys with a prefix, one page at a time, and reads the page again when a key changes.
 import { call, messageOf, nextChange } from "./api.js";
-import { duration, find, make, part, plural, say, table } from "./dom.js";
+import { duration, find, make, part, plural, preview, say, table, visible } from "./dom.js";
 import { openEditor } from "./editor.js";
 
 const PAGE_ROWS = 50;
 const REFRESH_MS = 500;
-const PREVIEW_CHARACTERS = 100;
 
 const prefix = find("prefix", HTMLInputElement);
 let shownQuery = "";
@@ -13,23 +12,6 @@ let nextQuery = "";
 let shownPrefix = "";
 let shownRows = "";
 let reading = new AbortController();
-
-/**
- * Makes invisible characters visible, including those that reverse the direction of text.
- * @type {(text: string | undefined, encoded: string | undefined) => string}
- */
-function visible(text, encoded) {
-  if (text === undefined) return `(base64) ${encoded}`;
-  return text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, (character) =>
-    `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
-}
-
-/** @type {(text: string | undefined, encoded: string | undefined) => HTMLElement} */
-function preview(text, encoded) {
-  const isCut = (text || encoded || "").length > PREVIEW_CHARACTERS;
-  const [shortText, shortEncoded] = [text, encoded].map((one) => one && one.slice(0, PREVIEW_CHARACTERS));
-  return make("code", "", visible(shortText, shortEncoded), isCut ? "…" : "");
-}
 
 /** @type {(outcome: string) => Promise<void>} */
 async function afterChange(outcome) {

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <optional>
 
+#include "kvhost/moment_text.hpp"
 #include "kvhost/shard_map.hpp"
 #include "kvhost/transport_address.hpp"
 #include "session/leader_redirect.hpp"
@@ -44,6 +45,14 @@ Result<ReadLevel> read_level_from(std::optional<std::string_view> text) {
   if (*text == "linearizable") return ReadLevel::kLinearizable;
   return Status(StatusCode::INVALID_ARGUMENT,
                 "the parameter \"consistency\" must be local, leader or linearizable");
+}
+
+Result<Moment> moment_from(std::string text) {
+  // A query turns the unescaped plus sign of a zone into a space.
+  const std::size_t space = text.rfind(' ');
+  if (space != std::string::npos && space + 6 == text.size()) text[space] = '+';
+  const Result<Moment> moment = parse_moment(text);
+  return moment ? moment : moment.error().with_context("the parameter \"at\"");
 }
 
 }  // namespace
@@ -88,6 +97,9 @@ Status Exchange::prepare_call() {
                       deadline_from(request_.header("Request-Timeout"), service().loop.now()));
   }
   KVHOST_TRY_ASSIGN(call_.read_level, read_level_from(request_.target.parameter("consistency")));
+  if (const auto at = request_.target.parameter("at")) {
+    KVHOST_TRY_ASSIGN(call_.at, moment_from(std::string(*at)));
+  }
   call_.session = store_session_->id();
   call_.token = service().make_token();
   return {};

@@ -56,7 +56,7 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   const StoreSession* store_session() const { return store_session_.get(); }
 
   // Reads the headers and the parameter that go with every
-  // call: Request-Timeout, Idempotency-Key, traceparent, consistency.
+  // call: Request-Timeout, Idempotency-Key, traceparent, consistency, at.
   Status prepare_call();
 
   void respond(Response response);

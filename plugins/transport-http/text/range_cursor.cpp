@@ -3,14 +3,16 @@
 #include <cstdint>
 
 #include "kvhost/base64.hpp"
+#include "kvhost/byte_reader.hpp"
+#include "kvhost/byte_writer.hpp"
 
 namespace kvhost::http {
 namespace {
 
-constexpr char kFormat = 1;
-constexpr char kReverse = 1;
-constexpr char kHasBound = 2;
-constexpr std::size_t kHeadBytes = 10;
+constexpr uint8_t kFormat = 1;
+constexpr uint8_t kReverse = 1;
+constexpr uint8_t kHasBound = 2;
+constexpr uint8_t kHasVersion = 4;
 
 Status malformed() {
   return {StatusCode::INVALID_ARGUMENT,
@@ -22,10 +24,11 @@ Status malformed() {
 
 std::string RangeCursor::encode() const {
   std::string bytes;
-  bytes.push_back(kFormat);
-  bytes.push_back(static_cast<char>((reverse ? kReverse : 0) | (bound ? kHasBound : 0)));
-  const uint64_t length = last_key.size();
-  for (int i = 0; i < 8; ++i) bytes.push_back(static_cast<char>(length >> (8 * i) & 0xff));
+  ByteWriter writer(bytes);
+  writer.u8(kFormat);
+  writer.u8((reverse ? kReverse : 0) | (bound ? kHasBound : 0) | (at_version ? kHasVersion : 0));
+  writer.u64(last_key.size());
+  if (at_version) writer.u64(*at_version);
   bytes += last_key;
   if (bound) bytes += *bound;
   return encode_base64url(bytes);
@@ -33,21 +36,18 @@ std::string RangeCursor::encode() const {
 
 Result<RangeCursor> RangeCursor::decode(std::string_view text) {
   const auto bytes = decode_base64url(text);
-  if (!bytes || bytes->size() < kHeadBytes || (*bytes)[0] != kFormat ||
-      ((*bytes)[1] & ~(kReverse | kHasBound)) != 0) {
-    return malformed();
-  }
-  uint64_t length = 0;
-  for (int i = 7; i >= 0; --i) {
-    length = length << 8 | static_cast<unsigned char>((*bytes)[static_cast<std::size_t>(2 + i)]);
-  }
-  if (length > bytes->size() - kHeadBytes) return malformed();
-  const bool has_bound = ((*bytes)[1] & kHasBound) != 0;
-  if (!has_bound && length != bytes->size() - kHeadBytes) return malformed();
+  if (!bytes) return malformed();
+  ByteReader reader(*bytes);
+  const uint8_t format = reader.u8("format");
+  const uint8_t flags = reader.u8("flags");
+  if (format != kFormat || (flags & ~(kReverse | kHasBound | kHasVersion)) != 0) return malformed();
+  const uint64_t length = reader.u64("key length");
   RangeCursor cursor;
-  cursor.reverse = ((*bytes)[1] & kReverse) != 0;
-  cursor.last_key = bytes->substr(kHeadBytes, length);
-  if (has_bound) cursor.bound = bytes->substr(kHeadBytes + length);
+  cursor.reverse = (flags & kReverse) != 0;
+  if ((flags & kHasVersion) != 0) cursor.at_version = reader.u64("version");
+  cursor.last_key = reader.raw("key", length);
+  if ((flags & kHasBound) != 0) cursor.bound = reader.rest();
+  if (!reader.ok() || reader.left() != 0) return malformed();
   return cursor;
 }
 

@@ -2,8 +2,9 @@
 // carries the rest of the range, so that it is enough by itself.
 //
 //   byte 0      format, 1
-//   byte 1      bit 0: reverse; bit 1: the far bound is there
+//   byte 1      bit 0: reverse; bit 1: the far bound is there; bit 2: the version is there
 //   bytes 2–9   length of the last key, little endian
+//   8 bytes     only in a read of the past: its version, little endian
 //   …           the last key of the page before, then the far bound (the end, or the start if
 //   reverse)
 //
@@ -11,6 +12,7 @@
 // Errors:    INVALID_ARGUMENT: not made by encode().
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +25,7 @@ struct RangeCursor {
   bool reverse = false;
   std::string last_key;
   std::optional<std::string> bound;
+  std::optional<uint64_t> at_version{};
 
   std::string encode() const;  // base64url
   static Result<RangeCursor> decode(std::string_view text);

@@ -77,7 +77,7 @@ class Walk(SecureFieldTest):
                     "cursor_open": everything, "cursor_next": handle + limits,
                     "cursor_close": handle, "snapshot_open": b"", "snapshot_close": handle,
                     "command": counted("sync") + counted("{}"), "info": counted("status"),
-                    "shard_view": b"", "count": everything,
+                    "shard_view": b"", "count": everything, "resolve": everything,
                     "watch_open": everything + bytes(8),
                     "watch_credit": struct.pack("<Q", 1), "watch_close": struct.pack("<Q", 1)}
         self.assertEqual(set(payloads) | {"authenticate"}, set(names))
@@ -89,7 +89,7 @@ class Walk(SecureFieldTest):
         limited = walk("alice")
         self.assertEqual({name for name, code in limited.items() if code == FORBIDDEN},
                          {"read", "write", "scan", "cursor_open", "command", "info", "count",
-                          "watch_open"})
+                          "resolve", "watch_open"})
         self.assertNotIn(OK, (limited["cursor_next"], limited["watch_credit"]))
         self.assert_untouched()
         self.assertEqual({name: code for name, code in walk("root").items() if code != OK},

@@ -32,6 +32,33 @@ class Standalone(FieldTest):
         self.assertIn("default-src 'none'", policy)
         self.assertNotIn("unsafe", policy)
 
+    def test_an_earlier_value_and_a_deleted_key_are_restored(self):
+        node = self.node({"history.retention": "1h"}).start().wait_ready()
+        node.put("color", "red", ttl=3600)
+        node.put("color", MARKUP)
+        node.put("color", "blue")
+        node.put("size", "large")
+        node.kvctl("delete", "--prefix", "s")
+        browser = open_console(self, node)
+        show(browser, "keys")
+        browser.wait_for("#key-list", "blue")
+        browser.type_into("#key-list button", ENTER)
+        browser.type_into("#edit-history", ENTER)
+        browser.wait_for("#history-list", "blue\tcurrent")
+        self.assertIn(MARKUP, browser.text("#history-list"))
+        browser.screenshot("history")
+        browser.type_into("#history-list tr:last-child button", ENTER)
+        browser.wait_for("#keys-note", "restored")
+        entry = node.request("GET", "/color").body
+        self.assertEqual((entry["value"], 3000 < entry["ttl"] < 3602), ("red", True))
+
+        browser.type_into("#new-key", ENTER)
+        browser.type_into("#edit-key", "size")
+        browser.type_into("#edit-history", ENTER)
+        browser.wait_for("#history-list", "deleted")
+        browser.type_into("#history-list button", ENTER)
+        browser.wait_for("#key-list", "size\tlarge")
+
     def test_keys_are_searched_edited_and_deleted_as_text(self):
         node = self.node().start().wait_ready()
         node.put_all({f"many/{i:03}": "v" for i in range(60)} | {MARKUP: MARKUP, "..": "a\r\nb"})

@@ -280,3 +280,34 @@ TEST_CASE("client: a callback may issue the next call") {
   REQUIRE(end.get_future().wait_for(20s) == std::future_status::ready);
   CHECK(server.store.version() == 501);
 }
+
+TEST_CASE("client: reads of the past") {
+  TcpServer server(GENERATE(Completion::kAtOnce, Completion::kThread));
+  auto client = connect(server);
+  CHECK_FALSE(client.resolve("a").value().floor);
+  server.store.keep_history();
+  server.store.put("a", "old");
+  const uint64_t version = server.store.put("b", "old");
+  const client::ResolvedMoment then = client.resolve("a").value();
+  server.store.advance(10);
+  REQUIRE(client.write(client::WriteBatch().erase("a").put("b", "new")));
+
+  client::ScanOptions past;
+  past.at = GENERATE(false, true) ? Moment::of_time(then.now_ms) : Moment::of_version(version + 1);
+  past.max_rows = 1;
+  CHECK(client.resolve("a", past).value().version == version);
+  const auto entries = client.multi_get(std::vector<std::string>{"a", "b"}, past).value();
+  CHECK(entries.at(0).value().value + entries.at(1).value().value == "oldold");
+  const client::ScanPage first = client.scan({}, past).value();
+  CHECK(client.scan(first.next.value(), past).value().rows.at(0).value == "old");
+  CHECK(client.count({}, past).value().keys == 2);
+  std::promise<Result<std::optional<client::Entry>>> got;
+  client.async_get("a", past, [&](auto entry) { got.set_value(std::move(entry)); });
+  CHECK(got.get_future().get().value().value().value == "old");
+
+  CHECK(client.increment("n", 1, past).status().code() == StatusCode::INVALID_ARGUMENT);
+  CHECK(client.open_snapshot(past).status().code() == StatusCode::INVALID_ARGUMENT);
+  CHECK(client.watch({}, {past}).status().code() == StatusCode::INVALID_ARGUMENT);
+  past.snapshot = client.open_snapshot().value();
+  CHECK(client.get("a", past).status().code() == StatusCode::INVALID_ARGUMENT);
+}

@@ -12,6 +12,7 @@
 //                        installed on
 //   @ flip FILE OFFSET   turns a bit of that byte
 //   @ advance MS         the store's clock
+//   @ history            the store keeps a history from here on
 //   $ kvctl ARGUMENTS    run; 'quoted words' are one argument; TMP is the story's folder
 //   < line               a line of the command's stdin
 //   everything else      what came out, "| " before what would read as one of these lines; stderr
@@ -183,6 +184,8 @@ class KvctlScript {
       flip(folder_ / name, std::stoull(rest));
     } else if (verb == "no-node") {
       server_.stop();
+    } else if (verb == "history") {
+      server_.store.keep_history();
     } else if (verb == "advance") {
       server_.store.advance(std::stoull(name));
     } else {

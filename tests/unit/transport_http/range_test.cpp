@@ -166,3 +166,14 @@ TEST_CASE("a failure in the middle leaves the stream without its last chunk") {
   CHECK_THAT(answers[0].body, Catch::Contains("\"code\":\"corruption\""));
   CHECK(http.session->finished());
 }
+
+TEST_CASE("http: the cursor of a page of the past keeps its version") {
+  SessionHarness http;
+  http.store.keep_history();
+  fill(http, 3);
+  http.store.put("k1001x", "later");
+  const auto first = http.ask("GET", "/v1/kv?limit=2&at=3");
+  const std::string cursor(first.json().at("next_cursor").as_string());
+  CHECK(keys_of(http.ask("GET", "/v1/kv?cursor=" + cursor)) == Keys{"k1002"});
+  CHECK(walk(http, "limit=1&reverse&at=2") == Keys{"k1001", "k1000"});
+}

@@ -103,6 +103,9 @@ class Client {
   Result<Cursor> open_cursor(const Range& range, const CallOptions& options = {});
   // Counts a small range and samples a large one, in the data of the connected node.
   Result<KeyCount> count(const Range& range, const CallOptions& options = {});
+  // Converts CallOptions::at, or else the present, into a version. The user must be able to read
+  // `key`, which also selects the shard.
+  Result<ResolvedMoment> resolve(std::string_view key, const CallOptions& options = {});
   Result<Watch> watch(const Range& range, const WatchOptions& options = {});
   // For CallOptions::snapshot. Lives until closed or until the connection is lost.
   Result<uint64_t> open_snapshot(const CallOptions& options = {});

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -50,6 +51,10 @@ struct CallOptions {
   // At most 128 bytes: a write that is sent again with the same id is applied once.
   std::string request_id;
   std::string trace;  // at most 255 bytes
+  // For get, multi_get, scan, open_cursor, count and resolve: the past state to read. In a sharded
+  // cluster, a version needs keys of one slot. It fails with COMPACTED below the history's floor,
+  // and with NOT_SUPPORTED if the node keeps no history.
+  std::optional<Moment> at{};
 };
 
 struct Entry {
@@ -75,6 +80,8 @@ class WriteBatch {
   WriteBatch& put(std::string_view key, std::string_view value,
                   std::chrono::milliseconds ttl = std::chrono::milliseconds(0),
                   bool keep_ttl = false);
+  // `expires_at_ms` is a Unix time; 0 means never.
+  WriteBatch& put_until(std::string_view key, std::string_view value, uint64_t expires_at_ms);
   WriteBatch& erase(std::string_view key, bool want_existed = false);
   // Without `end`: to the end of the space.
   WriteBatch& erase_range(std::string_view start, std::optional<std::string_view> end);
@@ -102,6 +109,7 @@ class WriteBatch {
     std::string value;
     uint64_t ttl_ms = 0;
     int64_t by = 0;
+    uint64_t expires_at_ms = 0;
   };
   struct Condition {
     uint32_t type = 0;
@@ -134,6 +142,8 @@ struct WriteResult {
   uint64_t version = 0;
   std::vector<OpResult> items;  // one per operation
   std::vector<FailedCondition> failed;
+  // Of a range delete in a sharded cluster: its version on each shard.
+  std::map<std::string, uint64_t> shard_versions{};
 };
 struct EraseResult {
   uint64_t version = 0;
@@ -152,6 +162,9 @@ struct Range {
 
   // All keys that begin with `prefix`.
   static Range with_prefix(std::string_view prefix);
+  static Range of_key(std::string_view key);
+  // The slot of all its keys, if the range is one key or has one hash tag.
+  std::optional<uint32_t> slot() const;
 };
 struct ScanOptions : CallOptions {
   uint32_t max_rows = 0;   // of one page; 0 = the node's choice
@@ -170,6 +183,8 @@ struct WatchOptions : CallOptions {
   // In a sharded cluster, the id of the shard to watch. It is needed unless the range is one key or
   // has one hash tag.
   std::string shard{};
+  // Puts and deletes carry the entry that they replaced. The node needs a history.
+  bool previous = false;
 };
 struct Event {
   EventType type = EventType::kPut;  // kPut, kDelete or kDeleteRange
@@ -179,6 +194,17 @@ struct Event {
   uint64_t version = 0;
   uint64_t expires_at_ms = 0;
   bool is_last_of_batch = true;
+  // The Unix time and the last version of the batch. Both are 0 if the node keeps no history.
+  uint64_t time_ms = 0;
+  uint64_t batch_version = 0;
+  // With WatchOptions::previous, unless the key was absent. Its ttl_ms is not set.
+  std::optional<Entry> previous{};
+};
+
+struct ResolvedMoment {
+  uint64_t version = 0;
+  uint64_t now_ms = 0;                // the node's clock, in Unix time
+  std::optional<HistoryFloor> floor;  // none if the node keeps no history
 };
 
 // What the node said of itself in the handshake.

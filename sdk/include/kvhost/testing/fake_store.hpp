@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "kvhost/store.hpp"
+#include "kvhost/testing/fake_history.hpp"
 #include "kvhost/testing/fake_logins.hpp"
 #include "kvhost/testing/fake_shard.hpp"
 #include "kvhost/testing/fake_watches.hpp"
@@ -75,7 +76,7 @@ class FakeStore {
     WriteReply reply;
     FakeOp op{KVH_OP_PUT, 0, std::string(key), std::string(value), ttl_ms};
     if (!data_.apply(space, {op}, {}, reply).is_ok()) return 0;
-    watches_.append(data_.changes, data_.version);
+    watches_.append(history_.append(data_), data_.version);
     lock.unlock();
     watches_.deliver();
     return reply.version;
@@ -92,6 +93,11 @@ class FakeStore {
   void advance(uint64_t ms) {
     const std::lock_guard lock(mutex_);
     data_.now_ms += ms;
+  }
+  // Enables reads of the past, with the present as the floor. Events get times and previous values.
+  void keep_history() {
+    const std::lock_guard lock(mutex_);
+    history_.start(data_);
   }
   // Drops the history, as a restart does. A watch from an earlier version gets COMPACTED.
   void forget_history() {
@@ -264,18 +270,22 @@ class FakeStore {
     return entry;
   }
 
-  Status read_now(uint32_t space, uint64_t snapshot, const std::vector<std::string>& keys,
-                  kvh_entry_sink sink) {
+  Result<const FakeData*> state_for(const kvh_call& call) {
+    if (FakeHistory::names_moment(call)) return history_.state_for(call, data_);
+    const auto pinned = snapshots_.find(call.snapshot);
+    return pinned == snapshots_.end() ? &data_ : &pinned->second.second;
+  }
+
+  Status read_now(const kvh_call& call, const std::vector<std::string>& keys, kvh_entry_sink sink) {
     std::vector<FakeRecord> records(keys.size());
     std::vector<kvh_entry> entries;
     {
       const std::lock_guard lock(mutex_);
-      const auto pinned = snapshots_.find(snapshot);
-      const FakeData& data = pinned == snapshots_.end() ? data_ : pinned->second.second;
+      KVHOST_TRY_ASSIGN(const FakeData* const data, state_for(call));
       for (std::size_t i = 0; i < keys.size(); ++i) {
-        const auto* found = data.find(space, keys[i]);
+        const auto* found = data->find(call.space, keys[i]);
         if (found != nullptr) records[i] = *found;
-        entries.push_back(entry_of(data, keys[i], found ? &records[i] : nullptr, false));
+        entries.push_back(entry_of(*data, keys[i], found ? &records[i] : nullptr, false));
       }
     }
     sink.fn(sink.ctx, entries.data(), entries.size(), sizeof(kvh_entry));
@@ -294,7 +304,7 @@ class FakeStore {
       } else {
         status = data_.apply(space, ops, conditions, reply);
         if (status.is_ok() && !request_id.empty()) applied_[request_id] = reply;
-        if (status.is_ok()) watches_.append(data_.changes, data_.version);
+        if (status.is_ok()) watches_.append(history_.append(data_), data_.version);
       }
     }
     watches_.deliver();
@@ -346,6 +356,7 @@ class FakeStore {
   std::condition_variable changed_;
   bool stopping_ = false;
   FakeData data_;
+  FakeHistory history_;
   FakeLogins logins_;
   FakeWatches watches_;
   std::deque<Task> tasks_;
@@ -401,7 +412,11 @@ inline void FakeStore::fill_watch_slots() {
   table_.watch_open = [](void* self, const kvh_call* call, const kvh_range* range, uint64_t from,
                          uint64_t credit, kvh_watch_sink sink, uint64_t* watch,
                          kvh_error* error) noexcept {
-    const Status allowed = of(self).note(*call);
+    Status allowed = of(self).note(*call);
+    if (allowed.is_ok() && (range->flags & KVH_RANGE_PREVIOUS) != 0) {
+      const std::lock_guard lock(of(self).mutex_);
+      allowed = of(self).history_.require();
+    }
     if (from == KVH_WATCH_NOW) from = of(self).version();
     if (allowed.is_ok()) of(self).watches_.open(*call, *range, from, credit, sink, watch);
     return detail::write_status(error, allowed);
@@ -414,6 +429,14 @@ inline void FakeStore::fill_watch_slots() {
   };
   table_.watch_close = [](void* self, uint64_t session, uint64_t watch) noexcept {
     if (watch != 0) of(self).watches_.close(session, watch);
+  };
+  table_.history_floor = [](void* self, uint64_t* version, uint64_t* time_ms) noexcept {
+    const std::lock_guard lock(of(self).mutex_);
+    return of(self).history_.floor(version, time_ms);
+  };
+  table_.now_ms = [](void* self) noexcept -> uint64_t {
+    const std::lock_guard lock(of(self).mutex_);
+    return of(self).history_.is_kept() ? of(self).data_.now_ms : 0;
   };
   table_.cursor_version = [](void* self, uint64_t, uint64_t cursor) noexcept -> uint64_t {
     const std::lock_guard lock(of(self).mutex_);
@@ -452,10 +475,9 @@ inline void FakeStore::fill_table() {
     auto& store = of(self);
     std::vector<std::string> owned_keys;
     for (uint64_t i = 0; i < count; ++i) owned_keys.push_back(owned(keys[i]));
-    return store.run(
-        call, done, error,
-        [&store, space = call->space, snapshot = call->snapshot, all = std::move(owned_keys),
-         sink] { return store.read_now(space, snapshot, all, sink); });
+    return store.run(call, done, error, [&store, copy = *call, all = std::move(owned_keys), sink] {
+      return store.read_now(copy, all, sink);
+    });
   };
   table_.write = [](void* self, const kvh_call* call, const kvh_op* ops, uint64_t op_count,
                     uint64_t op_stride, const kvh_condition* conditions, uint64_t condition_count,
@@ -492,29 +514,24 @@ inline void FakeStore::fill_table() {
     store.snapshots_.erase(snapshot);
   };
   table_.cursor_open = [](void* self, const kvh_call* call, const kvh_range* range,
-                          uint64_t* cursor, kvh_error*) noexcept -> int32_t {
+                          uint64_t* cursor, kvh_error* error) noexcept -> int32_t {
     auto& store = of(self);
     const std::lock_guard lock(store.mutex_);
-    const auto pinned = store.snapshots_.find(call->snapshot);
-    const FakeData& data = pinned == store.snapshots_.end() ? store.data_ : pinned->second.second;
-    const std::string end = owned(range->end);
+    const auto data = store.state_for(*call);
+    if (!data) return detail::write_status(error, data.error());
     *cursor = store.next_id_++;
-    store.cursors_[*cursor] = {call->session,
-                               data.range(call->space, detail::to_view(range->start),
-                                          (range->flags & KVH_RANGE_TO_END) != 0 ? nullptr : &end,
-                                          (range->flags & KVH_RANGE_REVERSE) != 0),
-                               0, (range->flags & KVH_RANGE_KEYS_ONLY) != 0, data.version};
+    store.cursors_[*cursor] = {call->session, (*data)->range(call->space, *range), 0,
+                               (range->flags & KVH_RANGE_KEYS_ONLY) != 0, (*data)->version};
     return KVH_OK;
   };
   table_.estimate_keys = [](void* self, const kvh_call* call, const kvh_range* range,
                             kvh_key_count_sink sink, kvh_done done,
                             kvh_error* error) noexcept -> int32_t {
     kvh_key_count count{sizeof(count), 1, 0, 0};
-    const std::string end = owned(range->end);
     std::unique_lock lock(of(self).mutex_);
-    for (const FakeRow& row :
-         of(self).data_.range(call->space, detail::to_view(range->start),
-                              (range->flags & KVH_RANGE_TO_END) != 0 ? nullptr : &end, false)) {
+    const auto data = of(self).state_for(*call);
+    if (!data) return detail::write_status(error, data.error());
+    for (const FakeRow& row : (*data)->range(call->space, *range)) {
       ++count.keys;
       count.keys_with_ttl += row.record.expires_at_ms != 0 ? 1 : 0;
     }

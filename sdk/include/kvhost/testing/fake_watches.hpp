@@ -37,6 +37,7 @@ class FakeWatches {
     watcher = {call.session, call.space, std::string(detail::to_view(range.start)), {}, sink, from};
     watcher.credit = static_cast<int64_t>(std::min<uint64_t>(credit, INT64_MAX / 2));
     if ((range.flags & KVH_RANGE_TO_END) == 0) watcher.end = detail::to_view(range.end);
+    watcher.wants_previous = (range.flags & KVH_RANGE_PREVIOUS) != 0;
     if (from >= oldest_) send(*id, {mark(KVH_WATCH_BEGIN, from)});
     deliver();
   }
@@ -79,6 +80,7 @@ class FakeWatches {
     int64_t credit = 0;
     bool is_draining = false;
     bool has_ended = false;
+    bool wants_previous = false;
   };
 
  private:
@@ -103,7 +105,8 @@ class FakeWatches {
     Watcher& watcher = watchers_[id];
     watcher.has_ended = events.back().type == KVH_WATCH_END;
     for (const kvh_watch_event& event : events) {
-      watcher.credit -= static_cast<int64_t>(KVH_EVENT_COST + event.key.size + event.value.size);
+      watcher.credit -= static_cast<int64_t>(KVH_EVENT_COST + event.key.size + event.value.size +
+                                             event.previous_value.size);
     }
     watcher.sink.fn(watcher.sink.ctx, events.data(), events.size(), sizeof(kvh_watch_event));
   }
@@ -121,6 +124,13 @@ class FakeWatches {
         mark(change.type, change.version, KVH_OK, value ? *value : std::string_view());
     event.key = detail::to_bytes(key);
     event.expires_at_ms = change.expires_at_ms;
+    event.time_ms = change.time_ms;
+    event.batch_version = change.batch_version;
+    if (watcher.wants_previous) {
+      event.previous_version = change.previous.version;
+      event.previous_expires_at_ms = change.previous.expires_at_ms;
+      event.previous_value = detail::to_bytes(change.previous.value);
+    }
     event.flags = KVH_EVENT_MORE | (value ? 0 : KVH_EVENT_TO_END);
     return event;
   }
@@ -143,6 +153,12 @@ class FakeWatches {
         if (const auto event = event_of(watcher, change)) events.push_back(*event);
       }
       if (!events.empty()) events.back().flags &= ~KVH_EVENT_MORE;
+      // With a history, the watcher learns that it has caught up although no event says so.
+      const bool has_time = !next->second.empty() && next->second.back().time_ms != 0;
+      if (has_time && next->first == history_.rbegin()->first &&
+          (events.empty() || events.back().version != next->first)) {
+        events.push_back(mark(KVH_WATCH_PROGRESS, next->first));
+      }
       watcher.position = next->first;
     }
     lock.unlock();

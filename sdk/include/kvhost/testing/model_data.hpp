@@ -52,6 +52,9 @@ struct FakeChange {
   std::optional<std::string> value;  // empty for a range delete without an end
   uint64_t version = 0;
   uint64_t expires_at_ms = 0;
+  FakeRecord previous{};  // its version is 0 if the key was absent
+  uint64_t time_ms = 0;
+  uint64_t batch_version = 0;
 };
 
 class FakeData {
@@ -77,6 +80,13 @@ class FakeData {
     }
     if (reverse) return {rows.rbegin(), rows.rend()};
     return rows;
+  }
+
+  std::vector<FakeRow> range(uint32_t space, const kvh_range& wanted) const {
+    const std::string end(detail::to_view(wanted.end));
+    return range(space, detail::to_view(wanted.start),
+                 (wanted.flags & KVH_RANGE_TO_END) != 0 ? nullptr : &end,
+                 (wanted.flags & KVH_RANGE_REVERSE) != 0);
   }
 
   Status apply(uint32_t space, const std::vector<FakeOp>& ops,
@@ -148,15 +158,17 @@ class FakeData {
     }
     if (op.type == KVH_OP_EXPIRE && found != nullptr) record.value = found->value;
     result.version = record.version = ++version;
+    const FakeRecord previous = found != nullptr ? *found : FakeRecord();
     if (op.type == KVH_OP_DELETE) {
-      changes.push_back({op.type, space, op.key, "", version});
+      changes.push_back({op.type, space, op.key, "", version, 0, previous});
       records_.erase({space, op.key});
     } else if (op.type == KVH_OP_DELETE_RANGE) {
       changes.push_back({op.type, space, op.key, op.value, version});
       if ((op.flags & KVH_OP_TO_END) != 0) changes.back().value.reset();
       erase_range(space, op);
     } else if (op.type != KVH_OP_EXPIRE || found != nullptr) {
-      changes.push_back({KVH_OP_PUT, space, op.key, record.value, version, record.expires_at_ms});
+      changes.push_back(
+          {KVH_OP_PUT, space, op.key, record.value, version, record.expires_at_ms, previous});
       records_[{space, op.key}] = std::move(record);
     }
     reply.items.push_back(result);
