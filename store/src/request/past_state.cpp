@@ -4,12 +4,36 @@
 #include <string>
 #include <utility>
 
+#include "request/request_checks.hpp"
+
 namespace kvhost::host {
+namespace {
+
+// The store's own records, such as a request id, follow a client's operations in their batch. The
+// version of the client's last operation names the whole batch, although the engine rounds it down.
+Result<std::shared_ptr<const engine::Snapshot>> client_state_at(engine::Engine& engine,
+                                                                Moment moment) {
+  KVHOST_TRY_ASSIGN(std::shared_ptr<const engine::Snapshot> past, engine.snapshot_at(moment));
+  if (moment.is_time() || past->sequence() == moment.value) return past;
+  engine::ChangeHistory::Page page;
+  KVHOST_TRY(engine.read_history(past->sequence(), page));
+  if (page.changes.empty() || page.changes.front().version > moment.value) return past;
+  const uint64_t batch_version = page.changes.front().batch_version;
+  const auto is_later_operation = [&](const engine::Change& change) {
+    return change.batch_version == batch_version && change.version > moment.value &&
+           change.space < kClientSpaces;
+  };
+  if (std::ranges::any_of(page.changes, is_later_operation)) return past;
+  KVHOST_TRY_ASSIGN(past, engine.snapshot_at(Moment::of_version(batch_version)));
+  return past;
+}
+
+}  // namespace
 
 Result<std::shared_ptr<const engine::Snapshot>> pin_past(engine::Engine& engine, Router& router,
                                                          Moment moment, uint32_t space,
                                                          std::span<const engine::KeyRef> keys) {
-  KVHOST_TRY_ASSIGN(std::shared_ptr<const engine::Snapshot> past, engine.snapshot_at(moment));
+  KVHOST_TRY_ASSIGN(std::shared_ptr<const engine::Snapshot> past, client_state_at(engine, moment));
   if (!router.is_enabled() || space != 0) return past;
   KVHOST_TRY_ASSIGN(const OwnershipRef now, router.load(engine, nullptr, false));
   KVHOST_TRY_ASSIGN(const OwnershipRef then, router.load(engine, past.get(), false));

@@ -71,6 +71,9 @@ class Standalone(FieldTest):
         versions = {value: node.put("k", value) for value in "abc"}
         for value, version in versions.items():
             self.assertEqual(node.request("GET", f"/k?at={version}").body.get("value"), value)
+        node.put_all({"k": "d", "other": "d"})
+        inside = node.request("GET", "/k").body["version"]
+        self.assertEqual(node.request("GET", f"/k?at={inside}").body["value"], "c")
 
     def test_a_duration_counts_back_from_the_clock_of_the_node(self):
         node = self.node(HISTORY | {"node.max_clock_leap": "1h"})
