@@ -112,6 +112,7 @@ class Standalone(FieldTest):
     def test_bad_moments_are_refused(self):
         node = self.node().start().wait_ready()
         version = node.put("k")
+        node.kvctl("flush")
         node.stop()
         node.config |= HISTORY
         node.start().wait_ready()

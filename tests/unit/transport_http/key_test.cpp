@@ -240,7 +240,7 @@ TEST_CASE("unknown parameters are named") {
   const auto answer = http.ask("GET", "/k?consistncy=local");
   CHECK(answer.status == 400);
   CHECK(answer.detail() ==
-        "unknown parameter \"consistncy\"; this route accepts wait, consistency");
+        "unknown parameter \"consistncy\"; this route accepts wait, at, consistency");
   CHECK(http.ask("DELETE", "/k?x=1").detail() ==
         "unknown parameter \"x\"; this route accepts no parameters");
   CHECK(http.ask("GET", "/k?consistency=local&consistency=local").status == 400);
