@@ -24,6 +24,8 @@ target_link_libraries(kvbench_driver PUBLIC kvhost::support Boost::json Threads:
 function(kvbench_worker name adapter)
   add_executable(kvbench_worker_${name} ${adapter})
   target_link_libraries(kvbench_worker_${name} PRIVATE kvbench_driver ${ARGN} ${KVHOST_ALLOCATOR})
+  add_executable(kvbench_size_${name} EXCLUDE_FROM_ALL table_size_main.cpp ${adapter})
+  target_link_libraries(kvbench_size_${name} PRIVATE ${ARGN})
 endfunction()
 
 kvbench_worker(kvhost kvhost_database.cpp kvhost::core)
@@ -44,12 +46,16 @@ set(KVBENCH_ROCKSDB_NEWEST "" CACHE PATH "Prefix of the newest RocksDB, as a sha
 if(KVBENCH_ROCKSDB_NEWEST)
   kvbench_worker(rocksdb_newest rocksdb_database.cpp ${KVBENCH_ROCKSDB_NEWEST}/lib/librocksdb.so
     ${KVBENCH_ROCKSDB_NEWEST}/lib/libstdc++.so.6)
-  target_include_directories(kvbench_worker_rocksdb_newest BEFORE PRIVATE ${KVBENCH_ROCKSDB_NEWEST}/include)
+  foreach(program kvbench_worker_rocksdb_newest kvbench_size_rocksdb_newest)
+    target_include_directories(${program} BEFORE PRIVATE ${KVBENCH_ROCKSDB_NEWEST}/include)
+  endforeach()
 endif()
 set(KVBENCH_ROCKSDB "" CACHE PATH "Prefix of a RocksDB built for release")
 if(KVBENCH_ROCKSDB)
   find_library(ROCKSDB_RELEASE rocksdb PATHS ${KVBENCH_ROCKSDB}/lib NO_DEFAULT_PATH NO_CACHE REQUIRED)
   kvbench_worker(rocksdb_release rocksdb_database.cpp ${ROCKSDB_RELEASE} lz4 zstd snappy z bz2 gflags
     jemalloc)
-  target_include_directories(kvbench_worker_rocksdb_release BEFORE PRIVATE ${KVBENCH_ROCKSDB}/include)
+  foreach(program kvbench_worker_rocksdb_release kvbench_size_rocksdb_release)
+    target_include_directories(${program} BEFORE PRIVATE ${KVBENCH_ROCKSDB}/include)
+  endforeach()
 endif()

@@ -19,6 +19,7 @@ Engine engine(const fs::path& programs, const std::string& name) {
   if (name == "rocksdb-tuned") {
     return with("rocksdb-release", {"KVBENCH_TUNED=1", "MALLOC_CONF=thp:always"});
   }
+  if (name == "kvhost-history") return with("kvhost", {"KVBENCH_HISTORY=1"});
   if (name.starts_with("kvhost-")) {
     return with("kvhost", {"KVBENCH_POLICY=" + name.substr(name.find('-') + 1)});
   }

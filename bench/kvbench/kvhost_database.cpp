@@ -1,6 +1,6 @@
 // kvhost behind the face of kvbench. KVBENCH_POLICY names the compaction policy to measure, with
 // its defaults; leveled without it. KVBENCH_WAL_SYNC=interval syncs the log of rows without sync
-// every 10 ms, as a node can be told to.
+// every 10 ms, as a node can be told to. KVBENCH_HISTORY sets a retention of one hour.
 #include <cstdlib>
 #include <memory>
 #include <string>
@@ -94,6 +94,8 @@ class KvhostDatabase final : public Database {
     options.memtable_size = settings.memtable_bytes;
     options.wal_sync = wal_sync(settings);
     options.compression = settings.compress ? kvhost::Codec::kLz4 : kvhost::Codec::kNone;
+    if (std::getenv("KVBENCH_HISTORY") != nullptr)
+      options.history_retention = std::chrono::hours(1);
     engine_ = must(engine::Engine::open(settings.directory, options, environment()), "open");
   }
   ~KvhostDatabase() override { must(engine_->close(), "close"); }

@@ -54,8 +54,9 @@ po::options_description describe(Arguments& to) {
       "first of these that is built), leveldb-debian, or "
       "all. RocksDB variants: rocksdb-blob (BlobDB), rocksdb-lru (LRU cache), "
       "rocksdb-tuned (huge pages, a filter for memtables, a third job). kvhost with other "
-      "compaction policies: kvhost-tiered, kvhost-lazy-leveled, kvhost-time-window. Any other NAME "
-      "runs kvbench_worker_NAME from this program's directory");
+      "compaction policies: kvhost-tiered, kvhost-lazy-leveled, kvhost-time-window. kvhost with a "
+      "retention: kvhost-history. Any other NAME runs kvbench_worker_NAME from this program's "
+      "directory");
   add("lz4", po::bool_switch(&to.lz4), "use LZ4 compression in every engine");
   add("json", po::value(&to.json_file), "write the results to this JSON file");
   add("svg", po::value(&to.svg_file), "plot ratios and throughput in this SVG file");

@@ -12,6 +12,6 @@ endfunction()
 
 kvhost_experiments(log_append log_sync table_write)
 kvhost_experiments(resp_null LINK kvhost::sdk)
-kvhost_experiments(block_search checksum engine_smoke fence_search filter_probe memtable_index run_merge
-  LINK kvhost::core)
+kvhost_experiments(block_search checksum engine_smoke fence_search filter_probe hot_key memtable_index
+  run_merge LINK kvhost::core)
 kvhost_experiments(cache_hit LINK kvhost::core Boost::headers)

@@ -1,0 +1,87 @@
+#!/usr/bin/env python3
+"""Measures what a history retention costs a node in speed and space, and compares undo with import.
+
+Run it with scripts/bench --history. docs/BENCHMARKS.md describes the method.
+"""
+
+import argparse
+import contextlib
+import json
+import os
+import random
+import subprocess
+import tempfile
+import time
+from pathlib import Path
+
+from security_rounds import measure, output_of
+from synced_rounds import compare
+from watch_rounds import start_node
+
+RETENTION = 'history.retention = "1h"'
+
+
+def measure_writes(build: Path, work: Path, rounds: int, sync: str) -> None:
+    with contextlib.ExitStack() as stack:
+        pair = [start_node(stack, build, work / name, f'engine.wal_sync = "{sync}"\n{options}')[0]
+                for name, options in (("history", RETENTION), ("no history", ""))]
+        for pipeline, requests in ((1, 40_000), (16, 300_000)):
+            compare(f"SET, wal_sync {sync}, pipeline {pipeline}", pair,
+                    lambda server: measure(server, "set", pipeline, requests)[0], rounds)
+
+
+def run_kvctl(build: Path, port: int, *arguments: str | Path) -> tuple[float, int]:
+    """Returns the seconds and the peak memory in MiB."""
+    start = time.monotonic()
+    with subprocess.Popen([build / "bin/kvctl", "--endpoint", f"127.0.0.1:{port}", *arguments],
+                          stdout=subprocess.DEVNULL) as process:
+        _, status, usage = os.wait4(process.pid, 0)
+    if status != 0:
+        raise SystemExit(f"kvctl {arguments[0]} failed")
+    return time.monotonic() - start, usage.ru_maxrss // 1024
+
+
+def megabytes_in(folder: Path) -> int:
+    return sum(path.stat().st_size for path in folder.iterdir()) // 1_000_000
+
+
+def measure_undo(build: Path, work: Path, keys: int) -> None:
+    rows, draw = work / "rows.jsonl", random.Random(1)
+    with rows.open("w") as out:
+        for number in range(keys):
+            out.write(f'{{"key":"users/{number:010}","value":"{draw.randbytes(32).hex()}"}}\n')
+    with contextlib.ExitStack() as stack:
+        port = start_node(stack, build, work / "undo", RETENTION)[1]["tcp"]
+        data = work / "undo/data"
+
+        def sizes() -> str:
+            run_kvctl(build, port, "flush")
+            return f"{megabytes_in(data / 'tables')} + {megabytes_in(data / 'history')}"
+
+        imported, after_import = run_kvctl(build, port, "import", rows), sizes()
+        status = output_of(build / "bin/kvctl", "--endpoint", f"127.0.0.1:{port}", "status",
+                           "--json")
+        run_kvctl(build, port, "delete", "--prefix", "users/")
+        undone = run_kvctl(build, port, "undo", "--prefix", "users/", "--since",
+                           str(json.loads(status)["engine"]["version"]))
+        print(f"| {keys:,} | {imported[0]:.1f} s | {undone[0]:.1f} s | {undone[1]} MiB "
+              f"| {after_import} | {sizes()} |", flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", type=Path)
+    parser.add_argument("--rounds", type=int, default=9)
+    parser.add_argument("--keys", type=int, default=1_000_000)
+    arguments = parser.parse_args()
+    for sync in ("always", "interval") if arguments.rounds else ():
+        with tempfile.TemporaryDirectory(dir=arguments.build) as folder:
+            measure_writes(arguments.build, Path(folder), arguments.rounds, sync)
+    print("| keys | import | undo | undo's memory | tables + history after the import, MB "
+          "| after the undo, MB |")
+    with tempfile.TemporaryDirectory(dir=arguments.build) as folder:
+        measure_undo(arguments.build, Path(folder), arguments.keys)
+
+
+if __name__ == "__main__":
+    main()
