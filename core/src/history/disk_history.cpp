@@ -200,17 +200,17 @@ Result<uint64_t> DiskHistory::scan(MutexLock& lock, HistoryChain::Entry& entry, 
   };
   Result<uint64_t> reached = read_on();
   if (reached || is_passing(reached.error())) return reached;
-  const std::string& cause = reached.error().message();
+  const Status& failure = reached.error();
   lock.lock();
   // Meanwhile the file may have been closed or trimmed.
   if (const auto now = directory_.chain().find(Moment::of_version(file.start + 1))) {
-    directory_.discard((*now)->file, cause);
+    directory_.discard((*now)->file, failure.message());
   }
   publish_state();
   const HistoryStatistics floor = statistics();
   const Status refusal = below_floor_error(moment, floor.floor_version, floor.floor_ms);
   return refusal.with_message(refusal.message() +
-                              ", because a history file cannot be read: " + cause);
+                              ", because a history file cannot be read: " + failure.message());
 }
 
 Result<uint64_t> DiskHistory::resolve(Moment moment, uint64_t visible) {

@@ -87,6 +87,13 @@ FenceIndex::Place FenceIndex::find(std::string_view key) const {
   }
 }
 
+std::size_t FenceIndex::first_equal(std::size_t index) const {
+  const std::string_view wanted = suffix(index);
+  if (index == 0 || suffix(index - 1) != wanted) return index;
+  const auto is_lower = [&](const uint32_t& end) { return suffix(&end - ends_.data()) < wanted; };
+  return std::partition_point(ends_.data(), ends_.data() + index, is_lower) - ends_.data();
+}
+
 FenceIndex::Place FenceIndex::compare_all(std::size_t begin, std::size_t end,
                                           std::string_view key_suffix) const {
   bool is_equal = false;

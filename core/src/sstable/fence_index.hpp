@@ -28,6 +28,8 @@ class FenceIndex {
     bool is_equal = false;      // the last of them is that key
   };
   Place find(std::string_view key) const;
+  // The index of the first key that equals the one at `index`.
+  std::size_t first_equal(std::size_t index) const;
 
   std::size_t size() const { return ends_.size(); }
   std::string key(std::size_t index) const { return prefix_ + std::string(suffix(index)); }

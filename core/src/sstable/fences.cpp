@@ -94,9 +94,9 @@ std::size_t Fences::find(std::string_view key) const {
   const FenceIndex::Place place = fences_.find(key);
   // The fences that are not above the key stand before its block, or, when that one goes on with
   // versions of this very key, before the block where they begin.
-  std::size_t block = place.not_above;
-  while (place.is_equal && continues(block) && fence(block) == key) --block;
-  return block;
+  if (!place.is_equal || !continues(place.not_above)) return place.not_above;
+  const std::size_t first = fences_.first_equal(place.not_above - 1);
+  return continues(first + 1) ? first : first + 1;
 }
 
 std::size_t Fences::block_at(uint64_t offset) const {

@@ -51,6 +51,8 @@ class Fences {
   uint64_t data_begin() const { return offsets_.empty() ? 0 : offsets_.front(); }
   // The one block that `key` can begin in. Requires a block.
   std::size_t find(std::string_view key) const;
+  // The last block that `key` can be in.
+  std::size_t find_last(std::string_view key) const { return fences_.find(key).not_above; }
   // The last block that begins at or before `offset`, or the first one. Requires a block.
   std::size_t block_at(uint64_t offset) const;
   // True when versions of one key end `block - 1` and begin `block`.

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sstable/block_upgrade.hpp"
+#include "sstable/data_block.hpp"
 #include "sstable/small_blocks.hpp"
 
 namespace kvhost::engine {
@@ -114,6 +115,20 @@ Result<OpenedBlock> OpenTable::open_data_block(std::string_view stored, std::siz
     return table_corruption(path_, offset, wrong);
   }
   return block;
+}
+
+Result<std::size_t> OpenTable::skip_newer_versions(std::size_t first, std::string_view key,
+                                                   SequenceNumber sequence, bool fill_cache) const {
+  for (std::size_t last = fences_.find_last(key); first < last;) {
+    const std::size_t middle = last - (last - first) / 2;
+    KVHOST_TRY_ASSIGN(const PinnedBlock pin, load_block(middle, fill_cache));
+    if (DataBlock(pin.view()).sequence(0) > sequence) {
+      first = middle;
+    } else {
+      last = middle - 1;
+    }
+  }
+  return first;
 }
 
 Result<PinnedBlock> OpenTable::load_block(std::size_t index, bool fill_cache) const {

@@ -64,7 +64,10 @@ void TableIterator::finish_seek(std::string_view key, SequenceNumber sequence) {
   walked_ = 0;
   for (std::size_t index = prepared_index_; go_to_block(index); ++index) {
     const BlockPosition at = block_.lower_bound(key, sequence);
-    if (at.entry == block_.entries()) continue;
+    if (at.entry == block_.entries()) {
+      if (index == prepared_index_ && !skip_newer_versions(index, key, sequence)) return;
+      continue;
+    }
     prefetch_values(block_, at);
     if (block_.entries() - at.entry < kBlockAhead) table_.prefetch_block(index + 1);
     const std::size_t known = block_.shared(at.entry);
@@ -72,6 +75,16 @@ void TableIterator::finish_seek(std::string_view key, SequenceNumber sequence) {
     if (known != 0) std::memmove(key_.data(), key.data(), known);
     return show(at, known);
   }
+}
+
+bool TableIterator::skip_newer_versions(std::size_t& index, std::string_view key,
+                                        SequenceNumber sequence) {
+  const Fences& fences = table_.fences();
+  if (index + 1 == fences.blocks() || !fences.continues(index + 1)) return true;
+  const auto next = table_.skip_newer_versions(index + 1, key, sequence, options_.fill_cache);
+  status_ = next.status();
+  if (next) index = *next - 1;
+  return status_.is_ok();
 }
 
 void TableIterator::seek_for_prev(std::string_view key, SequenceNumber sequence) {

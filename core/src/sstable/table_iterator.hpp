@@ -46,6 +46,9 @@ class TableIterator final : public RecordIterator {
 
   // False when it failed, or when there is no such block; the iterator is not valid then.
   bool go_to_block(std::size_t index);
+  // Advances `index` over the following blocks that hold only versions of `key` above `sequence`.
+  // Returns false if that fails.
+  bool skip_newer_versions(std::size_t& index, std::string_view key, SequenceNumber sequence);
   Status load(std::size_t index);
   Status load_from_chunk(std::size_t index);
   void read_ahead(std::size_t index);

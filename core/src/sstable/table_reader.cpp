@@ -7,6 +7,15 @@
 #include "sstable/verify_table.hpp"
 
 namespace kvhost::engine {
+namespace {
+
+std::optional<TableHit> needs_disk() {
+  TableHit elsewhere;
+  elsewhere.needs_disk = true;
+  return elsewhere;
+}
+
+}  // namespace
 
 TableReader::TableReader(std::unique_ptr<const OpenTable> file) : file_(std::move(file)) {}
 TableReader::~TableReader() = default;
@@ -59,11 +68,7 @@ Result<std::optional<TableHit>> TableReader::get_at(LocatedBlock&& located, std:
                                   ? file_->load_block_at_once(index, options.fill_cache)
                                   : file_->load_block(index, options.fill_cache);
     if (!pin) return pin.error();
-    if (!*pin) {
-      TableHit elsewhere;
-      elsewhere.needs_disk = true;
-      return std::optional<TableHit>(std::move(elsewhere));
-    }
+    if (!*pin) return needs_disk();
     const DataBlock block(pin->view());
     const DataBlock::Match match = block.find(key, key_tag(hash), max_sequence);
     if (match.position) {
@@ -75,6 +80,11 @@ Result<std::optional<TableHit>> TableReader::get_at(LocatedBlock&& located, std:
     if (!match.at_end || index + 1 == fences.blocks() || !fences.continues(index + 1)) {
       return std::optional<TableHit>();
     }
+    if (index != located.index) continue;
+    if (options.cache_only && fences.find_last(key) > index + 1) return needs_disk();
+    KVHOST_TRY_ASSIGN(const std::size_t next,
+                      file_->skip_newer_versions(index + 1, key, max_sequence, options.fill_cache));
+    index = next - 1;
   }
 }
 

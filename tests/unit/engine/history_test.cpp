@@ -106,6 +106,33 @@ TEST_CASE("history: every version and time stays readable through flushes and co
         KVH_REASON_FUTURE);
 }
 
+TEST_CASE("history: an old read of a key with many versions reads few blocks") {
+  Options options = with_history(WalSync::kNever);
+  options.memtable_size = 4 << 20;
+  options.block_size = 256;
+  Story story(options);
+  story.put("a", "first");
+  constexpr uint64_t kVersions = 5000;
+  for (uint64_t version = 2; version <= kVersions; ++version) {
+    story.put("hot", std::to_string(version) + std::string(100, 'v'));
+  }
+  story.put("next", "last");
+  story.flush();
+  const auto block_reads = [&] {
+    const Statistics all = story.engine().statistics();
+    return all.cache_hits + all.cache_misses;
+  };
+  for (uint64_t version = 1; version <= kVersions; version += version < 10 ? 1 : 499) {
+    const auto past = story.engine().snapshot_at(Moment::of_version(version));
+    const std::string value = std::to_string(version) + std::string(100, 'v');
+    const uint64_t before = block_reads();
+    CHECK(story.get("hot", past->get()) == (version == 1 ? "(absent)" : value));
+    CHECK(story.scan({0, "b", {}}, past->get()) == (version == 1 ? "" : "hot=" + value));
+    CHECK(story.scan_back({0, "b", {}}, past->get()) == (version == 1 ? "" : "hot=" + value));
+    CHECK(block_reads() - before < 100);
+  }
+}
+
 TEST_CASE("history: without a retention there are no files, and old ones are deleted") {
   Story story(with_history());
   story.put("a", "1");
