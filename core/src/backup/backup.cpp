@@ -297,7 +297,7 @@ namespace {
 
 // `gather` leaves the listed files, compared and synced, in the directory that it is given.
 Status restore_with(FileSystem& files, const BackupInfo& info, const BackupFetch& gather,
-                    const std::string& data_dir) {
+                    const std::string& data_dir, const RestoreStep& step) {
   KVHOST_TRY_ASSIGN(const bool is_there, files.exists(data_dir));
   if (is_there) KVHOST_TRY(check_is_empty(files, data_dir));
   const std::string partial = restore_path(data_dir, is_there);
@@ -305,8 +305,8 @@ Status restore_with(FileSystem& files, const BackupInfo& info, const BackupFetch
   const auto restore = [&]() -> Status {
     KVHOST_TRY(make_folders(files, partial));
     KVHOST_TRY(gather(partial));
-    KVHOST_TRY(
-        advance_stored_sequence(files, partial, info.last_sequence, system_clock().wall_ms()));
+    KVHOST_TRY_ASSIGN(const uint64_t seen, step ? step(partial) : info.last_sequence);
+    KVHOST_TRY(advance_stored_sequence(files, partial, seen, system_clock().wall_ms()));
     KVHOST_TRY(sync_folders(files, partial));
     return is_there ? move_up(files, partial, data_dir) : publish(files, partial, data_dir);
   };
@@ -334,6 +334,11 @@ Status fetch_and_compare(FileSystem& files, const BackupInfo& info, const Backup
 
 Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
                                   const std::string& data_dir) {
+  return restore_backup(files, backup, data_dir, {});
+}
+
+Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
+                                  const std::string& data_dir, const RestoreStep& step) {
   KVHOST_TRY_ASSIGN(BackupInfo info, read_info(files, backup));
   const auto copy = [&](const std::string& partial) -> Status {
     for (const BackupFile& file : info.files) {
@@ -344,16 +349,16 @@ Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
     }
     return Status::ok();
   };
-  KVHOST_TRY(restore_with(files, info, copy, data_dir));
+  KVHOST_TRY(restore_with(files, info, copy, data_dir, step));
   return info;
 }
 
 Status restore_received_backup(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
-                               const std::string& data_dir) {
+                               const std::string& data_dir, const RestoreStep& step) {
   return restore_with(
       files, info,
       [&](const std::string& partial) { return fetch_and_compare(files, info, fetch, partial); },
-      data_dir);
+      data_dir, step);
 }
 
 Result<BackupInfo> describe_backup(FileSystem& files, const std::string& source,

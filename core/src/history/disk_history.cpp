@@ -26,6 +26,10 @@ HistoryFile empty_file_at(const DiskHistory::State& state) {
                             state.time_ms);
 }
 
+std::chrono::milliseconds close_interval(const HistorySettings& settings) {
+  return std::min(kLongestOpenTime, settings.retention / 4);
+}
+
 }  // namespace
 
 DiskHistory::DiskHistory(const Dependencies& dependencies, const HistorySettings& settings,
@@ -134,7 +138,7 @@ void DiskHistory::write_queued() {
 
 void DiskHistory::close_when_due() {
   const std::chrono::nanoseconds open_time(with_.clock.monotonic_ns() - open_since_ns_);
-  if (open_time < std::min(kLongestOpenTime, settings_.retention / 4)) return;
+  if (open_time < close_interval(settings_)) return;
   // The engine reports a failed sync of its log, and a later round tries again.
   static_cast<void>(directory_.close_file());
 }
@@ -177,7 +181,8 @@ Result<ClosedHistory> DiskHistory::closed_files(bool up_to_now) {
     KVHOST_TRY(directory_.close_file());
     publish_state();
   }
-  return ClosedHistory{directory_.path(), directory_.chain().closed()};
+  return ClosedHistory{directory_.path(), directory_.chain().closed(), directory_.open_file(),
+                       close_interval(settings_)};
 }
 
 Result<uint64_t> DiskHistory::scan(MutexLock& lock, HistoryChain::Entry& entry, Moment moment,

@@ -144,7 +144,7 @@ TEST_CASE("layering: inside core, includes go to the left only") {
       {"base", 0},    {"file", 1},       {"format", 1},  {"cache", 1},
       {"log", 2},     {"memtable", 2},   {"sstable", 2}, {"journal", 3},
       {"version", 3}, {"compaction", 4}, {"history", 3}, {"verify", 4},
-      {"state", 6},   {"backup", 5},     {"repair", 5},  {"engine", 6}};
+      {"state", 7},   {"backup", 6},     {"repair", 5},  {"engine", 7}};
   for (const auto& file : sources()) {
     if (!file.is_under("core/src")) continue;
     const std::string rest = file.path.substr(std::string("core/src/").size());

@@ -90,6 +90,12 @@ Result<VerifyReport> verify_backup(FileSystem& files, const std::string& backup)
 Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
                                   const std::string& data_dir);
 
+// Changes the copy in `directory` durably, before it becomes a new incarnation and gets its name.
+// Returns the highest version that clients may have seen. An error undoes the restore.
+using RestoreStep = std::function<Result<uint64_t>(const std::string& directory)>;
+Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
+                                  const std::string& data_dir, const RestoreStep& step);
+
 // ---- Backups whose files travel by other means, such as a connection or an object store.
 
 // Verifies the database in `source` and lists its files, without copying them.
@@ -103,6 +109,6 @@ using BackupFetch = std::function<Status(const std::string& directory)>;
 Status receive_backup(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
                       const std::string& root);
 Status restore_received_backup(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
-                               const std::string& data_dir);
+                               const std::string& data_dir, const RestoreStep& step = {});
 
 }  // namespace kvhost::engine

@@ -5,6 +5,7 @@
 // Format:    docs/formats/history.md
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -44,6 +45,10 @@ struct ClosedHistory {
   // Oldest first. There may be gaps between them, and the engine may delete any of them at any
   // time.
   std::vector<HistoryFile> files;
+  // The file that takes the next write. It is empty after a call that has closed its predecessor.
+  HistoryFile open;
+  // A file closes this long after its first write.
+  std::chrono::milliseconds close_interval{0};
 };
 
 }  // namespace kvhost::engine

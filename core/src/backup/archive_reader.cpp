@@ -1,0 +1,188 @@
+#include "backup/archive_reader.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include "backup/archive_links.hpp"
+#include "base/hash.hpp"
+#include "format/log_batch.hpp"
+#include "history/history_page.hpp"
+#include "history/history_reader.hpp"
+#include "kvhost/engine/identity.hpp"
+
+namespace kvhost::engine {
+namespace {
+
+using ArchivedBatchSink = std::function<Status(std::string_view batch)>;
+
+// Stops early if `take` returns false.
+Status read_checked_batches(FileSystem& files, const std::string& path, const HistoryFile& file,
+                            uint64_t database, const std::function<bool(std::string_view)>& take) {
+  KVHOST_TRY_ASSIGN(HistoryReader reader, HistoryReader::open(files, path));
+  const HistoryHead& head = reader.head();
+  if (head.database_id != database || head.file.incarnation != file.incarnation ||
+      head.file.after != file.after) {
+    return {StatusCode::CORRUPTION, path + ": the file is misplaced; it continues version " +
+                                        std::to_string(head.file.after) + " of database " +
+                                        identity_text(head.database_id) + ", incarnation " +
+                                        identity_text(head.file.incarnation)};
+  }
+  while (!reader.is_at_end()) {
+    KVHOST_TRY_ASSIGN(std::string_view page, reader.next_page());
+    while (!page.empty()) {
+      if (!take(take_batch(page))) return {};
+    }
+  }
+  return reader.check_matches(file);
+}
+
+// Merges the files of one leg, which are ordered by `after`. It remembers a checksum for each batch
+// that a later file may repeat, which are at most those of one file.
+class LegReader {
+ public:
+  LegReader(FileSystem& files, const Archive& archive, const RecoveryPlan::Leg& leg)
+      : files_(files), archive_(archive), leg_(leg), base_(leg.after), reached_(leg.after) {}
+
+  // Without `take`, it only checks, and continues behind the batches that no intact file has.
+  Status read(const ArchivedBatchSink& take) {
+    for (std::span rest(leg_.files); !rest.empty(); rest = rest.subspan(1)) {
+      if (rest.front().is_empty()) continue;
+      if (rest.front().after > reached_) {
+        if (take) break;
+        base_ = reached_ = rest.front().after;
+      }
+      KVHOST_TRY(read_first(rest, take));
+      if (disagrees_ && take) break;
+    }
+    return {};
+  }
+  bool is_complete() const { return reached_ == leg_.last && !disagrees_; }
+  bool disagrees() const { return disagrees_; }
+  uint64_t reached() const { return reached_; }
+  const std::vector<Damage>& damage() const { return damage_; }
+
+ private:
+  Status read_first(std::span<const ArchivedFile> rest, const ArchivedBatchSink& take) {
+    const ArchivedFile& file = rest.front();
+    while (!seen_.empty() && seen_.front().first <= file.after) seen_.pop_front();
+    std::size_t index = 0;
+    uint64_t previous = file.after;
+    const auto merge = [&](std::string_view batch) -> Result<bool> {
+      const uint64_t last = last_sequence_of(batch);
+      const uint64_t follows = std::exchange(previous, last);
+      if (last <= base_) return true;
+      if (last > leg_.last) return false;
+      const std::pair entry(last, checksum64(batch));
+      const bool is_new = index == seen_.size();
+      if (is_new ? follows != reached_ : entry != seen_[index]) {
+        disagrees_ = true;
+        damage_.push_back({file.path, file.path + ": the batch that ends at version " +
+                                          std::to_string(last) + " disagrees with " + source_});
+        return false;
+      }
+      ++index;
+      if (!is_new) return true;
+      if (take) KVHOST_TRY(take(batch));
+      seen_.push_back(entry);
+      reached_ = last;
+      return true;
+    };
+    const uint64_t before = reached_;
+    KVHOST_TRY(read_archived_file(files_, archive_, rest, merge, damage_));
+    if (reached_ != before) source_ = file.path;
+    return {};
+  }
+
+  FileSystem& files_;
+  const Archive& archive_;
+  const RecoveryPlan::Leg& leg_;
+  uint64_t base_;
+  uint64_t reached_;
+  std::deque<std::pair<uint64_t, uint64_t>> seen_;  // a batch's last version and its checksum
+  std::string source_ = "the state that it should continue";
+  bool disagrees_ = false;
+  std::vector<Damage> damage_;
+};
+
+// History that is older than all backups is left over from pruning.
+void check_links(const ArchiveLinks& links, VerifyReport& report) {
+  const ArchiveRun* previous = nullptr;
+  bool has_backup = false;
+  for (const ArchiveRun& run : links.runs()) {
+    const bool is_restorable = links.interval_of(run).has_value();
+    const bool follows = previous != nullptr && previous->leg.incarnation == run.leg.incarnation;
+    if (!run.leg.files.empty() && follows && has_backup) {
+      const std::string gap = "the changes after version " + std::to_string(previous->leg.last) +
+                              " and up to " + std::to_string(run.leg.after) + " are missing";
+      if (is_restorable && previous->leg.files.empty()) {
+        report.notes.push_back("no history continues " + previous->backups.back().name + ": " +
+                               gap);
+      } else {
+        report.damage.push_back({run.leg.files.front().path, "the chain is broken: " + gap});
+      }
+    } else if (!is_restorable && (has_backup || &run == &links.runs().back())) {
+      report.damage.push_back({run.leg.files.front().path, "no backup leads to this file"});
+    }
+    has_backup = has_backup || is_restorable;
+    previous = &run;
+  }
+}
+
+}  // namespace
+
+Status read_archived_file(FileSystem& files, const Archive& archive,
+                          std::span<const ArchivedFile> upcoming,
+                          const std::function<Result<bool>(std::string_view batch)>& take,
+                          std::vector<Damage>& damage) {
+  const ArchivedFile& file = upcoming.front();
+  KVHOST_TRY_ASSIGN(const std::string path,
+                    archive.fetch ? archive.fetch(upcoming) : Result<std::string>(file.path));
+  Result<bool> wants_more = true;
+  const Status read =
+      read_checked_batches(files, path, file, archive.database, [&](std::string_view batch) {
+        wants_more = take(batch);
+        return wants_more.value_or(false);
+      });
+  if (!read) {
+    damage.push_back(
+        {file.path, (path == file.path ? read : read.with_context(file.path)).message()});
+  }
+  return wants_more.status();
+}
+
+Status read_planned_batches(FileSystem& files, const Archive& archive, const RecoveryPlan& plan,
+                            const std::function<Status(std::string_view batch)>& take) {
+  for (const RecoveryPlan::Leg& leg : plan.legs) {
+    LegReader reader(files, archive, leg);
+    KVHOST_TRY(reader.read(take));
+    if (reader.is_complete()) continue;
+    std::string text = reader.damage().empty()
+                           ? "no batch ends at version " + std::to_string(leg.last)
+                           : reader.damage().back().problem;
+    text += reader.disagrees()
+                ? "; remove the files of the member that is wrong"
+                : "; the history is intact up to version " + std::to_string(reader.reached()) +
+                      ", which --before " + std::to_string(reader.reached() + 1) + " restores";
+    return {StatusCode::CORRUPTION, text};
+  }
+  return {};
+}
+
+Status verify_history_file(FileSystem& files, const ArchivedFile& file, uint64_t database) {
+  return read_checked_batches(files, file.path, file, database,
+                              [](std::string_view) { return true; });
+}
+
+Status verify_history(FileSystem& files, const Archive& archive, VerifyReport& report) {
+  const ArchiveLinks links(archive);
+  for (const ArchiveRun& run : links.runs()) {
+    LegReader reader(files, archive, run.leg);
+    KVHOST_TRY(reader.read({}));
+    report.damage.insert(report.damage.end(), reader.damage().begin(), reader.damage().end());
+  }
+  check_links(links, report);
+  return {};
+}
+
+}  // namespace kvhost::engine
