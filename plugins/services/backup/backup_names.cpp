@@ -37,4 +37,9 @@ std::optional<uint64_t> BackupNames::time_of(const std::string& name,
   return name == at(time_ms) + suffix ? std::optional(time_ms) : std::nullopt;
 }
 
+bool BackupNames::is_scheduled(const std::string& name) {
+  const std::size_t end = name.find("Z-");
+  return end != std::string::npos && BackupNames(name.substr(end + 2)).time_of(name);
+}
+
 }  // namespace kvhost::backup

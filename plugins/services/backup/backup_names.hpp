@@ -19,6 +19,8 @@ class BackupNames {
   std::string at(uint64_t time_ms) const;
   // Returns nothing unless `name` is one of this node's names, followed by `suffix`.
   std::optional<uint64_t> time_of(const std::string& name, const std::string& suffix = {}) const;
+  // Whether `name` is one of any node's names.
+  static bool is_scheduled(const std::string& name);
 
  private:
   std::string node_;

@@ -39,14 +39,23 @@ class FolderTarget final : public Target {
     std::error_code ignored;
     if (!fs::is_directory(directory_, ignored)) return contents;
     contents.has_marker = fs::exists(marker(), ignored);
+    const std::vector<std::string> names = entries();
     contents.has_any_marker = std::ranges::any_of(
-        entries(), [](const std::string& name) { return name.starts_with(kMarkerPrefix); });
+        names, [](const std::string& name) { return name.starts_with(kMarkerPrefix); });
     KVHOST_TRY_ASSIGN(const auto listed, link_.command("backup-list", {{"directory", directory_}}));
     for (const auto& backup : listed.at("backups").as_object()) {
       const std::string name(backup.key());
-      if (!names_.time_of(name)) continue;
-      contents.backups[name] = {std::string(backup.value().at("database").as_string()),
-                                std::string(backup.value().at("incarnation").as_string())};
+      const boost::json::object& facts = backup.value().as_object();
+      const Origin origin{std::string(facts.at("database").as_string()),
+                          std::string(facts.at("incarnation").as_string())};
+      const bool is_own = names_.time_of(name).has_value();
+      if (is_own) contents.backups[name] = origin;
+      if (!BackupNames::is_scheduled(name) || !facts.contains("version")) continue;
+      contents.scheduled[name] = {origin, facts.at("version").to_number<uint64_t>(), is_own};
+    }
+    for (const std::string& name : names) {
+      if (!BackupNames::is_scheduled(name) || contents.scheduled.contains(name)) continue;
+      if (fs::exists(directory_ + "/" + name, ignored)) contents.unreadable = name;
     }
     return contents;
   }
@@ -93,8 +102,45 @@ class FolderTarget final : public Target {
     });
   }
 
+  Result<FileSizes> files_below(const std::string& folder) override {
+    return local_files_below(fs::path(directory_) / folder);
+  }
+
+  Status add_files(const std::string& directory, const std::string& folder) override {
+    KVHOST_TRY_ASSIGN(const FileSizes files, local_files_below(directory));
+    return with_file_errors([&]() -> Status {
+      const fs::path to = fs::path(directory_) / folder;
+      if (fs::create_directories(to)) {
+        fs::path parent = directory_;
+        for (const fs::path& part : fs::path(folder)) sync(std::exchange(parent, parent / part));
+      }
+      for (const auto& file : files) {
+        if (link_.is_interrupted()) return {StatusCode::CANCELLED, "the service is stopping"};
+        fs::remove(to / ".unfinished");
+        fs::copy_file(fs::path(directory) / file.first, to / ".unfinished");
+        sync(to / ".unfinished");
+        fs::rename(to / ".unfinished", to / file.first);
+      }
+      sync(to);
+      return {};
+    });
+  }
+
+  Status remove_files(const std::set<std::string>& paths) override {
+    return with_file_errors([&] {
+      for (const std::string& path : paths) fs::remove(fs::path(directory_) / path);
+      return Status();
+    });
+  }
+
  private:
   static constexpr const char* kDoomed = ".tmp";
+
+  static void sync(const fs::path& path) {
+    const ScopedFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    if (file.is_open() && ::fsync(file.get()) == 0) return;
+    throw fs::filesystem_error("cannot sync", path, {errno, std::generic_category()});
+  }
 
   std::string marker() const { return directory_ + "/" + kMarkerPrefix + names_.node(); }
   std::vector<std::string> entries() const {

@@ -70,6 +70,18 @@ class NodeLink {
     return changed_.wait_for(lock, delay, [this] { return is_interrupted_; }) ? stopping()
                                                                               : Status();
   }
+  // Like wait(), but wake() ends it early.
+  Status doze(std::chrono::milliseconds delay) {
+    std::unique_lock lock(mutex_);
+    changed_.wait_for(lock, delay,
+                      [this] { return std::exchange(is_woken_, false) || is_interrupted_; });
+    return is_interrupted_ ? stopping() : Status();
+  }
+  void wake() {
+    const std::lock_guard lock(mutex_);
+    is_woken_ = true;
+    changed_.notify_all();
+  }
   Status wait_for_duty() {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [this] { return is_interrupted_ || is_on_duty_; });
@@ -85,6 +97,7 @@ class NodeLink {
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   bool is_on_duty_ = false;
+  bool is_woken_ = false;
   bool is_interrupted_ = false;
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "archiver.hpp"
 #include "schedule.hpp"
 
 namespace kvhost::backup {
@@ -34,8 +35,11 @@ class BackupService final : public Service {
           .doc("make scheduled backups only while this node is the leader"));
   static constexpr std::array kCommands = {
       ServiceCommand("now", "make a backup and wait until it is complete"),
+      ServiceCommand("copy-history",
+                     "copy the newest changes, and wait until they can be restored"),
       ServiceCommand("list", "list this node's backups, oldest first"),
-      ServiceCommand("status", "show why the latest backups failed, if they did"),
+      ServiceCommand("status",
+                     "show how far the history is copied, and why the latest backups failed"),
       ServiceCommand("accept-target", "continue with a directory or remote whose marker is gone")};
 
   static Result<std::unique_ptr<BackupService>> create(Context& context, const Config& config) {
@@ -49,7 +53,8 @@ class BackupService final : public Service {
         context.log(),
         context.metrics()
             .counter("kvhost_backup_failures_total",
-                     "Backups that the backup service could not make or prune.")
+                     "Backups that the backup service could not make or prune, and its failed "
+                     "attempts to copy the history.")
             .series(),
         {}};
     if (!config.string("directory").empty()) {
@@ -73,6 +78,12 @@ class BackupService final : public Service {
         return started;
       }
     }
+    for (const auto& entry : archivers_) {
+      if (Status started = entry.second->start(); !started) {
+        stop({});
+        return started;
+      }
+    }
     if (std::ranges::all_of(schedules_, [](const auto& entry) {
           return entry.second->state().copy_restore_note().is_ok();
         })) {
@@ -84,28 +95,32 @@ class BackupService final : public Service {
   void on_leadership(bool is_leader) override {
     for (const auto& entry : schedules_) {
       entry.second->link().set_on_duty(is_leader || !is_leader_only_);
+      archivers_.at(entry.first)->link().set_on_duty(is_leader || !is_leader_only_);
     }
   }
   void drain(Deadline /*deadline*/, std::function<void()> drained) override {
     for (const auto& entry : schedules_) entry.second->link().interrupt();
+    for (const auto& entry : archivers_) entry.second->link().interrupt();
     drained();
   }
   void stop(Deadline /*deadline*/) override {
+    for (const auto& entry : archivers_) entry.second->stop();
     for (const auto& entry : schedules_) entry.second->stop();
   }
   // One target's failure does not keep the command from the other.
   Result<std::string> run(std::string_view command, const Config& /*arguments*/) override {
-    if (command == "status") return problems();
+    if (command == "status") return describe();
     boost::json::object answer;
     Status failure;
     for (const auto& [kind, schedule] : schedules_) {
-      const Status status = command == "now"    ? back_up(*schedule, answer)
-                            : command == "list" ? list(kind, *schedule, answer)
-                                                : schedule->accept_target();
+      const Status status = command == "now"            ? back_up(*schedule, answer)
+                            : command == "list"         ? list(kind, *schedule, answer)
+                            : command == "copy-history" ? archivers_.at(kind)->copy_now()
+                                                        : schedule->accept_target();
       if (failure.is_ok()) failure = status;
     }
     KVHOST_TRY(failure);
-    return boost::json::serialize(answer);
+    return command == "copy-history" ? describe() : boost::json::serialize(answer);
   }
 
  private:
@@ -120,12 +135,10 @@ class BackupService final : public Service {
       return config.fail("directory",
                          "expected a local directory, found a URL; use the option remote");
     }
-    auto link = std::make_unique<NodeLink>(store);
-    auto target = make_folder_target(directory, settings.names, *link);
-    schedules_["directory"] =
-        std::make_unique<Schedule>(settings, std::move(link), std::move(target),
-                                   TargetState(context.node().data_dir, directory));
-    return {};
+    return add_target(context, store, settings, "directory", directory,
+                      [&](NodeLink& link, const TargetState&) {
+                        return make_folder_target(directory, settings.names, link);
+                      });
   }
   Status add_remote(const Context& context, const Config& config, Store store,
                     ScheduleSettings settings) {
@@ -137,30 +150,61 @@ class BackupService final : public Service {
                          "expected s3://BUCKET/PATH or NAME:PATH; use the option directory for a "
                          "local path");
     }
-    const TargetState state(context.node().data_dir, path->text);
-    auto link = std::make_unique<NodeLink>(store);
-    auto target = make_remote_target(*path, settings.names, *link, settings.log,
-                                     milliseconds_of(config, "remote_timeout"), state.scratch());
-    if (!target) return config.fail("remote", target.error().message());
     settings.last_success =
         context.metrics()
             .gauge("kvhost_backup_last_upload_timestamp_seconds",
                    "The Unix time of the backup service's last successful upload to its remote, or "
                    "0 if there was none.")
             .series();
-    schedules_["remote"] =
-        std::make_unique<Schedule>(settings, std::move(link), std::move(*target), state);
+    const Status added = add_target(
+        context, store, settings, "remote", path->text,
+        [&](NodeLink& link, const TargetState& state) {
+          return make_remote_target(*path, settings.names, link, settings.log,
+                                    milliseconds_of(config, "remote_timeout"), state.scratch());
+        });
+    if (added) return {};
+    settings.last_success.retire();
+    return config.fail("remote", added.message());
+  }
+  // The backups and the history of a place do not wait for each other, so they share nothing.
+  Status add_target(
+      const Context& context, Store store, const ScheduleSettings& settings,
+      const std::string& kind, const std::string& place,
+      const std::function<Result<std::unique_ptr<Target>>(NodeLink&, const TargetState&)>& make) {
+    const TargetState state(context.node().data_dir, place);
+    const TargetState history_state(context.node().data_dir, place + "/" + kHistoryFolder);
+    auto link = std::make_unique<NodeLink>(store);
+    auto history_link = std::make_unique<NodeLink>(store);
+    KVHOST_TRY_ASSIGN(auto target, make(*link, state));
+    KVHOST_TRY_ASSIGN(auto history_target, make(*history_link, history_state));
+    schedules_[kind] =
+        std::make_unique<Schedule>(settings, std::move(link), std::move(target), state);
+    const Family reach = context.metrics().gauge(
+        "kvhost_backup_history_timestamp_seconds",
+        "The Unix time up to which the backup service's target can restore every write, or 0 if "
+        "that is not known.",
+        {"target"});
+    archivers_[kind] =
+        std::make_unique<Archiver>(*schedules_[kind], kind, reach, std::move(history_link),
+                                   std::move(history_target), history_state);
     return {};
   }
 
-  std::string problems() const {
-    boost::json::array found;
-    for (const auto& entry : schedules_) {
-      if (const std::string problem = entry.second->problem(); !problem.empty()) {
-        found.emplace_back(problem);
+  std::string describe() const {
+    boost::json::array problems;
+    boost::json::object history;
+    for (const auto& [kind, schedule] : schedules_) {
+      const Archiver& archiver = *archivers_.at(kind);
+      for (const std::string& problem : {schedule->problem(), archiver.problem()}) {
+        if (!problem.empty()) problems.emplace_back(problem);
+      }
+      if (auto progress = archiver.progress(); !progress.empty()) {
+        history[kind] = std::move(progress);
       }
     }
-    return boost::json::serialize(boost::json::object{{"problems", std::move(found)}});
+    boost::json::object answer{{"problems", std::move(problems)}};
+    if (!history.empty()) answer["history"] = std::move(history);
+    return boost::json::serialize(answer);
   }
   // With both targets, the remote's result is the member `remote`.
   static Status back_up(Schedule& schedule, boost::json::object& answer) {
@@ -179,6 +223,7 @@ class BackupService final : public Service {
   const bool is_leader_only_;
   const std::string restore_note_;
   std::map<std::string, std::unique_ptr<Schedule>> schedules_;  // by the name of the option
+  std::map<std::string, std::unique_ptr<Archiver>> archivers_;
 };
 
 }  // namespace

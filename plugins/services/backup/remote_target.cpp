@@ -21,8 +21,15 @@ class RemoteTarget final : public Target {
     contents.has_marker = found.markers.contains(marker());
     contents.has_any_marker = !found.markers.empty();
     for (const auto& [name, listing] : found.backups) {
-      if (!listing || !names_.time_of(name)) continue;
-      contents.backups[name] = {listing->database, listing->incarnation};
+      if (!BackupNames::is_scheduled(name)) continue;
+      if (!listing) {
+        contents.unreadable = name;
+        continue;
+      }
+      const Origin origin{listing->database, listing->incarnation};
+      const bool is_own = names_.time_of(name).has_value();
+      if (is_own) contents.backups[name] = origin;
+      contents.scheduled[name] = {origin, listing->last_sequence, is_own};
     }
     return contents;
   }
@@ -55,6 +62,16 @@ class RemoteTarget final : public Target {
   Status remove(const std::vector<std::string>& names) override {
     KVHOST_TRY_ASSIGN(const Removal removal, remote_.remove(names));
     return removal.files;
+  }
+
+  Result<FileSizes> files_below(const std::string& folder) override {
+    return remote_.objects_below(folder);
+  }
+  Status add_files(const std::string& directory, const std::string& folder) override {
+    return remote_.upload_directory(directory, folder);
+  }
+  Status remove_files(const std::set<std::string>& paths) override {
+    return remote_.remove_objects(paths);
   }
 
  private:

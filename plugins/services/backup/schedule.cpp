@@ -47,7 +47,7 @@ void Schedule::follow_schedule() {
     if (!link_->wait(milliseconds(250))) return;
   }
   milliseconds delay{0};
-  while (link_->wait(delay) && link_->wait_for_duty()) {
+  while (link_->doze(delay) && link_->wait_for_duty()) {
     const Result<milliseconds> next = back_up_if_due();
     delay = next.value_or(std::min(settings_.interval, kLongestRetryDelay));
     static_cast<void>(counted(next.status()));
@@ -59,15 +59,28 @@ Result<milliseconds> Schedule::back_up_if_due() {
   KVHOST_TRY_ASSIGN(const ScopedFd lock, state_.lock(*link_));
   KVHOST_TRY_ASSIGN(Survey found, survey());
   uint64_t newest_ms = 0;
+  uint64_t newest_version = 0;
   for (const auto& [name, origin] : found.contents.backups) {
-    if (origin == found.own) newest_ms = settings_.names.time_of(name).value_or(0);
+    if (origin != found.own) continue;
+    newest_ms = settings_.names.time_of(name).value_or(0);
+    newest_version = found.contents.scheduled[name].version;
   }
   // A backup from the future shows that the clock was wrong, and must not postpone others.
-  if (newest_ms <= found.now_ms && milliseconds(found.now_ms - newest_ms) < settings_.interval) {
+  const bool is_early =
+      newest_ms <= found.now_ms && milliseconds(found.now_ms - newest_ms) < settings_.interval;
+  const auto now = std::chrono::steady_clock::now();
+  if (is_early && (newest_version >= required_version_ || now < next_extra_backup_)) {
     return settings_.interval - milliseconds(found.now_ms - newest_ms);
   }
+  if (is_early) settings_.log.warning("making a backup now, because the history has a gap");
   KVHOST_TRY(back_up(std::move(found)).status());
+  if (is_early) next_extra_backup_ = now + settings_.interval;
   return settings_.interval;
+}
+
+void Schedule::require_backup(uint64_t version) {
+  required_version_ = version;
+  if (version != 0) link_->wake();
 }
 
 Result<boost::json::object> Schedule::back_up_now() {
@@ -90,11 +103,7 @@ Result<Schedule::Survey> Schedule::survey() {
     return node.contains(name) ? std::string(node.at(name).as_string()) : std::string();
   };
   KVHOST_TRY_ASSIGN(TargetContents contents, target_->read());
-  if (state_.is_marked() && !contents.has_marker) {
-    return Status(StatusCode::IO_ERROR,
-                  "the target has lost this node's marker; " + std::string(target_->advice()) +
-                      ", or run `kvctl service backup accept-target` to use it as it is");
-  }
+  if (state_.is_marked() && !contents.has_marker) return lost_marker(*target_);
   // The backup may have been another member's.
   if (!state_.is_marked() && state_.is_restored() && !contents.has_any_marker) {
     return Status(StatusCode::IO_ERROR,

@@ -3,11 +3,14 @@
 //
 // 1. Nothing is written or removed unless the node's data is current and the target has its marker.
 // 2. Pruning also runs before a backup, so that a lower `keep` frees space on a full target.
+// 3. Gaps in the history add at most one backup in each interval, because a lasting failure would
+//    otherwise push out all older backups within minutes.
 //
 // Threads:   start() and stop() on the control thread; the others on any thread.
 // Errors:    a failed backup is logged and counted, and also returned.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <mutex>
@@ -43,9 +46,12 @@ class Schedule {
   void stop();
   NodeLink& link() { return *link_; }
   const TargetState& state() const { return state_; }
+  const ScheduleSettings& settings() const { return settings_; }
   const std::string& place() const { return target_->place(); }
 
   Result<boost::json::object> back_up_now();
+  // Makes a backup due if this node's newest one has a lower version.
+  void require_backup(uint64_t version);
   Result<std::vector<std::string>> names() const { return target_->names(); }
   // Accepts the target as it is, and gives it a marker.
   Status accept_target();
@@ -69,6 +75,8 @@ class Schedule {
   const std::unique_ptr<NodeLink> link_;
   const std::unique_ptr<Target> target_;
   const TargetState state_;
+  std::atomic<uint64_t> required_version_{0};
+  std::chrono::steady_clock::time_point next_extra_backup_;  // used by the thread
   mutable std::mutex problem_mutex_;
   std::string problem_;
   std::thread thread_;

@@ -7,12 +7,15 @@
 #include <boost/json.hpp>
 #include <chrono>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "backup_names.hpp"
+#include "history_rules.hpp"
 #include "kvhost/context.hpp"
 #include "node_link.hpp"
+#include "remote/history_layout.hpp"
 #include "remote/remote_path.hpp"
 #include "retention.hpp"
 
@@ -22,6 +25,8 @@ struct TargetContents {
   bool has_marker = false;
   bool has_any_marker = false;  // of any node
   Origins backups;              // this node's, as far as they can be read
+  ScheduledBackups scheduled;
+  std::string unreadable;  // the name of a scheduled backup that is missing from `scheduled`
 };
 
 class Target {
@@ -38,9 +43,20 @@ class Target {
   // Returns the members `path`, `version`, `bytes` and `copied_bytes`.
   virtual Result<boost::json::object> write(const std::string& name) = 0;
   virtual Status remove(const std::vector<std::string>& names) = 0;
+  // These paths are relative to the place. A missing folder is empty.
+  virtual Result<FileSizes> files_below(const std::string& folder) = 0;
+  // Copies the files of a local directory into `folder`, durably.
+  virtual Status add_files(const std::string& directory, const std::string& folder) = 0;
+  virtual Status remove_files(const std::set<std::string>& paths) = 0;
   // What the operator should check when the marker is gone.
   virtual const char* advice() const = 0;
 };
+
+inline Status lost_marker(const Target& target) {
+  return {StatusCode::IO_ERROR,
+          "the target has lost this node's marker; " + std::string(target.advice()) +
+              ", or run `kvctl service backup accept-target` to use it as it is"};
+}
 
 std::unique_ptr<Target> make_folder_target(std::string directory, BackupNames names,
                                            NodeLink& link);

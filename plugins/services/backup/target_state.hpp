@@ -48,6 +48,12 @@ class TargetState {
     }
     std::filesystem::create_directories(scratch(), ignored);
   }
+  // Requires the lock.
+  void clear_scratch() const {
+    std::error_code ignored;  // the next temporary file reports it
+    std::filesystem::remove_all(scratch(), ignored);
+    std::filesystem::create_directories(scratch(), ignored);
+  }
   // Excludes other threads, and the other instance of the service during a reload.
   Result<ScopedFd> lock(NodeLink& link) const {
     std::error_code ignored;  // open() reports it

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "admin/backup_command.hpp"
+#include "admin/backup_history_commands.hpp"
 #include "admin/backup_source_commands.hpp"
 #include "admin/command_arguments.hpp"
 #include "admin/current_data.hpp"
@@ -168,10 +169,12 @@ struct Command {
   std::string_view name;
   Answer (*run)(CommandScope scope, std::string_view arguments);
 };
-constexpr std::array<Command, 16> kCommands = {{{"backup", &run_backup_command},
+constexpr std::array<Command, 18> kCommands = {{{"backup", &run_backup_command},
                                                 {"backup-check", &run_backup_check},
                                                 {"backup-close", &run_backup_close},
                                                 {"backup-done", &run_backup_done},
+                                                {"backup-history", &run_backup_history},
+                                                {"backup-history-check", &run_backup_history_check},
                                                 {"backup-list", &run_backup_list},
                                                 {"backup-open", &run_backup_open},
                                                 {kBackupReadCommand, &run_backup_read},

@@ -12,14 +12,6 @@
 namespace kvhost::host {
 namespace {
 
-Status check_is_backup_service(CommandScope scope, const std::string& command) {
-  if (is_service_session(scope.call.facts().session)) return {};
-  return {StatusCode::FORBIDDEN,
-          command +
-              ": only a service can run this command; use `kvctl backup create`, or "
-              "configure the service backup and run `kvctl service backup now`"};
-}
-
 Result<std::string> backup_directory_of(const CommandArguments& arguments) {
   KVHOST_TRY_ASSIGN(std::string directory, arguments.required_text("directory"));
   if (support::has_url_part(directory)) {
@@ -30,6 +22,14 @@ Result<std::string> backup_directory_of(const CommandArguments& arguments) {
 }
 
 }  // namespace
+
+Status check_is_backup_service(CommandScope scope, const std::string& command) {
+  if (is_service_session(scope.call.facts().session)) return {};
+  return {StatusCode::FORBIDDEN,
+          command +
+              ": only a service can run this command; use `kvctl backup create`, or "
+              "configure the service backup and run `kvctl service backup now`"};
+}
 
 boost::json::object backup_identity_json(const engine::DatabaseIdentity& identity) {
   const auto text = [](uint64_t id) { return id == 0 ? "" : engine::identity_text(id); };
@@ -71,6 +71,11 @@ Result<boost::json::object> run_backup_list(CommandScope scope, std::string_view
     if (!engine::check_backup_name(name)) continue;
     const auto identity = engine::stored_identity(files, std::filesystem::path(directory) / name);
     if (identity) backups[name] = backup_identity_json(*identity);
+  }
+  KVHOST_TRY_ASSIGN(const auto entries, engine::list_backups(files, directory));
+  for (const engine::BackupEntry& entry : entries) {
+    if (!entry.status || !backups.contains(entry.name)) continue;
+    backups[entry.name].as_object()["version"] = entry.info.last_sequence;
   }
   return boost::json::object{{"backups", std::move(backups)}};
 }

@@ -20,6 +20,7 @@ Result<boost::json::object> run_backup_list(CommandScope scope, std::string_view
 Result<boost::json::object> run_backup_check(CommandScope scope, std::string_view text);
 Result<boost::json::object> run_backup_done(CommandScope scope, std::string_view text);
 
+Status check_is_backup_service(CommandScope scope, const std::string& command);
 // The members `database` and `incarnation`, which are empty if there is no identity.
 boost::json::object backup_identity_json(const engine::DatabaseIdentity& identity);
 

@@ -283,6 +283,34 @@ Result<std::vector<BadObject>> Remote::download(const Listing& listing,
   });
 }
 
+Status Remote::upload_directory(const std::string& directory, const std::string& folder) const {
+  KVHOST_TRY_ASSIGN(const FileSizes files, local_files_below(directory));
+  const RemotePath path = root_ / folder;
+  KVHOST_TRY(rclone_
+                 .run("upload to " + path.text,
+                      {"copy", "--ignore-times", "--no-traverse", directory, path.for_rclone()})
+                 .status());
+  KVHOST_TRY_ASSIGN(const FileSizes found, objects_in(folder));
+  for (const auto& [name, bytes] : files) {
+    if (found.contains(name) && found.at(name) == bytes) continue;
+    return {StatusCode::IO_ERROR,
+            (path / name).text + " is missing or incomplete after its upload"};
+  }
+  return {};
+}
+
+Status Remote::download_objects(const std::set<std::string>& paths,
+                                const std::string& directory) const {
+  return with_file_errors([&] {
+    const Scratch folder(scratch_);
+    return rclone_
+        .run("download files from " + root_.text,
+             {"copy", "--files-from-raw", folder.write("wanted", lines_of(paths)),
+              root_.for_rclone(), directory})
+        .status();
+  });
+}
+
 Status Remote::remove_objects(const std::set<std::string>& paths) const {
   if (paths.empty()) return {};
   return with_file_errors([&] {

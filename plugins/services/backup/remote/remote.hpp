@@ -22,6 +22,7 @@
 #include <utility>
 #include <vector>
 
+#include "remote/history_layout.hpp"
 #include "remote/listing.hpp"
 #include "remote/rclone.hpp"
 
@@ -88,6 +89,18 @@ class Remote {
   // Removes the files of interrupted uploads from the pool of `next`, unless `next` needs them.
   Status sweep(const Listing& next) const;
 
+  // ---- Objects outside the pools, by their paths below the root.
+
+  // A missing folder is empty.
+  Result<FileSizes> objects_below(const std::string& folder) const {
+    return objects_in(folder, {"--recursive"});
+  }
+  // Uploads the files of a local directory into `folder`, and checks their sizes there.
+  Status upload_directory(const std::string& directory, const std::string& folder) const;
+  // Puts each object at its path below `directory`. A missing object is not an error.
+  Status download_objects(const std::set<std::string>& paths, const std::string& directory) const;
+  Status remove_objects(const std::set<std::string>& paths) const;
+
  private:
   // The size of each object that `rclone lsf` finds with these flags. A missing folder is empty.
   Result<std::map<std::string, uint64_t>> objects_in(const std::string& folder,
@@ -103,7 +116,6 @@ class Remote {
                          const RemoteContents& rest) const;
   Status upload_files(const Listing& listing, const FileSupplier& supply) const;
   Status remove_unlisted(std::set<std::string> paths, const RemoteContents& contents) const;
-  Status remove_objects(const std::set<std::string>& paths) const;
 
   RemotePath root_;
   Rclone rclone_;
