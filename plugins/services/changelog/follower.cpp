@@ -61,13 +61,24 @@ Status Follower::run() {
   call.space = settings_.space;
   call.read_level = ReadLevel::kLocal;
   // A position ahead of the store means that older data was restored.
-  KVHOST_TRY_ASSIGN(const uint64_t newest, list_prefix(call, settings_.prefixes.front(), nullptr));
+  KVHOST_TRY_ASSIGN(const uint64_t newest, newest_version(call, files.position().value_or(0)));
   if (files.position() && *files.position() <= newest) {
     Status ended = follow(files, call);
     if (ended.code() != StatusCode::COMPACTED) return ended;
   }
   KVHOST_TRY(write_listing(files, call));
   return follow(files, call);
+}
+
+// After a crash, a member is behind its own position until its cluster has committed the log again.
+Result<uint64_t> Follower::newest_version(Call call, uint64_t position) {
+  KVHOST_TRY_ASSIGN(const uint64_t local, list_prefix(call, settings_.prefixes.front(), nullptr));
+  if (local >= position) return local;
+  if (is_draining_) return Status(StatusCode::DRAINING, "the service is stopping");
+  call.read_level = ReadLevel::kDefault;
+  Result<uint64_t> current = list_prefix(call, settings_.prefixes.front(), nullptr);
+  if (current) return current;
+  return Status(StatusCode::STARTING, current.error().message());
 }
 
 Status Follower::commit(ChangeFiles& files, uint64_t version) {

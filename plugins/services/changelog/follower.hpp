@@ -29,6 +29,7 @@ class Follower {
   uint64_t position() const { return position_; }
 
  private:
+  Result<uint64_t> newest_version(Call call, uint64_t position);
   Status follow(ChangeFiles& files, Call call);
   Status write_listing(ChangeFiles& files, Call call);
   Result<uint64_t> list_prefix(const Call& call, const std::string& prefix, ChangeFiles* files);
