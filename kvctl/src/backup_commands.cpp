@@ -5,6 +5,7 @@
 #include <fstream>
 
 #include "backup/place.hpp"
+#include "backup/point_in_time.hpp"
 #include "command_table.hpp"
 #include "data_owner.hpp"
 #include "kvhost/engine/clock.hpp"
@@ -45,8 +46,10 @@ json::object info_json(const backup::Listing& info) {
   return facts;
 }
 
-void show_info(Invocation& call, const std::string& path, const WrittenBackup& made) {
+void show_info(Invocation& call, const std::string& path, const WrittenBackup& made,
+               const json::object& more = {}) {
   json::object facts = info_json(made.listing);
+  facts.insert(more.begin(), more.end());
   if (made.uploaded_bytes) facts["uploaded_bytes"] = *made.uploaded_bytes;
   facts["path"] = path;
   std::string text = "OK\n" + flat_text(facts);
@@ -149,20 +152,16 @@ Result<engine::VerifyReport> verify_set(BackupPlace& place, const std::string& n
     const std::string member = backup::member_name(name, shard);
     const Status belongs = check_member(entries, name, set, shard);
     const Result<engine::VerifyReport> one = belongs ? place.verify(member) : belongs;
-    if (!one) {
-      all.damage.push_back({place.path_of(member), one.error().message()});
-      continue;
-    }
-    all.manifest_records += one->manifest_records;
-    all.tables += one->tables;
-    all.table_bytes += one->table_bytes;
-    all.records += one->records;
-    all.range_tombstones += one->range_tombstones;
-    all.last_sequence = std::max(all.last_sequence, one->last_sequence);
-    all.damage.insert(all.damage.end(), one->damage.begin(), one->damage.end());
-    all.notes.insert(all.notes.end(), one->notes.begin(), one->notes.end());
+    add_report(all, place.path_of(member), one);
   }
   return all;
+}
+
+Result<engine::VerifyReport> verify_one(Invocation& call) {
+  KVHOST_TRY_ASSIGN(const NamedBackup backup, open_backup(call, call.arguments[0]));
+  KVHOST_TRY_ASSIGN(const auto set, backup.place->set_named(backup.name));
+  return set.shards.empty() ? backup.place->verify(backup.name)
+                            : verify_set(*backup.place, backup.name, set);
 }
 
 // The name of the backup to restore, which --shard chooses from a set.
@@ -209,16 +208,24 @@ Status restore(Invocation& call, bool as_seed) {
   KVHOST_TRY_ASSIGN(const bool is_there, files.exists(place));
   std::string target = call.arguments[1];
   while (target.size() > 1 && target.ends_with('/')) target.pop_back();
-  KVHOST_TRY_ASSIGN(const NamedBackup backup, open_backup(call, call.arguments[0]));
-  KVHOST_TRY_ASSIGN(const std::string name, chosen_backup(call, backup));
-  KVHOST_TRY_ASSIGN(const auto info, backup.place->restore(name, target));
+  NamedBackup backup;
+  Recovery restored;
+  if (call.has("before") || call.has("latest")) {
+    KVHOST_TRY_ASSIGN(backup.place, open_place(call, call.arguments[0]));
+    KVHOST_TRY_ASSIGN(restored, restore_point_in_time(call, *backup.place, target));
+  } else {
+    if (call.has("database")) return call.usage("--database needs --before or --latest");
+    KVHOST_TRY_ASSIGN(backup, open_backup(call, call.arguments[0]));
+    KVHOST_TRY_ASSIGN(const std::string name, chosen_backup(call, backup));
+    KVHOST_TRY_ASSIGN(restored.backup, backup.place->restore(name, target, {}));
+  }
   if (as_seed) KVHOST_TRY(host::make_seed(target));
   if (backup.place->has_marker()) KVHOST_TRY(leave_restore_note(target));
   // A new directory gets the owner of its parent.
   const std::string like = is_there ? place : std::filesystem::path(place).parent_path().string();
   KVHOST_TRY(give_to_owner_of(like, place)
                  .with_context("the backup was restored, but its files are still owned by root"));
-  show_info(call, target, {info});
+  show_info(call, target, {restored.backup}, restored.reached);
   if (as_seed && call.format == Format::kText) {
     call.streams.out << "This node will be the seed (first node) of a new cluster. Start the other "
                         "nodes with empty data directories.\n";
@@ -247,6 +254,7 @@ Status run_backup_create(Invocation& call) {
 Status run_backup_list(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto place, open_place(call, call.arguments[0]));
   KVHOST_TRY_ASSIGN(const auto entries, place->list());
+  KVHOST_TRY_ASSIGN(const auto archives, read_archives(*place, entries));
   json::array list;
   std::vector<std::vector<std::string>> rows = {
       {"NAME", "CREATED", "SEQUENCE", "FILES", "SIZE", "DATABASE", "INCARNATION"}};
@@ -259,6 +267,7 @@ Status run_backup_list(Invocation& call) {
     }
     json::object& one = list.emplace_back(info_json(*info)).as_object();
     one["name"] = name;
+    add_restorable_end(archives, *info, one);
     if (!info->shards.empty()) {
       sets += name + " is a matching set of " + boost::algorithm::join(info->shards, ", ");
       for (const std::string& shard : info->shards) {
@@ -280,18 +289,22 @@ Status run_backup_list(Invocation& call) {
     call.streams.out << json::serialize(list) << '\n';
   } else {
     call.print_table(rows);
-    call.streams.out << sets;
+    call.streams.out << sets << restorable_text(archives);
   }
   return {};
 }
 
 Status run_backup_verify(Invocation& call) {
-  KVHOST_TRY_ASSIGN(const NamedBackup backup, open_backup(call, call.arguments[0]));
-  KVHOST_TRY_ASSIGN(const auto set, backup.place->set_named(backup.name));
-  KVHOST_TRY_ASSIGN(const auto report, set.shards.empty()
-                                           ? backup.place->verify(backup.name)
-                                           : verify_set(*backup.place, backup.name, set));
-  return show_report(call, report, call.arguments[0]);
+  const auto report = verify_one(call);
+  if (report) return show_report(call, *report, call.arguments[0]);
+  if (report.error().code() != StatusCode::INVALID_ARGUMENT) return report.error();
+  // The argument may be a place with a history.
+  const auto place = open_place(call, call.arguments[0]);
+  if (!place || (*place)->history_files().value_or(backup::FileSizes()).empty()) {
+    return report.error();
+  }
+  KVHOST_TRY_ASSIGN(const engine::VerifyReport all, verify_place(**place));
+  return show_report(call, all, call.arguments[0]);
 }
 
 Status run_backup_remove(Invocation& call) {

@@ -10,10 +10,18 @@ constexpr std::string_view kOffline = "offline";
 constexpr std::string_view kPlugins = "plugins";
 constexpr std::string_view kTools = "tools";
 
-constexpr OptionSpec kShardOfSet = {"shard", "SHARD", "the shard to restore, if BACKUP is a set"};
 constexpr OptionSpec kConfigForPlugin = {
     "config", "FILE",
     "the node's configuration file, if its replication plugin is not in the default directories"};
+
+std::vector<OptionSpec> restore_options() {
+  return {{"shard", "SHARD", "the shard to restore, if BACKUP holds several"},
+          {"before", "TIME|VERSION",
+           "restore the state just before this time or version; BACKUP is the backup service's "
+           "directory or remote"},
+          {"latest", "", "like --before, but restore as far as the copied history reaches"},
+          {"database", "ID", "the database for --before or --latest, if BACKUP holds several"}};
+}
 
 std::vector<CommandSpec> node_commands() {
   return {
@@ -154,7 +162,8 @@ std::vector<CommandSpec> node_commands() {
        {},
        &run_backup_verify,
        "Exits with code 5 if the backup is corrupt. A backup on a remote is downloaded to TMPDIR, "
-       "by default /var/tmp."},
+       "by default /var/tmp. If BACKUP is the backup service's directory or remote and has a "
+       "history, the command checks all its backups and the chain of history files."},
       {kBackups,
        "backup remove",
        "BACKUP",
@@ -165,13 +174,8 @@ std::vector<CommandSpec> node_commands() {
        &run_backup_remove,
        "On a remote, it also removes the files that no other backup needs. Do not run it while a "
        "backup of the same database is being uploaded there."},
-      {kBackups,
-       "backup restore",
-       "BACKUP DATA_DIR",
-       "restore a backup into a data directory",
-       2,
-       2,
-       {kShardOfSet},
+      {kBackups, "backup restore", "BACKUP DATA_DIR",
+       "restore a backup, or a point in time, into a data directory", 2, 2, restore_options(),
        &run_backup_restore,
        "DATA_DIR must be empty or not exist. It becomes a usable database only when the restore "
        "completes."},
@@ -247,13 +251,8 @@ std::vector<CommandSpec> cluster_commands() {
        "Applies the node's whole replication log, deletes the log, and makes the node the seed "
        "(first node) of a new cluster. Writes that this node did not receive are lost. Start the "
        "other nodes with empty data directories."},
-      {kCluster,
-       "cluster restore",
-       "BACKUP DATA_DIR",
-       "restore a backup as the seed (first node) of a new cluster",
-       2,
-       2,
-       {kShardOfSet},
+      {kCluster, "cluster restore", "BACKUP DATA_DIR",
+       "restore a backup as the seed (first node) of a new cluster", 2, 2, restore_options(),
        &run_cluster_restore,
        "Run this for one node only, and start the others with empty data directories."},
   };

@@ -1,10 +1,25 @@
 #include "verify_report.hpp"
 
+#include <algorithm>
+
 #include "text.hpp"
 
 namespace kvhost::kvctl {
 
 namespace json = boost::json;
+
+void add_report(engine::VerifyReport& all, const std::string& path,
+                const Result<engine::VerifyReport>& one) {
+  if (!one) return all.damage.push_back({path, one.error().message()});
+  all.manifest_records += one->manifest_records;
+  all.tables += one->tables;
+  all.table_bytes += one->table_bytes;
+  all.records += one->records;
+  all.range_tombstones += one->range_tombstones;
+  all.last_sequence = std::max(all.last_sequence, one->last_sequence);
+  all.damage.insert(all.damage.end(), one->damage.begin(), one->damage.end());
+  all.notes.insert(all.notes.end(), one->notes.begin(), one->notes.end());
+}
 
 Status show_report(Invocation& call, const engine::VerifyReport& report, const std::string& what) {
   json::object facts{{"whole", report.is_whole()},

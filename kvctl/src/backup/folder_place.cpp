@@ -96,9 +96,18 @@ class FolderPlace final : public BackupPlace {
     return engine::verify_backup(files_, path_of(name));
   }
 
-  Result<backup::Listing> restore(const std::string& name, const std::string& data_dir) override {
-    KVHOST_TRY_ASSIGN(const auto info, engine::restore_backup(files_, path_of(name), data_dir));
+  Result<backup::Listing> restore(const std::string& name, const std::string& data_dir,
+                                  const engine::RestoreStep& step) override {
+    KVHOST_TRY_ASSIGN(const auto info,
+                      engine::restore_backup(files_, path_of(name), data_dir, step));
     return listing_of(info, path_of(name));
+  }
+
+  Result<backup::FileSizes> history_files() override {
+    return backup::local_files_below(path_of(backup::kHistoryFolder));
+  }
+  Result<std::string> fetch(std::span<const engine::ArchivedFile> upcoming) override {
+    return upcoming.front().path;
   }
 
   Result<backup::Removal> remove(const std::vector<std::string>& names) override {

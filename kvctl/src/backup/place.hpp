@@ -11,6 +11,7 @@
 #include <string>
 
 #include "backup/source.hpp"
+#include "kvhost/engine/archive.hpp"
 #include "kvhost/engine/backup.hpp"
 
 namespace kvhost::kvctl {
@@ -40,7 +41,12 @@ class BackupPlace {
                                       BackupSource& source) = 0;
   virtual Status write_set(const backup::Listing& set) = 0;
   virtual Result<engine::VerifyReport> verify(const std::string& name) = 0;
-  virtual Result<backup::Listing> restore(const std::string& name, const std::string& data_dir) = 0;
+  virtual Result<backup::Listing> restore(const std::string& name, const std::string& data_dir,
+                                          const engine::RestoreStep& step) = 0;
+  // By their paths below the folder backup::kHistoryFolder.
+  virtual Result<backup::FileSizes> history_files() = 0;
+  // See Archive::fetch. The files' paths are those of path_of().
+  virtual Result<std::string> fetch(std::span<const engine::ArchivedFile> upcoming) = 0;
   // Removes backups and records of sets. A name that is not there is not an error.
   virtual Result<backup::Removal> remove(const std::vector<std::string>& names) = 0;
   // Removes a backup that this command has written, but not the files that others may share.

@@ -92,16 +92,43 @@ class RemotePlace final : public BackupPlace {
     });
   }
 
-  Result<backup::Listing> restore(const std::string& name, const std::string& data_dir) override {
+  Result<backup::Listing> restore(const std::string& name, const std::string& data_dir,
+                                  const engine::RestoreStep& step) override {
     KVHOST_TRY_ASSIGN(backup::Listing listing, find(name));
-    const auto fetch = [&](const std::string& directory) -> Status {
+    const auto download = [&](const std::string& directory) -> Status {
       KVHOST_TRY_ASSIGN(const auto bad, remote_.download(listing, directory));
       if (bad.empty()) return {};
       return {StatusCode::CORRUPTION,
               bad.front().path + ": " + bad.front().problem + "; restore another backup"};
     };
-    KVHOST_TRY(engine::restore_received_backup(files_, info_of(listing), fetch, data_dir));
+    KVHOST_TRY(engine::restore_received_backup(files_, info_of(listing), download, data_dir, step));
     return listing;
+  }
+
+  Result<backup::FileSizes> history_files() override {
+    return remote_.objects_below(backup::kHistoryFolder);
+  }
+
+  // Starting rclone for each file would take longer than the transfer.
+  Result<std::string> fetch(std::span<const engine::ArchivedFile> upcoming) override {
+    constexpr uint64_t kFetchBytes = uint64_t{256} << 20;
+    const auto object = [&](const engine::ArchivedFile& file) {
+      return file.path.substr(path_of("").size());
+    };
+    return backup::with_file_errors([&]() -> Result<std::string> {
+      if (!fetched_.contains(object(upcoming.front()))) {
+        fetched_.clear();
+        fetched_folder_.reset();
+        fetched_folder_ = std::make_unique<backup::Scratch>(scratch_);
+        uint64_t bytes = 0;
+        for (auto file = upcoming.begin(); file != upcoming.end() && bytes < kFetchBytes; ++file) {
+          if (!file->is_empty()) fetched_.insert(object(*file));
+          bytes += file->bytes;
+        }
+        KVHOST_TRY(remote_.download_objects(fetched_, fetched_folder_->path()));
+      }
+      return fetched_folder_->path() + "/" + object(upcoming.front());
+    });
   }
 
   Result<backup::Removal> remove(const std::vector<std::string>& names) override {
@@ -131,6 +158,8 @@ class RemotePlace final : public BackupPlace {
   const std::string scratch_;
   const std::shared_ptr<BackupSource*> active_;
   std::unique_ptr<backup::RemoteContents> contents_;
+  std::set<std::string> fetched_;
+  std::unique_ptr<backup::Scratch> fetched_folder_;
 };
 
 }  // namespace

@@ -1,0 +1,116 @@
+// Chooses the database and the target of a point-in-time recovery, and refuses a move's middle.
+#include "backup/point_in_time.hpp"
+
+#include "kvhost/abi/store.h"
+#include "kvhost/engine/clock.hpp"
+#include "kvhost/moment_text.hpp"
+#include "kvhost/shard_map.hpp"
+#include "kvhost/time_text.hpp"
+#include "text.hpp"
+
+namespace kvhost::kvctl {
+namespace {
+
+// Whether a shard's records show a move. Once the handover is complete, only the clean-up is left.
+class MoveRecords {
+ public:
+  void put(std::string_view key, std::string_view value) {
+    if (key == shard_keys::kMap) {
+      const auto map = decode_shard_record<ShardMap>(value, key);
+      is_planned_ = map && !map->moves.empty();
+    } else if (key == shard_keys::kOwnership) {
+      const MoveStage stage =
+          decode_shard_record<Ownership>(value, key).value_or(Ownership()).stage;
+      takes_part_ = stage != MoveStage::kIdle && stage != MoveStage::kCleaning &&
+                    stage != MoveStage::kDropping;
+    }
+  }
+  bool show_move() const { return is_planned_ || takes_part_; }
+
+ private:
+  bool is_planned_ = false;
+  bool takes_part_ = false;
+};
+
+Status check_is_outside_move(const engine::Archive& archive, const engine::RecoveryPlan& plan,
+                             const std::string& directory) {
+  auto& files = engine::posix_file_system();
+  MoveRecords restored;
+  for (const std::string_view key : {shard_keys::kMap, shard_keys::kOwnership}) {
+    KVHOST_TRY_ASSIGN(const auto value,
+                      engine::read_restored_key(files, directory, KVH_SERVICE_SPACE, key));
+    if (value) restored.put(key, *value);
+  }
+  if (!restored.show_move()) return {};
+  MoveRecords replayed;
+  uint64_t began_ms = 0;
+  const Status read = engine::read_archived_puts(
+      files, archive, plan, KVH_SERVICE_SPACE,
+      [&](std::string_view key, std::string_view value, uint64_t time_ms) {
+        const bool was_moving = replayed.show_move();
+        replayed.put(key, value);
+        if (!was_moving) began_ms = replayed.show_move() ? time_ms : 0;
+      });
+  const std::string text = "slots were moving at that point, so the shards would not match; ";
+  if (!read || began_ms == 0) {
+    return {StatusCode::CONFLICT,
+            text + "the history does not reach back to the move's start, so choose a later time"};
+  }
+  return {StatusCode::CONFLICT, text + "restore all shards with --before " +
+                                    utc_time_text(began_ms) +
+                                    ", when the move began, or choose a time after the move"};
+}
+
+Result<const engine::Archive*> chosen_archive(Invocation& call, const Archives& archives) {
+  const std::string& place = call.arguments[0];
+  if (archives.empty()) {
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  place +
+                      " has no history files; specify the directory or remote of the service "
+                      "backup, which copies them if the node has a [history] retention");
+  }
+  std::vector<const engine::Archive*> matches;
+  std::string choices;
+  for (const auto& [database, one] : archives) {
+    choices += (choices.empty() ? "" : ", ") + database;
+    if (!one.shard.empty()) choices += " (" + printable(one.shard) + ")";
+    if (call.option("database").value_or(database) == database &&
+        call.option("shard").value_or(one.shard) == one.shard) {
+      matches.push_back(&one.archive);
+    }
+  }
+  if (matches.size() == 1) return matches.front();
+  return call.usage("choose one database with --database or --shard; " + place +
+                    " has the history of " + choices);
+}
+
+}  // namespace
+
+Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
+                                       const std::string& data_dir) {
+  std::optional<Moment> before;
+  if (const auto text = call.option("before")) {
+    if (call.has("latest")) return call.usage("--before and --latest exclude each other");
+    const Result<Moment> parsed = parse_moment(*text);
+    if (!parsed) return call.usage("--before: " + parsed.error().message());
+    before = *parsed;
+  }
+  KVHOST_TRY_ASSIGN(const Listings backups, place.list());
+  KVHOST_TRY_ASSIGN(const Archives archives, read_archives(place, backups));
+  KVHOST_TRY_ASSIGN(const engine::Archive* const archive, chosen_archive(call, archives));
+  auto& files = engine::posix_file_system();
+  KVHOST_TRY_ASSIGN(
+      const engine::RecoveryPlan plan,
+      engine::plan_recovery(files, *archive, before, engine::system_clock().wall_ms()));
+  const auto step = [&](const std::string& directory) -> Result<uint64_t> {
+    KVHOST_TRY_ASSIGN(const uint64_t seen, engine::roll_forward(files, *archive, plan, directory));
+    KVHOST_TRY(check_is_outside_move(*archive, plan, directory));
+    return seen;
+  };
+  KVHOST_TRY_ASSIGN(backup::Listing base, place.restore(plan.backup.name, data_dir, step));
+  return Recovery{std::move(base),
+                  {{"restored_version", plan.target.version},
+                   {"restored_time", utc_time_text(plan.target.time_ms)}}};
+}
+
+}  // namespace kvhost::kvctl

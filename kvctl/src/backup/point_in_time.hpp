@@ -1,0 +1,39 @@
+// Point-in-time recovery from a place in which the service backup keeps history files.
+//
+// Threads:   one.
+// Lifetime:  the archives borrow their place.
+// Errors:    those of the place and of kvhost/engine/archive.hpp.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "backup/place.hpp"
+
+namespace kvhost::kvctl {
+
+struct DatabaseArchive {
+  engine::Archive archive;
+  std::string shard;  // empty unless the database is a shard
+};
+// By database id. A database without history files has no archive.
+using Archives = std::map<std::string, DatabaseArchive>;
+
+Result<Archives> read_archives(BackupPlace& place, const Listings& backups);
+// One line for each interval that has a history.
+std::string restorable_text(const Archives& archives);
+// Adds `restorable_to` if history files continue the backup.
+void add_restorable_end(const Archives& archives, const backup::Listing& backup,
+                        boost::json::object& facts);
+// Checks all backups and all history files.
+Result<engine::VerifyReport> verify_place(BackupPlace& place);
+
+struct Recovery {
+  backup::Listing backup;  // from which it started
+  boost::json::object reached;
+};
+// Follows the options --before, --latest, --database and --shard.
+Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
+                                       const std::string& data_dir);
+
+}  // namespace kvhost::kvctl
