@@ -1,10 +1,13 @@
 // Chooses the database and the target of a point-in-time recovery, and refuses a move's middle.
 #include "backup/point_in_time.hpp"
 
+#include <filesystem>
+
 #include "kvhost/abi/store.h"
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/moment_text.hpp"
 #include "kvhost/shard_map.hpp"
+#include "kvhost/size_text.hpp"
 #include "kvhost/time_text.hpp"
 #include "text.hpp"
 
@@ -84,6 +87,20 @@ Result<const engine::Archive*> chosen_archive(Invocation& call, const Archives& 
                     " has the history of " + choices);
 }
 
+Status with_space_needed(const Status& failure, const backup::Listing& base,
+                         const engine::RecoveryPlan& plan, const std::string& data_dir) {
+  uint64_t bytes = base.bytes();
+  for (const engine::RecoveryPlan::Leg& leg : plan.legs) {
+    for (const engine::ArchivedFile& file : leg.files) bytes += file.bytes;
+  }
+  auto& files = engine::posix_file_system();
+  Result<uint64_t> free = files.free_bytes(data_dir);
+  if (!free) free = files.free_bytes(std::filesystem::absolute(data_dir).parent_path());
+  return failure.with_message(failure.message() + "; the backup and its history have " +
+                              rounded_size_text(bytes) + ", and " +
+                              rounded_size_text(free.value_or(0)) + " is free");
+}
+
 }  // namespace
 
 Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
@@ -107,8 +124,12 @@ Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
     KVHOST_TRY(check_is_outside_move(*archive, plan, directory));
     return seen;
   };
-  KVHOST_TRY_ASSIGN(backup::Listing base, place.restore(plan.backup.name, data_dir, step));
-  return Recovery{std::move(base),
+  Result<backup::Listing> base = place.restore(plan.backup.name, data_dir, step);
+  if (base.status().code() == StatusCode::NO_SPACE) {
+    return with_space_needed(base.error(), *backups.at(plan.backup.name), plan, data_dir);
+  }
+  KVHOST_TRY(base.status());
+  return Recovery{std::move(*base),
                   {{"restored_version", plan.target.version},
                    {"restored_time", utc_time_text(plan.target.time_ms)}}};
 }

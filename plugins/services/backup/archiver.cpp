@@ -14,6 +14,8 @@ constexpr std::chrono::milliseconds kShortestRound{250};
 // The node is starting, the first backup is not complete, or its data may be outdated. Backups
 // report such states, so a round does not.
 constexpr std::string_view kNotYet = "not-yet";
+// The status shows a gap, but it is not a failure of the round.
+constexpr std::string_view kGap = "gap";
 
 Status not_yet(const std::string& why) {
   return Status(StatusCode::CONFLICT, why).with_reason(kNotYet);
@@ -63,7 +65,7 @@ Status Archiver::copy_now() {
                            code == StatusCode::STARTING || code == StatusCode::DRAINING ||
                            code == StatusCode::CANCELLED;
   const std::lock_guard lock(mutex_);
-  if (!is_expected) schedule_.settings().failures.add();
+  if (!is_expected && copied.reason() != kGap) schedule_.settings().failures.add();
   if (!is_expected && problem_.empty()) schedule_.settings().log.error(copied.message());
   problem_ = is_expected ? std::string() : copied.message();
   return copied;
@@ -149,9 +151,11 @@ Status Archiver::write_mark(Round& round, const std::string& name) {
   }
   const std::optional<uint64_t> gap = round.rules.gap_before(mark.last, std::move(files));
   schedule_.require_backup(gap.value_or(0));
+  if (!round.rules.has_backup()) return not_yet("the database needs its first backup there");
   if (gap) {
-    return not_yet("no backup leads to version " + std::to_string(*gap) +
-                   ", so the history needs a new backup");
+    return Status(StatusCode::CONFLICT, "the history has a gap before version " +
+                                            std::to_string(*gap + 1) + ", and needs a new backup")
+        .with_reason(kGap);
   }
   const Scratch staged(state_.scratch());
   staged.write(name, "");

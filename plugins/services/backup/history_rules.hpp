@@ -63,6 +63,7 @@ class HistoryRules {
     }
   }
 
+  bool has_backup() const { return newest_.has_value(); }
   // Until the running incarnation has a backup, its chain may lead through any other.
   bool is_needed(const HistoryName& file) const {
     const auto oldest = oldest_.find(file.incarnation);

@@ -124,6 +124,8 @@ class Directory(Recovery, FieldTest):
         name = now(node)
         version = put(node, "b")
         reach = datetime.fromisoformat(copy_history(node).replace("Z", "+00:00"))
+        for command in ("backup-history", "backup-history-check"):
+            self.assertEqual(node.request("POST", f"/v1/admin/{command}", "{}").status, 403)
         node.kill()
         available = f".*available: .*versions 1 to {version} "
         for target, cause in [("2999-01-01T00:00:00Z", "in the future" + available),
@@ -193,12 +195,23 @@ class Directory(Recovery, FieldTest):
             self.assertIn("needs a new backup",
                           refusal(node.kvctl("service", "backup", "copy-history", check=False)))
         self.assertEqual(len(listed(self.place)), 2)
+        self.assertIn("has a gap", live.ask(node, "backup", "status")["problems"][0])
         now(node)
         put(node, "last")
         copy_history(node)
         restore(self.place, node, "--latest")
         self.assertEqual(set(node.start().wait_ready().get_all()),
                          {"unrecorded", "recorded", "last"})
+
+    def test_a_corrupt_file_is_not_copied(self):
+        node = self.configure(interval="1h").start().wait_ready()
+        copy_history(node)
+        put(node, "a", "a" * 200)
+        node.stop()
+        closed, = node.data.glob("history/*-*.log")
+        flip_bytes(closed, closed.stat().st_size - 100)
+        copy_history(node.start().wait_ready())
+        self.assertEqual((files_in(self.far), len(listed(self.place))), ([], 2))
 
     def test_files_are_copied_without_a_command_but_not_without_the_marker(self):
         node = self.configure(interval="1h")
