@@ -33,7 +33,7 @@ Result<Moment> moment_option(Invocation& call, const std::string& name, const In
     return Status(StatusCode::INVALID_ARGUMENT,
                   place + " has no version for this shard; add one, or use --shard");
   }
-  const auto moment = parse_moment_option(place, text, [&] { return interval.present.now_ms; });
+  auto moment = parse_moment_option(place, text, [&] { return interval.present.now_ms; });
   if (!moment) return call.usage(moment.error().message());
   if (moment->is_time() || is_only_shard) return moment;
   return call.usage(place +

@@ -98,7 +98,7 @@ class UndoReport {
       out << "and " << listed_ - kMostKeysOnScreen << " more; redirect the output to list all\n";
     }
     out << (is_complete ? "" : "before the error, ") << (is_dry_ ? "would restore " : "restored ")
-        << count_text(count(UndoAction::kRestore), "key")
+        << (is_complete ? "" : "at least ") << count_text(count(UndoAction::kRestore), "key")
         << (is_dry_ ? " and delete " : " and deleted ") << count(UndoAction::kDelete);
     if (const uint64_t keys = count(UndoAction::kLeaveAlone)) {
       out << "; " << count_text(keys, "key") << " left alone because of later writes";

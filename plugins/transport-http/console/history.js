@@ -1,4 +1,5 @@
 // Lists the earlier values of one key, newest first, in the editor.
+/* global BigInt */
 import { ApiError, base64, call, messageOf, readChanges } from "./api.js";
 import { make, part, preview, say, table } from "./dom.js";
 
@@ -64,7 +65,10 @@ export async function showHistory(name, currentVersion, restore) {
     button.setAttribute("type", "button");
     button.setAttribute("aria-label", `Restore version ${change.version}`);
     button.addEventListener("click", () => restore({
-      op: "put", value: change.value, value_base64: change.value_base64, ttl: change.expiresAt ? secondsLeft() : undefined,
+      op: "put",
+      value: change.value,
+      value_base64: change.value_base64,
+      ttl: change.expiresAt ? secondsLeft() : undefined,
     }));
     return button;
   };
@@ -79,7 +83,8 @@ export async function showHistory(name, currentVersion, restore) {
     ]);
     say("history-note", rows.length === 0 ? "The history has no value of this key."
       : rows.length === MOST_ROWS ? `These are the latest ${MOST_ROWS} changes. kvctl history lists all.` : "");
-    if (rows.length > 0) part("history-list").replaceChildren(table(["Time (UTC)", "Version", "Value", "Action"], rows));
+    if (rows.length === 0) return;
+    part("history-list").replaceChildren(table(["Time (UTC)", "Version", "Value", "Action"], rows));
     part("edit-history").scrollIntoView();
   } catch (error) {
     if (mine === request) say("history-note", messageOf(error));
