@@ -87,6 +87,15 @@ Result<const engine::Archive*> chosen_archive(Invocation& call, const Archives& 
                     " has the history of " + choices);
 }
 
+// Such a backup may be the one that the chain lacks.
+Status with_unreadable_backups(const Status& failure, const Listings& backups) {
+  std::string text = failure.message();
+  for (const auto& [name, backup] : backups) {
+    if (!backup) text += "; the backup " + name + " cannot be read: " + backup.error().message();
+  }
+  return failure.with_message(text);
+}
+
 Status with_space_needed(const Status& failure, const backup::Listing& base,
                          const engine::RecoveryPlan& plan, const std::string& data_dir) {
   uint64_t bytes = base.bytes();
@@ -116,9 +125,10 @@ Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
   KVHOST_TRY_ASSIGN(const Archives archives, read_archives(place, backups));
   KVHOST_TRY_ASSIGN(const engine::Archive* const archive, chosen_archive(call, archives));
   auto& files = engine::posix_file_system();
-  KVHOST_TRY_ASSIGN(
-      const engine::RecoveryPlan plan,
-      engine::plan_recovery(files, *archive, before, engine::system_clock().wall_ms()));
+  const auto planned =
+      engine::plan_recovery(files, *archive, before, engine::system_clock().wall_ms());
+  if (!planned) return with_unreadable_backups(planned.error(), backups);
+  const engine::RecoveryPlan& plan = *planned;
   const auto step = [&](const std::string& directory) -> Result<uint64_t> {
     KVHOST_TRY_ASSIGN(const uint64_t seen, engine::roll_forward(files, *archive, plan, directory));
     KVHOST_TRY(check_is_outside_move(*archive, plan, directory));

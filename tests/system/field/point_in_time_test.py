@@ -145,6 +145,8 @@ class Directory(Recovery, FieldTest):
         self.assertRegex(self.refused("--latest"), f"--database.*{lost}")
         restore(self.place, node, "--latest", "--database", lost)
         self.assertEqual(set(node.start().wait_ready().get_all()), {"a", "b"})
+        flip_bytes(self.place / name / "BACKUP", 30)
+        self.assertIn(f"{name} cannot be read", self.refused("--latest", "--database", lost))
         self.place = self.place / name
         self.assertIn("has no history files", self.refused("--latest"))
 
