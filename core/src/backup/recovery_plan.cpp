@@ -1,7 +1,6 @@
 // Finds the state that a point-in-time recovery restores.
 #include <algorithm>
 #include <map>
-#include <ranges>
 
 #include "backup/archive_links.hpp"
 #include "backup/archive_reader.hpp"
@@ -24,11 +23,11 @@ RestorePoint end_of(const ArchiveRun& run) {
 
 // The last run of the incarnation that was alive most recently.
 RestorePoint newest_point(const ArchiveLinks& links) {
-  const auto newest = std::ranges::max_element(links.runs(), {}, [](const ArchiveRun& run) {
+  auto last = std::ranges::max_element(links.runs(), {}, [](const ArchiveRun& run) {
     return std::max(run.last_ms, run.backups.empty() ? 0 : run.backups.back().created_at_ms);
   });
-  return end_of(*std::ranges::find(links.runs() | std::views::reverse, newest->leg.incarnation,
-                                   [](const ArchiveRun& run) { return run.leg.incarnation; }));
+  while (last + 1 != links.runs().end() && last[1].leg.incarnation == last->leg.incarnation) ++last;
+  return end_of(*last);
 }
 
 class TargetSearch {
@@ -58,7 +57,8 @@ class TargetSearch {
     for (const ArchivedFile& file : run.leg.files) {
       if (!file.is_empty()) write_ms[file.last] = file.last_ms;
     }
-    for (const ArchivedFile& file : run.leg.files | std::views::reverse) {
+    for (std::size_t i = run.leg.files.size(); i-- > 0;) {
+      const ArchivedFile& file = run.leg.files[i];
       const auto known = write_ms.find(file.after);
       RestorePoint point{file.incarnation, file.after,
                          known == write_ms.end() ? file.after_ms : known->second};

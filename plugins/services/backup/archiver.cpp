@@ -103,7 +103,7 @@ Status Archiver::copy() {
     const Status pruned = prune_if_safe();
     return copied ? pruned : copied;
   }
-  const Status marked = write_mark(round, text_member(history, "mark"));
+  Status marked = write_mark(round, text_member(history, "mark"));
   KVHOST_TRY(prune_if_safe());
   return marked;
 }

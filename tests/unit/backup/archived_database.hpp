@@ -116,7 +116,7 @@ class ArchivedDatabase {
     REQUIRE(remove_file_tree(disk, "restored").is_ok());
   }
   Status refusal(std::optional<Moment> before) {
-    const Status status = restore(disk, before, "refused").status();
+    Status status = restore(disk, before, "refused").status();
     CHECK_FALSE(status.is_ok());
     CHECK_FALSE(value_of(disk.exists("refused")));
     CHECK_FALSE(value_of(disk.exists(unfinished_path("refused"))));
