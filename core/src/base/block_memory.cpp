@@ -22,7 +22,7 @@ struct Chunk {
   Chunk* previous = nullptr;
   Chunk* next = nullptr;
   FreeBlock* free = nullptr;
-  std::size_t block_bytes = 0;
+  std::size_t class_index = 0;
   std::size_t used = 0;   // blocks
   std::size_t fresh = 0;  // bytes from the beginning that were handed out once
 };
@@ -30,9 +30,10 @@ struct Chunk {
 // Blocks of one size.
 class SizeClass {
  public:
-  char* take(std::size_t bytes) {
+  char* take(std::size_t index) {
+    const std::size_t bytes = (index + 1) * BlockMemory::kPage;
     MutexLock lock(mutex_);
-    if (with_room_ == nullptr && !add_chunk(bytes)) return nullptr;
+    if (with_room_ == nullptr && !add_chunk(index)) return nullptr;
     Chunk* const chunk = with_room_;
     ++chunk->used;
     char* block = reinterpret_cast<char*>(chunk->free);
@@ -59,14 +60,15 @@ class SizeClass {
 
  private:
   static bool has_room(const Chunk& chunk) {
-    return chunk.free != nullptr || chunk.fresh + chunk.block_bytes <= kHuge;
+    const std::size_t bytes = (chunk.class_index + 1) * BlockMemory::kPage;
+    return chunk.free != nullptr || chunk.fresh + bytes <= kHuge;
   }
-  bool add_chunk(std::size_t bytes) KVHOST_REQUIRES(mutex_) {
+  bool add_chunk(std::size_t index) KVHOST_REQUIRES(mutex_) {
     void* const memory = std::aligned_alloc(kHuge, kHuge);
     if (memory == nullptr) return false;
     ask_for_huge_pages(static_cast<char*>(memory), kHuge);
     auto* const chunk = std::construct_at(static_cast<Chunk*>(memory));
-    chunk->block_bytes = bytes;
+    chunk->class_index = index;
     chunk->fresh = BlockMemory::kPage;
     link(chunk);
     return true;
@@ -88,21 +90,22 @@ class SizeClass {
 };
 
 // Never destroyed: blocks may be given back until the very end.
-SizeClass& class_of(std::size_t footprint) {
+std::array<SizeClass, BlockMemory::kMaxPages>& classes() {
   static auto* const all =
-      std::make_unique<std::array<SizeClass, BlockMemory::kMaxPages + 1>>().release();
-  return (*all)[footprint == BlockMemory::kCompressedBlock ? 0 : footprint / BlockMemory::kPage];
+      std::make_unique<std::array<SizeClass, BlockMemory::kMaxPages>>().release();
+  return *all;
 }
 
 }  // namespace
 
 char* BlockMemory::take(std::size_t bytes) {
-  return class_of(footprint(bytes)).take(footprint(bytes));
+  const std::size_t index = (bytes - 1) / kPage;
+  return classes()[index].take(index);
 }
 
 void BlockMemory::give(char* memory) {
   auto* const chunk = reinterpret_cast<Chunk*>(reinterpret_cast<uintptr_t>(memory) & ~(kHuge - 1));
-  class_of(chunk->block_bytes).give(chunk, memory);
+  classes()[chunk->class_index].give(chunk, memory);
 }
 
 }  // namespace kvhost::engine

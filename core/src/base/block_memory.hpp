@@ -1,7 +1,7 @@
 // Memory for cached blocks, cut from huge pages: a block that is looked for at random then costs
-// one miss of memory, not a second one for its page's address. Sizes are whole pages of 4 KiB, or
-// the limit of a compressed block. What is larger, or would leave more than a quarter of its size
-// empty, comes from the allocator of the process.
+// one miss of memory, not a second one for its page's address. Sizes are whole pages of 4 KiB; what
+// is larger, or would leave more than a quarter of them empty, comes from the allocator of the
+// process.
 //
 // Threads:   any; a short lock per size.
 // Errors:    take() returns null when memory has run out.
@@ -16,12 +16,9 @@ class BlockMemory {
  public:
   static constexpr std::size_t kPage = 4096;
   static constexpr std::size_t kMaxPages = 8;
-  // The default limit of a block in a compressed table, before compression.
-  static constexpr std::size_t kCompressedBlock = kPage + kPage / 8;
 
   // What take() sets aside for `bytes`.
   static constexpr std::size_t footprint(std::size_t bytes) {
-    if (bytes > kPage && bytes <= kCompressedBlock) return kCompressedBlock;
     return (bytes + kPage - 1) / kPage * kPage;
   }
   // True for sizes that are worth cutting. A sanitizer watches blocks one by one instead.
@@ -33,7 +30,7 @@ class BlockMemory {
 #endif
   }
 
-  // At least `bytes`, aligned to 512 bytes. Requires suits(bytes).
+  // At least `bytes`, aligned to a page. Requires suits(bytes).
   static char* take(std::size_t bytes);
   static void give(char* memory);
 };

@@ -46,8 +46,6 @@ class TableBuilder::Impl {
         path_(std::move(path)),
         is_aligned_(options.codec == Codec::kNone && options.block_bytes >= kPage),
         version_(version_for(options)),
-        block_limit_(options.block_bytes +
-                     (version_ > 1 && options.codec != Codec::kNone ? options.block_bytes / 8 : 0)),
         sealer_(options.identity, options.zstd_level),
         block_(make_block_builder(version_)),
         filter_(options.filter_bits_per_key) {
@@ -93,7 +91,6 @@ class TableBuilder::Impl {
   // Blocks end at multiples of kPage, where that takes little padding.
   const bool is_aligned_;
   const uint32_t version_;
-  const std::size_t block_limit_;
   BlockSealer sealer_;
   const std::unique_ptr<BlockBuilder> block_;
   bool is_block_empty_ = true;
@@ -156,7 +153,7 @@ Status TableBuilder::Impl::add(const Record& record) {
 }
 
 bool TableBuilder::Impl::must_cut_before(const Record& record) {
-  const uint64_t limit = is_aligned_ ? block_end_ - offset_ - kBlockTrailerBytes : block_limit_;
+  const uint64_t limit = is_aligned_ ? block_end_ - offset_ - kBlockTrailerBytes : options_.block_bytes;
   return !block_->fits(record, limit);
 }
 

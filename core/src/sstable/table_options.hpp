@@ -20,8 +20,7 @@ struct TableOptions {
   // 1–19; faster to slower.
   int zstd_level = 1;
   // What a block is filled up to. An uncompressed block is padded to a multiple of 4 KiB in the
-  // file where that takes no more than an eighth of this. Version 2 fills a compressed block to
-  // an eighth more.
+  // file where that takes no more than an eighth of this.
   std::size_t block_bytes = 4096;
   // 0 = no filter.
   uint32_t filter_bits_per_key = 10;

@@ -48,8 +48,8 @@ TEST_CASE("a block counts with all the memory that is set aside for it") {
   BlockCache cache(1 << 20);
   const auto file = cache.attach(1);
   file->insert(0, BlockBuffer(size));
-  const std::size_t footprint = size == 4200 ? 4608 : (size + 4095) / 4096 * 4096;
-  CHECK(cache.stats().bytes >= (BlockMemory::suits(size) ? footprint : size));
+  const std::size_t whole_pages = (size + 4095) / 4096 * 4096;
+  CHECK(cache.stats().bytes >= (BlockMemory::suits(size) ? whole_pages : size));
   CHECK(cache.stats().bytes <= size + size / 3);
   cache.clear();
   CHECK(cache.stats().bytes == 0);
