@@ -131,6 +131,18 @@ groups:
         annotations:
           summary: "No node of {{ or $labels.shard $labels.job }} has uploaded a backup for two days."
           runbook: RUNBOOK.md#kvhostbackupuploadold
+      - alert: KvhostBackupHistoryOld
+        expr: >
+          time() - max by (job, shard, target) (
+            kvhost_backup_history_timestamp_seconds
+              * on (job, instance) group_left (shard) (kvhost_shard_slots * 0 + 1)
+            or on (job, instance) kvhost_backup_history_timestamp_seconds
+          ) > 900
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The history that {{ or $labels.shard $labels.job }} copies to its {{ $labels.target }} is over 15 minutes old."
+          runbook: RUNBOOK.md#kvhostbackuphistoryold
       - alert: KvhostCertificateExpiring
         expr: kvhost_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         for: 1h
