@@ -395,6 +395,7 @@ Status BatchResolver::increment(const BatchOp& op, OpResult& result, Status& out
     outcome = {StatusCode::NOT_A_NUMBER, std::to_string(*before) + " plus " +
                                              std::to_string(op.by) +
                                              " overflows a 64-bit integer; nothing was written"};
+    outcome = outcome.with_reason(KVH_REASON_OVERFLOW);
     return Status::ok();
   }
   char digits[24];

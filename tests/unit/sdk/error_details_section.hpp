@@ -59,4 +59,6 @@ inline constexpr const char* kErrorDetailsSection =
     "| `" KVH_REASON_FUTURE
     "` | The node has not reached that version or time. |\n"
     "| `" KVH_REASON_SLOTS_MOVED
-    "` | The shard's slots have changed since that version or time. |\n";
+    "` | The shard's slots have changed since that version or time. |\n"
+    "| `" KVH_REASON_OVERFLOW
+    "` | The stored value is a number, but the sum does not fit into 64 bits. |\n";

@@ -61,6 +61,10 @@ inline Status with_released_details(Status status) {
       return with_released_redirect(status, text);
     case StatusCode::NOT_LEADER:
       return with_released_leader(status, text);
+    case StatusCode::NOT_A_NUMBER:
+      // The outcome of a forwarded write has no details, whatever the leader's release.
+      if (!text.ends_with(" overflows a 64-bit integer; nothing was written")) return status;
+      return status.with_reason(KVH_REASON_OVERFLOW);
     case StatusCode::UNAUTHENTICATED:
       if (text == kWrongCredentials) return status.with_reason(KVH_REASON_WRONG_CREDENTIALS);
       if (text.starts_with("this node requires a login"))

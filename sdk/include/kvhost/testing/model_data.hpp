@@ -148,9 +148,12 @@ class FakeData {
       const std::string_view old = found != nullptr ? std::string_view(found->value) : "0";
       int64_t number = 0;
       const auto parsed = std::from_chars(old.data(), old.data() + old.size(), number);
-      if (parsed.ec != std::errc() || parsed.ptr != old.data() + old.size() ||
-          __builtin_add_overflow(number, op.by, &number)) {
+      if (parsed.ec != std::errc() || parsed.ptr != old.data() + old.size()) {
         return {StatusCode::NOT_A_NUMBER, "the key's value is not a 64-bit decimal integer"};
+      }
+      if (__builtin_add_overflow(number, op.by, &number)) {
+        return Status(StatusCode::NOT_A_NUMBER, "the sum overflows a 64-bit integer")
+            .with_reason(KVH_REASON_OVERFLOW);
       }
       result.number = number;
       record.value = std::to_string(number);
