@@ -218,12 +218,13 @@ void ReplicationAdapter::stopped() {
 
 uint64_t ReplicationAdapter::traits() const { return table_->traits(self_); }
 
+Status ReplicationAdapter::admit(std::string_view batch) const {
+  const Members* const members = state_machine_->members();
+  return members == nullptr ? Status() : members->admit(batch);
+}
+
 void ReplicationAdapter::propose(const kvh_call& call, std::string_view batch, ProposalDone done) {
-  if (const Members* const members = state_machine_->members()) {
-    if (Status refusal = members->admit(batch); !refusal) {
-      return done(WriteOutcome::of(std::move(refusal)));
-    }
-  }
+  if (const Status refusal = admit(batch); !refusal) return done(WriteOutcome::of(refusal));
   gate_->propose(call, batch, std::move(done));
 }
 

@@ -40,6 +40,7 @@ class ReplicationAdapter final : public Ordering {
   void stopped();
 
   uint64_t traits() const override;
+  Status admit(std::string_view batch) const override;
   void propose(const kvh_call& call, std::string_view batch, ProposalDone done) override;
   void read_barrier(const kvh_call& call, BarrierDone done) override;
   std::optional<std::string> leader_hint() const override;

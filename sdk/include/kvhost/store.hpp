@@ -474,6 +474,15 @@ class Store {
     return bytes;
   }
 
+  // See kvh_store.group_begin. Both do nothing before ABI 1.2. A NetTransport calls
+  // group_requests() instead.
+  void begin_group() const {
+    if (KVH_HAS(table_, kvh_store, group_submit)) table_->group_begin(table_->self);
+  }
+  void submit_group() const {
+    if (KVH_HAS(table_, kvh_store, group_submit)) table_->group_submit(table_->self);
+  }
+
   // Hastens the completion of the pending call with this token.
   void cancel(uint64_t session, uint64_t token) const {
     table_->cancel(table_->self, session, token);

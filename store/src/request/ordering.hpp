@@ -44,6 +44,8 @@ class Ordering {
   virtual const std::string& name() const = 0;
   // KVH_TRAIT_…
   virtual uint64_t traits() const = 0;
+  // Why propose() would refuse this batch for what it contains.
+  virtual Status admit(std::string_view /*batch*/) const { return {}; }
   virtual void propose(const kvh_call& call, std::string_view batch, ProposalDone done) = 0;
   // Completes when a read of call.read_level may be served from the engine.
   virtual void read_barrier(const kvh_call& call, BarrierDone done) = 0;

@@ -22,6 +22,9 @@ enum class Abandon : uint8_t { kDeadline, kCancelled, kStopped };
 
 uint64_t monotonic_ns();
 
+// The session of a call that serves several callers. It counts their requests itself.
+inline constexpr uint64_t kSharedSession = UINT64_MAX;
+
 struct PendingFacts {
   RequestKind kind = RequestKind::kGet;
   uint64_t session = 0;
@@ -39,6 +42,8 @@ class PendingCall {
 
   // What the call completes with when it is given up.
   virtual Status abandoned(Abandon why) const = 0;
+  // For a call of kSharedSession: answers the caller with this token, if it has one.
+  virtual void cancel_member(uint64_t /*session*/, uint64_t /*token*/) {}
 
   // True for exactly one caller, who then completes it.
   bool take();

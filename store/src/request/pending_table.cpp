@@ -101,6 +101,7 @@ void PendingTable::remove(PendingCall& call) {
 }
 
 void PendingTable::count(const PendingFacts& facts, int32_t status) {
+  if (facts.session == kSharedSession) return;
   counters_->request_done(facts.session, facts.kind, status, monotonic_ns() - facts.started_ns);
 }
 
@@ -139,10 +140,19 @@ void PendingTable::abandon(Shard& shard, Abandon why, Select&& select) {
 
 void PendingTable::cancel(uint64_t session, uint64_t token) {
   if (token == 0) return;
-  Shard& shard = shards_[session * 0x9E3779B97F4A7C15u >> 59];
-  abandon(shard, Abandon::kCancelled, [&](const PendingCall& call) {
+  abandon(shard_of(session), Abandon::kCancelled, [&](const PendingCall& call) {
     return call.facts().session == session && call.facts().token == token;
   });
+  std::vector<CallRef<PendingCall>> shared;
+  {
+    Shard& shard = shard_of(kSharedSession);
+    const std::lock_guard lock(shard.mutex);
+    for (PendingCall* call = shard.first; call != nullptr; call = call->next_) {
+      if (call->facts().session != kSharedSession) continue;
+      shared.push_back(CallRef<PendingCall>::share(call));
+    }
+  }
+  for (const auto& call : shared) call->cancel_member(session, token);
 }
 
 void PendingTable::sweep() {

@@ -48,9 +48,8 @@ class PendingTable {
     uint64_t earliest_ns = UINT64_MAX;
   };
 
-  Shard& shard_of(const PendingCall& call) {
-    return shards_[call.facts().session * 0x9E3779B97F4A7C15u >> 59];
-  }
+  Shard& shard_of(uint64_t session) { return shards_[session * 0x9E3779B97F4A7C15u >> 59]; }
+  Shard& shard_of(const PendingCall& call) { return shard_of(call.facts().session); }
   void remove(PendingCall& call);
   void count(const PendingFacts& facts, int32_t status);
   void unlink(Shard& shard, PendingCall& call);

@@ -13,6 +13,10 @@
 
 namespace kvhost::host {
 
+// The engine refuses what waits past its deadline, which is the better answer: it is given the time
+// to say so.
+inline constexpr uint64_t kWriteGraceNs = 20'000'000;
+
 class PendingWrite : public PendingCall, protected OutcomeHandler {
  public:
   PendingWrite(StoreCore& core, const PendingFacts& facts, ByteReservation bytes,
@@ -22,6 +26,12 @@ class PendingWrite : public PendingCall, protected OutcomeHandler {
         copies_(charge_copies(core.settings, bytes_.bytes())),
         sink_(sink),
         route_(std::move(route)) {}
+
+  // Counts a write towards the limit on writes in flight.
+  static Result<ByteReservation> reserve(StoreCore& core, uint64_t bytes);
+  // Submits an encoded write. After a failure, `facts.done` is not called.
+  static Status start(StoreCore& core, const kvh_call& call, const engine::WriteBatch& batch,
+                      const PendingFacts& facts, kvh_result_sink sink, WriteRoute route);
 
   Status abandoned(Abandon why) const override;
   // Hands the batch over; whatever happens, the call completes.

@@ -10,6 +10,7 @@
 #include "request/node_view.hpp"
 #include "request/past_state.hpp"
 #include "request/request_checks.hpp"
+#include "request/request_group.hpp"
 #include "request/store_core.hpp"
 #include "shard/read_fence.hpp"
 
@@ -177,7 +178,11 @@ class PendingRead final : public PendingCall {
       core.work.leave();
     };
     core_.work.enter();
-    core_.ordering->read_barrier(call_, std::move(then));
+    if (RequestGroup* const group = RequestGroup::of(core_)) {
+      group->add_barrier(call_, std::move(then));
+    } else {
+      core_.ordering->read_barrier(call_, std::move(then));
+    }
     // What it points to is borrowed until here.
     call_.trace = {};
   }
@@ -320,6 +325,7 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
   KVHOST_INVARIANT(call->space < kClientSpaces || is_service_session(call->session),
                    "a client's read of an internal key space has been admitted");
   core.counters->operations(OperationKind::kGet, count);
+  if (RequestGroup* const group = RequestGroup::of(core)) group->submit_writes_to({keys, count});
   if (snapshot != nullptr || (!core.needs_barrier(level) && !moment_of(*call))) {
     const ReadView view{core.engine.load(std::memory_order_acquire),
                         call->space,

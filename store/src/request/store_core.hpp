@@ -49,6 +49,11 @@ struct CallTime {
 class OutcomeHandler {
  public:
   virtual void on_outcome(WriteOutcome outcome) noexcept = 0;
+  // Comes instead, for a shared route that cannot pass the shard gate as a whole. Nothing has been
+  // executed. The handler submits the parts in order, from WriteRoute::place `first_place` on.
+  virtual void on_split(const engine::WriteBatch& /*batch*/, uint64_t /*first_place*/) noexcept {
+    KVHOST_ASSERT(false, "a write that is not shared is asked to split");
+  }
 
  protected:
   ~OutcomeHandler() = default;

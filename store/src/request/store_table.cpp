@@ -7,6 +7,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/store.hpp"
 #include "request/request_checks.hpp"
+#include "request/request_group.hpp"
 #include "request/shielded.hpp"
 #include "request/store_core.hpp"
 
@@ -14,6 +15,11 @@ namespace kvhost::host {
 namespace {
 
 StoreCore& core_of(void* self) { return static_cast<StoreTable*>(self)->core; }
+// For a call that must not overtake the writes that wait in this thread's group.
+StoreCore& core_after_writes(void* self) {
+  if (RequestGroup* const group = RequestGroup::of(core_of(self))) group->submit_writes();
+  return core_of(self);
+}
 bool is_exposed(void* self) { return static_cast<StoreTable*>(self)->is_exposed; }
 
 void log_in_by_certificate(StoreCore& core, uint64_t session) {
@@ -151,7 +157,8 @@ int32_t write(void* self, const kvh_call* call, const kvh_op* ops, uint64_t op_c
 
 int32_t snapshot_open(void* self, const kvh_call* call, uint64_t* snapshot,
                       kvh_error* error) noexcept {
-  return shielded(error, [&] { return open_snapshot(core_of(self), call, snapshot, error); });
+  return shielded(error,
+                  [&] { return open_snapshot(core_after_writes(self), call, snapshot, error); });
 }
 void snapshot_close(void* self, uint64_t session, uint64_t snapshot) noexcept {
   detail::swallowed([&] { core_of(self).sessions.close_snapshot(session, snapshot); });
@@ -159,13 +166,15 @@ void snapshot_close(void* self, uint64_t session, uint64_t snapshot) noexcept {
 
 int32_t cursor_open(void* self, const kvh_call* call, const kvh_range* range, uint64_t* cursor,
                     kvh_error* error) noexcept {
-  return shielded(error, [&] { return open_cursor(core_of(self), call, range, cursor, error); });
+  return shielded(error,
+                  [&] { return open_cursor(core_after_writes(self), call, range, cursor, error); });
 }
 int32_t cursor_next(void* self, const kvh_call* call, uint64_t cursor, uint64_t max_rows,
                     uint64_t max_bytes, kvh_entry_sink sink, kvh_done done,
                     kvh_error* error) noexcept {
   return shielded(error, [&] {
-    return start_page(core_of(self), call, cursor, max_rows, max_bytes, sink, done, error);
+    return start_page(core_after_writes(self), call, cursor, max_rows, max_bytes, sink, done,
+                      error);
   });
 }
 void cursor_close(void* self, uint64_t session, uint64_t cursor) noexcept {
@@ -175,7 +184,7 @@ void cursor_close(void* self, uint64_t session, uint64_t cursor) noexcept {
 int32_t command(void* self, const kvh_call* call, kvh_bytes name, kvh_bytes arguments,
                 kvh_bytes_sink sink, kvh_done done, kvh_error* error) noexcept {
   return shielded(error, [&] {
-    return start_command(core_of(self), call, name, arguments, sink, done, error);
+    return start_command(core_after_writes(self), call, name, arguments, sink, done, error);
   });
 }
 int32_t info(void* self, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error) noexcept {
@@ -203,7 +212,7 @@ int32_t session_info(void* self, uint64_t session, kvh_bytes section, kvh_bytes_
   });
 }
 void cancel(void* self, uint64_t session, uint64_t token) noexcept {
-  detail::swallowed([&] { core_of(self).pending.cancel(session, token); });
+  detail::swallowed([&] { core_after_writes(self).pending.cancel(session, token); });
 }
 
 void fill_watch_slots(kvh_store& table) {
@@ -211,7 +220,7 @@ void fill_watch_slots(kvh_store& table) {
                         uint64_t credit, kvh_watch_sink sink, uint64_t* watch,
                         kvh_error* error) noexcept {
     return shielded(error, [&] {
-      return open_watch(core_of(self), call, range, from, credit, sink, watch, error);
+      return open_watch(core_after_writes(self), call, range, from, credit, sink, watch, error);
     });
   };
   table.watch_credit = [](void* self, uint64_t session, uint64_t watch, uint64_t credit) noexcept {
@@ -296,9 +305,12 @@ StoreTable::StoreTable(StoreCore& store_core) : core(store_core) {
   table.session_info = &session_info;
   table.estimate_keys = [](void* self, const kvh_call* call, const kvh_range* range,
                            kvh_key_count_sink sink, kvh_done done, kvh_error* error) noexcept {
-    return shielded(error,
-                    [&] { return start_estimate(core_of(self), call, range, sink, done, error); });
+    return shielded(error, [&] {
+      return start_estimate(core_after_writes(self), call, range, sink, done, error);
+    });
   };
+  table.group_begin = [](void* self) noexcept { RequestGroup::begin(core_of(self)); };
+  table.group_submit = [](void* self) noexcept { RequestGroup::submit(core_of(self)); };
   fill_watch_slots(table);
   fill_shard_slots(table);
 }

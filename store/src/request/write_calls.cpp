@@ -8,13 +8,11 @@
 #include "idempotency/identified_write.hpp"
 #include "kvhost/assert.hpp"
 #include "request/pending_write.hpp"
+#include "request/request_group.hpp"
 
 namespace kvhost::host {
 namespace {
 
-// The engine refuses what waits past its deadline, which is the better answer: it is given the time
-// to say so.
-constexpr uint64_t kGraceNs = 20'000'000;
 // What a write costs beside its bytes.
 constexpr uint64_t kWriteOverheadBytes = 256;
 constexpr uint64_t kTriedBytes = uint64_t{1} << 20;
@@ -41,17 +39,6 @@ Status tell(const Result<engine::WriteResult>& result, kvh_result_sink sink) {
   }
 }
 
-Result<ByteReservation> reserve_write(StoreCore& core, uint64_t bytes) {
-  Result<ByteReservation> reserved =
-      ByteReservation::take(core.counters, &StoreCounters::in_flight_write_bytes, bytes,
-                            core.settings.max_in_flight_write_bytes, "writes are in flight");
-  if (reserved || core.ordering == nullptr) return reserved;
-  // Asking the strategy for the cause could block this thread.
-  return reserved.error().with_message(
-      reserved.error().message() +
-      "; if this lasts, check with `kvctl cluster status` that the cluster has a quorum");
-}
-
 // OK: the write is done or, with `is_pending`, under way.
 Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
   const bool is_identified = request.call.request_id.size != 0 && request.input.op_count != 0;
@@ -66,7 +53,7 @@ Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
     if (done) return tell(*done, request.sink);
   }
   is_pending = true;
-  KVHOST_TRY_ASSIGN(ByteReservation reservation, reserve_write(core, request.bytes));
+  KVHOST_TRY_ASSIGN(ByteReservation reservation, PendingWrite::reserve(core, request.bytes));
   if (is_identified) {
     return IdentifiedWrite::start(core, request.call, request.input, request.facts,
                                   std::move(reservation), request.sink, std::move(request.route));
@@ -87,6 +74,28 @@ bool names_private_space(const kvh_call& call, const WriteInput& input) {
 }
 
 }  // namespace
+
+Result<ByteReservation> PendingWrite::reserve(StoreCore& core, uint64_t bytes) {
+  Result<ByteReservation> reserved =
+      ByteReservation::take(core.counters, &StoreCounters::in_flight_write_bytes, bytes,
+                            core.settings.max_in_flight_write_bytes, "writes are in flight");
+  if (reserved || core.ordering == nullptr) return reserved;
+  // Asking the strategy for the cause could block this thread.
+  return reserved.error().with_message(
+      reserved.error().message() +
+      "; if this lasts, check with `kvctl cluster status` that the cluster has a quorum");
+}
+
+Status PendingWrite::start(StoreCore& core, const kvh_call& call, const engine::WriteBatch& batch,
+                           const PendingFacts& facts, kvh_result_sink sink, WriteRoute route) {
+  KVHOST_TRY_ASSIGN(ByteReservation bytes,
+                    reserve(core, batch.bytes().size() + kWriteOverheadBytes));
+  const auto write = CallRef<PendingWrite>::adopt(
+      new PendingWrite(core, facts, std::move(bytes), sink, std::move(route)));
+  KVHOST_TRY(core.pending.add(*write));
+  write->submit(core, call, batch);
+  return {};
+}
 
 // A write is held once in a queue, and once more while it is resolved and logged.
 support::RequestMemory::Charge PendingWrite::charge_copies(const StoreSettings& settings,
@@ -166,7 +175,9 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
     timed.request_id = detail::to_bytes((user += '\0') += detail::to_view(call->request_id));
   }
   const PendingFacts facts{
-      kind, call->session, call->token, time.deadline_ns + kGraceNs, time.started_ns, done};
+      kind, call->session, call->token, time.deadline_ns + kWriteGraceNs, time.started_ns, done};
+  RequestGroup* const group = RequestGroup::of(core);
+  if (group != nullptr && group->add_write(timed, input, route, facts, sink)) return KVH_PENDING;
   bool is_pending = false;
   const Status status = go(core, {timed, input, bytes, facts, sink, route}, is_pending);
   if (status.is_ok() && is_pending) return KVH_PENDING;

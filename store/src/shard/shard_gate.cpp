@@ -75,6 +75,8 @@ class ShardGate::Write final : public OutcomeHandler {
   OutcomeHandler& handler;
   uint64_t number = 0;
 
+  const engine::WriteBatch& batch() const { return batch_; }
+
  private:
   ShardGate& gate_;
   const engine::WriteBatch batch_;
@@ -89,11 +91,17 @@ void ShardGate::submit(const kvh_call& call, const engine::WriteBatch& batch, Wr
   auto write = std::make_unique<Write>(*this, call, batch, std::move(route), handler);
   const OwnershipRef& seen = write->route.admitted_by;
   std::unique_lock lock(mutex_);
-  write->number = ++last_number_;
+  write->number = write->route.place != 0 ? write->route.place : last_number_ + 1;
+  if (write->route.place == 0) last_number_ += std::max<uint64_t>(write->route.slots.size(), 1);
   wanted_version_ = std::max(wanted_version_, seen->version);
   const bool is_idle = in_flight_ == 0 && held_.empty() && !is_releasing_;
   if (fence_ == nullptr || (is_idle && seen->version > fence_->version)) fence_ = seen;
-  if (is_releasing_ || must_hold(*write)) return hold(std::move(write));
+  const bool waits = is_releasing_ || must_hold(*write);
+  if (write->route.is_shared && (waits || fence_->version != seen->version)) {
+    lock.unlock();
+    return handler.on_split(batch, 0);
+  }
+  if (waits) return hold(std::move(write));
   ++in_flight_;
   const OwnershipRef fence = fence_;
   lock.unlock();
@@ -107,6 +115,8 @@ bool ShardGate::must_hold(const Write& write) const {
 }
 
 void ShardGate::hold(WritePtr write) {
+  KVHOST_INVARIANT(!write->route.is_shared && !held_.contains(write->number),
+                   "a held write is shared, or has the place of another write");
   for (const uint16_t slot : write->route.slots) held_slots_.add_slot(slot);
   first_deadline_ns_ = std::min(first_deadline_ns_, write->call.deadline_ns);
   const uint64_t number = write->number;
@@ -134,11 +144,18 @@ void ShardGate::pass(WritePtr write, const OwnershipRef& fence, const kvh_call& 
 void ShardGate::requeue(WritePtr write, uint64_t record_version) {
   std::unique_lock lock(mutex_);
   KVHOST_INVARIANT(in_flight_ != 0, "a fenced write was not counted as in flight");
-  --in_flight_;
   wanted_version_ = std::max(wanted_version_, record_version);
-  if (wanted_version_ > fence_->version && core_.check_calls_go_on().is_ok()) {
-    return hold(std::move(write));
+  const bool is_retried = wanted_version_ > fence_->version && core_.check_calls_go_on().is_ok();
+  if (is_retried && write->route.is_shared) {
+    // It stays in flight meanwhile, so the fence cannot switch before all its parts are held.
+    lock.unlock();
+    write->handler.on_split(write->batch(), write->number);
+    lock.lock();
+    --in_flight_;
+    return;
   }
+  --in_flight_;
+  if (is_retried) return hold(std::move(write));
   lock.unlock();
   write->handler.on_outcome(WriteOutcome::of(split_error()));
 }

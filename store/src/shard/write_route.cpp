@@ -8,8 +8,6 @@ namespace kvhost::host {
 
 Result<WriteRoute> WriteRoute::of(const kvh_call& call, const WriteInput& input) {
   WriteRoute route;
-  const bool is_combined = (call.flags & KVH_CALL_COMBINED) != 0;
-  if (is_combined) route.slots.reserve(input.op_count);
   const auto add_key = [&](uint32_t word, kvh_bytes key) {
     const uint32_t space = space_of(word, call.space);
     route.uses_other_space = route.uses_other_space || (space != 0 && space < kClientSpaces);
@@ -29,10 +27,9 @@ Result<WriteRoute> WriteRoute::of(const kvh_call& call, const WriteInput& input)
     const kvh_condition condition = input.condition(i);
     add_key(condition.type, condition.key);
   }
-  if (route.slots.size() > 1 && !is_combined) {
-    return cross_slot_error(route.slots[0], route.slots[1]);
-  }
-  return route;
+  if (route.slots.size() <= 1) return route;
+  if ((call.flags & KVH_CALL_COMBINED) != 0) return split_error();
+  return cross_slot_error(route.slots[0], route.slots[1]);
 }
 
 bool WriteRoute::is_held_by(const OwnershipState& state) const {
@@ -46,8 +43,7 @@ bool WriteRoute::is_held_by(const OwnershipState& state) const {
 Status WriteRoute::check(Router& router, engine::Engine& engine,
                          const OwnershipState& state) const {
   for (const uint16_t slot : slots) {
-    if (state.record.serves(slot)) continue;
-    return slots.size() > 1 ? split_error() : router.redirect(engine, state, slot);
+    if (!state.record.serves(slot)) return router.redirect(engine, state, slot);
   }
   if (uses_other_space) KVHOST_TRY(state.check_other_space());
   return state.check_active();
@@ -56,11 +52,6 @@ Status WriteRoute::check(Router& router, engine::Engine& engine,
 Status WriteRoute::admit(Router& router, engine::Engine& engine) {
   if (is_fenced()) KVHOST_TRY(router.check_not_held());
   admitted_by = router.recent(engine);
-  const Ownership& own = admitted_by->record;
-  const auto is_moving = [&](uint16_t slot) { return own.moving.contains(slot); };
-  if (slots.size() > 1 && own.stage != MoveStage::kIdle && std::ranges::any_of(slots, is_moving)) {
-    return split_error();
-  }
   return !is_fenced() || is_held_by(*admitted_by) ? Status() : check(router, engine, *admitted_by);
 }
 

@@ -12,12 +12,15 @@
 namespace kvhost::host {
 
 struct WriteRoute {
-  std::vector<uint16_t> slots;  // of its keys in space 0; several only in a combined call
-  bool deletes_range = false;   // in space 0
+  std::vector<uint16_t> slots{};  // of its keys in space 0; a shared write has one for each part
+  bool deletes_range = false;     // in space 0
   bool uses_other_space = false;
-  OwnershipRef admitted_by;
+  bool is_shared = false;  // see OutcomeHandler::on_split()
+  OwnershipRef admitted_by{};
+  uint64_t place = 0;  // in the gate's order of arrival; 0 until the gate has seen the write
 
-  // Fails for keys of several slots, unless the call is combined.
+  // Fails for keys of several slots. With KVH_CALL_COMBINED that failure is WRONG_SHARD, which
+  // makes the caller repeat its requests one by one: a move could give them different outcomes.
   static Result<WriteRoute> of(const kvh_call& call, const WriteInput& input);
 
   // Writes that touch only the keys of services need no fence.
@@ -26,8 +29,7 @@ struct WriteRoute {
   bool is_held_by(const OwnershipState& state) const;
   // Why the write cannot be executed by this group. Requires that it is not held.
   Status check(Router& router, engine::Engine& engine, const OwnershipState& state) const;
-  // Refuses early what check() would refuse later, and sets `admitted_by`. It also refuses a
-  // combined write to moving slots, whose parts may have different fates.
+  // Refuses early what check() would refuse later, and sets `admitted_by`.
   Status admit(Router& router, engine::Engine& engine);
 };
 

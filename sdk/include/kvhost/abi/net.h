@@ -99,7 +99,7 @@ typedef struct kvh_net_handler {
   void (*draining)(void* state) KVH_NOEXCEPT;
   /* [loop] The last callback of a connection. */
   void (*closed)(void* state) KVH_NOEXCEPT;
-  /* [loop] The place to combine the writes of many connections into one store call. Returns the
+  /* [loop] The place for kvh_store.group_submit, which starts the requests of the turn. Returns the
    * time by which it wants the next turn, or 0. A turn follows every callback but `writable`. */
   uint64_t (*turn_ended)(void* loop_state) KVH_NOEXCEPT;
   /* [loop] Not 0: `stop` must wait, because a task that belongs to no connection will be posted. */

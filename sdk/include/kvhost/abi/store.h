@@ -316,6 +316,17 @@ typedef struct kvh_store {
   /* Since ABI 1.2. Sets the oldest version and the earliest time that this node can read. Returns 0
    * if the node has no [history] retention. */
   uint32_t (*history_floor)(void* self, uint64_t* version, uint64_t* time_ms) KVH_NOEXCEPT;
+
+  /* Since ABI 1.2. Groups the reads and writes that this thread makes until it calls group_submit,
+   * so that they can share a pending call, a shard fence, a log entry and a read barrier. They stay
+   * independent: each has its own session, permissions, conditions and result. Writes keep the
+   * order of their calls, and a read sees at least what it would see without the group.
+   *
+   * A grouped call may stay pending until group_submit, so the thread must not wait for it. Its
+   * `done` may run inside a later call of this thread. A second group_begin has no effect. */
+  void (*group_begin)(void* self) KVH_NOEXCEPT;
+  /* Since ABI 1.2. Starts the calls of this thread's group, if it has one, and ends the group. */
+  void (*group_submit)(void* self) KVH_NOEXCEPT;
 } kvh_store;
 
 #ifdef __cplusplus

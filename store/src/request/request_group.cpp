@@ -1,0 +1,157 @@
+#include "request/request_group.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "kvhost/assert.hpp"
+#include "kvhost/detail/boundary.hpp"
+#include "request/batch_encoder.hpp"
+#include "request/store_core.hpp"
+
+namespace kvhost::host {
+namespace {
+
+// The engine executes no larger batch on the caller's thread.
+constexpr uint64_t kSharedBatchBytes = uint64_t{64} << 10;
+constexpr uint64_t kMemberBytes = kSharedBatchBytes / 4;
+// The most that a put or delete takes in a batch beside its key and value.
+constexpr uint64_t kEncodedOpBytes = 32;
+// Calls share the first one's deadline if theirs are this close to it, and much further away.
+constexpr uint64_t kDeadlineSpreadNs = 10'000'000;
+constexpr uint64_t kShortestSharedWaitNs = 10 * kDeadlineSpreadNs;
+
+thread_local RequestGroup* open_group = nullptr;
+
+// A trace belongs to one request, and the strategy must see it.
+bool may_share(const kvh_call& call, uint64_t now_ns) {
+  return call.trace.size == 0 && call.deadline_ns >= now_ns + kShortestSharedWaitNs;
+}
+
+bool are_close(uint64_t one_ns, uint64_t other_ns) {
+  return std::max(one_ns, other_ns) - std::min(one_ns, other_ns) <= kDeadlineSpreadNs;
+}
+
+// An upper bound of the encoded size, or nothing if the write can fail because of the data.
+std::optional<uint64_t> blind_bytes(const kvh_call& call, const WriteInput& input) {
+  if (input.op_count == 0 || input.condition_count != 0 || call.request_id.size != 0) return {};
+  uint64_t bytes = 0;
+  for (uint64_t i = 0; i < input.op_count; ++i) {
+    const kvh_op op = input.op(i);
+    if (op.type != KVH_OP_PUT && op.type != KVH_OP_DELETE) return {};
+    bytes += op.key.size + op.value.size + kEncodedOpBytes;
+  }
+  return bytes;
+}
+
+bool passes_fence(const WriteRoute& route) {
+  if (!route.admitted_by) return true;
+  return route.slots.size() == 1 && !route.uses_other_space &&
+         !route.is_held_by(*route.admitted_by);
+}
+
+std::size_t key_hash(kvh_bytes key) { return std::hash<std::string_view>()(detail::to_view(key)); }
+
+}  // namespace
+
+void RequestGroup::begin(StoreCore& core) noexcept {
+  thread_local RequestGroup group;
+  if (open_group != nullptr) return;
+  group.core_ = &core;
+  open_group = &group;
+}
+
+void RequestGroup::submit(StoreCore& core) noexcept {
+  RequestGroup* const group = of(core);
+  if (group == nullptr) return;
+  open_group = nullptr;
+  group->submit_writes();
+  group->submit_barrier();
+}
+
+RequestGroup* RequestGroup::of(const StoreCore& core) {
+  return open_group != nullptr && open_group->core_ == &core ? open_group : nullptr;
+}
+
+bool RequestGroup::add_write(const kvh_call& call, const WriteInput& input, const WriteRoute& route,
+                             const PendingFacts& facts, kvh_result_sink sink) {
+  const uint64_t limit = std::min(kSharedBatchBytes, core_->settings.max_batch_bytes / 2);
+  const uint64_t bytes = blind_bytes(call, input).value_or(UINT64_MAX);
+  const bool joins = bytes <= std::min(kMemberBytes, limit) && passes_fence(route) &&
+                     may_share(call, facts.started_ns);
+  while (has_writes() && !(joins && writes_->batch.bytes().size() + bytes <= limit &&
+                           are_close(writes_->deadline_ns, call.deadline_ns) &&
+                           writes_->admitted_by == route.admitted_by)) {
+    submit_writes();
+  }
+  if (!joins) return false;
+
+  if (writes_ == nullptr) writes_ = std::make_unique<SharedBatch>();
+  // With this space reserved, encoding cannot fail halfway.
+  if (!has_writes()) writes_->batch.reserve(kSharedBatchBytes);
+  writes_->members.push_back({facts, sink, static_cast<uint32_t>(input.op_count),
+                              route.slots.empty() ? uint16_t{0} : route.slots.front()});
+  if (writes_->members.size() == 1) {
+    core_->work.enter();
+    writes_->deadline_ns = call.deadline_ns;
+    writes_->admitted_by = route.admitted_by;
+  }
+  encode_write(call.space, input, writes_->batch);
+  KVHOST_INVARIANT(writes_->batch.bytes().size() <= kSharedBatchBytes,
+                   "a shared batch has outgrown its reserved space");
+  for (uint64_t i = 0; i < input.op_count; ++i) {
+    written_keys_.set(key_hash(input.op(i).key) % kKeyBits);
+  }
+  return true;
+}
+
+void RequestGroup::submit_writes() noexcept {
+  if (!has_writes()) return;
+  StoreCore& core = *core_;
+  std::unique_ptr<SharedBatch> writes = std::move(writes_);
+  written_keys_.reset();
+  submit_shared(core, *writes);
+  writes->batch.clear();
+  writes->admitted_by.reset();
+  if (writes_ == nullptr) writes_ = std::move(writes);
+  core.work.leave();
+}
+
+void RequestGroup::submit_writes_to(std::span<const kvh_bytes> keys) noexcept {
+  const auto is_written = [this](kvh_bytes key) { return written_keys_[key_hash(key) % kKeyBits]; };
+  if (has_writes() && std::ranges::any_of(keys, is_written)) submit_writes();
+}
+
+void RequestGroup::add_barrier(const kvh_call& call, Ordering::BarrierDone done) {
+  if (!may_share(call, monotonic_ns())) return core_->ordering->read_barrier(call, std::move(done));
+  while (readers_ != nullptr && !(barrier_call_.read_level == call.read_level &&
+                                  are_close(barrier_call_.deadline_ns, call.deadline_ns))) {
+    submit_barrier();
+  }
+  if (readers_ == nullptr) {
+    readers_ = std::make_shared<std::vector<Ordering::BarrierDone>>();
+    barrier_call_ = call;
+  }
+  readers_->push_back(std::move(done));
+}
+
+// The barrier is requested after every one of these reads began, so it is valid for all of them.
+void RequestGroup::submit_barrier() noexcept {
+  const auto readers = std::move(readers_);
+  if (readers == nullptr || readers->empty()) return;
+  const kvh_call call = barrier_call_;
+  const auto pass_on = [readers](const Result<ReadBarrier>& barrier) {
+    for (const Ordering::BarrierDone& reader : *readers) reader(barrier);
+  };
+  Status failure(StatusCode::OUT_OF_MEMORY, {});
+  detail::swallowed([&] {
+    Status serving = core_->check_calls_go_on();
+    if (serving.is_ok()) core_->ordering->read_barrier(call, pass_on);
+    failure = std::move(serving);
+  });
+  if (!failure.is_ok()) detail::swallowed([&] { pass_on(failure); });
+}
+
+}  // namespace kvhost::host

@@ -1,0 +1,200 @@
+#include "request/shared_write.hpp"
+
+#include <atomic>
+#include <span>
+#include <utility>
+
+#include "kvhost/assert.hpp"
+#include "kvhost/detail/boundary.hpp"
+#include "request/batch_encoder.hpp"
+#include "request/pending_write.hpp"
+
+namespace kvhost::host {
+namespace {
+
+// Returns true once. Only a cancellation can compete, and that needs a token.
+bool claim(WriteMember& member) {
+  if (member.facts.token == 0) return !std::exchange(member.is_claimed, true);
+  return !std::atomic_ref(member.is_claimed).exchange(true, std::memory_order_acq_rel);
+}
+
+void end_member(StoreCounters& counters, const WriteMember& member, int32_t code,
+                const kvh_error* error, uint64_t now_ns) {
+  const PendingFacts& facts = member.facts;
+  counters.request_done(facts.session, facts.kind, code, now_ns - facts.started_ns);
+  facts.done.fn(facts.done.ctx, code, error);
+}
+
+void fail_member(StoreCounters& counters, const WriteMember& member, const Status& failure) {
+  kvh_error error = detail::make_error();
+  const int32_t code = detail::write_status(&error, failure);
+  end_member(counters, member, code, &error, monotonic_ns());
+}
+
+void fail_members(StoreCounters& counters, std::span<WriteMember> members, const Status& failure) {
+  for (WriteMember& member : members) {
+    if (claim(member)) fail_member(counters, member, failure);
+  }
+}
+
+void answer_members(StoreCounters& counters, std::span<WriteMember> members,
+                    const WriteOutcome& outcome) {
+  if (!outcome.status.is_ok()) return fail_members(counters, members, outcome.status);
+  const uint64_t now_ns = monotonic_ns();
+  kvh_result result = outcome.to_abi();
+  std::span<const kvh_op_result> rest = outcome.items;
+  for (WriteMember& member : members) {
+    if (rest.size() < member.op_count) {
+      return fail_members(counters, members,
+                          {StatusCode::OUTCOME_UNKNOWN, "the write's result is incomplete"});
+    }
+    result.items = rest.data();
+    result.item_count = member.op_count;
+    result.version = rest[member.op_count - 1].version;
+    rest = rest.subspan(member.op_count);
+    if (!claim(member)) continue;
+    member.sink.fn(member.sink.ctx, &result);
+    end_member(counters, member, KVH_OK, nullptr, now_ns);
+  }
+}
+
+void copy_ops(engine::WriteBatch::Reader& reader, uint32_t count, engine::WriteBatch& to) {
+  for (uint32_t i = 0; i < count; ++i) {
+    const bool has_next = reader.next().value_or(false);
+    const auto& op = reader.op();
+    KVHOST_ASSERT(has_next && op.has_value(), "a shared batch lacks an operation of a member");
+    if (!op) return;
+    if (op->type == engine::OpType::kPut) {
+      to.put(op->space, op->key, op->value, op->expiry, op->flags);
+    } else {
+      to.erase(op->space, op->key, op->flags);
+    }
+  }
+}
+
+kvh_call call_with_deadline(uint64_t deadline_ns) {
+  kvh_call call{};
+  call.size = sizeof(call);
+  call.deadline_ns = deadline_ns;
+  return call;
+}
+
+// Makes each member a write of its own. `route` has no slots. If it has a place in the gate's
+// order, the members get that place and the following ones.
+void submit_apart(StoreCore& core, std::span<WriteMember> members, const engine::WriteBatch& batch,
+                  const kvh_call& call, WriteRoute route) noexcept {
+  detail::swallowed([&] {
+    engine::WriteBatch::Reader reader = batch.reader();
+    for (WriteMember& member : members) {
+      BatchLease own;
+      copy_ops(reader, member.op_count, *own);
+      WriteRoute own_route = route;
+      if (route.admitted_by) own_route.slots.push_back(member.slot);
+      if (route.place != 0) ++route.place;
+      if (!claim(member)) continue;
+      Status status(StatusCode::OUT_OF_MEMORY, {});
+      detail::swallowed([&] {
+        status =
+            PendingWrite::start(core, call, *own, member.facts, member.sink, std::move(own_route));
+      });
+      if (!status.is_ok()) fail_member(*core.counters, member, status);
+    }
+  });
+  fail_members(*core.counters, members, {StatusCode::OUT_OF_MEMORY, {}});
+}
+
+// The one pending call of all members.
+class SharedWrite final : public PendingWrite {
+ public:
+  SharedWrite(StoreCore& core, const SharedBatch& shared, ByteReservation bytes, WriteRoute route)
+      : PendingWrite(core,
+                     {RequestKind::kBatch, kSharedSession, 0, shared.deadline_ns + kWriteGraceNs, 0,
+                      kvh_done{&on_abandoned, this}},
+                     std::move(bytes), {}, std::move(route)),
+        core_(core),
+        members_(shared.members),
+        deadline_ns_(shared.deadline_ns),
+        admitted_by_(shared.admitted_by) {}
+
+  void cancel_member(uint64_t session, uint64_t token) override {
+    for (WriteMember& member : members_) {
+      if (member.facts.session != session || member.facts.token != token) continue;
+      fail_members(*core_.counters, {&member, 1}, abandoned(Abandon::kCancelled));
+    }
+  }
+
+ private:
+  static void on_abandoned(void* ctx, int32_t code, const kvh_error* error) noexcept {
+    auto& self = *static_cast<SharedWrite*>(ctx);
+    for (WriteMember& member : self.members_) {
+      if (claim(member)) end_member(*self.core_.counters, member, code, error, monotonic_ns());
+    }
+  }
+  void on_outcome(WriteOutcome outcome) noexcept override {
+    const auto self = CallRef<SharedWrite>::adopt(this);
+    if (!take()) return;
+    answer_members(*core_.counters, members_, outcome);
+    withdraw();
+  }
+  void on_split(const engine::WriteBatch& batch, uint64_t first_place) noexcept override {
+    const auto self = CallRef<SharedWrite>::adopt(this);
+    if (!take()) return;
+    submit_apart(core_, members_, batch, call_with_deadline(deadline_ns_),
+                 {.admitted_by = admitted_by_, .place = first_place});
+    withdraw();
+  }
+
+  StoreCore& core_;
+  std::vector<WriteMember> members_;
+  const uint64_t deadline_ns_;
+  const OwnershipRef admitted_by_;
+};
+
+// Returns false if the engine would have to wait.
+bool try_shared(StoreCore& core, SharedBatch& shared) {
+  if (core.ordering != nullptr || shared.admitted_by) return false;
+  const auto done = core.engine.load(std::memory_order_acquire)->try_write(shared.batch);
+  if (!done) return false;
+  WriteOutcome outcome = WriteOutcome::of(Status(StatusCode::OUTCOME_UNKNOWN, {}));
+  detail::swallowed(
+      [&] { outcome = *done ? WriteOutcome::of(**done) : WriteOutcome::of(done->error()); });
+  answer_members(*core.counters, shared.members, outcome);
+  return true;
+}
+
+// After a failure, nothing has been executed and no member has been answered.
+Status start_shared(StoreCore& core, SharedBatch& shared) {
+  KVHOST_TRY(core.check_calls_go_on());
+  const kvh_call call = call_with_deadline(shared.deadline_ns);
+  WriteRoute route{.admitted_by = shared.admitted_by};
+  if (!core.check_space(shared.batch).is_ok() ||
+      (core.ordering != nullptr && !core.ordering->admit(shared.batch.bytes()).is_ok())) {
+    submit_apart(core, shared.members, shared.batch, call, std::move(route));
+    return {};
+  }
+  if (try_shared(core, shared)) return {};
+  if (shared.admitted_by) {
+    route.is_shared = true;
+    route.slots.reserve(shared.members.size());
+    for (const WriteMember& member : shared.members) route.slots.push_back(member.slot);
+  }
+  const uint64_t bytes = shared.batch.bytes().size() + shared.members.size() * sizeof(WriteMember);
+  KVHOST_TRY_ASSIGN(ByteReservation reserved, PendingWrite::reserve(core, bytes));
+  const auto write = CallRef<SharedWrite>::adopt(
+      new SharedWrite(core, shared, std::move(reserved), std::move(route)));
+  KVHOST_TRY(core.pending.add(*write));
+  write->submit(core, call, shared.batch);
+  return {};
+}
+
+}  // namespace
+
+void submit_shared(StoreCore& core, SharedBatch& shared) noexcept {
+  KVHOST_INVARIANT(shared.batch.condition_count() == 0, "a shared batch has a condition");
+  Status status(StatusCode::OUT_OF_MEMORY, {});
+  detail::swallowed([&] { status = start_shared(core, shared); });
+  if (!status.is_ok()) fail_members(*core.counters, shared.members, status);
+  shared.members.clear();
+}
+
+}  // namespace kvhost::host
