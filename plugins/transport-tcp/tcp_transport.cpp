@@ -28,7 +28,9 @@ Result<std::unique_ptr<TcpTransport>> TcpTransport::create(Context& context, con
 TcpTransport::TcpTransport(const Context& context, const kvh_store& store,
                            const TcpOptions& options)
     : NetTransport(context, options.listen, net_limits(options)),
-      environment_(context, store, options) {}
+      environment_(context, store, options) {
+  group_requests(Store(&store));
+}
 
 std::shared_ptr<NetConnection> TcpTransport::make_connection(NetLoop& /*loop*/,
                                                              const NetPeer& /*peer*/) {

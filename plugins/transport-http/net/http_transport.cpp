@@ -51,7 +51,9 @@ HttpTransport::HttpTransport(const Context& context, Store store, Settings setti
       store_(store),
       metrics_(context.metrics()),
       settings_(std::move(settings)),
-      bodies_(settings_.max_body_memory) {}
+      bodies_(settings_.max_body_memory) {
+  group_requests(store);
+}
 
 Result<std::unique_ptr<NetLoop>> HttpTransport::make_loop() {
   return std::unique_ptr<NetLoop>(

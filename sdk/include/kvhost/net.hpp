@@ -14,6 +14,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -97,6 +98,10 @@ class NetTransport : public Transport {
         limits_(limits),
         max_threads_(max_threads) {}
 
+  // Makes the store calls of each turn of a loop one group (kvh_store.group_begin), so that the
+  // requests of all its connections share their costs. Call it in the constructor. A loop's thread
+  // must then never wait for a store call.
+  void group_requests(Store store) { grouped_store_ = store; }
   // Any thread, after start().
   void set_limits(const NetLimits& limits) {
     const kvh_net_limits raw = limits.to_abi();
@@ -123,6 +128,7 @@ class NetTransport : public Transport {
       NetLoop& loop = *transport.loops_.emplace_back(std::move(*made));
       loop.net_ = transport.net_;
       loop.handle_ = handle;
+      loop.turn_group_.set_store(transport.grouped_store_);
       *state = &loop;
       return KVH_OK;
     });
@@ -156,6 +162,7 @@ class NetTransport : public Transport {
     table.received = [](void* state, kvh_bytes bytes) noexcept -> uint64_t {
       auto& connection = *static_cast<NetConnection*>(state);
       std::size_t consumed = 0;
+      connection.loop_->turn_group_.begin();
       connection.contain([&] { consumed = connection.on_receive(detail::to_view(bytes)); });
       return consumed;
     };
@@ -172,9 +179,7 @@ class NetTransport : public Transport {
       call<&NetConnection::on_close>(connection.get());
     };
     table.turn_ended = [](void* loop) noexcept -> uint64_t {
-      uint64_t next_ns = 1;  // after an exception, try again immediately
-      detail::swallowed([&] { next_ns = static_cast<NetLoop*>(loop)->on_turn_end(); });
-      return next_ns;
+      return static_cast<NetLoop*>(loop)->finish_turn();
     };
     table.is_busy = [](void* loop) noexcept -> int32_t {
       return static_cast<NetLoop*>(loop)->is_busy() ? 1 : 0;
@@ -186,6 +191,7 @@ class NetTransport : public Transport {
   const std::string listen_;
   const NetLimits limits_;
   const uint32_t max_threads_;
+  std::optional<Store> grouped_store_;
   std::string address_;
   std::atomic<kvh_net_listener*> listener_{nullptr};
   std::vector<std::unique_ptr<NetLoop>> loops_;

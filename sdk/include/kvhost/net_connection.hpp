@@ -17,6 +17,7 @@
 
 #include "kvhost/abi/net.h"
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/detail/turn_group.hpp"
 
 namespace kvhost {
 
@@ -28,13 +29,19 @@ class NetTask : private kvh_net_task {
   virtual void on_loop() noexcept = 0;
 
  protected:
-  NetTask()
-      : kvh_net_task{[](kvh_net_task* task) noexcept { static_cast<NetTask*>(task)->on_loop(); },
-                     nullptr} {}
+  NetTask() : kvh_net_task{&NetTask::run_in_group, nullptr} {}
   virtual ~NetTask() = default;
 
  private:
   friend class NetLoop;
+
+  static void run_in_group(kvh_net_task* raw) noexcept {
+    auto& task = *static_cast<NetTask*>(raw);
+    task.turn_group_->begin();
+    task.on_loop();
+  }
+
+  detail::TurnGroup* turn_group_ = nullptr;
 };
 
 // One I/O thread. Derive from it to keep state that the thread's connections share.
@@ -46,21 +53,44 @@ class NetLoop {
   NetLoop& operator=(const NetLoop&) = delete;
 
   // Any thread.
-  void post(NetTask& task) const { net_->post(handle_, &task); }
+  void post(NetTask& task) const {
+    task.turn_group_ = &turn_group_;
+    if (!turn_group_.keep(task)) net_->post(handle_, &task);
+  }
   // The time at which this turn began, on std::chrono::steady_clock.
   uint64_t now_ns() const { return net_->now_ns(handle_); }
+
+ protected:
+  // Starts the turn's grouped store calls now, and runs the tasks that they post meanwhile. Only
+  // on_turn_end() may call it. See NetTransport::group_requests().
+  void submit_requests() {
+    turn_group_.submit();
+    turn_group_.begin();
+  }
 
  private:
   friend class NetTransport;
   friend class NetConnection;
 
   // Runs before the turn's output is sent. Returns the time by which it wants another turn, or 0.
+  // If requests are grouped, it runs again after tasks that the group has posted.
   virtual uint64_t on_turn_end() { return 0; }
   // Whether stop() must wait for a task that belongs to no connection.
   virtual bool is_busy() const { return false; }
 
+  uint64_t finish_turn() noexcept {
+    uint64_t next_ns = 0;
+    do {
+      turn_group_.begin();
+      next_ns = 1;  // after an exception, try again immediately
+      detail::swallowed([&] { next_ns = on_turn_end(); });
+    } while (turn_group_.submit());
+    return next_ns;
+  }
+
   const kvh_net* net_ = nullptr;
   kvh_net_loop* handle_ = nullptr;
+  mutable detail::TurnGroup turn_group_;
 };
 
 // The views are borrowed until on_open() returns.

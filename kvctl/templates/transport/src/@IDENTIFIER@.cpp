@@ -80,7 +80,9 @@ class @CLASS@ final : public kvhost::NetTransport {
       : NetTransport(context, config.string("listen"),
                      {static_cast<uint64_t>(config.integer("max_connections")), max_line}),
         store_(store),
-        max_line_(max_line) {}
+        max_line_(max_line) {
+    group_requests(store);  // The requests of one turn of a loop share their costs.
+  }
 
  private:
   std::shared_ptr<kvhost::NetConnection> make_connection(kvhost::NetLoop&,

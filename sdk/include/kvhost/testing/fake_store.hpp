@@ -6,6 +6,8 @@
 //   FakeStore store(Completion::kThread);          // PENDING, completed by a thread of its own
 //   kvhost::Store served(store.table());
 //
+// A write that would be answered inside the call waits for group_submit if its thread has a group.
+//
 // Threads:   any. Completions run without a lock held.
 // Lifetime:  outlives every call; the destructor completes what is pending with CANCELLED.
 #pragma once
@@ -25,6 +27,7 @@
 
 #include "kvhost/store.hpp"
 #include "kvhost/testing/fake_history.hpp"
+#include "kvhost/testing/fake_group.hpp"
 #include "kvhost/testing/fake_logins.hpp"
 #include "kvhost/testing/fake_shard.hpp"
 #include "kvhost/testing/fake_watches.hpp"
@@ -205,11 +208,14 @@ class FakeStore {
 
   // Runs `body`, which fills the sink and returns a Status, now or later, as the mode says.
   template <typename Body>
-  int32_t run(const kvh_call* call, kvh_done done, kvh_error* error, Body body) {
+  int32_t run(const kvh_call* call, kvh_done done, kvh_error* error, Body body,
+              bool is_write = false) {
     const uint64_t session = call->session;
     const uint64_t token = call->token;
+    const bool joins = is_write && completion_ == Completion::kAtOnce && group_.is_open();
+    if (!joins) group_.flush();
     Status failure = note(*call);
-    if (completion_ == Completion::kAtOnce) {
+    if (completion_ == Completion::kAtOnce && !joins) {
       return detail::write_status(error, failure.is_ok() ? body() : failure);
     }
     auto later = [body = std::move(body), failure = std::move(failure), done](bool cancelled) {
@@ -220,6 +226,10 @@ class FakeStore {
       const int32_t code = detail::write_status(&words, status);
       done.fn(done.ctx, code, code == KVH_OK ? nullptr : &words);
     };
+    if (joins) {
+      FakeGroup::add(std::move(later));
+      return KVH_PENDING;
+    }
     {
       const std::lock_guard lock(mutex_);
       tasks_.push_back({session, token, std::move(later), false});
@@ -357,6 +367,7 @@ class FakeStore {
   bool stopping_ = false;
   FakeData data_;
   FakeHistory history_;
+  FakeGroup group_;
   FakeLogins logins_;
   FakeWatches watches_;
   std::deque<Task> tasks_;
@@ -412,6 +423,7 @@ inline void FakeStore::fill_watch_slots() {
   table_.watch_open = [](void* self, const kvh_call* call, const kvh_range* range, uint64_t from,
                          uint64_t credit, kvh_watch_sink sink, uint64_t* watch,
                          kvh_error* error) noexcept {
+    of(self).group_.flush();
     Status allowed = of(self).note(*call);
     if (allowed.is_ok() && (range->flags & KVH_RANGE_PREVIOUS) != 0) {
       const std::lock_guard lock(of(self).mutex_);
@@ -495,14 +507,19 @@ inline void FakeStore::fill_table() {
       const kvh_condition& row = detail::strided(conditions, condition_stride, i);
       required.push_back({row.type, owned(row.key), row.version, owned(row.value)});
     }
-    return store.run(call, done, error,
-                     [&store, space = call->space, id = owned(call->request_id),
-                      all = std::move(all), required = std::move(required),
-                      sink] { return store.write_now(space, id, all, required, sink); });
+    return store.run(
+        call, done, error,
+        [&store, space = call->space, id = owned(call->request_id), all = std::move(all),
+         required = std::move(required),
+         sink] { return store.write_now(space, id, all, required, sink); },
+        true);
   };
+  table_.group_begin = [](void* self) noexcept { of(self).group_.begin(); };
+  table_.group_submit = [](void* self) noexcept { of(self).group_.submit(); };
   table_.snapshot_open = [](void* self, const kvh_call* call, uint64_t* snapshot,
                             kvh_error*) noexcept -> int32_t {
     auto& store = of(self);
+    store.group_.flush();
     const std::lock_guard lock(store.mutex_);
     *snapshot = store.next_id_++;
     store.snapshots_.emplace(*snapshot, std::pair(call->session, store.data_));
@@ -516,6 +533,7 @@ inline void FakeStore::fill_table() {
   table_.cursor_open = [](void* self, const kvh_call* call, const kvh_range* range,
                           uint64_t* cursor, kvh_error* error) noexcept -> int32_t {
     auto& store = of(self);
+    store.group_.flush();
     const std::lock_guard lock(store.mutex_);
     const auto data = store.state_for(*call);
     if (!data) return detail::write_status(error, data.error());
@@ -528,6 +546,7 @@ inline void FakeStore::fill_table() {
                             kvh_key_count_sink sink, kvh_done done,
                             kvh_error* error) noexcept -> int32_t {
     kvh_key_count count{sizeof(count), 1, 0, 0};
+    of(self).group_.flush();
     std::unique_lock lock(of(self).mutex_);
     const auto data = of(self).state_for(*call);
     if (!data) return detail::write_status(error, data.error());
