@@ -26,7 +26,7 @@ using KeyHandler = void (*)(Arguments, KeyView&, ReplyWriter&);
 using SessionHandler = void (*)(Session&, Arguments, ReplyWriter&);
 
 // How the outcome of one blind write is told.
-enum class DirectReply : uint8_t { kOk, kExisted, kNumber, kInserted };
+enum class DirectReply : uint8_t { kOk, kExisted, kNumber, kInserted, kOkIfAbsent };
 // Appends the operations of a command that needs no look at the old value; false where it does, or
 // where a word is wrong: then the KeyHandler has the words for it.
 using DirectHandler = bool (*)(Arguments, std::vector<kvh_op>&, DirectReply&);

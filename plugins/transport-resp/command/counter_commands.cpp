@@ -37,9 +37,7 @@ void run_incr(Arguments words, KeyView& view, ReplyWriter& reply) {
   const auto before = record == nullptr ? std::optional<int64_t>(0) : parse_integer(record->value);
   if (!before) return reply.error(kNotAnInteger);
   int64_t sum = 0;
-  if (__builtin_add_overflow(*before, *step, &sum)) {
-    return reply.error("ERR increment or decrement would overflow");
-  }
+  if (__builtin_add_overflow(*before, *step, &sum)) return reply.error(kOverflowError);
   view.change(words[1], std::to_string(sum));
   reply.integer(sum);
 }

@@ -16,6 +16,7 @@
 namespace kvhost::resp {
 
 inline constexpr std::string_view kNotAnInteger = "ERR value is not an integer or out of range";
+inline constexpr std::string_view kOverflowError = "ERR increment or decrement would overflow";
 inline constexpr std::string_view kSyntaxError = "ERR syntax error";
 inline constexpr std::string_view kNotAFloat = "ERR value is not a valid float";
 inline constexpr std::string_view kTooLong =

@@ -102,10 +102,10 @@ void run_set(Arguments words, KeyView& view, ReplyWriter& reply) {
 }
 
 bool direct_set(Arguments words, std::vector<kvh_op>& ops, DirectReply& reply) {
-  reply = DirectReply::kOk;
   SetOptions options;
   if (words.size() > 3 && !read_options(words, 3, Asked::kSet, options)) return false;
-  if (options.if_absent || options.if_present || options.wants_old) return false;
+  if (options.if_present || options.wants_old) return false;
+  reply = options.if_absent ? DirectReply::kOkIfAbsent : DirectReply::kOk;
   return direct_put(words[1], words[2], options.time, options.keeps_ttl, ops);
 }
 

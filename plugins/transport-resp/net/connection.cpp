@@ -38,8 +38,6 @@ void Connection::on_open(const NetPeer& /*peer*/) {
 }
 
 std::size_t Connection::on_receive(std::string_view bytes) {
-  owner_.prepare_input(*this);
-  KVHOST_ASSERT(!owner_.borrows_input_of(*this), "input would move under a batch that borrows it");
   const auto room = input_room();
   const std::size_t count = std::min(room.size(), bytes.size());
   std::memcpy(room.data(), bytes.data(), count);

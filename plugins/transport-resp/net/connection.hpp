@@ -29,9 +29,6 @@ class Connection final : public NetConnection, public Session {
   void look_after(uint64_t now_ns);
   bool is_gone() const { return is_closed_ && in_flight() == 0; }
 
-  // The number of the loop's batch of writes during which it was last served.
-  uint64_t batch = 0;
-
  private:
   void on_open(const NetPeer& peer) override;
   std::size_t on_receive(std::string_view bytes) override;

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "kvhost/assert.hpp"
-
 namespace kvhost::resp {
 
 namespace {
@@ -23,23 +21,8 @@ void Loop::on_loop() noexcept {
   detail::swallowed([this] { services_.mailbox.run_all(); });
 }
 
-void Loop::prepare_input(const Connection& connection) {
-  services_.now_ns = now_ns();
-  if (borrows_input_of(connection)) submit_writes();
-}
-
-bool Loop::borrows_input_of(const Connection& connection) const {
-  return connection.batch == batch_;
-}
-
-void Loop::submit_writes() {
-  ++batch_;
-  services_.writes.submit();
-  services_.writes.answer_finished();
-}
-
 void Loop::serve(Connection& connection) {
-  if (std::exchange(connection.batch, batch_) == batch_) return services_.touch(connection);
+  services_.now_ns = now_ns();
   served_.push_back(&connection);
   connection.serve();
 }
@@ -60,9 +43,9 @@ uint64_t Loop::on_turn_end() {
       session->unlist();
       serve(static_cast<Connection&>(*session));
     }
-    submit_writes();
+    submit_requests();
+    services_.writes.answer_finished();
   } while (!services_.touched.empty());
-  KVHOST_ASSERT(services_.writes.is_empty(), "a batch still borrows input at the end of a turn");
   // A connection may have been served more than once.
   std::sort(served_.begin(), served_.end());
   served_.erase(std::unique(served_.begin(), served_.end()), served_.end());

@@ -22,10 +22,6 @@ class Loop final : public NetLoop, private NetTask, private Task {
 
   LoopServices& services() { return services_; }
   void adopt(std::shared_ptr<Connection> connection) { connections_.insert(std::move(connection)); }
-  // Call this before new input can move the connection's buffer.
-  void prepare_input(const Connection& connection);
-  // Whether the open batch of writes may point into the connection's input.
-  bool borrows_input_of(const Connection& connection) const;
   // Executes the connection's commands now, and settles it at the end of the turn.
   void serve(Connection& connection);
   // The same in the next turn.
@@ -43,15 +39,10 @@ class Loop final : public NetLoop, private NetTask, private Task {
   void on_loop() noexcept override;  // the mailbox has tasks
   void run() override;               // the periodic check
 
-  void submit_writes();
-
   LoopServices services_;
   std::unordered_set<std::shared_ptr<Connection>> connections_;
   std::vector<Session*> turn_;
   std::vector<Connection*> served_;
-  // A batch borrows its keys and values from the connections' input, so a connection is served at
-  // most once between two submissions.
-  uint64_t batch_ = 1;
   Nudge nudge_;
   bool is_ending_turn_ = false;
 };

@@ -56,6 +56,7 @@ RespTransport::RespTransport(const Context& context, const kvh_store& store,
     : NetTransport(context, options.listen,
                    net_limits(options.max_connections, options.idle_timeout), max_threads()),
       server_(context, store, options) {
+  group_requests(Store(&store));
   server_.apply_limits = [this] {
     const std::lock_guard lock(limits_mutex_);
     set_limits(net_limits(server_.settings.max_clients,

@@ -22,7 +22,6 @@ struct Touch {
     kNothing,
     kRead,
     kWrite,   // blind
-    kCount,   // blind, but may fail alone and is then carried out by itself
     kChange,  // reads, then writes
     kAll,
   };
@@ -43,9 +42,7 @@ class Conflicts {
       case Touch::Kind::kRead:
         return wide_writes_ != 0 || (touch.is_wide ? writes_ != 0 : writes_of_[touch.bucket] != 0);
       case Touch::Kind::kWrite:
-        return changes_ != 0 || counts_ != 0 || reads_meet(touch);
-      case Touch::Kind::kCount:
-        return changes_ != 0 || counts_on_their_way_ != 0 || reads_meet(touch);
+        return changes_ != 0 || reads_meet(touch);
       case Touch::Kind::kChange:
         return writes_ != 0 || reads_meet(touch);
       case Touch::Kind::kAll:
@@ -56,12 +53,9 @@ class Conflicts {
   void begin(Touch touch) { change(touch, 1); }
   void end(Touch touch) {
     change(touch, -1);
-    KVHOST_INVARIANT(alone_ >= 0 && reads_ >= 0 && writes_ >= 0 && changes_ >= 0 && counts_ >= 0,
+    KVHOST_INVARIANT(alone_ >= 0 && reads_ >= 0 && writes_ >= 0 && changes_ >= 0,
                      "a command has ended that had not begun");
-    if (touch.kind == Touch::Kind::kCount) --counts_on_their_way_;
   }
-  // The batch that holds a kCount was handed to the store.
-  void count_left() { ++counts_on_their_way_; }
 
  private:
   bool reads_meet(Touch touch) const {
@@ -78,9 +72,6 @@ class Conflicts {
         reads_ += by;
         (touch.is_wide ? wide_reads_ : reads_of_[touch.bucket]) += by;
         return;
-      case Touch::Kind::kCount:
-        counts_ += by;
-        break;
       case Touch::Kind::kChange:
         changes_ += by;
         break;
@@ -95,8 +86,6 @@ class Conflicts {
   int writes_ = 0;
   int wide_reads_ = 0;
   int wide_writes_ = 0;
-  int counts_ = 0;
-  int counts_on_their_way_ = 0;
   int changes_ = 0;
   int alone_ = 0;
   std::array<int, 64> reads_of_{};

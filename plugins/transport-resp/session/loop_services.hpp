@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "server/server.hpp"
+#include "session/blind_writes.hpp"
 #include "session/get_flight.hpp"
 #include "session/mailbox.hpp"
-#include "session/write_combiner.hpp"
 
 namespace kvhost::resp {
 
@@ -35,7 +35,7 @@ class LoopServices {
   Server& server;
   Mailbox mailbox;
   TimerQueue timers;
-  WriteCombiner writes;
+  BlindWrites writes;
   GetFlights gets;
   Sandbox sandbox;
   std::vector<Session*> touched;

@@ -26,6 +26,10 @@ constexpr uint64_t kMaxWriteBytes = uint64_t{16} << 20;
 // The same where the sessions of a loop have more than the second number under way together.
 constexpr uint64_t kFewWriteBytes = uint64_t{256} << 10;
 constexpr uint64_t kMaxLoopWriteBytes = uint64_t{32} << 20;
+// What a write counts beside its keys and values. One that depends on the old value takes one of
+// the store's limited pending calls, whereas the others share one.
+constexpr uint64_t kPlainWriteBytes = 128;
+constexpr uint64_t kOwnCallBytes = 4096;
 // Replies that wait for the client, of the output limit's bytes, before no more commands are taken.
 constexpr uint64_t kSoftShare = 8;
 // What is read ahead of one client, of the input limit's bytes.
@@ -372,10 +376,9 @@ Touch Session::touch_of(const Command& command, Arguments words) const {
       break;
   }
   Touch touch;
-  touch.kind = !command.is_write()              ? Touch::Kind::kRead
-               : command.direct == nullptr      ? Touch::Kind::kChange
-               : command.direct == &direct_incr ? Touch::Kind::kCount
-                                                : Touch::Kind::kWrite;
+  touch.kind = !command.is_write()         ? Touch::Kind::kRead
+               : command.direct == nullptr ? Touch::Kind::kChange
+                                           : Touch::Kind::kWrite;
   const auto first = static_cast<std::size_t>(command.first_key);
   touch.is_wide = first == 0 || command.last_key != command.first_key || words.size() <= first ||
                   command.name == "move";
@@ -416,9 +419,10 @@ bool Session::run_direct(const Command& command, Arguments words, Touch touch) {
   ops_.clear();
   DirectReply reply = DirectReply::kOk;
   if (!command.direct(words, ops_, reply)) return false;
-  // What will be refused must not take other commands with it.
+  // The command's handler reports a key or value that is too large.
   const NodeInfo& node = server().node;
-  uint64_t bytes = 0;
+  const bool is_plain = reply == DirectReply::kOk || reply == DirectReply::kExisted;
+  uint64_t bytes = is_plain ? kPlainWriteBytes : kOwnCallBytes;
   for (const kvh_op& op : ops_) {
     if (op.key.size > node.max_key_bytes || op.value.size > node.max_value_bytes) return false;
     bytes += op.key.size + op.value.size;
@@ -429,7 +433,7 @@ bool Session::run_direct(const Command& command, Arguments words, Touch touch) {
   write_bytes_ += bytes;
   loop_.write_bytes += bytes;
   try {
-    loop_.writes.add(*this, slot, database_, ops_, reply);
+    loop_.writes.start(*this, slot, ops_, reply);
   } catch (const std::bad_alloc&) {
     complete(slot, {});
     abandon();

@@ -46,7 +46,6 @@ class Conversation {
         each->unlist();
         each->work();
       }
-      loop.writes.submit();
       loop.writes.answer_finished();
       loop.mailbox.run_all();
     }

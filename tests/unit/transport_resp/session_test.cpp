@@ -61,13 +61,14 @@ TEST_CASE("resp session: databases are spaces") {
   CHECK(with.store.get("k", 6) == "five");
 }
 
-TEST_CASE("resp session: a pipeline is one call of the store, and its replies keep their order") {
+TEST_CASE(
+    "resp session: the writes of a pipeline do not wait, and their replies keep their order") {
   Conversation with(Completion::kManual);
-  with.send("set a 1\r\nset b 2\r\nset c 3\r\nping\r\n");
-  CHECK(with.store.pending() == 1);
+  with.send("set a 1\r\nincr a\r\nset a 5 nx\r\nset b 5 nx px 100\r\nsetnx b 6\r\nping\r\n");
+  CHECK(with.store.pending() == 5);
   CHECK(with.said().empty());
   with.settle();
-  CHECK(with.said() == "+OK\r\n+OK\r\n+OK\r\n+PONG\r\n");
+  CHECK(with.said() == "+OK\r\n:2\r\n$-1\r\n+OK\r\n:0\r\n+PONG\r\n");
 }
 
 TEST_CASE("resp session: GETs side by side are one read, and what comes between has its turn") {
@@ -126,21 +127,18 @@ TEST_CASE("resp session: a client that leaves while values wait for it holds not
   CHECK(with.session.in_flight() == 0);
 }
 
-TEST_CASE("resp session: a large write takes no other with it when it is refused") {
-  Conversation conversation;
-  const Command& set = *find_command("set");
-  const std::string large(1 << 20, 'x');
-  for (const std::string_view value : {std::string_view("small"), std::string_view(large)}) {
-    kvh_op op{};
-    op.type = KVH_OP_PUT;
-    op.key = detail::to_bytes("k");
-    op.value = detail::to_bytes(value);
-    const uint64_t slot = conversation.session.open_slot(set, {Touch::Kind::kWrite, false, 0});
-    conversation.loop.writes.add(conversation.session, slot, 0, {op}, DirectReply::kOk);
-  }
-  CHECK(conversation.store.calls() == 2);
-  conversation.turn();
-  CHECK(conversation.said() == "+OK\r\n+OK\r\n");
+TEST_CASE("resp session: a write that is refused takes no other with it") {
+  Conversation with;
+  with.store.fail_next({StatusCode::NO_QUORUM, "too few"});
+  CHECK(with.ask("set a 1\r\nset b 2\r\n") == "-NOREPLICAS too few\r\n+OK\r\n");
+}
+
+TEST_CASE("resp session: an increment that overflows is not repeated after a later one") {
+  Conversation with(Completion::kManual);
+  with.store.put("n", "9223372036854775807");
+  CHECK(with.ask("incr n\r\ndecrby n 7\r\n") ==
+        "-ERR increment or decrement would overflow\r\n:9223372036854775800\r\n");
+  CHECK(with.store.get("n") == "9223372036854775800");
 }
 
 TEST_CASE("resp session: a read waits for earlier writes of its key") {
