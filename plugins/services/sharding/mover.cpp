@@ -36,7 +36,6 @@ Mover::Mover(const Context& context, const Settings& settings, const Group& grou
     : group_(group),
       worker_(worker),
       role_(role),
-      shortest_copy_(settings.shortest_copy),
       log_(context.log()),
       moved_bytes_(
           context.metrics()
@@ -123,7 +122,6 @@ Status Mover::copy(Stored<Ownership>& own, const ShardMap& map) {
 }
 
 Result<bool> Mover::catch_up(Copier& copier) {
-  const Clock::time_point earliest_freeze = Clock::now() + shortest_copy_;
   for (Clock::time_point next_page; may_work();) {
     KVHOST_TRY_ASSIGN(const Stored<ShardMap> map, group_.map());
     if (map.record.is_cancelled) break;
@@ -146,15 +144,14 @@ Result<bool> Mover::catch_up(Copier& copier) {
     }
     worker_.note({});
 
-    if (copier.is_caught_up() && now >= earliest_freeze) {
+    if (copier.is_caught_up()) {
       if (copier.state().is_sealed) return true;
       KVHOST_TRY(copier.seal());
     } else if (copier.has_only_deleted_ranges() && !copier.state().is_sealed) {
       // Otherwise range deletes on the target could add ranges as fast as they are copied.
       KVHOST_TRY(copier.seal());
-    } else if (copier.is_near_newest()) {
-      const Clock::time_point until = copier.state().pending ? next_page : earliest_freeze;
-      worker_.pause(std::min<Clock::duration>(until - Clock::now(), kLongestIdle));
+    } else if (copier.is_near_newest() && copier.state().pending) {
+      worker_.pause(std::min<Clock::duration>(next_page - Clock::now(), kLongestIdle));
     }
   }
   return false;

@@ -49,7 +49,6 @@ class Mover {
   const Group& group_;
   Worker& worker_;
   const Role& role_;
-  const std::chrono::milliseconds shortest_copy_;
   const Log log_;
   const Series moved_bytes_;
   const Series pauses_;

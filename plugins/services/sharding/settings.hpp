@@ -3,7 +3,6 @@
 // Threads:   a value.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -56,8 +55,6 @@ struct Settings {
   bool is_drill = false;
   client::ClientOptions peers;
   Wire wire;  // if set, it takes the place of TCP
-  // Until then, followers may still combine writes to the moving slots with other writes.
-  std::chrono::milliseconds shortest_copy{250};
 
   static Result<Settings> read(const Config& config);
   bool is_first() const { return first_shard.empty(); }

@@ -68,7 +68,6 @@ Settings Cluster::settings_for(int shard, const std::string& first_shard) {
   settings.shard = id_of(shard);
   if (shard == 1) settings.initial_shards = {id_of(2), id_of(3)};
   if (shard != 1) settings.first_shard = {first_shard};
-  settings.shortest_copy = {};
   settings.wire = [this](const std::string& to, std::string_view op,
                          std::string_view body) -> Result<std::string> {
     if (on_message) on_message(to, op);
