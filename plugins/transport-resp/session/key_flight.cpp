@@ -71,12 +71,24 @@ void KeyFlight::wait_in_slot(const Command& command, Touch touch) noexcept {
 }
 
 void KeyFlight::start_in_slot(Session& session, uint64_t slot, const Command& command,
-                              Arguments words, uint32_t space) {
+                              Arguments words) {
   std::unique_ptr<KeyFlight> flight(new KeyFlight(session, command));
   flight->slot_ = slot;
-  flight->space_ = space;
   flight->borrowed_ = words;
   flight->detach();
+  launch(std::move(flight));
+}
+
+std::unique_ptr<KeyFlight> KeyFlight::of_scripts(Session& session, ScriptBatch& batch,
+                                                 std::vector<Step> steps) {
+  std::unique_ptr<KeyFlight> flight(new KeyFlight(session, *steps.front().command));
+  flight->is_transaction_ = true;
+  flight->batch_ = &batch;
+  flight->steps_ = std::move(steps);
+  return flight;
+}
+
+void KeyFlight::launch(std::unique_ptr<KeyFlight> flight) {
   if (flight->advance()) return flight->finish();
   (void)flight.release();
 }
@@ -89,8 +101,7 @@ void KeyFlight::start_transaction(Session& session, const Command& exec, std::ve
   flight->ran_.resize(flight->steps_.size());
   flight->watched_ = std::move(watched);
   flight->slot_ = session.open_slot(exec, {Touch::Kind::kAll, true, 0});
-  if (flight->advance()) return flight->finish();
-  (void)flight.release();
+  launch(std::move(flight));
 }
 
 void KeyFlight::detach() {
@@ -328,6 +339,10 @@ int32_t KeyFlight::on_entries(void* ctx, const kvh_entry* entries, uint64_t coun
       hits += entry.lookup == KVH_LOOKUP_FOUND ? 1 : 0;
       if (!keeps_values) entry.value = {};
       self.read_bytes_ += entry.value.size;
+      if (self.batch_ != nullptr && self.read_bytes_ > ScriptBatch::kMaxBytes) {
+        self.thrown_ = {StatusCode::TOO_LARGE, {}};
+        return;
+      }
       self.view_.loaded(self.next_item_++, entry);
     }
     if (hits != 0) counters.hits.fetch_add(hits, std::memory_order_relaxed);
@@ -397,6 +412,11 @@ bool KeyFlight::start_script() {
 bool KeyFlight::accept_script() {
   const ScriptOutcome outcome = *std::exchange(script_outcome_, std::nullopt);
   reads_ += outcome.reads;
+  if (batch_ != nullptr &&
+      (outcome.kind != ScriptOutcome::Kind::kDone || reply_.size() > ScriptBatch::kMaxBytes)) {
+    fail({StatusCode::CANCELLED, {}});
+    return false;
+  }
   if (outcome.kind == ScriptOutcome::Kind::kDone) return true;
   if (outcome.kind == ScriptOutcome::Kind::kFailed) {
     fail(outcome.failure);
@@ -422,7 +442,7 @@ bool KeyFlight::run_handlers() {
     }
     clear_reply();
     view_.select(space_);
-    if (is_transaction_) reply.array(steps_.size());
+    if (is_transaction_ && batch_ == nullptr) reply.array(steps_.size());
   }
   for (; next_step_ < (is_transaction_ ? steps_.size() : 1); ++next_step_) {
     if (!script_outcome_) step_start_ = reply_.size();
@@ -433,7 +453,9 @@ bool KeyFlight::run_handlers() {
     } else if (!accept_script()) {
       return true;
     }
-    if (is_transaction_ && reply_.size() > step_start_ && reply_[step_start_] == '-') {
+    if (batch_ != nullptr) {
+      batch_starts_.push_back(step_start_);
+    } else if (is_transaction_ && reply_.size() > step_start_ && reply_[step_start_] == '-') {
       errors_.emplace_back(next_step_, step_start_);
     }
   }
@@ -476,7 +498,7 @@ bool KeyFlight::write() {
 }
 
 void KeyFlight::after_write() {
-  if (status_.is_ok()) {
+  if (status_.is_ok() || batch_ != nullptr) {
     state_ = State::kDone;
     return;
   }
@@ -529,6 +551,11 @@ bool KeyFlight::redirects_undeclared_key(const Status& status) const {
 }
 
 void KeyFlight::fail(const Status& status) {
+  if (batch_ != nullptr) {
+    batch_starts_.clear();
+    state_ = State::kDone;
+    return;
+  }
   if (is_transaction_) session_.select(space_);
   clear_reply();
   ReplyWriter reply(reply_, protocol_);
@@ -544,6 +571,7 @@ void KeyFlight::fail(const Status& status) {
 
 void KeyFlight::finish() {
   release_turns();
+  if (batch_ != nullptr) return batch_->end(status_, reply_, batch_starts_);
   for (const auto& [step, start] : errors_) {
     session_.note_error(steps_[step].command, std::string_view(reply_).substr(start));
   }

@@ -35,7 +35,7 @@ class KeyFlight final : public Task {
   static void start(Session& session, const Command& command, Arguments words, Touch touch);
   // The same for a slot that is open already.
   static void start_in_slot(Session& session, uint64_t slot, const Command& command,
-                            Arguments words, uint32_t space);
+                            Arguments words);
   struct Step {
     const Command* command = nullptr;
     OwnedWords words;
@@ -43,6 +43,10 @@ class KeyFlight final : public Task {
   // Carries out EXEC.
   static void start_transaction(Session& session, const Command& exec, std::vector<Step> steps,
                                 Session::WatchedKeys watched);
+  // Runs scripts as one transaction, and reports to `batch` once launch() has started it.
+  static std::unique_ptr<KeyFlight> of_scripts(Session& session, ScriptBatch& batch,
+                                               std::vector<Step> steps);
+  static void launch(std::unique_ptr<KeyFlight> flight);
 
   void run() override;
 
@@ -115,6 +119,9 @@ class KeyFlight final : public Task {
     uint32_t database;
   };
   std::vector<std::optional<Ran>> ran_;
+
+  ScriptBatch* batch_ = nullptr;
+  std::vector<std::size_t> batch_starts_;  // of each reply; empty if the scripts must run apart
 
   std::size_t next_step_ = 0;
   std::size_t step_start_ = 0;  // in reply_

@@ -113,6 +113,7 @@ bool Session::may_read_ahead() const {
 }
 
 bool Session::has_work() const {
+  if (scripts_.may_run_next()) return true;
   if (is_abandoned_) return !stalled_.empty();
   // One whose turn it is not is gone on with when the command before it ends.
   if (std::any_of(stalled_.begin(), stalled_.end(),
@@ -130,6 +131,7 @@ void Session::work() {
   parser_.forget(has_command_);
   if (std::exchange(turn_ns_, loop_.now_ns) != loop_.now_ns) turn_bytes_ = 0;
   if (!stalled_.empty()) go_on_with_stalled();
+  scripts_.advance();
   while (may_take()) {
     if (!has_command_) {
       const RequestParser::Step step = parser_.next();
@@ -148,6 +150,7 @@ void Session::work() {
     turn_bytes_ += parser_.command_bytes();
   }
   if (!gets_.empty()) read_gets();
+  scripts_.advance();
   is_held_back_ = (has_command_ && turn_bytes_ >= kTurnBytes) ||
                   (!may_take() && (has_command_ || parser_.unread_bytes() != 0 || !may_wait()));
   if (!count_input()) {
@@ -302,7 +305,10 @@ bool Session::carry_out(const Command& command, Arguments words) {
   // What comes before a command has its turn before it.
   if (!is_joined && !gets_.empty()) read_gets();
   Touch touch = touch_of(command, words);
-  if (conflicts_.must_wait(touch)) return false;
+  const bool is_batched = command.way == Way::kScript &&
+                          (scripts_.is_collecting() || parser_.unread_bytes() != 0) &&
+                          scripts_.accepts(command, words);
+  if (!(is_batched && scripts_.is_collecting()) && conflicts_.must_wait(touch)) return false;
   if (command.direct != nullptr && must_wait_to_write(command, words)) return false;
   const bool is_direct =
       !is_joined && command.way == Way::kKeys && run_direct(command, words, touch);
@@ -321,7 +327,8 @@ bool Session::carry_out(const Command& command, Arguments words) {
   }
   const int64_t slow_us = server().settings.slowlog_us.load(std::memory_order_relaxed);
   const bool tells_all = slow_us >= 0 && slow_us < kTellingAllUs;
-  if (is_direct) {
+  if (is_batched) scripts_.add(command, words);
+  if (is_direct || is_batched) {
     if (tells_all) keep_words(first_slot_ + slots_.size() - 1, words);
     return true;
   }

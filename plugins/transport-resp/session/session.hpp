@@ -24,6 +24,7 @@
 #include "session/conflicts.hpp"
 #include "session/login.hpp"
 #include "session/loop_services.hpp"
+#include "session/script_batch.hpp"
 #include "session/slot_ring.hpp"
 #include "wire/request_parser.hpp"
 
@@ -235,6 +236,7 @@ class Session {
   std::size_t read_bytes_ = kFirstReadBytes;  // that each is expected to bring
   Conflicts conflicts_;
   KeyWait key_wait_{*this};
+  ScriptBatch scripts_{*this};
   std::vector<kvh_op> ops_;
   // GETs that were taken and not read yet, borrowed from the input: never from one work() to the
   // next, and never past a command that is none.

@@ -1,0 +1,80 @@
+"""Independent requests that arrive together share their syncs, and keep their order."""
+import struct
+
+from nodes import FieldTest
+from secure import OK, Redis, Tcp, counted
+
+REQUESTS = 300
+MOST_SYNCS = 10
+# A node that is preempted while it submits a pipeline syncs more often, so the best attempt counts.
+ATTEMPTS = 10
+RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end"
+
+
+class SharedSyncs:
+    def fewest_syncs(self, work, prepare=lambda keys: None):
+        counts = []
+        for attempt in range(ATTEMPTS):
+            keys = [f"{self.id()}/{attempt}/{number}" for number in range(REQUESTS)]
+            prepare(keys)
+            before = self.one.metric("kvhost_wal_sync_duration_seconds_count")
+            work(keys)
+            counts.append(self.one.metric("kvhost_wal_sync_duration_seconds_count") - before)
+        print(self.id(), "syncs:", counts)
+        self.assertGreater(min(counts), 0)
+        return min(counts)
+
+    def connect(self, kind):
+        client = kind(self.one.host)
+        self.addCleanup(client.close)
+        return client
+
+    def test_conditional_writes(self):
+        redis = self.connect(Redis)
+
+        def lock(keys):
+            replies = redis.pipeline(*(["SET", key, "me", "NX", "PX", 600000] for key in keys))
+            self.assertEqual(replies, ["OK"] * REQUESTS)
+        self.assertLessEqual(self.fewest_syncs(lock), MOST_SYNCS)
+
+    def test_scripts(self):
+        redis = self.connect(Redis)
+
+        def lock(keys):
+            redis.pipeline(*(["SET", key, "me"] for key in keys))
+
+        def release(keys):
+            replies = redis.pipeline(*(["EVAL", RELEASE, 1, key, "me"] for key in keys))
+            self.assertEqual(replies, [1] * REQUESTS)
+        self.assertLessEqual(self.fewest_syncs(release, lock), MOST_SYNCS)
+
+    def test_the_writes_of_a_key_keep_their_order(self):
+        commands = [["SET", "k", 1], ["INCR", "k"], ["SET", "k", 7, "NX"], ["DEL", "k"],
+                    ["SET", "k", 5, "NX"], ["EVAL", RELEASE, 1, "k", 5], ["GET", "k"]]
+        self.assertEqual(self.connect(Redis).pipeline(*commands * 30),
+                         ["OK", 2, None, 1, "OK", 1, None] * 30)
+
+    def test_binary_writes_have_their_own_versions(self):
+        tcp = self.connect(Tcp)
+        for number in range(REQUESTS):
+            put = bytes([1, 0]) + counted("k") + counted(str(number))
+            tcp.send(0x11, struct.pack("<I", 1) + put + struct.pack("<I", 0))
+        replies = [tcp.reply() for _ in range(REQUESTS)]
+        self.assertEqual({code for code, _ in replies}, {OK})
+        versions = {struct.unpack("<Q", payload[:8])[0] for _, payload in replies}
+        self.assertEqual(len(versions), REQUESTS)
+        self.assertEqual(self.one.get("k"), str(REQUESTS - 1))
+
+
+class Standalone(SharedSyncs, FieldTest):
+    def setUp(self):
+        super().setUp()
+        self.one = self.node({"engine.wal_sync": "always"}).start().wait_ready()
+
+
+class Raft(SharedSyncs, FieldTest):
+    strategy = "raft"
+
+    def setUp(self):
+        super().setUp()
+        self.one = self.leader(self.cluster(3))
