@@ -105,7 +105,7 @@ void Connection::send_output() {
   send(output());
   output().clear();
   if (output().capacity() > kKeptBytes) release(output());
-  set_unsent(queued_bytes());
+  replies().set_unsent(queued_bytes());
 }
 
 void Connection::settle() {
@@ -120,7 +120,7 @@ void Connection::settle() {
 
 void Connection::update_interest() {
   const uint64_t unsent = queued_bytes();
-  set_unsent(unsent);
+  replies().set_unsent(unsent);
   client().output_bytes.store(unsent, std::memory_order_relaxed);
   if (is_over() && unsent == 0 && output().empty()) return close();
   set_held(held_input_bytes(), held_output_bytes());

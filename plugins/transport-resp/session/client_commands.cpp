@@ -174,12 +174,12 @@ void session_client_trackinginfo(Session&, Arguments, ReplyWriter& reply) {
 
 void session_client_reply(Session& session, Arguments words, ReplyWriter& reply) {
   if (is_word(words[2], "on")) {
-    session.set_reply_mode(Session::ReplyMode::kOn);
+    session.replies().set_mode(ReplyQueue::Mode::kOn);
     reply.ok();
   } else if (is_word(words[2], "off")) {
-    session.set_reply_mode(Session::ReplyMode::kOff);
+    session.replies().set_mode(ReplyQueue::Mode::kOff);
   } else if (is_word(words[2], "skip")) {
-    session.set_reply_mode(Session::ReplyMode::kSkip);
+    session.replies().set_mode(ReplyQueue::Mode::kSkip);
   } else {
     reply.error(kSyntaxError);
   }

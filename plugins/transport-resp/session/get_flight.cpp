@@ -88,7 +88,7 @@ int32_t GetFlight::read(std::span<const std::string_view> keys) {
   const int32_t code = store.read(store.self, &call, views_.data(), views_.size(),
                                   {&on_entries, this}, {&on_done, this}, &error);
   if (code == KVH_PENDING) {
-    session_->read_began();
+    session_->gets().read_began();
     return code;
   }
   --loop.in_flight;
@@ -140,7 +140,7 @@ void GetFlight::after_read() {
       asked_ > 1 && (status_.code() == StatusCode::TOO_LARGE || concerns_one_key(status_));
   if (!status_.is_ok() && !is_together) answer_with_error();
   answered_ += told_;
-  session_->gets_were_read(asked_, told_, reply_.size());
+  session_->gets().gets_were_read(asked_, told_, reply_.size());
 }
 
 void GetFlight::answer_with_error() {
@@ -162,7 +162,7 @@ void GetFlight::wait_in_slot(std::span<const std::string_view> keys) noexcept {
 
 void GetFlight::run() {
   --session_->loop().in_flight;
-  session_->read_ended(reply_.size());
+  session_->gets().read_ended(reply_.size());
   after_read();
   session_->append_part(*slot_, reply_);
   reply_.clear();
@@ -173,7 +173,7 @@ bool GetFlight::may_go_on() const { return session_->has_room_for(*slot_); }
 
 void GetFlight::go_on() {
   while (answered_ < total_ && !session_->is_abandoned()) {
-    if (!session_->has_room_for(*slot_)) return session_->stall(*this);
+    if (!session_->has_room_for(*slot_)) return session_->gets().stall(*this);
     if (read(keys_.view().subspan(answered_, 1)) == KVH_PENDING) return;
     after_read();
     session_->append_part(*slot_, reply_);

@@ -94,7 +94,7 @@ void KeyFlight::launch(std::unique_ptr<KeyFlight> flight) {
 }
 
 void KeyFlight::start_transaction(Session& session, const Command& exec, std::vector<Step> steps,
-                                  Session::WatchedKeys watched) {
+                                  Transaction::WatchedKeys watched) {
   std::unique_ptr<KeyFlight> flight(new KeyFlight(session, exec));
   flight->is_transaction_ = true;
   flight->steps_ = std::move(steps);
@@ -168,7 +168,7 @@ void KeyFlight::run() {
     ++turns_taken_;
   } else {
     --session_.loop().in_flight;
-    if (is_reading_) session_.read_ended(read_bytes_);
+    if (is_reading_) session_.gets().read_ended(read_bytes_);
   }
   if (!advance()) return;
   std::unique_ptr<KeyFlight> self(this);
@@ -312,7 +312,7 @@ bool KeyFlight::read() {
     const int32_t code =
         store.read(store.self, &call, keys, count, {&on_entries, this}, {&on_done, this}, &error);
     if (code == KVH_PENDING) {
-      session_.read_began();
+      session_.gets().read_began();
       return false;
     }
     --session_.loop().in_flight;

@@ -42,7 +42,7 @@ class KeyFlight final : public Task {
   };
   // Carries out EXEC.
   static void start_transaction(Session& session, const Command& exec, std::vector<Step> steps,
-                                Session::WatchedKeys watched);
+                                Transaction::WatchedKeys watched);
   // Runs scripts as one transaction, and reports to `batch` once launch() has started it.
   static std::unique_ptr<KeyFlight> of_scripts(Session& session, ScriptBatch& batch,
                                                std::vector<Step> steps);
@@ -112,7 +112,7 @@ class KeyFlight final : public Task {
   bool is_transaction_ = false;
   Arguments borrowed_;
   std::vector<Step> steps_;
-  Session::WatchedKeys watched_;
+  Transaction::WatchedKeys watched_;
   // The replies of steps that are carried out only once, and the database after them.
   struct Ran {
     std::string reply;

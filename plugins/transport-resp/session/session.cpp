@@ -13,7 +13,6 @@
 #include "session/listings.hpp"
 #include "session/session_handlers.hpp"
 #include "wire/quoting.hpp"
-#include "wire/release.hpp"
 
 namespace kvhost::resp {
 
@@ -38,8 +37,6 @@ constexpr uint64_t kAheadShare = 16;
 constexpr std::size_t kTurnBytes = 64 << 10;
 // Whoever wants commands in SLOWLOG from this on wants all of them, those that are quick, too.
 constexpr int64_t kTellingAllUs = 1000;
-constexpr std::size_t kKeptSlotBytes = 4 << 10;
-constexpr std::size_t kKeptOutputBytes = 256 << 10;
 
 }  // namespace
 
@@ -93,9 +90,9 @@ uint64_t Session::soft_output_bytes() const {
 }
 
 bool Session::may_take() const {
-  const std::size_t expected_bytes = reads_ * read_bytes_;
-  return !is_closing_ && slots_.size() < kMaxSlots &&
-         output_.size() + unsent_bytes_ + waiting_bytes_ + expected_bytes < soft_output_bytes();
+  return !is_closing_ && replies_.size() < kMaxSlots &&
+         replies_.ready_bytes() + replies_.waiting_bytes() + gets_.expected_bytes() <
+             soft_output_bytes();
 }
 
 bool Session::wants_input() const {
@@ -106,20 +103,14 @@ bool Session::wants_input() const {
 // Many clients send a whole pipeline before they take the first reply, and would never come to that
 // if nobody read on. Half of the input limit is left to commands that are carried out.
 bool Session::may_read_ahead() const {
-  if (output_.size() + unsent_bytes_ < soft_output_bytes()) return false;
+  if (replies_.ready_bytes() < soft_output_bytes()) return false;
   const uint64_t limit = loop_.server.settings.input_limit.load(std::memory_order_relaxed);
   return parser_.unread_bytes() < limit / kAheadShare &&
          loop_.server.buffered_input.load(std::memory_order_relaxed) < limit / 2;
 }
 
 bool Session::has_work() const {
-  if (scripts_.may_run_next()) return true;
-  if (is_abandoned_) return !stalled_.empty();
-  // One whose turn it is not is gone on with when the command before it ends.
-  if (std::any_of(stalled_.begin(), stalled_.end(),
-                  [](const GetFlight* flight) { return flight->may_go_on(); })) {
-    return true;
-  }
+  if (scripts_.may_run_next() || gets_.may_go_on()) return true;
   return is_held_back_ && may_take();
 }
 
@@ -130,7 +121,7 @@ void Session::work() {
   // What earlier turns have borrowed is given back.
   parser_.forget(has_command_);
   if (std::exchange(turn_ns_, loop_.now_ns) != loop_.now_ns) turn_bytes_ = 0;
-  if (!stalled_.empty()) go_on_with_stalled();
+  gets_.go_on_with_stalled();
   scripts_.advance();
   while (may_take()) {
     if (!has_command_) {
@@ -149,7 +140,7 @@ void Session::work() {
     has_command_ = is_authorized_ = false;
     turn_bytes_ += parser_.command_bytes();
   }
-  if (!gets_.empty()) read_gets();
+  gets_.read();
   scripts_.advance();
   is_held_back_ = (has_command_ && turn_bytes_ >= kTurnBytes) ||
                   (!may_take() && (has_command_ || parser_.unread_bytes() != 0 || !may_wait()));
@@ -161,7 +152,7 @@ void Session::work() {
 // False: this session has taken more, and all of them together have too much.
 bool Session::count_input() {
   // What a few bytes begin costs nothing worth counting.
-  const uint64_t all = parser_.buffer_bytes() + queued_bytes_;
+  const uint64_t all = parser_.buffer_bytes() + transaction_.bytes();
   const uint64_t held = all > (64 << 10) ? all : 0;
   const uint64_t before = std::exchange(counted_input_, held);
   if (held == before) return true;
@@ -172,11 +163,11 @@ bool Session::count_input() {
 void Session::protocol_error() { refuse("ERR " + parser_.error()); }
 
 void Session::refuse(std::string_view error) {
-  if (!gets_.empty()) read_gets();
+  gets_.read();
   scratch_.clear();
   ReplyWriter(scratch_, protocol_).error(error);
   note_error(nullptr, scratch_);
-  put_in_order(scratch_);
+  replies_.put_in_order(scratch_);
   is_closing_ = true;
 }
 
@@ -184,10 +175,8 @@ void Session::trim() {
   // A command that has to wait views the input.
   if (!has_command_) parser_.trim();
   static_cast<void>(count_input());
-  slots_.trim();
-  release(gets_);
-  release(reading_);
-  if (output_.empty() && output_.capacity() > kKeptOutputBytes) release(output_);
+  replies_.trim();
+  gets_.trim();
 }
 
 void Session::tell_buffers(bool is_at_work) {
@@ -197,11 +186,11 @@ void Session::tell_buffers(bool is_at_work) {
                                   std::memory_order_relaxed);
 }
 
-bool Session::is_over() const { return is_closing_ && slots_.empty() && in_flight_ == 0; }
+bool Session::is_over() const { return is_closing_ && replies_.size() == 0 && in_flight_ == 0; }
 
 bool Session::is_over_output_limit() const {
   // One reply may be as large as the largest value.
-  return output_.size() + unsent_bytes_ + waiting_bytes_ >
+  return replies_.ready_bytes() + replies_.waiting_bytes() >
          loop_.server.settings.output_limit + loop_.server.settings.max_bulk_bytes;
 }
 
@@ -226,7 +215,7 @@ const Command* Session::look_up(Arguments words) {
   }
   if (!has_arity(*command, words.size())) {
     if (command->name == "exec") {
-      end_transaction();
+      transaction_.end();
       refuse_command(
           "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' "
           "command",
@@ -241,16 +230,6 @@ const Command* Session::look_up(Arguments words) {
   return command;
 }
 
-// What a transaction queues takes memory, too; what ends it must not be refused for that.
-bool Session::needs_memory(const Command& command) const {
-  if (!in_multi_) return command.has(kDenyOom);
-  if (command.name == "exec") {
-    return std::any_of(queued_.begin(), queued_.end(),
-                       [](const Queued& each) { return each.command->has(kDenyOom); });
-  }
-  return command.name != "discard" && command.name != "quit" && command.name != "reset";
-}
-
 bool Session::take(Arguments words) {
   const Command* const command = look_up(words);
   if (command == nullptr) return true;
@@ -258,9 +237,10 @@ bool Session::take(Arguments words) {
     if (!authorize(*command, words)) return true;
     if (waits_for_login(*command, words)) return false;
   }
-  if (server().is_out_of_memory.load(std::memory_order_relaxed) && needs_memory(*command)) {
+  if (server().is_out_of_memory.load(std::memory_order_relaxed) &&
+      transaction_.needs_memory(*command)) {
     const bool is_exec = command->name == "exec";
-    if (is_exec) end_transaction();
+    if (is_exec) transaction_.end();
     refuse_command((is_exec ? "EXECABORT Transaction discarded because of: " : "") +
                        std::string("OOM command not allowed when used memory > 'maxmemory'."),
                    command);
@@ -270,12 +250,12 @@ bool Session::take(Arguments words) {
     refuse_command(kCrossSlotError, command);
     return true;
   }
-  if (in_multi_) {
+  if (transaction_.is_open()) {
     const std::string_view name = command->full_name;
     const bool acts_now = name == "exec" || name == "discard" || name == "multi" ||
                           name == "watch" || name == "quit" || name == "reset";
     if (!acts_now) {
-      queue(*command, words);
+      transaction_.queue(*command, words);
       return true;
     }
   }
@@ -283,7 +263,7 @@ bool Session::take(Arguments words) {
 }
 
 void Session::refuse_command(std::string_view error, const Command* command) {
-  if (in_multi_) is_multi_broken_ = true;
+  transaction_.note_refusal();
   scratch_.clear();
   ReplyWriter(scratch_, protocol_).error(error);
   if (command != nullptr) {
@@ -294,7 +274,7 @@ void Session::refuse_command(std::string_view error, const Command* command) {
 }
 
 bool Session::may_join(const Command& command, Arguments words) const {
-  if (command.run != &run_get || reply_mode_ != ReplyMode::kOn || skips_next_) return false;
+  if (command.run != &run_get || replies_.silences_next()) return false;
   const int64_t slow_us = loop_.server.settings.slowlog_us.load(std::memory_order_relaxed);
   const bool tells_all = slow_us >= 0 && slow_us < kTellingAllUs;
   return !tells_all && words[1].size() <= loop_.server.node.max_key_bytes;
@@ -303,7 +283,7 @@ bool Session::may_join(const Command& command, Arguments words) const {
 bool Session::carry_out(const Command& command, Arguments words) {
   const bool is_joined = may_join(command, words);
   // What comes before a command has its turn before it.
-  if (!is_joined && !gets_.empty()) read_gets();
+  if (!is_joined) gets_.read();
   Touch touch = touch_of(command, words);
   const bool is_batched = command.way == Way::kScript &&
                           (scripts_.is_collecting() || parser_.unread_bytes() != 0) &&
@@ -321,15 +301,14 @@ bool Session::carry_out(const Command& command, Arguments words) {
   // EXEC comes after what it carries out.
   if (server().monitors.watched() && command.name != "exec") tell_monitors(command, words);
   if (is_joined) {
-    gets_.push_back(words[1]);
-    if (gets_.size() >= max_gets_) read_gets();
+    gets_.add(words[1]);
     return true;
   }
   const int64_t slow_us = server().settings.slowlog_us.load(std::memory_order_relaxed);
   const bool tells_all = slow_us >= 0 && slow_us < kTellingAllUs;
   if (is_batched) scripts_.add(command, words);
   if (is_direct || is_batched) {
-    if (tells_all) keep_words(first_slot_ + slots_.size() - 1, words);
+    if (tells_all) keep_words(replies_.last(), words);
     return true;
   }
   const bool is_quick = command.has(kFast) && !tells_all;
@@ -351,7 +330,7 @@ bool Session::carry_out(const Command& command, Arguments words) {
       start_listing(*this, command, words);
       break;
     case Way::kTransaction:
-      run_transaction(command, words);
+      transaction_.run(command, words);
       break;
     case Way::kTimed:
       start_timed(*this, command, words);
@@ -360,7 +339,7 @@ bool Session::carry_out(const Command& command, Arguments words) {
   if (in_flight_ > under_way) {
     // Flights on keys have their words.
     if (tells_all || (command.way != Way::kKeys && command.way != Way::kScript)) {
-      keep_words(first_slot_ + slots_.size() - 1, words);
+      keep_words(replies_.last(), words);
     }
   } else if (!is_quick) {
     note_duration(command, words, steady_ns() - started_ns);
@@ -436,7 +415,7 @@ bool Session::run_direct(const Command& command, Arguments words, Touch touch) {
   }
   KVHOST_ASSERT(!conflicts_.must_wait(touch), "a blind write would overtake an earlier command");
   const uint64_t slot = open_slot(command, touch);
-  slots_.back().write_bytes = bytes;
+  replies_.slot(slot).write_bytes = bytes;
   write_bytes_ += bytes;
   loop_.write_bytes += bytes;
   try {
@@ -450,11 +429,6 @@ bool Session::run_direct(const Command& command, Arguments words, Touch touch) {
 
 // ---- replies
 
-bool Session::next_is_silent() {
-  if (reply_mode_ == ReplyMode::kOff) return true;
-  return std::exchange(skips_next_, false);
-}
-
 void Session::answer(const Command& command, std::string_view reply) {
   if (reply.empty()) return;  // a command that is never answered
   if (reply[0] == '-') note_error(&command, reply);
@@ -462,46 +436,25 @@ void Session::answer(const Command& command, std::string_view reply) {
 }
 
 void Session::say(std::string_view reply) {
-  if (!gets_.empty()) read_gets();
-  if (!next_is_silent()) put_in_order(reply);
-}
-
-// Memory that cannot be had for a reply ends the connection, wherever the reply comes from.
-void Session::put(std::string& out, std::string_view reply) {
-  try {
-    out.append(reply);
-  } catch (const std::bad_alloc&) {
-    abandon();
-  }
-}
-
-void Session::put_in_order(std::string_view reply) {
-  if (slots_.empty()) return put(output_, reply);
-  Slot& slot = slots_.push_back();
-  slot.is_ready = true;
-  put(slot.reply, reply);
-  waiting_bytes_ += reply.size();
+  gets_.read();
+  replies_.say(reply);
 }
 
 uint64_t Session::open_slot(const Command& command, Touch touch) {
-  if (!gets_.empty()) read_gets();
-  Slot& slot = slots_.push_back();
+  gets_.read();
+  ReplyQueue::Slot& slot = replies_.open();
   slot.command = &command;
   slot.started_ns = loop_.now_ns;
   slot.touch = touch;
-  slot.is_silent = next_is_silent();
   conflicts_.begin(touch);
   ++in_flight_;
-  return first_slot_ + slots_.size() - 1;
+  return replies_.last();
 }
 
 void Session::complete(uint64_t number, std::string_view reply) {
   KVHOST_INVARIANT(loop_.mailbox.is_owner(), "a command is completed outside its session's loop");
-  KVHOST_ASSERT(number - first_slot_ < slots_.size() && !slots_[number - first_slot_].is_ready,
-                "a command is completed twice, so its reply would answer another command");
   KVHOST_INVARIANT(in_flight_ != 0, "a completed command was not counted as in flight");
-  Slot& slot = slots_[number - first_slot_];
-  slot.is_ready = true;
+  ReplyQueue::Slot& slot = replies_.slot(number);
   if (slot.words) note_slow(std::move(*slot.words), steady_ns() - slot.started_ns);
   conflicts_.end(slot.touch);
   --in_flight_;
@@ -509,57 +462,21 @@ void Session::complete(uint64_t number, std::string_view reply) {
   loop_.write_bytes -= slot.write_bytes;
   slot.write_bytes = 0;
   if (!reply.empty() && reply[0] == '-') note_error(slot.command, reply);
-  if (number == first_slot_) {
-    if (!slot.is_silent) {
-      if (!slot.reply.empty()) put(output_, slot.reply);
-      put(output_, reply);
-    }
-    slot.is_silent = true;
-    drain_slots();
-  } else {
-    put(slot.reply, reply);
-    waiting_bytes_ += reply.size();
-  }
+  replies_.complete(number, reply);
   loop_.touch(*this);
 }
 
 void Session::append_part(uint64_t number, std::string_view part) {
-  Slot& slot = slots_[number - first_slot_];
-  put(slot.reply, part);
-  waiting_bytes_ += part.size();
-  if (number != first_slot_) return;
-  if (!slot.is_silent) put(output_, slot.reply);
-  waiting_bytes_ -= slot.reply.size();
-  slot.reply.clear();
-  loop_.touch(*this);
+  replies_.append_part(number, part);
+  if (number == replies_.first()) loop_.touch(*this);
 }
 
 bool Session::has_room_for(uint64_t slot) const {
-  return slot == first_slot_ && output_.size() + unsent_bytes_ < soft_output_bytes();
-}
-
-void Session::Slot::recycle() {
-  if (reply.capacity() > kKeptSlotBytes) {
-    release(reply);
-  } else {
-    reply.clear();
-  }
-  words.reset();
-  is_ready = is_silent = false;
-}
-
-void Session::drain_slots() {
-  while (!slots_.empty() && slots_.front().is_ready) {
-    Slot& slot = slots_.front();
-    if (!slot.is_silent) put(output_, slot.reply);
-    waiting_bytes_ -= slot.reply.size();
-    slots_.pop_front();
-    ++first_slot_;
-  }
+  return slot == replies_.first() && replies_.ready_bytes() < soft_output_bytes();
 }
 
 void Session::push(std::string_view bytes) {
-  put(output_, bytes);
+  replies_.push(bytes);
   loop_.touch(*this);
 }
 
@@ -575,22 +492,12 @@ void Session::select(uint32_t database) {
   client_->database.store(database, std::memory_order_relaxed);
 }
 
-void Session::set_reply_mode(ReplyMode mode) {
-  if (mode == ReplyMode::kSkip) {
-    if (reply_mode_ == ReplyMode::kOn) skips_next_ = true;
-    return;
-  }
-  skips_next_ = false;
-  reply_mode_ = mode;
-}
-
 void Session::reset() {
-  end_transaction();
+  transaction_.end();
   login_.log_out();
   note_new_user();
   client_->rename([](Client::Names& names) { names.name.clear(); });
-  reply_mode_ = ReplyMode::kOn;
-  skips_next_ = false;
+  replies_.set_mode(ReplyQueue::Mode::kOn);
   select(0);
   set_protocol(2);
 }

@@ -11,7 +11,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -22,10 +21,12 @@
 
 #include "command/command.hpp"
 #include "session/conflicts.hpp"
+#include "session/get_queue.hpp"
 #include "session/login.hpp"
 #include "session/loop_services.hpp"
+#include "session/reply_queue.hpp"
 #include "session/script_batch.hpp"
-#include "session/slot_ring.hpp"
+#include "session/transaction.hpp"
 #include "wire/request_parser.hpp"
 
 namespace kvhost::resp {
@@ -50,9 +51,8 @@ class Session {
   bool has_work() const;
 
   // ---- output
-  std::string& output() { return output_; }
-  // Bytes that were taken from output() and are not sent.
-  void set_unsent(std::size_t bytes) { unsent_bytes_ = bytes; }
+  std::string& output() { return replies_.output(); }
+  ReplyQueue& replies() { return replies_; }
   // The client took so many bytes.
   void sent(std::size_t bytes);
   // Since the last byte came from the client or went to it.
@@ -72,7 +72,7 @@ class Session {
   bool is_over_output_limit() const;
   // What counts against the node's memory budget.
   uint64_t held_input_bytes() const { return counted_input_; }
-  uint64_t held_output_bytes() const { return waiting_bytes_; }
+  uint64_t held_output_bytes() const { return replies_.waiting_bytes(); }
   // Gives memory back while the client is quiet.
   void trim();
   // What CLIENT LIST shows of the input; the command at work counts while it is.
@@ -90,8 +90,8 @@ class Session {
   void select(uint32_t database);
   void close_after_reply() { is_closing_ = true; }
   void reset();
-  enum class ReplyMode : uint8_t { kOn, kOff, kSkip };
-  void set_reply_mode(ReplyMode mode);
+  Transaction& transaction() { return transaction_; }
+  GetQueue& gets() { return gets_; }
   Login& login() { return login_; }
   // Call this after the client's user has changed.
   void note_new_user();
@@ -106,16 +106,8 @@ class Session {
   void complete(uint64_t slot, std::string_view reply);
   // The beginning of a reply that complete() ends.
   void append_part(uint64_t slot, std::string_view part);
-  // A read of the store that was not answered at once; the next ones are expected to bring about as
-  // many bytes.
-  void read_began() { ++reads_; }
-  void read_ended(std::size_t bytes);
-  // `told` of the GETs that were asked for together made so many bytes of replies.
-  void gets_were_read(std::size_t asked, std::size_t told, std::size_t bytes);
   // More of a reply that comes in parts may be made: it is its turn, and the client takes it.
   bool has_room_for(uint64_t slot) const;
-  // go_on() is called when there may be room.
-  void stall(GetFlight& flight) { stalled_.push_back(&flight); }
   // Of the command that is carried out.
   std::size_t command_bytes() const { return parser_.command_bytes(); }
   // Writes a reply whose errors are counted already.
@@ -127,7 +119,9 @@ class Session {
   void keep_words(uint64_t slot, Arguments words);
   // The reply of a command that never was under way.
   void answer(const Command& command, std::string_view reply);
-  Conflicts& conflicts() { return conflicts_; }
+  // Not carried out; `command` is null where there is none of that name.
+  void refuse_command(std::string_view error, const Command* command);
+  void tell_monitors(const Command& command, Arguments words);
   // What ends a command that nobody but a timer would; empty for none.
   void on_abandon(std::function<void()> abandon) { abandon_ = std::move(abandon); }
   void end_wait() {
@@ -143,35 +137,7 @@ class Session {
     end_wait();
   }
 
-  struct Watched {
-    uint64_t version = 0;          // 0: absent
-    KeyArrivals::Watch arrival{};  // of a key that was absent
-  };
-  using WatchedKeys = std::map<std::pair<uint32_t, std::string>, Watched>;  // by database and key
-  void watch(uint32_t space, std::string key, Watched watched);
-
  private:
-  static constexpr std::size_t kFirstGets = 4;
-  // What a read is expected to bring before one has told.
-  static constexpr std::size_t kFirstReadBytes = 64 << 10;
-
-  struct Slot {
-    std::string reply;
-    const Command* command = nullptr;
-    uint64_t started_ns = 0;
-    uint64_t write_bytes = 0;                         // of a blind write under way
-    std::unique_ptr<std::vector<std::string>> words;  // for SLOWLOG
-    Touch touch;
-    bool is_ready = false;
-    bool is_silent = false;
-
-    void recycle();
-  };
-  struct Queued {
-    const Command* command = nullptr;
-    std::vector<std::string> words;
-  };
-
   // Posted when a key that a blind write waits for is held no more.
   class KeyWait final : public Task {
    public:
@@ -194,26 +160,12 @@ class Session {
   bool waits_for_login(const Command& command, Arguments words);
   bool carry_out(const Command& command, Arguments words);
   bool may_join(const Command& command, Arguments words) const;
-  void read_gets();
-  void go_on_with_stalled();
   bool must_wait_to_write(const Command& command, Arguments words);
   void end_key_wait();
   bool run_direct(const Command& command, Arguments words, Touch touch);
-  bool run_transaction(const Command& command, Arguments words);
-  void queue(const Command& command, Arguments words);
-  void end_transaction();
-  void exec(const Command& command);
   const Command* look_up(Arguments words);
-  bool needs_memory(const Command& command) const;
   void protocol_error();
   bool refuses_http(std::string_view word);
-  // Not carried out; `command` is null where there is none of that name.
-  void refuse_command(std::string_view error, const Command* command);
-  bool next_is_silent();
-  void put(std::string& out, std::string_view reply);
-  void put_in_order(std::string_view reply);
-  void drain_slots();
-  void tell_monitors(const Command& command, Arguments words);
   void note_duration(const Command& command, Arguments words, uint64_t duration_ns);
   void note_slow(std::vector<std::string> words, uint64_t duration_ns);
   Touch touch_of(const Command& command, Arguments words) const;
@@ -223,35 +175,23 @@ class Session {
   const uint64_t store_session_;
   Login login_;
   RequestParser parser_;
-  std::string output_;
+  ReplyQueue replies_{*this};
+  GetQueue gets_{*this};
+  Transaction transaction_{*this};
   std::string scratch_;
 
-  SlotRing<Slot> slots_;
-  uint64_t first_slot_ = 0;
   std::size_t in_flight_ = 0;
-  std::size_t unsent_bytes_ = 0;
-  std::size_t waiting_bytes_ = 0;             // of replies that wait for earlier ones
-  uint64_t write_bytes_ = 0;                  // of blind writes under way
-  std::size_t reads_ = 0;                     // under way
-  std::size_t read_bytes_ = kFirstReadBytes;  // that each is expected to bring
+  uint64_t write_bytes_ = 0;  // of blind writes under way
   Conflicts conflicts_;
   KeyWait key_wait_{*this};
   ScriptBatch scripts_{*this};
   std::vector<kvh_op> ops_;
-  // GETs that were taken and not read yet, borrowed from the input: never from one work() to the
-  // next, and never past a command that is none.
-  std::vector<std::string_view> gets_;
-  std::vector<std::string_view> reading_;
-  std::size_t max_gets_ = kFirstGets;
-  std::vector<GetFlight*> stalled_;
 
   uint64_t turn_ns_ = 0;        // the loop's time in the turn of the last work()
   std::size_t turn_bytes_ = 0;  // of commands taken in that turn
 
   int protocol_ = 2;
   uint32_t database_ = 0;
-  ReplyMode reply_mode_ = ReplyMode::kOn;
-  bool skips_next_ = false;
   bool has_command_ = false;   // one that has to wait is in the parser
   bool is_authorized_ = false;  // that command has passed authorize()
   bool is_held_back_ = false;  // input waits for room, or for the next turn
@@ -264,12 +204,6 @@ class Session {
   bool is_monitor_ = false;
   bool is_listed_ = false;
 
-  bool in_multi_ = false;
-  bool is_multi_broken_ = false;
-  std::size_t queued_bytes_ = 0;  // of watched keys, too
-  std::size_t queued_keys_ = 0;   // each as often as it is named
-  std::vector<Queued> queued_;
-  WatchedKeys watched_;
   uint64_t counted_input_ = 0;
   std::function<void()> abandon_;
 };

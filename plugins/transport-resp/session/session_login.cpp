@@ -9,7 +9,7 @@ namespace kvhost::resp {
 bool Session::authorize(const Command& command, Arguments words) {
   // A command that has to wait comes here again, but is audited only once.
   if (std::exchange(is_authorized_, true)) return true;
-  if (in_multi_ && server().node.requires_login && credentials_in(command, words)) {
+  if (transaction_.is_open() && server().node.requires_login && credentials_in(command, words)) {
     refuse_command("ERR Command not allowed inside a transaction", &command);
     return false;
   }
@@ -28,7 +28,7 @@ bool Session::waits_for_login(const Command& command, Arguments words) {
   const auto credentials = credentials_in(command, words);
   if (!credentials && command.name != "reset") return false;
   // Earlier commands must finish as the earlier user.
-  if (!gets_.empty()) read_gets();
+  gets_.read();
   if (in_flight_ != 0) return true;
   if (!credentials) return false;
   login_.start(*credentials, [this] {

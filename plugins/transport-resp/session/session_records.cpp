@@ -102,7 +102,7 @@ void Session::note_duration(const Command& command, Arguments words, uint64_t du
 }
 
 void Session::keep_words(uint64_t slot, Arguments words) {
-  Slot& kept = slots_[slot - first_slot_];
+  ReplyQueue::Slot& kept = replies_.slot(slot);
   if (kept.words || kept.command->has(kSkipSlowlog)) return;
   kept.words = std::make_unique<std::vector<std::string>>(
       SlowLog::shortened(without_secrets(*kept.command, words)));

@@ -38,14 +38,14 @@ class WatchFlight final : public Task {
   }
 
  private:
-  using List = std::vector<std::pair<std::string, Session::Watched>>;
+  using List = std::vector<std::pair<std::string, Transaction::Watched>>;
 
   static List list(Session& session, Arguments keys) {
     List watched;
     for (const auto key : keys) {
       const uint64_t hash = KeyQueue::hash(session.database(), key);
       watched.emplace_back(
-          key, Session::Watched{0, KeyArrivals::Watch(session.server().arrivals, hash)});
+          key, Transaction::Watched{0, KeyArrivals::Watch(session.server().arrivals, hash)});
     }
     return watched;
   }
@@ -90,7 +90,7 @@ class WatchFlight final : public Task {
     if (status_.is_ok()) {
       for (auto& [key, watched] : watched_) {
         if (watched.version != 0) watched.arrival = {};
-        session_.watch(space_, std::move(key), std::move(watched));
+        session_.transaction().watch(space_, std::move(key), std::move(watched));
       }
       reply.ok();
     } else {

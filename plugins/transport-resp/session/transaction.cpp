@@ -1,4 +1,6 @@
-// MULTI, EXEC, DISCARD and what comes between them.
+#include "session/transaction.hpp"
+
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,116 +27,124 @@ std::size_t bytes_of(Arguments words) {
 
 }  // namespace
 
-void Session::queue(const Command& command, Arguments words) {
+// What a transaction queues takes memory, too; what ends it must not be refused for that.
+bool Transaction::needs_memory(const Command& command) const {
+  if (!in_multi_) return command.has(kDenyOom);
+  if (command.name == "exec") {
+    return std::any_of(queued_.begin(), queued_.end(),
+                       [](const Queued& each) { return each.command->has(kDenyOom); });
+  }
+  return command.name != "discard" && command.name != "quit" && command.name != "reset";
+}
+
+void Transaction::queue(const Command& command, Arguments words) {
   if (command.has(kNoMulti) || command.name == "monitor") {
-    return refuse_command("ERR Command not allowed inside a transaction", &command);
+    return session_.refuse_command("ERR Command not allowed inside a transaction", &command);
   }
   const std::size_t keys = queued_keys_ + key_places(command, words.size()).size();
   if (keys > kMaxQueuedKeys) {
-    return refuse_command(
+    return session_.refuse_command(
         "ERR the transaction's commands use more than " + std::to_string(kMaxQueuedKeys) + " keys",
         &command);
   }
   const std::size_t bytes = bytes_of(words);
-  if (queued_bytes_ + bytes > server().settings.max_request_bytes) {
-    return refuse_command("ERR the transaction's commands exceed " +
-                              exact_size_text(server().settings.max_request_bytes),
+  if (queued_bytes_ + bytes > session_.server().settings.max_request_bytes) {
+    return session_.refuse_command("ERR the transaction's commands exceed " +
+                              exact_size_text(session_.server().settings.max_request_bytes),
                           &command);
   }
   queued_bytes_ += bytes;
   queued_keys_ = keys;
   queued_.push_back({&command, {words.begin(), words.end()}});
-  client_->queued.store(static_cast<int64_t>(queued_.size()), std::memory_order_relaxed);
-  client_->queued_bytes.store(queued_bytes_, std::memory_order_relaxed);
-  answer(command, "+QUEUED\r\n");
+  session_.client().queued.store(static_cast<int64_t>(queued_.size()), std::memory_order_relaxed);
+  session_.client().queued_bytes.store(queued_bytes_, std::memory_order_relaxed);
+  session_.answer(command, "+QUEUED\r\n");
 }
 
-void Session::end_transaction() {
+void Transaction::end() {
   in_multi_ = is_multi_broken_ = false;
   queued_.clear();
   queued_bytes_ = queued_keys_ = 0;
   watched_.clear();
-  client_->queued.store(-1, std::memory_order_relaxed);
-  client_->queued_bytes.store(0, std::memory_order_relaxed);
+  session_.client().queued.store(-1, std::memory_order_relaxed);
+  session_.client().queued_bytes.store(0, std::memory_order_relaxed);
 }
 
 // What a key was when it was watched first is the stricter condition.
-void Session::watch(uint32_t space, std::string key, Watched watched) {
+void Transaction::watch(uint32_t space, std::string key, Watched watched) {
   const std::size_t bytes = sizeof(WatchedKeys::value_type) + key.size();
   const bool is_new = watched_.try_emplace({space, std::move(key)}, std::move(watched)).second;
   if (is_new) queued_bytes_ += bytes;
 }
 
-bool Session::run_transaction(const Command& command, Arguments words) {
+void Transaction::run(const Command& command, Arguments words) {
   const auto tell = [&](auto write) {
-    scratch_.clear();
-    ReplyWriter reply(scratch_, protocol_);
+    std::string text;
+    ReplyWriter reply(text, session_.protocol());
     write(reply);
-    answer(command, scratch_);
+    session_.answer(command, text);
   };
   if (command.name == "multi") {
     if (in_multi_) {
-      tell([](ReplyWriter& reply) { reply.error("ERR MULTI calls can not be nested"); });
-      return true;
+      return tell([](ReplyWriter& reply) { reply.error("ERR MULTI calls can not be nested"); });
     }
     in_multi_ = true;
-    client_->queued.store(0, std::memory_order_relaxed);
+    session_.client().queued.store(0, std::memory_order_relaxed);
     tell([](ReplyWriter& reply) { reply.ok(); });
   } else if (command.name == "unwatch") {
-    end_transaction();
+    end();
     tell([](ReplyWriter& reply) { reply.ok(); });
   } else if (command.name == "watch") {
     if (in_multi_) {
       tell([](ReplyWriter& reply) { reply.error("ERR WATCH inside MULTI is not allowed"); });
-    } else if (const uint64_t most = server().settings.max_request_bytes;
+    } else if (const uint64_t most = session_.server().settings.max_request_bytes;
                queued_bytes_ + bytes_of(words) > most) {
       tell([&](ReplyWriter& reply) {
         reply.error("ERR the watched keys exceed " + exact_size_text(most));
       });
     } else {
-      start_watch(*this, command, words);
+      start_watch(session_, command, words);
     }
   } else if (!in_multi_) {
     tell([&](ReplyWriter& reply) { reply.error("ERR " + upper(command.name) + " without MULTI"); });
   } else if (command.name == "discard") {
-    end_transaction();
+    end();
     tell([](ReplyWriter& reply) { reply.ok(); });
   } else {
     exec(command);
   }
-  return true;
 }
 
-void Session::exec(const Command& command) {
+void Transaction::exec(const Command& command) {
   static constexpr std::string_view kExecWords[] = {"exec"};
   if (is_multi_broken_) {
-    if (server().monitors.watched()) tell_monitors(command, kExecWords);
-    end_transaction();
-    scratch_.clear();
-    ReplyWriter(scratch_, protocol_)
+    if (session_.server().monitors.watched()) session_.tell_monitors(command, kExecWords);
+    end();
+    std::string text;
+    ReplyWriter(text, session_.protocol())
         .error("EXECABORT Transaction discarded because of previous errors.");
-    return answer(command, scratch_);
+    return session_.answer(command, text);
   }
-  if (server().is_sharded()) {
+  if (session_.server().is_sharded()) {
     OneSlot slot;
     for (const Queued& each : queued_) {
       const std::vector<std::string_view> words(each.words.begin(), each.words.end());
       if (slot.add(*each.command, words)) continue;
-      end_transaction();
-      return refuse_command(kCrossSlotError, &command);
+      end();
+      return session_.refuse_command(kCrossSlotError, &command);
     }
   }
   std::vector<KeyFlight::Step> steps;
   for (const Queued& each : queued_) {
     const std::vector<std::string_view> words(each.words.begin(), each.words.end());
-    if (server().monitors.watched()) tell_monitors(*each.command, words);
-    loop_.count(each.command->index);
+    if (session_.server().monitors.watched()) session_.tell_monitors(*each.command, words);
+    session_.loop().count(each.command->index);
     steps.push_back({each.command, OwnedWords(words)});
   }
-  if (server().monitors.watched()) tell_monitors(command, kExecWords);
+  if (session_.server().monitors.watched()) session_.tell_monitors(command, kExecWords);
   auto watched = std::exchange(watched_, {});
-  end_transaction();
-  KeyFlight::start_transaction(*this, command, std::move(steps), std::move(watched));
+  end();
+  KeyFlight::start_transaction(session_, command, std::move(steps), std::move(watched));
 }
 
 }  // namespace kvhost::resp
