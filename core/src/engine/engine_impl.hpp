@@ -50,6 +50,7 @@ class EngineImpl final : public Engine, private CompactionHost {
   Result<KeyEstimate> estimate_keys(const Range& range) override;
 
   Result<WriteResult> write(const WriteOptions& options, const WriteBatch& batch) override;
+  void start_writes() override { queue_.wake_commit_thread(); }
   void write_async(const WriteOptions& options, const WriteBatch& batch,
                    WriteCallback done) override;
   std::optional<Result<WriteResult>> try_write(const WriteBatch& batch) override;

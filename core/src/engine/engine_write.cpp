@@ -72,7 +72,8 @@ void EngineImpl::write_async(const WriteOptions& options, const WriteBatch& batc
   request->deadline_ns = options.deadline_ns;
   request->sync = options.sync;
   request->done = std::move(done);
-  if (const Status taken = queue_.submit(request); !taken) request->done(taken);
+  const Status taken = queue_.submit(request, options.more_follow);
+  if (!taken) request->done(taken);
 }
 
 bool EngineImpl::lead_writes(WriteRequest* mine) {

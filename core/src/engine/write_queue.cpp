@@ -141,7 +141,7 @@ WriteQueue::Turn WriteQueue::sleep_until_turn(WriteRequest& request) {
   }
 }
 
-Status WriteQueue::submit(std::unique_ptr<WriteRequest>& request) {
+Status WriteQueue::submit(std::unique_ptr<WriteRequest>& request, bool more_follow) {
   MutexLock lock(mutex_);
   if (is_closed_) return closed();
   if (waiting_ >= kMaxWaiting || async_bytes_ + request->batch.size() > kMaxWaitingBytes) {
@@ -150,8 +150,13 @@ Status WriteQueue::submit(std::unique_ptr<WriteRequest>& request) {
   }
   async_bytes_ += request->batch.size();
   push(request.release());
-  if (!has_leader_) commit_thread_.notify_one();
+  if (!has_leader_ && !more_follow) commit_thread_.notify_one();
   return Status::ok();
+}
+
+void WriteQueue::wake_commit_thread() {
+  MutexLock lock(mutex_);
+  if (first_ != nullptr && !has_leader_) commit_thread_.notify_one();
 }
 
 bool WriteQueue::wait_for_async_turn() {

@@ -85,7 +85,9 @@ class WriteQueue {
   // that meets a leader looks once more, 25 µs later.
   bool lead_alone(const WriteRequest& request);
   // OVERLOADED or CANCELLED: the request was not taken in, and `request` is untouched.
-  Status submit(std::unique_ptr<WriteRequest>& request);
+  // With `more_follow`, the caller must call wake_commit_thread() afterwards.
+  Status submit(std::unique_ptr<WriteRequest>& request, bool more_follow = false);
+  void wake_commit_thread();
 
   // For the commit thread: returns when it shall lead (true) or there are completions to deliver or
   // the queue was closed and is empty (false).

@@ -85,6 +85,7 @@ class Replaceable final : public ReplaceableEngine {
     const HeldStatePointer state = current();
     state->engine->write_async(options, batch, std::move(done));
   }
+  void start_writes() override { current()->engine->start_writes(); }
   std::optional<Result<WriteResult>> try_write(const WriteBatch& batch) override {
     return current()->engine->try_write(batch);
   }

@@ -228,6 +228,14 @@ void ReplicationAdapter::propose(const kvh_call& call, std::string_view batch, P
   gate_->propose(call, batch, std::move(done));
 }
 
+void ReplicationAdapter::propose_later(const kvh_call& call, std::string_view batch,
+                                       ProposalDone done) {
+  if (const Status refusal = admit(batch); !refusal) return done(WriteOutcome::of(refusal));
+  gate_->propose_later(call, batch, std::move(done));
+}
+
+void ReplicationAdapter::start_proposals() { gate_->start(); }
+
 void ReplicationAdapter::send(ProposalGroup& group) {
   const std::size_t count = group.batches.size();
   std::vector<Proposed> writes(count);

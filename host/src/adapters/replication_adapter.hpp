@@ -40,6 +40,8 @@ class ReplicationAdapter final : public Ordering {
   void stopped();
 
   uint64_t traits() const override;
+  void propose_later(const kvh_call& call, std::string_view batch, ProposalDone done) override;
+  void start_proposals() override;
   Status admit(std::string_view batch) const override;
   void propose(const kvh_call& call, std::string_view batch, ProposalDone done) override;
   void read_barrier(const kvh_call& call, BarrierDone done) override;

@@ -41,6 +41,25 @@ void ProposalGate::propose(const kvh_call& call, std::string_view batch,
     return send(one);
   }
   hold(call, batch, std::move(done));
+  release_or_wait(std::move(lock), is_urgent);
+}
+
+void ProposalGate::propose_later(const kvh_call& call, std::string_view batch,
+                                 Ordering::ProposalDone done) {
+  std::unique_lock lock(mutex_);
+  if (timer_ != nullptr && !is_closed_) return hold(call, batch, std::move(done));
+  lock.unlock();
+  propose(call, batch, std::move(done));
+}
+
+void ProposalGate::start() {
+  std::unique_lock lock(mutex_);
+  if (count_ == 0) return;
+  const bool passes = is_open();
+  release_or_wait(std::move(lock), passes);
+}
+
+void ProposalGate::release_or_wait(std::unique_lock<std::mutex> lock, bool is_urgent) {
   if (is_sending_) {
     // Whoever sends looks again.
     if (is_urgent) passes_ = std::max<uint64_t>(passes_, 1);

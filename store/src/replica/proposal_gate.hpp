@@ -56,6 +56,10 @@ class ProposalGate {
   ~ProposalGate() { close(); }
 
   void propose(const kvh_call& call, std::string_view batch, Ordering::ProposalDone done);
+  // Holds the batch, at most until the caller calls start().
+  void propose_later(const kvh_call& call, std::string_view batch, Ordering::ProposalDone done);
+  // Treats the held batches as if they had just arrived together.
+  void start();
   // So many that were sent have their answers.
   void ended(uint64_t count) { under_way_.fetch_sub(count, std::memory_order_relaxed); }
   // What is held is refused; what comes later passes. After the return nobody sends for others.
@@ -69,6 +73,7 @@ class ProposalGate {
   // False: no timer can be had, and nobody would look.
   bool set_timer();
 
+  void release_or_wait(std::unique_lock<std::mutex> lock, bool is_urgent);
   // Sends what is held, while there is reason to.
   void release(std::unique_lock<std::mutex> lock);
   void send(ProposalGroup& group) noexcept;

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "kvhost/abi/replication.h"
 #include "kvhost/engine/state_digest.hpp"
@@ -47,6 +48,11 @@ class Ordering {
   // Why propose() would refuse this batch for what it contains.
   virtual Status admit(std::string_view /*batch*/) const { return {}; }
   virtual void propose(const kvh_call& call, std::string_view batch, ProposalDone done) = 0;
+  // Like propose(), but the batch may wait until the caller calls start_proposals().
+  virtual void propose_later(const kvh_call& call, std::string_view batch, ProposalDone done) {
+    propose(call, batch, std::move(done));
+  }
+  virtual void start_proposals() {}
   // Completes when a read of call.read_level may be served from the engine.
   virtual void read_barrier(const kvh_call& call, BarrierDone done) = 0;
   // Calls `then` once this node has applied `index`: at once, or later on the applying thread; also

@@ -68,6 +68,7 @@ void RequestGroup::submit(StoreCore& core) noexcept {
   if (group == nullptr) return;
   open_group = nullptr;
   group->submit_writes();
+  group->start_deferred();
   group->submit_barrier();
 }
 
@@ -122,6 +123,23 @@ void RequestGroup::submit_writes() noexcept {
 void RequestGroup::submit_writes_to(std::span<const kvh_bytes> keys) noexcept {
   const auto is_written = [this](kvh_bytes key) { return written_keys_[key_hash(key) % kKeyBits]; };
   if (has_writes() && std::ranges::any_of(keys, is_written)) submit_writes();
+}
+
+bool RequestGroup::defer_start(const kvh_call& call, uint64_t batch_bytes) {
+  if (batch_bytes > kSharedBatchBytes || !may_share(call, monotonic_ns())) return false;
+  if (!std::exchange(has_deferred_, true)) core_->work.enter();
+  return true;
+}
+
+void RequestGroup::start_deferred() noexcept {
+  if (!std::exchange(has_deferred_, false)) return;
+  StoreCore& core = *core_;
+  if (core.ordering != nullptr) {
+    detail::swallowed([&] { core.ordering->start_proposals(); });
+  } else if (engine::Engine* const engine = core.engine.load(std::memory_order_acquire)) {
+    engine->start_writes();
+  }
+  core.work.leave();
 }
 
 void RequestGroup::add_barrier(const kvh_call& call, Ordering::BarrierDone done) {

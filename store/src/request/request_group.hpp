@@ -1,5 +1,6 @@
 // The calls that one thread makes between kvh_store.group_begin and group_submit. Small puts and
 // deletes without conditions wait here for a shared batch, and reads for a shared read barrier.
+// Other writes have their own batches, which share the proposal or the engine's wake-up.
 //
 // 1. A call is admitted and authorized by itself before it joins.
 // 2. Writes keep their order, because a write that cannot join first submits those that wait.
@@ -33,6 +34,8 @@ class RequestGroup {
   // Returns false if the caller must submit the write itself. `call` has its deadline.
   bool add_write(const kvh_call& call, const WriteInput& input, const WriteRoute& route,
                  const PendingFacts& facts, kvh_result_sink sink);
+  // Returns whether a batch that is being ordered may wait for submit(), which then starts it.
+  bool defer_start(const kvh_call& call, uint64_t batch_bytes);
   // Like Ordering::read_barrier().
   void add_barrier(const kvh_call& call, Ordering::BarrierDone done);
   void submit_writes() noexcept;
@@ -42,11 +45,13 @@ class RequestGroup {
   static constexpr std::size_t kKeyBits = 32768;
 
   bool has_writes() const { return writes_ != nullptr && !writes_->members.empty(); }
+  void start_deferred() noexcept;
   void submit_barrier() noexcept;
 
   StoreCore* core_ = nullptr;
   std::unique_ptr<SharedBatch> writes_;
   std::bitset<kKeyBits> written_keys_;  // by hash
+  bool has_deferred_ = false;
   kvh_call barrier_call_{};
   std::shared_ptr<std::vector<Ordering::BarrierDone>> readers_;
 };

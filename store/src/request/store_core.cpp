@@ -5,6 +5,7 @@
 
 #include "kvhost/detail/boundary.hpp"
 #include "request/request_checks.hpp"
+#include "request/request_group.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -89,13 +90,17 @@ void StoreCore::submit(const kvh_call& call, const engine::WriteBatch& batch,
                        OutcomeHandler& handler) {
   // One captured pointer: std::function keeps it without an allocation.
   OutcomeHandler* const receiver = &handler;
+  RequestGroup* const group = RequestGroup::of(*this);
+  const bool is_deferred = group != nullptr && group->defer_start(call, batch.bytes().size());
   if (ordering != nullptr) {
-    ordering->propose(call, batch.bytes(), [receiver](WriteOutcome outcome) {
+    const auto done = [receiver](WriteOutcome outcome) {
       receiver->on_outcome(std::move(outcome));
-    });
-    return;
+    };
+    return is_deferred ? ordering->propose_later(call, batch.bytes(), done)
+                       : ordering->propose(call, batch.bytes(), done);
   }
   engine::WriteOptions options;
+  options.more_follow = is_deferred;
   options.deadline_ns = call.deadline_ns;
   engine.load(std::memory_order_acquire)
       ->write_async(options, batch, [receiver](const Result<engine::WriteResult>& result) {

@@ -6,8 +6,8 @@ from secure import OK, Redis, Tcp, counted
 
 REQUESTS = 300
 MOST_SYNCS = 10
-# A node that is preempted while it submits a pipeline syncs more often, so the best attempt counts.
-ATTEMPTS = 10
+# A pipeline may reach the node in several pieces, so the best attempt counts.
+ATTEMPTS = 3
 RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end"
 
 

@@ -90,6 +90,7 @@ class EngineProxy final : public engine::Engine {
     }
     done(std::move(result));
   }
+  void start_writes() override { real_->start_writes(); }
   std::optional<Result<engine::WriteResult>> try_write(const engine::WriteBatch& batch) override {
     if (!writes_at_once) return std::nullopt;
     ++writes_;

@@ -83,6 +83,16 @@ TEST_CASE("a lone client's writes pass at once") {
   CHECK(node.answers == std::vector<std::string>{"a ok", "b ok", "c ok"});
 }
 
+TEST_CASE("deferred proposals leave in one call when they are started") {
+  Gathered node;
+  for (const char* const batch : {"a", "b", "c"}) {
+    node.gate.propose_later(kvh_call{}, batch, [](const WriteOutcome&) {});
+  }
+  CHECK(node.calls().empty());
+  node.gate.start();
+  CHECK(node.calls() == Gathered::Calls{{"a", "b", "c"}});
+}
+
 TEST_CASE("clients that come again after their answers share a call") {
   Gathered node;
   node.put("a");

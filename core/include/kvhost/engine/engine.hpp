@@ -90,6 +90,9 @@ struct WriteOptions {
   // Absolute CLOCK_MONOTONIC nanoseconds after which a write that still waits is refused with
   // DEADLINE_EXCEEDED (not executed); 0 = wait as long as it takes.
   uint64_t deadline_ns = 0;
+  // For write_async(): the write may wait until the caller calls start_writes(), so that a series
+  // of writes shares one wake-up and one sync.
+  bool more_follow = false;
 };
 
 struct OpResult {
@@ -261,6 +264,9 @@ class Engine {
   virtual Result<ClosedHistory> closed_history(bool /*up_to_now*/) { return no_history(); }
   // Does not touch the disk.
   virtual HistoryStatistics history_statistics() { return {}; }
+
+  // Ends a series of writes with WriteOptions::more_follow.
+  virtual void start_writes() {}
 
  protected:
   static Status no_history() {
