@@ -17,7 +17,7 @@ namespace {
 // The engine executes no larger batch on the caller's thread.
 constexpr uint64_t kSharedBatchBytes = uint64_t{64} << 10;
 constexpr uint64_t kMemberBytes = kSharedBatchBytes / 4;
-// The most that a put or delete takes in a batch beside its key and value.
+// The most that an operation takes in a batch beside its key and value.
 constexpr uint64_t kEncodedOpBytes = 32;
 // Calls share the first one's deadline if theirs are this close to it, and much further away.
 constexpr uint64_t kDeadlineSpreadNs = 10'000'000;
@@ -34,16 +34,22 @@ bool are_close(uint64_t one_ns, uint64_t other_ns) {
   return std::max(one_ns, other_ns) - std::min(one_ns, other_ns) <= kDeadlineSpreadNs;
 }
 
-// An upper bound of the encoded size, or nothing if the write can fail because of the data.
-std::optional<uint64_t> blind_bytes(const kvh_call& call, const WriteInput& input) {
+struct WriteShape {
+  uint64_t bytes = 0;  // an upper bound of the encoded size
+  bool has_increments = false;
+};
+
+// Returns nothing for a write that needs a batch of its own.
+std::optional<WriteShape> shareable_shape(const kvh_call& call, const WriteInput& input) {
   if (input.op_count == 0 || input.condition_count != 0 || call.request_id.size != 0) return {};
-  uint64_t bytes = 0;
+  WriteShape shape;
   for (uint64_t i = 0; i < input.op_count; ++i) {
     const kvh_op op = input.op(i);
-    if (op.type != KVH_OP_PUT && op.type != KVH_OP_DELETE) return {};
-    bytes += op.key.size + op.value.size + kEncodedOpBytes;
+    if (op.type != KVH_OP_PUT && op.type != KVH_OP_DELETE && op.type != KVH_OP_INCREMENT) return {};
+    shape.has_increments = shape.has_increments || op.type == KVH_OP_INCREMENT;
+    shape.bytes += op.key.size + op.value.size + kEncodedOpBytes;
   }
-  return bytes;
+  return shape;
 }
 
 bool passes_fence(const WriteRoute& route) {
@@ -79,9 +85,10 @@ RequestGroup* RequestGroup::of(const StoreCore& core) {
 bool RequestGroup::add_write(const kvh_call& call, const WriteInput& input, const WriteRoute& route,
                              const PendingFacts& facts, kvh_result_sink sink) {
   const uint64_t limit = std::min(kSharedBatchBytes, core_->settings.max_batch_bytes / 2);
-  const uint64_t bytes = blind_bytes(call, input).value_or(UINT64_MAX);
+  const auto [bytes, has_increments] =
+      shareable_shape(call, input).value_or(WriteShape{UINT64_MAX});
   const bool joins = bytes <= std::min(kMemberBytes, limit) && passes_fence(route) &&
-                     may_share(call, facts.started_ns);
+                     may_share(call, facts.started_ns) && (!has_increments || executes_inline_);
   while (has_writes() && !(joins && writes_->batch.bytes().size() + bytes <= limit &&
                            are_close(writes_->deadline_ns, call.deadline_ns) &&
                            writes_->admitted_by == route.admitted_by)) {
@@ -99,6 +106,7 @@ bool RequestGroup::add_write(const kvh_call& call, const WriteInput& input, cons
     writes_->deadline_ns = call.deadline_ns;
     writes_->admitted_by = route.admitted_by;
   }
+  writes_->has_increments = writes_->has_increments || has_increments;
   encode_write(call.space, input, writes_->batch);
   KVHOST_INVARIANT(writes_->batch.bytes().size() <= kSharedBatchBytes,
                    "a shared batch has outgrown its reserved space");
@@ -113,7 +121,8 @@ void RequestGroup::submit_writes() noexcept {
   StoreCore& core = *core_;
   std::unique_ptr<SharedBatch> writes = std::move(writes_);
   written_keys_.reset();
-  submit_shared(core, *writes);
+  executes_inline_ = submit_shared(core, *writes);
+  writes->has_increments = false;
   writes->batch.clear();
   writes->admitted_by.reset();
   if (writes_ == nullptr) writes_ = std::move(writes);

@@ -38,6 +38,8 @@ class RequestGroup {
   bool defer_start(const kvh_call& call, uint64_t batch_bytes);
   // Like Ordering::read_barrier().
   void add_barrier(const kvh_call& call, Ordering::BarrierDone done);
+  // Increments join a batch only while the engine executes writes on this thread.
+  void note_inline_write() { executes_inline_ = true; }
   void submit_writes() noexcept;
   void submit_writes_to(std::span<const kvh_bytes> keys) noexcept;
 
@@ -51,6 +53,7 @@ class RequestGroup {
   StoreCore* core_ = nullptr;
   std::unique_ptr<SharedBatch> writes_;
   std::bitset<kKeyBits> written_keys_;  // by hash
+  bool executes_inline_ = false;
   bool has_deferred_ = false;
   kvh_call barrier_call_{};
   std::shared_ptr<std::vector<Ordering::BarrierDone>> readers_;

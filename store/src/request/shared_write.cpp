@@ -66,6 +66,8 @@ void copy_ops(engine::WriteBatch::Reader& reader, uint32_t count, engine::WriteB
     if (!op) return;
     if (op->type == engine::OpType::kPut) {
       to.put(op->space, op->key, op->value, op->expiry, op->flags);
+    } else if (op->type == engine::OpType::kIncrement) {
+      to.increment(op->space, op->key, op->by);
     } else {
       to.erase(op->space, op->key, op->flags);
     }
@@ -150,11 +152,12 @@ class SharedWrite final : public PendingWrite {
   const OwnershipRef admitted_by_;
 };
 
-// Returns false if the engine would have to wait.
+// Returns false if nothing was written, because the engine would have to wait or an increment
+// failed.
 bool try_shared(StoreCore& core, SharedBatch& shared) {
   if (core.ordering != nullptr || shared.admitted_by) return false;
   const auto done = core.engine.load(std::memory_order_acquire)->try_write(shared.batch);
-  if (!done) return false;
+  if (!done || (*done && (*done)->outcome.code() == StatusCode::NOT_A_NUMBER)) return false;
   WriteOutcome outcome = WriteOutcome::of(Status(StatusCode::OUTCOME_UNKNOWN, {}));
   detail::swallowed(
       [&] { outcome = *done ? WriteOutcome::of(**done) : WriteOutcome::of(done->error()); });
@@ -163,16 +166,19 @@ bool try_shared(StoreCore& core, SharedBatch& shared) {
 }
 
 // After a failure, nothing has been executed and no member has been answered.
-Status start_shared(StoreCore& core, SharedBatch& shared) {
+Status start_shared(StoreCore& core, SharedBatch& shared, bool& is_executed) {
   KVHOST_TRY(core.check_calls_go_on());
   const kvh_call call = call_with_deadline(shared.deadline_ns);
   WriteRoute route{.admitted_by = shared.admitted_by};
-  if (!core.check_space(shared.batch).is_ok() ||
-      (core.ordering != nullptr && !core.ordering->admit(shared.batch.bytes()).is_ok())) {
+  const bool is_admitted =
+      core.check_space(shared.batch).is_ok() &&
+      (core.ordering == nullptr || core.ordering->admit(shared.batch.bytes()).is_ok());
+  is_executed = is_admitted && try_shared(core, shared);
+  if (is_executed) return {};
+  if (!is_admitted || shared.has_increments) {
     submit_apart(core, shared.members, shared.batch, call, std::move(route));
     return {};
   }
-  if (try_shared(core, shared)) return {};
   if (shared.admitted_by) {
     route.is_shared = true;
     route.slots.reserve(shared.members.size());
@@ -189,12 +195,14 @@ Status start_shared(StoreCore& core, SharedBatch& shared) {
 
 }  // namespace
 
-void submit_shared(StoreCore& core, SharedBatch& shared) noexcept {
+bool submit_shared(StoreCore& core, SharedBatch& shared) noexcept {
   KVHOST_INVARIANT(shared.batch.condition_count() == 0, "a shared batch has a condition");
   Status status(StatusCode::OUT_OF_MEMORY, {});
-  detail::swallowed([&] { status = start_shared(core, shared); });
+  bool is_executed = false;
+  detail::swallowed([&] { status = start_shared(core, shared, is_executed); });
   if (!status.is_ok()) fail_members(*core.counters, shared.members, status);
   shared.members.clear();
+  return is_executed;
 }
 
 }  // namespace kvhost::host

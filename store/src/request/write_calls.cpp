@@ -50,7 +50,10 @@ Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
     encode_write(request.call.space, request.input, *batch);
     KVHOST_TRY(core.check_space(*batch));
     const auto done = core.engine.load(std::memory_order_acquire)->try_write(*batch);
-    if (done) return tell(*done, request.sink);
+    if (done) {
+      if (RequestGroup* const group = RequestGroup::of(core)) group->note_inline_write();
+      return tell(*done, request.sink);
+    }
   }
   is_pending = true;
   KVHOST_TRY_ASSIGN(ByteReservation reservation, PendingWrite::reserve(core, request.bytes));

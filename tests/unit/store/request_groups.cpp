@@ -155,6 +155,38 @@ TEST_CASE("request group: a write that depends on the data keeps its place and f
   CHECK(node.get("n") == "last");
 }
 
+TEST_CASE("request group: increments share a batch that needs no waiting, and fail alone") {
+  StoreFixture node;
+  node.put("text", "abc");
+  node.engine->writes_at_once = true;
+  const auto increment = [&](std::string_view key) {
+    WriteRequest request;
+    request.increment(key, 1);
+    return node.start_write(node.call(), request);
+  };
+  const std::string second_key = GENERATE("n", "text");
+  // The group learns from a write that the engine has executed inside the call.
+  REQUIRE(eventually([&] {
+    node.store().begin_group();
+    const uint64_t writes = node.engine->writes();
+    increment("warm");
+    const auto last = increment("warm");
+    node.store().submit_group();
+    node.finished(last);
+    return node.engine->writes() == writes + 1;
+  }));
+
+  node.store().begin_group();
+  const auto first = increment("n");
+  const auto second = increment(second_key);
+  const auto third = increment("n");
+  node.store().submit_group();
+  const bool fails = second_key == "text";
+  CHECK(node.finished(first).reply.items.at(0).number == 1);
+  CHECK(node.finished(second).status.code() == (fails ? StatusCode::NOT_A_NUMBER : StatusCode::OK));
+  CHECK(node.finished(third).reply.items.at(0).number == (fails ? 2 : 3));
+}
+
 TEST_CASE("request group: a read or a snapshot does not overtake a write that waits") {
   StoreFixture node;
   node.engine->hold_answers = true;  // A write is then applied before its submission returns.
