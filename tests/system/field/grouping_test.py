@@ -1,13 +1,16 @@
 """Independent requests that arrive together share their syncs, and keep their order."""
 import struct
+from concurrent.futures import ThreadPoolExecutor
 
 from nodes import FieldTest
 from secure import OK, Redis, Tcp, counted
+from shards import ShardedFieldTest, slot_of
 
 REQUESTS = 300
 MOST_SYNCS = 10
-# A pipeline may reach the node in several pieces, so the best attempt counts.
-ATTEMPTS = 3
+# A script that is preempted exceeds its time on the event loop, and its batch then runs one at a
+# time. The best attempt therefore counts.
+ATTEMPTS = 10
 RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end"
 
 
@@ -78,3 +81,38 @@ class Raft(SharedSyncs, FieldTest):
     def setUp(self):
         super().setUp()
         self.one = self.leader(self.cluster(3))
+
+
+class RaftMoves(ShardedFieldTest):
+    def test_pipelines_through_a_follower_keep_their_order(self):
+        self.make_shard(self.new_group(3), initial_shards=["shard2"])
+        self.make_shard(self.new_group(1))
+        self.start(self.nodes)
+        leader = self.leader(self.groups[0])
+        follower = next(node for node in self.groups[0] if node is not leader)
+        redis = self.keep(Redis(follower.host))
+        keys = [key for key in (f"k{number}" for number in range(60)) if slot_of(key) < 8192]
+        acknowledged = {}
+
+        def move_back_and_forth():
+            for target in ("shard2", "shard1") * 2:
+                self.move("0-4095", target)
+
+        with ThreadPoolExecutor(1) as pool:
+            moves = pool.submit(move_back_and_forth)
+            turn = 0
+            while not moves.done():
+                turn += 1
+                writes = [["SET", key, f"{turn}.{step}"] for step in range(3) for key in keys]
+                for (_, key, value), reply in zip(writes, redis.pipeline(*writes)):
+                    if reply == "OK":
+                        acknowledged[key] = value
+                    else:
+                        self.assertLess(slot_of(key), 4096, reply)
+                        self.assertRegex(reply, f"^MOVED {slot_of(key)} ")
+                staying = [key for key in keys if slot_of(key) >= 4096]
+                self.assertEqual(redis.pipeline(*(["GET", key] for key in staying)),
+                                 [f"{turn}.2"] * len(staying))
+            moves.result()
+        self.wait_for_moves(self.nodes)
+        self.assertEqual(self.contents(), acknowledged)
