@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "connection.hpp"
+#include "support/deferred_wakeups.hpp"
 
 namespace kvhost::net {
 
@@ -63,6 +64,16 @@ void Loop::post(kvh_net_task& task) noexcept {
   (first_task_ == nullptr ? first_task_ : last_task_->next) = &task;
   last_task_ = &task;
   if (first_task_ != &task) return;
+  // The task keeps the loop alive, and does not run before this wake-up.
+  const auto wake = [](void* self) noexcept {
+    auto& loop = *static_cast<Loop*>(self);
+    const std::lock_guard later(loop.mutex_);
+    loop.schedule_tasks();
+  };
+  if (!support::DeferredWakeups::defer(wake, this)) schedule_tasks();
+}
+
+void Loop::schedule_tasks() {
   run(boost::asio::bind_allocator(SlotAllocator<char>(&task_slot_), [this] { run_tasks(); }));
 }
 

@@ -126,6 +126,8 @@ class Loop final : public kvh_net_loop {
 
   void queue_turn_end() noexcept;
   void end_turn();
+  // Requires mutex_.
+  void schedule_tasks();
   void run_tasks();
 
   Endpoint& endpoint_;

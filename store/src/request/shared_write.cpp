@@ -8,6 +8,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "request/batch_encoder.hpp"
 #include "request/pending_write.hpp"
+#include "support/deferred_wakeups.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -135,7 +136,10 @@ class SharedWrite final : public PendingWrite {
   void on_outcome(WriteOutcome outcome) noexcept override {
     const auto self = CallRef<SharedWrite>::adopt(this);
     if (!take()) return;
-    answer_members(*core_.counters, members_, outcome);
+    {
+      const support::DeferredWakeups wakeups;
+      answer_members(*core_.counters, members_, outcome);
+    }
     withdraw();
   }
   void on_split(const engine::WriteBatch& batch, uint64_t first_place) noexcept override {
