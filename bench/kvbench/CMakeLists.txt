@@ -6,12 +6,12 @@ find_package(Boost 1.81 REQUIRED COMPONENTS program_options json)
 add_library(kvbench_server STATIC server/connect.cpp server/endpoint.cpp server/http_codec.cpp
   server/lane.cpp server/load.cpp server/request_source.cpp server/resp_codec.cpp
   server/server_main.cpp server/server_options.cpp server/server_report.cpp server/stream_link.cpp
-  server/tcp_link.cpp)
+  server/frame_codec.cpp server/tcp_link.cpp)
 kvhost_unity(kvbench_server)
 target_include_directories(kvbench_server PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(kvbench_server
   PUBLIC kvhost::client kvhost::support Boost::headers Boost::json Threads::Threads
-  PRIVATE Boost::program_options kvhost_warnings)
+  PRIVATE Boost::program_options kvhost_tcp_wire kvhost_warnings)
 
 add_executable(kvbench main.cpp profile.cpp calibration.cpp worker_process.cpp report.cpp plot.cpp
   memory_group.cpp engines.cpp rounds.cpp)

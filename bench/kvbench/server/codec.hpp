@@ -1,4 +1,4 @@
-// A protocol whose answers come in the order of the requests: bytes out, bytes in, no socket.
+// A protocol's requests and answers: bytes out, bytes in, no socket.
 //
 // Threads:   one each.
 // Errors:    decode() throws std::runtime_error when the bytes are not the protocol.
@@ -21,9 +21,12 @@ class Codec {
   // Takes bytes from the beginning of `in`; true when they complete `answer`, of which kind and
   // text are set. False: what is left of `in` must be shown again, with more behind it.
   virtual bool decode(std::string_view& in, Answer& answer) = 0;
+  // Which of the unanswered requests the last answer belongs to. The oldest is 0.
+  virtual std::size_t answered_request() const { return 0; }
 };
 
 std::unique_ptr<Codec> make_resp_codec();
+std::unique_ptr<Codec> make_frame_codec();
 // `host`: what requests name as their host.
 std::unique_ptr<Codec> make_http_codec(const std::string& host);
 

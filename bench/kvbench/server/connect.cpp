@@ -66,6 +66,8 @@ std::unique_ptr<Link> open_link(const Endpoint& endpoint, uint32_t depth) {
                                           make_http_codec(endpoint.host_and_port()));
     case Protocol::kResp:
       return std::make_unique<StreamLink>(connect_to(endpoint), make_resp_codec());
+    case Protocol::kFrames:
+      return std::make_unique<StreamLink>(connect_to(endpoint), make_frame_codec());
   }
   return nullptr;
 }

@@ -8,7 +8,8 @@
 namespace kvbench {
 namespace {
 
-constexpr std::array kProtocols = {Protocol::kTcp, Protocol::kHttp, Protocol::kResp};
+constexpr std::array kProtocols = {Protocol::kTcp, Protocol::kHttp, Protocol::kResp,
+                                   Protocol::kFrames};
 
 }  // namespace
 
@@ -20,6 +21,8 @@ const char* name_of(Protocol protocol) {
       return "http";
     case Protocol::kResp:
       return "resp";
+    case Protocol::kFrames:
+      return "frames";
   }
   return "";
 }

@@ -1,4 +1,5 @@
 // Where a server is asked: tcp://HOST:PORT, http://HOST:PORT or resp://HOST:PORT.
+// frames://HOST:PORT is a TCP endpoint too, but asked without the C++ client.
 //
 // Threads:   values.
 // Errors:    parse_endpoint() throws std::invalid_argument, whose words name the text and the form.
@@ -8,7 +9,7 @@
 
 namespace kvbench {
 
-enum class Protocol { kTcp, kHttp, kResp };
+enum class Protocol { kTcp, kHttp, kResp, kFrames };
 
 struct Endpoint {
   Protocol protocol = Protocol::kTcp;

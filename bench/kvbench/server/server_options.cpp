@@ -23,8 +23,9 @@ po::options_description description(Given& given) {
   auto add = known.add_options();
   add("help", "show this help");
   add("endpoint", po::value(&given.endpoints)->composing(),
-      "tcp://HOST:PORT, http://HOST:PORT or resp://HOST:PORT. Repeat the option or use commas to "
-      "run several in turn and compare them with the first");
+      "tcp://HOST:PORT, http://HOST:PORT or resp://HOST:PORT; frames://HOST:PORT is TCP without "
+      "the C++ client. Repeat the option or use commas to run several in turn and compare them "
+      "with the first");
   add("workload", po::value(&given.workload), (workload_names() + " (default: mixed)").c_str());
   add("connections", po::value(&given.connections),
       "the number of connections, each with its own thread (default: 8)");

@@ -85,9 +85,10 @@ void StreamLink::decode_all(std::vector<Answer>& answers) {
     Answer answer;
     if (!codec_->decode(rest, answer)) break;
     if (tags_.empty()) throw std::runtime_error("received a reply without a matching request");
-    answer.tag = tags_.front();
+    const auto tag = tags_.begin() + static_cast<std::ptrdiff_t>(codec_->answered_request());
+    answer.tag = *tag;
     answer.at = now;
-    tags_.pop_front();
+    tags_.erase(tag);
     answers.push_back(std::move(answer));
   }
   input_.erase(0, input_.size() - rest.size());

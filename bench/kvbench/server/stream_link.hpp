@@ -1,4 +1,4 @@
-// A Link over a socket, for protocols that answer in order.
+// A Link over a socket, which the lane's own thread reads and writes.
 //
 // Threads:   one.
 // Lifetime:  the connection ends with the object.

@@ -3,6 +3,9 @@
 
 #include <catch2/catch.hpp>
 
+#include "wire/handshake.hpp"
+#include "wire/reply.hpp"
+
 namespace kvbench {
 namespace {
 
@@ -38,6 +41,30 @@ TEST_CASE("codec: RESP requests") {
   CHECK(out ==
         "*2\r\n$3\r\nGET\r\n$2\r\nk1\r\n"
         "*3\r\n$3\r\nSET\r\n$2\r\nk2\r\n$4\r\na\r\nb\r\n");
+}
+
+TEST_CASE("codec: frames are answered in any order") {
+  namespace tcp = kvhost::tcp;
+  const auto codec = make_frame_codec();
+  std::string out;
+  codec->encode_put("k1", "v", out);
+  codec->encode_get("k2", out);
+  CHECK(out.starts_with(tcp::kMagic));
+
+  tcp::ServerHello hello;
+  hello.version = tcp::kProtocolVersion;
+  std::string bytes = tcp::encode_server_hello(hello);
+  tcp::RowsWriter rows(bytes, tcp::Opcode::kRead, 2);
+  rows.add({});
+  rows.finish(false);
+  CHECK((decoded(*codec, bytes, GENERATE(1U, 1000U)) == std::vector<Read>{{Kind::kAbsent, ""}}));
+  CHECK(codec->answered_request() == 1);
+
+  bytes.clear();
+  tcp::encode_write_reply(bytes, 1, {});
+  CHECK((decoded(*codec, bytes, 1) == std::vector<Read>{{Kind::kDone, ""}}));
+  CHECK(codec->answered_request() == 0);
+  CHECK_THROWS_AS(decoded(*codec, bytes, 1000), std::runtime_error);
 }
 
 TEST_CASE("codec: RESP replies, whole and in pieces") {
