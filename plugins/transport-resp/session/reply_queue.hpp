@@ -13,12 +13,13 @@
 #include <vector>
 
 #include "command/command.hpp"
-#include "session/conflicts.hpp"
-#include "session/slot_ring.hpp"
+#include "kvhost/detail/conflicts.hpp"
+#include "kvhost/detail/slot_ring.hpp"
 
 namespace kvhost::resp {
 
 class Session;
+using detail::Touch;
 
 class ReplyQueue {
  public:
@@ -71,7 +72,7 @@ class ReplyQueue {
 
   Session& session_;
   std::string output_;
-  SlotRing<Slot> slots_;
+  detail::SlotRing<Slot> slots_;
   uint64_t first_slot_ = 0;
   std::size_t unsent_bytes_ = 0;
   std::size_t waiting_bytes_ = 0;

@@ -20,7 +20,6 @@
 #include <vector>
 
 #include "command/command.hpp"
-#include "session/conflicts.hpp"
 #include "session/get_queue.hpp"
 #include "session/login.hpp"
 #include "session/loop_services.hpp"
@@ -182,7 +181,7 @@ class Session {
 
   std::size_t in_flight_ = 0;
   uint64_t write_bytes_ = 0;  // of blind writes under way
-  Conflicts conflicts_;
+  detail::Conflicts conflicts_;
   KeyWait key_wait_{*this};
   ScriptBatch scripts_{*this};
   std::vector<kvh_op> ops_;

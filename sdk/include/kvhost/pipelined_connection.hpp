@@ -27,8 +27,9 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
+#include "kvhost/detail/conflicts.hpp"
+#include "kvhost/detail/slot_ring.hpp"
 #include "kvhost/net.hpp"
 #include "kvhost/size_text.hpp"
 
@@ -67,17 +68,17 @@ class PipelinedConnection : public NetConnection {
   // Takes the next place in the order of replies. If it returns nothing, the request has to wait:
   // return 0 from on_request(), which will get the same input again.
   std::optional<Reply> start(Access access, std::string_view key = {}) {
-    const std::size_t hash = std::hash<std::string_view>()(key);
-    if (next_ != first_ || queued_bytes() >= kMostOutputBytes) {
+    const detail::Touch touch = touch_of(access, key);
+    if (!slots_.empty() || queued_bytes() >= kMostOutputBytes) {
       send_ready();
-      is_waiting_ = must_wait(access, hash);
+      is_waiting_ = must_wait(touch);
       if (is_waiting_) return std::nullopt;
     }
     const std::lock_guard lock(mutex_);
-    if (next_ - first_ == slots_.size()) grow();
-    slot(next_) = {access, hash, false, {}};
-    count(slot(next_), 1);
-    return Reply(std::static_pointer_cast<PipelinedConnection>(shared_from_this()), next_++);
+    slots_.push_back().touch = touch;
+    conflicts_.begin(touch);
+    return Reply(std::static_pointer_cast<PipelinedConnection>(shared_from_this()),
+                 first_ + slots_.size() - 1);
   }
   // Takes no more requests, and closes after the replies to those that have started.
   void close_after_replies() { is_ending_ = true; }
@@ -85,14 +86,14 @@ class PipelinedConnection : public NetConnection {
  private:
   static constexpr std::size_t kMostRequests = 1024;
   // A reply to a read can be as large as the largest value.
-  static constexpr std::size_t kMostReads = 16;
+  static constexpr int kMostReads = 16;
   static constexpr uint64_t kMostOutputBytes = 256 << 10;
 
   struct Slot {
-    Access access = Access::kNone;
-    std::size_t hash = 0;
+    detail::Touch touch;
     bool is_ready = false;
     std::string text;
+    void recycle() { is_ready = false; }
   };
 
   // Starts the first request in `input`, and returns its length, or 0 if it is incomplete.
@@ -159,7 +160,7 @@ class PipelinedConnection : public NetConnection {
   bool advance() {
     const bool has_sent = send_ready();
     set_paused(is_waiting_ || is_ending_);
-    if (is_ending_ && first_ == next_) {
+    if (is_ending_ && slots_.empty()) {
       send(std::exchange(last_reply_, {}));
       close();
     }
@@ -168,11 +169,12 @@ class PipelinedConnection : public NetConnection {
   bool send_ready() {
     const std::lock_guard lock(mutex_);
     const uint64_t before = first_;
-    for (; first_ != next_ && slot(first_).is_ready; ++first_) {
-      const std::string text = std::move(slot(first_).text);
+    for (; !slots_.empty() && slots_.front().is_ready; ++first_) {
+      const std::string text = std::move(slots_.front().text);
       send(text);
       held_bytes_ -= text.size();
-      count(slot(first_), -1);
+      conflicts_.end(slots_.front().touch);
+      slots_.pop_front();
     }
     set_held(0, held_bytes_);
     return first_ != before;
@@ -180,36 +182,24 @@ class PipelinedConnection : public NetConnection {
   void finish(uint64_t number, std::string text) {
     const std::lock_guard lock(mutex_);
     held_bytes_ += text.size();
-    slot(number).text = std::move(text);
-    slot(number).is_ready = true;
+    slots_[number - first_].text = std::move(text);
+    slots_[number - first_].is_ready = true;
     if (number == first_ && !is_receiving_) wake();
   }
 
-  // The store applies the writes of one session in the order of their calls.
-  bool must_wait(Access access, std::size_t hash) {
-    if (next_ - first_ >= kMostRequests || queued_bytes() >= kMostOutputBytes) return true;
-    if (next_ == first_ || access == Access::kNone) return false;
-    if (access == Access::kExclusive || exclusives_ != 0) return true;
-    if (access == Access::kRead && reads_ >= static_cast<int>(kMostReads)) return true;
-    if (access == Access::kRead ? writes_ == 0 : reads_ == 0) return false;
-    const Access other = access == Access::kRead ? Access::kWrite : Access::kRead;
-    for (uint64_t number = first_; number != next_; ++number) {
-      if (slot(number).hash == hash && slot(number).access == other) return true;
+  static detail::Touch touch_of(Access access, std::string_view key) {
+    using enum detail::Touch::Kind;
+    if (access == Access::kNone || access == Access::kExclusive) {
+      return {access == Access::kNone ? kNothing : kAll};
     }
-    return false;
+    return {access == Access::kRead ? kRead : kWrite, false,
+            detail::Touch::bucket_of(std::hash<std::string_view>()(key))};
   }
-  void count(const Slot& one, int change) {
-    if (one.access == Access::kRead) reads_ += change;
-    if (one.access == Access::kWrite) writes_ += change;
-    if (one.access == Access::kExclusive) exclusives_ += change;
-  }
-  Slot& slot(uint64_t number) { return slots_[number & (slots_.size() - 1)]; }
-  void grow() {
-    std::vector<Slot> larger(slots_.empty() ? 4 : 2 * slots_.size());
-    for (uint64_t number = first_; number != next_; ++number) {
-      larger[number & (larger.size() - 1)] = std::move(slot(number));
-    }
-    slots_ = std::move(larger);
+  bool must_wait(detail::Touch touch) const {
+    using enum detail::Touch::Kind;
+    if (slots_.size() >= kMostRequests || queued_bytes() >= kMostOutputBytes) return true;
+    if (touch.kind == kRead && conflicts_.reads() >= kMostReads) return true;
+    return touch.kind != kNothing && conflicts_.must_wait(touch);
   }
 
   const Store store_;
@@ -217,17 +207,14 @@ class PipelinedConnection : public NetConnection {
   const std::size_t max_request_bytes_;
   Call call_;
   std::string last_reply_;
-  int reads_ = 0;
-  int writes_ = 0;
-  int exclusives_ = 0;
+  detail::Conflicts conflicts_;
   bool is_waiting_ = false;
   bool is_ending_ = false;
 
   // Guards what finish() uses. Only the loop changes the ring's bounds, so it reads them unlocked.
   std::mutex mutex_;
-  std::vector<Slot> slots_;  // a ring, whose size is a power of two
-  uint64_t first_ = 0;
-  uint64_t next_ = 0;
+  detail::SlotRing<Slot> slots_;
+  uint64_t first_ = 0;  // the number of the first slot
   uint64_t held_bytes_ = 0;
   bool is_receiving_ = false;
 };

@@ -1,4 +1,4 @@
-// A queue whose places are used again, with the memory that their strings have.
+// A queue of replies in the order of their requests. Its places are reused with their memory.
 //
 // Threads:   one.
 // Errors:    none; grows by doubling.
@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace kvhost::resp {
+namespace kvhost::detail {
 
 // Item has recycle(), which makes it as good as new.
 template <typename Item>
@@ -19,7 +19,7 @@ class SlotRing {
   Item& operator[](std::size_t at) { return places_[(first_ + at) & (places_.size() - 1)]; }
   Item& front() { return places_[first_]; }
   Item& back() { return (*this)[size_ - 1]; }
-  // References to others do not survive.
+  // Invalidates references to the other items.
   Item& push_back() {
     if (size_ == places_.size()) grow();
     ++size_;
@@ -48,4 +48,4 @@ class SlotRing {
   std::size_t size_ = 0;
 };
 
-}  // namespace kvhost::resp
+}  // namespace kvhost::detail

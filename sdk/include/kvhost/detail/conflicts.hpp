@@ -1,13 +1,13 @@
-// Which commands of one connection may be under way together, so that a pipeline is carried out as
-// if one command came after the other:
+// Decides which requests of one connection may be in flight together, so that a pipeline has the
+// same effect as its requests one after the other.
 //
-//   - a read waits for earlier writes of its key, a write for earlier reads of its key;
-//   - writes take effect in order: blind ones are handed to the store in order; one that reads
-//     before it writes is alone among writes;
-//   - what concerns everything is alone.
+// 1. A read waits for earlier writes of its key, and a write for earlier reads of its key.
+// 2. Blind writes overlap, because the store keeps the order of its calls. A write that reads first
+//    waits for all earlier writes, and later writes wait for it.
+// 3. A request that concerns everything runs alone.
 //
 // Threads:   one, the connection's.
-// Keys are told apart by six bits of their hash; a chance match costs a wait, nothing else.
+// Limits:    keys are distinguished by six bits of their hash. A chance match only costs a wait.
 #pragma once
 
 #include <array>
@@ -15,7 +15,7 @@
 
 #include "kvhost/assert.hpp"
 
-namespace kvhost::resp {
+namespace kvhost::detail {
 
 struct Touch {
   enum class Kind : uint8_t {
@@ -50,11 +50,12 @@ class Conflicts {
     }
     return true;
   }
+  int reads() const { return reads_; }
   void begin(Touch touch) { change(touch, 1); }
   void end(Touch touch) {
     change(touch, -1);
     KVHOST_INVARIANT(alone_ >= 0 && reads_ >= 0 && writes_ >= 0 && changes_ >= 0,
-                     "a command has ended that had not begun");
+                     "a request has ended that had not begun");
   }
 
  private:
@@ -92,4 +93,4 @@ class Conflicts {
   std::array<int, 64> writes_of_{};
 };
 
-}  // namespace kvhost::resp
+}  // namespace kvhost::detail
