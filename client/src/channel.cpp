@@ -164,7 +164,9 @@ bool Channel::after_submit(const Terms& terms, bool was_empty) {
   if (is_earliest) next_expiry_ = terms.deadline;
   const bool goes_now = terms.at_once && was_empty && send_some().is_ok() && unsent_bytes() == 0 &&
                         !socket_.link().has_unsent();
-  if ((was_empty && !goes_now) || is_earliest) wake();
+  // The channel's own thread looks at the output and the deadlines before it waits again.
+  const bool is_callback = std::this_thread::get_id() == thread_.get_id();
+  if (((was_empty && !goes_now) || is_earliest) && !is_callback) wake();
   return goes_now;
 }
 

@@ -15,6 +15,7 @@ file(GLOB sources CONFIGURE_DEPENDS text/*.cpp message/*.cpp api/*.cpp session/*
 add_library(transport_http STATIC ${sources} ${console_source})
 kvhost_unity(transport_http APART api/json_body.cpp api/range_query.cpp session/leader_redirect.cpp
   ${console_source})
+kvhost_optimize(transport_http RELEASE -O3)
 target_include_directories(transport_http PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(transport_http PUBLIC
   BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)

@@ -3,6 +3,7 @@ add_library(kvhost_tcp_server STATIC
   connection.cpp request_runner.cpp session.cpp store_call.cpp tcp_metrics.cpp
   tcp_transport.cpp watch_table.cpp)
 kvhost_unity(kvhost_tcp_server)
+kvhost_optimize(kvhost_tcp_server RELEASE -O3)
 target_include_directories(kvhost_tcp_server PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 # One library's unique symbols must not tie it to another's (see kvhost_add_plugin).
 target_compile_options(kvhost_tcp_server PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)

@@ -164,8 +164,9 @@ void Connection::on_wake() {
 }
 
 void Connection::run_requests() {
+  const uint64_t now_ns = monotonic_ns();
   while (auto frame = session_.next_frame()) {
-    if (const auto reply = runner_->run(*frame)) session_.reply(*reply, 1);
+    if (const auto reply = runner_->run(*frame, now_ns)) session_.reply(*reply, 1);
     check_login();
   }
 }

@@ -15,9 +15,9 @@ RequestRunner::RequestRunner(std::shared_ptr<ReplyBox> box, TcpMetrics& metrics,
       max_frame_bytes_(max_frame_bytes),
       watches_(*box_, metrics, max_frame_bytes, max_watches) {}
 
-std::optional<std::string_view> RequestRunner::run(const Frame& frame) {
+std::optional<std::string_view> RequestRunner::run(const Frame& frame, uint64_t arrived_ns) {
   if (!idle_) idle_ = std::make_unique<StoreCall>(box_, metrics_, max_frame_bytes_);
-  now_ns_ = monotonic_ns();
+  now_ns_ = arrived_ns;
   idle_->restart(frame.opcode, frame.request_id, now_ns_);
   Status decoded = decoder_.decode(frame);
   // A host without the feature would mistake the moment for a snapshot.

@@ -25,8 +25,8 @@ class RequestRunner {
                 std::size_t max_watches);
 
   // The reply, if it is ready at once; it lives until the next run(). Nothing: it will arrive in
-  // the box.
-  std::optional<std::string_view> run(const Frame& frame);
+  // the box. The request's deadline and duration count from `arrived_ns`.
+  std::optional<std::string_view> run(const Frame& frame, uint64_t arrived_ns);
   WatchTable& watches() { return watches_; }
 
  private:

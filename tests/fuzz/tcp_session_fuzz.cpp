@@ -23,7 +23,7 @@ namespace {
 
 void carry_out(Session& session, RequestRunner& runner, ReplyBox& box, testing::FakeStore& store) {
   while (const auto frame = session.next_frame()) {
-    if (const auto reply = runner.run(*frame)) session.reply(*reply, 1);
+    if (const auto reply = runner.run(*frame, monotonic_ns())) session.reply(*reply, 1);
     store.complete_all();
     const auto ready = box.take({});
     session.reply(ready.frames, ready.count);

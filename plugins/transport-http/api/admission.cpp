@@ -166,6 +166,9 @@ bool has_content_type(const Request& request, std::string_view type) {
 std::optional<std::string_view> accepted_type(const Request& request,
                                               std::initializer_list<std::string_view> offered) {
   const std::string accept = request.header_list("Accept");
+  for (const std::string_view type : offered) {
+    if (accept == type) return type;
+  }
   const auto ranges = list_items(accept);
   std::optional<std::string_view> best;
   Preference liked;

@@ -36,7 +36,7 @@ std::size_t count_values(std::string_view text) {
 Status invalid(std::string text) { return {StatusCode::INVALID_ARGUMENT, std::move(text)}; }
 
 std::string member(std::string_view place, std::string_view name) {
-  return "\"" + std::string(place) + std::string(name) + "\"";
+  return std::string("\"").append(place).append(name).append("\"");
 }
 
 std::string_view view(const boost::json::string& text) { return {text.data(), text.size()}; }

@@ -213,17 +213,17 @@ std::span<const Route> routes() { return kRoutes; }
 RouteMatch match_route(std::string_view method, std::string_view path) {
   if (method == "HEAD") method = "GET";
   RouteMatch match;
-  std::vector<std::string_view> allowed;
   for (const Route& route : kRoutes) {
+    if (route.method != method) continue;
     const Captured captured = match_pattern(route.pattern, path);
     if (!captured.matches) continue;
-    if (route.method != method) {
-      allow(allowed, route.method);
-      continue;
-    }
     match.route = &route;
     match.capture = captured.text;
     return match;
+  }
+  std::vector<std::string_view> allowed;
+  for (const Route& route : kRoutes) {
+    if (match_pattern(route.pattern, path).matches) allow(allowed, route.method);
   }
   for (const auto name : allowed)
     match.allow += (match.allow.empty() ? "" : ", ") + std::string(name);

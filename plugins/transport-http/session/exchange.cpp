@@ -72,8 +72,8 @@ class Exchange::Wake final : public Task {
   const std::weak_ptr<Exchange> exchange_;
 };
 
-Exchange::Exchange(std::shared_ptr<HttpSession> session, Request request, const Route* route,
-                   std::string capture)
+Exchange::Exchange(std::shared_ptr<HttpSession> session, Request&& request, const Route* route,
+                   std::string&& capture)
     : session_(std::move(session)),
       request_(std::move(request)),
       route_(route),

@@ -7,12 +7,12 @@
 //            session alive.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "kvhost/store.hpp"
 #include "message/request.hpp"
@@ -40,8 +40,8 @@ class Waiter {
 
 class Exchange : public std::enable_shared_from_this<Exchange> {
  public:
-  Exchange(std::shared_ptr<HttpSession> session, Request request, const Route* route,
-           std::string capture);
+  Exchange(std::shared_ptr<HttpSession> session, Request&& request, const Route* route,
+           std::string&& capture);
 
   HttpSession& session() const { return *session_; }
   Service& service() const;
@@ -99,7 +99,7 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   bool complete_ = false;
   bool broken_ = false;
   Response response_;
-  std::deque<std::string> pieces_;
+  std::vector<std::string> pieces_;
   std::function<void()> more_;
   std::shared_ptr<Waiter> waiter_;
   std::optional<TimePoint> wakes_at_;

@@ -284,7 +284,7 @@ void HttpSession::end_input(const Status& status, int http_status) {
   push(Request(), nullptr, {});
 }
 
-void HttpSession::push(Request request, const Route* route, std::string capture) {
+void HttpSession::push(Request&& request, const Route* route, std::string&& capture) {
   auto exchange =
       std::make_shared<Exchange>(shared_from_this(), std::move(request), route, std::move(capture));
   exchange->arrived_ = service_.loop.now();
@@ -302,19 +302,16 @@ void HttpSession::push(Request request, const Route* route, std::string capture)
 }
 
 void HttpSession::dispatch() {
-  bool all_safe = true;
+  bool is_first = true;
   for (std::size_t i = 0; i < exchanges_.size(); ++i) {
-    const ExchangePtr exchange = exchanges_[i];
-    if (exchange->complete_) continue;
-    const bool safe = exchange->request().is_safe();
-    if (!exchange->started_) {
-      const bool first =
-          std::all_of(exchanges_.begin(), exchanges_.begin() + static_cast<std::ptrdiff_t>(i),
-                      [](const auto& earlier) { return earlier->complete_; });
-      if (!first && !(safe && all_safe)) return;
-      start(exchange);
-    }
-    if (!exchange->complete_) all_safe = all_safe && safe;
+    const Exchange& exchange = *exchanges_[i];
+    if (exchange.complete_) continue;
+    const bool is_safe = exchange.request().is_safe();
+    if (!is_first && !is_safe) return;
+    if (!exchange.started_) start(exchanges_[i]);
+    if (exchange.complete_) continue;
+    if (!is_safe) return;
+    is_first = false;
   }
 }
 
@@ -358,10 +355,8 @@ bool HttpSession::emit() {
 // True when the answer is out completely.
 bool HttpSession::emit_pieces(Exchange& front) {
   for (;;) {
-    while (!front.pieces_.empty()) {
-      output(std::move(front.pieces_.front()));
-      front.pieces_.pop_front();
-    }
+    for (std::string& piece : front.pieces_) output(std::move(piece));
+    front.pieces_.clear();
     if (front.complete_) return true;
     if (!front.more_ || unwritten_bytes_ >= kLowWaterBytes) return false;
     std::exchange(front.more_, nullptr)();

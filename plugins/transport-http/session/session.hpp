@@ -106,7 +106,7 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   void accept_head();
   void take_request();
   void end_input(const Status& status, int http_status = 0);
-  void push(Request request, const Route* route, std::string capture);
+  void push(Request&& request, const Route* route, std::string&& capture);
   void dispatch();
   void start(const ExchangePtr& exchange);
   bool emit();

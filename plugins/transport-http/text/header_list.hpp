@@ -18,6 +18,7 @@ inline std::string_view trimmed(std::string_view text) {
 // A separator between quotes does not count, and empty items are left out.
 inline std::vector<std::string_view> list_items(std::string_view list, char separator = ',') {
   std::vector<std::string_view> items;
+  if (list.empty()) return items;
   std::size_t begin = 0;
   bool is_quoted = false;
   for (std::size_t at = 0; at <= list.size(); ++at) {

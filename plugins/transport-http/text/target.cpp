@@ -32,6 +32,7 @@ Result<std::string> query_decode(std::string_view raw) {
 }  // namespace
 
 Result<std::string> percent_decode(std::string_view raw) {
+  if (raw.find('%') == std::string_view::npos) return std::string(raw);
   std::string decoded;
   decoded.reserve(raw.size());
   for (std::size_t i = 0; i < raw.size(); ++i) {

@@ -57,7 +57,7 @@ bool read_options(Arguments words, std::size_t first, Asked asked, SetOptions& o
 
 bool direct_put(std::string_view key, std::string_view value, const std::optional<TimeWord>& time,
                 bool keeps_ttl, std::vector<kvh_op>& ops) {
-  kvh_op op{};
+  kvh_op& op = ops.emplace_back();
   op.type = KVH_OP_PUT;
   op.key = to_bytes(key);
   op.value = to_bytes(value);
@@ -69,7 +69,6 @@ bool direct_put(std::string_view key, std::string_view value, const std::optiona
     const Expiry expiry = to_expiry(*time, *at, now_ms);
     (expiry.kind == Expiry::Kind::kAfter ? op.ttl_ms : op.expires_at_ms) = expiry.ms;
   }
-  ops.push_back(op);
   return true;
 }
 

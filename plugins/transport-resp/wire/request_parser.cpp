@@ -23,11 +23,14 @@ constexpr std::size_t kReservedArguments = 1024;
 constexpr int64_t kMaxStrangersArguments = 10;
 constexpr int64_t kMaxStrangersBulk = 16384;
 
-// Every word of a command has a length before it, mostly of one or two digits.
+// Every word of a command has a length before it, mostly of up to three digits.
 inline std::optional<int64_t> parse_length(std::string_view text) {
   const auto digit = [text](std::size_t at) { return static_cast<unsigned>(text[at] - '0'); };
   if (text.size() == 1 && digit(0) < 10) return digit(0);
   if (text.size() == 2 && digit(0) - 1 < 9 && digit(1) < 10) return 10 * digit(0) + digit(1);
+  if (text.size() == 3 && digit(0) - 1 < 9 && digit(1) < 10 && digit(2) < 10) {
+    return 100 * digit(0) + 10 * digit(1) + digit(2);
+  }
   return parse_integer(text);
 }
 
@@ -189,7 +192,9 @@ RequestParser::Step RequestParser::read_bulk() {
     wanted_ = at_ + size + 2;
     return Step::kNeedsMore;
   }
-  extents_.push_back({at_, size});
+  Extent& extent = extents_.emplace_back();
+  extent.start = at_;
+  extent.size = size;
   at_ += size + 2;
   bulk_bytes_ = -1;
   --missing_;

@@ -88,9 +88,13 @@ class ByteReader {
   bool has(const char* field, uint64_t wanted) {
     if (!ok()) return false;
     if (wanted <= left()) return true;
+    note_missing(field, wanted);
+    return false;
+  }
+  // It is kept out of has(), so that the compiler inlines that.
+  [[gnu::cold, gnu::noinline]] void note_missing(const char* field, uint64_t wanted) {
     problem_ = std::string(field) + " at byte " + std::to_string(offset_) + " needs " +
                std::to_string(wanted) + " bytes, but only " + std::to_string(left()) + " remain";
-    return false;
   }
 
   std::string_view bytes_;

@@ -216,7 +216,7 @@ bool has_secret_arguments(std::string_view name) {
 Status unknown_command(std::string_view name, bool has_strategy) {
   std::string message =
       "unknown command \"" + std::string(name.substr(0, 100)) + "\"; the commands are";
-  for (const auto& command : kCommands) message += " " + std::string(command.name);
+  for (const auto& command : kCommands) message.append(" ").append(command.name);
   message += " service/NAME/COMMAND";
   message += has_strategy
                  ? ", and " + std::string(kClusterPrefix) + "… for the replication strategy"
