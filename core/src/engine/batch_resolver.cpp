@@ -61,6 +61,17 @@ Status more_than_counted(uint32_t ops) {
 
 }  // namespace
 
+Status increment_failure(bool overflows, int64_t found, int64_t by) {
+  if (!overflows) {
+    return {StatusCode::NOT_A_NUMBER,
+            "the key's value (" + std::to_string(found) +
+                " bytes) is not a 64-bit decimal integer; nothing was written"};
+  }
+  return Status(StatusCode::NOT_A_NUMBER, std::to_string(found) + " plus " + std::to_string(by) +
+                                              " overflows a 64-bit integer; nothing was written")
+      .with_reason(KVH_REASON_OVERFLOW);
+}
+
 void BatchResolver::release_payloads() {
   buffer_.clear();
   if (buffer_.capacity() > kKeptBuffer) buffer_.shrink_to_fit();
@@ -304,6 +315,7 @@ Status BatchResolver::judge_conditions(std::string_view batch, WriteResult& resu
 Status BatchResolver::carry_out(const BatchOp& op, WriteResult& result) {
   result.ops.emplace_back();
   OpResult& op_result = result.ops.back();
+  op_result.version = next_sequence_;
   const std::size_t start = buffer_.size();
   counts_.user_bytes += op.key.size() + op.value.size();
   switch (op.type) {
@@ -324,7 +336,6 @@ Status BatchResolver::carry_out(const BatchOp& op, WriteResult& result) {
       break;
   }
   if (!result.outcome) return Status::ok();
-  op_result.version = next_sequence_;
   note_last_effect(start);
   return Status::ok();
 }
@@ -385,17 +396,13 @@ Status BatchResolver::increment(const BatchOp& op, OpResult& result, Status& out
   KVHOST_TRY_ASSIGN(const auto old, current(op.space, op.key));
   result.existed = old.found();
   const std::optional<int64_t> before = old.found() ? parse_number(old.value.view()) : 0;
-  if (!before) {
-    outcome = {StatusCode::NOT_A_NUMBER,
-               "the key's value (" + std::to_string(old.value.view().size()) +
-                   " bytes) is not a 64-bit decimal integer; nothing was written"};
-    return Status::ok();
-  }
-  if (__builtin_add_overflow(*before, op.by, &result.number)) {
-    outcome = {StatusCode::NOT_A_NUMBER, std::to_string(*before) + " plus " +
-                                             std::to_string(op.by) +
-                                             " overflows a 64-bit integer; nothing was written"};
-    outcome = outcome.with_reason(KVH_REASON_OVERFLOW);
+  if (!before || __builtin_add_overflow(*before, op.by, &result.number)) {
+    result = {before.has_value(), before.value_or(std::ssize(old.value.view())), 0};
+    if ((op.flags & kFailsAlone) != 0) {
+      encoder_.nothing();
+    } else {
+      outcome = increment_failure(result.existed, result.number, op.by);
+    }
     return Status::ok();
   }
   char digits[24];

@@ -83,6 +83,13 @@ void WriteBatch::increment(uint32_t space, std::string_view key, int64_t by) {
   append_varint64(bytes_, zigzag(by));
 }
 
+void WriteBatch::try_increment(uint32_t space, std::string_view key, int64_t by) {
+  require_format(bytes_, wire::kVersionWithTry);
+  const std::size_t tag_at = bytes_.size();
+  increment(space, key, by);
+  bytes_[tag_at] = static_cast<char>(wire::kTryIncrementTag);
+}
+
 void WriteBatch::expire(uint32_t space, std::string_view key, Expiry expiry) {
   require_format(bytes_, wire::kVersionWithExpire);
   begin_op(bytes_, OpType::kExpire, space, key);

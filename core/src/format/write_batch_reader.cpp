@@ -54,6 +54,7 @@ bool read_op_rest(Decoder& from, BatchOp& op) {
 }
 
 bool is_op(uint8_t tag, uint8_t version) {
+  if (tag == wire::kTryIncrementTag) return version >= wire::kVersionWithTry;
   const OpType last = version < wire::kVersionWithExpire ? OpType::kIncrement : OpType::kExpire;
   return tag >= static_cast<uint8_t>(OpType::kPut) && tag <= static_cast<uint8_t>(last);
 }
@@ -73,10 +74,10 @@ Result<wire::Header> wire::read_header(std::string_view batch_bytes) {
     return malformed(0, "a header of 9 bytes", std::to_string(batch_bytes.size()) + " bytes");
   }
   const auto version = static_cast<uint8_t>(batch_bytes[0]);
-  if (version < kVersion || version > kVersionWithFloor) {
+  if (version < kVersion || version > kVersionWithTry) {
     return Status(
         StatusCode::FORMAT_UNSUPPORTED,
-        "batch, offset 0: expected format version 1 to 4, found " + std::to_string(version));
+        "batch, offset 0: expected format version 1 to 5, found " + std::to_string(version));
   }
   return Header{load_fixed32(batch_bytes.data() + kOpCountAt),
                 load_fixed32(batch_bytes.data() + kConditionCountAt)};
@@ -117,10 +118,11 @@ Result<bool> WriteBatch::Reader::next() {
   bool known = true;
   if (is_op(tag, version_)) {
     op_.emplace();
-    op_->type = static_cast<OpType>(tag);
+    op_->type = tag == wire::kTryIncrementTag ? OpType::kIncrement : static_cast<OpType>(tag);
     op_->space = space;
     op_->key = key;
     known = read_op_rest(from, *op_);
+    if (tag == wire::kTryIncrementTag) op_->flags = kFailsAlone;
     // Answers go into one put, behind everything that has one.
     const bool appends = (op_->flags & kAppendAnswers) != 0;
     if (has_appended_ || (appends && version_ < wire::kVersionWithAnswers)) known = false;

@@ -1,5 +1,6 @@
 #include "adapters/replication_adapter.hpp"
 
+#include <algorithm>
 #include <new>
 #include <optional>
 #include <utility>
@@ -61,15 +62,17 @@ struct Proposal {
       Ordering::ProposalDone done;
       std::optional<WriteOutcome> outcome;
       const ReplicationAdapter* adapter = nullptr;
+      uint64_t count = 0;
       const bool is_open = OpenCalls<Proposal>::instance().with(ctx, [&](Proposal& mine) {
         if (offset >= mine.writes.size() || !mine.writes[offset].done) return;
         adapter = &mine.adapter;
+        count = mine.writes[offset].count;
         outcome = outcome_of(mine.strategy, words_of(mine.strategy, code, error), result);
         done = std::exchange(mine.writes[offset].done, nullptr);
       });
       if (!is_open) return CallOwner::tell_late_end(ctx);
       if (!done) return;
-      adapter->ended();
+      adapter->ended(count);
       outcome->status = with_leader(*adapter, std::move(outcome->status));
       done(std::move(*outcome));
     });
@@ -91,7 +94,7 @@ struct Proposal {
                                        : with_leader(adapter, status);
     for (Proposed& write : writes) {
       if (!write.done) continue;
-      adapter.ended();
+      adapter.ended(write.count);
       std::exchange(write.done, nullptr)(WriteOutcome::of(told));
     }
   }
@@ -228,10 +231,10 @@ void ReplicationAdapter::propose(const kvh_call& call, std::string_view batch, P
   gate_->propose(call, batch, std::move(done));
 }
 
-void ReplicationAdapter::propose_later(const kvh_call& call, std::string_view batch,
+void ReplicationAdapter::propose_later(const kvh_call& call, const engine::WriteBatch& batch,
                                        ProposalDone done) {
-  if (const Status refusal = admit(batch); !refusal) return done(WriteOutcome::of(refusal));
-  gate_->propose_later(call, batch, std::move(done));
+  if (const Status refusal = admit(batch.bytes()); !refusal) return done(WriteOutcome::of(refusal));
+  gate_->propose_later(call, batch.bytes(), std::max(batch.op_count(), 1U), std::move(done));
 }
 
 void ReplicationAdapter::start_proposals() { gate_->start(); }
@@ -241,7 +244,9 @@ void ReplicationAdapter::send(ProposalGroup& group) {
   std::vector<Proposed> writes(count);
   void* const proposal = open_call(Proposal{calls_.get(), name_, *this, {}});
   // From here on nothing throws: the writes change hands. `group` keeps their bytes.
-  for (std::size_t i = 0; i < count; ++i) writes[i].done = std::move(group.writes[i].done);
+  for (std::size_t i = 0; i < count; ++i) {
+    writes[i] = {{}, std::move(group.writes[i].done), group.writes[i].count};
+  }
   OpenCalls<Proposal>::instance().with(proposal,
                                        [&](Proposal& mine) { mine.writes = std::move(writes); });
   kvh_error error = detail::make_error();

@@ -40,7 +40,8 @@ class ReplicationAdapter final : public Ordering {
   void stopped();
 
   uint64_t traits() const override;
-  void propose_later(const kvh_call& call, std::string_view batch, ProposalDone done) override;
+  void propose_later(const kvh_call& call, const engine::WriteBatch& batch,
+                     ProposalDone done) override;
   void start_proposals() override;
   Status admit(std::string_view batch) const override;
   void propose(const kvh_call& call, std::string_view batch, ProposalDone done) override;
@@ -58,7 +59,7 @@ class ReplicationAdapter final : public Ordering {
   }
   const std::string& name() const override { return name_; }
   // A proposal that the strategy got has its answer.
-  void ended() const { gate_->ended(1); }
+  void ended(uint64_t count) const { gate_->ended(count); }
   StateMachine& state_machine() { return *state_machine_; }
 
  private:

@@ -25,8 +25,8 @@ constexpr uint64_t kMaxWriteBytes = uint64_t{16} << 20;
 // The same where the sessions of a loop have more than the second number under way together.
 constexpr uint64_t kFewWriteBytes = uint64_t{256} << 10;
 constexpr uint64_t kMaxLoopWriteBytes = uint64_t{32} << 20;
-// What a write counts beside its keys and values. One that depends on the old value takes one of
-// the store's limited pending calls, whereas the others share one.
+// What a write counts beside its keys and values. One with a condition takes one of the store's
+// limited pending calls, whereas the others share one.
 constexpr uint64_t kPlainWriteBytes = 128;
 constexpr uint64_t kOwnCallBytes = 4096;
 // Replies that wait for the client, of the output limit's bytes, before no more commands are taken.
@@ -407,8 +407,8 @@ bool Session::run_direct(const Command& command, Arguments words, Touch touch) {
   if (!command.direct(words, ops_, reply)) return false;
   // The command's handler reports a key or value that is too large.
   const NodeInfo& node = server().node;
-  const bool is_plain = reply == DirectReply::kOk || reply == DirectReply::kExisted;
-  uint64_t bytes = is_plain ? kPlainWriteBytes : kOwnCallBytes;
+  const bool is_conditional = reply == DirectReply::kInserted || reply == DirectReply::kOkIfAbsent;
+  uint64_t bytes = is_conditional ? kOwnCallBytes : kPlainWriteBytes;
   for (const kvh_op& op : ops_) {
     if (op.key.size > node.max_key_bytes || op.value.size > node.max_value_bytes) return false;
     bytes += op.key.size + op.value.size;

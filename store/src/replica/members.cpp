@@ -22,7 +22,7 @@ constexpr std::size_t kMostEndpointBytes = 600;
 // A batch version that is not listed here needs the newest level.
 uint64_t level_of_batch(std::string_view batch) {
   if (batch.empty() || batch[0] == 1 || batch[0] == 2) return 1;
-  return batch[0] == 3 || batch[0] == 4 ? static_cast<uint64_t>(batch[0]) : kFeatureLevel;
+  return batch[0] >= 3 && batch[0] <= 5 ? static_cast<uint64_t>(batch[0]) : kFeatureLevel;
 }
 
 Status check_member_limit(const std::string& id, const char* what, uint64_t size, uint64_t limit) {

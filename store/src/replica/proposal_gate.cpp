@@ -40,14 +40,14 @@ void ProposalGate::propose(const kvh_call& call, std::string_view batch,
     one.batches.push_back(detail::to_bytes(batch));
     return send(one);
   }
-  hold(call, batch, std::move(done));
+  hold(call, batch, 1, std::move(done));
   release_or_wait(std::move(lock), is_urgent);
 }
 
-void ProposalGate::propose_later(const kvh_call& call, std::string_view batch,
+void ProposalGate::propose_later(const kvh_call& call, std::string_view batch, uint64_t count,
                                  Ordering::ProposalDone done) {
   std::unique_lock lock(mutex_);
-  if (timer_ != nullptr && !is_closed_) return hold(call, batch, std::move(done));
+  if (timer_ != nullptr && !is_closed_) return hold(call, batch, count, std::move(done));
   lock.unlock();
   propose(call, batch, std::move(done));
 }
@@ -77,7 +77,8 @@ bool ProposalGate::is_open() const {
   return timer_ == nullptr || is_closed_ || passes_ > 0 || is_alone;
 }
 
-void ProposalGate::hold(const kvh_call& call, std::string_view batch, Ordering::ProposalDone done) {
+void ProposalGate::hold(const kvh_call& call, std::string_view batch, uint64_t count,
+                        Ordering::ProposalDone done) {
   if (held_.empty() || !share_deadline(held_.back().call.deadline_ns, call.deadline_ns) ||
       held_.back().held_bytes + batch.size() > kGroupBytes) {
     ProposalGroup group{{}, {}, {}};
@@ -86,9 +87,9 @@ void ProposalGate::hold(const kvh_call& call, std::string_view batch, Ordering::
     group.call.deadline_ns = call.deadline_ns;
     held_.push_back(std::move(group));
   }
-  held_.back().writes.push_back({std::string(batch), std::move(done)});
+  held_.back().writes.push_back({std::string(batch), std::move(done), count});
   held_.back().held_bytes += batch.size();
-  ++count_;
+  count_ += count;
   seen_ = std::max(seen_, under_way_.load(std::memory_order_relaxed) + count_);
 }
 
@@ -135,8 +136,8 @@ void ProposalGate::send(ProposalGroup& group) noexcept {
     }
     send_(group);
   } catch (const std::exception&) {
-    ended(group.writes.size());
     for (const Proposed& write : group.writes) {
+      ended(write.count);
       detail::swallowed(
           [&] { write.done(WriteOutcome::of(Status(StatusCode::OUT_OF_MEMORY, {}))); });
     }

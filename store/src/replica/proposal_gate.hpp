@@ -29,6 +29,7 @@ namespace kvhost::host {
 struct Proposed {
   std::string batch;  // empty while the caller's own bytes are lent
   Ordering::ProposalDone done;
+  uint64_t count = 1;  // of the writes that it stands for
 };
 
 // What goes to the strategy in one call.
@@ -56,8 +57,10 @@ class ProposalGate {
   ~ProposalGate() { close(); }
 
   void propose(const kvh_call& call, std::string_view batch, Ordering::ProposalDone done);
-  // Holds the batch, at most until the caller calls start().
-  void propose_later(const kvh_call& call, std::string_view batch, Ordering::ProposalDone done);
+  // Holds the batch, at most until the caller calls start(). It counts as `count` writes,
+  // because the same clients share more batches in one round and fewer in the next.
+  void propose_later(const kvh_call& call, std::string_view batch, uint64_t count,
+                     Ordering::ProposalDone done);
   // Treats the held batches as if they had just arrived together.
   void start();
   // So many that were sent have their answers.
@@ -68,7 +71,8 @@ class ProposalGate {
  private:
   // All with the lock held.
   bool is_open() const;
-  void hold(const kvh_call& call, std::string_view batch, Ordering::ProposalDone done);
+  void hold(const kvh_call& call, std::string_view batch, uint64_t count,
+            Ordering::ProposalDone done);
   void count_latecomers();
   // False: no timer can be had, and nobody would look.
   bool set_timer();
@@ -87,7 +91,7 @@ class ProposalGate {
   std::mutex mutex_;
   std::condition_variable idle_;  // nobody sends
   std::vector<ProposalGroup> held_;
-  uint64_t count_ = 0;  // of held batches
+  uint64_t count_ = 0;  // of held writes
   uint64_t crowd_ = 0;  // under way when the last ones left, these included
   uint64_t seen_ = 0;   // the most that were held or under way at once, since then
   uint64_t seen_before_ = 0;

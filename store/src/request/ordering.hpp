@@ -13,6 +13,7 @@
 
 #include "kvhost/abi/replication.h"
 #include "kvhost/engine/state_digest.hpp"
+#include "kvhost/engine/write_batch.hpp"
 #include "kvhost/result.hpp"
 #include "request/write_outcome.hpp"
 
@@ -49,8 +50,9 @@ class Ordering {
   virtual Status admit(std::string_view /*batch*/) const { return {}; }
   virtual void propose(const kvh_call& call, std::string_view batch, ProposalDone done) = 0;
   // Like propose(), but the batch may wait until the caller calls start_proposals().
-  virtual void propose_later(const kvh_call& call, std::string_view batch, ProposalDone done) {
-    propose(call, batch, std::move(done));
+  virtual void propose_later(const kvh_call& call, const engine::WriteBatch& batch,
+                             ProposalDone done) {
+    propose(call, batch.bytes(), std::move(done));
   }
   virtual void start_proposals() {}
   // Completes when a read of call.read_level may be served from the engine.

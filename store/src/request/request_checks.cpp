@@ -177,7 +177,11 @@ Status check_moved_op(const StoreSettings& settings, const kvh_op& op, uint32_t 
   return space == 0 ? check_op(settings, op) : Status();
 }
 
-kvh_op WriteInput::op(uint64_t index) const { return detail::strided(ops, op_stride, index); }
+kvh_op WriteInput::op(uint64_t index) const {
+  // Every write asks for its operations several times, so this must be cheap enough to inline.
+  static_assert(sizeof(kvh_op) == kOpSize, "a caller's kvh_op may be shorter: use strided()");
+  return *detail::strided_at(ops, op_stride, index);
+}
 kvh_condition WriteInput::condition(uint64_t index) const {
   return detail::strided(conditions, condition_stride, index);
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -34,22 +33,19 @@ bool are_close(uint64_t one_ns, uint64_t other_ns) {
   return std::max(one_ns, other_ns) - std::min(one_ns, other_ns) <= kDeadlineSpreadNs;
 }
 
-struct WriteShape {
-  uint64_t bytes = 0;  // an upper bound of the encoded size
-  bool has_increments = false;
-};
-
-// Returns nothing for a write that needs a batch of its own.
-std::optional<WriteShape> shareable_shape(const kvh_call& call, const WriteInput& input) {
-  if (input.op_count == 0 || input.condition_count != 0 || call.request_id.size != 0) return {};
-  WriteShape shape;
+// An upper bound of the write's encoded size, or UINT64_MAX if it needs a batch of its own.
+uint64_t shared_bytes(const kvh_call& call, const WriteInput& input) {
+  if (input.op_count == 0 || input.condition_count != 0 || call.request_id.size != 0) {
+    return UINT64_MAX;
+  }
+  uint64_t bytes = 0;
   for (uint64_t i = 0; i < input.op_count; ++i) {
     const kvh_op op = input.op(i);
-    if (op.type != KVH_OP_PUT && op.type != KVH_OP_DELETE && op.type != KVH_OP_INCREMENT) return {};
-    shape.has_increments = shape.has_increments || op.type == KVH_OP_INCREMENT;
-    shape.bytes += op.key.size + op.value.size + kEncodedOpBytes;
+    const bool fails_alone = op.type == KVH_OP_INCREMENT && input.op_count == 1;
+    if (op.type != KVH_OP_PUT && op.type != KVH_OP_DELETE && !fails_alone) return UINT64_MAX;
+    bytes += op.key.size + op.value.size + kEncodedOpBytes;
   }
-  return shape;
+  return bytes;
 }
 
 bool passes_fence(const WriteRoute& route) {
@@ -66,14 +62,16 @@ void RequestGroup::begin(StoreCore& core) noexcept {
   thread_local RequestGroup group;
   if (open_group != nullptr) return;
   group.core_ = &core;
+  group.timed_writes_ = 0;
   open_group = &group;
 }
 
 void RequestGroup::submit(StoreCore& core) noexcept {
   RequestGroup* const group = of(core);
   if (group == nullptr) return;
+  // An answer may add another write.
+  while (group->has_writes()) group->submit_writes();
   open_group = nullptr;
-  group->submit_writes();
   group->start_deferred();
   group->submit_barrier();
 }
@@ -85,10 +83,12 @@ RequestGroup* RequestGroup::of(const StoreCore& core) {
 bool RequestGroup::add_write(const kvh_call& call, const WriteInput& input, const WriteRoute& route,
                              const PendingFacts& facts, kvh_result_sink sink) {
   const uint64_t limit = std::min(kSharedBatchBytes, core_->settings.max_batch_bytes / 2);
-  const auto [bytes, has_increments] =
-      shareable_shape(call, input).value_or(WriteShape{UINT64_MAX});
+  const uint64_t bytes = shared_bytes(call, input);
+  // A read at a version sees only whole batches, so it would miss a write in the middle of one. The
+  // transports that show versions to their clients also pass tokens.
+  const bool must_end_batch = core_->has_retention && call.token != 0;
   const bool joins = bytes <= std::min(kMemberBytes, limit) && passes_fence(route) &&
-                     may_share(call, facts.started_ns) && (!has_increments || executes_inline_);
+                     !must_end_batch && may_share(call, facts.started_ns);
   while (has_writes() && !(joins && writes_->batch.bytes().size() + bytes <= limit &&
                            are_close(writes_->deadline_ns, call.deadline_ns) &&
                            writes_->admitted_by == route.admitted_by)) {
@@ -99,15 +99,20 @@ bool RequestGroup::add_write(const kvh_call& call, const WriteInput& input, cons
   if (writes_ == nullptr) writes_ = std::make_unique<SharedBatch>();
   // With this space reserved, encoding cannot fail halfway.
   if (!has_writes()) writes_->batch.reserve(kSharedBatchBytes);
-  writes_->members.push_back({facts, sink, static_cast<uint32_t>(input.op_count),
+  const kvh_op first = input.op(0);
+  writes_->members.push_back({facts, sink, first.by, static_cast<uint32_t>(input.op_count),
                               route.slots.empty() ? uint16_t{0} : route.slots.front()});
   if (writes_->members.size() == 1) {
     core_->work.enter();
     writes_->deadline_ns = call.deadline_ns;
     writes_->admitted_by = route.admitted_by;
   }
-  writes_->has_increments = writes_->has_increments || has_increments;
-  encode_write(call.space, input, writes_->batch);
+  if (first.type == KVH_OP_INCREMENT) {
+    writes_->batch.try_increment(space_of(first.flags, call.space), detail::to_view(first.key),
+                                 first.by);
+  } else {
+    encode_write(call.space, input, writes_->batch);
+  }
   KVHOST_INVARIANT(writes_->batch.bytes().size() <= kSharedBatchBytes,
                    "a shared batch has outgrown its reserved space");
   for (uint64_t i = 0; i < input.op_count; ++i) {
@@ -121,8 +126,7 @@ void RequestGroup::submit_writes() noexcept {
   StoreCore& core = *core_;
   std::unique_ptr<SharedBatch> writes = std::move(writes_);
   written_keys_.reset();
-  executes_inline_ = submit_shared(core, *writes);
-  writes->has_increments = false;
+  submit_shared(core, *writes);
   writes->batch.clear();
   writes->admitted_by.reset();
   if (writes_ == nullptr) writes_ = std::move(writes);

@@ -1,6 +1,7 @@
-// The calls that one thread makes between kvh_store.group_begin and group_submit. Small puts and
-// deletes without conditions wait here for a shared batch, and reads for a shared read barrier.
-// Other writes have their own batches, which share the proposal or the engine's wake-up.
+// The calls that one thread makes between kvh_store.group_begin and group_submit. Small puts,
+// deletes and increments without conditions wait here for a shared batch, and reads for a shared
+// read barrier. Other writes have their own batches, which share the proposal or the engine's
+// wake-up.
 //
 // 1. A call is admitted and authorized by itself before it joins.
 // 2. Writes keep their order, because a write that cannot join first submits those that wait.
@@ -31,6 +32,11 @@ class RequestGroup {
   // The calling thread's group, or null.
   static RequestGroup* of(const StoreCore& core);
 
+  // The start of a write. Consecutive writes share one reading of the clock.
+  uint64_t start_time_ns() {
+    if (timed_writes_++ % kWritesPerReading == 0) start_time_ns_ = monotonic_ns();
+    return start_time_ns_;
+  }
   // Returns false if the caller must submit the write itself. `call` has its deadline.
   bool add_write(const kvh_call& call, const WriteInput& input, const WriteRoute& route,
                  const PendingFacts& facts, kvh_result_sink sink);
@@ -38,13 +44,12 @@ class RequestGroup {
   bool defer_start(const kvh_call& call, uint64_t batch_bytes);
   // Like Ordering::read_barrier().
   void add_barrier(const kvh_call& call, Ordering::BarrierDone done);
-  // Increments join a batch only while the engine executes writes on this thread.
-  void note_inline_write() { executes_inline_ = true; }
   void submit_writes() noexcept;
   void submit_writes_to(std::span<const kvh_bytes> keys) noexcept;
 
  private:
   static constexpr std::size_t kKeyBits = 32768;
+  static constexpr uint64_t kWritesPerReading = 16;
 
   bool has_writes() const { return writes_ != nullptr && !writes_->members.empty(); }
   void start_deferred() noexcept;
@@ -53,7 +58,8 @@ class RequestGroup {
   StoreCore* core_ = nullptr;
   std::unique_ptr<SharedBatch> writes_;
   std::bitset<kKeyBits> written_keys_;  // by hash
-  bool executes_inline_ = false;
+  uint64_t timed_writes_ = 0;
+  uint64_t start_time_ns_ = 0;
   bool has_deferred_ = false;
   kvh_call barrier_call_{};
   std::shared_ptr<std::vector<Ordering::BarrierDone>> readers_;

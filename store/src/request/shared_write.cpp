@@ -20,16 +20,16 @@ bool claim(WriteMember& member) {
 }
 
 void end_member(StoreCounters& counters, const WriteMember& member, int32_t code,
-                const kvh_error* error, uint64_t now_ns) {
+                const kvh_error* error) {
   const PendingFacts& facts = member.facts;
-  counters.request_done(facts.session, facts.kind, code, now_ns - facts.started_ns);
+  counters.request_done(facts.session, facts.kind, code, monotonic_ns() - facts.started_ns);
   facts.done.fn(facts.done.ctx, code, error);
 }
 
 void fail_member(StoreCounters& counters, const WriteMember& member, const Status& failure) {
   kvh_error error = detail::make_error();
   const int32_t code = detail::write_status(&error, failure);
-  end_member(counters, member, code, &error, monotonic_ns());
+  end_member(counters, member, code, &error);
 }
 
 void fail_members(StoreCounters& counters, std::span<WriteMember> members, const Status& failure) {
@@ -38,24 +38,58 @@ void fail_members(StoreCounters& counters, std::span<WriteMember> members, const
   }
 }
 
+void fail_increment(StoreCounters& counters, const WriteMember& member, const kvh_op_result& item) {
+  Status failure(StatusCode::NOT_A_NUMBER, {});
+  detail::swallowed(
+      [&] { failure = engine::increment_failure(item.existed != 0, item.number, member.by); });
+  fail_member(counters, member, failure);
+}
+
+// The writes of one pipeline are counted in one step.
+void count_successes(StoreCounters& counters, std::span<const WriteMember> members) {
+  const uint64_t now_ns = monotonic_ns();
+  uint64_t count = 0;
+  for (auto at = members.begin(); at != members.end(); ++at) {
+    const PendingFacts& facts = at->facts;
+    count += at->succeeds ? 1U : 0U;
+    const auto next = at + 1;
+    if (next != members.end() && next->facts.session == facts.session &&
+        next->facts.kind == facts.kind && next->facts.started_ns == facts.started_ns) {
+      continue;
+    }
+    counters.request_done(facts.session, facts.kind, KVH_OK, now_ns - facts.started_ns,
+                          std::exchange(count, 0));
+  }
+}
+
 void answer_members(StoreCounters& counters, std::span<WriteMember> members,
                     const WriteOutcome& outcome) {
   if (!outcome.status.is_ok()) return fail_members(counters, members, outcome.status);
-  const uint64_t now_ns = monotonic_ns();
-  kvh_result result = outcome.to_abi();
-  std::span<const kvh_op_result> rest = outcome.items;
+  std::size_t op_count = 0;
   for (WriteMember& member : members) {
-    if (rest.size() < member.op_count) {
-      return fail_members(counters, members,
-                          {StatusCode::OUTCOME_UNKNOWN, "the write's result is incomplete"});
-    }
-    result.items = rest.data();
-    result.item_count = member.op_count;
-    result.version = rest[member.op_count - 1].version;
-    rest = rest.subspan(member.op_count);
+    op_count += member.op_count;
     if (!claim(member)) continue;
+    if (op_count > outcome.items.size()) {
+      fail_member(counters, member,
+                  {StatusCode::OUTCOME_UNKNOWN, "the write's result is incomplete"});
+    } else if (outcome.items[op_count - 1].version == 0) {
+      fail_increment(counters, member, outcome.items[op_count - 1]);
+    } else {
+      member.succeeds = true;
+    }
+  }
+  // A caller that has its answer must find it counted.
+  count_successes(counters, members);
+  kvh_result result = outcome.to_abi();
+  op_count = 0;
+  for (const WriteMember& member : members) {
+    op_count += member.op_count;
+    if (!member.succeeds) continue;
+    result.items = &outcome.items[op_count - member.op_count];
+    result.item_count = member.op_count;
+    result.version = outcome.items[op_count - 1].version;
     member.sink.fn(member.sink.ctx, &result);
-    end_member(counters, member, KVH_OK, nullptr, now_ns);
+    member.facts.done.fn(member.facts.done.ctx, KVH_OK, nullptr);
   }
 }
 
@@ -130,7 +164,7 @@ class SharedWrite final : public PendingWrite {
   static void on_abandoned(void* ctx, int32_t code, const kvh_error* error) noexcept {
     auto& self = *static_cast<SharedWrite*>(ctx);
     for (WriteMember& member : self.members_) {
-      if (claim(member)) end_member(*self.core_.counters, member, code, error, monotonic_ns());
+      if (claim(member)) end_member(*self.core_.counters, member, code, error);
     }
   }
   void on_outcome(WriteOutcome outcome) noexcept override {
@@ -156,12 +190,11 @@ class SharedWrite final : public PendingWrite {
   const OwnershipRef admitted_by_;
 };
 
-// Returns false if nothing was written, because the engine would have to wait or an increment
-// failed.
+// Returns false if nothing was written, because the engine would have to wait.
 bool try_shared(StoreCore& core, SharedBatch& shared) {
   if (core.ordering != nullptr || shared.admitted_by) return false;
   const auto done = core.engine.load(std::memory_order_acquire)->try_write(shared.batch);
-  if (!done || (*done && (*done)->outcome.code() == StatusCode::NOT_A_NUMBER)) return false;
+  if (!done) return false;
   WriteOutcome outcome = WriteOutcome::of(Status(StatusCode::OUTCOME_UNKNOWN, {}));
   detail::swallowed(
       [&] { outcome = *done ? WriteOutcome::of(**done) : WriteOutcome::of(done->error()); });
@@ -170,19 +203,18 @@ bool try_shared(StoreCore& core, SharedBatch& shared) {
 }
 
 // After a failure, nothing has been executed and no member has been answered.
-Status start_shared(StoreCore& core, SharedBatch& shared, bool& is_executed) {
+Status start_shared(StoreCore& core, SharedBatch& shared) {
   KVHOST_TRY(core.check_calls_go_on());
   const kvh_call call = call_with_deadline(shared.deadline_ns);
   WriteRoute route{.admitted_by = shared.admitted_by};
   const bool is_admitted =
       core.check_space(shared.batch).is_ok() &&
       (core.ordering == nullptr || core.ordering->admit(shared.batch.bytes()).is_ok());
-  is_executed = is_admitted && try_shared(core, shared);
-  if (is_executed) return {};
-  if (!is_admitted || shared.has_increments) {
+  if (!is_admitted) {
     submit_apart(core, shared.members, shared.batch, call, std::move(route));
     return {};
   }
+  if (try_shared(core, shared)) return {};
   if (shared.admitted_by) {
     route.is_shared = true;
     route.slots.reserve(shared.members.size());
@@ -199,14 +231,12 @@ Status start_shared(StoreCore& core, SharedBatch& shared, bool& is_executed) {
 
 }  // namespace
 
-bool submit_shared(StoreCore& core, SharedBatch& shared) noexcept {
+void submit_shared(StoreCore& core, SharedBatch& shared) noexcept {
   KVHOST_INVARIANT(shared.batch.condition_count() == 0, "a shared batch has a condition");
   Status status(StatusCode::OUT_OF_MEMORY, {});
-  bool is_executed = false;
-  detail::swallowed([&] { status = start_shared(core, shared, is_executed); });
+  detail::swallowed([&] { status = start_shared(core, shared); });
   if (!status.is_ok()) fail_members(*core.counters, shared.members, status);
   shared.members.clear();
-  return is_executed;
 }
 
 }  // namespace kvhost::host

@@ -32,7 +32,7 @@ Status StoreCore::check_calls_go_on() const {
 }
 
 Status StoreCore::admit(const kvh_call* call, CallTime& time) const {
-  time.started_ns = monotonic_ns();
+  if (time.started_ns == 0) time.started_ns = monotonic_ns();
   KVHOST_TRY(check_call(call));
   time.session = call->session;
   KVHOST_TRY(check_calls_go_on());
@@ -96,7 +96,7 @@ void StoreCore::submit(const kvh_call& call, const engine::WriteBatch& batch,
     const auto done = [receiver](WriteOutcome outcome) {
       receiver->on_outcome(std::move(outcome));
     };
-    return is_deferred ? ordering->propose_later(call, batch.bytes(), done)
+    return is_deferred ? ordering->propose_later(call, batch, done)
                        : ordering->propose(call, batch.bytes(), done);
   }
   engine::WriteOptions options;

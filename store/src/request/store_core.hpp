@@ -74,7 +74,8 @@ class StoreCore {
   Status check_serving() const;
   // The same, and OK in a drain, too: for those who are in already.
   Status check_calls_go_on() const;
-  // Everything that makes a call acceptable before its own arguments are looked at.
+  // Everything that makes a call acceptable before its own arguments are looked at. The call
+  // starts now, unless `time` has a start.
   Status admit(const kvh_call* call, CallTime& time) const;
   // Counts an answer that is given inside the call, and hands it over.
   int32_t answer(RequestKind kind, const CallTime& time, const Status& status,
@@ -126,6 +127,7 @@ class StoreCore {
   std::atomic<engine::Engine*> engine{nullptr};
   Ordering* ordering = nullptr;
   NodeView* node = nullptr;
+  bool has_retention = false;  // past states can be read
   std::optional<ChangeSource> history;
 };
 

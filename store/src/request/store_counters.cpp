@@ -42,14 +42,14 @@ std::vector<std::string> StoreCounters::transport_names() const {
 }
 
 void StoreCounters::request_done(uint64_t session, RequestKind kind, int32_t status,
-                                 uint64_t duration_ns) {
+                                 uint64_t duration_ns, uint64_t count) {
   Shard& shard = mine();
   const auto row = static_cast<std::size_t>(kind);
   const auto code = static_cast<std::size_t>(status);
   const std::size_t column = code < kStatusCodes ? code : std::size_t{KVH_INTERNAL};
   const std::size_t transport = (session >> kSessionIndexBits) % kCountedTransports;
-  shard.requests[transport][row][column].fetch_add(1, std::memory_order_relaxed);
-  shard.durations[row].record(duration_ns);
+  shard.requests[transport][row][column].fetch_add(count, std::memory_order_relaxed);
+  shard.durations[row].record(duration_ns, count);
 }
 
 void StoreCounters::operations(OperationKind kind, uint64_t count) {

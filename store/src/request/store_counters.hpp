@@ -52,8 +52,9 @@ constexpr bool is_service_session(uint64_t session) { return (session & kService
 
 class StoreCounters {
  public:
-  // A request of `kind` ended with `status` (KVH_…) after `duration_ns`.
-  void request_done(uint64_t session, RequestKind kind, int32_t status, uint64_t duration_ns);
+  // `count` requests of `kind` ended with `status` (KVH_…) after `duration_ns`.
+  void request_done(uint64_t session, RequestKind kind, int32_t status, uint64_t duration_ns,
+                    uint64_t count = 1);
   // The number under which a transport is counted. Number 0, "other", takes any excess.
   std::size_t transport_number(std::string_view name);
   std::vector<std::string> transport_names() const;

@@ -31,6 +31,7 @@ StoreFacade::~StoreFacade() {
 void StoreFacade::attach(engine::Engine& engine, Ordering* ordering, NodeView* node) {
   core_->ordering = ordering;
   core_->node = node;
+  core_->has_retention = engine.history_statistics().is_enabled;
   core_->engine.store(&engine, std::memory_order_release);
 }
 

@@ -50,10 +50,7 @@ Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
     encode_write(request.call.space, request.input, *batch);
     KVHOST_TRY(core.check_space(*batch));
     const auto done = core.engine.load(std::memory_order_acquire)->try_write(*batch);
-    if (done) {
-      if (RequestGroup* const group = RequestGroup::of(core)) group->note_inline_write();
-      return tell(*done, request.sink);
-    }
+    if (done) return tell(*done, request.sink);
   }
   is_pending = true;
   KVHOST_TRY_ASSIGN(ByteReservation reservation, PendingWrite::reserve(core, request.bytes));
@@ -149,7 +146,8 @@ void PendingWrite::deliver(const WriteOutcome& outcome) {
 
 int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& input,
                     kvh_result_sink sink, kvh_done done, kvh_error* error) {
-  CallTime time;
+  RequestGroup* const group = RequestGroup::of(core);
+  CallTime time{group != nullptr ? group->start_time_ns() : 0};
   uint64_t bytes = 0;
   RequestKind kind = RequestKind::kBatch;
   std::string user;
@@ -179,7 +177,6 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
   }
   const PendingFacts facts{
       kind, call->session, call->token, time.deadline_ns + kWriteGraceNs, time.started_ns, done};
-  RequestGroup* const group = RequestGroup::of(core);
   if (group != nullptr && group->add_write(timed, input, route, facts, sink)) return KVH_PENDING;
   bool is_pending = false;
   const Status status = go(core, {timed, input, bytes, facts, sink, route}, is_pending);

@@ -6,9 +6,8 @@
 // 3. Writes to a key keep their order. The gate switches to a new record only when no write with
 // the old
 //    fence is in flight, and a write waits behind held writes of its slot.
-// 4. A shared write passes only with the record that admitted it, and is never held. Otherwise it
-// is
-//    split, and its parts take its place in the order.
+// 4. A shared write passes only with the record that admitted it, and is never held. Otherwise
+//    it is split, and its parts take its place in the order.
 //
 // Threads:   any. While something waits, a task on the read lane polls the record.
 // Lifetime:  that task counts as work of the store, and ends all waiting when the store stops.

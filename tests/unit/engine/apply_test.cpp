@@ -187,7 +187,7 @@ TEST_CASE("a batch of an unknown version stops the replica instead of being skip
   Story story(without_log());
   const WriteBatch known = batch_at(4);
   std::string newer(known.bytes());
-  newer[0] = 5;
+  newer[0] = 6;
   const std::vector<OrderedBatch> batches = {
       {1000, known.bytes()}, {1000, newer}, {1000, known.bytes()}};
   CHECK(story.engine().apply(at(1), batches).status().code() == StatusCode::FORMAT_UNSUPPORTED);

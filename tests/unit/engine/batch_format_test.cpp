@@ -186,9 +186,24 @@ TEST_CASE("a batch with expire has version 3, as on its page") {
   CHECK(WriteBatch::parse(fixture).error().code() == StatusCode::CORRUPTION);
 }
 
+TEST_CASE("a batch with a try-increment has version 5") {
+  using namespace std::string_view_literals;
+  std::string fixture("\x05\x01\0\0\0\0\0\0\0\x06\0\x01n\x0a"sv);
+  WriteBatch batch;
+  batch.try_increment(0, "n", 5);
+  CHECK(batch.bytes() == fixture);
+  WriteBatch::Reader reader(fixture);
+  REQUIRE(*reader.next());
+  CHECK(reader.op()->type == OpType::kIncrement);
+  CHECK(reader.op()->flags == kFailsAlone);
+  CHECK(reader.op()->by == 5);
+  fixture[0] = 4;
+  CHECK(WriteBatch::parse(fixture).error().code() == StatusCode::CORRUPTION);
+}
+
 TEST_CASE("a newer format version is told as such") {
   std::string bytes(everything().bytes());
-  bytes[0] = 5;
+  bytes[0] = 6;
   CHECK(WriteBatch::parse(bytes).error().code() == StatusCode::FORMAT_UNSUPPORTED);
 }
 

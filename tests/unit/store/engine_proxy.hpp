@@ -22,6 +22,7 @@ class EngineProxy final : public engine::Engine {
   std::atomic<bool> needs_disk{false};
   // Writes are carried out, but their answers wait for release().
   std::atomic<bool> hold_answers{false};
+  bool has_retention = false;
   // Writes may be carried out at once.
   std::atomic<bool> writes_at_once{false};
   // The next write is refused so, without being carried out.
@@ -91,6 +92,11 @@ class EngineProxy final : public engine::Engine {
     done(std::move(result));
   }
   void start_writes() override { real_->start_writes(); }
+  engine::HistoryStatistics history_statistics() override {
+    engine::HistoryStatistics statistics;
+    statistics.is_enabled = has_retention;
+    return statistics;
+  }
   std::optional<Result<engine::WriteResult>> try_write(const engine::WriteBatch& batch) override {
     if (!writes_at_once) return std::nullopt;
     ++writes_;

@@ -41,7 +41,7 @@ class Gathered {
       ending.swap(groups_);
     }
     for (const ProposalGroup& group : ending) {
-      gate.ended(group.writes.size());
+      for (const Proposed& write : group.writes) gate.ended(write.count);
       for (const Proposed& write : group.writes) write.done(WriteOutcome::of(Status()));
     }
   }
@@ -86,11 +86,27 @@ TEST_CASE("a lone client's writes pass at once") {
 TEST_CASE("deferred proposals leave in one call when they are started") {
   Gathered node;
   for (const char* const batch : {"a", "b", "c"}) {
-    node.gate.propose_later(kvh_call{}, batch, [](const WriteOutcome&) {});
+    node.gate.propose_later(kvh_call{}, batch, 1, [](const WriteOutcome&) {});
   }
   CHECK(node.calls().empty());
   node.gate.start();
   CHECK(node.calls() == Gathered::Calls{{"a", "b", "c"}});
+}
+
+TEST_CASE("a round waits for the same writes, however they are divided into batches") {
+  Gathered node;
+  const auto share = [&](std::string_view batch, uint64_t count) {
+    node.gate.propose_later(kvh_call{}, batch, count, [](const WriteOutcome&) {});
+    node.gate.start();
+  };
+  share("five", 5);
+  node.answer();
+  share("two", 2);
+  CHECK(node.calls().size() == 1);
+  share("three", 3);
+  node.answer();
+  share("again", 5);
+  CHECK(node.calls() == Gathered::Calls{{"five"}, {"two", "three"}, {"again"}});
 }
 
 TEST_CASE("clients that come again after their answers share a call") {

@@ -16,6 +16,7 @@ class SteppedOrdering final : public Ordering {
   const std::string& name() const override { return name_; }
   uint64_t traits() const override { return KVH_TRAIT_OWN_LOG | KVH_TRAIT_LINEARIZABLE; }
   Status admit(std::string_view batch) const override {
+    if (has_old_member && batch[0] > 4) return {StatusCode::NOT_SUPPORTED, {}};
     if (batch.find("oversized") == std::string_view::npos) return {};
     return {StatusCode::TOO_LARGE, "a peer has smaller limits"};
   }
@@ -55,6 +56,7 @@ class SteppedOrdering final : public Ordering {
   }
 
   std::vector<BarrierDone> barriers;
+  bool has_old_member = false;  // which cannot read version 5 of the batch format
 
  private:
   const std::string name_ = "stepped";
@@ -155,36 +157,34 @@ TEST_CASE("request group: a write that depends on the data keeps its place and f
   CHECK(node.get("n") == "last");
 }
 
-TEST_CASE("request group: increments share a batch that needs no waiting, and fail alone") {
-  StoreFixture node;
-  node.put("text", "abc");
-  node.engine->writes_at_once = true;
+TEST_CASE("request group: increments share a batch, and fail alone") {
+  SteppedNode with;
+  with.apply_until_answered(with.start_put("text", "abc"));
+  with.apply_until_answered(with.start_put("huge", "9223372036854775807"));
   const auto increment = [&](std::string_view key) {
     WriteRequest request;
     request.increment(key, 1);
-    return node.start_write(node.call(), request);
+    return with.node.start_write(with.node.call(), request);
   };
-  const std::string second_key = GENERATE("n", "text");
-  // The group learns from a write that the engine has executed inside the call.
-  REQUIRE(eventually([&] {
-    node.store().begin_group();
-    const uint64_t writes = node.engine->writes();
-    increment("warm");
-    const auto last = increment("warm");
-    node.store().submit_group();
-    node.finished(last);
-    return node.engine->writes() == writes + 1;
-  }));
+  with.ordering.has_old_member = GENERATE(false, true);
 
-  node.store().begin_group();
+  with.node.store().begin_group();
   const auto first = increment("n");
-  const auto second = increment(second_key);
-  const auto third = increment("n");
-  node.store().submit_group();
-  const bool fails = second_key == "text";
-  CHECK(node.finished(first).reply.items.at(0).number == 1);
-  CHECK(node.finished(second).status.code() == (fails ? StatusCode::NOT_A_NUMBER : StatusCode::OK));
-  CHECK(node.finished(third).reply.items.at(0).number == (fails ? 2 : 3));
+  const auto text = increment("text");
+  const auto overflows = increment("huge");
+  const auto last = increment("n");
+  with.node.store().submit_group();
+  CHECK(with.ordering.proposals() == (with.ordering.has_old_member ? 4 : 1));
+  CHECK(with.apply_until_answered(last).reply.items.at(0).number == 2);
+  CHECK(with.node.finished(first).reply.items.at(0).number == 1);
+  CHECK(with.node.finished(text).status.code() == StatusCode::NOT_A_NUMBER);
+  CHECK(text->status.reason().empty());
+  CHECK(with.node.finished(overflows).status.reason() == KVH_REASON_OVERFLOW);
+  CHECK(with.stored("text") == "abc");
+  CHECK(with.stored("huge") == "9223372036854775807");
+  const StoreCounters& counters = with.node.facade->counters();
+  CHECK(counters.requests(RequestKind::kIncrement, KVH_OK) == 2);
+  CHECK(counters.requests(RequestKind::kIncrement, KVH_NOT_A_NUMBER) == 2);
 }
 
 TEST_CASE("request group: a read or a snapshot does not overtake a write that waits") {
@@ -220,6 +220,20 @@ TEST_CASE("request group: a cancellation ends only its own write, and the stop e
   CHECK(second->status.code() == (stops ? StatusCode::OUTCOME_UNKNOWN : StatusCode::OK));
   CHECK(first->completions.value() == 1);
   CHECK(second->completions.value() == 1);
+}
+
+TEST_CASE("request group: with a retention, a client's version is the end of a batch") {
+  SteppedNode with;
+  with.node.engine->has_retention = true;
+  with.node.facade->attach(*with.node.engine, &with.ordering, nullptr);
+  Call call = with.node.call();
+  call.token = 7;
+  with.node.store().begin_group();
+  with.node.start_write(call, put_request("a", "1"));
+  const auto last = with.node.start_write(call, put_request("b", "2"));
+  with.node.store().submit_group();
+  CHECK(with.ordering.proposals() == 2);
+  CHECK(with.apply_until_answered(last).status.is_ok());
 }
 
 TEST_CASE("request group: a refusal of one write takes no other with it") {

@@ -16,12 +16,12 @@ namespace kvhost::engine {
 
 class SharedHistogram {
  public:
-  void record(uint64_t duration_ns) {
+  void record(uint64_t duration_ns, uint64_t count = 1) {
     // Bucket i includes its upper bound, kFirstBoundNs × 2^i.
     const uint64_t steps = duration_ns == 0 ? 0 : (duration_ns - 1) / kFirstBoundNs;
     const auto bucket = std::min<std::size_t>(std::bit_width(steps), counts_.size() - 1);
-    counts_[bucket].fetch_add(1, std::memory_order_relaxed);
-    sum_ns_.fetch_add(duration_ns, std::memory_order_relaxed);
+    counts_[bucket].fetch_add(count, std::memory_order_relaxed);
+    sum_ns_.fetch_add(count * duration_ns, std::memory_order_relaxed);
   }
 
   // Adds the recorded durations to `total`, so that a caller can sum several shards.

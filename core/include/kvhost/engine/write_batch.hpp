@@ -52,6 +52,12 @@ inline constexpr uint8_t kWantExisted = 1;
 // each operation before it, one byte OpResult::existed and eight bytes OpResult::number,
 // little-endian. So what a batch came to is stored with it, on every replica.
 inline constexpr uint8_t kAppendAnswers = 2;
+// Of an increment that was added with WriteBatch::try_increment().
+inline constexpr uint8_t kFailsAlone = 4;
+
+// The failure of an increment by `by`. `found` is the old number if the sum overflows, and
+// otherwise the size of the value that is not a number.
+Status increment_failure(bool overflows, int64_t found, int64_t by);
 
 // One operation as a reader of a batch sees it; views borrow the batch.
 struct BatchOp {
@@ -84,6 +90,9 @@ class WriteBatch {
   void erase_range(uint32_t space, std::string_view start, std::optional<std::string_view> end);
   // Adds to the decimal integer under `key` (absent counts as 0) and keeps its expiry.
   void increment(uint32_t space, std::string_view key, int64_t by);
+  // Like increment(), but the rest of the batch takes effect even if it fails. Its OpResult then
+  // has version 0, and `existed` and `number` are the first arguments of increment_failure().
+  void try_increment(uint32_t space, std::string_view key, int64_t by);
   // Changes the expiry of `key` if it exists. The key keeps its value and gets a new version.
   void expire(uint32_t space, std::string_view key, Expiry expiry);
 
