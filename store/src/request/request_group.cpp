@@ -80,6 +80,12 @@ RequestGroup* RequestGroup::of(const StoreCore& core) {
   return open_group != nullptr && open_group->core_ == &core ? open_group : nullptr;
 }
 
+bool RequestGroup::admit(WriteRoute& route) const {
+  if (!has_writes() || !writes_->admitted_by) return false;
+  route.admitted_by = writes_->admitted_by;
+  return passes_fence(route) && route.admitted_by->record.serves(route.slots.front());
+}
+
 bool RequestGroup::add_write(const kvh_call& call, const WriteInput& input, const WriteRoute& route,
                              const PendingFacts& facts, kvh_result_sink sink) {
   const uint64_t limit = std::min(kSharedBatchBytes, core_->settings.max_batch_bytes / 2);

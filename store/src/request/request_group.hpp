@@ -37,6 +37,9 @@ class RequestGroup {
     if (timed_writes_++ % kWritesPerReading == 0) start_time_ns_ = monotonic_ns();
     return start_time_ns_;
   }
+  // Admits a route by the ownership record of the waiting writes, which saves looking it up again.
+  // If that record is outdated, the fence fails. Returns false unless the record serves the route.
+  bool admit(WriteRoute& route) const;
   // Returns false if the caller must submit the write itself. `call` has its deadline.
   bool add_write(const kvh_call& call, const WriteInput& input, const WriteRoute& route,
                  const PendingFacts& facts, kvh_result_sink sink);

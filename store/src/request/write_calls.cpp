@@ -160,6 +160,7 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
     KVHOST_TRY(core.authorizer.check_write(*call, input, user));
     if (!core.router.is_enabled()) return {};
     KVHOST_TRY_ASSIGN(route, WriteRoute::of(*call, input));
+    if (group != nullptr && group->admit(route)) return core.router.check_not_held();
     return route.admit(core.router, *core.engine.load(std::memory_order_acquire));
   };
   if (const Status status = admitted(); !status.is_ok()) {
