@@ -59,7 +59,9 @@ Status WatchTable::open(uint64_t id, const DecodedRequest& request) {
                                         " watches, which is half of max_in_flight"};
   }
   const uint8_t flags = request.range.flags;
-  WatchRequest wanted{{request.range.start, {}, (flags & KVH_RANGE_REVERSE) != 0,
+  WatchRequest wanted{{request.range.start,
+                       {},
+                       (flags & KVH_RANGE_REVERSE) != 0,
                        (flags & KVH_RANGE_KEYS_ONLY) != 0},
                       request.from};
   if ((flags & KVH_RANGE_TO_END) == 0) wanted.range.end = request.range.end;
