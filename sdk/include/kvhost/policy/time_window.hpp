@@ -66,6 +66,8 @@ class TimeWindowRound {
     merge_old_windows();
     // Within two windows the whole table is usually gone; then the rewrite is not needed.
     policy::rewrite_overdue(plan_, 2 * options_.window_ms);
+    // A window's only merge keeps the versions that a snapshot or the history's floor still needs.
+    if (!tree_.snapshots.empty()) policy::rewrite_garbage(plan_, /*percent=*/50);
     policy::merge_if_mostly_deleted(plan_, options_.target_file_bytes);
     return plan_.take();
   }
