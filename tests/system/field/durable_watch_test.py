@@ -50,7 +50,7 @@ class Standalone(FieldTest):
         writer = threading.Thread(
             target=lambda: [node.put("k", f"{i:0500}") for i in range(300)])
         writer.start()
-        stream, previous = Stream(self, node, "key=k&from=0&previous=true"), None
+        stream, previous = Stream(self, node, "prefix=k&from=0&previous=true"), None
         for _ in range(302):
             event = stream.change()
             self.assertEqual(event.get("previous"), previous)
