@@ -201,6 +201,21 @@ std::string possible_members(const Listings& entries, const std::string& name) {
          boost::algorithm::join(found, ", ");
 }
 
+// After BACKUP was not found: returns the place that it names instead, if that has a history.
+std::unique_ptr<BackupPlace> place_with_history(Invocation& call, const Status& failure) {
+  if (failure.code() != StatusCode::INVALID_ARGUMENT) return nullptr;
+  auto place = open_place(call, call.arguments[0]);
+  if (!place || (*place)->history_files().value_or(backup::FileSizes()).empty()) return nullptr;
+  return std::move(*place);
+}
+
+Result<backup::Listing> restore_one(Invocation& call, NamedBackup& backup,
+                                    const std::string& target) {
+  KVHOST_TRY_ASSIGN(backup, open_backup(call, call.arguments[0]));
+  KVHOST_TRY_ASSIGN(const std::string name, chosen_backup(call, backup));
+  return backup.place->restore(name, target, {});
+}
+
 Status restore(Invocation& call, bool as_seed) {
   auto& files = engine::posix_file_system();
   KVHOST_TRY(check_is_local(call.arguments[1], "DATA_DIR"));
@@ -215,9 +230,14 @@ Status restore(Invocation& call, bool as_seed) {
     KVHOST_TRY_ASSIGN(restored, restore_point_in_time(call, *backup.place, target));
   } else {
     if (call.has("database")) return call.usage("--database needs --before or --latest");
-    KVHOST_TRY_ASSIGN(backup, open_backup(call, call.arguments[0]));
-    KVHOST_TRY_ASSIGN(const std::string name, chosen_backup(call, backup));
-    KVHOST_TRY_ASSIGN(restored.backup, backup.place->restore(name, target, {}));
+    Result<backup::Listing> one = restore_one(call, backup, target);
+    if (place_with_history(call, one.status())) {
+      return one.error().with_message(
+          call.arguments[0] +
+          " holds backups and their history; add --latest or --before, or "
+          "specify one of the backups that `kvctl backup list` shows");
+    }
+    KVHOST_TRY_ASSIGN(restored.backup, std::move(one));
   }
   if (as_seed) KVHOST_TRY(host::make_seed(target));
   if (backup.place->has_marker()) KVHOST_TRY(leave_restore_note(target));
@@ -297,13 +317,9 @@ Status run_backup_list(Invocation& call) {
 Status run_backup_verify(Invocation& call) {
   const auto report = verify_one(call);
   if (report) return show_report(call, *report, call.arguments[0]);
-  if (report.error().code() != StatusCode::INVALID_ARGUMENT) return report.error();
-  // The argument may be a place with a history.
-  const auto place = open_place(call, call.arguments[0]);
-  if (!place || (*place)->history_files().value_or(backup::FileSizes()).empty()) {
-    return report.error();
-  }
-  KVHOST_TRY_ASSIGN(const engine::VerifyReport all, verify_place(**place));
+  const auto place = place_with_history(call, report.error());
+  if (!place) return report.error();
+  KVHOST_TRY_ASSIGN(const engine::VerifyReport all, verify_place(*place));
   return show_report(call, all, call.arguments[0]);
 }
 

@@ -69,8 +69,9 @@ bool ArchiveLinks::extend(RecoveryPlan& plan, const ArchiveRun& run, uint64_t ve
   }
   const auto prepend_leg = [&](uint64_t after) {
     RecoveryPlan::Leg leg{run.leg.incarnation, after, version, {}};
+    // The files that have the write `after` show whether the others continue the same state.
     for (const ArchivedFile& file : run.leg.files) {
-      if (!file.is_empty() && file.last > after && file.after < version) leg.files.push_back(file);
+      if (!file.is_empty() && file.last >= after && file.after < version) leg.files.push_back(file);
     }
     plan.legs.insert(plan.legs.begin(), std::move(leg));
   };

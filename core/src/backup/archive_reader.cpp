@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <optional>
 #include <utility>
 
 #include "backup/archive_links.hpp"
@@ -41,8 +42,14 @@ Status read_checked_batches(FileSystem& files, const std::string& path, const Hi
 // that a later file may repeat, which are at most those of one file.
 class LegReader {
  public:
-  LegReader(FileSystem& files, const Archive& archive, const RecoveryPlan::Leg& leg)
-      : files_(files), archive_(archive), leg_(leg), base_(leg.after), reached_(leg.after) {}
+  LegReader(FileSystem& files, const Archive& archive, const RecoveryPlan::Leg& leg,
+            uint64_t base_ms)
+      : files_(files),
+        archive_(archive),
+        leg_(leg),
+        base_ms_(base_ms),
+        base_(leg.after),
+        reached_(leg.after) {}
 
   // Without `take`, it only checks, and continues behind the batches that no intact file has.
   Status read(const ArchivedBatchSink& take) {
@@ -51,6 +58,7 @@ class LegReader {
       if (rest.front().after > reached_) {
         if (take) break;
         base_ = reached_ = rest.front().after;
+        base_checksum_.reset();
       }
       KVHOST_TRY(read_first(rest, take));
       if (disagrees_ && take) break;
@@ -71,15 +79,13 @@ class LegReader {
     const auto merge = [&](std::string_view batch) -> Result<bool> {
       const uint64_t last = last_sequence_of(batch);
       const uint64_t follows = std::exchange(previous, last);
-      if (last <= base_) return true;
+      if (last < base_) return true;
+      if (last == base_) return is_last_write_of_base(file, batch);
       if (last > leg_.last) return false;
       const std::pair entry(last, checksum64(batch));
       const bool is_new = index == seen_.size();
       if (is_new ? follows != reached_ : entry != seen_[index]) {
-        disagrees_ = true;
-        damage_.push_back({file.path, file.path + ": the batch that ends at version " +
-                                          std::to_string(last) + " disagrees with " + source_});
-        return false;
+        return disagree(file, last, source_);
       }
       ++index;
       if (!is_new) return true;
@@ -94,9 +100,32 @@ class LegReader {
     return {};
   }
 
+  // A node whose data directory was rolled back has made other writes with the same versions. The
+  // time of a file's last write proves nothing, because the clock may have been rewound after it.
+  bool is_last_write_of_base(const ArchivedFile& file, std::string_view batch) {
+    if (file.last > base_ && time_of(batch) > base_ms_) {
+      return disagree(file, base_, "the backup, which has an earlier write with that version");
+    }
+    if (!base_checksum_) {
+      base_checksum_ = checksum64(batch);
+      source_ = file.path;
+    }
+    return base_checksum_ == checksum64(batch) || disagree(file, base_, source_);
+  }
+
+  // Returns false.
+  bool disagree(const ArchivedFile& file, uint64_t version, const std::string& other) {
+    disagrees_ = true;
+    damage_.push_back({file.path, file.path + ": the batch that ends at version " +
+                                      std::to_string(version) + " disagrees with " + other});
+    return false;
+  }
+
   FileSystem& files_;
   const Archive& archive_;
   const RecoveryPlan::Leg& leg_;
+  const uint64_t base_ms_;  // not before the write `base_`
+  std::optional<uint64_t> base_checksum_;
   uint64_t base_;
   uint64_t reached_;
   std::deque<std::pair<uint64_t, uint64_t>> seen_;  // a batch's last version and its checksum
@@ -136,8 +165,14 @@ Status read_archived_file(FileSystem& files, const Archive& archive,
                           const std::function<Result<bool>(std::string_view batch)>& take,
                           std::vector<Damage>& damage) {
   const ArchivedFile& file = upcoming.front();
-  KVHOST_TRY_ASSIGN(const std::string path,
-                    archive.fetch ? archive.fetch(upcoming) : Result<std::string>(file.path));
+  const Result<std::string> fetched =
+      archive.fetch ? archive.fetch(upcoming) : Result<std::string>(file.path);
+  if (fetched.status().code() == StatusCode::CORRUPTION) {
+    damage.push_back({file.path, fetched.error().message()});
+    return {};
+  }
+  KVHOST_TRY(fetched.status());
+  const std::string& path = *fetched;
   Result<bool> wants_more = true;
   const Status read =
       read_checked_batches(files, path, file, archive.database, [&](std::string_view batch) {
@@ -152,16 +187,18 @@ Status read_archived_file(FileSystem& files, const Archive& archive,
 }
 
 Status read_planned_batches(FileSystem& files, const Archive& archive, const RecoveryPlan& plan,
+                            uint64_t backup_ms,
                             const std::function<Status(std::string_view batch)>& take) {
   for (const RecoveryPlan::Leg& leg : plan.legs) {
-    LegReader reader(files, archive, leg);
+    LegReader reader(files, archive, leg, &leg == plan.legs.data() ? backup_ms : UINT64_MAX);
     KVHOST_TRY(reader.read(take));
     if (reader.is_complete()) continue;
     std::string text = reader.damage().empty()
                            ? "no batch ends at version " + std::to_string(leg.last)
                            : reader.damage().back().problem;
     text += reader.disagrees()
-                ? "; remove the files of the member that is wrong"
+                ? "; remove the files of the member that is wrong, or the backups and files that a "
+                  "node abandoned when its data directory was rolled back"
                 : "; the history is intact up to version " + std::to_string(reader.reached()) +
                       ", which --before " + std::to_string(reader.reached() + 1) + " restores";
     return {StatusCode::CORRUPTION, text};
@@ -177,7 +214,7 @@ Status verify_history_file(FileSystem& files, const ArchivedFile& file, uint64_t
 Status verify_history(FileSystem& files, const Archive& archive, VerifyReport& report) {
   const ArchiveLinks links(archive);
   for (const ArchiveRun& run : links.runs()) {
-    LegReader reader(files, archive, run.leg);
+    LegReader reader(files, archive, run.leg, UINT64_MAX);
     KVHOST_TRY(reader.read({}));
     report.damage.insert(report.damage.end(), reader.damage().begin(), reader.damage().end());
   }

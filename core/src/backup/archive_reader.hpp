@@ -1,8 +1,8 @@
 // Reads the batches of archived history files, and checks them against their names and each other.
 //
 // Threads:   any.
-// Errors:    those of the callback and of Archive::fetch. A file that cannot be read is reported in
-//            `damage` instead, because another member's file may replace it.
+// Errors:    those of the callback and of Archive::fetch. A corrupt or unreadable file is reported
+//            in `damage` instead, because another member's file may replace it.
 #pragma once
 
 #include <cstdint>
@@ -23,8 +23,9 @@ Status read_archived_file(FileSystem& files, const Archive& archive,
                           std::vector<Damage>& damage);
 
 // Passes each batch of the plan to `take`, once and in order. It fails with CORRUPTION if two files
-// disagree, or if no intact file has a batch.
+// disagree, or if no intact file has a batch. `backup_ms` is not before the backup's last write.
 Status read_planned_batches(FileSystem& files, const Archive& archive, const RecoveryPlan& plan,
+                            uint64_t backup_ms,
                             const std::function<Status(std::string_view batch)>& take);
 
 }  // namespace kvhost::engine

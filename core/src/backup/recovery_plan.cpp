@@ -10,6 +10,9 @@
 namespace kvhost::engine {
 namespace {
 
+// A time that is further in the future than this comes from a wrong clock.
+constexpr uint64_t kClockToleranceMs = 60'000;
+
 // The last state of a run. A backup does not know the time of its last write, so its own is used.
 RestorePoint end_of(const ArchiveRun& run) {
   RestorePoint end{run.leg.incarnation, run.leg.last, UINT64_MAX};
@@ -21,11 +24,23 @@ RestorePoint end_of(const ArchiveRun& run) {
   return end;
 }
 
-// The last run of the incarnation that was alive most recently.
-RestorePoint newest_point(const ArchiveLinks& links) {
-  auto last = std::ranges::max_element(links.runs(), {}, [](const ArchiveRun& run) {
-    return std::max(run.last_ms, run.backups.empty() ? 0 : run.backups.back().created_at_ms);
-  });
+uint64_t alive_until_ms(const ArchiveRun& run) {
+  return std::max(run.last_ms, run.backups.empty() ? 0 : run.backups.back().created_at_ms);
+}
+
+uint64_t highest_version_of(const ArchiveRun& run) {
+  uint64_t highest = run.leg.last;
+  for (const ArchivedFile& file : run.leg.files) highest = std::max(highest, file.end());
+  return highest;
+}
+
+// The last run of the incarnation that was alive most recently. If its clock was ahead, the
+// versions decide, because a restore starts above all versions of the archive.
+RestorePoint newest_point(const ArchiveLinks& links, uint64_t now_ms) {
+  auto last = std::ranges::max_element(links.runs(), {}, alive_until_ms);
+  if (alive_until_ms(*last) > now_ms + kClockToleranceMs) {
+    last = std::ranges::max_element(links.runs(), {}, highest_version_of);
+  }
   while (last + 1 != links.runs().end() && last[1].leg.incarnation == last->leg.incarnation) ++last;
   return end_of(*last);
 }
@@ -38,12 +53,13 @@ class TargetSearch {
   // The first file of a restored database spans the time back to the restored state. The older
   // incarnation was alive during that time, so it is searched first.
   Result<std::optional<RestorePoint>> find() {
+    std::optional<RestorePoint> found;
     for (const ArchiveRun& run : links_.runs()) {
+      if (found && !has_taken_over(run, *found)) continue;
       if (!before_.is_time() && before_.value == run.leg.last + 1) return {end_of(run)};
-      KVHOST_TRY_ASSIGN(const auto found, find_in(run));
-      if (found) return found;
+      KVHOST_TRY_ASSIGN(found, find_in(run));
     }
-    if (damage_.empty()) return std::optional<RestorePoint>();
+    if (found || damage_.empty()) return found;
     return Status(StatusCode::CORRUPTION, damage_.front().problem +
                                               "; the history is intact up to" + " version " +
                                               std::to_string(intact_) + ", which --before " +
@@ -51,18 +67,31 @@ class TargetSearch {
   }
 
  private:
+  // Whether `run` was alive between `point` and the target. A file in which the clock jumped ahead
+  // spans the lives of later incarnations.
+  bool has_taken_over(const ArchiveRun& run, const RestorePoint& point) const {
+    return before_.is_time() && !run.leg.files.empty() &&
+           std::ranges::any_of(run.backups, [&](const ArchivedBackup& backup) {
+             return point.time_ms < backup.created_at_ms && backup.created_at_ms < before_.value;
+           });
+  }
+
   // After a clock was set back, several files span one time, and the newest counts.
   Result<std::optional<RestorePoint>> find_in(const ArchiveRun& run) {
     std::map<uint64_t, uint64_t> write_ms;
     for (const ArchivedFile& file : run.leg.files) {
       if (!file.is_empty()) write_ms[file.last] = file.last_ms;
     }
+    uint64_t reached = 0;  // a version that existed before the target
     for (std::size_t i = run.leg.files.size(); i-- > 0;) {
       const ArchivedFile& file = run.leg.files[i];
       const auto known = write_ms.find(file.after);
-      RestorePoint point{file.incarnation, file.after,
-                         known == write_ms.end() ? file.after_ms : known->second};
+      RestorePoint point{file.incarnation, file.after, file.after_ms};
+      if (known != write_ms.end()) point.time_ms = std::min(point.time_ms, known->second);
       if (!before_.is_time() && before_.value == file.after + 1) return {point};
+      if (before_.is_time() && point.time_ms < before_.value) {
+        reached = std::max(reached, file.after);
+      }
       const bool spans = before_.is_time()
                              ? point.time_ms < before_.value && before_.value <= file.last_ms
                              : file.start < before_.value && before_.value <= file.end() + 1;
@@ -71,7 +100,7 @@ class TargetSearch {
       const bool was_alive = !before_.is_time() || point.version != file.after ||
                              file.start == file.after ||
                              before_.value > links_.first_ms(file.incarnation);
-      if (is_intact && was_alive) return {point};
+      if (is_intact && was_alive && point.version >= reached) return {point};
     }
     return std::optional<RestorePoint>();
   }
@@ -136,6 +165,16 @@ Status unreachable_target(const Archive& archive, const ArchiveLinks& links,
                     ", because the chain is broken or a crash or a restore has skipped it");
 }
 
+// A backup from a time at which the clock was ahead lacks the keys that seemed expired, and would
+// pass that time on to the restored database. It is used only if no other leads to the target.
+std::optional<RecoveryPlan> plan_from_sound_backup(Archive archive, const RestorePoint& target,
+                                                   uint64_t now_ms) {
+  std::erase_if(archive.backups, [now_ms](const ArchivedBackup& backup) {
+    return backup.created_at_ms > now_ms + kClockToleranceMs;
+  });
+  return ArchiveLinks(archive).plan(target, ArchiveLinks::Base::kNearest);
+}
+
 }  // namespace
 
 Result<RecoveryPlan> plan_recovery(FileSystem& files, const Archive& archive,
@@ -144,10 +183,16 @@ Result<RecoveryPlan> plan_recovery(FileSystem& files, const Archive& archive,
   std::optional<RestorePoint> target;
   if (before) {
     KVHOST_TRY_ASSIGN(target, TargetSearch(files, archive, links, *before).find());
+    // The empty state spans all time before the database was created.
+    if (target && target->version == 0 && before->is_time() &&
+        before->value <= links.first_ms(target->incarnation)) {
+      target.reset();
+    }
   } else if (!links.runs().empty()) {
-    target = newest_point(links);
+    target = newest_point(links, now_ms);
   }
-  auto plan = target ? links.plan(*target, ArchiveLinks::Base::kNearest) : std::nullopt;
+  auto plan = target ? plan_from_sound_backup(archive, *target, now_ms) : std::nullopt;
+  if (target && !plan) plan = links.plan(*target, ArchiveLinks::Base::kNearest);
   if (plan) return std::move(*plan);
   return unreachable_target(archive, links, before, now_ms);
 }

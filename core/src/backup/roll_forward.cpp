@@ -49,7 +49,7 @@ Status add_planned_tables(FileSystem& files, const Archive& archive, const Recov
   if (last != plan.backup.version || state.identity.id != archive.database) {
     return {StatusCode::CORRUPTION, plan.backup.name + " does not hold the data that it lists"};
   }
-  KVHOST_TRY(read_planned_batches(files, archive, plan, add));
+  KVHOST_TRY(read_planned_batches(files, archive, plan, time_ms, add));
   KVHOST_INVARIANT(last == plan.target.version, "a recovery has missed its target");
   KVHOST_TRY(tables.finish());
   KVHOST_TRY(files.sync_directory(tables_path(directory)));
@@ -87,7 +87,7 @@ Status read_archived_puts(FileSystem& files, const Archive& archive, const Recov
                           const std::function<void(std::string_view key, std::string_view value,
                                                    uint64_t time_ms)>& put) {
   const auto longest = ArchiveLinks(archive).plan(plan.target, ArchiveLinks::Base::kOldest);
-  return read_planned_batches(files, archive, longest.value_or(plan), [&](std::string_view batch) {
+  const auto read_puts = [&](std::string_view batch) {
     LogBatchDecoder effects(batch);
     while (const auto effect = effects.next()) {
       const bool is_put =
@@ -96,7 +96,8 @@ Status read_archived_puts(FileSystem& files, const Archive& archive, const Recov
       put(user_key_of(effect->key), effect->value, effects.header().now_ms);
     }
     return effects.status();
-  });
+  };
+  return read_planned_batches(files, archive, longest.value_or(plan), UINT64_MAX, read_puts);
 }
 
 Result<std::optional<std::string>> read_restored_key(FileSystem& files,

@@ -221,6 +221,11 @@ Result<uint64_t> DiskHistory::scan(MutexLock& lock, HistoryChain::Entry& entry, 
 Result<uint64_t> DiskHistory::resolve(Moment moment, uint64_t visible) {
   MutexLock lock(mutex_);
   write_queued();
+  // A low disk has no closed files, and the next round would drop the state that this call finds.
+  if (directory_.chain().oldest() == nullptr) {
+    trim();
+    publish_state();
+  }
   KVHOST_TRY_ASSIGN(HistoryChain::Entry* const entry, directory_.chain().find(moment));
   const HistoryFile file = entry->file;
   if (file.is_empty() || moment.value >= (moment.is_time() ? file.last_ms : file.last)) {

@@ -125,9 +125,13 @@ class RemotePlace final : public BackupPlace {
           if (!file->is_empty()) fetched_.insert(object(*file));
           bytes += file->bytes;
         }
-        KVHOST_TRY(remote_.download_objects(fetched_, fetched_folder_->path()));
+        downloaded_ = remote_.download_objects(fetched_, fetched_folder_->path());
       }
-      return fetched_folder_->path() + "/" + object(upcoming.front());
+      const std::string path = fetched_folder_->path() + "/" + object(upcoming.front());
+      if (std::filesystem::exists(path)) return path;
+      KVHOST_TRY_ASSIGN(const std::string problem,
+                        remote_.problem_of(object(upcoming.front()), downloaded_));
+      return Status(StatusCode::CORRUPTION, upcoming.front().path + " " + problem);
     });
   }
 
@@ -159,6 +163,7 @@ class RemotePlace final : public BackupPlace {
   const std::shared_ptr<BackupSource*> active_;
   std::unique_ptr<backup::RemoteContents> contents_;
   std::set<std::string> fetched_;
+  Status downloaded_;  // one corrupt object fails the download, but the others are copied
   std::unique_ptr<backup::Scratch> fetched_folder_;
 };
 

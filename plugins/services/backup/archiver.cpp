@@ -16,9 +16,18 @@ constexpr std::chrono::milliseconds kShortestRound{250};
 constexpr std::string_view kNotYet = "not-yet";
 // The status shows a gap, but it is not a failure of the round.
 constexpr std::string_view kGap = "gap";
+constexpr std::string_view kBackUpNow = "; run `kvctl service backup now`";
 
 Status not_yet(const std::string& why) {
   return Status(StatusCode::CONFLICT, why).with_reason(kNotYet);
+}
+
+Status rolled_back(uint64_t copied, uint64_t present) {
+  return {StatusCode::CONFLICT,
+          "this node has copied version " + std::to_string(copied) + " but is now at version " +
+              std::to_string(present) +
+              ", so its data directory was rolled back and it reuses versions; stop it, back it up "
+              "with `kvctl backup create --from`, and restore that backup"};
 }
 
 std::string text_member(const boost::json::object& object, const char* name) {
@@ -82,7 +91,8 @@ Status Archiver::copy() {
   const bool was_marked = schedule_.state().is_marked();
   KVHOST_TRY_ASSIGN(const TargetContents contents, target_->read());
   if (!contents.has_marker) {
-    return was_marked ? lost_marker(*target_) : not_yet("this node has made no backup there");
+    return was_marked ? lost_marker(*target_)
+                      : not_yet("this node has made no backup there" + std::string(kBackUpNow));
   }
   const ScheduleSettings& settings = schedule_.settings();
   const Origin own{text_member(history, "database"), text_member(history, "incarnation")};
@@ -147,14 +157,22 @@ Status Archiver::write_mark(Round& round, const std::string& name) {
   const HistoryName mark = HistoryName::parse(name).value_or(HistoryName());
   std::vector<HistoryName> files;
   for (const auto& entry : round.archived) {
-    if (const auto file = HistoryName::parse(entry.first)) files.push_back(*file);
+    const auto file = HistoryName::parse(entry.first);
+    if (!file) continue;
+    if (entry.first.starts_with(round.own) && file->incarnation == mark.incarnation &&
+        file->last > mark.last) {
+      return rolled_back(file->last, mark.last);
+    }
+    files.push_back(*file);
   }
   const std::optional<uint64_t> gap = round.rules.gap_before(mark.last, std::move(files));
   schedule_.require_backup(gap.value_or(0));
-  if (!round.rules.has_backup()) return not_yet("the database needs its first backup there");
+  if (!round.rules.has_backup())
+    return not_yet("the database needs its first backup there" + std::string(kBackUpNow));
   if (gap) {
     return Status(StatusCode::CONFLICT, "the history has a gap before version " +
-                                            std::to_string(*gap + 1) + ", and needs a new backup")
+                                            std::to_string(*gap + 1) + ", and needs a new backup" +
+                                            std::string(kBackUpNow))
         .with_reason(kGap);
   }
   const Scratch staged(state_.scratch());

@@ -238,13 +238,12 @@ Result<uint64_t> Remote::upload(const Listing& listing, const FileSupplier& supp
 
 // The download may have failed for a local reason, such as a full disk, or because the remote was
 // away. Neither says anything about the object.
-Result<std::string> Remote::problem_of(const Listing& listing, const ListedFile& file,
-                                       const Status& failure) const {
+Result<std::string> Remote::problem_of(const std::string& object, const Status& failure) const {
   if (failure.is_ok()) return std::string("is missing");
-  const RemotePath path = root_ / object_path(listing, file);
+  const RemotePath path = root_ / object;
   const Status fetched = rclone_.run("read it", {"cat", "--discard", path.for_rclone()}).status();
-  const auto objects = objects_in(pool_path(listing.pool));
-  if (objects && !objects->contains(file.object())) return std::string("is missing");
+  const auto objects = objects_in(fs::path(object).parent_path());
+  if (objects && !objects->contains(fs::path(object).filename())) return std::string("is missing");
   if (!objects || fetched.is_ok()) return failure;
   return "is corrupt or inaccessible: " + fetched.message();
 }
@@ -273,7 +272,7 @@ Result<std::vector<BadObject>> Remote::download(const Listing& listing,
         fs::rename(from, moved[object] = to);
       } else {
         Result<std::string> problem = std::string("has a wrong size or checksum");
-        if (!fs::exists(from)) problem = problem_of(listing, file, copied);
+        if (!fs::exists(from)) problem = problem_of(object, copied);
         KVHOST_TRY(problem.status());
         bad.push_back(
             {(root_ / object).text, "the object that holds " + file.name + " " + *problem});

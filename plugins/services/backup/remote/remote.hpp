@@ -99,6 +99,8 @@ class Remote {
   Status upload_directory(const std::string& directory, const std::string& folder) const;
   // Puts each object at its path below `directory`. A missing object is not an error.
   Status download_objects(const std::set<std::string>& paths, const std::string& directory) const;
+  // Says what is wrong with an object that a download has not copied.
+  Result<std::string> problem_of(const std::string& object, const Status& failure) const;
   Status remove_objects(const std::set<std::string>& paths) const;
 
  private:
@@ -109,9 +111,6 @@ class Remote {
   // Completes `contents` after `failure` has kept rclone from copying all lists.
   Status read_one_by_one(RemoteContents& contents, const Status& failure) const;
   Status check_is_only_claim(const std::string& name, const std::string& claim) const;
-  // Says what is wrong with an object that a download has failed to copy.
-  Result<std::string> problem_of(const Listing& listing, const ListedFile& file,
-                                 const Status& failure) const;
   Status remove_files_of(const std::vector<Result<Listing>>& removed,
                          const RemoteContents& rest) const;
   Status upload_files(const Listing& listing, const FileSupplier& supply) const;
