@@ -319,9 +319,11 @@ TEST_CASE("kvctl plugin new: a project for every kind, nothing left to fill in")
     std::set<std::string> paths;
     for (const auto& file : *project) {
       paths.insert(file.path);
-      CHECK(file.text.find("@NAME@") == std::string::npos);
-      CHECK(file.text.find("@CLASS@") == std::string::npos);
-      CHECK(file.text.find("@IDENTIFIER@") == std::string::npos);
+      // A formatter can split a placeholder, so only its start is searched.
+      for (const char* placeholder : {"@NAME", "@CLASS", "@IDENTIFIER", "@ "}) {
+        INFO(file.path << " has " << placeholder);
+        CHECK(file.text.find(placeholder) == std::string::npos);
+      }
     }
     std::vector<std::string> sources{"src/plugin.cpp", "src/two_step.hpp"};
     if (kind == std::string_view("transport")) sources = {"src/two_step.cpp"};

@@ -75,8 +75,8 @@ class @CLASS@ final : public kvhost::NetTransport {
     KVHOST_TRY_ASSIGN(const auto store, kvhost::Store::from(context));
     return std::make_unique<@CLASS@>(context, config, store, config.bytes("max_line"));
   }
-  @CLASS @(const kvhost::Context& context, const kvhost::Config& config, kvhost::Store store,
-           uint64_t max_line)
+  @CLASS@(const kvhost::Context& context, const kvhost::Config& config, kvhost::Store store,
+          uint64_t max_line)
       : NetTransport(context, config.string("listen"),
                      {static_cast<uint64_t>(config.integer("max_connections")), max_line}),
         store_(store),
