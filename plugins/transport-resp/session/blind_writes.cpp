@@ -54,6 +54,7 @@ class BlindWrites::Write final : public Task {
   uint64_t slot = 0;
   uint64_t started_ns = 0;
   DirectReply kind = DirectReply::kOk;
+  int protocol = 2;               // a later HELLO or RESET does not wait for the reply
   std::optional<int64_t> number;  // the sum, or how many of the keys existed
   Status status;
 };
@@ -72,6 +73,7 @@ void BlindWrites::start(Session& session, uint64_t slot, std::span<const kvh_op>
   write.slot = slot;
   write.started_ns = loop_.now_ns;
   write.kind = reply;
+  write.protocol = session.protocol();
 
   const kvh_call call = Call{session.store_session(), session.database()}.to_abi();
   const kvh_condition absent{KVH_IF_ABSENT, 0, ops.front().key, 0, {}};
@@ -100,7 +102,7 @@ void BlindWrites::answer(std::unique_ptr<Write> write) {
     loop_.server.metrics.duration_ns(steady_ns() - write->started_ns);
   }
   reply_.clear();
-  ReplyWriter reply(reply_, write->session->protocol());
+  ReplyWriter reply(reply_, write->protocol);
   Status thrown;
   if (detail::kept(thrown, [&] { write->write_reply(reply); }) != KVH_OK) write->session->abandon();
   write->session->complete(write->slot, reply_);

@@ -27,6 +27,13 @@ TEST_CASE("resp session: values, errors and both protocols") {
   CHECK(with.store.get("n") == "5");
 }
 
+TEST_CASE("resp session: a reply has the protocol that was in force for its command") {
+  Conversation with(GENERATE(Completion::kAtOnce, Completion::kManual));
+  with.store.put("k", "v");
+  CHECK(with.ask("set k w nx\r\nhello 3\r\n").substr(0, 9) == "$-1\r\n%7\r\n");
+  CHECK(with.ask("set k w nx\r\nreset\r\n") == "_\r\n+RESET\r\n");
+}
+
 TEST_CASE("resp session: FUNCTION FLUSH takes one word") {
   Conversation with;
   CHECK(with.ask("function flush sync\r\nfunction Flush later x\r\n") ==
