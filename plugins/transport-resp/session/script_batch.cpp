@@ -16,11 +16,14 @@ constexpr std::size_t kMaxBatchScripts = 64;
 constexpr std::size_t kMaxBatchKeys = 256;
 constexpr std::size_t kMaxBatchedCommandBytes = std::size_t{16} << 10;
 
-// These failures mean that nothing was written. After some others, the batch may still take effect.
+// These failures mean that nothing was written, and a script that only reads would not meet them.
+// After others, the batch may still take effect, or each script would wait for its own timeout.
 bool may_concern_one_script(const Status& written) {
   const StatusCode code = written.code();
   return code == StatusCode::CONDITION_FAILED || code == StatusCode::TOO_LARGE ||
-         code == StatusCode::NO_SPACE || concerns_one_key(written);
+         code == StatusCode::NO_SPACE || code == StatusCode::READ_ONLY ||
+         code == StatusCode::NOT_LEADER || code == StatusCode::OVERLOADED ||
+         concerns_one_key(written);
 }
 
 }  // namespace

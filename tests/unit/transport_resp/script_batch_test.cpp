@@ -52,6 +52,18 @@ TEST_CASE("resp scripts: only a refused batch is repeated") {
   CHECK(with.said() == (is_refused ? ":1\r\n:1\r\n" : "-NOREPLICAS no\r\n-NOREPLICAS no\r\n"));
 }
 
+TEST_CASE("resp scripts: a node that refuses writes still answers a script that only reads") {
+  Conversation with(Completion::kManual);
+  const Status refusal(GENERATE(StatusCode::READ_ONLY, StatusCode::NOT_LEADER, StatusCode::NO_SPACE,
+                                StatusCode::OVERLOADED),
+                       "no");
+  with.store.put("a", "1");
+  with.send(eval("return redis.call('get', KEYS[1])", "a") + eval_incr("b"));
+  with.store.fail_next(refusal);
+  with.settle();
+  CHECK(with.said() == "$1\r\n1\r\n:1\r\n");
+}
+
 TEST_CASE("resp scripts: large values wait for the client, and one that leaves holds nothing") {
   Conversation with;
   const std::string body = "return redis.call('get', KEYS[1])";
