@@ -51,6 +51,7 @@ Status OpenTable::load_residents() {
                     KVHOST_TRY_ASSIGN(properties_,
                                       decode_properties(payload, footer_.properties.offset, path_));
                     properties_.file_bytes = footer_.file_size;
+                    properties_.format_version = footer_.version;
                     return Status::ok();
                   }));
   KVHOST_TRY(load(

@@ -53,6 +53,7 @@ class TableBuilder::Impl {
     offset_ = pending_.size();
     properties_.identity = options.identity;
     properties_.codec = options.codec;
+    properties_.format_version = version_;
   }
 
   ~Impl() {

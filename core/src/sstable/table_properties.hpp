@@ -13,6 +13,8 @@ namespace kvhost::engine {
 struct TableProperties {
   FileIdentity identity;
   Codec codec = Codec::kNone;
+  // From the table's footer.
+  uint32_t format_version = 1;
   // Records, tombstones included, range tombstones not.
   uint64_t entries = 0;
   uint64_t tombstones = 0;

@@ -25,6 +25,7 @@ FileMetadata FileMetadata::of_table(uint64_t number, const TableProperties& prop
   metadata.entries_hash = properties.entries_hash;
   metadata.created_at_ms = created_at_ms;
   metadata.codec = properties.codec;
+  metadata.format_version = properties.format_version;
   return metadata;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "base/coding.hpp"
 #include "version/file_metadata_coding.hpp"
 #include "version/version_edit_fields.hpp"
@@ -51,7 +52,8 @@ class FieldWriter {
     begin();
     append_varint64(body_, file.run);
     append_file_metadata(body_, file.metadata);
-    end(EditField::kAddedFile);
+    KVHOST_ASSERT(file.metadata.format_version <= 2, "a table format has no field in the MANIFEST");
+    end(file.metadata.format_version == 2 ? EditField::kAddedFileV2 : EditField::kAddedFile);
   }
   void identity(const DatabaseIdentity& value) {
     begin();

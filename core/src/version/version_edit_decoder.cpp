@@ -100,9 +100,11 @@ Status decode_field(EditField field, Decoder& in, VersionEdit& edit) {
       edit.new_runs.push_back(run);
       break;
     }
-    case EditField::kAddedFile: {
+    case EditField::kAddedFile:
+    case EditField::kAddedFileV2: {
       const uint64_t run = in.varint64();
       KVHOST_TRY_ASSIGN(FileMetadata metadata, decode_file_metadata(in));
+      metadata.format_version = field == EditField::kAddedFileV2 ? 2 : 1;
       edit.added_files.push_back({run, std::move(metadata)});
       break;
     }

@@ -23,6 +23,9 @@ enum class EditField : uint64_t {
   kRemovedFile = 11,
   kNewRun = 12,
   kAddedFile = 13,
+  // Like kAddedFile, for a table of format 2. Tables are opened at their first use, so only this
+  // number keeps an earlier release from starting on data that it cannot read.
+  kAddedFileV2 = 14,
   kIdentity = 128,
   kHistoryFloor = 129,
 };

@@ -31,6 +31,20 @@ class Standalone(FieldTest):
         kvctl("verify", node.data)
         self.assertEqual(node.start().wait_ready().get_all(), values)
 
+    def test_the_previous_release_refuses_to_start_on_newer_tables(self):
+        node = self.node().start().wait_ready()
+        rewrite(node, values := many(2000))
+        node.stop()
+        same_data = {name: node.config[name] for name in ("node.id", "node.data_dir")}
+        for _ in range(2):  # A restart writes a new MANIFEST.
+            before = node.tables()
+            old = use_release(self.node(same_data), PREVIOUS).start()
+            wait_until(lambda: not old.is_running() or old.is_ready(), "it has started or exited")
+            self.assertEqual(old.process.poll(), 65)
+            self.assertEqual(node.tables(), before)
+            self.assertEqual(node.start().wait_ready().get_all(), values)
+            node.stop()
+
     def test_leveled_can_compress_its_last_level_with_zstandard(self):
         node = self.node({"compaction.options.last_level_compression": "zstd"}).start().wait_ready()
         node.put_all(values := many(2000))

@@ -33,6 +33,7 @@ VersionEdit full_of_everything() {
   file.max_expires_at_ms = 20;
   file.range_deletes = 2;
   file.codec = engine::Codec::kZstd;
+  file.format_version = 2;
   edit.added_files = {{2, file}, {4, metadata_of(10, "", "")}};
   return edit;
 }
