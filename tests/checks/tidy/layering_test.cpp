@@ -43,6 +43,8 @@ const std::vector<Layer>& layers() {
        {"openssl/"}},
       // The microbenchmarks measure private classes.
       {"bench/micro", {sdk, support, "core", "bench", "plugins/transport-resp"}, {}},
+      // The minimal TCP client needs the codec.
+      {"bench/kvbench/server", {sdk, support, "bench", "client/include", "client/wire"}, {}},
       {"bench", {sdk, support, core, "client/include"}, {}},
       {"plugins/transport-tcp", {sdk, "client/wire"}, {}},
       {"plugins/services/sharding", {sdk, "client/include"}, {}},

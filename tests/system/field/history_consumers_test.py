@@ -39,6 +39,8 @@ class Kills:
             self.start(nodes)
         self.catch_up()
         for records in map(self.records, nodes):
+            # The first put can precede the service's first listing, which then has an end.
+            records = [record for record in records if record["type"] != "listing_end"]
             self.assertEqual({record["type"] for record in records}, {"put"})
             self.assertEqual({record["key"]: record["value"] for record in records
                               if record["key"] != "~" and "listing" not in record}, written)

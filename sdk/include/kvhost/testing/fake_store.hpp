@@ -26,27 +26,15 @@
 #include <vector>
 
 #include "kvhost/store.hpp"
-#include "kvhost/testing/fake_history.hpp"
+#include "kvhost/testing/fake_calls.hpp"
 #include "kvhost/testing/fake_group.hpp"
+#include "kvhost/testing/fake_history.hpp"
 #include "kvhost/testing/fake_logins.hpp"
 #include "kvhost/testing/fake_shard.hpp"
 #include "kvhost/testing/fake_watches.hpp"
 #include "kvhost/testing/model_data.hpp"
 
 namespace kvhost::testing {
-
-enum class Completion { kAtOnce, kManual, kThread };
-
-// What the newest asynchronous call carried.
-struct SeenCall {
-  uint64_t session = 0;
-  uint32_t space = 0;
-  uint32_t read_level = 0;
-  uint64_t deadline_ns = 0;
-  uint64_t token = 0;
-  std::string request_id;
-  std::string trace;
-};
 
 class FakeStore {
  public:
