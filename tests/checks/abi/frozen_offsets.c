@@ -247,6 +247,7 @@ FROZEN(kvh_store, command, 120);
 FROZEN(kvh_store, info, 128);
 FROZEN(kvh_store, cancel, 136);
 FROZEN(kvh_store, now_ms, 144);
+FROZEN(kvh_store, history_floor, 240);
 FROZEN(kvh_store, group_begin, 248);
 FROZEN(kvh_store, group_submit, 256);
 
