@@ -60,7 +60,7 @@ def measure_undo(build: Path, work: Path, keys: int) -> None:
 
         imported, after_import = run_kvctl(build, port, "import", rows), sizes()
         status = output_of(build / "bin/kvctl", "--endpoint", f"127.0.0.1:{port}", "status",
-                           "--json")
+                           "--output", "json")
         run_kvctl(build, port, "delete", "--prefix", "users/")
         undone = run_kvctl(build, port, "undo", "--prefix", "users/", "--since",
                            str(json.loads(status)["engine"]["version"]))
@@ -74,6 +74,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=9)
     parser.add_argument("--keys", type=int, default=1_000_000)
     arguments = parser.parse_args()
+    print("| test | peer | per second, with/without | ratio (quartiles) |")
     for sync in ("always", "interval") if arguments.rounds else ():
         with tempfile.TemporaryDirectory(dir=arguments.build) as folder:
             measure_writes(arguments.build, Path(folder), arguments.rounds, sync)
