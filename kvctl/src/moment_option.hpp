@@ -1,4 +1,6 @@
 // Parses the value of an option that names a moment: a version, a time, or a duration before now.
+//
+// Threads:   any.
 #pragma once
 
 #include <algorithm>

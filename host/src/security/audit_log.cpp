@@ -3,11 +3,10 @@
 #include <pthread.h>
 
 #include <algorithm>
-#include <array>
-#include <ctime>
 #include <utility>
 
 #include "kvhost/engine/clock.hpp"
+#include "kvhost/time_text.hpp"
 #include "support/line_text.hpp"
 
 namespace kvhost::host {
@@ -22,12 +21,7 @@ constexpr std::chrono::seconds kStopPatience{2};
 }  // namespace
 
 std::string audit_line(const AuditEvent& event, uint64_t unix_ms) {
-  const auto seconds = static_cast<std::time_t>(unix_ms / 1000);
-  std::tm parts{};
-  std::array<char, 32> time{};
-  std::strftime(time.data(), time.size(), "%Y-%m-%dT%H:%M:%S", ::gmtime_r(&seconds, &parts));
-  std::string line = R"({"version":1,"time":")" + std::string(time.data()) + "." +
-                     std::to_string(1000 + unix_ms % 1000).substr(1) + "Z\"";
+  std::string line = R"({"version":1,"time":")" + utc_time_text(unix_ms) + '"';
   const auto add = [&line](const char* name, std::string_view text) {
     if (text.empty()) return;
     line.append(",\"").append(name).append("\":") += support::json_string(

@@ -1,4 +1,6 @@
 // Formats one change for `watch` and `history`.
+//
+// Threads:   any.
 #pragma once
 
 #include <string>

@@ -52,7 +52,7 @@ class GetQueue {
   std::vector<std::string_view> reading_;
   std::size_t max_gets_ = kFirstGets;
   std::vector<GetFlight*> stalled_;
-  std::size_t reads_ = 0;                     // under way
+  std::size_t reads_ = 0;                     // in flight
   std::size_t read_bytes_ = kFirstReadBytes;  // that each is expected to bring
 };
 

@@ -28,7 +28,7 @@ class ReplyQueue {
     std::string reply;
     const Command* command = nullptr;
     uint64_t started_ns = 0;
-    uint64_t write_bytes = 0;                         // of a blind write under way
+    uint64_t write_bytes = 0;                         // of a blind write in flight
     std::unique_ptr<std::vector<std::string>> words;  // for SLOWLOG
     Touch touch;
     bool is_ready = false;

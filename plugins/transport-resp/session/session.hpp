@@ -118,7 +118,7 @@ class Session {
   void keep_words(uint64_t slot, Arguments words);
   // The reply of a command that never was under way.
   void answer(const Command& command, std::string_view reply);
-  // Not carried out; `command` is null where there is none of that name.
+  // The command is not executed. `command` is null if its name is unknown.
   void refuse_command(std::string_view error, const Command* command);
   void tell_monitors(const Command& command, Arguments words);
   // What ends a command that nobody but a timer would; empty for none.
@@ -180,7 +180,7 @@ class Session {
   std::string scratch_;
 
   std::size_t in_flight_ = 0;
-  uint64_t write_bytes_ = 0;  // of blind writes under way
+  uint64_t write_bytes_ = 0;  // of blind writes in flight
   detail::Conflicts conflicts_;
   KeyWait key_wait_{*this};
   ScriptBatch scripts_{*this};
