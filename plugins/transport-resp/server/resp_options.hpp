@@ -60,6 +60,11 @@ inline constexpr auto kRespOptions = kvhost::options(
         .unit("instructions")
         .doc("a script that executes more than this is stopped and writes nothing")
         .reloadable(),
+    kvhost::duration("script_loop_time", "2ms")
+        .min("0s")
+        .max("1h")
+        .doc("a script that occupies an event loop for longer starts again on a script thread")
+        .reloadable(),
     kvhost::size("script_memory_limit", "64MiB")
         .min("1MiB")
         .max("256MiB")
@@ -77,6 +82,7 @@ struct RespOptions {
   bool enable_debug_command = true;
   bool enable_scripts = true;
   uint64_t script_instruction_limit = 100'000'000;
+  std::chrono::nanoseconds script_loop_time{std::chrono::milliseconds(2)};
   uint64_t script_memory_limit = uint64_t{64} << 20;
 
   static RespOptions from(const Config& config) {
@@ -92,6 +98,7 @@ struct RespOptions {
     options.enable_scripts = config.boolean("enable_scripts");
     options.script_instruction_limit =
         static_cast<uint64_t>(config.integer("script_instruction_limit"));
+    options.script_loop_time = config.duration("script_loop_time");
     options.script_memory_limit = config.bytes("script_memory_limit");
     return options;
   }

@@ -87,6 +87,7 @@ void Server::apply(const RespOptions& options) {
   settings.slowlog_length = options.slowlog_max_len;
   settings.allows_scripts = options.enable_scripts;
   settings.script_instructions = options.script_instruction_limit;
+  settings.script_loop_time = options.script_loop_time;
   settings.script_memory_bytes = options.script_memory_limit;
 }
 

@@ -7,6 +7,7 @@
 
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -49,6 +50,7 @@ struct LiveSettings {
   std::atomic<uint64_t> max_memory{0};         // of the process; 0: no limit
   std::atomic<bool> allows_scripts{true};
   std::atomic<uint64_t> script_instructions{0};
+  std::atomic<std::chrono::nanoseconds> script_loop_time{};
   std::atomic<uint64_t> script_memory_bytes{0};
 };
 

@@ -21,7 +21,6 @@ constexpr std::size_t kMaxScriptBytes = 4 << 20;
 // The budget on an event loop.
 constexpr uint64_t kLoopInstructions = 20'000;
 constexpr uint64_t kLoopMemoryBytes = 1 << 20;
-constexpr std::chrono::milliseconds kLoopTime{2};
 // The memory of a key in the view, apart from its bytes.
 constexpr int64_t kViewItemBytes = 256;
 
@@ -176,9 +175,9 @@ ScriptLimits limits_at(const ScriptPlace& place) {
   const ScriptLimits full{settings.script_instructions, settings.script_memory_bytes,
                           place.deadline};
   if (!place.is_on_loop) return full;
-  return {std::min(full.instructions, kLoopInstructions),
-          std::min(full.memory_bytes, kLoopMemoryBytes),
-          std::chrono::steady_clock::now() + kLoopTime};
+  return {
+      std::min(full.instructions, kLoopInstructions), std::min(full.memory_bytes, kLoopMemoryBytes),
+      std::min(full.deadline, std::chrono::steady_clock::now() + settings.script_loop_time.load())};
 }
 
 Status evaluate_script(const ScriptPlace& place, const Command& command, Arguments words,

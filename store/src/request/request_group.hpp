@@ -32,7 +32,7 @@ class RequestGroup {
   // The calling thread's group, or null.
   static RequestGroup* of(const StoreCore& core);
 
-  // The start of a write. Consecutive writes share one reading of the clock.
+  // The start of a write. Consecutive writes share one reading of the clock, and so a deadline.
   uint64_t start_time_ns() {
     if (timed_writes_++ % kWritesPerReading == 0) start_time_ns_ = monotonic_ns();
     return start_time_ns_;
@@ -52,7 +52,7 @@ class RequestGroup {
 
  private:
   static constexpr std::size_t kKeyBits = 32768;
-  static constexpr uint64_t kWritesPerReading = 16;
+  static constexpr uint64_t kWritesPerReading = 512;
 
   bool has_writes() const { return writes_ != nullptr && !writes_->members.empty(); }
   void start_deferred() noexcept;

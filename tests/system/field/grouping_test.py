@@ -2,30 +2,35 @@
 import struct
 from concurrent.futures import ThreadPoolExecutor
 
-from nodes import FieldTest
+from nodes import PATIENCE_S, FieldTest
+from script_test import configure_resp
 from secure import OK, Redis, Tcp, counted
 from shards import ShardedFieldTest, slot_of
 
 REQUESTS = 300
 MOST_SYNCS = 10
-# A script that is preempted exceeds its time on the event loop, and its batch then runs one at a
-# time. The best attempt therefore counts.
 ATTEMPTS = 10
 RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end"
 
 
+def patient(node):
+    """Lifts the limits in real time, which would end a batch of scripts on a slow machine."""
+    node.config["node.request_timeout"] = f"{PATIENCE_S}s"
+    return configure_resp(node, script_loop_time="1h")
+
+
 class SharedSyncs:
-    def fewest_syncs(self, work, prepare=lambda keys: None):
+    def count_syncs(self, work, prepare=lambda keys: None):
         counts = []
         for attempt in range(ATTEMPTS):
-            keys = [f"{self.id()}/{attempt}/{number}" for number in range(REQUESTS)]
+            keys = [f"{attempt}/{number}" for number in range(REQUESTS)]
             prepare(keys)
             before = self.one.metric("kvhost_wal_sync_duration_seconds_count")
             work(keys)
             counts.append(self.one.metric("kvhost_wal_sync_duration_seconds_count") - before)
         print(self.id(), "syncs:", counts)
         self.assertGreater(min(counts), 0)
-        return min(counts)
+        return counts
 
     def connect(self, kind):
         client = kind(self.one.host)
@@ -36,9 +41,11 @@ class SharedSyncs:
         redis = self.connect(Redis)
 
         def lock(keys):
-            replies = redis.pipeline(*(["SET", key, "me", "NX", "PX", 600000] for key in keys))
-            self.assertEqual(replies, ["OK"] * REQUESTS)
-        self.assertLessEqual(self.fewest_syncs(lock), MOST_SYNCS)
+            # Inline commands fit into the node's first read, so they are one turn of its loop.
+            redis.socket.sendall("".join(f"SET {key} me NX PX 600000\r\n" for key in keys).encode())
+            self.assertEqual([redis.reply() for _ in keys], ["OK"] * REQUESTS)
+        # A commit thread that is still awake from an earlier write takes the first ones early.
+        self.assertLessEqual(min(self.count_syncs(lock)), MOST_SYNCS)
 
     def test_scripts(self):
         redis = self.connect(Redis)
@@ -49,7 +56,7 @@ class SharedSyncs:
         def release(keys):
             replies = redis.pipeline(*(["EVAL", RELEASE, 1, key, "me"] for key in keys))
             self.assertEqual(replies, [1] * REQUESTS)
-        self.assertLessEqual(self.fewest_syncs(release, lock), MOST_SYNCS)
+        self.assertLessEqual(max(self.count_syncs(release, lock)), MOST_SYNCS)
 
     def test_the_writes_of_a_key_keep_their_order(self):
         commands = [["SET", "k", 1], ["INCR", "k"], ["SET", "k", 7, "NX"], ["DEL", "k"],
@@ -72,7 +79,7 @@ class SharedSyncs:
 class Standalone(SharedSyncs, FieldTest):
     def setUp(self):
         super().setUp()
-        self.one = self.node({"engine.wal_sync": "always"}).start().wait_ready()
+        self.one = patient(self.node({"engine.wal_sync": "always"})).start().wait_ready()
 
 
 class Raft(SharedSyncs, FieldTest):
@@ -80,7 +87,7 @@ class Raft(SharedSyncs, FieldTest):
 
     def setUp(self):
         super().setUp()
-        self.one = self.leader(self.cluster(3))
+        self.one = self.leader(self.start([patient(node) for node in self.members(3)]))
 
 
 class RaftMoves(ShardedFieldTest):

@@ -260,9 +260,12 @@ TEST_CASE("request group: a refusal of one write takes no other with it") {
 TEST_CASE("request group: reads share a barrier that is requested after all of them began") {
   SteppedNode with;
   with.apply_until_answered(with.start_put("a", "1"));
+  // Default deadlines would differ by the time between the calls.
+  Call call = with.node.call();
+  call.deadline_ns = UINT64_MAX;
   with.node.store().begin_group();
-  const auto found = with.node.start_read(with.node.call(), {"a"});
-  const auto absent = with.node.start_read(with.node.call(), {"b"});
+  const auto found = with.node.start_read(call, {"a"});
+  const auto absent = with.node.start_read(call, {"b"});
   CHECK(with.ordering.barriers.empty());
   with.node.store().submit_group();
   REQUIRE(with.ordering.barriers.size() == 1);

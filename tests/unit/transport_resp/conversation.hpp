@@ -5,6 +5,7 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstring>
 #include <string>
 #include <string_view>
@@ -21,11 +22,12 @@ class Conversation {
   explicit Conversation(Completion completion = Completion::kAtOnce)
       : store(completion),
         host(store.table()),
-        server(Context(host.table()), *store.table(), resp::RespOptions{}),
+        server(patient_context(host), *store.table(), resp::RespOptions{}),
         store_session_(*Store(store.table()).open_session("resp", "test")),
         loop(server, [] {}),
         session(loop, server.clients.add("peer", "here", 1), store_session_) {
     server.settings.output_limit = 1 << 20;
+    server.settings.script_loop_time = kPatience;
   }
 
   // Whether the session wants them or not.
@@ -72,6 +74,13 @@ class Conversation {
   resp::Server server;
 
  private:
+  // The limits in real time, which a slow machine must not reach.
+  static constexpr std::chrono::nanoseconds kPatience = std::chrono::hours(1);
+
+  static Context patient_context(FakeHost& fake) {
+    fake.node().request_timeout_ns = kPatience.count();
+    return Context(fake.table());
+  }
   void put(resp::Session& to, std::string_view& bytes) {
     const auto room = to.input_room();
     const std::size_t count = std::min(room.size(), bytes.size());

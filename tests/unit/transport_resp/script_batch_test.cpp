@@ -1,6 +1,8 @@
 // Pipelined scripts share a read and a write, and behave as if each ran after the other.
 #include <catch2/catch.hpp>
+#include <chrono>
 #include <string>
+#include <thread>
 
 #include "conversation.hpp"
 
@@ -41,6 +43,18 @@ TEST_CASE("resp scripts: after a conflict, no script takes effect before an earl
     CHECK((!with.store.get("c") || with.store.get("b")));
   } while (with.store.complete_one());
   CHECK(with.said() == ":11\r\n:1\r\n:1\r\n");
+}
+
+TEST_CASE("resp scripts: a batch that exceeds its time on the loop runs one script at a time") {
+  Conversation with;
+  with.server.settings.script_loop_time = std::chrono::nanoseconds(-1);
+  with.send(eval_incr("a") + eval_incr("b"));
+  while (with.session.in_flight() != 0) {
+    std::this_thread::yield();
+    with.settle();
+  }
+  CHECK(with.said() == ":1\r\n:1\r\n");
+  CHECK(with.store.calls() > 2);
 }
 
 TEST_CASE("resp scripts: only a refused batch is repeated") {
