@@ -60,8 +60,9 @@ class NetTransport : public Transport {
     }
     const kvh_net_limits limits = limits_.to_abi();
     const kvh_net_handler callbacks = handler();
-    const kvh_net_listen request{sizeof(request), max_threads_, detail::to_bytes(listen_),
-                                 &limits,         &callbacks,   this};
+    const kvh_net_listen request{
+        sizeof(request), max_threads_, detail::to_bytes(listen_),   &limits,
+        &callbacks,      this,         detail::to_bytes(protocols_)};
     kvh_error error = detail::make_error();
     kvh_net_listener* listener = nullptr;
     KVHOST_TRY(detail::read_status(
@@ -102,6 +103,8 @@ class NetTransport : public Transport {
   // requests of all its connections share their costs. Call it in the constructor. A loop's thread
   // must then never wait for a store call.
   void group_requests(Store store) { grouped_store_ = store; }
+  // See kvh_net_listen.protocols. Call it in the constructor.
+  void offer_protocols(std::string protocols) { protocols_ = std::move(protocols); }
   // Any thread, after start().
   void set_limits(const NetLimits& limits) {
     const kvh_net_limits raw = limits.to_abi();
@@ -192,6 +195,7 @@ class NetTransport : public Transport {
   const NetLimits limits_;
   const uint32_t max_threads_;
   std::optional<Store> grouped_store_;
+  std::string protocols_;
   std::string address_;
   std::atomic<kvh_net_listener*> listener_{nullptr};
   std::vector<std::unique_ptr<NetLoop>> loops_;

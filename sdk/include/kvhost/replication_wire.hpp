@@ -58,7 +58,8 @@ struct Outcome {
             sizeof(kvh_op_result),
             failed.data(),
             failed.size(),
-            sizeof(kvh_failed_condition)};
+            sizeof(kvh_failed_condition),
+            0};
   }
 };
 

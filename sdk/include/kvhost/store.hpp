@@ -41,13 +41,16 @@ struct Call {
   std::string_view trace;
   // For read(), open_cursor() and estimate_keys(): the past state to read. It overrides `snapshot`.
   std::optional<Moment> at{};
+  bool is_tracked = false;       // see KVH_CALL_TRACKED, and tracking.hpp
+  bool keeps_preceding = false;  // see KVH_CALL_KEEP_PRECEDING
 
   kvh_call to_abi() const {
     const uint32_t at_flag = at && at->is_time() ? KVH_CALL_AT_TIME : KVH_CALL_AT_VERSION;
     return {sizeof(kvh_call),
             space,
             static_cast<uint32_t>(read_level),
-            at ? at_flag : 0,
+            (at ? at_flag : 0) | (is_tracked ? KVH_CALL_TRACKED : 0) |
+                (keeps_preceding ? KVH_CALL_KEEP_PRECEDING : 0),
             session,
             deadline_ns,
             token,
@@ -65,6 +68,20 @@ struct EntryView {
   uint64_t version = 0;
   uint64_t expires_at_ms = 0;
   uint64_t ttl_ms = 0;  // what is left; 0 = no ttl
+  // With Call::is_tracked.
+  kvh_key_facts facts{};
+  uint64_t state_revision = 0;
+};
+
+// See KVH_IF_COMPARE. It borrows its keys and its value.
+struct Comparison {
+  std::string_view key;
+  uint16_t field = KVH_FIELD_REVISION;
+  uint16_t relation = KVH_RELATION_EQUAL;
+  int64_t number = 0;
+  std::string_view value{};  // for KVH_FIELD_VALUE
+  uint32_t flags = 0;        // KVH_COMPARE_…
+  std::string_view end{};
 };
 
 // Operations and conditions that happen together. Borrows keys and values.
@@ -76,6 +93,11 @@ class WriteRequest {
   void put_until(std::string_view key, std::string_view value, uint64_t expires_at_ms,
                  uint32_t flags = 0) {
     add(KVH_OP_PUT, flags, key, value).expires_at_ms = expires_at_ms;
+  }
+  // The key is deleted when the lease ends (lease.hpp). Needs ABI 1.2.
+  void put_leased(std::string_view key, std::string_view value, int64_t lease, uint32_t flags = 0) {
+    add(KVH_OP_PUT, flags | KVH_OP_LEASED, key, value).by = lease;
+    has_leases_ = true;
   }
   void erase(std::string_view key, uint32_t flags = 0) { add(KVH_OP_DELETE, flags, key, {}); }
   // Without `end`: to the end of the space.
@@ -99,7 +121,14 @@ class WriteRequest {
   void require_value(std::string_view key, std::string_view value) {
     require(KVH_IF_VALUE, key, 0, value);
   }
+  // Needs ABI 1.2.
+  void require(const Comparison& that) {
+    conditions_.push_back({KVH_IF_COMPARE, 0, detail::to_bytes(that.key),
+                           static_cast<uint64_t>(that.number), detail::to_bytes(that.value),
+                           that.field, that.relation, that.flags, detail::to_bytes(that.end)});
+  }
 
+  bool has_leases() const { return has_leases_; }
   std::span<const kvh_op> ops() const { return ops_; }
   std::span<const kvh_condition> conditions() const { return conditions_; }
 
@@ -109,10 +138,12 @@ class WriteRequest {
         kvh_op{type, flags, detail::to_bytes(key), detail::to_bytes(value), 0, 0, 0});
   }
   void require(uint32_t type, std::string_view key, uint64_t version, std::string_view value) {
-    conditions_.push_back({type, 0, detail::to_bytes(key), version, detail::to_bytes(value)});
+    conditions_.push_back(
+        {type, 0, detail::to_bytes(key), version, detail::to_bytes(value), 0, 0, 0, kvh_bytes{}});
   }
   std::vector<kvh_op> ops_;
   std::vector<kvh_condition> conditions_;
+  bool has_leases_ = false;
 };
 
 // What a write came to; owned.
@@ -121,6 +152,7 @@ struct WriteReply {
   uint64_t now_ms = 0;
   std::vector<kvh_op_result> items;
   std::vector<kvh_failed_condition> failed;
+  uint64_t preceding = 0;  // with Call::keeps_preceding: a snapshot that the caller must close
 };
 
 struct RangeRequest {
@@ -171,13 +203,16 @@ inline EntryView to_entry(const kvh_entry& entry) {
           to_view(entry.value),
           entry.version,
           entry.expires_at_ms,
-          entry.ttl_ms};
+          entry.ttl_ms,
+          entry.facts,
+          entry.state_revision};
 }
 
 inline WriteReply to_reply(const kvh_result& result) {
   WriteReply reply;
   reply.version = result.version;
   reply.now_ms = result.now_ms;
+  if (KVH_COVERS(&result, kvh_result, preceding)) reply.preceding = result.preceding;
   for (uint64_t i = 0; i < result.item_count; ++i) {
     reply.items.push_back(strided(result.items, result.item_stride, i));
   }
@@ -288,7 +323,7 @@ class Store {
   template <typename OnEntry, typename OnDone>
   void read(const Call& call, std::span<const std::string_view> keys, OnEntry on_entry,
             OnDone on_done) const {
-    if (!understands(call)) return on_done(refuse_past());
+    if (!understands(call)) return on_done(refuse_old_host());
     std::vector<kvh_bytes> raw;
     raw.reserve(keys.size());
     for (const auto key : keys) raw.push_back(detail::to_bytes(key));
@@ -303,6 +338,9 @@ class Store {
   // on_done(Status, WriteReply); the reply is filled on OK and on CONDITION_FAILED.
   template <typename OnDone>
   void write(const Call& call, const WriteRequest& request, OnDone on_done) const {
+    if ((request.has_leases() || call.is_tracked) && !KVH_HAS(table_, kvh_store, track)) {
+      return on_done(refuse_old_host(), WriteReply());
+    }
     struct State {
       OnDone on_done;
       WriteReply reply;
@@ -342,7 +380,7 @@ class Store {
   }
 
   Result<uint64_t> open_cursor(const Call& call, const RangeRequest& range) const {
-    if (!understands(call)) return refuse_past();
+    if (!understands(call)) return refuse_old_host();
     const kvh_call abi_call = call.to_abi();
     const kvh_range raw = range.to_abi();
     uint64_t cursor = 0;
@@ -387,7 +425,7 @@ class Store {
       return on_done(Status(StatusCode::NOT_SUPPORTED, "counting keys needs plugin ABI 1.1"),
                      KeyCount());
     }
-    if (!understands(call)) return on_done(refuse_past(), KeyCount());
+    if (!understands(call)) return on_done(refuse_old_host(), KeyCount());
     struct State {
       OnDone on_done;
       KeyCount count;
@@ -491,10 +529,12 @@ class Store {
  private:
   // An older host would mistake the moment for a snapshot.
   bool understands(const Call& call) const {
-    return !call.at || KVH_HAS(table_, kvh_store, history_floor);
+    return (!call.at || KVH_HAS(table_, kvh_store, history_floor)) &&
+           (!call.is_tracked || KVH_HAS(table_, kvh_store, track));
   }
-  static Status refuse_past() {
-    return {StatusCode::NOT_SUPPORTED, "reading the past needs plugin ABI 1.2; upgrade kvhost"};
+  static Status refuse_old_host() {
+    return {StatusCode::NOT_SUPPORTED,
+            "leases, revisions and reads of the past need plugin ABI 1.2; upgrade kvhost"};
   }
   bool has_logins() const { return KVH_HAS(table_, kvh_store, session_info); }
   template <typename OnEntry, typename OnDone, typename Start>

@@ -51,6 +51,9 @@ struct EventView {
   uint64_t previous_version = 0;
   uint64_t previous_expires_at_ms = 0;
   std::string_view previous_value{};
+  // With Call::is_tracked. A delete has only facts.revision.
+  kvh_key_facts facts{};
+  kvh_key_facts previous_facts{};
 
   Status status() const { return {code, std::string(value)}; }
   // The credit that the event has used.
@@ -111,8 +114,10 @@ class Watch {
     if (!KVH_HAS(&store_, kvh_store, watch_drain)) {
       return {StatusCode::NOT_SUPPORTED, "a watch needs plugin ABI 1.1; upgrade kvhost"};
     }
-    if (request.previous && !KVH_HAS(&store_, kvh_store, history_floor)) {
-      return {StatusCode::NOT_SUPPORTED, "previous values need plugin ABI 1.2; upgrade kvhost"};
+    if ((request.previous && !KVH_HAS(&store_, kvh_store, history_floor)) ||
+        (call.is_tracked && !KVH_HAS(&store_, kvh_store, track))) {
+      return {StatusCode::NOT_SUPPORTED,
+              "previous values and revisions need plugin ABI 1.2; upgrade kvhost"};
     }
     session_ = call.session;
     const kvh_call raw_call = call.to_abi();
@@ -128,6 +133,12 @@ class Watch {
   void add_credit(uint64_t bytes) const { store_.watch_credit(store_.self, session_, id_, bytes); }
   // Makes the watch catch up, deliver a progress mark and end with DRAINING.
   void drain() const { store_.watch_drain(store_.self, session_, id_); }
+  // Asks for a progress mark as soon as the watch has caught up. Before ABI 1.2 it comes late.
+  void request_progress() const {
+    if (KVH_HAS(&store_, kvh_store, watch_progress)) {
+      store_.watch_progress(store_.self, session_, id_);
+    }
+  }
 
  private:
   static int32_t deliver(void* self, const kvh_watch_event* events, uint64_t count,
@@ -142,13 +153,15 @@ class Watch {
                          detail::to_view(event.value), event.version, event.expires_at_ms,
                          (event.flags & KVH_EVENT_TO_END) == 0, (event.flags & KVH_EVENT_MORE) == 0,
                          static_cast<StatusCode>(event.status)});
-        if (!KVH_COVERS(&event, kvh_watch_event, previous_value)) continue;
+        if (!KVH_COVERS(&event, kvh_watch_event, previous_facts)) continue;
         EventView& view = views.back();
         view.time_ms = event.time_ms;
         view.batch_version = event.batch_version;
         view.previous_version = event.previous_version;
         view.previous_expires_at_ms = event.previous_expires_at_ms;
         view.previous_value = detail::to_view(event.previous_value);
+        view.facts = event.facts;
+        view.previous_facts = event.previous_facts;
       }
       static_cast<Watch*>(self)->on_events_(views);
       spare = std::move(views);
@@ -183,6 +196,7 @@ class BufferedWatch {
   Status open(const Call& call, const WatchRequest& request) { return watch_.open(call, request); }
   void add_credit(uint64_t bytes) const { watch_.add_credit(bytes); }
   void drain() const { watch_.drain(); }
+  void request_progress() const { watch_.request_progress(); }
   Taken take() {
     const std::lock_guard lock(mutex_);
     is_notified_ = false;

@@ -165,6 +165,8 @@ FROZEN(kvh_entry, value, 24);
 FROZEN(kvh_entry, version, 40);
 FROZEN(kvh_entry, expires_at_ms, 48);
 FROZEN(kvh_entry, ttl_ms, 56);
+FROZEN(kvh_entry, facts, 64);
+FROZEN(kvh_entry, state_revision, 96);
 
 FROZEN(kvh_entry_sink, fn, 0);
 FROZEN(kvh_entry_sink, ctx, 8);
@@ -182,6 +184,10 @@ FROZEN(kvh_condition, reserved, 4);
 FROZEN(kvh_condition, key, 8);
 FROZEN(kvh_condition, version, 24);
 FROZEN(kvh_condition, value, 32);
+FROZEN(kvh_condition, field, 48);
+FROZEN(kvh_condition, relation, 50);
+FROZEN(kvh_condition, flags, 52);
+FROZEN(kvh_condition, end, 56);
 
 FROZEN(kvh_op_result, existed, 0);
 FROZEN(kvh_op_result, reserved, 4);
@@ -202,6 +208,7 @@ FROZEN(kvh_result, item_stride, 48);
 FROZEN(kvh_result, failed, 56);
 FROZEN(kvh_result, failed_count, 64);
 FROZEN(kvh_result, failed_stride, 72);
+FROZEN(kvh_result, preceding, 80);
 
 FROZEN(kvh_result_sink, fn, 0);
 FROZEN(kvh_result_sink, ctx, 8);
@@ -250,6 +257,12 @@ FROZEN(kvh_store, now_ms, 144);
 FROZEN(kvh_store, history_floor, 240);
 FROZEN(kvh_store, group_begin, 248);
 FROZEN(kvh_store, group_submit, 256);
+FROZEN(kvh_store, lease, 264);
+FROZEN(kvh_store, snapshot_pin, 272);
+FROZEN(kvh_store, track, 280);
+FROZEN(kvh_store, tracked_from, 288);
+FROZEN(kvh_store, last_version, 296);
+FROZEN(kvh_store, watch_progress, 304);
 
 FROZEN(kvh_transport, size, 0);
 FROZEN(kvh_transport, reserved, 4);

@@ -60,5 +60,7 @@ inline constexpr const char* kErrorDetailsSection =
     "` | The node has not reached that version or time. |\n"
     "| `" KVH_REASON_SLOTS_MOVED
     "` | The shard's slots have changed since that version or time. |\n"
+    "| `" KVH_REASON_NOT_TRACKED
+    "` | The call needs a tracked key space. |\n"
     "| `" KVH_REASON_OVERFLOW
     "` | The stored value is a number, but the sum does not fit into 64 bits. |\n";

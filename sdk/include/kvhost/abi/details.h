@@ -39,6 +39,7 @@
 #define KVH_REASON_FUTURE "future"
 #define KVH_REASON_SLOTS_MOVED "slots-moved"
 #define KVH_REASON_OVERFLOW "overflow"
+#define KVH_REASON_NOT_TRACKED "not-tracked"
 
 /* Returns the complete name and value pairs of `error`, which may be null or of an older ABI. */
 static inline kvh_bytes kvh_error_details(const kvh_error* error) {

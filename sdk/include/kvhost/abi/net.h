@@ -113,6 +113,9 @@ typedef struct kvh_net_listen {
   const kvh_net_limits* limits;   /* copied */
   const kvh_net_handler* handler; /* copied */
   void* self;                     /* for the handler */
+  /* Since ABI 1.2. The application protocols (ALPN) that TLS offers, most preferred first and
+   * separated by commas, such as "h2,http/1.1". Copied. */
+  kvh_bytes protocols;
 } kvh_net_listen;
 
 /* The transport keeps its task alive, and does not post it again, until `run` is called. */

@@ -18,6 +18,16 @@ extern "C" {
 #define KVH_LOOKUP_ABSENT 0u
 #define KVH_LOOKUP_FOUND 1u
 
+/* What a tracked key space knows about a key. A revision is the last version of a batch. Without
+ * tracking, or for a key that predates it, both revisions are the key's version and it has one
+ * change. All are 0 for an absent key. Since ABI 1.2; this struct does not grow. */
+typedef struct kvh_key_facts {
+  uint64_t revision; /* of the last put */
+  uint64_t created;  /* the revision of the first put since the key was absent */
+  uint64_t changes;  /* the number of puts since then */
+  int64_t lease;     /* 0 = none */
+} kvh_key_facts;
+
 typedef struct kvh_entry {
   uint32_t size;
   uint32_t lookup; /* KVH_LOOKUP_… */
@@ -26,6 +36,9 @@ typedef struct kvh_entry {
   uint64_t version;
   uint64_t expires_at_ms; /* absolute, Unix; 0 = never */
   uint64_t ttl_ms;        /* what is left by the node's log time; 0 = no ttl */
+  /* The rest is since ABI 1.2, and is 0 without KVH_CALL_TRACKED. */
+  kvh_key_facts facts;
+  uint64_t state_revision; /* of the state that was read */
 } kvh_entry;
 
 /* `count` entries in the order asked for; borrowed until fn returns. A return other than 0 asks for no
@@ -47,6 +60,10 @@ typedef struct kvh_entry_sink {
 #define KVH_OP_WANT_EXISTED 1u /* result tells whether the key was there: costs a read */
 #define KVH_OP_KEEP_TTL 2u     /* put keeps the ttl of the record that it replaces */
 #define KVH_OP_TO_END 4u       /* delete_range without an end: to the end of the space */
+/* The put attaches its key to the lease `by`, until the key is written again. If that lease does
+ * not exist, the batch fails with KVH_KEY_ABSENT. Set it only if the store has the slot `lease`.
+ * Since ABI 1.2. */
+#define KVH_OP_LEASED 8u
 
 /* Added to kvh_op.flags or kvh_condition.type: that key lies in this space instead of the call's, so
  * that one batch may span spaces. */
@@ -65,13 +82,34 @@ typedef struct kvh_op {
   kvh_bytes value;       /* delete_range: end, exclusive */
   uint64_t ttl_ms;       /* put: 0 = none */
   uint64_t expires_at_ms; /* put: absolute, Unix, instead of ttl_ms; 0 = none */
-  int64_t by;            /* increment */
+  int64_t by;            /* increment; put with KVH_OP_LEASED */
 } kvh_op;
 
 #define KVH_IF_ABSENT 1u
 #define KVH_IF_PRESENT 2u
 #define KVH_IF_VERSION 3u
 #define KVH_IF_VALUE 4u
+/* Holds if the key's `field` is in the `relation` to `version`, or to `value` for KVH_FIELD_VALUE.
+ * Numbers compare as signed. An absent key has the facts 0, and no relation holds for its value.
+ * Since ABI 1.2. */
+#define KVH_IF_COMPARE 5u
+
+#define KVH_FIELD_REVISION 0u
+#define KVH_FIELD_CREATED 1u
+#define KVH_FIELD_CHANGES 2u
+#define KVH_FIELD_LEASE 3u
+#define KVH_FIELD_VALUE 4u
+
+#define KVH_RELATION_EQUAL 0u
+#define KVH_RELATION_NOT_EQUAL 1u
+#define KVH_RELATION_LESS 2u
+#define KVH_RELATION_GREATER 3u
+
+#define KVH_COMPARE_NEGATED 1u /* the condition holds exactly if the comparison does not */
+/* The comparison must hold for every key from `key` up to `end`, or up to the end of the space. A
+ * range without keys counts as one absent key. All other writes wait while the range is read. */
+#define KVH_COMPARE_RANGE 2u
+#define KVH_COMPARE_TO_END 4u
 
 typedef struct kvh_condition {
   uint32_t type; /* KVH_IF_…, perhaps with KVH_IN_SPACE */
@@ -79,6 +117,11 @@ typedef struct kvh_condition {
   kvh_bytes key;
   uint64_t version;
   kvh_bytes value;
+  /* The rest is since ABI 1.2, for KVH_IF_COMPARE. */
+  uint16_t field;    /* KVH_FIELD_… */
+  uint16_t relation; /* KVH_RELATION_… */
+  uint32_t flags;    /* KVH_COMPARE_… */
+  kvh_bytes end;     /* exclusive */
 } kvh_condition;
 
 typedef struct kvh_op_result {
@@ -105,6 +148,9 @@ typedef struct kvh_result {
   const kvh_failed_condition* failed; /* with KVH_CONDITION_FAILED */
   uint64_t failed_count;
   uint64_t failed_stride;
+  /* Since ABI 1.2. With KVH_CALL_KEEP_PRECEDING, the snapshot. It is 0 if this node never had that
+   * state, because it caught up from a checkpoint. */
+  uint64_t preceding;
 } kvh_result;
 
 typedef struct kvh_result_sink {
@@ -194,6 +240,9 @@ typedef struct kvh_watch_event {
   uint64_t previous_version;
   uint64_t previous_expires_at_ms;
   kvh_bytes previous_value;
+  /* With KVH_CALL_TRACKED. A delete has only `revision`. */
+  kvh_key_facts facts;
+  kvh_key_facts previous_facts;
 } kvh_watch_event;
 /* Called on a thread of the host, one call at a time, and must not block. The events are borrowed.
  * A return other than 0 ends the watch with that status code. */
@@ -201,6 +250,53 @@ typedef struct kvh_watch_sink {
   int32_t (*fn)(void* ctx, const kvh_watch_event* events, uint64_t count, uint64_t stride) KVH_NOEXCEPT;
   void* ctx;
 } kvh_watch_sink;
+
+/* ---- leases. Since ABI 1.2. A lease ends when it is revoked, or has not been renewed for its TTL.
+ * Its keys are then deleted. A change of the leader restarts the time of all leases. */
+#define KVH_LEASE_GRANT 1u  /* KVH_CONFLICT if the id is in use */
+#define KVH_LEASE_RENEW 2u  /* restarts its time */
+#define KVH_LEASE_REVOKE 3u /* needs write access to its keys, and completes after their deletion */
+#define KVH_LEASE_DESCRIBE 4u
+#define KVH_LEASE_DESCRIBE_KEYS 5u /* also lists its keys, and needs read access to them */
+#define KVH_LEASE_LIST 6u          /* calls the sink for each lease; needs KVH_RIGHT_MONITOR */
+
+#define KVH_LEASE_MIN_TTL_MS 1000u
+#define KVH_LEASE_MAX_TTL_MS UINT64_C(9000000000000)
+
+typedef struct kvh_lease_request {
+  uint32_t size;
+  uint32_t action; /* KVH_LEASE_… */
+  int64_t id;      /* grant: 0 picks a positive id below 2^53 */
+  uint64_t ttl_ms; /* grant */
+} kvh_lease_request;
+
+/* This struct does not grow. */
+typedef struct kvh_lease_key {
+  uint32_t space;
+  uint32_t reserved;
+  kvh_bytes key;
+} kvh_lease_key;
+
+typedef struct kvh_lease {
+  uint32_t size;
+  uint32_t reserved;
+  int64_t id;
+  uint64_t ttl_ms;
+  uint64_t remaining_ms; /* 0 if it is overdue or revoked */
+  const kvh_lease_key* keys;
+  uint64_t key_count;
+} kvh_lease;
+/* The lease is borrowed until fn returns. */
+typedef struct kvh_lease_sink {
+  void (*fn)(void* ctx, const kvh_lease* lease) KVH_NOEXCEPT;
+  void* ctx;
+} kvh_lease_sink;
+
+/* Since ABI 1.2. Receives a snapshot and the version of its state. */
+typedef struct kvh_snapshot_sink {
+  void (*fn)(void* ctx, uint64_t snapshot, uint64_t version) KVH_NOEXCEPT;
+  void* ctx;
+} kvh_snapshot_sink;
 
 struct kvh_shard;
 
@@ -327,6 +423,31 @@ typedef struct kvh_store {
   void (*group_begin)(void* self) KVH_NOEXCEPT;
   /* Since ABI 1.2. Starts the calls of this thread's group, if it has one, and ends the group. */
   void (*group_submit)(void* self) KVH_NOEXCEPT;
+
+  /* The rest is since ABI 1.2. */
+
+  /* Fails with KVH_KEY_ABSENT if the lease does not exist or has ended, and with KVH_NOT_SUPPORTED
+   * on a sharded node. It ignores the call's space and request id. */
+  int32_t (*lease)(void* self, const kvh_call* call, const kvh_lease_request* request,
+                   kvh_lease_sink sink, kvh_done done, kvh_error* error) KVH_NOEXCEPT;
+  /* Like snapshot_open, but it pins the state that a read with this call would see: it waits for
+   * the read level, and can pin a past state. The snapshot does not count against the session's
+   * limit, so close it as soon as the client's request is answered. */
+  int32_t (*snapshot_pin)(void* self, const kvh_call* call, kvh_snapshot_sink sink, kvh_done done,
+                          kvh_error* error) KVH_NOEXCEPT;
+  /* Makes call->space a tracked space on all members, if it is not one yet, and raises the oldest
+   * revision that tracked calls may name to `from`. It completes when this node has applied that.
+   * With `from` 0 the session may be KVH_NO_CLIENT. A client needs write access to the whole space.
+   * KVH_COMPACTED if `from` does not raise anything, KVH_INVALID_ARGUMENT with the reason `future`
+   * if it is ahead of the data, and KVH_NOT_SUPPORTED on a sharded node. */
+  int32_t (*track)(void* self, const kvh_call* call, uint64_t from, kvh_done done,
+                   kvh_error* error) KVH_NOEXCEPT;
+  /* The oldest revision of the space that tracked calls may name, or 0 if it is not tracked. */
+  uint64_t (*tracked_from)(void* self, uint32_t space) KVH_NOEXCEPT;
+  /* The newest version that this node has applied. It is the revision of its newest state. */
+  uint64_t (*last_version)(void* self) KVH_NOEXCEPT;
+  /* Makes the watch deliver a progress mark as soon as it has caught up with last_version. */
+  void (*watch_progress)(void* self, uint64_t session, uint64_t watch) KVH_NOEXCEPT;
 } kvh_store;
 
 #ifdef __cplusplus

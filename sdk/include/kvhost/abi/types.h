@@ -98,6 +98,20 @@ typedef struct kvh_bytes_sink {
  * only if the store has history_floor. Since ABI 1.2. */
 #define KVH_CALL_AT_VERSION 2u
 #define KVH_CALL_AT_TIME 4u
+/* The call works with revisions and the facts of keys (kvh_key_facts). Set it only if the store has
+ * the slot `track`. It fails with KVH_NOT_SUPPORTED and the reason `not-tracked` if its space is not
+ * tracked. Since ABI 1.2.
+ *   - Entries and events carry facts, and estimate_keys counts exactly, in the call's snapshot.
+ *   - A version to read at is rounded down to a revision. It fails with KVH_COMPACTED below
+ *     tracked_from, and so does a watch that would deliver an older revision.
+ *   - A watch delivers the whole batches whose revisions are above from_version. It delivers one
+ *     delete for each key that existed, and no range deletes. It needs a [history] retention.
+ *   - A write's kvh_result.version is its revision. */
+#define KVH_CALL_TRACKED 8u
+/* The write completes when this node has applied it, and its result has a snapshot of the state that
+ * its conditions saw. This includes KVH_CONDITION_FAILED. Close it like one from snapshot_pin. It
+ * needs KVH_CALL_TRACKED and a [history] retention. Since ABI 1.2. */
+#define KVH_CALL_KEEP_PRECEDING 16u
 
 /* The circumstances of one request. */
 typedef struct kvh_call {

@@ -98,6 +98,8 @@ class FakeWatches {
             0,
             0,
             0,
+            {},
+            {},
             {}};
   }
   void send(uint64_t id, const std::vector<kvh_watch_event>& events) {
