@@ -103,6 +103,11 @@ void CrashFileSystem::set_crash_after(uint64_t call, uint64_t seed) {
   fatal_seed_ = seed;
 }
 
+void CrashFileSystem::halt() {
+  MutexLock lock(mutex_);
+  dead_ = true;
+}
+
 bool CrashFileSystem::is_dead() const {
   MutexLock lock(mutex_);
   return dead_;

@@ -28,6 +28,9 @@ class CrashFileSystem final : public FileSystem {
   // now on: it and all later ones fail until crash(). Whether the fatal call still took effect is
   // left open: drawn from `seed`, never with seed 0. 0 calls: no such plan.
   void set_crash_after(uint64_t call, uint64_t seed = 0);
+  // The machine dies now. Do this before a crash() or kill_process() under running threads, and end
+  // them in between, or their calls would reach the restarted machine.
+  void halt();
   // True when the plan above has come true.
   bool is_dead() const;
   // Changing and syncing calls so far.

@@ -47,14 +47,19 @@ class Story {
     open();
   }
   void crash(const PowerCut& cut = {}) {
+    halt();
     disk.crash(cut);
-    engine_.reset();
     open();
   }
   void kill() {
+    halt();
     disk.kill_process();
-    engine_.reset();
     open();
+  }
+  // Ends the engine without letting it write anything more.
+  void halt() {
+    disk.halt();
+    engine_.reset();
   }
   void shut() { engine_.reset(); }
 

@@ -141,8 +141,8 @@ TEST_CASE("power fails at the n-th call of each operation, for every n") {
       std::vector<std::string> written;
       static_cast<void>(operation.run(story, written));
       const bool has_died = story.disk.is_dead();
+      story.halt();
       story.disk.crash({nth % 2 == 0, nth});
-      story.shut();
       // And once more, while it recovers.
       story.disk.set_crash_after(1 + nth % 20, nth);
       static_cast<void>(story.try_open());

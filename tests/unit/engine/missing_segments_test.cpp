@@ -16,8 +16,8 @@ TEST_CASE("deleted newest WAL segments are noticed, and repair is the way out") 
   Story story(options);
   for (int i = 0; i < 300; ++i) story.put("key" + std::to_string(i), std::string(1000, 'v'));
   REQUIRE(story.engine().sync_wal());
+  story.halt();
   is_power_cut ? story.disk.crash({}) : story.disk.kill_process();
-  story.shut();
   REQUIRE(verify_database(story.disk, "db").value().is_whole());
 
   const auto numbers = segment_numbers(story.disk.list("db/wal").value());
@@ -45,8 +45,8 @@ TEST_CASE("a WAL that lacks its marker too is missed by verify and by repair") {
   Story story(small_options());
   for (const char* key : {"first", "second"}) {
     story.put(key, "v");
+    story.halt();
     story.disk.kill_process();
-    story.shut();
     if (*key == 'f') story.open();
   }
   const std::vector<std::string> names = story.disk.list("db/wal").value();

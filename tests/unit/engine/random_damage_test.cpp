@@ -104,8 +104,8 @@ TEST_CASE("a start that is refused removes nothing that a repair needs") {
   for (int i = 0; i < 200; ++i) story.put("k" + std::to_string(i), std::string(1000, 'v'));
   story.flush();
   REQUIRE(story.engine().wait_until_idle().is_ok());
+  story.halt();
   story.disk.kill_process();
-  story.shut();
   const std::vector<std::string> tables = *story.disk.list("db/tables");
   REQUIRE_FALSE(tables.empty());
   const std::vector<std::string> names = *story.disk.list("db");

@@ -146,8 +146,8 @@ TEST_CASE("a log that is missing or cut short is damage, be it the only trace of
   Story story;
   for (int i = 0; i < 20; ++i) story.put("k" + std::to_string(i), std::string(500, 'v'));
   if (is_clean_end) REQUIRE(story.engine().close().is_ok());
-  if (!is_clean_end) story.disk.kill_process();
-  story.shut();
+  story.halt();
+  story.disk.kill_process();
   SECTION("missing") { REQUIRE(story.disk.remove("db/wal/000001.log").is_ok()); }
   SECTION("cut short") { REQUIRE(story.disk.truncate("db/wal/000001.log", 9000).is_ok()); }
   const auto opened = story.try_open();
@@ -160,8 +160,8 @@ TEST_CASE("after a kill any damage to what was acknowledged is found, be it the 
   for (int damaged = 0; damaged < 6; ++damaged) {
     Story story;
     for (int i = 0; i < 6; ++i) story.put("k" + std::to_string(i), "value" + std::to_string(i));
+    story.halt();
     story.disk.kill_process();
-    story.shut();
     std::string log(64 << 10, '\0');
     REQUIRE((*story.disk.open_for_reading("db/wal/000001.log"))->read_at(0, log).has_value());
     const std::size_t at = log.find("value" + std::to_string(damaged));

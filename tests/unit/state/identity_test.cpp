@@ -118,6 +118,8 @@ TEST_CASE("identity: empty members derive it from their cluster, also after a cr
   const DatabaseIdentity shared = one.engine->identity();
   CHECK(two.engine->identity() == shared);
   CHECK(outsider.engine->identity().id != shared.id);
+  two.disk.halt();
+  two.engine.reset();
   two.disk.crash({});
   two.open();
   REQUIRE(apply_nothing(two, 7));
