@@ -82,6 +82,9 @@ class ModelState {
         return (record ? record->version : 0) == condition.version;
       case ConditionType::kValue:
         return record && record->value == condition.value;
+      case ConditionType::kCompare:
+      case ConditionType::kTracked:
+        break;
     }
     return false;
   }
@@ -118,6 +121,9 @@ class ModelState {
         if (old != nullptr)
           records_[key] = {old->value, result.version, expiry(op.expiry, old, now_ms)};
         return true;
+      case OpType::kEraseVersion:
+      case OpType::kTrack:
+        break;
     }
     return false;
   }

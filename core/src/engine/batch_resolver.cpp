@@ -24,9 +24,6 @@ constexpr std::size_t kWindow = 64;
 constexpr std::size_t kShortestOp = 4;
 // A buffer that one huge batch has blown up is not kept.
 constexpr std::size_t kKeptBuffer = std::size_t{8} << 20;
-// A batch whose expiry changes copy more than this is refused. Replicas must agree on the outcome,
-// so the limit is not an option. It is above the largest value and below the largest WAL record.
-constexpr uint64_t kMostBytesWithCopies = uint64_t{576} << 20;
 
 uint64_t saturating_add(uint64_t a, uint64_t b) {
   return a > std::numeric_limits<uint64_t>::max() - b ? std::numeric_limits<uint64_t>::max()
@@ -85,6 +82,8 @@ void BatchResolver::begin_group(SequenceNumber first, bool memory_only) {
   memory_only_ = memory_only;
   needs_disk_ = false;
   counts_ = {};
+  tracked_mask_ = tracked_.mask();
+  changed_tracking_.reset();
   if (tracks_pending_) pending_.clear();
   tracks_pending_ = false;
 }
@@ -117,6 +116,8 @@ Result<WriteResult> BatchResolver::resolve(std::string_view batch, uint64_t now_
   now_ms_ = now_ms;
   batch_bytes_ = batch.size();
   forget_ahead();
+  side_.clear();
+  reports_revision_ = false;
   WriteResult result;
   result.ops.reserve(most_ops(header.ops, batch));
   result.now_ms = now_ms;
@@ -150,6 +151,8 @@ Result<WriteResult> BatchResolver::resolve(std::string_view batch, uint64_t now_
     if (failure.is_ok()) failure = carry_out(*reader.op(), result);
     if (!failure || !result.outcome) break;
   }
+  const SequenceNumber last_op = next_sequence_ - 1;
+  if (side_.size() != 0 && failure && result.outcome) failure = encode_side_effects(result.outcome);
   if (!failure || !result.outcome || encoder_.effects() == 0) {
     next_sequence_ = unraised;
     counts_ = counts_before;
@@ -162,8 +165,16 @@ Result<WriteResult> BatchResolver::resolve(std::string_view batch, uint64_t now_
   extents_.push_back({encoder_.start(), buffer_.size() - encoder_.start(), first});
   KVHOST_ASSERT(buffer_.size() <= expected_bytes_,
                 "a write group is larger than the space reserved for it");
-  result.version = next_sequence_ - 1;
+  result.version = reports_revision_ ? next_sequence_ - 1 : last_op;
   return result;
+}
+
+void BatchResolver::grow(std::size_t bytes) {
+  expected_bytes_ += bytes;
+  if (expected_bytes_ <= buffer_.capacity()) return;
+  if (tracks_pending_) pending_.clear();
+  tracks_pending_ = false;
+  buffer_.reserve(std::max(expected_bytes_, 2 * buffer_.capacity()));
 }
 
 void BatchResolver::abandon() {
@@ -203,8 +214,12 @@ Result<GetResult> BatchResolver::published(std::string_view engine_key) {
   }
   KVHOST_TRY_ASSIGN(GetResult found, reader_.latest(engine_key, now_ms_, memory_only_));
   if (found.outcome != Lookup::kNeedsDisk) return found;
+  return refuse_disk();
+}
+
+Status BatchResolver::refuse_disk() {
   needs_disk_ = true;
-  return Status(StatusCode::INTERNAL, "the batch cannot be executed without reading from disk");
+  return {StatusCode::INTERNAL, "the batch cannot be executed without reading from disk"};
 }
 
 // Collects the effects of the group so far, the current batch's included.
@@ -280,7 +295,10 @@ Status BatchResolver::judge_conditions(std::string_view batch, WriteResult& resu
     if (!reader.condition()) continue;
     const BatchCondition& condition = *reader.condition();
     KVHOST_TRY(check_size("a key", condition.key.size(), limits_.key));
-    KVHOST_TRY_ASSIGN(const auto record, current(condition.space, condition.key));
+    GetResult record;
+    if (condition.type != ConditionType::kTracked && !condition.comparison.is_range) {
+      KVHOST_TRY_ASSIGN(record, current(condition.space, condition.key));
+    }
     bool holds = false;
     switch (condition.type) {
       case ConditionType::kAbsent:
@@ -300,6 +318,19 @@ Status BatchResolver::judge_conditions(std::string_view batch, WriteResult& resu
         floor = std::max(floor, condition.version);
         holds = true;
         break;
+      case ConditionType::kCompare: {
+        const Comparison& how = condition.comparison;
+        KVHOST_TRY_ASSIGN(holds, how.is_range ? compare_range(condition)
+                                              : compare_key(condition, condition.key, record));
+        holds = holds != how.is_negated;
+        break;
+      }
+      case ConditionType::kTracked:
+        holds = reports_revision_ = true;
+        if (is_tracked(condition.space)) break;
+        result.failed.clear();
+        result.outcome = not_tracked_error(condition.space);
+        return Status::ok();
     }
     if (!holds) result.failed.push_back({index, record.version});
     ++index;
@@ -318,9 +349,24 @@ Status BatchResolver::carry_out(const BatchOp& op, WriteResult& result) {
   op_result.version = next_sequence_;
   const std::size_t start = buffer_.size();
   counts_.user_bytes += op.key.size() + op.value.size();
+  const bool has_side_effects = op.lease != 0 || is_tracked(op.space);
+  SideEffects::Previous previous;
+  if (has_side_effects) {
+    if (op.lease != 0) KVHOST_TRY(check_lease(op.lease, result.outcome));
+    if (!result.outcome) return Status::ok();
+    if (is_tracked(op.space)) {
+      KVHOST_TRY_ASSIGN(previous, previous_of(op));
+    }
+  }
   switch (op.type) {
     case OpType::kPut:
       KVHOST_TRY(put(op, result));
+      break;
+    case OpType::kEraseVersion:
+      KVHOST_TRY(erase_version(op, op_result));
+      break;
+    case OpType::kTrack:
+      result.outcome = track(op);
       break;
     case OpType::kDelete:
       KVHOST_TRY(erase(op, op_result));
@@ -336,6 +382,7 @@ Status BatchResolver::carry_out(const BatchOp& op, WriteResult& result) {
       break;
   }
   if (!result.outcome) return Status::ok();
+  if (has_side_effects) note_side_effects(op, start, previous);
   note_last_effect(start);
   return Status::ok();
 }
@@ -433,12 +480,7 @@ Status BatchResolver::expire(const BatchOp& op, OpResult& result, Status& outcom
   if (!extents_.empty() && buffer_.size() > limits_.batch) {
     return {StatusCode::OVERLOADED, "too many large values are being rewritten with a new TTL"};
   }
-  expected_bytes_ += value.size();
-  if (expected_bytes_ > buffer_.capacity()) {
-    if (tracks_pending_) pending_.clear();
-    tracks_pending_ = false;
-    buffer_.reserve(std::max(expected_bytes_, 2 * buffer_.capacity()));
-  }
+  grow(value.size());
   encoder_.put(op.space, op.key, value, expiry_time(op.expiry, old.expires_at_ms));
   ++counts_.puts;
   return Status::ok();

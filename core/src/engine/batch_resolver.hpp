@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -19,6 +20,8 @@
 
 #include "engine/latest_reader.hpp"
 #include "engine/pending_effects.hpp"
+#include "engine/side_effects.hpp"
+#include "engine/tracked_spaces.hpp"
 #include "format/log_batch.hpp"
 #include "kvhost/engine/engine.hpp"
 
@@ -40,7 +43,8 @@ struct SizeLimits {
 
 class BatchResolver {
  public:
-  BatchResolver(LatestReader& reader, SizeLimits limits) : reader_(reader), limits_(limits) {}
+  BatchResolver(LatestReader& reader, TrackedSpaces& tracked, SizeLimits limits)
+      : reader_(reader), tracked_(tracked), limits_(limits) {}
 
   // Begins a group whose first effect gets the number `first`. `memory_only`: a batch for which
   // the disk had to be read fails, and needs_disk() says so.
@@ -54,6 +58,8 @@ class BatchResolver {
 
   // The payload of each batch that has effects, in order.
   std::span<const std::string_view> payloads();
+  // Call it when the payloads have become visible.
+  void publish_tracking() noexcept;
   // Frees a large buffer, which invalidates the payloads.
   void release_payloads();
   // The number that the next effect gets.
@@ -62,6 +68,11 @@ class BatchResolver {
   bool needs_disk() const { return needs_disk_; }
 
  private:
+  // A batch whose expiry changes or side records copy more than this is refused. Replicas must
+  // agree on the outcome, so the limit is not an option. It is above the largest value and below
+  // the largest WAL record.
+  static constexpr uint64_t kMostBytesWithCopies = uint64_t{576} << 20;
+
   struct Extent {
     std::size_t start;
     std::size_t size;
@@ -75,6 +86,7 @@ class BatchResolver {
   Result<GetResult> published(std::string_view engine_key);
   void read_ahead(WriteBatch::Reader reader);
   void forget_ahead();
+  Status refuse_disk();
   Status judge_conditions(std::string_view batch, WriteResult& result, uint64_t& floor);
   Status carry_out(const BatchOp& op, WriteResult& result);
   Status put(const BatchOp& op, WriteResult& result);
@@ -86,8 +98,29 @@ class BatchResolver {
   void note_last_effect(std::size_t start);
   void catch_up();
   void abandon();
+  // Reserves more than expect() has foreseen. Views into the buffer may become invalid.
+  void grow(std::size_t bytes);
+
+  // Leases and tracked spaces (batch_resolver_tracking.cpp).
+  bool is_tracked(uint32_t space) const {
+    return tracked_mask_ != 0 && space < kTrackableSpaces && (tracked_mask_ >> space & 1) != 0;
+  }
+  Result<kvh_key_facts> facts_of(uint32_t space, std::string_view key, const GetResult& record);
+  Result<SideEffects::Previous> previous_of(const BatchOp& op);
+  Result<bool> compare_key(const BatchCondition& condition, std::string_view key,
+                           const GetResult& record);
+  Result<bool> compare_range(const BatchCondition& condition);
+  Status check_lease(int64_t lease, Status& outcome);
+  Status erase_version(const BatchOp& op, OpResult& result);
+  // Returns the batch's outcome.
+  Status track(const BatchOp& op);
+  // The operation's effect begins at `start`.
+  void note_side_effects(const BatchOp& op, std::size_t start,
+                         const SideEffects::Previous& previous);
+  Status encode_side_effects(Status& outcome);
 
   LatestReader& reader_;
+  TrackedSpaces& tracked_;
   const SizeLimits limits_;
 
   std::string buffer_;
@@ -103,6 +136,12 @@ class BatchResolver {
   bool memory_only_ = false;
   bool needs_disk_ = false;
   OperationCounts counts_;
+
+  // As the group's batches so far have left it.
+  uint32_t tracked_mask_ = 0;
+  std::optional<TrackingRecord> changed_tracking_;
+  SideEffects side_;
+  bool reports_revision_ = false;
 
   // Filled from the first read of a group on; a group of blind writes never pays for it.
   PendingEffects pending_;

@@ -152,7 +152,7 @@ std::vector<SequenceNumber> EngineImpl::live_snapshots() { return snapshots_->he
 uint64_t EngineImpl::durable_log_time_ms() {
   // The own log holds resolved effects: nothing in it is judged again, so time may run ahead of it.
   // A strategy's batches are judged again when they are replayed, with their own times.
-  return has_log() ? log_time_.now() : versions_->state().log_time_ms;
+  return reclaim_time_ms(has_log() ? log_time_.now() : versions_->state().log_time_ms);
 }
 
 uint64_t EngineImpl::write_bytes_per_second() {

@@ -131,9 +131,10 @@ Status EngineImpl::drop_hidden_tables(SequenceNumber oldest_reader) {
 }
 
 // A job reads the floor before the snapshots, so it sees either a lower floor or this snapshot.
-Result<std::unique_ptr<Snapshot>> EngineImpl::pin_past(SequenceNumber sequence, Moment asked) {
-  std::unique_ptr<Snapshot> snapshot = snapshots_->acquire_at(sequence);
-  if (sequence >= history_->floor()) return snapshot;
+Result<std::unique_ptr<Snapshot>> EngineImpl::pin_past(SequenceNumber sequence, uint64_t time_ms,
+                                                       Moment asked) {
+  std::unique_ptr<Snapshot> snapshot = snapshots_->acquire_at(sequence, time_ms);
+  if (sequence >= std::min(history_->floor(), snapshots_->held_floor())) return snapshot;
   const HistoryStatistics history = history_->statistics();
   return below_floor_error(asked, history.floor_version, history.floor_ms);
 }
@@ -145,24 +146,59 @@ Result<std::unique_ptr<Snapshot>> EngineImpl::snapshot_at(Moment moment) {
   const uint64_t present = moment.is_time() ? now_ms() : last_sequence();
   if (moment.value > present) return future_error(moment, present);
   return or_out_of_memory([&]() -> Result<std::unique_ptr<Snapshot>> {
-    KVHOST_TRY_ASSIGN(const uint64_t sequence, history_->resolve(moment, last_sequence()));
-    return pin_past(sequence, moment);
+    KVHOST_TRY_ASSIGN(const auto state, history_->resolve(moment, last_sequence()));
+    return pin_past(state.version, moment.is_time() ? moment.value : state.time_ms, moment);
   });
 }
 
-Result<std::unique_ptr<Snapshot>> EngineImpl::snapshot_before(uint64_t version) {
+Result<std::unique_ptr<Snapshot>> EngineImpl::snapshot_before(uint64_t version, uint64_t time_ms) {
   if (!is_open_.load(std::memory_order_acquire)) return refuse_closed();
   if (history_ == nullptr) return no_history();
-  if (version > last_sequence()) return future_error(Moment::of_version(version), last_sequence());
-  const SequenceNumber sequence = std::max<uint64_t>(version, 1) - 1;
-  return or_out_of_memory([&] { return pin_past(sequence, Moment::of_version(sequence)); });
+  const Moment state = Moment::of_version(std::max<uint64_t>(version, 1) - 1);
+  if (state.value > last_sequence()) return future_error(state, last_sequence());
+  return or_out_of_memory([&] { return pin_past(state.value, time_ms, state); });
+}
+
+Result<std::unique_ptr<Snapshot>> EngineImpl::hold_floor() {
+  if (!is_open_.load(std::memory_order_acquire)) return refuse_closed();
+  if (history_ == nullptr) return no_history();
+  return snapshots_->hold_floor(visible_);
+}
+
+Status EngineImpl::load_tracking() {
+  KVHOST_TRY_ASSIGN(const auto rows, reads_->latest_rows({kTrackingSpace, {}, {}}, 0));
+  rows->seek_to_first();
+  if (!rows->valid()) return rows->status();
+  KVHOST_TRY_ASSIGN(const TrackingRecord record, TrackingRecord::decode(rows->value()));
+  tracked_.publish(record);
+  return {};
+}
+
+uint64_t EngineImpl::expiry_time_ms(const ReadOptions& options, uint32_t space) const {
+  const uint64_t then_ms = options.snapshot != nullptr ? options.snapshot->time_ms() : 0;
+  return then_ms != 0 && tracked_.from(space) != 0 ? then_ms : options.now_ms;
+}
+
+// The past states of a tracked space show keys that have expired since. A policy must not count on
+// garbage that a job would keep, so one time applies to all spaces.
+uint64_t EngineImpl::reclaim_time_ms(uint64_t now_ms) {
+  if (history_ == nullptr || tracked_.mask() == 0) return now_ms;
+  const HistoryStatistics history = history_->statistics();
+  const auto retention_ms = static_cast<uint64_t>(options_.history_retention.count());
+  // On an idle node, the floor has reached the last write and its time does not advance.
+  const bool is_idle = history.floor_version >= last_sequence();
+  const uint64_t idle_ms = is_idle ? now_ms - std::min(now_ms, retention_ms) : 0;
+  return std::min(now_ms, std::max(history.floor_ms, idle_ms));
 }
 
 Result<KeyEstimate> EngineImpl::estimate_keys_in(const Snapshot& state, const Range& range) {
   const EngineUse in_use = use();
   if (!in_use) return refuse_closed();
   return or_out_of_memory([&] {
-    return estimate_live_keys(super_versions_.share(), *tables_, range, state.sequence(), now_ms());
+    ReadOptions options{&state};
+    options.now_ms = now_ms();
+    return estimate_live_keys(super_versions_.share(), *tables_, range, state.sequence(),
+                              expiry_time_ms(options, range.space));
   });
 }
 

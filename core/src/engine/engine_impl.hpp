@@ -80,7 +80,9 @@ class EngineImpl final : public Engine, private CompactionHost {
   Status close() override;
 
   Result<std::unique_ptr<Snapshot>> snapshot_at(Moment moment) override;
-  Result<std::unique_ptr<Snapshot>> snapshot_before(uint64_t version) override;
+  Result<std::unique_ptr<Snapshot>> snapshot_before(uint64_t version, uint64_t time_ms) override;
+  Result<std::unique_ptr<Snapshot>> hold_floor() override;
+  uint64_t tracked_from(uint32_t space) override { return tracked_.from(space); }
   Result<KeyEstimate> estimate_keys_in(const Snapshot& state, const Range& range) override;
   Status read_history(uint64_t version, ChangeHistory::Page& page) override;
   Result<ClosedHistory> closed_history(bool up_to_now) override;
@@ -112,7 +114,13 @@ class EngineImpl final : public Engine, private CompactionHost {
   bool record_floor();
   void follow_floor();
   Status drop_hidden_tables(SequenceNumber oldest_reader);
-  Result<std::unique_ptr<Snapshot>> pin_past(SequenceNumber sequence, Moment asked);
+  Result<std::unique_ptr<Snapshot>> pin_past(SequenceNumber sequence, uint64_t time_ms,
+                                             Moment asked);
+  Status load_tracking();
+  // The time by which a read of `space` decides expiry, or 0 for the present.
+  uint64_t expiry_time_ms(const ReadOptions& options, uint32_t space) const;
+  // The time by which compactions may decide expiry, if they would otherwise use `now_ms`.
+  uint64_t reclaim_time_ms(uint64_t now_ms);
 
   // Leading the writes (engine_write.cpp). The caller leads: serves one group and hands the lead
   // on. True when `mine` was in it.
@@ -170,6 +178,7 @@ class EngineImpl final : public Engine, private CompactionHost {
   LogTime log_time_;
   std::atomic<SequenceNumber> visible_{0};
   const std::shared_ptr<SnapshotList> snapshots_ = std::make_shared<SnapshotList>();
+  TrackedSpaces tracked_;
   SuperVersions super_versions_;
   WriteQueue queue_;
   WriteController controller_;

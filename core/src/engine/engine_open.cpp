@@ -92,6 +92,7 @@ Status EngineImpl::start(const std::string& directory) {
   space_ = std::make_unique<SpaceReserve>(files_, directory, options_, logger_);
   space_->adopt();
   KVHOST_TRY(recover());
+  KVHOST_TRY(load_tracking());
   versions_->remove_orphans();
   if (&files_ == &posix_file_system()) {
     watch_ = std::make_unique<DirectoryWatch>(directory);
@@ -179,7 +180,7 @@ void EngineImpl::build_write_path() {
   commit_ = std::make_unique<GroupCommit>(
       GroupCommit::Dependencies{*reads_, log_time_, wal_.get(), *memtables_, errors_, *reserve_,
                                 counters_, visible_, environment_.history,
-                                history_ != nullptr ? &history_->queue() : nullptr},
+                                history_ != nullptr ? &history_->queue() : nullptr, tracked_},
       SizeLimits{options_.max_key_size, options_.max_value_size, options_.max_batch_size},
       options_.wal_sync == WalSync::kAlways);
   compaction_ = std::make_unique<CompactionDriver>(

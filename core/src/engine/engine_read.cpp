@@ -12,14 +12,19 @@ Result<GetResult> EngineImpl::get(const ReadOptions& options, uint32_t space,
   if (!is_open_.load(std::memory_order_acquire)) return refuse_closed();
   return or_out_of_memory([&]() -> Result<GetResult> {
     const EngineKey engine_key(space, key);
-    return reads_->get(options, engine_key.view());
+    if (options.snapshot == nullptr) return reads_->get(options, engine_key.view());
+    ReadOptions timed = options;
+    timed.now_ms = expiry_time_ms(options, space);
+    return reads_->get(timed, engine_key.view());
   });
 }
 
 Result<std::vector<GetResult>> EngineImpl::multi_get(const ReadOptions& options,
                                                      std::span<const KeyRef> keys) {
   if (!is_open_.load(std::memory_order_acquire)) return refuse_closed();
-  return or_out_of_memory([&] { return reads_->multi_get(options, keys); });
+  ReadOptions timed = options;
+  if (!keys.empty()) timed.now_ms = expiry_time_ms(options, keys.front().space);
+  return or_out_of_memory([&] { return reads_->multi_get(timed, keys); });
 }
 
 std::unique_ptr<Snapshot> EngineImpl::snapshot() { return snapshots_->acquire(visible_); }
@@ -36,7 +41,8 @@ Result<std::unique_ptr<Iterator>> EngineImpl::iterator(const ReadOptions& option
     const SequenceNumber sequence = options.snapshot != nullptr
                                         ? options.snapshot->sequence()
                                         : visible_.load(std::memory_order_acquire);
-    const uint64_t now = options.now_ms != 0 ? options.now_ms : log_time_.now();
+    const uint64_t asked_ms = expiry_time_ms(options, range.space);
+    const uint64_t now = asked_ms != 0 ? asked_ms : log_time_.now();
     count(counters_.reads().iterators);
     return make_db_iterator(std::move(state), *tables_, range, sequence, now, options.fill_cache);
   });

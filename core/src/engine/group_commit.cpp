@@ -122,6 +122,7 @@ void GroupCommit::publish(std::span<const std::string_view> payloads,
   }
   if (with_.history_queue != nullptr && !payloads.empty()) with_.history_queue->append(payloads);
   with_.visible.store(resolver.next_sequence() - 1, std::memory_order_release);
+  resolver.publish_tracking();
   // A watcher that reads a key after its event must find the change.
   if (with_.history != nullptr && !payloads.empty()) {
     for (const std::string_view payload : payloads) with_.history->append(payload);

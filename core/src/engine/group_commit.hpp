@@ -37,13 +37,14 @@ class GroupCommit {
     std::atomic<SequenceNumber>& visible;
     ChangeHistory* history;       // may be null
     HistoryQueue* history_queue;  // may be null
+    TrackedSpaces& tracked;
   };
 
   GroupCommit(const Dependencies& dependencies, SizeLimits limits, bool always_syncs)
       : with_(dependencies),
         always_syncs_(always_syncs),
-        resolver_(with_.reader, limits),
-        ordered_resolver_(with_.reader, SizeLimits{}) {}
+        resolver_(with_.reader, with_.tracked, limits),
+        ordered_resolver_(with_.reader, with_.tracked, SizeLimits{}) {}
 
   // Sets the outcome of every request of the group.
   void commit(const WriteGroup& group);

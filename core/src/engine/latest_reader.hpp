@@ -22,6 +22,8 @@ class LatestReader {
   // worth holding at once.
   virtual Result<std::vector<GetResult>> latest(std::span<const std::string_view> engine_keys,
                                                 uint64_t now_ms, bool memory_only) = 0;
+  // The same for a range. It may read from the disk.
+  virtual Result<std::unique_ptr<Iterator>> latest_rows(const Range& range, uint64_t now_ms) = 0;
 };
 
 }  // namespace kvhost::engine

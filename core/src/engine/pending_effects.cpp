@@ -71,6 +71,16 @@ void PendingEffects::add(const Effect& effect, SequenceNumber sequence) {
   bucket = static_cast<uint32_t>(points_.size());
 }
 
+std::vector<std::string_view> PendingEffects::keys_in(std::string_view start,
+                                                      std::string_view end) const {
+  std::vector<std::string_view> keys;
+  for (const Point& point : points_) {
+    const std::string_view key = point.record.effect.key;
+    if (start <= key && key < end) keys.push_back(key);
+  }
+  return keys;
+}
+
 std::optional<PendingEffects::Record> PendingEffects::find(std::string_view key) const {
   std::optional<Record> newest;
   if (!points_.empty()) {

@@ -28,6 +28,8 @@ class PendingEffects {
 
   // The newest effect on `key`, a range tombstone's included; nothing when none touches it.
   std::optional<Record> find(std::string_view key) const;
+  // The keys in [start, end) that have a put or a tombstone, in no order.
+  std::vector<std::string_view> keys_in(std::string_view start, std::string_view end) const;
 
  private:
   struct Point {

@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "engine/engine_key.hpp"
+#include "engine/iterator_source.hpp"
 #include "engine/key_lookup.hpp"
 #include "kvhost/size_text.hpp"
 
@@ -263,6 +264,12 @@ Result<std::vector<GetResult>> ReadPath::latest(std::span<const std::string_view
   ReadOptions options = latest_options(now_ms, memory_only);
   options.max_bytes = kLatestBytes;
   return get_together(options, engine_keys);
+}
+
+Result<std::unique_ptr<Iterator>> ReadPath::latest_rows(const Range& range, uint64_t now_ms) {
+  SuperVersionPtr state = with_.super_versions.share();
+  return make_db_iterator(std::move(state), with_.tables, range,
+                          with_.visible.load(std::memory_order_acquire), now_ms, true);
 }
 
 }  // namespace kvhost::engine

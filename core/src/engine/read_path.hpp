@@ -41,6 +41,7 @@ class ReadPath final : public LatestReader {
   Result<GetResult> latest(std::string_view engine_key, uint64_t now_ms, bool memory_only) override;
   Result<std::vector<GetResult>> latest(std::span<const std::string_view> engine_keys,
                                         uint64_t now_ms, bool memory_only) override;
+  Result<std::unique_ptr<Iterator>> latest_rows(const Range& range, uint64_t now_ms) override;
 
  private:
   Result<std::vector<GetResult>> get_together(const ReadOptions& options,

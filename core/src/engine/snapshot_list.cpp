@@ -8,15 +8,41 @@ namespace kvhost::engine {
 
 class SnapshotList::Handle final : public Snapshot {
  public:
-  Handle(std::shared_ptr<SnapshotList> list, SequenceNumber sequence)
-      : list_(std::move(list)), sequence_(sequence) {}
+  Handle(std::shared_ptr<SnapshotList> list, SequenceNumber sequence, uint64_t time_ms = 0)
+      : list_(std::move(list)), sequence_(sequence), time_ms_(time_ms) {}
   ~Handle() override { list_->release(sequence_); }
   uint64_t sequence() const override { return sequence_; }
+  uint64_t time_ms() const override { return time_ms_; }
 
  private:
   std::shared_ptr<SnapshotList> list_;
   SequenceNumber sequence_;
+  uint64_t time_ms_;
 };
+
+class SnapshotList::FloorHold final : public Snapshot {
+ public:
+  FloorHold(std::shared_ptr<SnapshotList> list, const std::atomic<SequenceNumber>& visible)
+      : list_(std::move(list)) {
+    MutexLock lock(list_->mutex_);
+    hold_ = list_->floor_holds_.insert(visible.load(std::memory_order_acquire));
+    list_->held_floor_ = *list_->floor_holds_.begin();
+  }
+  ~FloorHold() override {
+    MutexLock lock(list_->mutex_);
+    list_->floor_holds_.erase(hold_);
+    list_->held_floor_ = list_->floor_holds_.empty() ? kMaxSequence : *list_->floor_holds_.begin();
+  }
+  uint64_t sequence() const override { return *hold_; }
+
+ private:
+  std::shared_ptr<SnapshotList> list_;
+  std::multiset<SequenceNumber>::iterator hold_;
+};
+
+std::unique_ptr<Snapshot> SnapshotList::hold_floor(const std::atomic<SequenceNumber>& visible) {
+  return std::make_unique<FloorHold>(shared_from_this(), visible);
+}
 
 std::unique_ptr<Snapshot> SnapshotList::acquire(const std::atomic<SequenceNumber>& visible) {
   MutexLock lock(mutex_);
@@ -25,8 +51,10 @@ std::unique_ptr<Snapshot> SnapshotList::acquire(const std::atomic<SequenceNumber
   return std::make_unique<Handle>(shared_from_this(), sequence);
 }
 
-std::unique_ptr<Snapshot> SnapshotList::acquire_at(SequenceNumber sequence) {
-  return acquire(std::atomic<SequenceNumber>(sequence));
+std::unique_ptr<Snapshot> SnapshotList::acquire_at(SequenceNumber sequence, uint64_t time_ms) {
+  MutexLock lock(mutex_);
+  ++held_[sequence];
+  return std::make_unique<Handle>(shared_from_this(), sequence, time_ms);
 }
 
 void SnapshotList::release(SequenceNumber sequence) {

@@ -4,11 +4,13 @@
 // Lifetime:  shared by the engine and its snapshots, so that a snapshot may be given back late.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "base/mutex.hpp"
@@ -24,11 +26,15 @@ class SnapshotList : public std::enable_shared_from_this<SnapshotList> {
   std::unique_ptr<Snapshot> acquire(const std::atomic<SequenceNumber>& visible);
 
   // Pins an older state. The caller must check afterwards that the history still covers it.
-  std::unique_ptr<Snapshot> acquire_at(SequenceNumber sequence);
+  std::unique_ptr<Snapshot> acquire_at(SequenceNumber sequence, uint64_t time_ms = 0);
+  // Keeps floor() from rising above what `visible` holds now, while the result lives.
+  std::unique_ptr<Snapshot> hold_floor(const std::atomic<SequenceNumber>& visible);
+  // The lowest number that hold_floor() holds, or kMaxSequence.
+  SequenceNumber held_floor() const { return held_floor_.load(); }
 
   // Flushes and compactions treat every number from the floor on as a snapshot. They read it before
   // held().
-  SequenceNumber floor() const { return floor_.load(); }
+  SequenceNumber floor() const { return std::min(floor_.load(), held_floor()); }
   void set_floor(SequenceNumber floor) { floor_ = floor; }
 
   // Ascending, each number once.
@@ -43,10 +49,13 @@ class SnapshotList : public std::enable_shared_from_this<SnapshotList> {
 
  private:
   class Handle;
+  class FloorHold;
   void release(SequenceNumber sequence);
 
   std::atomic<SequenceNumber> floor_{kMaxSequence};
+  std::atomic<SequenceNumber> held_floor_{kMaxSequence};
   mutable Mutex mutex_;
+  std::multiset<SequenceNumber> floor_holds_ KVHOST_GUARDED_BY(mutex_);
   std::map<SequenceNumber, uint64_t> held_ KVHOST_GUARDED_BY(mutex_);
   std::function<void()> on_release_ KVHOST_GUARDED_BY(mutex_);
 };

@@ -66,6 +66,28 @@ void WriteBatch::put(uint32_t space, std::string_view key, std::string_view valu
   append_length_prefixed(bytes_, value);
 }
 
+void WriteBatch::put_leased(uint32_t space, std::string_view key, std::string_view value,
+                            int64_t lease, Expiry expiry, uint8_t flags) {
+  require_format(bytes_, wire::kVersionWithTry);
+  begin_op(bytes_, OpType::kPut, space, key);
+  bytes_.push_back(static_cast<char>(flags | wire::kLeasedFlag));
+  append_expiry(bytes_, expiry);
+  append_varint64(bytes_, static_cast<uint64_t>(lease));
+  append_length_prefixed(bytes_, value);
+}
+
+void WriteBatch::erase_version(uint32_t space, std::string_view key, uint64_t version) {
+  require_format(bytes_, wire::kVersionWithTry);
+  begin_op(bytes_, OpType::kEraseVersion, space, key);
+  append_varint64(bytes_, version);
+}
+
+void WriteBatch::track(uint32_t space, uint64_t from) {
+  require_format(bytes_, wire::kVersionWithTry);
+  begin_op(bytes_, OpType::kTrack, space, {});
+  append_varint64(bytes_, from);
+}
+
 void WriteBatch::erase(uint32_t space, std::string_view key, uint8_t flags) {
   begin_op(bytes_, OpType::kDelete, space, key);
   bytes_.push_back(static_cast<char>(flags));
@@ -112,6 +134,29 @@ void WriteBatch::require_version(uint32_t space, std::string_view key, uint64_t 
 void WriteBatch::require_value(uint32_t space, std::string_view key, std::string_view value) {
   begin_condition(bytes_, ConditionType::kValue, space, key);
   append_length_prefixed(bytes_, value);
+}
+
+void WriteBatch::require_comparison(uint32_t space, std::string_view key,
+                                    const Comparison& comparison, int64_t number,
+                                    std::string_view value) {
+  require_format(bytes_, wire::kVersionWithTry);
+  begin_condition(bytes_, ConditionType::kCompare, space, key);
+  const int range = comparison.end ? wire::kRangeFlag : wire::kRangeFlag | wire::kToEndFlag;
+  bytes_.push_back(static_cast<char>(comparison.field));
+  bytes_.push_back(static_cast<char>(comparison.relation));
+  bytes_.push_back(static_cast<char>((comparison.is_negated ? wire::kNegatedFlag : 0) |
+                                     (comparison.is_range ? range : 0)));
+  if (comparison.field == Comparison::Field::kValue) {
+    append_length_prefixed(bytes_, value);
+  } else {
+    append_varint64(bytes_, static_cast<uint64_t>(number));
+  }
+  if (comparison.is_range && comparison.end) append_length_prefixed(bytes_, *comparison.end);
+}
+
+void WriteBatch::require_tracked(uint32_t space) {
+  require_format(bytes_, wire::kVersionWithTry);
+  begin_condition(bytes_, ConditionType::kTracked, space, {});
 }
 
 void WriteBatch::raise_versions(uint64_t floor) {

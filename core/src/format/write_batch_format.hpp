@@ -18,10 +18,16 @@ inline constexpr uint8_t kVersionWithAnswers = 2;
 inline constexpr uint8_t kVersionWithExpire = 3;
 // Of a batch with ConditionType::kVersionFloor.
 inline constexpr uint8_t kVersionWithFloor = 4;
-// Of a batch with kTryIncrementTag.
+// Of a batch with kTryIncrementTag, a lease, or a later operation or condition.
 inline constexpr uint8_t kVersionWithTry = 5;
 // The tag of an increment with kFailsAlone. Other operations have their OpType as their tag.
 inline constexpr uint8_t kTryIncrementTag = 6;
+// In the flags of a put: its lease follows its expiry.
+inline constexpr uint8_t kLeasedFlag = 8;
+// The flags of a comparison.
+inline constexpr uint8_t kNegatedFlag = 1;
+inline constexpr uint8_t kRangeFlag = 2;
+inline constexpr uint8_t kToEndFlag = 4;
 // Leaves half of all sequence numbers for later writes.
 inline constexpr uint64_t kFloorLimit = uint64_t{1} << 55;
 // Version byte, count of operations, count of conditions.

@@ -1,5 +1,6 @@
 #include "format/space_key.hpp"
 #include "format/write_batch_format.hpp"
+#include "kvhost/engine/side_records.hpp"
 
 namespace kvhost::engine {
 
@@ -30,9 +31,18 @@ bool read_op_rest(Decoder& from, BatchOp& op) {
     case OpType::kPut: {
       op.flags = from.fixed8();
       if (!read_expiry(from, op.expiry)) return false;
+      if ((op.flags & wire::kLeasedFlag) != 0) {
+        op.flags &= static_cast<uint8_t>(~wire::kLeasedFlag);
+        op.lease = static_cast<int64_t>(from.varint64());
+        if (op.lease == 0) return false;
+      }
       op.value = from.length_prefixed();
       break;
     }
+    case OpType::kEraseVersion:
+    case OpType::kTrack:
+      op.version = from.varint64();
+      return op.type != OpType::kTrack || op.space < kTrackableSpaces;
     case OpType::kDelete:
       op.flags = from.fixed8();
       break;
@@ -53,16 +63,36 @@ bool read_op_rest(Decoder& from, BatchOp& op) {
   return (op.flags & ~known) == 0;
 }
 
+bool read_comparison(Decoder& from, BatchCondition& condition) {
+  Comparison& how = condition.comparison;
+  how.field = static_cast<Comparison::Field>(from.fixed8());
+  how.relation = static_cast<Comparison::Relation>(from.fixed8());
+  const uint8_t flags = from.fixed8();
+  how.is_negated = (flags & wire::kNegatedFlag) != 0;
+  how.is_range = (flags & wire::kRangeFlag) != 0;
+  if (how.field == Comparison::Field::kValue) {
+    condition.value = from.length_prefixed();
+  } else {
+    condition.version = from.varint64();
+  }
+  if (how.is_range && (flags & wire::kToEndFlag) == 0) how.end = from.length_prefixed();
+  return how.field <= Comparison::Field::kValue && how.relation <= Comparison::Relation::kGreater &&
+         flags < 2 * wire::kToEndFlag;
+}
+
 bool is_op(uint8_t tag, uint8_t version) {
-  if (tag == wire::kTryIncrementTag) return version >= wire::kVersionWithTry;
+  if (tag >= wire::kTryIncrementTag && tag <= static_cast<uint8_t>(OpType::kTrack)) {
+    return version >= wire::kVersionWithTry;
+  }
   const OpType last = version < wire::kVersionWithExpire ? OpType::kIncrement : OpType::kExpire;
   return tag >= static_cast<uint8_t>(OpType::kPut) && tag <= static_cast<uint8_t>(last);
 }
 
 bool is_condition(uint8_t tag, uint8_t version) {
   const auto type = static_cast<uint8_t>(tag & ~wire::kConditionTag);
-  const ConditionType last =
-      version < wire::kVersionWithFloor ? ConditionType::kPresent : ConditionType::kVersionFloor;
+  const ConditionType last = version < wire::kVersionWithFloor ? ConditionType::kPresent
+                             : version < wire::kVersionWithTry ? ConditionType::kVersionFloor
+                                                               : ConditionType::kTracked;
   return (tag & wire::kConditionTag) != 0 && type >= static_cast<uint8_t>(ConditionType::kAbsent) &&
          type <= static_cast<uint8_t>(last);
 }
@@ -127,6 +157,9 @@ Result<bool> WriteBatch::Reader::next() {
     const bool appends = (op_->flags & kAppendAnswers) != 0;
     if (has_appended_ || (appends && version_ < wire::kVersionWithAnswers)) known = false;
     has_appended_ = has_appended_ || appends;
+    if (op_->lease != 0 && version_ < wire::kVersionWithTry) known = false;
+    const bool is_alone = offset == wire::kHeaderSize && from.remaining() == 0;
+    if (op_->type == OpType::kTrack && !is_alone) known = false;
   } else {
     condition_.emplace();
     condition_->type = static_cast<ConditionType>(tag & ~wire::kConditionTag);
@@ -134,6 +167,7 @@ Result<bool> WriteBatch::Reader::next() {
     condition_->key = key;
     if (condition_->type == ConditionType::kVersion) condition_->version = from.varint64();
     if (condition_->type == ConditionType::kValue) condition_->value = from.length_prefixed();
+    if (condition_->type == ConditionType::kCompare) known = read_comparison(from, *condition_);
     if (condition_->type == ConditionType::kVersionFloor) {
       condition_->version = from.varint64();
       known = condition_->version < wire::kFloorLimit;

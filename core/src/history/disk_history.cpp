@@ -185,25 +185,26 @@ Result<ClosedHistory> DiskHistory::closed_files(bool up_to_now) {
                        close_interval(settings_)};
 }
 
-Result<uint64_t> DiskHistory::scan(MutexLock& lock, HistoryChain::Entry& entry, Moment moment,
-                                   const std::function<bool(std::string_view)>& take) {
+Result<DiskHistory::Point> DiskHistory::scan(MutexLock& lock, HistoryChain::Entry& entry,
+                                             Moment moment,
+                                             const std::function<bool(std::string_view)>& take) {
   const HistoryFile file = entry.file;
   Result<HistoryReader> reader = directory_.open_at(entry, moment);
   lock.unlock();
-  const auto read_on = [&]() -> Result<uint64_t> {
+  const auto read_on = [&]() -> Result<Point> {
     KVHOST_TRY(reader.status());
-    uint64_t version = reader->position().after;
-    while (version < file.last) {
+    Point last{reader->position().after, reader->position().after_ms};
+    while (last.version < file.last) {
       KVHOST_TRY_ASSIGN(std::string_view page, reader->next_page());
       while (!page.empty()) {
         const std::string_view batch = take_batch(page);
-        if (!take(batch)) return version;
-        version = last_sequence_of(batch);
+        if (!take(batch)) return last;
+        last = {last_sequence_of(batch), time_of(batch)};
       }
     }
-    return version;
+    return last;
   };
-  Result<uint64_t> reached = read_on();
+  Result<Point> reached = read_on();
   if (reached || is_passing(reached.error())) return reached;
   const Status& failure = reached.error();
   lock.lock();
@@ -218,7 +219,7 @@ Result<uint64_t> DiskHistory::scan(MutexLock& lock, HistoryChain::Entry& entry, 
                               ", because a history file cannot be read: " + failure.message());
 }
 
-Result<uint64_t> DiskHistory::resolve(Moment moment, uint64_t visible) {
+Result<DiskHistory::Point> DiskHistory::resolve(Moment moment, uint64_t visible) {
   MutexLock lock(mutex_);
   write_queued();
   // A low disk has no closed files, and the next round would drop the state that this call finds.
@@ -229,17 +230,17 @@ Result<uint64_t> DiskHistory::resolve(Moment moment, uint64_t visible) {
   KVHOST_TRY_ASSIGN(HistoryChain::Entry* const entry, directory_.chain().find(moment));
   const HistoryFile file = entry->file;
   if (file.is_empty() || moment.value >= (moment.is_time() ? file.last_ms : file.last)) {
-    return std::min(file.last, visible);
+    return Point{std::min(file.last, visible), file.is_empty() ? file.after_ms : file.last_ms};
   }
   const auto is_included = [moment](std::string_view batch) {
     return (moment.is_time() ? time_of(batch) : last_sequence_of(batch)) <= moment.value;
   };
-  KVHOST_TRY_ASSIGN(const uint64_t version, scan(lock, *entry, moment, is_included));
-  return std::min(version, visible);
+  KVHOST_TRY_ASSIGN(const Point last, scan(lock, *entry, moment, is_included));
+  return Point{std::min(last.version, visible), last.time_ms};
 }
 
 Status DiskHistory::read(uint64_t version, uint64_t visible, ChangeHistory::Page& page) {
-  page = {{}, version, nullptr};
+  page = {{}, version, nullptr, page.keeps_whole_batches};
   MutexLock lock(mutex_);
   write_queued();
   KVHOST_TRY_ASSIGN(HistoryChain::Entry* const entry, directory_.chain().find_next_write(version));

@@ -80,8 +80,13 @@ class DiskHistory {
   uint64_t floor() const { return floor_.load(); }
   HistoryStatistics statistics() const;
   Result<ClosedHistory> closed_files(bool up_to_now);
-  // The last version of the state at `moment`. Both calls ignore the batches above `visible`.
-  Result<uint64_t> resolve(Moment moment, uint64_t visible);
+  // The last version and the time of a batch.
+  struct Point {
+    uint64_t version = 0;
+    uint64_t time_ms = 0;
+  };
+  // The last batch of the state at `moment`. Both calls ignore the batches above `visible`.
+  Result<Point> resolve(Moment moment, uint64_t visible);
   Status read(uint64_t version, uint64_t visible, ChangeHistory::Page& page);
 
  private:
@@ -92,8 +97,8 @@ class DiskHistory {
   void publish_state() KVHOST_REQUIRES(mutex_);
   // Passes the batches of `entry` to `take`, from shortly before `moment` on, until it refuses one.
   // Returns the last write before that batch. It releases `lock` while it reads.
-  Result<uint64_t> scan(MutexLock& lock, HistoryChain::Entry& entry, Moment moment,
-                        const std::function<bool(std::string_view)>& take);
+  Result<Point> scan(MutexLock& lock, HistoryChain::Entry& entry, Moment moment,
+                     const std::function<bool(std::string_view)>& take);
 
   const Dependencies with_;
   const HistorySettings settings_;

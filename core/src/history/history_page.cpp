@@ -1,6 +1,9 @@
 #include "history/history_page.hpp"
 
+#include <algorithm>
+
 #include "format/space_key.hpp"
+#include "kvhost/engine/side_records.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -17,6 +20,15 @@ Change change_of(const Effect& effect) {
   change.has_end = effect.value != space_end_key(change.space);
   change.value = change.has_end ? user_key_of(effect.value) : std::string_view();
   return change;
+}
+
+// Gives the last change's record to the put that it describes, if it is the facts of one.
+void attach_facts(std::vector<Change>& changes) {
+  const Change& side = changes.back();
+  if (side.space - facts_space(0) >= kTrackableSpaces || side.type != OpType::kPut) return;
+  const uint64_t version = version_in(side.value);
+  const auto put = std::ranges::lower_bound(changes, version, {}, &Change::version);
+  if (put != changes.end() && put->version == version) put->facts = side.value;
 }
 
 }  // namespace
@@ -50,13 +62,15 @@ void decode_changes(std::string_view page, ChangeHistory::Page& out) {
     const std::string_view bytes = take_batch(page);
     const uint64_t last = last_sequence_of(bytes);
     if (last <= out.version) continue;
+    const uint64_t after = out.keeps_whole_batches ? 0 : out.version;
     LogBatchDecoder batch(bytes);
     for (uint64_t next = batch.header().first_sequence; const auto effect = batch.next(); ++next) {
-      if (next <= out.version || effect->type == EffectType::kNothing) continue;
+      if (next <= after || effect->type == EffectType::kNothing) continue;
       Change& change = out.changes.emplace_back(change_of(*effect));
       change.version = next;
       change.batch_version = last;
       change.time_ms = batch.header().now_ms;
+      attach_facts(out.changes);
     }
     out.version = last;
   }

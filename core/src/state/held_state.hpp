@@ -26,6 +26,7 @@ class HeldSnapshot final : public Snapshot {
   HeldSnapshot(HeldStatePointer state, std::unique_ptr<Snapshot> snapshot)
       : state_(std::move(state)), snapshot_(std::move(snapshot)) {}
   uint64_t sequence() const override { return snapshot_->sequence(); }
+  uint64_t time_ms() const override { return snapshot_->time_ms(); }
   const HeldStatePointer& state() const { return state_; }
   const Snapshot* inner() const { return snapshot_.get(); }
 

@@ -149,10 +149,15 @@ class Replaceable final : public ReplaceableEngine {
     const HeldStatePointer state = current();
     return hold(state, state->engine->snapshot_at(moment));
   }
-  Result<std::unique_ptr<Snapshot>> snapshot_before(uint64_t version) override {
+  Result<std::unique_ptr<Snapshot>> snapshot_before(uint64_t version, uint64_t time_ms) override {
     const HeldStatePointer state = current();
-    return hold(state, state->engine->snapshot_before(version));
+    return hold(state, state->engine->snapshot_before(version, time_ms));
   }
+  Result<std::unique_ptr<Snapshot>> hold_floor() override {
+    const HeldStatePointer state = current();
+    return hold(state, state->engine->hold_floor());
+  }
+  uint64_t tracked_from(uint32_t space) override { return current()->engine->tracked_from(space); }
   Result<KeyEstimate> estimate_keys_in(const Snapshot& state, const Range& range) override {
     const auto& pinned = static_cast<const HeldSnapshot&>(state);
     return pinned.state()->engine->estimate_keys_in(*pinned.inner(), range);

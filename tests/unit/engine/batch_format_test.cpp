@@ -49,6 +49,11 @@ class EmptyState final : public LatestReader {
                                         bool) override {
     return std::vector<GetResult>(keys.size());
   }
+  Result<std::unique_ptr<Iterator>> latest_rows(const Range&, uint64_t) override {
+    return Status(StatusCode::NOT_SUPPORTED, "no rows");
+  }
+
+  TrackedSpaces tracked;
 };
 
 }  // namespace
@@ -61,7 +66,7 @@ TEST_CASE("a write batch lies as its page says") {
         "01 01 00 00 00 01 00 00 00 41 00 01 6b 01 00 01 6b 00 01 e0 d4 03 01 76");
 
   EmptyState state;
-  BatchResolver resolver(state, {});
+  BatchResolver resolver(state, state.tracked, {});
   resolver.begin_group(7);
   resolver.expect(batch.bytes());
   REQUIRE(resolver.resolve(batch.bytes(), 1000).has_value());
@@ -79,7 +84,7 @@ TEST_CASE("a put with the answers of its batch lies as its page says") {
   CHECK(WriteBatch::parse(batch.bytes()).has_value());
 
   EmptyState state;
-  BatchResolver resolver(state, {});
+  BatchResolver resolver(state, state.tracked, {});
   resolver.begin_group(7);
   resolver.expect(batch.bytes());
   REQUIRE(resolver.resolve(batch.bytes(), 1000).has_value());
@@ -109,7 +114,7 @@ TEST_CASE("answers go into one put, the last operation, of a batch that says so"
 
 TEST_CASE("a value that its answers make too large is refused") {
   EmptyState state;
-  BatchResolver resolver(state, {UINT64_MAX, 17, UINT64_MAX});
+  BatchResolver resolver(state, state.tracked, {UINT64_MAX, 17, UINT64_MAX});
   WriteBatch batch;
   batch.increment(0, "n", 5);
   batch.increment(0, "m", 5);
@@ -217,7 +222,7 @@ TEST_CASE("random damage is refused or read as another batch, never worse") {
       bytes[random.below(bytes.size())] = static_cast<char>(random.next());
     }
     static_cast<void>(WriteBatch::parse(bytes).has_value());
-    BatchResolver resolver(state, {});
+    BatchResolver resolver(state, state.tracked, {});
     resolver.begin_group(1);
     resolver.expect(bytes);
     static_cast<void>(resolver.resolve(bytes, 5).has_value());
@@ -261,7 +266,7 @@ TEST_CASE("a resolved batch gives its effects back, and is refused when cut") {
 
 TEST_CASE("a batch that fails leaves nothing for those after it in the group") {
   EmptyState state;
-  BatchResolver resolver(state, {});
+  BatchResolver resolver(state, state.tracked, {});
   WriteBatch failing;
   failing.put(0, "n", "no number");
   failing.increment(0, "n", 1);

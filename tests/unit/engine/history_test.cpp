@@ -97,8 +97,8 @@ TEST_CASE("history: every version and time stays readable through flushes and co
     CHECK(state_at(story, Moment::of_time(start_ms - 1)).empty());
     CHECK(state_at(story, Moment::of_time(start_ms + 9)) == "a=1");
     CHECK(state_at(story, Moment::of_time(start_ms + 10)) == "a=2 b=2");
-    CHECK(story.scan({}, story.engine().snapshot_before(3)->get()) == "a=2");
-    CHECK(story.engine().estimate_keys_in(**story.engine().snapshot_before(4), {})->keys == 2);
+    CHECK(story.scan({}, story.engine().snapshot_before(3, 0)->get()) == "a=2");
+    CHECK(story.engine().estimate_keys_in(**story.engine().snapshot_before(4, 0), {})->keys == 2);
     round == 0 ? story.compact() : story.reopen();
   }
   CHECK(story.engine().snapshot_at(Moment::of_version(6)).error().reason() == KVH_REASON_FUTURE);

@@ -31,7 +31,8 @@ struct Change {
   uint64_t version = 0;
   uint64_t batch_version = 0;  // the last version of the change's batch
   uint64_t expires_at_ms = 0;
-  uint64_t time_ms = 0;  // of the change's batch
+  uint64_t time_ms = 0;      // of the change's batch
+  std::string_view facts{};  // kPut in a tracked space: its side record, for key_facts()
 };
 
 class ChangeHistory {
@@ -41,6 +42,8 @@ class ChangeHistory {
     std::vector<Change> changes;
     uint64_t version = 0;  // read the next page after this version
     std::shared_ptr<const void> pin;
+    // Set by the reader: a read after a version inside a batch returns all of that batch.
+    bool keeps_whole_batches = false;
   };
 
   explicit ChangeHistory(uint64_t capacity_bytes) : capacity_bytes_(capacity_bytes) {}

@@ -36,6 +36,8 @@ class Snapshot {
  public:
   virtual ~Snapshot() = default;
   virtual uint64_t sequence() const = 0;
+  // The time of a past state, or 0. In a tracked space, it decides expiry instead of the present.
+  virtual uint64_t time_ms() const { return 0; }
 };
 
 struct ReadOptions {
@@ -105,7 +107,8 @@ struct OpResult {
 };
 
 struct WriteResult {
-  // OK, or CONDITION_FAILED, NOT_A_NUMBER or TOO_LARGE, after which nothing was written.
+  // OK, or CONDITION_FAILED, NOT_A_NUMBER, TOO_LARGE or a code that WriteBatch names, after which
+  // nothing was written.
   Status outcome;
   // The sequence number of the batch's last operation; for an empty batch the newest one.
   uint64_t version = 0;
@@ -246,12 +249,17 @@ class Engine {
   // They fail with COMPACTED below the history's floor, and for the version of a lost write.
 
   // Pins a past state, which stays readable when the floor passes it. Keys that have expired by now
-  // are absent from it. It reads from the disk. A moment in the future is an INVALID_ARGUMENT.
+  // are absent from it, except in a tracked space. It reads from the disk. A moment in the future
+  // is an INVALID_ARGUMENT.
   virtual Result<std::unique_ptr<Snapshot>> snapshot_at(Moment /*moment*/) { return no_history(); }
   // Pins the state that precedes the change with this version, which may be inside a batch.
-  virtual Result<std::unique_ptr<Snapshot>> snapshot_before(uint64_t /*version*/) {
+  // `time_ms` becomes its Snapshot::time_ms().
+  virtual Result<std::unique_ptr<Snapshot>> snapshot_before(uint64_t /*version*/,
+                                                            uint64_t /*time_ms*/) {
     return no_history();
   }
+  // While the result lives, snapshot_before() can pin the present state and every later one.
+  virtual Result<std::unique_ptr<Snapshot>> hold_floor() { return no_history(); }
   // Like estimate_keys(), for a pinned state.
   virtual Result<KeyEstimate> estimate_keys_in(const Snapshot& /*state*/, const Range& /*range*/) {
     return no_history();
@@ -267,6 +275,8 @@ class Engine {
 
   // Ends a series of writes with WriteOptions::more_follow.
   virtual void start_writes() {}
+  // See WriteBatch::track(). It is 0 for a space that is not tracked, and does not touch the disk.
+  virtual uint64_t tracked_from(uint32_t /*space*/) { return 0; }
 
  protected:
   static Status no_history() {

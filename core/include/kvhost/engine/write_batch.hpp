@@ -36,15 +36,34 @@ enum class OpType : uint8_t {
   kDelete = 2,
   kDeleteRange = 3,
   kIncrement = 4,
-  kExpire = 5
+  kExpire = 5,
+  kEraseVersion = 7,
+  kTrack = 8
 };
 enum class ConditionType : uint8_t {
   kAbsent = 1,
   kVersion = 2,
   kValue = 3,
   kPresent = 4,
-  kVersionFloor = 5  // always holds; see WriteBatch::raise_versions()
+  kVersionFloor = 5,  // always holds; see WriteBatch::raise_versions()
+  kCompare = 6,
+  kTracked = 7
 };
+
+// See KVH_IF_COMPARE. The numbers are stored, and equal those of the plugin ABI.
+struct Comparison {
+  enum class Field : uint8_t { kRevision, kCreated, kChanges, kLease, kValue };
+  enum class Relation : uint8_t { kEqual, kNotEqual, kLess, kGreater };
+
+  Field field = Field::kRevision;
+  Relation relation = Relation::kEqual;
+  bool is_negated = false;
+  bool is_range = false;
+  std::optional<std::string_view> end{};  // of a range; none = to the end of the space
+};
+
+// For WriteBatch::track().
+inline constexpr uint64_t kUntrack = UINT64_MAX;
 
 // What an operation's result shall tell; each costs a read of the old record.
 inline constexpr uint8_t kWantExisted = 1;
@@ -68,7 +87,9 @@ struct BatchOp {
   std::string_view value;  // kDeleteRange: the end, exclusive; ignored when has_end is false
   bool has_end = true;     // kDeleteRange without an end reaches to the end of the space
   Expiry expiry;
-  int64_t by = 0;  // kIncrement
+  int64_t by = 0;        // kIncrement
+  int64_t lease = 0;     // kPut; 0 = none
+  uint64_t version = 0;  // kEraseVersion, kTrack
 };
 
 struct BatchCondition {
@@ -77,6 +98,7 @@ struct BatchCondition {
   std::string_view key;
   uint64_t version = 0;
   std::string_view value;
+  Comparison comparison{};  // kCompare
 };
 
 class WriteBatch {
@@ -85,7 +107,18 @@ class WriteBatch {
 
   void put(uint32_t space, std::string_view key, std::string_view value, Expiry expiry = {},
            uint8_t flags = 0);
+  // Also makes the key a member of the lease, which is not 0. If the lease is not open, the batch's
+  // outcome is KEY_ABSENT. See side_records.hpp.
+  void put_leased(uint32_t space, std::string_view key, std::string_view value, int64_t lease,
+                  Expiry expiry = {}, uint8_t flags = 0);
   void erase(uint32_t space, std::string_view key, uint8_t flags = 0);
+  // Deletes the key if it has this version, and otherwise does nothing. In a tracked space, that
+  // includes a key that has expired.
+  void erase_version(uint32_t space, std::string_view key, uint64_t version);
+  // Starts to track a space, or raises Engine::tracked_from() to `from`, or ends the tracking with
+  // kUntrack. It must be the batch's only operation, and `space` below kTrackableSpaces. The
+  // outcome is COMPACTED or INVALID_ARGUMENT if `from` is not 0 and is too old or in the future.
+  void track(uint32_t space, uint64_t from);
   // Deletes the keys in [start, end); without `end`, from start to the end of the space.
   void erase_range(uint32_t space, std::string_view start, std::optional<std::string_view> end);
   // Adds to the decimal integer under `key` (absent counts as 0) and keeps its expiry.
@@ -101,6 +134,12 @@ class WriteBatch {
   void require_present(uint32_t space, std::string_view key);
   void require_version(uint32_t space, std::string_view key, uint64_t version);
   void require_value(uint32_t space, std::string_view key, std::string_view value);
+  // Compares with `value` for Field::kValue, and otherwise with `number`.
+  void require_comparison(uint32_t space, std::string_view key, const Comparison& comparison,
+                          int64_t number, std::string_view value = {});
+  // The outcome is NOT_SUPPORTED unless the space is tracked. WriteResult::version is then the
+  // batch's revision, which includes its side records.
+  void require_tracked(uint32_t space);
 
   // Gives the batch's operations, and all later ones, versions above `floor`, which must be below
   // 2^55. It counts as a condition, and has no effect if the batch writes nothing.
