@@ -1,0 +1,203 @@
+#include "lease/lease_calls.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <random>
+#include <string>
+#include <vector>
+
+#include "kvhost/detail/boundary.hpp"
+#include "kvhost/size_text.hpp"
+#include "lease/lease_records.hpp"
+#include "request/step_call.hpp"
+#include "request/tracked_calls.hpp"
+
+namespace kvhost::host {
+namespace {
+
+// What the steps of one call share.
+struct LeaseTask {
+  kvh_lease_request request;
+  kvh_lease_sink sink;
+};
+
+// JSON readers keep integers below 2^53 exact.
+int64_t random_lease_id() {
+  thread_local std::random_device device;
+  return std::uniform_int_distribution<int64_t>(1, (int64_t{1} << 53) - 1)(device);
+}
+
+Status check_lease_request(const kvh_lease_request* request, kvh_lease_sink sink) {
+  if (request == nullptr || !KVH_COVERS(request, kvh_lease_request, ttl_ms) || sink.fn == nullptr ||
+      request->action < KVH_LEASE_GRANT || request->action > KVH_LEASE_LIST) {
+    return {StatusCode::INVALID_ARGUMENT, "a lease call needs a request, an action and a sink"};
+  }
+  if (request->action == KVH_LEASE_GRANT &&
+      (request->ttl_ms < KVH_LEASE_MIN_TTL_MS || request->ttl_ms > KVH_LEASE_MAX_TTL_MS)) {
+    return {StatusCode::INVALID_ARGUMENT,
+            "the TTL of a lease must be between 1 s and 285 years, "
+            "but it is " +
+                std::to_string(request->ttl_ms) + " ms"};
+  }
+  return {};
+}
+
+kvh_lease lease_to_abi(const StepCall& step, const LeaseState& lease) {
+  const int64_t remaining_ms =
+      lease.remaining_ms(step.engine().now_ms(), step.core().keeper.timed_since_ms());
+  return {sizeof(kvh_lease),
+          0,
+          lease.id,
+          lease.ttl_ms,
+          static_cast<uint64_t>(std::max<int64_t>(remaining_ms, 0)),
+          nullptr,
+          0};
+}
+
+Status deliver_leases(StepCall& step, const LeaseTask& task, std::span<const kvh_lease> leases) {
+  return step.complete([&] {
+    for (const kvh_lease& lease : leases) task.sink.fn(task.sink.ctx, &lease);
+    return Status();
+  });
+}
+
+Status deliver_lease(StepCall& step, const LeaseTask& task, uint64_t ttl_ms, uint64_t left_ms) {
+  const kvh_lease lease{sizeof(lease), 0, task.request.id, ttl_ms, left_ms, nullptr, 0};
+  return deliver_leases(step, task, {&lease, 1});
+}
+
+// A failed condition means that the lease is not open.
+Status lease_outcome(const LeaseTask& task, const WriteOutcome& outcome) {
+  const bool is_absent = outcome.status.code() == StatusCode::CONDITION_FAILED;
+  return is_absent ? lease_absent_error(task.request.id) : outcome.status;
+}
+
+Status grant_lease(StepCall& first, LeaseTask task) {
+  if (task.request.id == 0) task.request.id = random_lease_id();
+  const auto answer = [task](StepCall& step, const WriteOutcome& outcome) -> Status {
+    if (outcome.status.code() == StatusCode::CONDITION_FAILED) {
+      return {StatusCode::CONFLICT, "lease " + std::to_string(task.request.id) + " already exists"};
+    }
+    KVHOST_TRY(outcome.status);
+    return deliver_lease(step, task, task.request.ttl_ms, task.request.ttl_ms);
+  };
+  return first.after_write(grant_batch(task.request.id, task.request.ttl_ms), answer);
+}
+
+Status renew_lease(StepCall& first, const LeaseTask& task) {
+  const auto answer = [task](StepCall& step) -> Status {
+    KVHOST_TRY_ASSIGN(const LeaseState lease, find_lease(step.engine(), task.request.id));
+    return deliver_lease(step, task, lease.ttl_ms, lease.ttl_ms);
+  };
+  return first.after_write(renew_batch(task.request.id),
+                           [task, answer](StepCall& step, const WriteOutcome& outcome) -> Status {
+                             KVHOST_TRY(lease_outcome(task, outcome));
+                             return step.on_lane(answer);
+                           });
+}
+
+// The leader deletes the same keys, and completes the work if this call is given up.
+Status delete_members(StepCall& first, const LeaseTask& task, uint64_t ttl_ms, uint64_t closed) {
+  return first.on_lane([=](StepCall& lane) -> Status {
+    KVHOST_TRY_ASSIGN(const Cleanup next, next_cleanup(lane.engine(), task.request.id, closed));
+    return lane.after_write(
+        next.batch, [=, is_last = next.is_last](StepCall& step, const WriteOutcome& outcome) {
+          if (!outcome.has_result()) {
+            return Status(StatusCode::OUTCOME_UNKNOWN,
+                          "the lease has ended, but its keys are not all deleted yet: " +
+                              outcome.status.message());
+          }
+          const bool is_gone = is_last || !outcome.status.is_ok();
+          return is_gone ? deliver_lease(step, task, ttl_ms, 0)
+                         : delete_members(step, task, ttl_ms, closed);
+        });
+  });
+}
+
+Status revoke_lease(StepCall& lane, const LeaseTask& task) {
+  const int64_t id = task.request.id;
+  const uint64_t session = lane.call().session;
+  KVHOST_TRY_ASSIGN(const LeaseState lease, find_lease(lane.engine(), id));
+  KVHOST_TRY(visit_members(lane.engine(), id, [&](engine::Member member) {
+    return lane.core().authorizer.check_leased_key(session, member.space, member.key, true);
+  }));
+  return lane.after_write(
+      close_batch(id, std::nullopt),
+      [task, ttl_ms = lease.ttl_ms](StepCall& step, const WriteOutcome& outcome) -> Status {
+        KVHOST_TRY(lease_outcome(task, outcome));
+        return delete_members(step, task, ttl_ms, outcome.version);
+      });
+}
+
+Status describe_lease(StepCall& lane, const LeaseTask& task) {
+  KVHOST_TRY_ASSIGN(const LeaseState state, find_lease(lane.engine(), task.request.id));
+  const StoreCore& core = lane.core();
+  std::deque<std::string> names;
+  std::vector<kvh_lease_key> keys;
+  uint64_t bytes = 0;
+  const auto collect = [&](engine::Member member) -> Status {
+    KVHOST_TRY(
+        core.authorizer.check_leased_key(lane.call().session, member.space, member.key, false));
+    keys.push_back({member.space, 0, detail::to_bytes(names.emplace_back(member.key))});
+    bytes += member.key.size() + sizeof(std::string) + sizeof(kvh_lease_key);
+    if (bytes <= core.settings.max_answer_bytes) return {};
+    return {StatusCode::TOO_LARGE, "the keys of the lease exceed " +
+                                       exact_size_text(core.settings.max_answer_bytes) +
+                                       "; describe it without its keys"};
+  };
+  if (task.request.action == KVH_LEASE_DESCRIBE_KEYS) {
+    KVHOST_TRY(visit_members(lane.engine(), state.id, collect));
+  }
+  kvh_lease lease = lease_to_abi(lane, state);
+  lease.keys = keys.data();
+  lease.key_count = keys.size();
+  return deliver_leases(lane, task, {&lease, 1});
+}
+
+Status list_leases(StepCall& lane, const LeaseTask& task) {
+  std::vector<kvh_lease> leases;
+  KVHOST_TRY(visit_leases(lane.engine(), [&](const LeaseState& lease) {
+    if (lease.is_open) leases.push_back(lease_to_abi(lane, lease));
+  }));
+  return deliver_leases(lane, task, leases);
+}
+
+Status run_lease_task(StepCall& first, const LeaseTask& task) {
+  const uint32_t action = task.request.action;
+  if (action == KVH_LEASE_GRANT) return grant_lease(first, task);
+  if (action == KVH_LEASE_RENEW) return renew_lease(first, task);
+  const auto read = action == KVH_LEASE_REVOKE ? &revoke_lease
+                    : action == KVH_LEASE_LIST ? &list_leases
+                                               : &describe_lease;
+  return first.after_barrier([task, read](StepCall& step) {
+    return step.on_lane([task, read](StepCall& lane) { return read(lane, task); });
+  });
+}
+
+}  // namespace
+
+int32_t start_lease_call(StoreCore& core, const kvh_call* call, const kvh_lease_request* request,
+                         kvh_lease_sink sink, kvh_done done, kvh_error* error) {
+  CallTime time;
+  kvh_call own{};
+  const auto admitted = [&]() -> Status {
+    KVHOST_TRY(check_call(call));
+    own = *call;
+    own.flags = 0;
+    KVHOST_TRY(core.admit(&own, time));
+    KVHOST_TRY(check_lease_request(request, sink));
+    // A stale state would hide keys from the check of the caller's grants.
+    if (request->action == KVH_LEASE_REVOKE) own.read_level = KVH_READ_DEFAULT;
+    const uint32_t rights = request->action == KVH_LEASE_LIST ? KVH_RIGHT_MONITOR : 0;
+    KVHOST_TRY(core.authorizer.check_rights(call->session, rights, "lease"));
+    return check_unsharded(core, "leases");
+  };
+  if (const Status status = admitted(); !status) {
+    return core.answer(RequestKind::kLease, time, status, error);
+  }
+  return StepCall::start(core, RequestKind::kLease, own, time, done, error, [&](StepCall& first) {
+    return run_lease_task(first, {*request, sink});
+  });
+}
+
+}  // namespace kvhost::host
