@@ -116,6 +116,11 @@ void store_families(const StoreCounters& store, std::vector<MetricFamily>& out) 
   family(out, kCounter, "kvhost_store_duplicate_requests_total",
          "Retried writes that were recognized by their request id and not executed again.")
       .add(number(store.duplicate_requests));
+  family(out, kGauge, "kvhost_store_leases", "Open leases. Only the leader counts them.")
+      .add(number(store.leases));
+  family(out, kCounter, "kvhost_store_expired_leases_total",
+         "Leases that this node has ended as the leader, because they were not renewed.")
+      .add(number(store.expired_leases));
 }
 
 void memory_families(const Statistics& all, std::vector<MetricFamily>& out) {

@@ -125,6 +125,7 @@ Status Node::run_up() {
   if (settings_.history_bytes != 0) facade_.attach_history(history_);
   facade_.serve();
   KVHOST_TRY(start_parts(KVH_KIND_TRANSPORT));
+  facade_.start_expiry();
   members_.set_transports(transports());
   KVHOST_TRY(start_parts(KVH_KIND_EXPORTER));
   KVHOST_TRY(start_parts(KVH_KIND_SERVICE));

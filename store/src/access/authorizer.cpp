@@ -48,7 +48,7 @@ std::string missing_range(const char* access, uint32_t space, std::string_view s
   return std::string(access) + " access to the whole range " + range_text(space, start, end);
 }
 
-std::optional<std::string_view> end_of_range(const kvh_op& op) {
+std::optional<std::string_view> end_of_delete(const kvh_op& op) {
   if ((op.flags & KVH_OP_TO_END) != 0) return std::nullopt;
   return detail::to_view(op.value);
 }
@@ -60,7 +60,7 @@ std::string missing_for_op(const Permissions& permissions, const kvh_op& op, uin
   if (op.type != KVH_OP_DELETE_RANGE) {
     return writable.contains(key) ? std::string() : missing_key("write", space, key);
   }
-  const std::optional<std::string_view> end = end_of_range(op);
+  const std::optional<std::string_view> end = end_of_delete(op);
   return writable.covers(key, end) ? std::string() : missing_range("write", space, key, end);
 }
 
@@ -130,12 +130,23 @@ Status Authorizer::check_write(const kvh_call& call, const WriteInput& input,
       const kvh_condition condition = input.condition(i);
       const uint32_t space = space_of(condition.type, call.space);
       const std::string_view key = detail::to_view(condition.key);
-      if (!principal->permissions.readable(space).contains(key)) {
-        return missing_key("read", space, key);
+      const KeySet& readable = principal->permissions.readable(space);
+      if (!readable.contains(key)) return missing_key("read", space, key);
+      if (compares_range(condition) && !readable.covers(key, end_of_range(condition))) {
+        return missing_range("read", space, key, end_of_range(condition));
       }
     }
     if (call.request_id.size != 0) user = principal->identity.user;
     return std::string();
+  });
+}
+
+Status Authorizer::check_leased_key(uint64_t session, uint32_t space, std::string_view key,
+                                    bool is_write) const {
+  return check(session, "lease", true, [&](const PrincipalRef& principal) {
+    const Permissions& may = principal->permissions;
+    if ((is_write ? may.writable(space) : may.readable(space)).contains(key)) return std::string();
+    return std::string(is_write ? "write" : "read") + " access to every key of the lease";
   });
 }
 
@@ -145,7 +156,7 @@ void Authorizer::audit_range_deletes(const kvh_call& call, const WriteInput& inp
     if (op.type != KVH_OP_DELETE_RANGE) continue;
     const uint32_t space = space_of(op.flags, call.space);
     if (space >= kClientSpaces) continue;
-    const std::string range = range_text(space, detail::to_view(op.key), end_of_range(op));
+    const std::string range = range_text(space, detail::to_view(op.key), end_of_delete(op));
     sessions_.with_client(call.session, [&](const SessionClient& client) {
       logins_.audit({.event = "range-delete", .detail = range}, client);
     });

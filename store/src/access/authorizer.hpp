@@ -32,6 +32,9 @@ class Authorizer {
   Status check_read(const kvh_call& call, const kvh_bytes* keys, uint64_t count) const;
   // Sets `user`, which stays empty without authentication, if the call has a request id.
   Status check_write(const kvh_call& call, const WriteInput& input, std::string& user) const;
+  // For a key of a lease. The error does not name the key, which the user may not know.
+  Status check_leased_key(uint64_t session, uint32_t space, std::string_view key,
+                          bool is_write) const;
   // For a write that has been admitted, with or without authentication.
   void audit_range_deletes(const kvh_call& call, const WriteInput& input) const;
   Status check_ranges(uint64_t session, uint32_t space, std::span<const KeyInterval> ranges,

@@ -13,6 +13,7 @@
 #include "admin/backup_source_commands.hpp"
 #include "admin/command_arguments.hpp"
 #include "admin/current_data.hpp"
+#include "admin/track_command.hpp"
 #include "request/store_core.hpp"
 #include "support/backup_paths.hpp"
 
@@ -169,7 +170,7 @@ struct Command {
   std::string_view name;
   Answer (*run)(CommandScope scope, std::string_view arguments);
 };
-constexpr std::array<Command, 18> kCommands = {{{"backup", &run_backup_command},
+constexpr std::array<Command, 19> kCommands = {{{"backup", &run_backup_command},
                                                 {"backup-check", &run_backup_check},
                                                 {"backup-close", &run_backup_close},
                                                 {"backup-done", &run_backup_done},
@@ -186,7 +187,8 @@ constexpr std::array<Command, 18> kCommands = {{{"backup", &run_backup_command},
                                                 {"plugin-reload", &reload_plugins},
                                                 {"resume", &resume},
                                                 {"scrub", &scrub},
-                                                {"sync", &sync}}};
+                                                {"sync", &sync},
+                                                {"track", &run_track_command}}};
 
 const Command* find_command(std::string_view name) {
   for (const auto& command : kCommands) {

@@ -10,6 +10,7 @@
 
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/engine/clock.hpp"
+#include "kvhost/engine/side_records.hpp"
 #include "kvhost/engine/write_batch.hpp"
 #include "request/request_checks.hpp"
 #include "request/write_outcome.hpp"
@@ -244,7 +245,8 @@ void StateMachine::detach() {
 Result<engine::StateDigest> StateMachine::digest(const std::string& start,
                                                  const std::optional<std::string>& end,
                                                  uint64_t index, uint64_t now_ms) {
-  std::vector<uint32_t> spaces;
+  // The side spaces are empty until all members know them.
+  std::vector<uint32_t> spaces = engine::side_spaces();
   for (uint32_t space = 0; space < kClientSpaces; ++space) spaces.push_back(space);
   if (place_.members == nullptr || place_.members->level() >= kServiceSpaceLevel) {
     spaces.push_back(KVH_SERVICE_SPACE);

@@ -31,7 +31,11 @@ void encode_op(uint32_t call_space, const kvh_op& op, engine::WriteBatch& batch)
   const uint8_t flags = (op.flags & KVH_OP_WANT_EXISTED) != 0 ? engine::kWantExisted : 0;
   switch (op.type) {
     case KVH_OP_PUT:
-      batch.put(space, to_view(op.key), to_view(op.value), expiry_of(op), flags);
+      if ((op.flags & KVH_OP_LEASED) != 0) {
+        batch.put_leased(space, to_view(op.key), to_view(op.value), op.by, expiry_of(op), flags);
+      } else {
+        batch.put(space, to_view(op.key), to_view(op.value), expiry_of(op), flags);
+      }
       break;
     case KVH_OP_DELETE:
       batch.erase(space, to_view(op.key), flags);
@@ -49,6 +53,14 @@ void encode_op(uint32_t call_space, const kvh_op& op, engine::WriteBatch& batch)
   }
 }
 
+engine::Comparison comparison_of(const kvh_condition& condition) {
+  const bool is_range = compares_range(condition);
+  return {static_cast<engine::Comparison::Field>(condition.field),
+          static_cast<engine::Comparison::Relation>(condition.relation),
+          (condition.flags & KVH_COMPARE_NEGATED) != 0, is_range,
+          is_range ? end_of_range(condition) : std::nullopt};
+}
+
 void encode_condition(uint32_t call_space, const kvh_condition& condition,
                       engine::WriteBatch& batch) {
   const uint32_t space = space_of(condition.type, call_space);
@@ -61,6 +73,10 @@ void encode_condition(uint32_t call_space, const kvh_condition& condition,
       break;
     case KVH_IF_VERSION:
       batch.require_version(space, to_view(condition.key), condition.version);
+      break;
+    case KVH_IF_COMPARE:
+      batch.require_comparison(space, to_view(condition.key), comparison_of(condition),
+                               static_cast<int64_t>(condition.version), to_view(condition.value));
       break;
     default:
       batch.require_value(space, to_view(condition.key), to_view(condition.value));

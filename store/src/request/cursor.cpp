@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "request/entry_ttl.hpp"
+#include "request/key_facts.hpp"
 
 namespace kvhost::host {
 
@@ -60,6 +61,8 @@ Result<CursorPage> Cursor::read_page(engine::Engine& engine, uint64_t max_rows, 
       const std::string_view value = keys_only_ ? std::string_view() : rows->value();
       if (!page.rows().empty() && page.bytes() + key.size() + value.size() > max_bytes) break;
       page.add(key, value, rows->version(), rows->expires_at_ms(), now_ms);
+      if (is_tracked_)
+        KVHOST_TRY(add_facts(engine, options, space_, key, page.last_row()).status());
       reverse_ ? rows->prev() : rows->next();
     }
     KVHOST_TRY(rows->status());

@@ -28,6 +28,7 @@ class CursorPage {
  public:
   void add(std::string_view key, std::string_view value, uint64_t version, uint64_t expires_at_ms,
            uint64_t now_ms);
+  kvh_entry& last_row() { return rows_.back(); }
   // Points the rows at the bytes; after the last add().
   void seal();
   const std::vector<kvh_entry>& rows() const { return rows_; }
@@ -43,11 +44,12 @@ class Cursor {
  public:
   // `ranges` are disjoint and in ascending order.
   Cursor(uint32_t space, std::vector<KeyInterval> ranges, bool reverse, bool keys_only,
-         ByteReservation key_bytes)
+         bool is_tracked, ByteReservation key_bytes)
       : space_(space),
         ranges_(std::move(ranges)),
         reverse_(reverse),
         keys_only_(keys_only),
+        is_tracked_(is_tracked),
         key_bytes_(std::move(key_bytes)) {}
 
   // Fixes what the pages show: `snapshot`, or else the newest state, at `now_ms`, or else now.
@@ -59,6 +61,7 @@ class Cursor {
   bool is_open() const { return snapshot_ != nullptr; }
   uint64_t version() const { return is_open() ? snapshot_->sequence() : 0; }
   const engine::Snapshot* snapshot() const { return snapshot_.get(); }
+  bool is_tracked() const { return is_tracked_; }
   uint32_t space() const { return space_; }
   const std::vector<KeyInterval>& ranges() const { return ranges_; }
 
@@ -78,6 +81,7 @@ class Cursor {
   const std::vector<KeyInterval> ranges_;
   const bool reverse_;
   const bool keys_only_;
+  const bool is_tracked_;
   const ByteReservation key_bytes_;
   std::atomic<bool> busy_{false};
   std::shared_ptr<const engine::Snapshot> snapshot_;

@@ -73,7 +73,8 @@ class PendingPage final : public PendingCall {
     if (!cursor_->is_open()) {
       SessionTable::SnapshotRef past;
       if (const std::optional<Moment> at = cursor_->moment()) {
-        KVHOST_TRY_ASSIGN(past, pin_past(engine, core_.router, *at, cursor_->space()));
+        KVHOST_TRY_ASSIGN(
+            past, pin_past(engine, core_.router, *at, cursor_->space(), cursor_->is_tracked()));
       }
       cursor_->open(engine, std::move(past), now_ms_);
     }
@@ -203,7 +204,7 @@ int32_t open_cursor(StoreCore& core, const kvh_call* call, const kvh_range* rang
     KVHOST_TRY_ASSIGN(auto key_bytes, core.reserve_keys(2 * (range->start.size + range->end.size)));
     auto made = std::make_shared<Cursor>(
         call->space, std::move(ranges), (range->flags & KVH_RANGE_REVERSE) != 0,
-        (range->flags & KVH_RANGE_KEYS_ONLY) != 0, std::move(key_bytes));
+        (range->flags & KVH_RANGE_KEYS_ONLY) != 0, is_tracked(*call), std::move(key_bytes));
     engine::Engine& engine = *core.engine.load(std::memory_order_acquire);
     if (const std::optional<Moment> at = moment_of(*call)) {
       made->set_moment(*at);

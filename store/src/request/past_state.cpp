@@ -30,10 +30,27 @@ Result<std::shared_ptr<const engine::Snapshot>> client_state_at(engine::Engine& 
 
 }  // namespace
 
+Status check_not_compacted(engine::Engine& engine, uint32_t space, uint64_t revision) {
+  const uint64_t from = engine.tracked_from(space);
+  if (revision >= from) return {};
+  return Status(StatusCode::COMPACTED, "revision " + std::to_string(revision) +
+                                           " has been compacted; the oldest one is " +
+                                           std::to_string(from))
+      .with(KVH_DETAIL_FLOOR_VERSION, std::to_string(from));
+}
+
 Result<std::shared_ptr<const engine::Snapshot>> pin_past(engine::Engine& engine, Router& router,
                                                          Moment moment, uint32_t space,
+                                                         bool is_tracked,
                                                          std::span<const engine::KeyRef> keys) {
-  KVHOST_TRY_ASSIGN(std::shared_ptr<const engine::Snapshot> past, client_state_at(engine, moment));
+  if (is_tracked && !moment.is_time()) KVHOST_TRY(check_not_compacted(engine, space, moment.value));
+  std::shared_ptr<const engine::Snapshot> past;
+  if (is_tracked) {
+    KVHOST_TRY_ASSIGN(past, engine.snapshot_at(moment));
+    if (moment.is_time()) KVHOST_TRY(check_not_compacted(engine, space, past->sequence()));
+  } else {
+    KVHOST_TRY_ASSIGN(past, client_state_at(engine, moment));
+  }
   if (!router.is_enabled() || space != 0) return past;
   KVHOST_TRY_ASSIGN(const OwnershipRef now, router.load(engine, nullptr, false));
   KVHOST_TRY_ASSIGN(const OwnershipRef then, router.load(engine, past.get(), false));

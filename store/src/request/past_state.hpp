@@ -12,6 +12,7 @@
 #include "kvhost/abi/types.h"
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/moment.hpp"
+#include "request/key_facts.hpp"
 #include "shard/router.hpp"
 
 namespace kvhost::host {
@@ -22,9 +23,13 @@ inline std::optional<Moment> moment_of(const kvh_call& call) {
   return std::nullopt;
 }
 
+// COMPACTED if tracked calls may not name `revision`.
+Status check_not_compacted(engine::Engine& engine, uint32_t space, uint64_t revision);
+
 // Without `keys`, the caller reads a range of `space`, which needs all of the shard's slots.
 Result<std::shared_ptr<const engine::Snapshot>> pin_past(engine::Engine& engine, Router& router,
                                                          Moment moment, uint32_t space,
+                                                         bool is_tracked,
                                                          std::span<const engine::KeyRef> keys = {});
 
 }  // namespace kvhost::host

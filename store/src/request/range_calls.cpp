@@ -36,15 +36,30 @@ Result<engine::KeyEstimate> visible_part(engine::Engine& engine, const engine::S
                              all.keys_with_ttl * part.keys / sampled, false};
 }
 
+// It stops early when the call has been given up.
+Result<engine::KeyEstimate> count_exactly(engine::Engine& engine, const engine::Snapshot* state,
+                                          const engine::Range& range, const PendingCall& call) {
+  KVHOST_TRY_ASSIGN(const auto rows, engine.iterator({state, false, /*fill_cache=*/false}, range));
+  engine::KeyEstimate all{0, 0, true};
+  for (rows->seek_to_first(); rows->valid() && !call.is_taken(); rows->next()) {
+    ++all.keys;
+    if (rows->expires_at_ms() != 0) ++all.keys_with_ttl;
+  }
+  KVHOST_TRY(rows->status());
+  return all;
+}
+
 class PendingEstimate final : public PendingCall {
  public:
   PendingEstimate(StoreCore& core, const PendingFacts& facts, const kvh_call& call,
                   std::vector<KeyInterval> ranges, ByteReservation key_bytes,
-                  kvh_key_count_sink sink)
+                  SessionTable::SnapshotRef state, kvh_key_count_sink sink)
       : PendingCall(core.pending, facts),
         core_(core),
         space_(call.space),
         at_(moment_of(call)),
+        is_tracked_(is_tracked(call)),
+        state_(std::move(state)),
         ranges_(std::move(ranges)),
         key_bytes_(std::move(key_bytes)),
         sink_(sink) {}
@@ -57,10 +72,12 @@ class PendingEstimate final : public PendingCall {
       return {StatusCode::CANCELLED, "the caller cancelled the count"};
     return {StatusCode::DRAINING, "the node stopped before the keys were counted"};
   }
-  // It does not use the read lane, where it would delay reads of single keys.
+  // An estimate does not use the read lane, where it would delay reads of single keys. An exact
+  // count is part of a client's scan, and must not wait behind an administrator's command.
   void start() {
     ref();
-    const Status posted = core_.post(KVH_LANE_BACKGROUND, core_.work, &run, this);
+    const Status posted =
+        core_.post(is_tracked_ ? KVH_LANE_READ : KVH_LANE_BACKGROUND, core_.work, &run, this);
     if (posted.is_ok()) return;
     if (take()) finish(posted);
     unref();
@@ -78,17 +95,19 @@ class PendingEstimate final : public PendingCall {
     }
     self->core_.work.leave();
   }
-  Status count(kvh_key_count& total) const {
+  Status count(kvh_key_count& total) {
     engine::Engine& engine = *core_.engine.load();
-    SessionTable::SnapshotRef past;
+    SessionTable::SnapshotRef past = std::move(state_);
     if (at_) {
-      KVHOST_TRY_ASSIGN(past, pin_past(engine, core_.router, *at_, space_));
+      KVHOST_TRY_ASSIGN(past, pin_past(engine, core_.router, *at_, space_, is_tracked_));
     }
     for (const KeyInterval& range : ranges_) {
       if (is_taken()) break;
       const engine::Range keys{space_, range.start, range.end};
       KVHOST_TRY_ASSIGN(engine::KeyEstimate part,
-                        past ? engine.estimate_keys_in(*past, keys) : engine.estimate_keys(keys));
+                        is_tracked_ ? count_exactly(engine, past.get(), keys, *this)
+                        : past      ? engine.estimate_keys_in(*past, keys)
+                                    : engine.estimate_keys(keys));
       if (core_.router.is_enabled() && space_ == 0) {
         KVHOST_TRY(core_.router.check_not_held());
         KVHOST_TRY_ASSIGN(const OwnershipRef state, core_.router.load(engine, past.get(), false));
@@ -107,6 +126,8 @@ class PendingEstimate final : public PendingCall {
   StoreCore& core_;
   const uint32_t space_;
   const std::optional<Moment> at_;
+  const bool is_tracked_;
+  SessionTable::SnapshotRef state_;
   const std::vector<KeyInterval> ranges_;
   const ByteReservation key_bytes_;
   const kvh_key_count_sink sink_;
@@ -142,6 +163,9 @@ int32_t open_watch(StoreCore& core, const kvh_call* call, const kvh_range* range
               "the range of the watch is empty: its end must come after its start"};
     }
     KVHOST_TRY(core.resolve_level(KVH_READ_LOCAL).status());
+    if (is_tracked(*call) && from != KVH_WATCH_NOW) {
+      KVHOST_TRY(check_not_compacted(*core.engine.load(), call->space, from + 1));
+    }
     return core.watches.open(*call, std::move(keys), from, credit,
                              (range->flags & KVH_RANGE_PREVIOUS) != 0, sink, *watch);
   };
@@ -157,10 +181,14 @@ int32_t start_estimate(StoreCore& core, const kvh_call* call, const kvh_range* r
     KVHOST_TRY(check_range(core.settings, range));
     KVHOST_TRY_ASSIGN(auto ranges, permitted_ranges(core, *call, *range));
     KVHOST_TRY_ASSIGN(auto key_bytes, core.reserve_keys(range->start.size + range->end.size));
+    SessionTable::SnapshotRef state;
+    if (is_tracked(*call) && call->snapshot != 0 && !moment_of(*call)) {
+      KVHOST_TRY_ASSIGN(state, core.sessions.snapshot(call->session, call->snapshot));
+    }
     const PendingFacts facts{RequestKind::kCount, call->session,   call->token,
                              time.deadline_ns,    time.started_ns, done};
-    const auto estimate = CallRef<PendingEstimate>::adopt(
-        new PendingEstimate(core, facts, *call, std::move(ranges), std::move(key_bytes), sink));
+    const auto estimate = CallRef<PendingEstimate>::adopt(new PendingEstimate(
+        core, facts, *call, std::move(ranges), std::move(key_bytes), std::move(state), sink));
     KVHOST_TRY(core.pending.add(*estimate));
     estimate->start();
     return {};

@@ -48,6 +48,7 @@ struct ReadView {
   uint64_t now_ms = 0;  // 0: log time
   uint64_t max_bytes = 0;
   ReadFence* fence = nullptr;  // null unless the read is routed
+  bool is_tracked = false;
   // Set for a pending read. The connections' limits do not cover its reply until it is delivered.
   NodeView* node = nullptr;
   uint64_t deadline_ns = 0;
@@ -106,6 +107,11 @@ Result<Step> read_many(const ReadView& view, std::span<const KeyRef> keys, bool 
                        kvh_entry_sink sink, PendingCall* call) {
   engine::ReadOptions options = view.options(memory_only);
   options.max_bytes = view.max_bytes;
+  std::unique_ptr<engine::Snapshot> own_state;
+  if (view.is_tracked && options.snapshot == nullptr) {
+    own_state = view.engine->snapshot();
+    options.snapshot = own_state.get();
+  }
   KVHOST_TRY_ASSIGN(const std::vector<GetResult> got, view.engine->multi_get(options, keys));
   uint64_t bytes = 0;
   for (const auto& each : got) {
@@ -123,6 +129,10 @@ Result<Step> read_many(const ReadView& view, std::span<const KeyRef> keys, bool 
   const uint64_t now_ms = view.time();
   for (std::size_t i = 0; i < keys.size(); ++i) {
     entries.push_back(to_entry(keys[i].key, got[i], now_ms));
+    if (!view.is_tracked) continue;
+    KVHOST_TRY_ASSIGN(const bool is_complete,
+                      add_facts(*view.engine, options, view.space, keys[i].key, entries.back()));
+    if (!is_complete) return Step::kNeedsDisk;
   }
   if (call != nullptr && !call->take()) return Step::kDropped;
   if (!entries.empty()) sink.fn(sink.ctx, entries.data(), entries.size(), sizeof(kvh_entry));
@@ -158,6 +168,7 @@ class PendingRead final : public PendingCall {
              0,
              core.settings.max_answer_bytes,
              fence_ ? &*fence_ : nullptr,
+             is_tracked(call),
              core.node,
              facts.deadline_ns};
     copy_keys(keys, count);
@@ -231,11 +242,13 @@ class PendingRead final : public PendingCall {
   Result<Step> read(bool memory_only) {
     if (const std::optional<Moment> at = moment_of(call_); at && snapshot_ == nullptr) {
       if (memory_only) return Step::kNeedsDisk;
-      KVHOST_TRY_ASSIGN(snapshot_, pin_past(*view_.engine, core_.router, *at, call_.space, keys_));
+      KVHOST_TRY_ASSIGN(snapshot_, pin_past(*view_.engine, core_.router, *at, call_.space,
+                                            view_.is_tracked, keys_));
       view_.snapshot = snapshot_.get();
     }
-    return keys_.size() == 1 ? read_one(view_, keys_[0].key, memory_only, sink_, this)
-                             : read_many(view_, keys_, memory_only, sink_, this);
+    return keys_.size() == 1 && !view_.is_tracked
+               ? read_one(view_, keys_[0].key, memory_only, sink_, this)
+               : read_many(view_, keys_, memory_only, sink_, this);
   }
 
   void run(bool memory_only) noexcept {
@@ -332,10 +345,12 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
                         snapshot.get(),
                         0,
                         core.settings.max_answer_bytes,
-                        fence ? &*fence : nullptr};
+                        fence ? &*fence : nullptr,
+                        is_tracked(*call)};
     const Result<Step> step =
-        count == 1 ? read_one(view, to_view(keys[0]), true, sink, nullptr)
-                   : read_many(view, to_refs(call->space, keys, count), true, sink, nullptr);
+        count == 1 && !view.is_tracked
+            ? read_one(view, to_view(keys[0]), true, sink, nullptr)
+            : read_many(view, to_refs(call->space, keys, count), true, sink, nullptr);
     if (!step || *step == Step::kAnswered) {
       return core.answer(kind, time, step.status(), error);
     }

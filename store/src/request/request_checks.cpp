@@ -35,6 +35,7 @@ Status check_value(const StoreSettings& settings, kvh_bytes value) {
 
 Status check_put(const StoreSettings& settings, const kvh_op& op) {
   KVHOST_TRY(check_value(settings, op.value));
+  if ((op.flags & KVH_OP_LEASED) != 0 && op.by == 0) return invalid("put: no lease has the id 0");
   const bool keeps = (op.flags & KVH_OP_KEEP_TTL) != 0;
   if ((op.ttl_ms != 0) + (op.expires_at_ms != 0) + keeps > 1) {
     return invalid("put: a TTL, an expiry time and the keep-TTL flag cannot be combined");
@@ -79,6 +80,15 @@ Status check_op(const StoreSettings& settings, const kvh_op& op) {
   }
 }
 
+Status check_comparison(const StoreSettings& settings, const kvh_condition& condition) {
+  if (condition.field > KVH_FIELD_VALUE || condition.relation > KVH_RELATION_GREATER ||
+      condition.flags >= 2 * KVH_COMPARE_TO_END) {
+    return invalid("comparison: unknown field, relation or flag");
+  }
+  KVHOST_TRY(check_key(settings, condition.end));
+  return check_value(settings, condition.value);
+}
+
 Status check_condition(const StoreSettings& settings, const kvh_condition& condition) {
   KVHOST_TRY(check_key(settings, condition.key));
   switch (condition_kind(condition)) {
@@ -88,6 +98,8 @@ Status check_condition(const StoreSettings& settings, const kvh_condition& condi
       return {};
     case KVH_IF_VALUE:
       return check_value(settings, condition.value);
+    case KVH_IF_COMPARE:
+      return check_comparison(settings, condition);
     default:
       return invalid("unknown condition type " + std::to_string(condition.type));
   }
@@ -122,6 +134,9 @@ Status check_call(const kvh_call* call) {
   KVHOST_TRY(check_space(call->space, call->session));
   if (call->read_level > KVH_READ_LINEARIZABLE) {
     return invalid("unknown read level " + std::to_string(call->read_level));
+  }
+  if ((call->flags & (KVH_CALL_TRACKED | KVH_CALL_KEEP_PRECEDING)) == KVH_CALL_KEEP_PRECEDING) {
+    return invalid("KVH_CALL_KEEP_PRECEDING needs KVH_CALL_TRACKED");
   }
   if (call->request_id.size > kMaxRequestIdBytes) {
     return invalid("the request id has " + std::to_string(call->request_id.size) +
@@ -200,7 +215,7 @@ Result<uint64_t> check_write(const StoreSettings& settings, uint64_t session,
     const kvh_condition& condition = input.condition(i);
     KVHOST_TRY(check_space(space_of(condition.type, 0), session));
     KVHOST_TRY(check_condition(settings, condition));
-    bytes += condition.key.size + condition.value.size;
+    bytes += condition.key.size + condition.value.size + condition.end.size;
   }
   if (bytes > settings.max_batch_bytes) {
     return too_large("batch", bytes, settings.max_batch_bytes, "the node's max_batch_size");

@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <string_view>
 
 #include "kvhost/abi/store.h"
 #include "kvhost/result.hpp"
@@ -32,6 +34,15 @@ constexpr uint32_t space_of(uint32_t word, uint32_t call_space) {
 }
 constexpr uint32_t condition_kind(const kvh_condition& condition) {
   return condition.type & (KVH_OTHER_SPACE - 1);
+}
+constexpr bool compares_range(const kvh_condition& condition) {
+  return condition_kind(condition) == KVH_IF_COMPARE &&
+         (condition.flags & (KVH_COMPARE_RANGE | KVH_COMPARE_TO_END)) != 0;
+}
+// Requires compares_range(). Without an end, the range reaches to the end of the space.
+inline std::optional<std::string_view> end_of_range(const kvh_condition& condition) {
+  if ((condition.flags & KVH_COMPARE_TO_END) != 0) return std::nullopt;
+  return std::string_view(condition.end.data, condition.end.size);
 }
 
 // The operations and conditions of one write, by their strides.

@@ -35,7 +35,8 @@ bool are_close(uint64_t one_ns, uint64_t other_ns) {
 
 // An upper bound of the write's encoded size, or UINT64_MAX if it needs a batch of its own.
 uint64_t shared_bytes(const kvh_call& call, const WriteInput& input) {
-  if (input.op_count == 0 || input.condition_count != 0 || call.request_id.size != 0) {
+  if (input.op_count == 0 || input.condition_count != 0 || call.request_id.size != 0 ||
+      (call.flags & KVH_CALL_TRACKED) != 0) {
     return UINT64_MAX;
   }
   uint64_t bytes = 0;
@@ -43,6 +44,7 @@ uint64_t shared_bytes(const kvh_call& call, const WriteInput& input) {
     const kvh_op op = input.op(i);
     const bool fails_alone = op.type == KVH_OP_INCREMENT && input.op_count == 1;
     if (op.type != KVH_OP_PUT && op.type != KVH_OP_DELETE && !fails_alone) return UINT64_MAX;
+    if ((op.flags & KVH_OP_LEASED) != 0) return UINT64_MAX;
     bytes += op.key.size + op.value.size + kEncodedOpBytes;
   }
   return bytes;

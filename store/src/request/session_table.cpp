@@ -52,13 +52,15 @@ void SessionTable::clear_if(Slot& cleared, const std::function<bool(Slot&)>& dec
   // Destroyed after the lock is let go: giving back a snapshot may do work.
   std::map<uint64_t, SnapshotRef> snapshots;
   std::map<uint64_t, CursorRef> cursors;
+  uint64_t pins = 0;
   {
     const std::lock_guard lock(cleared.mutex);
     if (!decide(cleared)) return;
     snapshots.swap(cleared.snapshots);
     cursors.swap(cleared.cursors);
+    pins = std::exchange(cleared.pins, 0);
   }
-  resources_.fetch_sub(snapshots.size() + cursors.size(), std::memory_order_relaxed);
+  resources_.fetch_sub(snapshots.size() - pins + cursors.size(), std::memory_order_relaxed);
   counters_->snapshots.fetch_sub(snapshots.size(), std::memory_order_relaxed);
   counters_->cursors.fetch_sub(cursors.size(), std::memory_order_relaxed);
 }
@@ -96,7 +98,7 @@ void SessionTable::clear_all_if(const std::function<bool(Slot&)>& decide) {
 }
 
 Status SessionTable::reserve(const Slot& owner) {
-  const uint64_t held = owner.snapshots.size() + owner.cursors.size();
+  const uint64_t held = owner.snapshots.size() - owner.pins + owner.cursors.size();
   if (held >= settings_.max_session_resources) {
     return {StatusCode::OVERLOADED, std::to_string(held) +
                                         " snapshots and cursors are open in this session, which is "
@@ -119,6 +121,18 @@ Result<uint64_t> SessionTable::add_snapshot(uint64_t session, SnapshotRef snapsh
   KVHOST_TRY(reserve(*owner));
   const uint64_t id = owner->next_resource++;
   owner->snapshots.emplace(id, std::move(snapshot));
+  counters_->snapshots.fetch_add(1, std::memory_order_relaxed);
+  return id;
+}
+
+Result<uint64_t> SessionTable::add_pin(uint64_t session, SnapshotRef snapshot) {
+  Slot* const owner = slot(session);
+  if (owner == nullptr) return not_open(session);
+  const std::lock_guard lock(owner->mutex);
+  if (!is_open(session)) return not_open(session);
+  const uint64_t id = owner->next_resource++ | kPinBit;
+  owner->snapshots.emplace(id, std::move(snapshot));
+  ++owner->pins;
   counters_->snapshots.fetch_add(1, std::memory_order_relaxed);
   return id;
 }
@@ -171,8 +185,9 @@ void SessionTable::close_snapshot(uint64_t session, uint64_t id) {
     if (!is_open(session) || found == owner->snapshots.end()) return;
     closed = std::move(found->second);
     owner->snapshots.erase(found);
+    if ((id & kPinBit) != 0) --owner->pins;
   }
-  resources_.fetch_sub(1, std::memory_order_relaxed);
+  if ((id & kPinBit) == 0) resources_.fetch_sub(1, std::memory_order_relaxed);
   counters_->snapshots.fetch_sub(1, std::memory_order_relaxed);
 }
 

@@ -58,6 +58,8 @@ class SessionTable {
   using SnapshotRef = std::shared_ptr<const engine::Snapshot>;
   using CursorRef = std::shared_ptr<Cursor>;
   Result<uint64_t> add_snapshot(uint64_t session, SnapshotRef snapshot);
+  // A snapshot for one request in flight. It does not count against the limits.
+  Result<uint64_t> add_pin(uint64_t session, SnapshotRef snapshot);
   Result<uint64_t> add_cursor(uint64_t session, CursorRef cursor);
   Result<SnapshotRef> snapshot(uint64_t session, uint64_t id) const;
   Result<CursorRef> cursor(uint64_t session, uint64_t id) const;
@@ -66,6 +68,8 @@ class SessionTable {
 
  private:
   static constexpr uint64_t kIndexBits = kSessionIndexBits;
+  // Set in the id of a pin.
+  static constexpr uint64_t kPinBit = uint64_t{1} << 62;
   static constexpr std::size_t kChunk = 256;
   static constexpr std::size_t kChunks = (std::size_t{1} << kIndexBits) / kChunk;
 
@@ -77,6 +81,7 @@ class SessionTable {
     uint64_t next_resource = 1;
     std::map<uint64_t, SnapshotRef> snapshots;
     std::map<uint64_t, CursorRef> cursors;
+    uint64_t pins = 0;  // among the snapshots
   };
   using Chunk = std::array<Slot, kChunk>;
 

@@ -16,7 +16,8 @@ bool adds_data(const engine::WriteBatch& batch) {
   engine::WriteBatch::Reader reader = batch.reader();
   for (auto more = reader.next(); more && *more; more = reader.next()) {
     const auto& op = reader.op();
-    if (!op || op->type == engine::OpType::kDelete || op->type == engine::OpType::kDeleteRange) {
+    if (!op || (op->type != engine::OpType::kPut && op->type != engine::OpType::kIncrement &&
+                op->type != engine::OpType::kExpire)) {
       continue;
     }
     if (op->space < kClientSpaces) return true;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
+#include "request/key_facts.hpp"
 #include "request/request_checks.hpp"
 #include "request/request_group.hpp"
 
@@ -44,6 +45,9 @@ Status StoreCore::admit(const kvh_call* call, CallTime& time) const {
   if (time.deadline_ns <= time.started_ns) {
     return {StatusCode::DEADLINE_EXCEEDED,
             "the deadline had already passed when the request arrived"};
+  }
+  if (is_tracked(*call) && engine.load(std::memory_order_acquire)->tracked_from(call->space) == 0) {
+    return engine::not_tracked_error(call->space);
   }
   return {};
 }

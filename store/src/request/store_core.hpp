@@ -16,6 +16,7 @@
 #include "idempotency/request_ids.hpp"
 #include "kvhost/abi/store.h"
 #include "kvhost/engine/engine.hpp"
+#include "lease/expiry_keeper.hpp"
 #include "request/activity_count.hpp"
 #include "request/byte_reservation.hpp"
 #include "request/node_view.hpp"
@@ -129,6 +130,7 @@ class StoreCore {
   NodeView* node = nullptr;
   bool has_retention = false;  // past states can be read
   std::optional<ChangeSource> history;
+  ExpiryKeeper keeper{*this};
 };
 
 // The calls of kvh_store, one file each. All follow KVH_PENDING and count themselves.

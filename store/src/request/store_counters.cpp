@@ -9,7 +9,7 @@ namespace kvhost::host {
 std::string_view request_kind_name(RequestKind kind) {
   static constexpr std::array<std::string_view, kRequestKinds> kNames = {
       "get",  "multi_get", "put",     "delete", "delete_range", "increment", "batch",
-      "scan", "snapshot",  "command", "login",  "watch",        "count"};
+      "scan", "snapshot",  "command", "login",  "watch",        "count",     "lease"};
   return kNames[static_cast<std::size_t>(kind)];
 }
 

@@ -32,8 +32,9 @@ enum class RequestKind : uint8_t {
   kLogin,
   kWatch,
   kCount,
+  kLease,
 };
-inline constexpr std::size_t kRequestKinds = 13;
+inline constexpr std::size_t kRequestKinds = 14;
 std::string_view request_kind_name(RequestKind kind);
 
 // Single operations, also those inside batches and multi-gets.
@@ -74,6 +75,9 @@ class StoreCounters {
   std::atomic<uint64_t> in_flight_write_bytes{0};
   std::atomic<uint64_t> held_key_bytes{0};
   std::atomic<uint64_t> duplicate_requests{0};
+  // Both count only on the leader.
+  std::atomic<uint64_t> leases{0};
+  std::atomic<uint64_t> expired_leases{0};
 
  private:
   using Counter = std::atomic<uint64_t>;

@@ -49,18 +49,28 @@ void StoreFacade::set_cluster_refusal(Status refusal) {
 
 void StoreFacade::serve() { core_->state.store(StoreState::kReady, std::memory_order_release); }
 
+void StoreFacade::start_expiry() { core_->keeper.start(); }
+
+bool StoreFacade::run_expiry_round(uint64_t monotonic_ms) {
+  return core_->keeper.run_round(monotonic_ms);
+}
+
 void StoreFacade::begin_drain() {
+  // Clients cannot renew their leases here from now on.
+  core_->keeper.stop();
   core_->state.store(StoreState::kDraining, std::memory_order_release);
 }
 
 void StoreFacade::finish_drain(TimePoint deadline) {
   core_->state.store(StoreState::kStopped, std::memory_order_release);
+  core_->keeper.stop();
   core_->watches.stop();
   core_->pending.drain(deadline);
 }
 
 void StoreFacade::stop() {
   core_->state.store(StoreState::kStopped, std::memory_order_release);
+  core_->keeper.stop();
   core_->watches.stop();
   core_->pending.stop();
   core_->work.wait();

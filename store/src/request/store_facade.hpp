@@ -61,6 +61,10 @@ class StoreFacade {
   // Any thread. See SpaceGate.
   void set_cluster_refusal(Status refusal);
   void serve();
+  // After serve(). Leases and the keys of tracked spaces expire only with it.
+  void start_expiry();
+  // For tests, instead of start_expiry(). See ExpiryKeeper::run_round().
+  bool run_expiry_round(uint64_t monotonic_ms);
   // Refuses new sessions. Those that are open go on, so that a transport can carry out what it has
   // taken from its clients.
   void begin_drain();

@@ -6,10 +6,12 @@
 
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/store.hpp"
+#include "lease/lease_calls.hpp"
 #include "request/request_checks.hpp"
 #include "request/request_group.hpp"
 #include "request/shielded.hpp"
 #include "request/store_core.hpp"
+#include "request/tracked_calls.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -242,6 +244,36 @@ void fill_watch_slots(kvh_store& table) {
   };
 }
 
+void fill_tracking_slots(kvh_store& table) {
+  table.lease = [](void* self, const kvh_call* call, const kvh_lease_request* request,
+                   kvh_lease_sink sink, kvh_done done, kvh_error* error) noexcept {
+    return shielded(error, [&] {
+      return start_lease_call(core_after_writes(self), call, request, sink, done, error);
+    });
+  };
+  table.snapshot_pin = [](void* self, const kvh_call* call, kvh_snapshot_sink sink, kvh_done done,
+                          kvh_error* error) noexcept {
+    return shielded(error,
+                    [&] { return start_pin(core_after_writes(self), call, sink, done, error); });
+  };
+  table.track = [](void* self, const kvh_call* call, uint64_t from, kvh_done done,
+                   kvh_error* error) noexcept {
+    return shielded(error,
+                    [&] { return start_track(core_after_writes(self), call, from, done, error); });
+  };
+  table.tracked_from = [](void* self, uint32_t space) noexcept -> uint64_t {
+    engine::Engine* const engine = core_of(self).engine.load(std::memory_order_acquire);
+    return engine == nullptr ? 0 : engine->tracked_from(space);
+  };
+  table.last_version = [](void* self) noexcept -> uint64_t {
+    engine::Engine* const engine = core_of(self).engine.load(std::memory_order_acquire);
+    return engine == nullptr ? 0 : engine->last_sequence();
+  };
+  table.watch_progress = [](void* self, uint64_t session, uint64_t watch) noexcept {
+    detail::swallowed([&] { core_of(self).watches.request_progress(session, watch); });
+  };
+}
+
 void fill_shard_slots(kvh_store& table) {
   table.shard_id = [](void* self, kvh_bytes_sink sink) noexcept -> uint32_t {
     const Router& router = core_of(self).router;
@@ -312,6 +344,7 @@ StoreTable::StoreTable(StoreCore& store_core) : core(store_core) {
   table.group_begin = [](void* self) noexcept { RequestGroup::begin(core_of(self)); };
   table.group_submit = [](void* self) noexcept { RequestGroup::submit(core_of(self)); };
   fill_watch_slots(table);
+  fill_tracking_slots(table);
   fill_shard_slots(table);
 }
 

@@ -7,8 +7,10 @@
 #include "request/batch_encoder.hpp"
 #include "idempotency/identified_write.hpp"
 #include "kvhost/assert.hpp"
+#include "request/key_facts.hpp"
 #include "request/pending_write.hpp"
 #include "request/request_group.hpp"
+#include "request/tracked_calls.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -41,6 +43,11 @@ Status tell(const Result<engine::WriteResult>& result, kvh_result_sink sink) {
 
 // OK: the write is done or, with `is_pending`, under way.
 Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
+  if (is_tracked(request.call)) {
+    is_pending = true;
+    return start_tracked_write(core, request.call, request.input, request.bytes, request.facts,
+                               request.sink);
+  }
   const bool is_identified = request.call.request_id.size != 0 && request.input.op_count != 0;
   BatchLease batch;
   // A large write is not copied before it has been admitted.

@@ -48,11 +48,12 @@ kvh_result WriteOutcome::to_abi() const {
           sizeof(kvh_op_result),
           failed.data(),
           failed.size(),
-          sizeof(kvh_failed_condition)};
+          sizeof(kvh_failed_condition),
+          preceding};
 }
 
 void WriteOutcome::tell(kvh_result_sink sink) const {
-  if (!status.is_ok() && status.code() != StatusCode::CONDITION_FAILED) return;
+  if (!has_result()) return;
   const kvh_result result = to_abi();
   sink.fn(sink.ctx, &result);
 }

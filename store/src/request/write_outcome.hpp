@@ -19,6 +19,12 @@ struct WriteOutcome {
   uint64_t now_ms = 0;
   std::vector<kvh_op_result> items;
   std::vector<kvh_failed_condition> failed;
+  uint64_t preceding = 0;  // see kvh_result
+
+  // The batch has been evaluated, and has taken effect unless a condition failed.
+  bool has_result() const {
+    return status.is_ok() || status.code() == StatusCode::CONDITION_FAILED;
+  }
 
   static WriteOutcome of(const Status& failure) { return {failure, 0, 0, 0, {}, {}}; }
   static WriteOutcome of(const engine::WriteResult& result);

@@ -2,6 +2,7 @@
 
 #include "idempotency/request_record.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "lease/lease_records.hpp"
 #include "request/batch_encoder.hpp"
 #include "request/shielded.hpp"
 #include "request/store_core.hpp"
@@ -114,8 +115,23 @@ Status export_changes(const std::optional<ChangeSource>& history, uint64_t& vers
   return {};
 }
 
+// Side records and the members of leases would stay behind when their keys move.
+Status check_no_side_records(engine::Engine& engine) {
+  if (engine.tracked_from(0) != 0) {
+    return {StatusCode::NOT_SUPPORTED,
+            "a tracked key space cannot be sharded; run `kvctl track --off`"};
+  }
+  bool has_leases = false;
+  KVHOST_TRY(visit_leases(engine, [&](const LeaseState& /*lease*/) { has_leases = true; }));
+  if (!has_leases) return {};
+  return {StatusCode::NOT_SUPPORTED,
+          "data with leases cannot be sharded; wait until they have expired, or revoke them on a "
+          "node without the service `sharding`"};
+}
+
 Status commit_unrouted(StoreCore& core, const WriteInput& input, uint64_t version_floor,
                        kvh_result_sink sink) {
+  KVHOST_TRY(check_no_side_records(*core.engine.load()));
   engine::WriteBatch batch;
   encode_write(0, {nullptr, 0, 0, input.conditions, input.condition_count, input.condition_stride},
                batch);

@@ -7,6 +7,10 @@
 namespace kvhost::host {
 
 Result<WriteRoute> WriteRoute::of(const kvh_call& call, const WriteInput& input) {
+  const auto refuse = [](const std::string& feature) {
+    return Status(StatusCode::NOT_SUPPORTED, "a sharded node does not support " + feature);
+  };
+  if ((call.flags & KVH_CALL_TRACKED) != 0) return refuse("tracked key spaces");
   WriteRoute route;
   const auto add_key = [&](uint32_t word, kvh_bytes key) {
     const uint32_t space = space_of(word, call.space);
@@ -17,6 +21,7 @@ Result<WriteRoute> WriteRoute::of(const kvh_call& call, const WriteInput& input)
   };
   for (uint64_t i = 0; i < input.op_count; ++i) {
     const kvh_op op = input.op(i);
+    if ((op.flags & KVH_OP_LEASED) != 0) return refuse("leases");
     if (op.type != KVH_OP_DELETE_RANGE) {
       add_key(op.flags, op.key);
     } else if (space_of(op.flags, call.space) == 0) {
@@ -25,6 +30,7 @@ Result<WriteRoute> WriteRoute::of(const kvh_call& call, const WriteInput& input)
   }
   for (uint64_t i = 0; i < input.condition_count; ++i) {
     const kvh_condition condition = input.condition(i);
+    if (compares_range(condition)) return refuse("comparisons over ranges");
     add_key(condition.type, condition.key);
   }
   if (route.slots.size() <= 1) return route;

@@ -3,11 +3,9 @@
 #include <pthread.h>
 
 #include <algorithm>
-#include <string>
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
-#include "kvhost/size_text.hpp"
 #include "watch/visible_changes.hpp"
 
 namespace kvhost::host {
@@ -17,8 +15,6 @@ namespace {
 constexpr std::size_t kMostLoadedPages = 4;
 // It passes over this many pages without a match before the next watcher gets a turn.
 constexpr int kMostSkippedPages = 32;
-// A page ends with the batch in which its previous values exceed this size.
-constexpr uint64_t kPreviousBytesPerPage = 256 << 10;
 
 }  // namespace
 
@@ -81,36 +77,8 @@ Status PageLoader::load(LoadedPage& job) const {
     if (!job.page.changes.empty() || job.page.version == position) break;
     position = job.page.version;
   }
-  return watcher.options.wants_previous ? load_previous(job) : Status();
-}
-
-Status PageLoader::load_previous(LoadedPage& job) const {
-  std::vector<engine::Change>& changes = job.page.changes;
-  uint64_t bytes = 0;
-  for (std::size_t i = 0; i < changes.size(); ++i) {
-    const engine::Change& change = changes[i];
-    if (bytes >= kPreviousBytesPerPage && changes[i - 1].batch_version != change.batch_version) {
-      job.page.version = changes[i - 1].batch_version;
-      changes.resize(i);
-      break;
-    }
-    engine::GetResult& previous = job.previous.emplace_back();
-    if (change.type == engine::OpType::kDeleteRange) continue;
-    const auto before = source_.engine().snapshot_before(change.version);
-    if (!before) {
-      job.page.version = floor_version_of(before.error());
-      return before.error();
-    }
-    KVHOST_TRY_ASSIGN(previous, source_.engine().get({before->get()}, change.space, change.key));
-    bytes += previous.value.view().size();
-    if (bytes > kPreviousBytesPerPage + max_previous_bytes_) {
-      return {StatusCode::TOO_LARGE,
-              "the values that the batch at version " + std::to_string(change.batch_version) +
-                  " replaced exceed " + exact_size_text(max_previous_bytes_) +
-                  "; watch a smaller range, or without previous values"};
-    }
-  }
-  return {};
+  return load_previous_values(source_.engine(), watcher, max_previous_bytes_, job.page,
+                              job.previous);
 }
 
 }  // namespace kvhost::host

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "watch/change_source.hpp"
+#include "watch/previous_values.hpp"
 #include "watch/watcher.hpp"
 
 namespace kvhost::host {
@@ -26,8 +27,7 @@ struct LoadedPage {
   Status status{};
   // It has only the changes that concern the watcher.
   engine::ChangeHistory::Page page{};
-  // One for each change, if the watcher wants previous values.
-  std::vector<engine::GetResult> previous{};
+  PreviousValues previous{};
 };
 
 class PageLoader {
@@ -45,7 +45,6 @@ class PageLoader {
  private:
   void run();
   Status load(LoadedPage& job) const;
-  Status load_previous(LoadedPage& job) const;
 
   const ChangeSource& source_;
   const uint64_t max_previous_bytes_;

@@ -8,6 +8,8 @@ namespace kvhost::host {
 
 Status read_visible_changes(const ChangeSource& source, uint64_t version,
                             engine::ChangeHistory::Page& page, bool may_block) {
+  // Each watcher skips what precedes its position.
+  page.keeps_whole_batches = true;
   KVHOST_TRY(source.read(version, page, may_block));
   auto& changes = page.changes;
   for (auto mark = changes.begin(); mark != changes.end();) {

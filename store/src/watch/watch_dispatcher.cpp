@@ -25,12 +25,14 @@ void WatchDispatcher::attend(const WatcherRef& watcher) {
   now_ns_ = monotonic_ns();
   has_closed_watchers_ = has_closed_watchers_ || watcher->is_closed();
   if (watcher->is_closed()) return;
+  watcher->awaited_version =
+      std::max(watcher->awaited_version, watcher->requested_version.exchange(0));
   if (std::exchange(watcher->has_begun, true)) return fall_behind(watcher, position_of(*watcher));
   const Status kept = history_.check(watcher->position);
   if (!kept && !source_.has_files()) return end(*watcher, kept, history_.oldest_version());
   if (const uint64_t last = history_.last_version();
       source_.has_files() && watcher->position < last) {
-    watcher->awaited_version = last;
+    watcher->awaited_version = std::max(watcher->awaited_version, last);
   }
   index_.insert(watcher);
   fall_behind(watcher, watcher->position);
@@ -55,7 +57,7 @@ void WatchDispatcher::continue_with(const LoadedPage& loaded) {
   if (kind == Watcher::Load::kFirstPage) begin(watcher);
   if (watcher.is_closed() || watcher.credit <= 0) return;
   for (std::size_t i = 0; i < loaded.page.changes.size(); ++i) {
-    watcher.add(loaded.page.changes[i], loaded.previous.empty() ? nullptr : &loaded.previous[i]);
+    watcher.add(loaded.page.changes[i], &loaded.previous.values[i]);
   }
   advance(watcher, loaded.page.version);
   if (watcher.position != loaded.page.version) watcher.load = Watcher::Load::kRefused;
@@ -94,7 +96,10 @@ WatchDispatcher::Round WatchDispatcher::dispatch_new_page() {
   for (const engine::Change& change : page_.changes) {
     index_.find(change, [&](const WatcherRef& watcher) {
       if (watcher->is_behind || watcher->is_closed()) return;
-      if (watcher->options.wants_previous) return fall_behind(watcher, position_of(*watcher));
+      if (watcher->needs_previous(change)) {
+        watcher->drop_events();
+        return fall_behind(watcher, position_of(*watcher));
+      }
       const bool is_first = !watcher->has_events();
       watcher->add(change);
       if (is_first && watcher->has_events()) matched_.push_back(watcher);
@@ -102,6 +107,7 @@ WatchDispatcher::Round WatchDispatcher::dispatch_new_page() {
   }
   const Round round = matched_.empty() && page_.version >= last ? Round::kNoMatch : Round::kBusy;
   for (const WatcherRef& watcher : matched_) {
+    if (watcher->is_behind) continue;
     if (!offer(*watcher)) {
       fall_behind(watcher, position_of(*watcher));
     } else if (watcher->credit <= 0) {
@@ -120,9 +126,10 @@ bool WatchDispatcher::catch_up(const WatcherRef& watcher) {
     return false;
   }
   const Status read = read_visible_changes(source_, watcher->position, page_, /*may_block=*/false);
-  const auto concerns = [&](const engine::Change& change) { return watcher->concerns(change); };
-  if (read.is_ok() ? watcher->options.wants_previous && std::ranges::any_of(page_.changes, concerns)
-                   : source_.has_files()) {
+  const auto needs_disk = [&](const engine::Change& change) {
+    return watcher->needs_previous(change) && watcher->concerns(change);
+  };
+  if (read.is_ok() ? std::ranges::any_of(page_.changes, needs_disk) : source_.has_files()) {
     load(watcher, Watcher::Load::kPage);
     return false;
   }
@@ -136,13 +143,13 @@ bool WatchDispatcher::catch_up(const WatcherRef& watcher) {
 
 bool WatchDispatcher::advance(Watcher& watcher, uint64_t version) {
   const bool is_awaited = watcher.awaited_version != 0 && version >= watcher.awaited_version;
-  if (is_awaited) watcher.add_mark(KVH_WATCH_PROGRESS, version);
+  if (is_awaited) watcher.add_mark(KVH_WATCH_PROGRESS, std::min(version, history_.last_version()));
   if (watcher.has_events() && !offer(watcher)) return false;
   if (is_awaited) watcher.awaited_version = 0;
   watcher.position = version;
   if (watcher.position < position_) return true;
   if (watcher.drain_version == Watcher::kNotDraining) {
-    watcher.is_behind = watcher.credit <= 0;
+    watcher.is_behind = watcher.credit <= 0 || watcher.awaited_version != 0;
   } else if (watcher.position >= watcher.drain_version) {
     watcher.add_mark(KVH_WATCH_PROGRESS, watcher.position);
     end(watcher, {StatusCode::DRAINING,

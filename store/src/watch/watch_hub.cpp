@@ -52,7 +52,8 @@ Status WatchHub::open(const kvh_call& call, KeyInterval range, uint64_t from, ui
   const uint64_t key_bytes = key_bytes_of(range);
   const std::lock_guard lock(mutex_);
   KVHOST_TRY(refusal_);
-  if (wants_previous && !source_->has_files()) {
+  const bool is_tracked = (call.flags & KVH_CALL_TRACKED) != 0;
+  if ((wants_previous || is_tracked) && !source_->has_files()) {
     return Status(StatusCode::NOT_SUPPORTED,
                   "this node keeps no previous values; set [history] retention, for example to 1h")
         .with_reason(KVH_REASON_NO_HISTORY);
@@ -65,7 +66,7 @@ Status WatchHub::open(const kvh_call& call, KeyInterval range, uint64_t from, ui
   if (from == KVH_WATCH_NOW) from = history_->last_version();
   const auto watcher =
       std::make_shared<Watcher>(call.session, call.space, std::move(range), from, sink,
-                                Watcher::Options{source_->has_files(), wants_previous});
+                                Watcher::Options{source_->has_files(), wants_previous, is_tracked});
   watcher->credit = bounded_credit(credit);
   changed_.reserve(changed_.size() + 1);
   watchers_.emplace(std::pair(call.session, last_id_ + 1), watcher);
@@ -89,6 +90,17 @@ void WatchHub::drain(uint64_t session, uint64_t id) {
   const auto found = watchers_.find({session, id});
   if (found == watchers_.end() || found->second->drain_version != Watcher::kNotDraining) return;
   found->second->drain_version = history_->last_version();
+  changed_.push_back(found->second);
+  history_->interrupt();
+}
+
+void WatchHub::request_progress(uint64_t session, uint64_t id) {
+  const std::lock_guard lock(mutex_);
+  const auto found = watchers_.find({session, id});
+  if (found == watchers_.end() || is_stopping_) return;
+  changed_.reserve(changed_.size() + 1);
+  // A reader may have seen a version that the history is about to get.
+  if (found->second->requested_version.exchange(source_->engine().last_sequence()) != 0) return;
   changed_.push_back(found->second);
   history_->interrupt();
 }

@@ -41,6 +41,7 @@ class WatchHub {
               bool wants_previous, kvh_watch_sink sink, uint64_t& id);
   void add_credit(uint64_t session, uint64_t id, uint64_t credit);
   void drain(uint64_t session, uint64_t id);
+  void request_progress(uint64_t session, uint64_t id);
   void close(uint64_t session, uint64_t id) { close_between(session, id, id); }
   void close_session(uint64_t session) { close_between(session, 0, UINT64_MAX); }
 

@@ -4,6 +4,7 @@
 
 #include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/engine/side_records.hpp"
 
 namespace kvhost::host {
 
@@ -13,8 +14,9 @@ bool Watcher::concerns(const engine::Change& change) const {
   return !change.has_end || change.value > range.start;
 }
 
-void Watcher::add(const engine::Change& change, const engine::GetResult* previous) {
-  if (change.version <= position || !concerns(change)) return;
+void Watcher::add(const engine::Change& change, const PreviousValue* previous) {
+  const uint64_t version = options.is_tracked ? change.batch_version : change.version;
+  if (version <= position || !concerns(change)) return;
   std::string_view key = change.key;
   std::string_view value = change.value;
   uint32_t type = change.type == engine::OpType::kPut ? KVH_OP_PUT : KVH_OP_DELETE;
@@ -34,11 +36,17 @@ void Watcher::add(const engine::Change& change, const engine::GetResult* previou
                      options.wants_times ? change.time_ms : 0, change.batch_version, 0, 0,
                      kvh_bytes{}});
   cost_ += KVH_EVENT_COST + key.size() + value.size();
-  if (previous == nullptr || !previous->found()) return;
-  events_.back().previous_version = previous->version;
-  events_.back().previous_expires_at_ms = previous->expires_at_ms;
-  events_.back().previous_value = detail::to_bytes(previous->value.view());
-  cost_ += previous->value.view().size();
+  kvh_watch_event& event = events_.back();
+  if (options.is_tracked) {
+    if (type == KVH_OP_PUT) event.facts = engine::key_facts(change.version, change.facts);
+    event.facts.revision = change.batch_version;
+    if (previous != nullptr) event.previous_facts = previous->facts;
+  }
+  if (previous == nullptr || !previous->record.found()) return;
+  event.previous_version = previous->record.version;
+  event.previous_expires_at_ms = previous->record.expires_at_ms;
+  event.previous_value = detail::to_bytes(previous->record.value.view());
+  cost_ += event.previous_value.size;
 }
 
 void Watcher::add_mark(uint32_t type, uint64_t version, const Status& status) {

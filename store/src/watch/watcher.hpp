@@ -16,6 +16,12 @@
 
 namespace kvhost::host {
 
+// What a put or a delete has replaced.
+struct PreviousValue {
+  engine::GetResult record{};
+  kvh_key_facts facts{};
+};
+
 class Watcher {
  public:
   static constexpr uint64_t kNotDraining = UINT64_MAX;
@@ -23,6 +29,7 @@ class Watcher {
   struct Options {
     bool wants_times = false;
     bool wants_previous = false;
+    bool is_tracked = false;  // see KVH_CALL_TRACKED
   };
 
   Watcher(uint64_t session_id, uint32_t key_space, KeyInterval keys, uint64_t from,
@@ -36,8 +43,12 @@ class Watcher {
 
   // Whether `change` touches the range. Any thread may ask.
   bool concerns(const engine::Change& change) const;
+  // Whether its event depends on the state that precedes `change`.
+  bool needs_previous(const engine::Change& change) const {
+    return options.wants_previous || (options.is_tracked && change.type != engine::OpType::kPut);
+  }
   // Queues the part of `change` that is in the range and after the position, if there is one.
-  void add(const engine::Change& change, const engine::GetResult* previous = nullptr);
+  void add(const engine::Change& change, const PreviousValue* previous = nullptr);
   // Queues an event of the type KVH_WATCH_…. It borrows the message of `status`.
   void add_mark(uint32_t type, uint64_t version, const Status& status = {});
   // Of the last event that is queued or was delivered.
@@ -58,6 +69,8 @@ class Watcher {
   std::atomic<int64_t> credit{0};
   // The watch ends when it has reached this version.
   std::atomic<uint64_t> drain_version{kNotDraining};
+  // The dispatcher takes it for `awaited_version`.
+  std::atomic<uint64_t> requested_version{0};
 
   // It has been offered all changes up to here. While it keeps up, the dispatcher's own position
   // counts if that is higher.
