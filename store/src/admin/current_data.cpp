@@ -16,11 +16,9 @@ Status pass_read_barrier(CommandScope scope, std::chrono::nanoseconds patience) 
   KVHOST_TRY_ASSIGN(const uint32_t level, core.resolve_level(KVH_READ_DEFAULT));
   if (!core.needs_barrier(level)) return {};
   KVHOST_TRY(core.check_serving());
-  kvh_call call{};
-  call.size = sizeof call;
+  kvh_call call = internal_call(monotonic_ns() + static_cast<uint64_t>(patience.count()));
   call.read_level = level;
   call.session = scope.call.facts().session;
-  call.deadline_ns = monotonic_ns() + static_cast<uint64_t>(patience.count());
   const auto passed = std::make_shared<std::promise<Status>>();
   core.work.enter();
   core.ordering->read_barrier(call, [passed, &core](const Result<ReadBarrier>& barrier) {

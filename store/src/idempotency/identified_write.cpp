@@ -40,7 +40,7 @@ IdentifiedWrite::IdentifiedWrite(StoreCore& core, const kvh_call& call, const Wr
   record.ops = ops_;
   // A group has an ownership record only if all its members can read records with a slot.
   if (const WriteRoute& keys = this->route(); keys.admitted_by && keys.admitted_by->version != 0) {
-    record.slot = keys.slots.empty() ? kNoSlot : keys.slots.front();
+    record.slot = keys.slot.value_or(kNoSlot);
   }
   batch_.require_absent(kRequestIdSpace, id_);
   batch_.put(kRequestIdSpace, id_, encode_record(record),

@@ -81,11 +81,7 @@ void ProposalGate::hold(const kvh_call& call, std::string_view batch, uint64_t c
                         Ordering::ProposalDone done) {
   if (held_.empty() || !share_deadline(held_.back().call.deadline_ns, call.deadline_ns) ||
       held_.back().held_bytes + batch.size() > kGroupBytes) {
-    ProposalGroup group{{}, {}, {}};
-    // All else is one caller's own.
-    group.call.size = sizeof(group.call);
-    group.call.deadline_ns = call.deadline_ns;
-    held_.push_back(std::move(group));
+    held_.push_back({internal_call(call.deadline_ns), {}, {}});
   }
   held_.back().writes.push_back({std::string(batch), std::move(done), count});
   held_.back().held_bytes += batch.size();

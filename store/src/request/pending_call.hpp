@@ -22,6 +22,14 @@ enum class Abandon : uint8_t { kDeadline, kCancelled, kStopped };
 
 uint64_t monotonic_ns();
 
+// A call that the store makes itself.
+inline kvh_call internal_call(uint64_t deadline_ns) {
+  kvh_call call{};
+  call.size = sizeof(call);
+  call.deadline_ns = deadline_ns;
+  return call;
+}
+
 // The session of a call that serves several callers. It counts their requests itself.
 inline constexpr uint64_t kSharedSession = UINT64_MAX;
 

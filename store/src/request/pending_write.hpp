@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -29,9 +30,12 @@ class PendingWrite : public PendingCall, protected OutcomeHandler {
 
   // Counts a write towards the limit on writes in flight.
   static Result<ByteReservation> reserve(StoreCore& core, uint64_t bytes);
-  // Submits an encoded write. After a failure, `facts.done` is not called.
-  static Status start(StoreCore& core, const kvh_call& call, const engine::WriteBatch& batch,
-                      const PendingFacts& facts, kvh_result_sink sink, WriteRoute route);
+  // Submits a write. A large one is not copied unless it is admitted, so `encode` is called only
+  // then. After a failure, `facts.done` is not called.
+  using Encoder = std::function<const engine::WriteBatch&()>;
+  static Status start(StoreCore& core, const kvh_call& call, uint64_t bytes,
+                      const PendingFacts& facts, kvh_result_sink sink, WriteRoute route,
+                      const Encoder& encode);
 
   Status abandoned(Abandon why) const override;
   // Hands the batch over; whatever happens, the call completes.

@@ -52,8 +52,7 @@ uint64_t shared_bytes(const kvh_call& call, const WriteInput& input) {
 
 bool passes_fence(const WriteRoute& route) {
   if (!route.admitted_by) return true;
-  return route.slots.size() == 1 && !route.uses_other_space &&
-         !route.is_held_by(*route.admitted_by);
+  return route.slot && !route.uses_other_space && !route.is_held_by(*route.admitted_by);
 }
 
 std::size_t key_hash(kvh_bytes key) { return std::hash<std::string_view>()(detail::to_view(key)); }
@@ -85,7 +84,7 @@ RequestGroup* RequestGroup::of(const StoreCore& core) {
 bool RequestGroup::admit(WriteRoute& route) const {
   if (!has_writes() || !writes_->admitted_by) return false;
   route.admitted_by = writes_->admitted_by;
-  return passes_fence(route) && route.admitted_by->record.serves(route.slots.front());
+  return passes_fence(route) && route.admitted_by->record.serves(route.slot.value_or(0));
 }
 
 bool RequestGroup::add_write(const kvh_call& call, const WriteInput& input, const WriteRoute& route,
@@ -108,8 +107,8 @@ bool RequestGroup::add_write(const kvh_call& call, const WriteInput& input, cons
   // With this space reserved, encoding cannot fail halfway.
   if (!has_writes()) writes_->batch.reserve(kSharedBatchBytes);
   const kvh_op first = input.op(0);
-  writes_->members.push_back({facts, sink, first.by, static_cast<uint32_t>(input.op_count),
-                              route.slots.empty() ? uint16_t{0} : route.slots.front()});
+  writes_->members.push_back(
+      {facts, sink, first.by, static_cast<uint32_t>(input.op_count), route.slot});
   if (writes_->members.size() == 1) {
     core_->work.enter();
     writes_->deadline_ns = call.deadline_ns;

@@ -47,7 +47,7 @@ class RequestGroup {
   bool defer_start(const kvh_call& call, uint64_t batch_bytes);
   // Like Ordering::read_barrier().
   void add_barrier(const kvh_call& call, Ordering::BarrierDone done);
-  void submit_writes() noexcept;
+  [[gnu::noinline]] void submit_writes() noexcept;
   void submit_writes_to(std::span<const kvh_bytes> keys) noexcept;
 
  private:

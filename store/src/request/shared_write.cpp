@@ -109,14 +109,7 @@ void copy_ops(engine::WriteBatch::Reader& reader, uint32_t count, engine::WriteB
   }
 }
 
-kvh_call call_with_deadline(uint64_t deadline_ns) {
-  kvh_call call{};
-  call.size = sizeof(call);
-  call.deadline_ns = deadline_ns;
-  return call;
-}
-
-// Makes each member a write of its own. `route` has no slots. If it has a place in the gate's
+// Makes each member a write of its own. If `route` has a place in the gate's
 // order, the members get that place and the following ones.
 void submit_apart(StoreCore& core, std::span<WriteMember> members, const engine::WriteBatch& batch,
                   const kvh_call& call, WriteRoute route) noexcept {
@@ -125,14 +118,15 @@ void submit_apart(StoreCore& core, std::span<WriteMember> members, const engine:
     for (WriteMember& member : members) {
       BatchLease own;
       copy_ops(reader, member.op_count, *own);
+      route.slot = member.slot;
       WriteRoute own_route = route;
-      if (route.admitted_by) own_route.slots.push_back(member.slot);
       if (route.place != 0) ++route.place;
       if (!claim(member)) continue;
       Status status(StatusCode::OUT_OF_MEMORY, {});
       detail::swallowed([&] {
-        status =
-            PendingWrite::start(core, call, *own, member.facts, member.sink, std::move(own_route));
+        status = PendingWrite::start(core, call, (*own).bytes().size(), member.facts, member.sink,
+                                     std::move(own_route),
+                                     [&]() -> const engine::WriteBatch& { return *own; });
       });
       if (!status.is_ok()) fail_member(*core.counters, member, status);
     }
@@ -179,7 +173,7 @@ class SharedWrite final : public PendingWrite {
   void on_split(const engine::WriteBatch& batch, uint64_t first_place) noexcept override {
     const auto self = CallRef<SharedWrite>::adopt(this);
     if (!take()) return;
-    submit_apart(core_, members_, batch, call_with_deadline(deadline_ns_),
+    submit_apart(core_, members_, batch, internal_call(deadline_ns_),
                  {.admitted_by = admitted_by_, .place = first_place});
     withdraw();
   }
@@ -194,18 +188,14 @@ class SharedWrite final : public PendingWrite {
 bool try_shared(StoreCore& core, SharedBatch& shared) {
   if (core.ordering != nullptr || shared.admitted_by) return false;
   const auto done = core.engine.load(std::memory_order_acquire)->try_write(shared.batch);
-  if (!done) return false;
-  WriteOutcome outcome = WriteOutcome::of(Status(StatusCode::OUTCOME_UNKNOWN, {}));
-  detail::swallowed(
-      [&] { outcome = *done ? WriteOutcome::of(**done) : WriteOutcome::of(done->error()); });
-  answer_members(*core.counters, shared.members, outcome);
-  return true;
+  if (done) answer_members(*core.counters, shared.members, WriteOutcome::of_engine(*done));
+  return done.has_value();
 }
 
 // After a failure, nothing has been executed and no member has been answered.
 Status start_shared(StoreCore& core, SharedBatch& shared) {
   KVHOST_TRY(core.check_calls_go_on());
-  const kvh_call call = call_with_deadline(shared.deadline_ns);
+  const kvh_call call = internal_call(shared.deadline_ns);
   WriteRoute route{.admitted_by = shared.admitted_by};
   const bool is_admitted =
       core.check_space(shared.batch).is_ok() &&
@@ -215,11 +205,7 @@ Status start_shared(StoreCore& core, SharedBatch& shared) {
     return {};
   }
   if (try_shared(core, shared)) return {};
-  if (shared.admitted_by) {
-    route.is_shared = true;
-    route.slots.reserve(shared.members.size());
-    for (const WriteMember& member : shared.members) route.slots.push_back(member.slot);
-  }
+  if (shared.admitted_by) route.parts = shared.members.size();
   const uint64_t bytes = shared.batch.bytes().size() + shared.members.size() * sizeof(WriteMember);
   KVHOST_TRY_ASSIGN(ByteReservation reserved, PendingWrite::reserve(core, bytes));
   const auto write = CallRef<SharedWrite>::adopt(

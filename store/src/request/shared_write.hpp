@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "kvhost/abi/store.h"
@@ -27,9 +28,9 @@ struct WriteMember {
   kvh_result_sink sink{};
   int64_t by = 0;  // of an increment
   uint32_t op_count = 0;
-  uint16_t slot = 0;        // on a sharded node
-  bool is_claimed = false;  // by the thread that answers it
-  bool succeeds = false;    // set by the thread that has the outcome
+  std::optional<uint16_t> slot;  // on a sharded node
+  bool is_claimed = false;       // by the thread that answers it
+  bool succeeds = false;         // set by the thread that has the outcome
 };
 
 struct SharedBatch {

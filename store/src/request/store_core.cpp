@@ -108,7 +108,7 @@ void StoreCore::submit(const kvh_call& call, const engine::WriteBatch& batch,
   options.deadline_ns = call.deadline_ns;
   engine.load(std::memory_order_acquire)
       ->write_async(options, batch, [receiver](const Result<engine::WriteResult>& result) {
-        receiver->on_outcome(result ? WriteOutcome::of(*result) : WriteOutcome::of(result.error()));
+        receiver->on_outcome(WriteOutcome::of_engine(result));
       });
 }
 

@@ -16,10 +16,7 @@ class WaitingWrite final : public OutcomeHandler {
  public:
   WriteOutcome run(StoreCore& core, const engine::WriteBatch& batch, uint64_t deadline_ns = 0) {
     if (Status refusal = core.check_space(batch); !refusal) return WriteOutcome::of(refusal);
-    kvh_call call{};
-    call.size = sizeof(call);
-    call.deadline_ns = deadline_ns;
-    core.submit(call, batch, *this);
+    core.submit(internal_call(deadline_ns), batch, *this);
     std::unique_lock lock(mutex_);
     done_.wait(lock, [&] { return outcome_.has_value(); });
     return std::move(*outcome_);

@@ -1,6 +1,8 @@
 // kvh_store.write: checks, encodes and hands over. What the engine can carry out at once is
 // answered inside the call; else the answer comes on the engine's or the strategy's thread.
+#include <functional>
 #include <new>
+#include <optional>
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
@@ -19,58 +21,40 @@ namespace {
 constexpr uint64_t kWriteOverheadBytes = 256;
 constexpr uint64_t kTriedBytes = uint64_t{1} << 20;
 
-struct WriteRequestFacts {
-  const kvh_call& call;
-  const WriteInput& input;
-  uint64_t bytes = 0;
-  PendingFacts facts;
-  kvh_result_sink sink{};
-  WriteRoute& route;
-};
-
-// The answer of a write that the engine could carry out at once. What fails after that must not
-// look like a write that did not happen.
-Status tell(const Result<engine::WriteResult>& result, kvh_result_sink sink) {
-  try {
-    const WriteOutcome outcome =
-        result ? WriteOutcome::of(*result) : WriteOutcome::of(result.error());
-    outcome.tell(sink);
-    return outcome.status;
-  } catch (const std::bad_alloc&) {
-    return {StatusCode::OUTCOME_UNKNOWN, "the node ran out of memory after submitting the write"};
+// Executes a write in a batch of its own. Returns nothing if `facts.done` will be called. It is
+// kept out of start_write(), which inlines everything else.
+[[gnu::noinline]] std::optional<Status> write_alone(StoreCore& core, const kvh_call& call,
+                                                    const WriteInput& input, uint64_t bytes,
+                                                    const PendingFacts& facts, kvh_result_sink sink,
+                                                    WriteRoute route) {
+  const auto unless_pending = [](Status started) {
+    return started.is_ok() ? std::nullopt : std::optional(std::move(started));
+  };
+  if (is_tracked(call)) {
+    return unless_pending(start_tracked_write(core, call, input, bytes, facts, sink));
   }
-}
-
-// OK: the write is done or, with `is_pending`, under way.
-Status go(StoreCore& core, const WriteRequestFacts& request, bool& is_pending) {
-  if (is_tracked(request.call)) {
-    is_pending = true;
-    return start_tracked_write(core, request.call, request.input, request.bytes, request.facts,
-                               request.sink);
+  if (call.request_id.size != 0 && input.op_count != 0) {
+    KVHOST_TRY_ASSIGN(ByteReservation reserved, PendingWrite::reserve(core, bytes));
+    return unless_pending(IdentifiedWrite::start(core, call, input, facts, std::move(reserved),
+                                                 sink, std::move(route)));
   }
-  const bool is_identified = request.call.request_id.size != 0 && request.input.op_count != 0;
   BatchLease batch;
-  // A large write is not copied before it has been admitted.
-  const bool is_tried = !is_identified && core.ordering == nullptr && !request.route.is_fenced() &&
-                        request.bytes <= kTriedBytes;
+  const bool is_tried = core.ordering == nullptr && !route.is_fenced() && bytes <= kTriedBytes;
   if (is_tried) {
-    encode_write(request.call.space, request.input, *batch);
+    encode_write(call.space, input, *batch);
     KVHOST_TRY(core.check_space(*batch));
-    const auto done = core.engine.load(std::memory_order_acquire)->try_write(*batch);
-    if (done) return tell(*done, request.sink);
+    if (const auto done = core.engine.load(std::memory_order_acquire)->try_write(*batch)) {
+      WriteOutcome outcome = WriteOutcome::of_engine(*done);
+      outcome.tell(sink);
+      return std::move(outcome.status);
+    }
   }
-  is_pending = true;
-  KVHOST_TRY_ASSIGN(ByteReservation reservation, PendingWrite::reserve(core, request.bytes));
-  if (is_identified) {
-    return IdentifiedWrite::start(core, request.call, request.input, request.facts,
-                                  std::move(reservation), request.sink, std::move(request.route));
-  }
-  const auto write = CallRef<PendingWrite>::adopt(new PendingWrite(
-      core, request.facts, std::move(reservation), request.sink, std::move(request.route)));
-  if (!is_tried) encode_write(request.call.space, request.input, *batch);
-  KVHOST_TRY(core.pending.add(*write));
-  write->submit(core, request.call, *batch);
-  return {};
+  const auto encoded = [&]() -> const engine::WriteBatch& {
+    if (!is_tried) encode_write(call.space, input, *batch);
+    return *batch;
+  };
+  return unless_pending(
+      PendingWrite::start(core, call, bytes, facts, sink, std::move(route), std::ref(encoded)));
 }
 
 bool names_private_space(const kvh_call& call, const WriteInput& input) {
@@ -83,9 +67,9 @@ bool names_private_space(const kvh_call& call, const WriteInput& input) {
 }  // namespace
 
 Result<ByteReservation> PendingWrite::reserve(StoreCore& core, uint64_t bytes) {
-  Result<ByteReservation> reserved =
-      ByteReservation::take(core.counters, &StoreCounters::in_flight_write_bytes, bytes,
-                            core.settings.max_in_flight_write_bytes, "writes are in flight");
+  Result<ByteReservation> reserved = ByteReservation::take(
+      core.counters, &StoreCounters::in_flight_write_bytes, bytes + kWriteOverheadBytes,
+      core.settings.max_in_flight_write_bytes, "writes are in flight");
   if (reserved || core.ordering == nullptr) return reserved;
   // Asking the strategy for the cause could block this thread.
   return reserved.error().with_message(
@@ -93,12 +77,13 @@ Result<ByteReservation> PendingWrite::reserve(StoreCore& core, uint64_t bytes) {
       "; if this lasts, check with `kvctl cluster status` that the cluster has a quorum");
 }
 
-Status PendingWrite::start(StoreCore& core, const kvh_call& call, const engine::WriteBatch& batch,
-                           const PendingFacts& facts, kvh_result_sink sink, WriteRoute route) {
-  KVHOST_TRY_ASSIGN(ByteReservation bytes,
-                    reserve(core, batch.bytes().size() + kWriteOverheadBytes));
+Status PendingWrite::start(StoreCore& core, const kvh_call& call, uint64_t bytes,
+                           const PendingFacts& facts, kvh_result_sink sink, WriteRoute route,
+                           const Encoder& encode) {
+  KVHOST_TRY_ASSIGN(ByteReservation reserved, reserve(core, bytes));
   const auto write = CallRef<PendingWrite>::adopt(
-      new PendingWrite(core, facts, std::move(bytes), sink, std::move(route)));
+      new PendingWrite(core, facts, std::move(reserved), sink, std::move(route)));
+  const engine::WriteBatch& batch = encode();
   KVHOST_TRY(core.pending.add(*write));
   write->submit(core, call, batch);
   return {};
@@ -151,8 +136,9 @@ void PendingWrite::deliver(const WriteOutcome& outcome) {
   finish(outcome.status);
 }
 
-int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& input,
-                    kvh_result_sink sink, kvh_done done, kvh_error* error) {
+// Every pipelined write is admitted here. Inlining the checks removes the Status of each.
+[[gnu::flatten]] int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& input,
+                                     kvh_result_sink sink, kvh_done done, kvh_error* error) {
   RequestGroup* const group = RequestGroup::of(core);
   CallTime time{group != nullptr ? group->start_time_ns() : 0};
   uint64_t bytes = 0;
@@ -163,7 +149,6 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY_ASSIGN(bytes, check_write(core.settings, call->session, input));
     kind = kind_of(input);
-    bytes += kWriteOverheadBytes;
     KVHOST_TRY(core.authorizer.check_write(*call, input, user));
     if (!core.router.is_enabled()) return {};
     KVHOST_TRY_ASSIGN(route, WriteRoute::of(*call, input));
@@ -186,10 +171,8 @@ int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& inp
   const PendingFacts facts{
       kind, call->session, call->token, time.deadline_ns + kWriteGraceNs, time.started_ns, done};
   if (group != nullptr && group->add_write(timed, input, route, facts, sink)) return KVH_PENDING;
-  bool is_pending = false;
-  const Status status = go(core, {timed, input, bytes, facts, sink, route}, is_pending);
-  if (status.is_ok() && is_pending) return KVH_PENDING;
-  return core.answer(kind, time, status, error);
+  const auto ended = write_alone(core, timed, input, bytes, facts, sink, std::move(route));
+  return ended ? core.answer(kind, time, *ended, error) : KVH_PENDING;
 }
 
 }  // namespace kvhost::host

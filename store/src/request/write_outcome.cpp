@@ -1,5 +1,6 @@
 #include "request/write_outcome.hpp"
 
+#include <new>
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
@@ -19,6 +20,14 @@ WriteOutcome WriteOutcome::of(const engine::WriteResult& result) {
     outcome.failed.push_back({condition.index, condition.current_version});
   }
   return outcome;
+}
+
+WriteOutcome WriteOutcome::of_engine(const Result<engine::WriteResult>& result) {
+  try {
+    return result ? of(*result) : of(result.error());
+  } catch (const std::bad_alloc&) {
+    return of(Status(StatusCode::OUTCOME_UNKNOWN, "out of memory"));
+  }
 }
 
 WriteOutcome WriteOutcome::of(Status status, const kvh_result* result) {

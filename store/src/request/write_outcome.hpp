@@ -28,6 +28,8 @@ struct WriteOutcome {
 
   static WriteOutcome of(const Status& failure) { return {failure, 0, 0, 0, {}, {}}; }
   static WriteOutcome of(const engine::WriteResult& result);
+  // Does not throw for lack of memory, because the write may have happened.
+  static WriteOutcome of_engine(const Result<engine::WriteResult>& result);
   static WriteOutcome of(Status status, const kvh_result* result);
   // Borrows this.
   kvh_result to_abi() const;

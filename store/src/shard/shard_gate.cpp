@@ -92,12 +92,13 @@ void ShardGate::submit(const kvh_call& call, const engine::WriteBatch& batch, Wr
   const OwnershipRef& seen = write->route.admitted_by;
   std::unique_lock lock(mutex_);
   write->number = write->route.place != 0 ? write->route.place : last_number_ + 1;
-  if (write->route.place == 0) last_number_ += std::max<uint64_t>(write->route.slots.size(), 1);
+  if (write->route.place == 0) last_number_ += std::max<uint64_t>(write->route.parts, 1);
   wanted_version_ = std::max(wanted_version_, seen->version);
   const bool is_idle = in_flight_ == 0 && held_.empty() && !is_releasing_;
   if (fence_ == nullptr || (is_idle && seen->version > fence_->version)) fence_ = seen;
   const bool waits = is_releasing_ || must_hold(*write);
-  if (write->route.is_shared && (waits || fence_->version != seen->version)) {
+  // Any part of a shared write may have the slot of a held write.
+  if (write->route.parts != 0 && (waits || !held_.empty() || fence_->version != seen->version)) {
     lock.unlock();
     return handler.on_split(batch, 0);
   }
@@ -110,14 +111,13 @@ void ShardGate::submit(const kvh_call& call, const engine::WriteBatch& batch, Wr
 
 bool ShardGate::must_hold(const Write& write) const {
   if (fence_->version < wanted_version_ || write.route.is_held_by(*fence_)) return true;
-  const auto is_held = [this](uint16_t slot) { return held_slots_.contains(slot); };
-  return !held_.empty() && std::ranges::any_of(write.route.slots, is_held);
+  return !held_.empty() && write.route.slot && held_slots_.contains(*write.route.slot);
 }
 
 void ShardGate::hold(WritePtr write) {
-  KVHOST_INVARIANT(!write->route.is_shared && !held_.contains(write->number),
+  KVHOST_INVARIANT(write->route.parts == 0 && !held_.contains(write->number),
                    "a held write is shared, or has the place of another write");
-  for (const uint16_t slot : write->route.slots) held_slots_.add_slot(slot);
+  if (write->route.slot) held_slots_.add_slot(*write->route.slot);
   first_deadline_ns_ = std::min(first_deadline_ns_, write->call.deadline_ns);
   const uint64_t number = write->number;
   held_.emplace(number, std::move(write));
@@ -146,7 +146,7 @@ void ShardGate::requeue(WritePtr write, uint64_t record_version) {
   KVHOST_INVARIANT(in_flight_ != 0, "a fenced write was not counted as in flight");
   wanted_version_ = std::max(wanted_version_, record_version);
   const bool is_retried = wanted_version_ > fence_->version && core_.check_calls_go_on().is_ok();
-  if (is_retried && write->route.is_shared) {
+  if (is_retried && write->route.parts != 0) {
     // It stays in flight meanwhile, so the fence cannot switch before all its parts are held.
     lock.unlock();
     write->handler.on_split(write->batch(), write->number);

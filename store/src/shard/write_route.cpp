@@ -1,7 +1,5 @@
 #include "shard/write_route.hpp"
 
-#include <algorithm>
-
 #include "kvhost/detail/boundary.hpp"
 
 namespace kvhost::host {
@@ -12,12 +10,14 @@ Result<WriteRoute> WriteRoute::of(const kvh_call& call, const WriteInput& input)
   };
   if ((call.flags & KVH_CALL_TRACKED) != 0) return refuse("tracked key spaces");
   WriteRoute route;
+  std::optional<uint16_t> other_slot;
   const auto add_key = [&](uint32_t word, kvh_bytes key) {
     const uint32_t space = space_of(word, call.space);
     route.uses_other_space = route.uses_other_space || (space != 0 && space < kClientSpaces);
     if (space != 0) return;
     const uint16_t slot = key_slot(detail::to_view(key));
-    if (route.slots.empty() || route.slots.back() != slot) route.slots.push_back(slot);
+    if (!route.slot) route.slot = slot;
+    if (slot != route.slot && !other_slot) other_slot = slot;
   };
   for (uint64_t i = 0; i < input.op_count; ++i) {
     const kvh_op op = input.op(i);
@@ -33,24 +33,21 @@ Result<WriteRoute> WriteRoute::of(const kvh_call& call, const WriteInput& input)
     if (compares_range(condition)) return refuse("comparisons over ranges");
     add_key(condition.type, condition.key);
   }
-  if (route.slots.size() <= 1) return route;
+  if (!route.slot || !other_slot) return route;
   if ((call.flags & KVH_CALL_COMBINED) != 0) return split_error();
-  return cross_slot_error(route.slots[0], route.slots[1]);
+  return cross_slot_error(*route.slot, *other_slot);
 }
 
 bool WriteRoute::is_held_by(const OwnershipState& state) const {
   const Ownership& own = state.record;
   if (own.stage == MoveStage::kSealed) return deletes_range;
   if (own.stage != MoveStage::kFrozen && own.stage != MoveStage::kReleased) return false;
-  return deletes_range ||
-         std::ranges::any_of(slots, [&](uint16_t slot) { return own.moving.contains(slot); });
+  return deletes_range || (slot && own.moving.contains(*slot));
 }
 
 Status WriteRoute::check(Router& router, engine::Engine& engine,
                          const OwnershipState& state) const {
-  for (const uint16_t slot : slots) {
-    if (!state.record.serves(slot)) return router.redirect(engine, state, slot);
-  }
+  if (slot && !state.record.serves(*slot)) return router.redirect(engine, state, *slot);
   if (uses_other_space) KVHOST_TRY(state.check_other_space());
   return state.check_active();
 }

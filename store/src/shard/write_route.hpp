@@ -4,7 +4,7 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
+#include <optional>
 
 #include "request/request_checks.hpp"
 #include "shard/router.hpp"
@@ -12,10 +12,12 @@
 namespace kvhost::host {
 
 struct WriteRoute {
-  std::vector<uint16_t> slots{};  // of its keys in space 0; a shared write has one for each part
-  bool deletes_range = false;     // in space 0
+  std::optional<uint16_t> slot{};  // of its keys in space 0
+  bool deletes_range = false;      // in space 0
   bool uses_other_space = false;
-  bool is_shared = false;  // see OutcomeHandler::on_split()
+  // The number of writes in a shared batch, or 0. `admitted_by` serves their slots and holds none.
+  // See OutcomeHandler::on_split().
+  uint64_t parts = 0;
   OwnershipRef admitted_by{};
   uint64_t place = 0;  // in the gate's order of arrival; 0 until the gate has seen the write
 
@@ -24,7 +26,7 @@ struct WriteRoute {
   static Result<WriteRoute> of(const kvh_call& call, const WriteInput& input);
 
   // Writes that touch only the keys of services need no fence.
-  bool is_fenced() const { return !slots.empty() || deletes_range || uses_other_space; }
+  bool is_fenced() const { return slot || parts != 0 || deletes_range || uses_other_space; }
   // Whether a move makes the write wait.
   bool is_held_by(const OwnershipState& state) const;
   // Why the write cannot be executed by this group. Requires that it is not held.

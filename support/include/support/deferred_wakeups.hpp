@@ -1,14 +1,11 @@
-// Delays the wake-ups of event loops while a thread completes many calls in a row. A loop that is
+// Delays the wake-up of an event loop while a thread completes many calls in a row. A loop that is
 // woken for the first of them would preempt that thread, and take the completions one at a time.
 //
 // Threads:   an object affects only the thread that created it.
-// Lifetime:  on the stack. The destructor wakes the loops, so a loop must live until then.
+// Lifetime:  on the stack. The destructor wakes the loop, which must live until then.
 // Errors:    none.
 #pragma once
 
-#include <array>
-#include <cstddef>
-#include <span>
 #include <utility>
 
 namespace kvhost::support {
@@ -20,7 +17,7 @@ class DeferredWakeups {
   DeferredWakeups() : outer_(std::exchange(current(), this)) {}
   ~DeferredWakeups() {
     current() = outer_;
-    for (const auto& [wake, loop] : std::span(due_).first(count_)) wake(loop);
+    if (wake_ != nullptr) wake_(loop_);
   }
   DeferredWakeups(const DeferredWakeups&) = delete;
   DeferredWakeups& operator=(const DeferredWakeups&) = delete;
@@ -28,8 +25,9 @@ class DeferredWakeups {
   // Returns false if the caller must wake the loop itself.
   static bool defer(Wake wake, void* loop) {
     DeferredWakeups* const scope = current();
-    if (scope == nullptr || scope->count_ == scope->due_.size()) return false;
-    scope->due_[scope->count_++] = {wake, loop};
+    if (scope == nullptr || scope->wake_ != nullptr) return false;
+    scope->wake_ = wake;
+    scope->loop_ = loop;
     return true;
   }
 
@@ -40,9 +38,9 @@ class DeferredWakeups {
   }
 
   DeferredWakeups* const outer_;
-  // A group comes from one loop, so one place is nearly always enough.
-  std::array<std::pair<Wake, void*>, 4> due_{};
-  std::size_t count_ = 0;
+  // A group comes from one loop, so one place is enough.
+  Wake wake_ = nullptr;
+  void* loop_ = nullptr;
 };
 
 }  // namespace kvhost::support
