@@ -11,14 +11,9 @@ constexpr uint64_t kLookNs = 1'000'000'000;
 
 }  // namespace
 
-Loop::Loop(Server& server) : services_(server, [this] { post(*this); }) {
+Loop::Loop(Server& server) : services_(server, [this](Task& task) { post(task); }) {
   services_.now_ns = steady_ns();
   services_.timers.add(services_.now_ns + kLookNs, *this);
-}
-
-void Loop::on_loop() noexcept {
-  services_.now_ns = now_ns();
-  detail::swallowed([this] { services_.mailbox.run_all(); });
 }
 
 void Loop::serve(Connection& connection) {
@@ -28,7 +23,7 @@ void Loop::serve(Connection& connection) {
 }
 
 void Loop::serve_later(Connection& connection) {
-  if (!is_ending_turn_ && services_.touched.empty()) services_.mailbox.post(nudge_);
+  if (!is_ending_turn_ && !std::exchange(nudge_.is_posted, true)) post(nudge_);
   services_.touch(connection);
 }
 
@@ -44,7 +39,6 @@ uint64_t Loop::on_turn_end() {
       serve(static_cast<Connection&>(*session));
     }
     submit_requests();
-    services_.writes.answer_finished();
   } while (!services_.touched.empty());
   // A connection may have been served more than once.
   std::sort(served_.begin(), served_.end());

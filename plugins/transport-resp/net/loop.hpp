@@ -16,7 +16,7 @@
 
 namespace kvhost::resp {
 
-class Loop final : public NetLoop, private NetTask, private Task {
+class Loop final : public NetLoop, private Task {
  public:
   explicit Loop(Server& server);
 
@@ -31,12 +31,12 @@ class Loop final : public NetLoop, private NetTask, private Task {
   // Makes a turn happen.
   class Nudge final : public Task {
    public:
-    void run() override {}
+    void run() override { is_posted = false; }
+    bool is_posted = false;
   };
 
   uint64_t on_turn_end() override;
   bool is_busy() const override { return services_.in_flight != 0; }
-  void on_loop() noexcept override;  // the mailbox has tasks
   void run() override;               // the periodic check
 
   LoopServices services_;

@@ -66,9 +66,10 @@ BlindWrites::~BlindWrites() = default;
 void BlindWrites::start(Session& session, uint64_t slot, std::span<const kvh_op> ops,
                         DirectReply reply) {
   if (spare_.empty()) spare_.push_back(std::make_unique<Write>());
-  finished_.push_back(std::move(spare_.back()));
+  loop_.server.arrivals.note(ops, session.database());
+  // It owns itself until it runs.
+  Write& write = *spare_.back().release();
   spare_.pop_back();
-  Write& write = *finished_.back();
   write.session = &session;
   write.slot = slot;
   write.started_ns = loop_.now_ns;
@@ -79,24 +80,17 @@ void BlindWrites::start(Session& session, uint64_t slot, std::span<const kvh_op>
   const kvh_condition absent{KVH_IF_ABSENT, 0, ops.front().key, 0, {}};
   const bool is_conditional = reply == DirectReply::kInserted || reply == DirectReply::kOkIfAbsent;
   ++loop_.in_flight;
-  loop_.server.arrivals.note(ops, call.space);
   kvh_error error = detail::make_error();
   const kvh_store& store = loop_.server.store;
   const int32_t code = store.write(store.self, &call, ops.data(), ops.size(), sizeof(kvh_op),
                                    &absent, is_conditional ? 1 : 0, sizeof(kvh_condition),
                                    {&Write::on_result, &write}, {&Write::on_done, &write}, &error);
-  if (code != KVH_PENDING) return write.keep_status(code, &error);
-  // It owns itself until it runs.
-  [[maybe_unused]] const Write* const pending = finished_.back().release();
-  finished_.pop_back();
+  if (code == KVH_PENDING) return;
+  write.keep_status(code, &error);
+  detail::swallowed([&] { write.run(); });
 }
 
-void BlindWrites::answer_finished() {
-  for (std::unique_ptr<Write>& write : finished_) answer(std::move(write));
-  finished_.clear();
-}
-
-void BlindWrites::answer(std::unique_ptr<Write> write) {
+[[gnu::flatten]] void BlindWrites::answer(std::unique_ptr<Write> write) {
   --loop_.in_flight;
   if (std::exchange(measured_turn_ns_, write->started_ns) != write->started_ns) {
     loop_.server.metrics.duration_ns(steady_ns() - write->started_ns);
@@ -107,7 +101,7 @@ void BlindWrites::answer(std::unique_ptr<Write> write) {
   if (detail::kept(thrown, [&] { write->write_reply(reply); }) != KVH_OK) write->session->abandon();
   write->session->complete(write->slot, reply_);
   write->number.reset();
-  write->status = {};
+  if (!write->status.is_ok()) write->status = {};
   if (spare_.size() < kKeptWrites) detail::swallowed([&] { spare_.push_back(std::move(write)); });
 }
 

@@ -26,10 +26,9 @@ class BlindWrites {
   BlindWrites(const BlindWrites&) = delete;
   BlindWrites& operator=(const BlindWrites&) = delete;
 
-  // The reply goes to the session's slot. The operations are borrowed until this returns.
+  // The reply goes to the session's slot, possibly before this returns. The operations are borrowed
+  // until then.
   void start(Session& session, uint64_t slot, std::span<const kvh_op> ops, DirectReply reply);
-  // Answers the writes that ended inside start(). No session may be executing commands.
-  void answer_finished();
 
  private:
   class Write;
@@ -37,7 +36,6 @@ class BlindWrites {
   void answer(std::unique_ptr<Write> write);
 
   LoopServices& loop_;
-  std::vector<std::unique_ptr<Write>> finished_;
   std::vector<std::unique_ptr<Write>> spare_;
   std::string reply_;
   uint64_t measured_turn_ns_ = 0;

@@ -20,8 +20,8 @@ class Session;
 
 class LoopServices {
  public:
-  LoopServices(Server& server, std::function<void()> wake)
-      : server(server), mailbox(std::move(wake)), writes(*this) {}
+  LoopServices(Server& server, std::function<void(Task&)> post)
+      : server(server), mailbox(std::move(post)), writes(*this) {}
 
   // The session's work() and output are looked at before the thread waits again.
   void touch(Session& session);

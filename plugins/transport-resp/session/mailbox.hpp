@@ -1,28 +1,32 @@
 // What other threads hand to an I/O thread, and what that thread does later.
 //
 // Threads:   post() any; the rest the I/O thread.
-// Lifetime:  a Task is run once per post or timer; whoever made it keeps it alive until then.
+// Lifetime:  a Task is run once per post or timer; its owner keeps it alive, and does not post
+//            it again, until then.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <thread>
 #include <utility>
-#include <vector>
 
-#include "kvhost/assert.hpp"
+#include "kvhost/net_connection.hpp"
 
 namespace kvhost::resp {
 
-class Task {
+class Task : public NetTask {
  public:
   virtual void run() = 0;
 
  protected:
-  ~Task() = default;
+  ~Task() override = default;
+
+ private:
+  void on_loop() noexcept final {
+    detail::swallowed([this] { run(); });
+  }
 };
 
 // Runs a function once, and goes.
@@ -41,16 +45,10 @@ class OnceTask final : public Task {
 
 class Mailbox {
  public:
-  // `wake` brings the I/O thread to run_all(), and does not block; it is called when the box was
-  // empty.
-  explicit Mailbox(std::function<void()> wake) : wake_(std::move(wake)) {}
+  // `post` queues a task on the I/O thread, and does not block.
+  explicit Mailbox(std::function<void(Task&)> post) : post_(std::move(post)) {}
 
-  void post(Task& task) {
-    // Woken under the lock: the I/O thread may end, and this with it, as soon as it has the task.
-    const std::lock_guard lock(mutex_);
-    tasks_.push_back(&task);
-    if (tasks_.size() == 1) wake_();
-  }
+  void post(Task& task) { post_(task); }
   void post(std::function<void()> work) { post(*new OnceTask(std::move(work))); }
 
   // Whether the calling thread is the one that runs the tasks. The first caller becomes that
@@ -60,25 +58,9 @@ class Mailbox {
     return owner_ == std::this_thread::get_id();
   }
 
-  // False when there was nothing to do.
-  bool run_all() {
-    KVHOST_INVARIANT(is_owner(), "a loop's tasks run on another thread");
-    {
-      const std::lock_guard lock(mutex_);
-      running_.swap(tasks_);
-    }
-    for (Task* const task : running_) task->run();
-    const bool any = !running_.empty();
-    running_.clear();
-    return any;
-  }
-
  private:
-  std::function<void()> wake_;
+  std::function<void(Task&)> post_;
   std::thread::id owner_;
-  std::mutex mutex_;
-  std::vector<Task*> tasks_;
-  std::vector<Task*> running_;
 };
 
 // Tasks for a time on CLOCK_MONOTONIC. One thread.

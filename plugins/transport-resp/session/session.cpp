@@ -35,8 +35,8 @@ constexpr uint64_t kSoftShare = 8;
 constexpr uint64_t kAheadShare = 16;
 // Of commands that are carried out in one turn of the loop: others have theirs, too.
 constexpr std::size_t kTurnBytes = 64 << 10;
-// Whoever wants commands in SLOWLOG from this on wants all of them, those that are quick, too.
-constexpr int64_t kTellingAllUs = 1000;
+// Below this SLOWLOG threshold, quick commands are timed too.
+constexpr uint64_t kQuickCommandNs = 999'000;
 
 }  // namespace
 
@@ -273,11 +273,11 @@ void Session::refuse_command(std::string_view error, const Command* command) {
   say(scratch_);
 }
 
+bool Session::logs_quick_commands() const { return is_slow(kQuickCommandNs); }
+
 bool Session::may_join(const Command& command, Arguments words) const {
   if (command.run != &run_get || replies_.silences_next()) return false;
-  const int64_t slow_us = loop_.server.settings.slowlog_us.load(std::memory_order_relaxed);
-  const bool tells_all = slow_us >= 0 && slow_us < kTellingAllUs;
-  return !tells_all && words[1].size() <= loop_.server.node.max_key_bytes;
+  return !logs_quick_commands() && words[1].size() <= loop_.server.node.max_key_bytes;
 }
 
 bool Session::carry_out(const Command& command, Arguments words) {
@@ -304,10 +304,10 @@ bool Session::carry_out(const Command& command, Arguments words) {
     gets_.add(words[1]);
     return true;
   }
-  const int64_t slow_us = server().settings.slowlog_us.load(std::memory_order_relaxed);
-  const bool tells_all = slow_us >= 0 && slow_us < kTellingAllUs;
-  if (is_batched) scripts_.add(command, words);
-  if (is_direct || is_batched) {
+  if (is_direct) return true;
+  const bool tells_all = logs_quick_commands();
+  if (is_batched) {
+    scripts_.add(command, words);
     if (tells_all) keep_words(replies_.last(), words);
     return true;
   }
@@ -419,6 +419,7 @@ bool Session::run_direct(const Command& command, Arguments words, Touch touch) {
   write_bytes_ += bytes;
   loop_.write_bytes += bytes;
   try {
+    if (logs_quick_commands()) keep_words(slot, words);
     loop_.writes.start(*this, slot, ops_, reply);
   } catch (const std::bad_alloc&) {
     complete(slot, {});

@@ -158,6 +158,7 @@ class Session {
   // Starts the login that the command asks for. Returns true until the store has answered.
   bool waits_for_login(const Command& command, Arguments words);
   bool carry_out(const Command& command, Arguments words);
+  bool logs_quick_commands() const;
   bool may_join(const Command& command, Arguments words) const;
   bool must_wait_to_write(const Command& command, Arguments words);
   void end_key_wait();

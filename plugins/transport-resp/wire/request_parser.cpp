@@ -23,17 +23,6 @@ constexpr std::size_t kReservedArguments = 1024;
 constexpr int64_t kMaxStrangersArguments = 10;
 constexpr int64_t kMaxStrangersBulk = 16384;
 
-// Every word of a command has a length before it, mostly of up to three digits.
-inline std::optional<int64_t> parse_length(std::string_view text) {
-  const auto digit = [text](std::size_t at) { return static_cast<unsigned>(text[at] - '0'); };
-  if (text.size() == 1 && digit(0) < 10) return digit(0);
-  if (text.size() == 2 && digit(0) - 1 < 9 && digit(1) < 10) return 10 * digit(0) + digit(1);
-  if (text.size() == 3 && digit(0) - 1 < 9 && digit(1) < 10 && digit(2) < 10) {
-    return 100 * digit(0) + 10 * digit(1) + digit(2);
-  }
-  return parse_integer(text);
-}
-
 }  // namespace
 
 void RequestParser::forget(bool keeps_command) {
@@ -130,17 +119,32 @@ bool RequestParser::take_line(std::string_view& line) {
   return true;
 }
 
+std::optional<int64_t> RequestParser::take_short_length(char type) {
+  constexpr std::size_t kDigits = 4;
+  const char* const line = input_.data() + begin_ + at_;
+  if (end_ - begin_ - at_ < kDigits + 3 || line[0] != type || line[1] == '0') return std::nullopt;
+  int64_t length = 0;
+  std::size_t end = 1;
+  for (; end <= kDigits && line[end] >= '0' && line[end] <= '9'; ++end) {
+    length = 10 * length + (line[end] - '0');
+  }
+  if (length == 0 || line[end] != '\r') return std::nullopt;
+  at_ += end + 2;
+  return length;
+}
+
 RequestParser::Step RequestParser::read_count() {
   at_ = 0;
   std::string_view line;
-  if (!take_line(line)) {
+  std::optional<int64_t> count = take_short_length('*');
+  if (!count && !take_line(line)) {
     if (unread().find('\r') == std::string_view::npos && unread().size() > kMaxLineBytes) {
       return fail("too big mbulk count string");
     }
     wanted_ = 0;
     return Step::kNeedsMore;
   }
-  const auto count = parse_length(line.substr(1));
+  if (!count) count = parse_integer(line.substr(1));
   if (!count || *count > std::numeric_limits<int32_t>::max()) {
     return fail("invalid multibulk length");
   }
@@ -164,7 +168,8 @@ RequestParser::Step RequestParser::read_count() {
 RequestParser::Step RequestParser::read_bulk() {
   if (bulk_bytes_ < 0) {
     std::string_view line;
-    if (!take_line(line)) {
+    std::optional<int64_t> size = take_short_length('$');
+    if (!size && !take_line(line)) {
       const std::string_view rest = unread().substr(at_);
       if (rest.find('\r') == std::string_view::npos && rest.size() > kMaxLineBytes) {
         return fail("too big bulk count string");
@@ -172,10 +177,10 @@ RequestParser::Step RequestParser::read_bulk() {
       wanted_ = 0;
       return Step::kNeedsMore;
     }
-    if (line.empty() || line[0] != '$') {
+    if (!size && !line.starts_with('$')) {
       return fail(std::string("expected '$', got '") + (line.empty() ? '\r' : line[0]) + "'");
     }
-    const auto size = parse_length(line.substr(1));
+    if (!size) size = parse_integer(line.substr(1));
     if (!size || *size < 0 || static_cast<uint64_t>(*size) > limits_.max_bulk_bytes) {
       return fail("invalid bulk length");
     }
@@ -201,7 +206,7 @@ RequestParser::Step RequestParser::read_bulk() {
   return Step::kCommand;
 }
 
-RequestParser::Step RequestParser::next_multibulk() {
+[[gnu::flatten]] RequestParser::Step RequestParser::next_multibulk() {
   if (!has_begun_) {
     const Step step = read_count();
     if (step != Step::kCommand || !has_begun_) return step;

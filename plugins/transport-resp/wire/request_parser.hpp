@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -65,6 +66,8 @@ class RequestParser {
   void grow();
   // The line at `at_` without its end, and how far the next byte is; false where it is not there.
   bool take_line(std::string_view& line);
+  // Takes the line at `at_` only if it is `type` and a small positive number, as nearly all are.
+  std::optional<int64_t> take_short_length(char type);
 
   ParserLimits limits_;
   std::vector<char> input_;

@@ -7,9 +7,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstring>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "session/session.hpp"
 #include "support/fake_host.hpp"
@@ -24,7 +26,7 @@ class Conversation {
         host(store.table()),
         server(patient_context(host), *store.table(), resp::RespOptions{}),
         store_session_(*Store(store.table()).open_session("resp", "test")),
-        loop(server, [] {}),
+        loop(server, [this](resp::Task& task) { keep(task); }),
         session(loop, server.clients.add("peer", "here", 1), store_session_) {
     server.settings.output_limit = 1 << 20;
     server.settings.script_loop_time = kPatience;
@@ -40,6 +42,13 @@ class Conversation {
     while (!bytes.empty() && session.wants_input()) put(session, bytes);
     return bytes;
   }
+  // Runs the tasks that have been posted to the loop.
+  void run_posted() {
+    std::unique_lock lock(mutex_);
+    const std::vector<resp::Task*> tasks = std::exchange(posted_, {});
+    lock.unlock();
+    for (resp::Task* const task : tasks) task->run();
+  }
   void turn() {
     loop.now_ns = resp::steady_ns();
     loop.touch(session);
@@ -48,17 +57,16 @@ class Conversation {
         each->unlist();
         each->work();
       }
-      loop.writes.answer_finished();
-      loop.mailbox.run_all();
+      run_posted();
     }
   }
   // Everything that the store still has to answer.
   void settle() {
-    loop.mailbox.run_all();
+    run_posted();
     turn();
     while (store.pending() != 0) {
       store.complete_all();
-      loop.mailbox.run_all();
+      run_posted();
       turn();
     }
   }
@@ -91,6 +99,13 @@ class Conversation {
     turn();
   }
 
+  void keep(resp::Task& task) {
+    const std::lock_guard lock(mutex_);
+    posted_.push_back(&task);
+  }
+
+  std::mutex mutex_;
+  std::vector<resp::Task*> posted_;
   uint64_t store_session_;
 
  public:

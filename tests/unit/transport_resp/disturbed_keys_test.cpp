@@ -15,9 +15,9 @@ namespace {
 void disturb(Conversation& with, const std::string& value) {
   REQUIRE(with.store.complete_one());  // the read
   with.store.put("k", value);
-  with.loop.mailbox.run_all();
+  with.run_posted();
   REQUIRE(with.store.complete_one());  // the write, which is refused
-  with.loop.mailbox.run_all();
+  with.run_posted();
 }
 
 }  // namespace

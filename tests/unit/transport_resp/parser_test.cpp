@@ -68,6 +68,10 @@ TEST_CASE("resp parser: lengths that lie are refused in Redis's words") {
   CHECK(error_of("*1\r\n$-1\r\n") == "Protocol error: invalid bulk length");
   CHECK(error_of("*1\r\n$99999999999999999999\r\n") == "Protocol error: invalid bulk length");
   CHECK(error_of("*2147483648\r\n") == "Protocol error: invalid multibulk length");
+  CHECK(error_of("*1\r\n$03\r\nGET\r\n") == "Protocol error: invalid bulk length");
+  CHECK(error_of("*1\r\n$3x\r\nGET\r\n") == "Protocol error: invalid bulk length");
+  CHECK(error_of("*1\r\n$10000\r\n", {9999, 1 << 20, true}) ==
+        "Protocol error: invalid bulk length");
   CHECK(error_of("*x\r\n") == "Protocol error: invalid multibulk length");
   CHECK(error_of("*1\r\n:1\r\n") == "Protocol error: expected '$', got ':'");
   CHECK(error_of("get \"a\r\n") == "Protocol error: unbalanced quotes in request");

@@ -37,7 +37,7 @@ TEST_CASE("resp scripts: after a conflict, no script takes effect before an earl
   REQUIRE(with.store.complete_one());  // the read
   with.store.put("a", "10");
   do {
-    with.loop.mailbox.run_all();
+    with.run_posted();
     with.turn();
     CHECK((!with.store.get("b") || with.store.get("a") == "11"));
     CHECK((!with.store.get("c") || with.store.get("b")));

@@ -162,7 +162,7 @@ TEST_CASE("resp limits: reads under way have room for what they bring") {
   std::size_t most = 0;
   std::size_t replies = 0;
   while (with.store.complete_one()) {
-    with.loop.mailbox.run_all();
+    with.run_posted();
     with.turn();
     const std::string said = with.said();
     replies += static_cast<std::size_t>(std::count(said.begin(), said.end(), '$'));

@@ -108,14 +108,14 @@ TEST_CASE("resp session: large values wait for the client, whatever was read wit
     with.store.put("k", std::string(100'000, 'x'));
     with.send("get k\r\nget k\r\nget k\r\nget k\r\nping\r\n");
     with.store.complete_all();
-    with.loop.mailbox.run_all();
+    with.run_posted();
     std::string all;
     for (int turns = 0; turns < 20 && all.size() < 400'000; ++turns) {
       with.turn();
       CHECK(with.session.output().size() < 300'000);
       all += with.said();
       with.store.complete_all();
-      with.loop.mailbox.run_all();
+      with.run_posted();
     }
     with.turn();
     all += with.said();
@@ -161,7 +161,7 @@ TEST_CASE("resp session: a change that somebody else disturbs begins again") {
   with.store.put("k", "a");
   with.send("append k x\r\n");
   REQUIRE(with.store.complete_one());  // the read
-  with.loop.mailbox.run_all();
+  with.run_posted();
   with.store.put("k", "b");
   with.settle();
   CHECK(with.said() == ":2\r\n");
@@ -229,7 +229,7 @@ TEST_CASE("resp session: a transaction that begins anew does not take its own wr
   with.ask("watch k\r\nmulti\r\nset k v\r\nappend other x\r\n");
   with.send("exec\r\n");
   REQUIRE(with.store.complete_one());  // the read
-  with.loop.mailbox.run_all();
+  with.run_posted();
   with.store.put("other", "b");
   with.settle();
   CHECK(with.said() == "*2\r\n+OK\r\n:2\r\n");
