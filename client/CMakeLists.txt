@@ -6,7 +6,7 @@ add_library(kvhost_client STATIC
   src/async_router.cpp src/channel.cpp src/client.cpp src/client_impl.cpp src/client_ranges.cpp
   src/client_routing.cpp src/cursor.cpp src/cursor_merge.cpp src/shard_routes.cpp src/endpoints.cpp
   src/replies.cpp src/socket.cpp src/tls_link.cpp src/watch.cpp src/write_batch.cpp
-  src/channel_health.cpp
+  src/channel_health.cpp src/client_leases.cpp src/kept_lease.cpp src/lock.cpp
   $<TARGET_OBJECTS:kvhost_tcp_wire> $<TARGET_OBJECTS:kvhost_tls>)
 # An object of its own, so that a program without TLS does not need OpenSSL.
 kvhost_unity(kvhost_client APART src/tls_link.cpp)

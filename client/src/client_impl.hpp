@@ -130,6 +130,9 @@ class Client::Impl final : AsyncRouter::Shards {
   };
   static RawBatch raw(const WriteBatch& batch);
 
+  Result<std::vector<LeaseInfo>> call_lease(const LeaseRequest& request,
+                                            const CallOptions& options);
+
   // `source`, where given, is set to the endpoint that answered.
   Result<ShardView> view_at(Endpoints& endpoints, const CallOptions& options,
                             std::string* source = nullptr);

@@ -28,6 +28,11 @@ WriteBatch& WriteBatch::put(std::string_view key, std::string_view value,
   return *this;
 }
 
+WriteBatch& WriteBatch::put_leased(std::string_view key, std::string_view value, int64_t lease) {
+  add(KVH_OP_PUT, KVH_OP_LEASED, key, value).by = lease;
+  return *this;
+}
+
 WriteBatch& WriteBatch::put_until(std::string_view key, std::string_view value,
                                   uint64_t expires_at_ms) {
   add(KVH_OP_PUT, 0, key, value).expires_at_ms = expires_at_ms;

@@ -78,6 +78,7 @@ class RequestEncoder {
   void shard_view(uint64_t id);
   void count(uint64_t id, const RequestContext& context, const RangeMessage& range);
   void resolve(uint64_t id, const RequestContext& context, const RangeMessage& range);
+  void lease(uint64_t id, const RequestContext& context, const kvh_lease_request& request);
   // `from` is a version or KVH_WATCH_NOW.
   void watch_open(uint64_t id, const RequestContext& context, const RangeMessage& range,
                   uint64_t from);
@@ -99,6 +100,8 @@ struct DecodedRequest {
   std::vector<kvh_op> ops;                // write
   std::vector<kvh_condition> conditions;  // write
   RangeMessage range;                     // scan, cursor_open, count, resolve, watch_open
+  kvh_lease_request lease{};              // lease
+  bool has_leased_puts = false;           // write
   uint64_t from = 0;                      // watch_open
   uint64_t handle = 0;                    // a snapshot, cursor or watch, or the request to cancel
   uint32_t max_rows = 0;                  // scan, cursor_next; 0 = the server's choice

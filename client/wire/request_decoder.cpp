@@ -90,12 +90,15 @@ kvh_op read_op(ByteReader& reader) {
     reader.refuse("op flags", "has unknown bits");
   }
   op.flags = flags & kOpStoreFlags;
+  const bool is_leased = (flags & KVH_OP_LEASED) != 0;
+  if (is_leased && op.type != KVH_OP_PUT) reader.refuse("op flags", "has a lease, but no put");
   op.key = detail::to_bytes(reader.counted32("op key"));
   switch (op.type) {
     case KVH_OP_PUT:
     case KVH_OP_EXPIRE:
       if ((flags & kOpHasTtl) != 0) op.ttl_ms = read_time(reader, "ttl");
       if ((flags & kOpHasExpiry) != 0) op.expires_at_ms = read_time(reader, "expires at");
+      if (is_leased) op.by = reader.i64("lease");
       if (op.type == KVH_OP_PUT) op.value = detail::to_bytes(reader.counted32("op value"));
       break;
     case KVH_OP_DELETE:
@@ -139,7 +142,10 @@ void read_write(ByteReader& reader, DecodedRequest& request) {
   const uint32_t ops = read_item_count(reader, "op count", kMinOpBytes);
   if (ops == 0) reader.refuse("op count", "is 0, expected at least 1");
   restart(request.ops);
-  for (uint32_t i = 0; i < ops && reader.ok(); ++i) request.ops.push_back(read_op(reader));
+  for (uint32_t i = 0; i < ops && reader.ok(); ++i) {
+    request.ops.push_back(read_op(reader));
+    if ((request.ops.back().flags & KVH_OP_LEASED) != 0) request.has_leased_puts = true;
+  }
   const uint32_t conditions = read_item_count(reader, "condition count", kMinConditionBytes);
   restart(request.conditions);
   for (uint32_t i = 0; i < conditions && reader.ok(); ++i) {
@@ -181,6 +187,10 @@ void read_body(Opcode opcode, ByteReader& reader, DecodedRequest& request) {
     case Opcode::kCursorOpen:
       request.range = read_range(reader);
       break;
+    case Opcode::kLease:
+      request.lease = {sizeof(kvh_lease_request), reader.u8("action"), reader.i64("lease"),
+                       reader.u64("ttl")};
+      break;
     case Opcode::kCursorNext:
       request.handle = reader.u64("cursor");
       read_limits(reader, request);
@@ -215,6 +225,7 @@ Status RequestDecoder::decode(const Frame& frame) {
   ByteReader reader(frame.payload);
   const auto opcode = static_cast<Opcode>(frame.opcode);
   request_.context = {};
+  request_.has_leased_puts = false;
   if ((frame.flags & ~kHasContext) != 0) reader.refuse("frame flags", "has unknown bits");
   if ((frame.flags & kHasContext) != 0) request_.context = read_context(reader, opcode);
   if (reader.ok()) read_body(opcode, reader, request_);

@@ -59,6 +59,7 @@ void write_op(ByteWriter& writer, const kvh_op& op) {
   if ((flags & kOpHasTtl) != 0) writer.u64(op.ttl_ms);
   if ((flags & kOpHasExpiry) != 0) writer.u64(op.expires_at_ms);
   if (op.type == KVH_OP_PUT) {
+    if ((flags & KVH_OP_LEASED) != 0) writer.i64(op.by);
     writer.counted32(detail::to_view(op.value));
   } else if (op.type == KVH_OP_DELETE_RANGE) {
     if ((flags & KVH_OP_TO_END) == 0) writer.counted32(detail::to_view(op.value));
@@ -195,6 +196,15 @@ void RequestEncoder::resolve(uint64_t id, const RequestContext& context,
                              const RangeMessage& range) {
   auto writer = begin(Opcode::kResolve, id, context);
   write_range(writer, range);
+  writer.finish();
+}
+
+void RequestEncoder::lease(uint64_t id, const RequestContext& context,
+                           const kvh_lease_request& request) {
+  auto writer = begin(Opcode::kLease, id, context);
+  writer.u8(static_cast<uint8_t>(request.action));
+  writer.i64(request.id);
+  writer.u64(request.ttl_ms);
   writer.finish();
 }
 

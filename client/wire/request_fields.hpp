@@ -19,7 +19,8 @@ inline constexpr uint8_t kContextMoment = 0x40;
 inline constexpr uint8_t kContextKnown = 0x7f;
 
 // The flags that the store knows keep their numbers; these say which fields follow.
-inline constexpr uint32_t kOpStoreFlags = KVH_OP_WANT_EXISTED | KVH_OP_KEEP_TTL | KVH_OP_TO_END;
+inline constexpr uint32_t kOpStoreFlags =
+    KVH_OP_WANT_EXISTED | KVH_OP_KEEP_TTL | KVH_OP_TO_END | KVH_OP_LEASED;
 inline constexpr uint8_t kOpHasTtl = 0x10;
 inline constexpr uint8_t kOpHasExpiry = 0x20;
 

@@ -25,6 +25,11 @@ std::optional<std::string_view> RequestRunner::run(const Frame& frame, uint64_t 
       (box_->features() & kFeatureHistory) == 0) {
     decoded = {StatusCode::NOT_SUPPORTED, "a moment needs feature bit 2 in the handshake"};
   }
+  const bool uses_leases =
+      decoder_.request().has_leased_puts || frame.opcode == static_cast<uint16_t>(Opcode::kLease);
+  if (uses_leases && !KVH_HAS(&box_->store(), kvh_store, lease)) {
+    decoded = {StatusCode::NOT_SUPPORTED, "leases need plugin ABI 1.2; upgrade kvhost"};
+  }
   if (!decoded.is_ok()) {
     idle_->finish_error(decoded);
     return idle_->frame();
@@ -75,6 +80,8 @@ bool RequestRunner::start(StoreCall& call, Opcode opcode, uint64_t id) {
       return call.cursor_next(around, request);
     case Opcode::kCount:
       return call.count(around, request);
+    case Opcode::kLease:
+      return call.lease(around, request);
     case Opcode::kCommand:
       return call.command(around, request);
     case Opcode::kAuthenticate:

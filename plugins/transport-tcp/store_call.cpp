@@ -6,6 +6,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/size_text.hpp"
 #include "release.hpp"
+#include "wire/lease.hpp"
 
 namespace kvhost::tcp {
 
@@ -153,6 +154,18 @@ bool StoreCall::count(const kvh_call& call, const DecodedRequest& request) {
   kvh_error error = detail::make_error();
   const kvh_store& store = box_->store();
   return settle(store.estimate_keys(store.self, &call, &range, sink, {&on_done, this}, &error),
+                &error);
+}
+
+bool StoreCall::lease(const kvh_call& call, const DecodedRequest& request) {
+  const kvh_lease_sink sink{[](void* ctx, const kvh_lease* lease) KVH_NOEXCEPT {
+                              auto& self = *static_cast<StoreCall*>(ctx);
+                              detail::kept(self.thrown_, [&] { append_lease(self.text_, *lease); });
+                            },
+                            this};
+  kvh_error error = detail::make_error();
+  const kvh_store& store = box_->store();
+  return settle(store.lease(store.self, &call, &request.lease, sink, {&on_done, this}, &error),
                 &error);
 }
 

@@ -35,6 +35,7 @@ class StoreCall {
   bool scan(const kvh_call& call, const DecodedRequest& request);
   bool cursor_next(const kvh_call& call, const DecodedRequest& request);
   bool count(const kvh_call& call, const DecodedRequest& request);
+  bool lease(const kvh_call& call, const DecodedRequest& request);
   bool command(const kvh_call& call, const DecodedRequest& request);
   bool log_in(const kvh_call& call, const DecodedRequest& request);
 

@@ -121,6 +121,17 @@ class Client {
   // The shards as that node knows them. NOT_SUPPORTED if it is not sharded.
   Result<ShardView> shards(const CallOptions& options = {});
 
+  // ---- leases. They fail with KEY_ABSENT once the lease has ended. See also lock.hpp.
+  // With the id 0, the node picks one.
+  Result<LeaseInfo> grant_lease(std::chrono::milliseconds ttl, int64_t id = 0,
+                                const CallOptions& options = {});
+  Result<LeaseInfo> renew_lease(int64_t id, const CallOptions& options = {});
+  // Returns when its keys are deleted.
+  Status revoke_lease(int64_t id, const CallOptions& options = {});
+  Result<LeaseInfo> describe_lease(int64_t id, bool with_keys = false,
+                                   const CallOptions& options = {});
+  Result<std::vector<LeaseInfo>> list_leases(const CallOptions& options = {});
+
   // ---- asynchronous calls, pipelined on one connection
   // `done` runs once. Without room for another request the call waits for it; connecting anew
   // happens inside the call. No call is repeated by itself, except to follow a slot to another

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kvhost/lease.hpp"
 #include "kvhost/result.hpp"
 #include "kvhost/store.hpp"
 #include "kvhost/watch.hpp"
@@ -80,6 +81,9 @@ class WriteBatch {
   WriteBatch& put(std::string_view key, std::string_view value,
                   std::chrono::milliseconds ttl = std::chrono::milliseconds(0),
                   bool keep_ttl = false);
+  // The key is deleted when the lease ends, unless it is written again before. If the lease has
+  // ended, the write fails with KEY_ABSENT.
+  WriteBatch& put_leased(std::string_view key, std::string_view value, int64_t lease);
   // `expires_at_ms` is a Unix time; 0 means never.
   WriteBatch& put_until(std::string_view key, std::string_view value, uint64_t expires_at_ms);
   WriteBatch& erase(std::string_view key, bool want_existed = false);
