@@ -97,11 +97,12 @@ class BatchReader {
 
   Status read_put(const JsonBody::Object& row, const std::string& place) {
     KVHOST_TRY(JsonBody::check_members(
-        row, place, {"op", "key", "key_base64", "value", "value_base64", "ttl"}));
+        row, place, {"op", "key", "key_base64", "value", "value_base64", "ttl", "lease"}));
     KVHOST_TRY_ASSIGN(const auto key, json_.required_bytes(row, place, "key"));
     KVHOST_TRY_ASSIGN(const auto value, json_.required_bytes(row, place, "value"));
     KVHOST_TRY_ASSIGN(const auto ttl_ms, JsonBody::ttl_ms(row, place));
-    write.put(key, value, ttl_ms);
+    KVHOST_TRY_ASSIGN(const auto lease, JsonBody::integer(row, place, "lease"));
+    KVHOST_TRY(add_put(write, key, value, ttl_ms, lease));
     kinds.push_back(OpKind::kPut);
     return {};
   }

@@ -18,6 +18,16 @@ void delete_key(const ExchangePtr& exchange);
 void increment_key(const ExchangePtr& exchange);
 // batch_handler.cpp
 void apply_batch(const ExchangePtr& exchange);
+// lease_handlers.cpp
+void grant_lease(const ExchangePtr& exchange);
+void list_leases(const ExchangePtr& exchange);
+void describe_lease(const ExchangePtr& exchange);
+void renew_lease(const ExchangePtr& exchange);
+void revoke_lease(const ExchangePtr& exchange);
+Result<int64_t> parse_lease_id(std::string_view text);
+// Fails if both a TTL and a lease are given.
+Status add_put(WriteRequest& write, std::string_view key, std::string_view value, uint64_t ttl_ms,
+               std::optional<int64_t> lease);
 // range_handler.cpp
 void read_range(const ExchangePtr& exchange);
 void count_range(const ExchangePtr& exchange);

@@ -43,17 +43,25 @@ Result<uint64_t> ttl_parameter(const Request& request) {
 struct Value {
   std::string_view bytes;
   uint64_t ttl_ms = 0;
+  std::optional<int64_t> lease;
 };
 
 Result<Value> value_of(const Request& request, Result<JsonBody>& json) {
   if (has_content_type(request, kOctetStream)) {
     KVHOST_TRY_ASSIGN(const uint64_t ttl_ms, ttl_parameter(request));
-    return Value{request.body(), ttl_ms};
+    Value value{request.body(), ttl_ms, std::nullopt};
+    if (const auto lease = request.target.parameter("lease")) {
+      KVHOST_TRY_ASSIGN(value.lease, parse_lease_id(*lease));
+    }
+    return value;
   }
-  if (request.target.parameter("ttl")) {
+  for (const char* const name : {"ttl", "lease"}) {
+    if (!request.target.parameter(name)) continue;
     return Status(StatusCode::INVALID_ARGUMENT,
-                  "the parameter \"ttl\" requires Content-Type: application/octet-stream; in a "
-                  "JSON body, use the member \"ttl\"");
+                  "the parameter \"" + std::string(name) +
+                      "\" requires Content-Type: application/octet-stream; in a JSON body, use the "
+                      "member \"" +
+                      name + "\"");
   }
   json = JsonBody::parse(request.body());
   if (!json) {
@@ -62,10 +70,11 @@ Result<Value> value_of(const Request& request, Result<JsonBody>& json) {
         json.error().message() +
             "; to send the raw value as the body, use Content-Type: application/octet-stream");
   }
-  KVHOST_TRY(JsonBody::check_members(json->root(), "", {"value", "value_base64", "ttl"}));
+  KVHOST_TRY(JsonBody::check_members(json->root(), "", {"value", "value_base64", "ttl", "lease"}));
   KVHOST_TRY_ASSIGN(const auto bytes, json->required_bytes(json->root(), "", "value"));
   KVHOST_TRY_ASSIGN(const uint64_t ttl_ms, JsonBody::ttl_ms(json->root(), ""));
-  return Value{bytes, ttl_ms};
+  KVHOST_TRY_ASSIGN(const auto lease, JsonBody::integer(json->root(), "", "lease"));
+  return Value{bytes, ttl_ms, lease};
 }
 
 Response entry_as_json(const std::string& key, const OwnedEntry& entry) {
@@ -104,7 +113,8 @@ void put_key(const ExchangePtr& exchange) {
   const auto value = value_of(exchange->request(), json);
   if (!value) return exchange->fail(value.error());
   WriteRequest write;
-  write.put(exchange->key(), value->bytes, value->ttl_ms);
+  const Status added = add_put(write, exchange->key(), value->bytes, value->ttl_ms, value->lease);
+  if (!added.is_ok()) return exchange->fail(added);
   write_conditionally(
       exchange, std::move(write), [](const ExchangePtr& done, const WriteReply& reply) {
         done->respond(written(key_and_version(done->key(), reply.version) + '}', reply.version));

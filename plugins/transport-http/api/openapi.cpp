@@ -16,7 +16,15 @@ namespace json = boost::json;
 constexpr std::string_view kSchemas = R"({
 "Value":{"type":"object","additionalProperties":false,"properties":{
   "value":{"type":"string"},"value_base64":{"type":"string","contentEncoding":"base64"},
-  "ttl":{"type":"number","exclusiveMinimum":0,"maximum":10000000000}}},
+  "ttl":{"type":"number","exclusiveMinimum":0,"maximum":10000000000},"lease":{"type":"integer"}}},
+"Grant":{"type":"object","additionalProperties":false,"required":["ttl"],"properties":{
+  "ttl":{"type":"number","minimum":1},"id":{"type":"integer"}}},
+"Lease":{"type":"object","required":["id","ttl","remaining"],"properties":{
+  "id":{"type":"integer"},"ttl":{"type":"number"},"remaining":{"type":"number"},
+  "keys":{"type":"array","items":{"type":"object","properties":{
+    "key":{"type":"string"},"key_base64":{"type":"string"},"space":{"type":"integer"}}}}}},
+"Leases":{"type":"object","required":["leases"],"properties":{
+  "leases":{"type":"array","items":{"$ref":"#/components/schemas/Lease"}}}},
 "Written":{"type":"object","required":["version"],"properties":{
   "key":{"type":"string"},"key_base64":{"type":"string"},"version":{"type":"integer"}}},
 "Deleted":{"type":"object","required":["deleted","version"],"properties":{
@@ -55,7 +63,8 @@ constexpr std::string_view kSchemas = R"({
     "absent":{"type":"boolean"},"value":{"type":"string"},"value_base64":{"type":"string"}}}},
   "ops":{"type":"array","items":{"type":"object","required":["op"],"properties":{
     "op":{"enum":["put","delete","delete_range","incr","expire"]},"key":{"type":"string"},
-    "value":{"type":"string"},"ttl":{"type":"number"},"start":{"type":"string"},
+    "value":{"type":"string"},"ttl":{"type":"number"},"lease":{"type":"integer"},
+    "start":{"type":"string"},
     "end":{"type":"string"},"key_base64":{"type":"string"},"value_base64":{"type":"string"},
     "start_base64":{"type":"string"},"end_base64":{"type":"string"},"by":{"type":"integer"}}}}}},
 "BatchResult":{"type":"object","required":["version","results"],"properties":{
@@ -117,8 +126,9 @@ json::object error_responses(const Route& route) {
   add(true, "400", "The request is not valid.");
   add(!route.is_public(), "401", "The credentials are missing or wrong.");
   add(true, "403", "The client may not make this request.");
-  add(route.pattern.ends_with('}') && route.method != "PUT", "404",
-      "The key, command or file does not exist.");
+  add(route.pattern.ends_with('}') || route.pattern.ends_with("/renew") ||
+          route.body == BodyKind::kBatch,
+      "404", "The key, lease, command or file does not exist.");
   add(route.uses_store && !writes, "410",
       "The history no longer reaches back to the version or time.");
   add(has_key || route.body == BodyKind::kBatch, "412", "A condition was not met.");

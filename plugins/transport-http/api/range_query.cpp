@@ -16,14 +16,6 @@ std::optional<std::string_view> given(const Target& target, std::string_view nam
   return text && !text->empty() ? text : std::nullopt;
 }
 
-// `?reverse` alone means true.
-Result<bool> flag(const Target& target, std::string_view name) {
-  const auto text = target.parameter(name);
-  if (!text || *text == "false" || *text == "0") return false;
-  if (text->empty() || *text == "true" || *text == "1") return true;
-  return invalid("the parameter \"" + std::string(name) + "\" must be true or false");
-}
-
 void raise_start(RangeQuery& query, std::string_view start) {
   if (start > query.start) query.start = start;
 }
@@ -65,12 +57,19 @@ Status apply_cursor(RangeQuery& query, const Target& target) {
 
 }  // namespace
 
+Result<bool> flag_parameter(const Target& target, std::string_view name) {
+  const auto text = target.parameter(name);
+  if (!text || *text == "false" || *text == "0") return false;
+  if (text->empty() || *text == "true" || *text == "1") return true;
+  return invalid("the parameter \"" + std::string(name) + "\" must be true or false");
+}
+
 Result<RangeQuery> RangeQuery::parse(const Target& target) {
   RangeQuery query;
   KVHOST_TRY_ASSIGN(query.limit, read_limit(target));
-  KVHOST_TRY_ASSIGN(query.reverse, flag(target, "reverse"));
-  KVHOST_TRY_ASSIGN(query.keys_only, flag(target, "keys_only"));
-  KVHOST_TRY_ASSIGN(query.previous, flag(target, "previous"));
+  KVHOST_TRY_ASSIGN(query.reverse, flag_parameter(target, "reverse"));
+  KVHOST_TRY_ASSIGN(query.keys_only, flag_parameter(target, "keys_only"));
+  KVHOST_TRY_ASSIGN(query.previous, flag_parameter(target, "previous"));
   if (const auto prefix = given(target, "prefix")) {
     raise_start(query, *prefix);
     if (const auto end = prefix_end(*prefix)) lower_end(query, *end);

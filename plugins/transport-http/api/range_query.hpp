@@ -32,6 +32,9 @@ struct RangeQuery {
   }
 };
 
+// A name without a value, as in `?reverse`, means true.
+Result<bool> flag_parameter(const Target& target, std::string_view name);
+
 inline constexpr uint64_t kDefaultRangeLimit = 100;
 inline constexpr uint64_t kMaxRangeLimit = 10'000;
 

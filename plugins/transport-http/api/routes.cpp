@@ -29,7 +29,13 @@ constexpr Parameter kIfNoneMatch{
 constexpr Parameter kTtl{"ttl", "query", "number",
                          "the TTL in seconds, for an application/octet-stream body"};
 
-constexpr std::array kPutParameters = {kTtl, kIfMatch, kIfNoneMatch, kTimeout, kIdempotency};
+constexpr Parameter kLease{"lease", "query", "integer",
+                           "the lease of the key, for an application/octet-stream body"};
+
+constexpr std::array kLeaseParameters = {
+    Parameter{"keys", "query", "boolean", "also list the lease's keys"}, kConsistency, kTimeout};
+constexpr std::array kPutParameters = {kTtl,         kLease,   kIfMatch,
+                                       kIfNoneMatch, kTimeout, kIdempotency};
 constexpr std::array kGetParameters = {
     Parameter{"If-None-Match", "header", "string",
               "a previously returned ETag; the response is 304 if it is still current"},
@@ -161,6 +167,16 @@ constexpr auto kRoutes = std::to_array<Route>({
      count_range, BodyKind::kNone, true, kCountParameters, "", "Count"},
     {"GET", "/v1/watch", "watchKeys", "Streams the changes of a range", watch_range,
      BodyKind::kNone, true, kWatchParameters, "", "Event"},
+    {"POST", "/v1/leases", "grantLease", "Creates a lease", grant_lease, BodyKind::kSmallJson, true,
+     kCommandParameters, "Grant", "Lease"},
+    {"GET", "/v1/leases", "listLeases", "Lists the leases", list_leases, BodyKind::kNone, true,
+     kCommandParameters, "", "Leases"},
+    {"POST", "/v1/leases/{id}/renew", "renewLease", "Gives a lease its whole TTL again",
+     renew_lease, BodyKind::kNone, true, kCommandParameters, "", "Lease"},
+    {"GET", "/v1/leases/{id}", "getLease", "Describes a lease", describe_lease, BodyKind::kNone,
+     true, kLeaseParameters, "", "Lease"},
+    {"DELETE", "/v1/leases/{id}", "revokeLease", "Ends a lease and deletes its keys", revoke_lease,
+     BodyKind::kNone, true, kCommandParameters, "", "Lease"},
     {"POST", "/v1/kv/{key}/incr", "incrementKey", "Increments a decimal integer", increment_key,
      BodyKind::kSmallJson, true, kWriteParameters, "Increment", "Number"},
     {"GET", "/v1/kv/{key}", "getKey",
