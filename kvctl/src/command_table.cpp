@@ -429,6 +429,7 @@ std::vector<CommandSpec> other_commands() {
 const std::vector<CommandSpec>& command_table() {
   static const std::vector<CommandSpec> all = [] {
     std::vector<CommandSpec> list = data_commands();
+    for (auto& command : lease_commands()) list.push_back(std::move(command));
     for (auto& command : node_commands()) list.push_back(std::move(command));
     for (auto& command : cluster_commands()) list.push_back(std::move(command));
     for (auto& command : shard_commands()) list.push_back(std::move(command));

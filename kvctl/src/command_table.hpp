@@ -34,6 +34,7 @@ const std::vector<CommandSpec>& command_table();
 const std::vector<OptionSpec>& global_options();
 // Parts of the table.
 std::vector<CommandSpec> data_commands();
+std::vector<CommandSpec> lease_commands();
 std::vector<CommandSpec> security_commands();
 std::vector<CommandSpec> shard_commands();
 

@@ -68,6 +68,8 @@ class RowPrinter {
 Status run_put(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto ttl, call.duration_option("ttl"));
   KVHOST_TRY_ASSIGN(const auto version, call.integer_option("if-version"));
+  KVHOST_TRY_ASSIGN(const auto lease, call.integer_option("lease"));
+  if (lease && ttl) return call.usage("--lease cannot be used with --ttl");
   if (version && call.has("if-absent")) {
     return call.usage("--if-version cannot be used with --if-absent");
   }
@@ -75,7 +77,8 @@ Status run_put(Invocation& call) {
   const std::string& key = call.arguments[0];
   KVHOST_TRY_ASSIGN(const std::string value, call.argument_or_input(1));
   client::WriteBatch batch;
-  batch.put(key, value, ttl.value_or(std::chrono::milliseconds(0)));
+  lease ? batch.put_leased(key, value, *lease)
+        : batch.put(key, value, ttl.value_or(std::chrono::milliseconds(0)));
   if (version) batch.require_version(key, static_cast<uint64_t>(*version));
   if (call.has("if-absent")) batch.require_absent(key);
   KVHOST_TRY_ASSIGN(auto* const client, call.client());

@@ -25,6 +25,7 @@ std::vector<CommandSpec> data_commands() {
        2,
        {{"ttl", "DURATION",
          "expire the key after this time (default: no expiry, and any existing TTL is removed)"},
+        {"lease", "ID", "delete the key when this lease ends"},
         {"if-version", "N", "write only if the key has this version"},
         {"if-absent", "", "write only if the key does not exist"}},
        &run_put,

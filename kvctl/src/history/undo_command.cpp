@@ -162,9 +162,16 @@ Status compare_states(std::vector<StateReader>& states, const Interval& interval
     }
     if (lowest == nullptr) return {};
     key = *lowest;
-    client::Entry* const before = states[0].take(key);
-    const client::Entry* const after = states[1].take(key);
-    const client::Entry* const now = states[2].take(key);
+    // The past states of a tracked space have keys that have expired since.
+    const auto take_alive = [&](StateReader& state) {
+      client::Entry* const entry = state.take(key);
+      const bool has_expired = entry != nullptr && entry->expires_at_ms != 0 &&
+                               entry->expires_at_ms <= interval.present.now_ms;
+      return has_expired ? nullptr : entry;
+    };
+    client::Entry* const before = take_alive(states[0]);
+    const client::Entry* const after = take_alive(states[1]);
+    const client::Entry* const now = take_alive(states[2]);
     UndoAction action = choose_action(before, after, now, interval.since);
     if (action == UndoAction::kRestore && now == nullptr) {
       KVHOST_TRY_ASSIGN(const bool is_removed_again, later_removals.contains(key));
