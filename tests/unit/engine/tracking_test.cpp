@@ -8,6 +8,7 @@
 #include "base/random.hpp"
 #include "engine_story.hpp"
 #include "kvhost/engine/side_records.hpp"
+#include "support/golden_file.hpp"
 
 namespace kvhost::engine::testing {
 namespace {
@@ -88,6 +89,25 @@ WriteBatch random_tracked_batch(Random& random) {
 }
 
 }  // namespace
+
+TEST_CASE("tracking: the side records are those of their fixture") {
+  Story story;
+  track(story);
+  open_lease(story, 7);
+  story.put("k", "1");
+  WriteBatch batch;
+  batch.put_leased(0, "k", "2", 7, Expiry::after_ms(60'000));
+  story.write(batch);
+  std::string listing;
+  for (const uint32_t space : side_spaces()) {
+    for (const char byte : story.scan({space, {}, {}})) {
+      if (listing.empty() || listing.back() == '\n') listing += std::to_string(space) + ":";
+      listing += " " + std::to_string(static_cast<uint8_t>(byte));
+    }
+    if (!listing.empty() && listing.back() != '\n') listing += '\n';
+  }
+  CHECK(kvhost::testing::golden_text("tests/data/fixtures/side-records-1.txt", listing) == listing);
+}
 
 TEST_CASE("tracking: facts follow a key, and operations keep consecutive versions") {
   Story story;
