@@ -14,4 +14,5 @@ if(KVHOST_UNITY)
 endif()
 target_include_directories(kvhost_store PUBLIC src)
 target_link_libraries(kvhost_store
-  PUBLIC kvhost::core kvhost::sdk kvhost::support Boost::json PRIVATE kvhost_warnings Threads::Threads)
+  PUBLIC kvhost::core kvhost::sdk kvhost::support Boost::json
+  PRIVATE kvhost_findings kvhost_warnings Threads::Threads)

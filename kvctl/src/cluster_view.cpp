@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "json_path.hpp"
+#include "support/findings.hpp"
 #include "kvhost/address.hpp"
 #include "kvhost/transport_address.hpp"
 
@@ -126,22 +127,8 @@ uint64_t Member::applied_index() const {
 }
 uint64_t Member::now_ms() const { return count_at(status, {"engine", "now_ms"}); }
 
-std::string Member::leader() const {
-  if (role() == "leader") return text_at(status, {"node", "id"});
-  std::string id = text_at(status, {"replication", "status", "leader"});
-  for (const json::value* const peer : peers()) {
-    if (text_at(*peer, {"id"}) == id && text_at(*peer, {"connected"}) == "false") return {};
-  }
-  return id.empty() ? text_at(status, {"replication", "leader"}) : id;
-}
-
-std::vector<const json::value*> Member::peers() const {
-  std::vector<const json::value*> others;
-  for (const json::value& peer : array_at(status, {"replication", "status", "peers"})) {
-    if (text_at(peer, {"id"}) != text_at(status, {"node", "id"})) others.push_back(&peer);
-  }
-  return others;
-}
+std::string Member::leader() const { return support::leader_of(status); }
+std::vector<const json::value*> Member::peers() const { return support::peers_of(status); }
 
 std::string Member::told(const char* name) const {
   const std::string text = text_at(status, {"replication", "status", name});

@@ -8,17 +8,11 @@
 #include <vector>
 
 #include "cluster_view.hpp"
+#include "support/findings.hpp"
 
 namespace kvhost::kvctl {
 
-struct Finding {
-  std::string check;
-  std::string found;
-  std::string remedy;  // empty: all is well
-  bool is_examined = true;
-  // A risk rather than a fault: it has a remedy, but does not change the exit code.
-  bool is_warning = false;
-};
+using support::Finding;
 
 // Compares the members of one group with each other.
 void look_at_group(const std::vector<Member>& members, std::vector<Finding>& findings);

@@ -21,11 +21,7 @@ void look_at_bootstrap(const std::vector<Member>& members, std::vector<Finding>&
   std::ranges::sort(ids);
   std::string names;
   for (const std::string& id : ids) names += (names.empty() ? "" : ", ") + id;
-  findings.push_back({.check = "bootstrap",
-                      .found = names + " could form a new, empty cluster after a loss of data",
-                      .remedy = "set bootstrap = \"existing\" in [replication.options] there, and "
-                                "send SIGHUP",
-                      .is_warning = true});
+  findings.push_back(support::bootstrap_warning(names));
 }
 
 void look_at_identities(const std::vector<Member>& members, std::vector<Finding>& findings) {

@@ -1,29 +1,24 @@
-// Reads the JSON with which a node describes itself. A node of another release may lack any member,
-// so a missing member is never an error.
+// Asks a node for a section of its description.
 //
 // Threads:   any.
 #pragma once
 
 #include <boost/json.hpp>
 #include <chrono>
-#include <initializer_list>
-#include <string>
 #include <string_view>
 
 #include "kvhost/client/client.hpp"
+#include "support/json_path.hpp"
 
 namespace kvhost::kvctl {
 
-using JsonPath = std::initializer_list<const char*>;
+using support::array_at;
+using support::JsonPath;
+using support::member_of;
+using support::number_at;
+using support::text_at;
 
 Result<boost::json::value> ask_section(client::Client& node, std::string_view name,
                                        std::chrono::milliseconds timeout);
-
-// Each returns null, 0 or something empty if the member is missing or has another type.
-const boost::json::value* member_of(const boost::json::value& from, JsonPath path);
-double number_at(const boost::json::value& from, JsonPath path);
-const boost::json::array& array_at(const boost::json::value& from, JsonPath path);
-// The member as prose: array elements are joined, and an error object is reduced to its message.
-std::string text_at(const boost::json::value& from, JsonPath path);
 
 }  // namespace kvhost::kvctl

@@ -56,6 +56,7 @@ void NodeWatch::look() {
   if (with_.ordering != nullptr) static_cast<void>(with_.store.refresh_routing());
   with_.after_look();
   check_disk();
+  with_.store.sample_rates();
 }
 
 void NodeWatch::check_disk() {

@@ -1,6 +1,6 @@
 // Looks after what no request would notice: a wrong clock, a replication log whose directory has
 // disappeared, a removal from the cluster, the members' feature levels and limits, full disks,
-// and expired logins.
+// and expired logins. It also samples the rates for the console's charts.
 //
 // Threads:   its own, five times a second; the accessors on any.
 // Lifetime:  borrows its parts, and must be destroyed before the strategy stops.

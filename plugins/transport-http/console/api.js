@@ -1,4 +1,5 @@
 // Calls the node's public HTTP API. The credentials last until the browser tab is closed.
+import { bytesOf } from "./bytes.js";
 
 const STORAGE_KEY = "kvhost-authorization";
 const TIMEOUT_MS = 15000;
@@ -17,8 +18,7 @@ export class ApiError extends Error {
 }
 
 /** @type {(text: string) => string} */
-export const base64 = (text) =>
-  btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(""));
+export const base64 = (text) => btoa(bytesOf(text));
 
 /** @type {(user: string, secret: string) => void} */
 export function logIn(user, secret) {

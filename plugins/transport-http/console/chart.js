@@ -1,8 +1,8 @@
-// A line chart of the last two minutes.
+// A line chart of the last five minutes.
 import { make } from "./dom.js";
 
-const WINDOW_MS = 120000;
-const [WIDTH, HEIGHT, LEFT, TOP, BOTTOM] = [560, 170, 70, 8, 150];
+const WINDOW_MS = 300000;
+const [WIDTH, HEIGHT, LEFT, TOP, BOTTOM] = [560, 176, 84, 12, 150];
 
 /** @type {(tag: string, attributes: Record<string, string | number>, text?: string) => Element} */
 function shape(tag, attributes, text = "") {
@@ -22,21 +22,15 @@ export class Chart {
     this.title = title;
     this.names = names;
     this.format = format;
-    /** @type {{time: number, values: number[]}[]} */
-    this.points = [];
     this.element = make("figure", "");
-    this.draw(0);
   }
 
-  /** @param {number} time @param {number[]} values */
-  add(time, values) {
-    this.points = [...this.points.filter((point) => time - point.time <= WINDOW_MS), { time, values }];
-    this.draw(time);
-  }
-
-  /** @param {number} now */
-  draw(now) {
-    const highest = Math.max(0, ...this.points.flatMap((point) => point.values)) * 1.1;
+  /**
+   * @param {number[]} ages In milliseconds, oldest first.
+   * @param {(number | null)[][]} lines A null leaves a gap.
+   */
+  draw(ages, lines) {
+    const highest = Math.max(0, ...lines.flat().map(Number)) * 1.1;
     // The caption repeats the current values as text.
     const picture = shape("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, "aria-hidden": "true" });
     for (const share of [0, 0.5, 1]) {
@@ -47,15 +41,21 @@ export class Chart {
         shape("text", { x: LEFT - 6, y: y + 4, "text-anchor": "end" }, label));
     }
     picture.append(
-      shape("text", { x: LEFT, y: HEIGHT - 4 }, "2 min ago"),
+      shape("text", { x: LEFT, y: HEIGHT - 4 }, "5 min ago"),
       shape("text", { x: WIDTH, y: HEIGHT - 4, "text-anchor": "end" }, "now"));
-    const last = this.points[this.points.length - 1];
-    const legend = this.names.map((name, i) => {
-      const points = this.points.map(({ time, values }) => [
-        WIDTH - ((now - time) / WINDOW_MS) * (WIDTH - LEFT),
-        BOTTOM - (values[i] / (highest || 1)) * (BOTTOM - TOP)]);
-      picture.append(shape("polyline", { class: `series-${i}`, points: points.join(" ") }));
-      return make("span", `series-${i}`, `${name} ${last ? this.format(last.values[i]) : "…"}`);
+    const legend = lines.map((values, line) => {
+      /** @type {number[][][]} */
+      const stretches = [[]];
+      values.forEach((value, i) => {
+        const x = WIDTH - (ages[i] / WINDOW_MS) * (WIDTH - LEFT);
+        if (value === null || x < LEFT) stretches.unshift([]);
+        else stretches[0].push([x, BOTTOM - (value / (highest || 1)) * (BOTTOM - TOP)]);
+      });
+      // Repeating the first point makes a single one visible.
+      picture.append(...stretches.filter((points) => points.length > 0).map((points) =>
+        shape("polyline", { class: `series-${line}`, points: [points[0], ...points].join(" ") })));
+      const last = values[values.length - 1];
+      return make("span", `series-${line}`, this.names[line], " ", typeof last === "number" ? this.format(last) : "–");
     });
     this.element.replaceChildren(make("figcaption", "", make("strong", "", this.title), ...legend), picture);
   }

@@ -19,14 +19,17 @@ export function showCluster({ node, replication }) {
     peer.id === leader ? "leader" : peer.role === "learner" || peer.state === "joining" ? "learner" : "follower",
     peer.connected ? make("span", "good", "connected") : make("span", "bad", "not connected"),
     "lag" in peer ? count(peer.lag) : "–",
-    peer.problem || peer.address,
+    peer.address,
   ];
   const ownLag = isLeader ? 0 : Math.max(0, committed - replication.applied_index || 0);
+  const own = peers.find((/** @type {any} */ peer) => peer.id === node.id);
   const rows = [
-    [node.id, replication.role, "this node", count(ownLag), ""],
+    [node.id, replication.role, "this node", count(ownLag), own ? own.address : replication.status.listen || ""],
     ...peers.filter((/** @type {any} */ peer) => peer.id !== node.id).map(peerRow),
   ].sort((a, b) => String(a[0]).localeCompare(String(b[0])));
-  part("members").replaceChildren(table(["Node", "Role", "Connection", "Lag", "Address or problem"], rows));
+  part("members").replaceChildren(table(["Node", "Role", "Connection", "Lag", "Address"], rows));
+  part("member-problems").replaceChildren(...peers.filter((/** @type {any} */ peer) => peer.problem).map(
+    (/** @type {any} */ peer) => make("li", "bad", peer.problem)));
 }
 
 /** @type {(ranges: number[][]) => string} */
@@ -37,6 +40,7 @@ export function showShards({ shard: own, shards, moves = [], problem }) {
   const [move] = moves;
   say("shards-note", [
     `This node belongs to ${own}.`,
+    "The other shards' nodes are shown as last reported; kvctl shard status asks them now.",
     move && `The slots ${slotsText(move.slots)} are moving from ${move.from} to ${move.to}.`,
     problem && `Problem: ${problem}.`,
   ].filter(Boolean).join(" "));
@@ -46,9 +50,9 @@ export function showShards({ shard: own, shards, moves = [], problem }) {
     return [
       id,
       count(slotCount),
-      slotsText(slots),
+      make("span", "prose", slotsText(slots)),
       nodes.length > 0 ? `${nodes[0].id} (${nodes[0].http || nodes[0].tcp})` : "not joined",
-      make("span", up > 0 && up === nodes.length ? "good" : "bad", `${up} of ${nodes.length}`),
+      make("span", up === 0 || up < nodes.length ? "bad" : id === own ? "good" : "", `${up} of ${nodes.length}`),
     ];
   };
   part("shards").replaceChildren(table(["Shard", "Slots", "Ranges", "Leader", "Nodes up"], shards.map(shardRow)));

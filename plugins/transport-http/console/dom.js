@@ -1,6 +1,8 @@
 // Builds elements and formats numbers. Strings always become text nodes, never markup.
 
 const PREVIEW_CHARACTERS = 100;
+/** @type {Record<string, string>} */
+const ESCAPES = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
 
 /**
  * @template {HTMLElement} T
@@ -47,7 +49,7 @@ export function say(id, text) {
  */
 export function visible(text, encoded) {
   if (text === undefined) return `(base64) ${encoded}`;
-  return text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, (character) =>
+  return text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, (character) => ESCAPES[character] ||
     `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 

@@ -1,6 +1,8 @@
 // Lists the earlier values of one key, newest first, in the editor.
 /* global BigInt */
-import { ApiError, base64, call, messageOf, readChanges } from "./api.js";
+import { covers } from "./access.js";
+import { ApiError, call, messageOf, readChanges } from "./api.js";
+import { escapeBytes, keyOf } from "./bytes.js";
 import { make, part, preview, say, table } from "./dom.js";
 
 const MOST_ROWS = 20;
@@ -21,10 +23,10 @@ async function oldestState(range) {
 
 /**
  * Returns the newest changes in order. Each has `expiresAt` by performance.now(), if it has a TTL.
- * @type {(keyInBase64: string) => Promise<any[]>}
+ * @type {(keyInBytes: string) => Promise<any[]>}
  */
-async function changesOf(keyInBase64) {
-  const key = Array.from(atob(keyInBase64), (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, "0")}`).join("");
+async function changesOf(keyInBytes) {
+  const key = escapeBytes(keyInBytes);
   const range = `start=${key}&end=${key}%00`;
   const oldest = await oldestState(range);
   const changes = oldest.items.map((/** @type {any} */ item) =>
@@ -61,6 +63,7 @@ export async function showHistory(name, currentVersion, restore) {
     if (change.type !== "put") return "";
     if (change.version === currentVersion) return "current";
     if (change.expiresAt && change.expiresAt <= performance.now()) return "expired";
+    if (!covers("write", keyOf(name))) return "";
     const button = make("button", "", "Restore");
     button.setAttribute("type", "button");
     button.setAttribute("aria-label", `Restore version ${change.version}`);
@@ -73,7 +76,7 @@ export async function showHistory(name, currentVersion, restore) {
     return button;
   };
   try {
-    const changes = await changesOf(name.key_base64 || base64(name.key || ""));
+    const changes = await changesOf(keyOf(name));
     if (mine !== request) return;
     const rows = changes.reverse().map((change) => [
       change.time_ms ? new Date(change.time_ms).toISOString().replace("T", " ").slice(0, 19) : "before the history",

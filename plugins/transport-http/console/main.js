@@ -1,101 +1,107 @@
 // Chooses the view and the theme, handles the login, and polls the node once a second.
+import { may, readAccess, userName } from "./access.js";
 import { ApiError, call, isLoggedIn, logIn, logOut, messageOf } from "./api.js";
 import { showCluster, showShards } from "./cluster.js";
 import { find, part, say } from "./dom.js";
-import { searchKeys, stopWatching } from "./keys.js";
+import { readFindings, showFindings, summaryOf } from "./findings.js";
+import { leaveKeys, showKeys } from "./keys.js";
 import { noteEvents, showLsm } from "./lsm.js";
-import { chartRates, showOverview } from "./overview.js";
+import { showOverview, showRates } from "./overview.js";
 import { showPlugins } from "./plugins.js";
 
 const POLL_MS = 1000;
-const VIEWS = ["overview", "lsm", "cluster", "plugins", "keys"];
+/** @type {Record<string, string>} The right that each view needs. */
+const VIEWS = { overview: "monitor", lsm: "admin", cluster: "monitor", plugins: "monitor", keys: "" };
 
-let needsLogin = false;
-/** @type {{time: number, stats: any} | null} */
-let lastSample = null;
-/**
- * A denied section is not polled again, because every denial adds a line to the audit log.
- * @type {Map<string, ApiError>}
- */
-const denied = new Map();
+/** @type {"unknown" | "needed" | "accepted"} No view is shown until the node has accepted the user. */
+let login = "unknown";
+/** @type {any} */
+let lastStats = null;
 
-const currentView = () => VIEWS.find((name) => location.hash === `#${name}`) || VIEWS[0];
-
-/** @type {(name: string) => Promise<any>} */
-async function section(name) {
-  if (denied.has(name)) throw denied.get(name);
-  return call(name).catch((error) => {
-    if (error.status === 403) denied.set(name, error);
-    throw error;
-  });
-}
+const allowedViews = () =>
+  (login === "accepted" ? Object.keys(VIEWS).filter((name) => !VIEWS[name] || may(VIEWS[name])) : []);
+const currentView = () =>
+  allowedViews().find((name) => location.hash.split("?")[0] === `#${name}`) || allowedViews()[0];
 
 function showView() {
-  for (const name of VIEWS) part(`view-${name}`).hidden = needsLogin || name !== currentView();
-  document.querySelectorAll("nav a").forEach((link) => {
-    if (link.getAttribute("href") === `#${currentView()}`) link.setAttribute("aria-current", "page");
+  for (const name of Object.keys(VIEWS)) {
+    part(`view-${name}`).hidden = name !== currentView();
+    const link = /** @type {HTMLElement} */ (part("views").querySelector(`a[href="#${name}"]`));
+    link.hidden = !allowedViews().includes(name);
+    if (name === currentView()) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
-  });
-  part("login").hidden = !needsLogin;
-  part("views").hidden = needsLogin;
-  part("log-out").hidden = !isLoggedIn();
-  stopWatching();
-  if (needsLogin) part("login-secret").focus();
-  else if (currentView() === "keys") searchKeys();
-}
-
-/** @type {(text: string, isGood: boolean) => void} */
-function showHealth(text, isGood) {
-  say("health", text);
-  part("health").className = `badge ${isGood ? "good" : "bad"}`;
-}
-
-async function sampleRates() {
-  const stats = await section("stats");
-  const time = performance.now();
-  if (lastSample) {
-    chartRates(lastSample.stats, stats, (time - lastSample.time) / 1000);
-    noteEvents(lastSample.stats, stats);
   }
-  lastSample = { time, stats };
+  part("login").hidden = login !== "needed";
+  part("views").hidden = login !== "accepted";
+  part("log-out").hidden = !isLoggedIn();
+  say("user", login === "accepted" ? userName() : "");
+  leaveKeys();
+  if (login === "needed") part("login-secret").focus();
+  else if (currentView() === "keys") showKeys();
+}
+
+/** @type {(text: string, tone: string) => void} */
+function showHealth(text, tone) {
+  say("health", text);
+  part("health").className = `badge ${tone}`;
 }
 
 /** @type {(error: unknown) => string} */
 function handleFailure(error) {
   const status = error instanceof ApiError ? error.status : -1;
-  if (status === 0) showHealth("no answer", false);
-  if (status === 401) {
-    const reason = isLoggedIn() ? `The login failed: ${messageOf(error)}` : "";
-    logOut();
-    needsLogin = true;
-    showView();
-    return reason;
+  if (status !== 401) {
+    showHealth(status === 0 ? "no answer" : "unknown", "bad");
+    document.body.classList.add("stale");
+    return messageOf(error) + (status === 0 && login === "accepted" ? " What you see is out of date." : "");
   }
-  // The key browser needs no right to see the node's status.
-  return status === 403 && currentView() === "keys" ? "" : messageOf(error);
+  const reason = isLoggedIn() ? `The login failed: ${messageOf(error)}` : "";
+  logOut();
+  login = "needed";
+  showHealth("", "");
+  say("node-name", "");
+  showView();
+  return reason;
+}
+
+/** @type {(state: string) => Promise<void>} */
+async function refreshMonitoring(state) {
+  const [status, findings, stats] = await Promise.all([call("status"), readFindings(), call("stats")]);
+  say("node-name", status.node.id);
+  document.title = `${status.node.id} – kvhost`;
+  const summary = summaryOf(findings);
+  showHealth(summary ? `${state}, ${summary}` : state,
+    findings.some(({ ok }) => !ok) ? "bad" : summary ? "warning" : "good");
+  showFindings(findings, status.replication.strategy !== "none");
+  showOverview(status);
+  showCluster(status);
+  if (lastStats) noteEvents(lastStats, stats);
+  lastStats = stats;
+  if (currentView() === "overview") showRates(await call("rates"));
+  if (currentView() === "cluster" && status.shard) showShards(await call("shards"));
+  if (currentView() === "lsm") showLsm(await call("lsm"));
+  if (currentView() === "plugins") showPlugins(await call("plugins"), status);
 }
 
 async function refresh() {
   try {
+    if (await readAccess() || login === "unknown") {
+      login = "accepted";
+      showView();
+    }
     const { ready, reasons } = await call("ready?verbose=true");
-    showHealth(ready ? "ready" : "not ready", ready);
-    const status = await section("status");
-    say("node-name", status.node.id);
-    document.title = `${status.node.id} – kvhost`;
-    showOverview(status);
-    showCluster(status);
-    await sampleRates();
-    if (currentView() === "cluster" && status.shard) showShards(await section("shards"));
-    if (currentView() === "lsm") showLsm(await section("lsm"));
-    if (currentView() === "plugins") showPlugins(await section("plugins"), status);
-    say("problem", ready ? "" : `The node is not ready: ${reasons.join("; ")}`);
+    const state = ready ? "ready" : "not ready";
+    // Without the findings, "ready" is not green: the node may have problems that this user cannot see.
+    if (may("monitor")) await refreshMonitoring(state);
+    else showHealth(state, ready ? "" : "bad");
+    document.body.classList.remove("stale");
+    say("problem", ready || currentView() === "overview" ? "" : `The node is not ready: ${reasons.join("; ")}`);
   } catch (error) {
-    say("problem", handleFailure(error));
+    if (login !== "needed") say("problem", handleFailure(error));
   }
 }
 
 async function poll() {
-  if (!needsLogin && !document.hidden) await refresh();
+  if (login !== "needed" && !document.hidden) await refresh();
   setTimeout(poll, POLL_MS);
 }
 
@@ -122,7 +128,7 @@ part("log-out").addEventListener("click", () => {
 });
 window.addEventListener("hashchange", () => {
   showView();
-  if (!needsLogin) refresh();
+  if (login === "accepted") refresh();
 });
 
 applyTheme();

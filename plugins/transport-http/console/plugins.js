@@ -1,4 +1,5 @@
 // The installed plugins, and the control that switches the compaction policy.
+import { may } from "./access.js";
 import { call, messageOf } from "./api.js";
 import { find, make, part, say, table } from "./dom.js";
 
@@ -15,10 +16,11 @@ export function showPlugins(list, status) {
   part("plugin-list").replaceChildren(table(["Component", "Kind", "Plugin", "Version", "State"],
     components.map(({ kind, name, plugin }) => [
       name, kind.replace(/^kvhost\.|\/\d+$/g, ""), plugin.id || "", plugin.version || "",
-      make("span", ["failed", "changed"].includes(plugin.state) ? "bad" : "",
+      make("span", ["failed", "changed"].includes(plugin.state) ? "prose bad" : "",
         [plugin.state, plugin.reason].filter(Boolean).join(": ")),
     ])));
 
+  for (const control of [choice, find("switch-policy", HTMLButtonElement)]) control.disabled = !may("admin");
   // Rebuilding the list at every poll would undo what the user is selecting.
   const active = status.engine.compaction_policy;
   if (active === shownPolicy) return;

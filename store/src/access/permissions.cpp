@@ -79,6 +79,7 @@ Permissions::Permissions(const std::vector<const Role*>& roles) {
   for (const Role* const role : roles) {
     rights_ |= role->rights;
     for (const Grant& grant : role->grants) {
+      grants_.push_back(grant);
       readable.at(grant.space).push_back(grant.prefix);
       if (grant.may_write) writable.at(grant.space).push_back(grant.prefix);
     }

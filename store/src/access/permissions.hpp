@@ -71,11 +71,13 @@ class Permissions {
     return space == KVH_SERVICE_SPACE ? private_keys_ : writable_[space];
   }
   uint32_t rights() const { return rights_; }
+  const std::vector<Grant>& grants() const { return grants_; }
 
  private:
   std::array<KeySet, kClientSpaces> readable_;
   std::array<KeySet, kClientSpaces> writable_;
   KeySet private_keys_;
+  std::vector<Grant> grants_;
   uint32_t rights_ = 0;
 };
 

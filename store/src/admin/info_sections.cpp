@@ -5,7 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "access/whoami.hpp"
 #include "admin/engine_json.hpp"
+#include "admin/own_findings.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/utf8.hpp"
 #include "request/store_core.hpp"
@@ -223,20 +225,42 @@ Result<json::value> config(StoreCore& core, engine::Engine*) {
   return core.node == nullptr ? json::value(json::object()) : embedded(core.node->config_json());
 }
 
+Result<json::value> findings(StoreCore& core, engine::Engine* engine) {
+  support::NodeSections sections;
+  KVHOST_TRY_ASSIGN(sections.ready, ready(core, engine));
+  KVHOST_TRY_ASSIGN(sections.status, status(core, engine));
+  KVHOST_TRY_ASSIGN(sections.stats, stats(core, engine));
+  KVHOST_TRY_ASSIGN(sections.plugins, plugins(core, engine));
+  KVHOST_TRY_ASSIGN(sections.shards, shards(core, engine));
+  return json::value(own_findings(sections));
+}
+
+Result<json::value> rates(StoreCore& core, engine::Engine*) {
+  return json::value(core.rates.to_json(monotonic_ns()));
+}
+
+// For a caller without a session. tell_whoami() answers a session.
+Result<json::value> whoami(StoreCore&, engine::Engine*) {
+  return json::value(whoami_json(nullptr));
+}
+
 struct Section {
   std::string_view name;
   Result<json::value> (*tell)(StoreCore& core, engine::Engine* engine);
   uint32_t rights;
 };
 // "lsm" shows keys, and "config" shows the grants of all roles.
-constexpr std::array<Section, 8> kSections = {{{"config", &config, KVH_RIGHT_ADMIN},
-                                               {"health", &health, 0},
-                                               {"lsm", &lsm, KVH_RIGHT_ADMIN},
-                                               {"plugins", &plugins, KVH_RIGHT_MONITOR},
-                                               {"ready", &ready, 0},
-                                               {"shards", &shards, KVH_RIGHT_MONITOR},
-                                               {"stats", &stats, KVH_RIGHT_MONITOR},
-                                               {"status", &status, KVH_RIGHT_MONITOR}}};
+constexpr std::array<Section, 11> kSections = {{{"config", &config, KVH_RIGHT_ADMIN},
+                                                {"findings", &findings, KVH_RIGHT_MONITOR},
+                                                {"health", &health, 0},
+                                                {"lsm", &lsm, KVH_RIGHT_ADMIN},
+                                                {"plugins", &plugins, KVH_RIGHT_MONITOR},
+                                                {"rates", &rates, KVH_RIGHT_MONITOR},
+                                                {"ready", &ready, 0},
+                                                {"shards", &shards, KVH_RIGHT_MONITOR},
+                                                {"stats", &stats, KVH_RIGHT_MONITOR},
+                                                {"status", &status, KVH_RIGHT_MONITOR},
+                                                {"whoami", &whoami, KVH_RIGHT_MONITOR}}};
 
 Result<json::value> tell(StoreCore& core, std::string_view name) {
   for (const auto& section : kSections) {
@@ -271,6 +295,16 @@ uint32_t rights_for_section(std::string_view name) {
     if (section.name == name) return section.rights;
   }
   return KVH_RIGHT_MONITOR;
+}
+
+int32_t tell_whoami(StoreCore& core, uint64_t session, kvh_bytes_sink sink, kvh_error* error) {
+  if (const Status open = core.sessions.check(session); !open) {
+    return detail::write_status(error, open);
+  }
+  const auto principal = core.authorizer.principal(session);
+  if (!principal) return detail::write_status(error, principal.error());
+  detail::send(sink, json::serialize(whoami_json(principal->get())));
+  return KVH_OK;
 }
 
 int32_t tell_info(StoreCore& core, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error) {

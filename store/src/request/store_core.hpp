@@ -12,6 +12,7 @@
 
 #include "access/authorizer.hpp"
 #include "admin/backup_sources.hpp"
+#include "admin/recent_rates.hpp"
 #include "idempotency/request_id_sweep.hpp"
 #include "idempotency/request_ids.hpp"
 #include "kvhost/abi/store.h"
@@ -121,6 +122,7 @@ class StoreCore {
   std::mutex backup_mutex;
   BackupSources backup_sources{settings.data_dir, executor};
   RequestIdSweep id_sweep;
+  RecentRates rates;
   const uint64_t opened_ns = monotonic_ns();
 
   std::atomic<StoreState> state{StoreState::kStarting};
@@ -158,6 +160,8 @@ int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentia
 // The KVH_RIGHT_… that a section needs. 0 means that it needs no login either.
 uint32_t rights_for_section(std::string_view name);
 int32_t tell_info(StoreCore& core, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error);
+// The section "whoami", which needs only a login.
+int32_t tell_whoami(StoreCore& core, uint64_t session, kvh_bytes_sink sink, kvh_error* error);
 // Why the strategy cannot execute requests now, if it reports a reason.
 std::optional<std::string> obstacle_of(const Ordering& ordering);
 // What the section "ready" says.

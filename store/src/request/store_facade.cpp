@@ -43,6 +43,12 @@ void StoreFacade::attach_history(engine::ChangeHistory& history) {
 
 Status StoreFacade::refresh_routing() { return core_->router.refresh(*core_->engine.load()); }
 
+void StoreFacade::sample_rates() {
+  const uint64_t now_ns = monotonic_ns();
+  if (!core_->rates.is_due(now_ns)) return;
+  core_->rates.add(RateSample::take(now_ns, *core_->counters, core_->engine.load()->statistics()));
+}
+
 void StoreFacade::set_cluster_refusal(Status refusal) {
   core_->space.set_cluster_refusal(std::move(refusal));
 }

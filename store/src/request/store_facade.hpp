@@ -58,6 +58,8 @@ class StoreFacade {
   // Call it before serve() and then regularly, so that a member of a shard routes requests even if
   // its configuration lacks the service. It may block.
   Status refresh_routing();
+  // Call it from one thread, at least once a second. See RecentRates.
+  void sample_rates();
   // Any thread. See SpaceGate.
   void set_cluster_refusal(Status refusal);
   void serve();

@@ -203,6 +203,9 @@ int32_t session_info(void* self, uint64_t session, kvh_bytes section, kvh_bytes_
                      kvh_error* error) noexcept {
   return shielded(error, [&] {
     StoreCore& core = core_of(self);
+    if (session != KVH_NO_CLIENT && detail::to_view(section) == "whoami") {
+      return tell_whoami(core, session, sink, error);
+    }
     const uint32_t rights = rights_for_section(detail::to_view(section));
     Status allowed;
     if (rights != 0 && session != KVH_NO_CLIENT) {

@@ -55,8 +55,9 @@ class Walk(SecureFieldTest):
             self.assertLessEqual(set(statuses.values()), {200, refusal}, statuses)
             return {path for (_, path), status in statuses.items() if status == 200}
         public = {"/v1/health", "/v1/ready", "/v1/console/{file}"}
-        any_user = public | {"/v1/openapi.json"}
-        monitor = any_user | {"/v1/status", "/v1/stats", "/v1/plugins", "/v1/shards"}
+        any_user = public | {"/v1/openapi.json", "/v1/whoami"}
+        monitor = any_user | {"/v1/status", "/v1/stats", "/v1/plugins", "/v1/shards",
+                              "/v1/findings", "/v1/rates"}
         self.assertEqual(allowed(None, 401), public)
         self.assertEqual(allowed("unknown", 401), public)
         self.assertEqual(allowed("alice", 403), any_user)
@@ -103,7 +104,7 @@ class Walk(SecureFieldTest):
             client = self.keep(Tcp(self.one.host, user and token(user)))
             return {name for name in sections if client(0x21, counted(name))[0] == OK}
         self.assertEqual(allowed(None), {"health", "ready"})
-        self.assertEqual(allowed("alice"), {"health", "ready"})
+        self.assertEqual(allowed("alice"), {"health", "ready", "whoami"})
         self.assertEqual(sections - allowed("mona"), {"lsm", "config"})
         self.assertEqual(allowed("oscar"), sections)
 

@@ -80,7 +80,17 @@ class Browser:
                 if entry["level"] == "SEVERE" and entry["source"] != "network"]
 
     def screenshot(self, name):
-        """Saves NAME.png if KVHOST_SCREENSHOTS names a directory."""
-        if folder := os.environ.get("KVHOST_SCREENSHOTS"):
-            with open(f"{folder}/{name}.png", "wb") as file:
-                file.write(base64.b64decode(self.send("GET", "/screenshot")))
+        """Checks that the page fits windows of 1280 and 390 pixels, and saves pictures of both if
+        KVHOST_SCREENSHOTS names a directory."""
+        for width in (390, 1280):
+            self.resize(width, 820)
+            assert self.evaluate("document.documentElement.scrollWidth") <= width, (name, width)
+            if folder := os.environ.get("KVHOST_SCREENSHOTS"):
+                height = self.evaluate("document.documentElement.scrollHeight")
+                self.resize(width, min(height, 2000))
+                with open(f"{folder}/{name}-{width}.png", "wb") as file:
+                    file.write(base64.b64decode(self.send("GET", "/screenshot")))
+
+    def resize(self, width, height):
+        self.send("POST", "/goog/cdp/execute", cmd="Emulation.setDeviceMetricsOverride", params={
+            "width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})

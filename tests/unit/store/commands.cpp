@@ -158,7 +158,7 @@ TEST_CASE("every section of info is JSON and tells what it should") {
   CHECK(section(node, "config").at("node").at("id") == "n1");
   const auto unknown = node.store().info("nonsense");
   CHECK(unknown.error().code() == StatusCode::UNKNOWN_ROUTE);
-  CHECK_THAT(unknown.error().message(), Catch::Matchers::Contains("config health lsm plugins"));
+  CHECK_THAT(unknown.error().message(), Catch::Matchers::Contains("config findings health lsm"));
 }
 
 TEST_CASE("a node that cannot write, or that has other reasons, is not ready") {

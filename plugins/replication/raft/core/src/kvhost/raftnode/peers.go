@@ -433,7 +433,7 @@ func (n *Node) lookAt(address, node string) {
 			"strategy (%v)", node,
 			address, err)
 	case err != nil:
-		view.problem = fmt.Sprintf("peer %s at %s cannot be reached: %v", node, address, err)
+		view.problem = fmt.Sprintf("peer %s at %s cannot be reached: %s", node, address, unreachableCause(err))
 	default:
 		if why := misfit(&mine, &other); why != "" {
 			view.problem = fmt.Sprintf("peer %s at %s: %s", node, address, why)
