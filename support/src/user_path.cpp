@@ -34,10 +34,18 @@ std::string home_of(const std::string& user) {
   return found == nullptr ? "" : found->pw_dir;
 }
 
-Result<std::string> expanded(const std::string& written) {
+// Shells set HOSTNAME without exporting it, and systemd does not set it.
+std::string braced_value(const std::string& name) {
+  std::string value = variable_value(name);
+  if (!value.empty() || name != "HOSTNAME") return value;
+  std::array<char, 256> host{};
+  return ::gethostname(host.data(), host.size() - 1) == 0 ? host.data() : "";
+}
+
+Result<std::string> expanded(const std::string& written, bool is_path) {
   std::string path;
   std::size_t at = 0;
-  if (written.starts_with('~')) {
+  if (is_path && written.starts_with('~')) {
     const std::size_t slash = std::min(written.find('/'), written.size());
     path = home_of(written.substr(1, slash - 1));
     if (path.empty() && slash == 1) {
@@ -46,16 +54,16 @@ Result<std::string> expanded(const std::string& written) {
     if (!path.empty()) at = slash;
   }
   while (at < written.size()) {
-    if (written[at] != '$') {
+    const bool has_braces = written.compare(at, 2, "${") == 0;
+    if (!has_braces && !(is_path && written[at] == '$')) {
       path += written[at++];
       continue;
     }
-    const bool has_braces = written.compare(at, 2, "${") == 0;
     const std::size_t begin = at + (has_braces ? 2 : 1);
     const std::size_t end =
         std::min(written.find_first_not_of(kVariableBytes, begin), written.size());
     const std::string name = written.substr(begin, end - begin);
-    const std::string value = variable_value(name);
+    const std::string value = has_braces ? braced_value(name) : variable_value(name);
     if (has_braces && (name.empty() || written[end] != '}')) {
       return Status(StatusCode::INVALID_ARGUMENT, "write an environment variable as ${NAME}");
     }
@@ -71,8 +79,12 @@ Result<std::string> expanded(const std::string& written) {
 
 }  // namespace
 
+Result<std::string> expand_variables(const std::string& written) {
+  return expanded(written, false);
+}
+
 Result<UserPath> expand_path(const std::string& written, const std::string& base) {
-  const Result<std::string> meant = expanded(written);
+  const Result<std::string> meant = expanded(written, true);
   if (meant && *meant == written) {
     const bool is_suspect = written.starts_with('$') && !written.starts_with("$/");
     return UserPath{

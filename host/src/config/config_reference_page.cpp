@@ -103,6 +103,8 @@ std::string config_reference_page(const std::vector<ComponentPage>& components) 
       "optional, so "
       "`64mb` is 64,000,000 bytes and `512Mi` is 512 MiB. A duration can have several parts, as in "
       "`1m30s`.\n\n"
+      "`${NAME}` is replaced with an environment variable in `[node] id` and in the options "
+      "`listen`, `address` and `advertise`. `${HOSTNAME}` defaults to the machine's host name. "
       "In a path, `~`, `${NAME}` and `$NAME` are expanded. If a folder with that literal name "
       "already holds data, the node "
       "keeps using it and logs a warning. A relative path is resolved against the configuration "

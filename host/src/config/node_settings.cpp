@@ -8,6 +8,7 @@
 #include "config/config_file.hpp"
 #include "config/did_you_mean.hpp"
 #include "config/embedded_texts.hpp"
+#include "config/member_variables.hpp"
 #include "config/node_schema.hpp"
 #include "config/option_path.hpp"
 #include "support/backup_paths.hpp"
@@ -24,6 +25,7 @@ class SettingsReader {
     auto root = read_root();
     if (!root) return std::nullopt;
     for (const auto& argument : request_.arguments) apply_argument(argument, *root, diagnostics_);
+    if (!expand_member_variables(*root, diagnostics_)) return std::nullopt;
     check_sections(*root);
     set_directories();
     lift_authenticators(*root);

@@ -75,7 +75,7 @@ struct ConfigRequest {
 };
 
 // Reads everything and reports every mistake that can be seen without the plugins. None when the
-// text is no TOML at all; where a value is wrong, its default stands in.
+// text is not TOML or a variable is not set; where a value is wrong, its default stands in.
 std::optional<NodeSettings> read_node_settings(const ConfigRequest& request,
                                                Diagnostics& diagnostics);
 

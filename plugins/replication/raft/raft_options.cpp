@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <utility>
 
 #include "kvhost/address.hpp"
 
@@ -11,11 +12,18 @@ namespace json = boost::json;
 
 std::string core_config(const Config& config, const NodeInfo& node) {
   json::array peers;
+  std::string own_address = config.string("address");
+  bool is_listed = false;
   for (std::size_t i = 0; i < config.count("peers"); ++i) {
     const std::string peer = Config::element("peers", i);
     const std::string address = config.string(peer + ".address");
     std::string id = config.string(peer + ".id");
     if (const auto parts = Address::parse(address); parts && id.empty()) id = parts->host;
+    // The core rejects a second entry with this node's id.
+    if (id == node.node_id && !std::exchange(is_listed, true)) {
+      if (own_address.empty()) own_address = address;
+      continue;
+    }
     peers.push_back(json::object{{"id", id}, {"address", address}});
   }
   return json::serialize(json::object{
@@ -23,7 +31,7 @@ std::string core_config(const Config& config, const NodeInfo& node) {
       {"data_dir", node.data_dir},
       {"cluster_id", config.string("cluster_id")},
       {"listen", config.string("listen")},
-      {"address", config.string("address")},
+      {"address", own_address},
       {"advertise", config.string("advertise")},
       {"peers", std::move(peers)},
       {"bootstrap", config.string("bootstrap")},

@@ -20,10 +20,11 @@ inline constexpr auto kRaftOptions = kvhost::options(
     kvhost::address("listen", "127.0.0.1:10001")
         .doc("the address to listen on for connections from peers"),
     kvhost::string("address").doc(
-        "the address at which peers reach this node, if it differs from `listen`"),
+        "the address at which peers reach this node (default: its entry in `peers`, or `listen`)"),
     kvhost::string("advertise")
         .doc("the address that clients are redirected to when this node is the leader"),
-    kvhost::tables("peers", kPeerOptions).doc("the other nodes of the cluster"),
+    kvhost::tables("peers", kPeerOptions)
+        .doc("the nodes of the cluster; this node may be among them"),
     kvhost::choice("bootstrap", "new", "new", "existing")
         .doc("what a node without cluster data does: \"new\" forms a new cluster, and \"existing\" "
              "waits to be added to one"),

@@ -14,6 +14,10 @@ struct UserPath {
   std::string warning{};  // set if the path was not expanded
 };
 
+// Expands only "${NAME}", and fails with INVALID_ARGUMENT if it is empty. "${HOSTNAME}" defaults to
+// the machine's host name, here and in paths.
+Result<std::string> expand_variables(const std::string& written);
+
 // Expands a leading "~" or "~user", "${NAME}" and "$NAME". An unknown "~user" or "$NAME" stays as
 // it is, because it may be a file's real name. Fails with INVALID_ARGUMENT if "${NAME}" is empty.
 //

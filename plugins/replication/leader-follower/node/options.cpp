@@ -1,5 +1,6 @@
 #include "node/options.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "kvhost/listen.hpp"
@@ -30,27 +31,29 @@ Status read_retention(const Config& config, LeaderFollowerOptions& options) {
 }
 
 Result<Members> members_of(const Config& config, const std::string& node_id,
-                           const std::string& listen) {
+                           const std::string& own_address) {
   Members members;
-  members.nodes.push_back({node_id, listen});
+  const std::string given = config.string("address");
   for (std::size_t i = 0; i < config.count("peers"); ++i) {
     const std::string peer = Config::element("peers", i);
     Member member{config.string(peer + ".id"), config.string(peer + ".address")};
     const auto address = Address::parse(member.address);
     if (!address) return config.fail(peer + ".address", address.error().message());
     if (address->port == 0) return config.fail(peer + ".address", "a peer's port cannot be 0");
+    if (member.id.empty()) member.id = address->host;
+    if (member.id == node_id && !given.empty()) member.address = given;
+    members.nodes.push_back(std::move(member));
+  }
+  if (std::ranges::count(members.nodes, node_id, &Member::id) == 0) {
+    members.nodes.push_back({node_id, own_address});
+  }
+  for (std::size_t i = 0; i < config.count("peers"); ++i) {
+    const Member& member = members.nodes[i];
     for (const Member& other : members.nodes) {
-      if (other.address != member.address) continue;
-      return config.fail(peer + ".address",
+      if (other.id == member.id || other.address != member.address) continue;
+      return config.fail(Config::element("peers", i) + ".address",
                          member.address + " is also the address of \"" + other.id + "\"");
     }
-    if (member.id.empty()) member.id = address->host;
-    if (member.id == node_id) {
-      return config.fail(
-          peer + ".id",
-          "\"" + node_id + "\" is this node's own id; list only the other nodes in peers");
-    }
-    members.nodes.push_back(std::move(member));
   }
   Members sorted;
   sorted.chosen_write_quorum = static_cast<uint32_t>(config.integer("write_quorum"));

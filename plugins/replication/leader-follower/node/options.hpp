@@ -26,11 +26,12 @@ inline constexpr auto kLeaderFollowerOptions = kvhost::options(
     kvhost::address("listen", "127.0.0.1:10001")
         .doc("the address to listen on for connections from peers"),
     kvhost::string("address").doc(
-        "the address at which peers reach this node, if it differs from `listen`"),
+        "the address at which peers reach this node (default: its entry in `peers`, or `listen`)"),
     kvhost::string("advertise")
         .doc("the URL (http://HOST:PORT) that clients are redirected to when this node is the "
              "leader"),
-    kvhost::tables("peers", kPeerOptions).doc("the other nodes of the cluster"),
+    kvhost::tables("peers", kPeerOptions)
+        .doc("the nodes of the cluster; this node may be among them"),
     kvhost::integer("write_quorum", 0)
         .min(0)
         .max(1000)

@@ -60,7 +60,7 @@ func (c *Config) check() error {
 	addresses := map[string]string{}
 	for _, p := range c.Peers {
 		if p.ID == c.NodeID {
-			return &Error{CodeConfigError, fmt.Sprintf("peers: %q is this node's own [node] id; list the other nodes only", p.ID)}
+			return &Error{CodeConfigError, fmt.Sprintf("peers: this node's own [node] id %q appears twice", p.ID)}
 		}
 		if _, twice := names[p.ID]; twice {
 			return &Error{CodeConfigError, fmt.Sprintf("peers: the id %q appears twice; each node needs a unique id", p.ID)}
