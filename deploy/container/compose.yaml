@@ -1,5 +1,6 @@
 # Three raft nodes with TLS and logins. This file has not been tested with a container engine.
-# docs/INSTALL.md has the commands that start the cluster and connect to it.
+#   docker compose up --build --detach
+#   docker compose exec node1 kvctl --cacert cluster/ca.crt --token-file cluster/root.token put greeting hello
 name: kvhost
 
 x-node: &node

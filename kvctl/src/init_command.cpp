@@ -5,6 +5,7 @@
 #include <map>
 
 #include "command_table.hpp"
+#include "init_kubernetes.hpp"
 #include "init_layout.hpp"
 #include "kvhost/read_file.hpp"
 #include "kvhost/size_text.hpp"
@@ -49,9 +50,6 @@ cert = "server.crt"
 key = "server.key"
 client_ca = "ca.crt"
 
-[security.audit]
-file = "audit.jsonl"
-
 [[security.authenticator]]
 plugin = "static"
 options = { file = "users.toml" }
@@ -90,7 +88,10 @@ std::string sharding_section(const NewNode& node, const Layout& layout) {
 }
 
 std::string node_file(const NewNode& node, const Layout& layout) {
-  std::string text = "[node]\nid = \"" + node.id + "\"\ndata_dir = \"data\"\n";
+  std::string text = "[node]\nid = \"" + node.id + "\"\n";
+  text += layout.is_packaged
+              ? "data_dir = \"/var/lib/kvhost/data\"\nbackup_dir = \"/var/lib/kvhost/backups\"\n"
+              : "data_dir = \"data\"\n";
   text += "\n[history]\nretention = \"1h\"\n";
   for (const auto& [plugin, port] :
        {std::pair("http", Port::kHttp), {"tcp", Port::kTcp}, {"resp", Port::kResp}}) {
@@ -105,6 +106,8 @@ std::string node_file(const NewNode& node, const Layout& layout) {
   }
   if (layout.is_sharded()) text += sharding_section(node, layout);
   if (!layout.is_secure) return text;
+  text += std::string("\n[security.audit]\nfile = \"") +
+          (layout.is_packaged ? "/var/log/kvhost/" : "") + "audit.jsonl\"\n";
   return text + kSecuritySections + (layout.is_sharded() ? kShardRole : "");
 }
 
@@ -202,13 +205,20 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
   std::string text = "Wrote the files of " + count_text(nodes.size(), "node") + " to " +
                      directory.string() + ".\n\n";
   const bool is_spread = call.has("hosts");
-  text +=
-      is_spread ? "Copy each node's directory to its machine, and start it there:\n" : "Start:\n";
+  text += !is_spread ? "Start:\n"
+          : layout.is_packaged
+              ? "Copy each node's directory to its machine, and install it there:\n"
+              : "Copy each node's directory to its machine, and start it there:\n";
   std::string endpoints;
   boost::json::array list;
   for (const NewNode& node : nodes) {
-    text += "  kvhost --config " + path(node.id + "/node.toml") +
-            (is_spread ? "    # on " + node.host + "\n" : " &\n");
+    const std::string place = is_spread ? "    # on " + node.host + "\n" : "";
+    if (layout.is_packaged) {
+      text += "  sudo install -g kvhost -m 640 " + path(node.id) + "/* /etc/kvhost/" +
+              (is_spread ? place : "\n");
+    } else {
+      text += "  kvhost --config " + path(node.id + "/node.toml") + (is_spread ? place : " &\n");
+    }
     endpoints += (endpoints.empty() ? "" : ",") + node.address(Port::kTcp);
     list.push_back(boost::json::object{{"id", node.id},
                                        {"config", (directory / node.id / "node.toml").string()},
@@ -216,6 +226,10 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
                                        {"tcp", node.address(Port::kTcp)},
                                        {"resp", node.address(Port::kResp)}});
     if (layout.is_sharded()) list.back().as_object()["shard"] = node.shard;
+  }
+  if (layout.is_packaged) {
+    text += std::string("  sudo systemctl enable --now kvhost") +
+            (is_spread ? "    # on each machine\n" : "\n");
   }
   if (layout.is_replicated()) {
     text +=
@@ -253,6 +267,29 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
   call.print(text, members);
 }
 
+Status check_is_new(const Invocation& call, const std::filesystem::path& directory) {
+  std::error_code failure;
+  if (!exists(directory, failure) ||
+      (is_directory(directory, failure) && std::filesystem::is_empty(directory, failure))) {
+    return {};
+  }
+  return {StatusCode::CONFLICT,
+          call.arguments[0] + " exists and is not an empty directory; nothing was written"};
+}
+
+Status init_kubernetes(Invocation& call, const std::filesystem::path& directory) {
+  KVHOST_TRY_ASSIGN(const Layout layout, plan_pods(call));
+  KVHOST_TRY(check_is_new(call, directory));
+  NewFiles files;
+  KVHOST_TRY_ASSIGN(const SharedCredentials shared, create_credentials(files, layout));
+  const std::string space = *call.option("kubernetes");
+  KVHOST_TRY_ASSIGN(files["secret.yaml"], pod_secret(layout, space, shared.ca, shared.peer_ca,
+                                                     shared.users, kCertificateDays));
+  KVHOST_TRY(write_new_files(directory, files));
+  print_pod_steps(call, directory, space);
+  return {};
+}
+
 }  // namespace
 
 Status run_init(Invocation& call) {
@@ -260,13 +297,10 @@ Status run_init(Invocation& call) {
     return call.usage("DIR: expected a directory, found an empty string");
   const std::filesystem::path directory =
       std::filesystem::absolute(call.arguments[0]).lexically_normal();
+  if (call.has("kubernetes")) return init_kubernetes(call, directory);
   KVHOST_TRY_ASSIGN(const Layout layout, Layout::plan(call, directory));
   std::error_code failure;
-  if (layout.existing == 0 && exists(directory, failure) &&
-      !(is_directory(directory, failure) && std::filesystem::is_empty(directory, failure))) {
-    return {StatusCode::CONFLICT,
-            call.arguments[0] + " exists and is not an empty directory; " + "nothing was written"};
-  }
+  if (layout.existing == 0) KVHOST_TRY(check_is_new(call, directory));
   NewFiles files;
   for (const NewNode& node : layout.new_nodes()) {
     if (exists(directory / node.id, failure)) {

@@ -41,6 +41,11 @@ Status add_new_node(Layout& layout, const std::string& host, int64_t shard) {
   if (base_port && (*base_port < 1 || *base_port > last_base)) {
     return {StatusCode::INVALID_ARGUMENT, "--base-port: the ports must lie between 1 and 65535"};
   }
+  if (layout.is_packaged && earlier > 0) {
+    return {StatusCode::INVALID_ARGUMENT,
+            "--package: the service runs one node on a machine, but " + host +
+                " would have several; give each node its own machine in --hosts"};
+  }
   if (earlier >= kMostNodesOnHost) {
     return {StatusCode::INVALID_ARGUMENT, "--hosts: at most 900 nodes can share one host"};
   }
@@ -67,6 +72,7 @@ Result<int64_t> read_layout(const std::string& path, Layout& layout) {
   const Status invalid(StatusCode::INVALID_ARGUMENT, path + " is not a layout file of format 1");
   layout.cluster_id = text_at(saved, {"cluster"});
   layout.is_secure = text_at(saved, {"secure"}) != "false";
+  layout.is_packaged = text_at(saved, {"package"}) == "true";
   layout.base_port = parse_integer(text_at(saved, {"base_port"}));
   if (text_at(saved, {"format"}) != "1" || !is_host_name(layout.cluster_id)) return invalid;
   int64_t shards = 0;
@@ -96,7 +102,7 @@ Result<Layout> Layout::plan(Invocation& call, const std::filesystem::path& direc
   int64_t first_shard = given_shards ? 1 : 0;
   int64_t usual_count = 1;
   if (call.has("add-shard")) {
-    if (given_shards || call.has("base-port") || call.has("no-security")) {
+    if (given_shards || call.has("base-port") || call.has("no-security") || call.has("package")) {
       return call.usage("--add-shard can be combined only with --nodes and --hosts");
     }
     KVHOST_TRY_ASSIGN(const int64_t last, read_layout(directory / kLayoutFile, layout));
@@ -108,6 +114,7 @@ Result<Layout> Layout::plan(Invocation& call, const std::filesystem::path& direc
   } else {
     layout.cluster_id = "kvhost-" + users::sha256(users::new_token()).substr(0, 8);
     layout.is_secure = !call.has("no-security");
+    layout.is_packaged = call.has("package");
     KVHOST_TRY_ASSIGN(layout.base_port, call.integer_option("base-port"));
   }
 
@@ -140,6 +147,7 @@ std::string Layout::to_json() const {
   }
   boost::json::object saved{
       {"format", 1}, {"cluster", cluster_id}, {"secure", is_secure}, {"shards", std::move(shards)}};
+  if (is_packaged) saved["package"] = true;
   if (base_port) saved["base_port"] = *base_port;
   return serialize(saved) + "\n";
 }

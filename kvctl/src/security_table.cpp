@@ -25,7 +25,9 @@ std::vector<CommandSpec> security_commands() {
         {"base-port", "P",
          "use the ports from P: HTTP, TCP, Redis, metrics and replication, in this order. Each "
          "further node on the same host adds 10"},
-        {"no-security", "", "write no certificates and users"}},
+        {"no-security", "", "write no certificates and users"},
+        {"package", "", "use the directories of the Debian package's service for data and logs"},
+        {"kubernetes", "NAMESPACE", "write the Secret for the Kubernetes manifests instead"}},
        &run_init,
        "Writes DIR/node1/node.toml and so on, with certificates and the token of the user root, "
        "and "

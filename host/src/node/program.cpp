@@ -11,6 +11,7 @@
 #include "node/offline.hpp"
 #include "node/service_manager.hpp"
 #include "node/signals.hpp"
+#include "node/start_extension.hpp"
 #include "support/commit.hpp"
 
 namespace kvhost::host {
@@ -144,7 +145,10 @@ int serve(const Console& console, const CommandLine& command) {
   });
   signals.set_stop_limit(parts->settings.drain_timeout + kStopGrace);
 
-  auto started = Node::start(std::move(*parts), *log, control);
+  auto started = [&] {
+    const StartExtension extension;
+    return Node::start(std::move(*parts), *log, control);
+  }();
   log->flush();
   if (!started) return report(console, started.error());
   node = std::move(*started);

@@ -14,6 +14,13 @@ def program(name):
     raise unittest.SkipTest(f"{name} is not installed; {INSTALL}")
 
 
+def conda_program(name):
+    """A program from conda-forge, in one of the directories that KVHOST_PROGRAMS lists."""
+    if path := shutil.which(name, path=os.environ.get("KVHOST_PROGRAMS", "")):
+        return path
+    raise unittest.SkipTest(f"conda-forge's {name} is not in a directory of KVHOST_PROGRAMS")
+
+
 def object_store_program(name):
     """conda-forge's `weed` or `rclone`."""
     if not (path := TOOLS / "object-store/bin" / name).exists():
