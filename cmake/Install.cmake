@@ -28,9 +28,11 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/sdk/conformance DESTINATION ${CMAKE_INST
   COMPONENT sdk FILES_MATCHING PATTERN "*.hpp" PATTERN "*.cpp" PATTERN "*.md")
 install(TARGETS kvhost_sdk EXPORT kvhost-targets)
 # The manual, and the examples that the plugin guide refers to.
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR})
+configure_file(${PROJECT_SOURCE_DIR}/cmake/install-manual.cmake.in install-manual.cmake @ONLY)
+install(SCRIPT ${PROJECT_BINARY_DIR}/install-manual.cmake)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/kvhost COMPONENT sdk)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/deploy/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/kvhost)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/deploy/monitoring ${PROJECT_SOURCE_DIR}/deploy/kubernetes
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/kvhost)
 install(EXPORT kvhost-targets NAMESPACE kvhost:: DESTINATION ${package_dir} COMPONENT sdk)
 install(EXPORT kvhost-engine-targets NAMESPACE kvhost:: DESTINATION ${package_dir} COMPONENT sdk)
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/kvhost-config.cmake.in

@@ -9,6 +9,11 @@ add_test(NAME "package: install"
   COMMAND ${CMAKE_COMMAND} --install ${CMAKE_BINARY_DIR} --prefix ${prefix})
 set_tests_properties("package: install" PROPERTIES FIXTURES_SETUP kvhost_package TIMEOUT 300)
 
+add_test(NAME "package: lintian, the licenses and the manual's links"
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lintian.sh ${CMAKE_BINARY_DIR})
+set_tests_properties("package: lintian, the licenses and the manual's links" PROPERTIES TIMEOUT 900
+  SKIP_RETURN_CODE 77)
+
 # kvhost_add_package_test(NAME script argument…)
 function(kvhost_add_package_test name script)
   add_test(NAME "package: ${name}"
