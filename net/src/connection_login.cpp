@@ -26,7 +26,8 @@ void Connection::continue_handshake() {
   if (phase_ != Phase::kHandshake || is_aborted_) return;
   touch();
   const Tenant& tenant = loop_.endpoint().tenant;
-  const Result<Stream::Handshake> step = stream_.handshake(tenant.admission.tls());
+  const Result<Stream::Handshake> step =
+      stream_.handshake(tenant.admission.tls(), loop_.endpoint().protocols);
   if (!step) {
     loop_.report_handshake_failure(peer_, step.error().message());
     if (stream_.session().has_rejected_peer()) {

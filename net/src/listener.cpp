@@ -33,6 +33,7 @@ std::vector<std::unique_ptr<Loop>> make_loops(Endpoint& endpoint, const kvh_net_
 Listener::Listener(Tenant& tenant, const kvh_net_listen& request)
     : tenant_(tenant),
       endpoint_{tenant, sized_copy(request.handler), request.self,
+                std::string(detail::to_view(request.protocols)),
                 sized_copy(request.limits).max_connections},
       loops_(make_loops(endpoint_, request)),
       acceptor_(loops_[0]->context()),

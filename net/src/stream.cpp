@@ -12,7 +12,8 @@ constexpr char kHandshakeRecord = 0x16;
 
 }  // namespace
 
-Result<Stream::Handshake> Stream::handshake(const tls::Context& context) {
+Result<Stream::Handshake> Stream::handshake(const tls::Context& context,
+                                            const std::string& protocols) {
   std::array<char, kRecordBytes> bytes;
   error_code failure;
   const std::size_t count = socket_.read_some(boost::asio::buffer(bytes), failure);
@@ -21,6 +22,7 @@ Result<Stream::Handshake> Stream::handshake(const tls::Context& context) {
     if (count == 0) return Handshake::kNeedsInput;
     if (bytes[0] != kHandshakeRecord) return Handshake::kPlainText;
     tls_ = std::make_unique<tls::Session>(context);
+    if (!protocols.empty()) tls_->offer_protocols(protocols);
   }
   tls_->feed({bytes.data(), count});
   const Result<bool> is_done = tls_->handshake();

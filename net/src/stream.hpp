@@ -40,7 +40,7 @@ class Stream {
 
   enum class Handshake : uint8_t { kNeedsInput, kNeedsRoom, kDone, kPlainText, kAbandoned };
   // Advances the TLS handshake without blocking. After kPlainText, the stream is not encrypted.
-  Result<Handshake> handshake(const tls::Context& context);
+  Result<Handshake> handshake(const tls::Context& context, const std::string& protocols);
   // After a failed handshake, so that the rest of the input can be discarded.
   void give_up_tls() { tls_.reset(); }
   // Once the handshake has begun.

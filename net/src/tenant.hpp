@@ -82,6 +82,7 @@ struct Endpoint {
   const Tenant& tenant;
   const kvh_net_handler handler;
   void* const self;
+  const std::string protocols;  // see kvh_net_listen
   std::atomic<uint64_t> max_connections{0};
   std::atomic<uint64_t> connections{0};
   // Connections that exist in any state, including closed ones that are not released.

@@ -1,5 +1,8 @@
 #include "kvhost/tls/context.hpp"
 
+#include <algorithm>
+#include <string_view>
+
 #include "kvhost/tls/certificates.hpp"
 #include "openssl.hpp"
 
@@ -10,6 +13,24 @@ namespace {
 int copy_password(char* buffer, int capacity, int /*is_writing*/, void* password) {
   return static_cast<int>(
       static_cast<const std::string*>(password)->copy(buffer, static_cast<std::size_t>(capacity)));
+}
+
+// See Session::offer_protocols(). Without a common protocol, the handshake continues without one.
+int select_protocol(SSL* ssl, const unsigned char** selected, unsigned char* selected_size,
+                    const unsigned char* offers, unsigned offers_size, void* /*argument*/) {
+  const auto* const listed = static_cast<const char*>(SSL_get_ex_data(ssl, 0));
+  for (std::string_view rest = listed == nullptr ? "" : listed; !rest.empty();) {
+    const std::string_view own = rest.substr(0, rest.find(','));
+    rest.remove_prefix(std::min(own.size() + 1, rest.size()));
+    // OpenSSL has checked that each offer follows its length.
+    for (const unsigned char* at = offers; at < offers + offers_size; at += 1 + *at) {
+      if (std::string_view(reinterpret_cast<const char*>(at + 1), *at) != own) continue;
+      *selected = at + 1;
+      *selected_size = *at;
+      return SSL_TLSEXT_ERR_OK;
+    }
+  }
+  return SSL_TLSEXT_ERR_NOACK;
 }
 
 Status load_key(SSL_CTX* context, const Files& files) {
@@ -60,6 +81,7 @@ Result<Context> Context::load(const Files& files) {
 
 Result<Context> Context::for_server(const Files& files, bool requires_client_certificate) {
   KVHOST_TRY_ASSIGN(Context made, load(files));
+  SSL_CTX_set_alpn_select_cb(made.get(), &select_protocol, nullptr);
   if (!files.authorities.path.empty()) {
     const int required = requires_client_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
     SSL_CTX_set_verify(made.get(), SSL_VERIFY_PEER | required, nullptr);

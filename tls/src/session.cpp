@@ -100,6 +100,11 @@ Session::Session(const Context& context, const std::string& host)
 
 Session::~Session() { SSL_free(ssl_); }
 
+// The context's callback reads them, so they stay with the listener when certificates are reloaded.
+void Session::offer_protocols(const std::string& protocols) {
+  if (SSL_set_ex_data(ssl_, 0, const_cast<char*>(protocols.c_str())) != 1) throw std::bad_alloc();
+}
+
 void Session::feed(std::string_view ciphertext) { input_.bytes.append(ciphertext); }
 
 Status Session::failure() {

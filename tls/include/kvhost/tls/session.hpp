@@ -27,6 +27,10 @@ class Session {
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
+  // On the server's side, before the handshake. Of the application protocols (ALPN) in `protocols`,
+  // which commas separate, it picks the first that the client offers. It must outlive the session.
+  void offer_protocols(const std::string& protocols);
+
   void feed(std::string_view ciphertext);
   // Returns false while it needs more input.
   Result<bool> handshake();
