@@ -1,0 +1,131 @@
+// What a client can learn about the node and its cluster.
+#include <vector>
+
+#include "api/handlers.hpp"
+#include "kvhost/json_text.hpp"
+#include "server/connection.hpp"
+
+namespace kvhost::etcd {
+namespace {
+
+// Why the node cannot serve etcd's clients. It is empty if the node can.
+std::vector<std::string> obstacles_of(const Rpc& rpc) {
+  const auto ready = rpc.store().session_info(KVH_NO_CLIENT, "ready");
+  if (!ready) return {ready.error().message()};
+  std::vector<std::string> reasons = parse_obstacles(*ready);
+  if (rpc.tracking().tracked_from(rpc.environment().options.space) == 0) {
+    reasons.emplace_back("the key space is not tracked yet");
+  }
+  return reasons;
+}
+
+void add_member(const Rpc& rpc, const MemberView& view, pb::MemberListResponse& response) {
+  pb::Member& member = *response.add_members();
+  member.set_id(id_of(view.name));
+  member.set_name(view.name);
+  member.set_islearner(view.is_learner);
+  if (!view.peer_address.empty()) member.add_peerurls("kvhost://" + view.peer_address);
+  if (view.client_address.empty()) return;
+  member.add_clienturls((rpc.environment().node.uses_tls ? "https://" : "http://") +
+                        view.client_address);
+}
+
+}  // namespace
+
+Task serve_status(Rpc& rpc, const pb::StatusRequest& /*request*/, pb::StatusResponse& response) {
+  const ClusterView& cluster = rpc.loop().refresh_cluster();
+  response.set_version(kServerVersion);
+  response.set_dbsize(static_cast<int64_t>(cluster.data_bytes));
+  response.set_dbsizeinuse(static_cast<int64_t>(cluster.data_bytes));
+  response.set_leader(cluster.leader_id);
+  response.set_raftterm(cluster.term);
+  response.set_raftindex(cluster.commit_index);
+  response.set_raftappliedindex(cluster.applied_index);
+  response.set_islearner(cluster.is_learner);
+  for (std::string& obstacle : obstacles_of(rpc)) response.add_errors(std::move(obstacle));
+  rpc.fill_header(*response.mutable_header(), rpc.tracking().last_revision());
+  co_return {};
+}
+
+// Patroni asks before it logs in. Such a client learns only of the member that it has reached.
+Task serve_members(Rpc& rpc, const pb::MemberListRequest& /*request*/,
+                   pb::MemberListResponse& response) {
+  const Status login = co_await rpc.connection().logins().attach(rpc);
+  if (!rpc.environment().node.requires_login || !rpc.head.token.empty()) KVHOST_CO_TRY(login);
+  const ClusterView& cluster = rpc.loop().refresh_cluster();
+  add_member(
+      rpc,
+      {rpc.environment().node.node_id, {}, rpc.connection().local_address(), cluster.is_learner},
+      response);
+  if (login.is_ok()) {
+    for (const MemberView& other : cluster.others) add_member(rpc, other, response);
+  }
+  rpc.fill_header(*response.mutable_header(), 0);
+  co_return {};
+}
+
+Task serve_alarm(Rpc& rpc, const pb::AlarmRequest& request, pb::AlarmResponse& response) {
+  const ClusterView& cluster = rpc.loop().refresh_cluster();
+  const pb::AlarmType active = cluster.is_full      ? pb::NOSPACE
+                               : cluster.is_corrupt ? pb::CORRUPT
+                                                    : pb::NONE;
+  const bool is_match =
+      active != pb::NONE && (request.alarm() == pb::NONE || request.alarm() == active);
+  if (request.action() == pb::AlarmRequest::ACTIVATE ||
+      (is_match && request.action() != pb::AlarmRequest::GET)) {
+    co_return ApiError{
+        GrpcCode::kUnimplemented,
+        "kvhost raises and clears alarms itself; fix the cause and run `kvctl resume`"}
+        .status();
+  }
+  if (is_match) {
+    pb::AlarmMember& alarm = *response.add_alarms();
+    alarm.set_memberid(cluster.member_id);
+    alarm.set_alarm(active);
+  }
+  rpc.fill_header(*response.mutable_header(), rpc.tracking().last_revision());
+  co_return {};
+}
+
+// Compaction returns space by itself, so there is nothing to do.
+Task serve_defragment(Rpc& rpc, const pb::DefragmentRequest& /*request*/,
+                      pb::DefragmentResponse& response) {
+  rpc.fill_header(*response.mutable_header(), rpc.tracking().last_revision());
+  co_return {};
+}
+
+Task serve_health(Rpc& rpc, const pb::HealthCheckRequest& request,
+                  pb::HealthCheckResponse& response) {
+  if (!request.service().empty())
+    co_return ApiError{GrpcCode::kNotFound, "unknown service"}.status();
+  response.set_status(obstacles_of(rpc).empty() ? pb::HealthCheckResponse::SERVING
+                                                : pb::HealthCheckResponse::NOT_SERVING);
+  co_return {};
+}
+
+bool serve_page(Rpc& rpc) {
+  const std::string& path = rpc.head.path;
+  if (path == "/version") {
+    rpc.send_page(200, "application/json",
+                  std::string(R"({"etcdserver":")") + kServerVersion + R"(","etcdcluster":")" +
+                      kClusterVersion + R"("})");
+  } else if (path == "/livez") {
+    rpc.send_page(200, "text/plain", "ok\n");
+  } else if (path == "/readyz" || path == "/health") {
+    const std::vector<std::string> obstacles = obstacles_of(rpc);
+    const int status = obstacles.empty() ? 200 : 503;
+    if (path == "/readyz") {
+      rpc.send_page(status, "text/plain", obstacles.empty() ? "ok\n" : obstacles[0] + "\n");
+      return true;
+    }
+    std::string body =
+        obstacles.empty() ? R"({"health":"true","reason":)" : R"({"health":"false","reason":)";
+    append_json_string(body, obstacles.empty() ? "" : obstacles[0]);
+    rpc.send_page(status, "application/json", body + "}");
+  } else {
+    return false;
+  }
+  return true;
+}
+
+}  // namespace kvhost::etcd

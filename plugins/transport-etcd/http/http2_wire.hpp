@@ -1,0 +1,54 @@
+// HTTP/2 on libnghttp2. A stream's window reopens only while its exchange wants input, and a
+// response leaves its exchange only as the client's windows allow.
+//
+// Threads, lifetime and errors: as Wire.
+#pragma once
+
+#include <unordered_map>
+
+#include "http/exchange.hpp"
+
+struct nghttp2_session;
+
+namespace kvhost::etcd {
+
+inline constexpr std::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n";
+
+class Http2Wire final : public Wire {
+ public:
+  Http2Wire(MakeExchange make_exchange, uint32_t max_streams);
+  ~Http2Wire() override;
+  Http2Wire(const Http2Wire&) = delete;
+  Http2Wire& operator=(const Http2Wire&) = delete;
+
+  std::size_t receive(std::string_view bytes) override;
+  bool wants_input() const override { return true; }
+  void update(Exchange& exchange) override;
+  void produce(std::string& out, std::size_t limit) override;
+  void drain() override;
+  void probe() override;
+  bool is_finished() const override;
+
+ private:
+  struct Callbacks;
+  struct Stream {
+    std::shared_ptr<Exchange> exchange;  // null until the head is complete
+    std::size_t withheld_bytes = 0;      // of the stream's window
+    bool has_response = false;
+  };
+
+  Stream* find(int32_t id);
+  void reopen_window(Stream& stream);
+  void submit_response(Exchange& exchange);
+
+  const MakeExchange make_exchange_;
+  nghttp2_session* session_ = nullptr;
+  std::unordered_map<int32_t, Stream> streams_;
+  // The heads of different streams cannot interleave.
+  RequestHead head_;
+  std::size_t head_bytes_ = 0;
+  int drain_calls_ = 0;
+  bool is_broken_ = false;
+};
+
+}  // namespace kvhost::etcd

@@ -1,0 +1,102 @@
+#include "server/cluster_view.hpp"
+
+#include <algorithm>
+#include <boost/json/parse.hpp>
+#include <boost/json/value.hpp>
+
+#include "kvhost/status.hpp"
+
+namespace kvhost::etcd {
+namespace {
+
+namespace json = boost::json;
+
+// Reads members that may be absent, or of another type.
+class Field {
+ public:
+  explicit Field(const json::value* value) : value_(value) {}
+
+  Field operator[](std::string_view name) const {
+    const json::object* const object = value_ == nullptr ? nullptr : value_->if_object();
+    return Field(object == nullptr ? nullptr : object->if_contains(name));
+  }
+  bool exists() const { return value_ != nullptr; }
+  bool is_true() const { return exists() && value_->is_bool() && value_->get_bool(); }
+  std::string text() const {
+    return exists() && value_->is_string() ? std::string(value_->get_string()) : std::string();
+  }
+  uint64_t number() const {
+    json::error_code failure;
+    return exists() ? value_->to_number<uint64_t>(failure) : 0;
+  }
+  std::vector<Field> items() const {
+    std::vector<Field> all;
+    if (!exists() || !value_->is_array()) return all;
+    for (const json::value& item : value_->get_array()) all.emplace_back(&item);
+    return all;
+  }
+
+ private:
+  const json::value* value_;
+};
+
+MemberView member_of(const Field& peer, const Field& all_endpoints, bool uses_tls) {
+  MemberView member{
+      peer["id"].text(), peer["address"].text(), {}, peer["role"].text() == "learner"};
+  const Field endpoints = all_endpoints[member.name];
+  const Field alternate = endpoints[uses_tls ? "etcd-tls" : "etcd-plain"];
+  std::string& address = member.client_address;
+  address = (alternate.exists() ? alternate : endpoints["etcd"]).text();
+  if (address.starts_with("0.0.0.0:") || address.starts_with("[::]:") || address.starts_with(':')) {
+    address.replace(0, address.rfind(':'), member.peer_address, 0, member.peer_address.rfind(':'));
+  }
+  return member;
+}
+
+}  // namespace
+
+// FNV-1a. Some clients read ids as signed numbers, so the top bit is 0.
+uint64_t id_of(std::string_view name) {
+  uint64_t hash = 0xcbf29ce484222325;
+  for (const char c : name) hash = (hash ^ static_cast<uint8_t>(c)) * 0x100000001b3;
+  return std::max<uint64_t>(hash & INT64_MAX, 1);
+}
+
+ClusterView ClusterView::parse(std::string_view status, bool uses_tls) {
+  json::error_code failure;
+  const json::value document = json::parse(status, failure);
+  const Field root(&document);
+  const Field replication = root["replication"];
+  const Field strategy = replication["status"];
+  ClusterView view;
+  view.cluster_id = id_of(root["database"]["id"].text());
+  view.member_id = id_of(root["node"]["id"].text());
+  const std::string leader = strategy["leader"].text();
+  view.leader_id = !strategy["leader"].exists() ? view.member_id
+                   : leader.empty()             ? 0
+                                                : id_of(leader);
+  view.term = std::max<uint64_t>(strategy["term"].number(), 1);
+  view.applied_index =
+      (strategy.exists() ? replication["applied_index"] : root["engine"]["version"]).number();
+  view.commit_index = std::max(strategy["commit_index"].number(), view.applied_index);
+  view.data_bytes =
+      root["engine"]["table_bytes"].number() + root["engine"]["memtable_bytes"].number();
+  view.is_learner = replication["role"].text() == "learner";
+  const StatusCode fault = status_code_from_name(root["engine"]["background_error"]["code"].text());
+  view.is_full = fault == StatusCode::NO_SPACE;
+  view.is_corrupt = fault == StatusCode::CORRUPTION;
+  for (const Field& peer : strategy["peers"].items()) {
+    view.others.push_back(member_of(peer, replication["member_endpoints"], uses_tls));
+  }
+  return view;
+}
+
+std::vector<std::string> parse_obstacles(std::string_view ready) {
+  json::error_code failure;
+  const json::value document = json::parse(ready, failure);
+  std::vector<std::string> reasons;
+  for (const Field& reason : Field(&document)["reasons"].items()) reasons.push_back(reason.text());
+  return reasons;
+}
+
+}  // namespace kvhost::etcd

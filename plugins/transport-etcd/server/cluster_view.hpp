@@ -1,0 +1,44 @@
+// What the node's status says about its cluster, in etcd's terms.
+//
+// Threads:   a value.
+// Errors:    whatever the status lacks stays 0 or empty.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace kvhost::etcd {
+
+struct MemberView {
+  std::string name;
+  std::string peer_address;
+  std::string client_address;  // empty if the member does not serve this transport
+  bool is_learner = false;
+};
+
+struct ClusterView {
+  // `status` is the store's section "status". Addresses are those of listeners like this one.
+  static ClusterView parse(std::string_view status, bool uses_tls);
+
+  uint64_t cluster_id = 0;
+  uint64_t member_id = 0;
+  uint64_t leader_id = 0;  // 0 if no leader is known
+  uint64_t term = 0;
+  uint64_t commit_index = 0;
+  uint64_t applied_index = 0;
+  uint64_t data_bytes = 0;
+  bool is_learner = false;
+  bool is_full = false;
+  bool is_corrupt = false;
+  std::vector<MemberView> others;
+};
+
+// The id of a member or a cluster. It is never 0.
+uint64_t id_of(std::string_view name);
+
+// The reasons in the store's section "ready".
+std::vector<std::string> parse_obstacles(std::string_view ready);
+
+}  // namespace kvhost::etcd

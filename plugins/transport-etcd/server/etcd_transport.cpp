@@ -1,0 +1,76 @@
+#include "server/etcd_transport.hpp"
+
+#include "server/connection.hpp"
+#include "server/loop.hpp"
+
+namespace kvhost::etcd {
+namespace {
+
+// The wires limit their own input, and a connection limits its own output.
+NetLimits net_limits(const EtcdOptions& options) {
+  return {.max_connections = options.max_connections,
+          .max_input_bytes = 0,
+          .max_output_bytes = 0,
+          .idle_timeout = options.idle_timeout,
+          .read_timeout = options.send_timeout,
+          .write_timeout = options.send_timeout};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<EtcdTransport>> EtcdTransport::create(Context& context,
+                                                             const Config& config) {
+  KVHOST_TRY_ASSIGN(const Store store, Store::from(context));
+  KVHOST_TRY_ASSIGN(const Tracking tracking, Tracking::from(store));
+  return std::make_unique<EtcdTransport>(
+      context, std::make_unique<Environment>(context, store, tracking, config));
+}
+
+EtcdTransport::EtcdTransport(const Context& context, std::unique_ptr<Environment> environment)
+    : NetTransport(context, environment->options.listen, net_limits(environment->options)),
+      environment_(std::move(environment)) {
+  group_requests(environment_->store);
+  offer_protocols("h2,http/1.1");
+}
+
+Status EtcdTransport::start() {
+  if (environment_->store.is_sharded()) {
+    return {StatusCode::CONFIG_ERROR,
+            "etcd's API needs one order of all writes, which a sharded cluster does not have; "
+            "remove this transport, or run it in a cluster without shards"};
+  }
+  if (!environment_->store.history_floor()) {
+    return Status(StatusCode::CONFIG_ERROR,
+                  "etcd's API reads earlier revisions, but this node keeps none; set [history] "
+                  "retention, for example to 1h, and restart the node")
+        .with_reason(KVH_REASON_NO_HISTORY);
+  }
+  return NetTransport::start();
+}
+
+void EtcdTransport::stop(Deadline deadline) {
+  environment_->is_stopping = true;
+  NetTransport::stop(deadline);
+}
+
+Result<std::unique_ptr<NetLoop>> EtcdTransport::make_loop() {
+  auto loop = std::make_unique<Loop>(*environment_);
+  last_loop_ = loop.get();
+  return std::unique_ptr<NetLoop>(std::move(loop));
+}
+
+void EtcdTransport::on_listening(const std::string& /*address*/) { last_loop_->start_tracking(); }
+
+std::shared_ptr<NetConnection> EtcdTransport::make_connection(NetLoop& loop, const NetPeer& peer) {
+  return std::make_shared<Connection>(static_cast<Loop&>(loop), peer);
+}
+
+std::string EtcdTransport::info() const {
+  const uint32_t space = environment_->options.space;
+  return R"({"listen":")" + addresses().front() + R"(","connections":)" +
+         std::to_string(open_connections()) + R"(,"space":)" + std::to_string(space) +
+         R"(,"compact_revision":)" + std::to_string(environment_->tracking.tracked_from(space)) +
+         "}";
+}
+
+}  // namespace kvhost::etcd
