@@ -12,11 +12,13 @@ write_script "$work/mocks/dpkg-query" 'case "$*" in *" cmake") echo "ii ";; *) e
 printf 'ID=debian\nVERSION_ID="12"\n' >"$KVHOST_OS_RELEASE"
 succeeds "$install_deps" --node
 prints '^apt-get install .* ninja-build make .* libspdlog-dev '
-does_not_print 'cmake|[ -]redis|clang|catch2|iptables|strace'
+does_not_print 'cmake|[ -]redis|clang|catch2|iptables|strace|protobuf'
 [[ $(grep -m 1 -E 'ninja-build|^apt-get' "$work/out") != apt-get* ]] || fail "apt-get ran unannounced"
 
 succeeds "$install_deps" liblua5.4-dev
 prints '^apt-get install .* ninja-build .* redis-tools .* liblua5.4-dev$'
+succeeds "$install_deps" --etcd
+prints '^apt-get install .* libnghttp2-dev libprotobuf-dev protobuf-compiler$'
 succeeds "$install_deps" --lint
 prints '^apt-get install .* clang-tidy '
 does_not_print '[ -]redis'

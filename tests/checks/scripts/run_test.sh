@@ -10,10 +10,23 @@ cp "$1/Makefile" "$checkout/"
 write_script "$checkout/scripts/install-deps" 'echo "install-deps $*"'
 write_script "$work/mocks/cmake" "mkdir -p '$checkout/build' && ln -sfn '$2' '$checkout/build/release'"
 
+# scripts/run builds the transport etcd only for a configuration that lists it.
+mv "$work/mocks/cmake" "$work/linking-cmake"
+write_script "$work/mocks/cmake" "echo \"\$*\" >>'$work/cmake-calls'"
+echo 'transport = [{ plugin = "http" }]' >"$work/plain.toml"
+fails "$checkout/scripts/run" --config "$work/plain.toml"
+prints '^install-deps --node$'
+grep -q 'KVHOST_BUILD_ETCD=OFF' "$work/cmake-calls" || fail "the transport etcd is built unasked"
+echo 'transport = [{ plugin = "etcd" }]' >"$work/plain.toml"
+fails "$checkout/scripts/run" --config "$work/plain.toml"
+prints '^install-deps --etcd$'
+grep -q 'KVHOST_BUILD_ETCD=ON' "$work/cmake-calls" || fail "the transport etcd is not built"
+mv "$work/linking-cmake" "$work/mocks/cmake"
+
 # The estimate comes first, and only before the first build.
 succeeds make -s -C "$checkout" build
 [[ $(head -n 1 "$work/out") =~ takes\ about\ [0-9]+\ minutes ]] || fail "no estimate comes first"
-prints '^install-deps --node$'
+prints '^install-deps --etcd$'
 succeeds make -s -C "$checkout" build
 does_not_print minutes
 
