@@ -152,6 +152,7 @@ class WatchStream {
       watchers_.erase(id);
       return concerns_one_watch(opened) ? refuse(cancel_reason_of(opened)) : stream_failure(opened);
     }
+    list(id, watcher);
     if (request.progress_notify() && next_tick_ns_ == UINT64_MAX) {
       next_tick_ns_ = rpc_.loop().now_ns() + rpc_.environment().options.progress_interval_ns;
     }

@@ -32,8 +32,12 @@ Watcher::~Watcher() {
 Status Watcher::open(const KeyRange& range, bool wants_previous, uint64_t now) {
   std::string storage;
   const uint64_t from = first_revision_ == 0 ? now : std::min(first_revision_ - 1, now);
-  return feed_.watch().open(rpc_.call(),
-                            {range.to_store(storage), from, kWatchCreditBytes, wants_previous});
+  Status opened = feed_.watch().open(
+      rpc_.call(), {range.to_store(storage), from, kWatchCreditBytes, wants_previous});
+  if (opened.code() != StatusCode::COMPACTED) return opened;
+  // Clients expect such a watch to be created, and then cancelled.
+  end_ = opened;
+  return {};
 }
 
 void Watcher::collect() {

@@ -22,13 +22,18 @@ foreach(file IN LISTS files)
   file(STRINGS ${file} classes REGEX "^class [A-Za-z0-9_]+\\(.*FieldTest\\):")
   list(TRANSFORM classes REPLACE "^class ([A-Za-z0-9_]+).*" "\\1")
   list(FILTER classes EXCLUDE REGEX "FieldTest$")
+  # The gRPC client is a package of Debian's own Python.
+  set(python ${Python3_EXECUTABLE})
+  if(module MATCHES "^etcd_" AND EXISTS /usr/bin/python3)
+    set(python /usr/bin/python3)
+  endif()
   foreach(class IN LISTS classes)
     if(class MATCHES "Raft" AND NOT TARGET replication-raft)
       kvhost_add_skipped_test("field: ${module}.${class}" "this build has no raft plugin")
       continue()
     endif()
     add_test(NAME "field: ${module}.${class}" WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
-      COMMAND ${Python3_EXECUTABLE} run.py ${module}.${class})
+      COMMAND ${python} run.py ${module}.${class})
     set_tests_properties("field: ${module}.${class}" PROPERTIES TIMEOUT 900 LABELS process
       ENVIRONMENT "${environment}" SKIP_RETURN_CODE 77)
     # These keep a core busy in one step: rclone derives its key at each call, and promtool
