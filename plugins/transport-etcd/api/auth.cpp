@@ -1,5 +1,6 @@
 // The login, and whether it is needed.
 #include "api/handlers.hpp"
+#include "kvhost/ticket.hpp"
 #include "server/connection.hpp"
 
 namespace kvhost::etcd {
@@ -16,12 +17,12 @@ Task serve_authenticate(Rpc& rpc, const pb::AuthenticateRequest& request,
   if (status.code() == StatusCode::UNAUTHENTICATED)
     co_return errors::kLoginFailed.status(status.message());
   KVHOST_CO_TRY(status);
-  // Only a token logs in without a user name, and a token is valid on every member.
-  rpc.store().log_in(call, {}, request.password(), rpc.completion(status));
-  co_await rpc.join();
-  if (!status.is_ok())
-    co_return errors::kLoginFailed.status("give the user's token as the password");
-  response.set_token(request.password());
+  // Without a password, the client's certificate has logged in, and will do so for each call.
+  if (!request.password().empty()) {
+    issue_ticket(rpc.store(), call, rpc.completion(status, *response.mutable_token()));
+    co_await rpc.join();
+    KVHOST_CO_TRY(status);
+  }
   rpc.fill_header(*response.mutable_header(), rpc.tracking().last_revision());
   co_return {};
 }

@@ -3,6 +3,7 @@
 #include <new>
 #include <utility>
 
+#include "access/tickets.hpp"
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/size_text.hpp"
 #include "request/store_core.hpp"
@@ -87,7 +88,10 @@ class PendingLogin final : public PendingCall {
     const std::string& authenticator = policy_->authenticators[next_ - 1]->name();
     const Status status = answer.is_ok() ? check_identity(identity, authenticator) : answer;
     if (status.is_ok()) {
-      if (!core_.logins.accept(facts().session, policy_, authenticator, identity)) return start();
+      if (!core_.logins.accept(facts().session, policy_, authenticator, identity,
+                               !secret_.empty())) {
+        return start();
+      }
       if (take()) finish({});
       return;
     }
@@ -138,6 +142,9 @@ class PendingLogin final : public PendingCall {
 
 int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentials, bool is_delayed,
                     kvh_done done, kvh_error* error) {
+  if (core.settings.requires_login && credentials.user.empty() && is_ticket(credentials.secret)) {
+    return start_ticket_login(core, call, credentials.secret, done, error);
+  }
   CallTime time;
   const auto started = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));

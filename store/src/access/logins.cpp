@@ -66,13 +66,11 @@ Logins::PrincipalRef Logins::principal_for(const std::string& authenticator,
   return made;
 }
 
-Logins::PrincipalRef Logins::refreshed(const Principal& earlier) {
+Logins::PrincipalRef Logins::refreshed(const std::string& name, const Identity& earlier) {
   for (const auto& authenticator : policy_->authenticators) {
-    if (authenticator->name() != earlier.authenticator) continue;
-    const auto identity = authenticator->refresh(earlier.identity);
-    if (identity && identity->user == earlier.identity.user) {
-      return principal_for(earlier.authenticator, *identity);
-    }
+    if (authenticator->name() != name) continue;
+    const auto identity = authenticator->refresh(earlier);
+    if (identity && identity->user == earlier.user) return principal_for(name, *identity);
   }
   return nullptr;
 }
@@ -107,7 +105,8 @@ void Logins::set_policy(PolicyRef policy) {
     PrincipalRef successor;
     detail::swallowed([&] {
       const auto [known, is_new] = successors.try_emplace(client.principal->group);
-      if (is_new) known->second = refreshed(*client.principal);
+      if (is_new)
+        known->second = refreshed(client.principal->authenticator, client.principal->identity);
       successor = known->second;
     });
     if (!successor) {
@@ -138,17 +137,48 @@ void Logins::end_expired() {
   });
 }
 
-bool Logins::accept(uint64_t session, const PolicyRef& policy, const std::string& authenticator,
-                    const Identity& identity) {
-  const std::lock_guard lock(mutex_);
-  if (policy != policy_) return false;
-  PrincipalRef principal = principal_for(authenticator, identity);
+void Logins::install(uint64_t session, PrincipalRef principal, bool has_shown_secret) {
   sessions_.with_client(session, [&](SessionClient& client) {
     client.principal = std::move(principal);
     client.end_of_login = nullptr;
+    client.has_shown_secret = has_shown_secret;
     if (client.connection != nullptr) hooks_->note_login(client.connection);
-    audit({.event = "login", .action = authenticator}, client);
+    audit({.event = "login", .action = client.principal->authenticator}, client);
   });
+}
+
+bool Logins::accept(uint64_t session, const PolicyRef& policy, const std::string& authenticator,
+                    const Identity& identity, bool has_shown_secret) {
+  const std::lock_guard lock(mutex_);
+  if (policy != policy_) return false;
+  install(session, principal_for(authenticator, identity), has_shown_secret);
+  return true;
+}
+
+// A ticket for a certificate would outlive the certificate's authority, and one for a ticket would
+// never expire.
+Result<Logins::PrincipalRef> Logins::for_ticket(uint64_t session) {
+  const std::lock_guard lock(mutex_);
+  PrincipalRef principal;
+  sessions_.with_client(session, [&](const SessionClient& client) {
+    if (client.has_shown_secret) principal = client.principal;
+  });
+  if (!principal) {
+    return Status(StatusCode::FORBIDDEN, "a ticket needs a login with a password or a token");
+  }
+  if (refreshed(principal->authenticator, principal->identity)) return principal;
+  return Status(StatusCode::NOT_SUPPORTED,
+                "the authenticator " + principal->authenticator +
+                    " cannot confirm a login later, which a ticket needs");
+}
+
+bool Logins::resume(uint64_t session, const std::string& authenticator, const Identity& identity) {
+  const std::lock_guard lock(mutex_);
+  PrincipalRef principal = refreshed(authenticator, identity);
+  if (!principal) return false;
+  const uint64_t expiry_ms = principal->identity.expires_at_ms;
+  if (expiry_ms != 0 && expiry_ms <= engine::system_clock().wall_ms()) return false;
+  install(session, std::move(principal), false);
   return true;
 }
 

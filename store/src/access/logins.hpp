@@ -41,7 +41,11 @@ class Logins {
 
   // Returns false if `policy` is no longer in force, so that the login must be repeated.
   bool accept(uint64_t session, const PolicyRef& policy, const std::string& authenticator,
-              const Identity& identity);
+              const Identity& identity, bool has_shown_secret);
+  // The principal that a ticket of this session stands for. See tickets.hpp.
+  Result<std::shared_ptr<const Principal>> for_ticket(uint64_t session);
+  // Logs in with the identity of a ticket, if its authenticator still confirms it.
+  bool resume(uint64_t session, const std::string& authenticator, const Identity& identity);
   // Records a failure, and returns how long its answer is delayed.
   std::chrono::milliseconds refuse(uint64_t session, std::string_view user, const Status& why);
 
@@ -54,7 +58,8 @@ class Logins {
 
   // These require the mutex.
   PrincipalRef principal_for(const std::string& authenticator, const Identity& identity);
-  PrincipalRef refreshed(const Principal& earlier);
+  PrincipalRef refreshed(const std::string& name, const Identity& earlier);
+  void install(uint64_t session, PrincipalRef principal, bool has_shown_secret);
   void end_login(SessionClient& client, const char* why) const;
 
   SessionTable& sessions_;

@@ -30,6 +30,7 @@ struct SessionClient {
   uint64_t flags = 0;  // KVH_SESSION_…
   std::shared_ptr<const Principal> principal;
   const char* end_of_login = nullptr;  // why `principal` was taken away
+  bool has_shown_secret = false;       // it logged in with neither a certificate nor a ticket
 };
 
 }  // namespace kvhost::host

@@ -5,6 +5,8 @@
 
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/size_text.hpp"
+#include "kvhost/ticket.hpp"
+#include "access/tickets.hpp"
 #include "admin/admin_commands.hpp"
 #include "admin/audited_arguments.hpp"
 #include "admin/backup_source_commands.hpp"
@@ -121,6 +123,7 @@ Status go(StoreCore& core, const CallRef<PendingCommand>& command) {
 
 int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh_bytes arguments,
                       kvh_bytes_sink sink, kvh_done done, kvh_error* error) {
+  if (to_view(name) == kTicketCommand) return start_ticket_issue(core, call, sink, done, error);
   CallTime time;
   const auto admitted = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));

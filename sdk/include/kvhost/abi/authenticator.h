@@ -60,9 +60,9 @@ typedef struct kvh_authenticator {
    * inside the call, because clients send requests as soon as they have connected. */
   int32_t (*authenticate)(void* self, const kvh_credentials* credentials, kvh_identity_sink sink,
                           kvh_done done, kvh_error* error) KVH_NOEXCEPT;
-  /* [control thread; must not block] Optional. After a reload, gets an identity that an earlier
-   * instance returned. If that login is still valid, it sends the current identity to the sink and
-   * returns KVH_OK. Without this slot, a reload ends all logins of this authenticator. */
+  /* [one call at a time; must not block] Optional. After a reload, or for a ticket, gets an
+   * identity that some instance returned. If that login is still valid, it sends the current one to
+   * the sink and returns KVH_OK. Without this slot, a reload ends all logins of this plugin. */
   int32_t (*refresh)(void* self, const kvh_identity* earlier, kvh_identity_sink sink) KVH_NOEXCEPT;
   /* [control thread] Optional. Sends a digest of its users. Nodes compare their digests, so that
    * `kvctl cluster status` can show when their users differ. */
