@@ -192,7 +192,7 @@ bool Connection::evict_if_stalled() {
   const uint64_t now_ns = loop_.now_ns();
   MemoryBudget::Stall stall;
   if (!is_throttled_) stall.sending_ns = now_ns - std::max(read_ns_, written_ns_);
-  if (is_blocked_) stall.reading_ns = now_ns - written_ns_;
+  if (is_blocked_ || waits_for_window()) stall.reading_ns = now_ns - written_ns_;
   if (!budget().must_close(share_, stall, now_ns)) return false;
   const Tenant& tenant = loop_.endpoint().tenant;
   tenant.metrics.evicted.add();
@@ -236,11 +236,18 @@ void Connection::settle() noexcept {
 
 // ---- input
 
+// HTTP/2 holds its output back until it receives the client's window updates.
+bool Connection::waits_for_window() const {
+  return held_output_bytes_ > MemoryBudget::kFreeBytes && output_.size() == 0 &&
+         loop_.endpoint().protocols.starts_with("h2");
+}
+
 bool Connection::may_take_input() {
   const uint64_t most = loop_.limits().max_output_bytes;
   const bool is_wanted = !is_paused_ && (most == 0 || queued_bytes() < most);
   const bool was_throttled =
-      std::exchange(is_throttled_, is_wanted && !budget().may_read(share_, loop_.now_ns()));
+      std::exchange(is_throttled_,
+                    is_wanted && !waits_for_window() && !budget().may_read(share_, loop_.now_ns()));
   // The wait was not the client's fault.
   if (was_throttled) read_ns_ = consumed_ns_ = loop_.now_ns();
   return is_wanted && !is_throttled_;

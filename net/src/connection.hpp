@@ -84,6 +84,7 @@ class Connection final : public kvh_net_connection,
   void hand_to_transport(std::string_view refusal);
   void leave_pending_logins();
 
+  bool waits_for_window() const;
   bool may_take_input();
   void read();
   void on_read(error_code failure, std::size_t bytes);

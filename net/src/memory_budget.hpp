@@ -9,6 +9,7 @@
 //   3. A large reply that the store has read from the disk waits for its share of the budget.
 //
 // The first in line and the largest reply are exempt, so a request or reply of any size can finish.
+// So is an HTTP/2 connection that must be read before it can send its replies.
 //
 // Threads:   any; a Share belongs to one thread. A connection that holds little takes no lock.
 //            admit_reply() blocks, so a loop must not call it.
