@@ -178,6 +178,10 @@ void plan_alternatives(const NodeSettings& settings, PluginRegistry& registry, N
       if (component.kind == KVH_KIND_COMPACTION && !is_planned) {
         names.emplace_back("[compaction]", component.name);
       }
+      const auto is_named = [&](const auto& one) { return one.component.name == component.name; };
+      if (component.kind == KVH_KIND_TRANSPORT && std::ranges::none_of(plan.transports, is_named)) {
+        names.emplace_back("[[transport]]", component.name);
+      }
       if (component.kind == KVH_KIND_AUTHENTICATOR) {
         names.emplace_back("[[security.authenticator]]", component.name);
       }

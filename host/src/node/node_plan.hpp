@@ -64,8 +64,8 @@ std::optional<PlannedComponent> plan_component(const NodeSettings& settings,
                                                const ComponentSettings& component,
                                                PluginRegistry& registry, Diagnostics& diagnostics);
 
-// Fills in `alternatives`: every compaction policy and replication strategy that the registry
-// knows, but for the policy that is planned.
+// Fills in `alternatives`: the components that the registry knows and that the default
+// configuration does not use.
 void plan_alternatives(const NodeSettings& settings, PluginRegistry& registry, NodePlan& plan);
 
 // All that a node is made of.
