@@ -8,6 +8,7 @@
 #include "kvhost/testing/fake_store.hpp"
 #include "process_facts.hpp"
 #include "subject.hpp"
+#include "tracked_store.hpp"
 #include "table_checks.hpp"
 
 namespace kvhost::conformance {
@@ -145,8 +146,8 @@ void check_unknown_services(const Subject& subject, Report& report) {
 void check_create_destroy(const Subject& subject, Report& report) {
   const kvh_component* const descriptor = load_subject(subject, report);
   if (descriptor == nullptr) return;
-  testing::FakeStore store;
-  testing::FakeHost host(store.table());
+  TrackedStore store;
+  testing::FakeHost host(store.tracked_table());
   if (!create_subject(subject, *descriptor, host, report)) return;
   const ProcessFacts before = ProcessFacts::now();
   const int made =
@@ -158,11 +159,11 @@ void check_create_destroy(const Subject& subject, Report& report) {
 void check_start_stop(const Subject& subject, Report& report) {
   const kvh_component* const descriptor = load_subject(subject, report);
   if (descriptor == nullptr) return;
-  testing::FakeStore store;
+  TrackedStore store;
   ProcessFacts before;
   int made = 0;
   const auto cycle = [&] {
-    testing::FakeHost host(store.table());
+    testing::FakeHost host(store.tracked_table());
     testing::FakeStateMachine machine;
     const HostPump pump(host);
     auto component = create_subject(subject, *descriptor, host, report);

@@ -8,11 +8,11 @@
 #include "host_pump.hpp"
 #include "kind_checks.hpp"
 #include "kvhost/size_text.hpp"
-#include "kvhost/testing/fake_store.hpp"
 #include "kvhost/testing/test_client.hpp"
 #include "kvhost/testing/under_test.hpp"
 #include "process_facts.hpp"
 #include "subject.hpp"
+#include "tracked_store.hpp"
 
 namespace kvhost::conformance {
 namespace {
@@ -20,7 +20,6 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 using testing::Completion;
-using testing::FakeStore;
 using testing::TestClient;
 using testing::TransportUnderTest;
 
@@ -104,8 +103,8 @@ class RunningTransport {
            count_text(store.open_snapshots(), "snapshot");
   }
 
-  FakeStore store;
-  testing::FakeHost host{store.table()};
+  TrackedStore store;
+  testing::FakeHost host{store.tracked_table()};
   HostPump pump{host};
   std::shared_ptr<const kvh_net> net;
   std::optional<TransportUnderTest> transport;

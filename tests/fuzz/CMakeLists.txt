@@ -42,6 +42,7 @@ kvhost_fuzz_target(plugin_manifest TARGET kvhost_host CORPUS ${replayed}/fuzz/pl
 kvhost_fuzz_target(http_session TARGET transport_http CORPUS ${replayed}/http/corpus)
 kvhost_fuzz_target(tcp_session TARGET kvhost_tcp_server CORPUS ${replayed}/fuzz/tcp_session)
 kvhost_fuzz_target(resp_parser TARGET kvhost_resp_server CORPUS ${replayed}/fuzz/resp_parser)
+kvhost_fuzz_target(etcd_wire TARGET kvhost_etcd_server CORPUS ${replayed}/fuzz/etcd_wire)
 kvhost_fuzz_target(users_file TARGET kvhost_users_file CORPUS ${replayed}/users)
 kvhost_fuzz_target(jwt TARGET kvhost_jwt CORPUS ${replayed}/fuzz/jwt)
 

@@ -12,6 +12,7 @@ namespace {
 
 // As in etcd, a message that exceeds the limit by more than this is refused by gRPC itself.
 constexpr std::size_t kGrpcSlackBytes = 512 << 10;
+constexpr uint64_t kMostRequestBytes = 256 << 20;
 constexpr uint64_t kLongestCallNs = uint64_t{3600} * 1'000'000'000;
 
 Status too_large(std::size_t limit) {
@@ -49,7 +50,7 @@ void Rpc::on_change() {
 
 void Rpc::report_held() {
   const uint64_t replies = method != nullptr && method->is_stream() ? 0 : output.size();
-  const HeldBytes held{input.size(), output.size() + buffered_bytes_, replies};
+  const HeldBytes held{input.size(), output.size() + buffered_bytes_, replies, request_bytes_};
   connection_->change_held(std::exchange(reported_, held), held);
 }
 
@@ -60,7 +61,7 @@ void Rpc::on_suspend() {
 
 void Rpc::on_finish(const Status& result) {
   has_long_call_ = false;
-  buffered_bytes_ = 0;
+  buffered_bytes_ = request_bytes_ = 0;
   input = {};
   connection_->remove_call(*this);
   try {
@@ -91,7 +92,13 @@ void Rpc::end_response(const Status& result) {
 }
 
 Result<bool> Rpc::try_receive(Message& request) {
-  return head.is_grpc ? try_receive_grpc(request) : try_receive_json(request);
+  const std::size_t before = input.size();
+  Result<bool> has_arrived = head.is_grpc ? try_receive_grpc(request) : try_receive_json(request);
+  if (method->is_stream() || input.size() == before) return has_arrived;
+  request_bytes_ = before - input.size();
+  if (connection_->request_bytes() < kMostRequestBytes) return has_arrived;
+  return errors::kTooManyRequests.status("this connection's requests in flight exceed " +
+                                         exact_size_text(kMostRequestBytes));
 }
 
 Result<bool> Rpc::try_receive_grpc(Message& request) {

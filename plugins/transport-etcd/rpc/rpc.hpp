@@ -79,6 +79,7 @@ class Rpc final : public Exchange, public Routine {
   const std::shared_ptr<Connection> connection_;
   const uint64_t started_ns_;
   uint64_t buffered_bytes_ = 0;
+  uint64_t request_bytes_ = 0;
   HeldBytes reported_;
   bool has_long_call_ = false;
   bool has_json_request_ = false;

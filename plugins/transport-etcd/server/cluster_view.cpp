@@ -86,6 +86,7 @@ ClusterView ClusterView::parse(std::string_view status, bool uses_tls) {
   view.is_full = fault == StatusCode::NO_SPACE;
   view.is_corrupt = fault == StatusCode::CORRUPTION;
   for (const Field& peer : strategy["peers"].items()) {
+    if (id_of(peer["id"].text()) == view.member_id) continue;
     view.others.push_back(member_of(peer, replication["member_endpoints"], uses_tls));
   }
   return view;

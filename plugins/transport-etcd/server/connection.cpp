@@ -63,6 +63,7 @@ void Connection::change_held(const HeldBytes& before, const HeldBytes& after) no
   held_.input += after.input - before.input;
   held_.output += after.output - before.output;
   held_.replies += after.replies - before.replies;
+  held_.requests += after.requests - before.requests;
   note_change();
 }
 

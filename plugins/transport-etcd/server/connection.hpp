@@ -33,6 +33,7 @@ class Connection final : public NetConnection {
   void add_call(Rpc& rpc) { calls_.insert(&rpc); }
   void remove_call(Rpc& rpc) noexcept;
   std::size_t call_count() const { return calls_.size(); }
+  uint64_t request_bytes() const { return held_.requests; }
   // Waits until the call may keep one cursor open, which it then may until it is done. Calls also
   // wait here while the client leaves many replies unread.
   Task wait_for_cursor(Rpc& rpc);

@@ -25,7 +25,8 @@ struct Method;
 struct HeldBytes {
   uint64_t input = 0;
   uint64_t output = 0;
-  uint64_t replies = 0;  // the part of the output that does not belong to streams
+  uint64_t replies = 0;   // the part of the output that does not belong to streams
+  uint64_t requests = 0;  // of calls in flight, which the store counts once they reach it
 
   bool operator==(const HeldBytes&) const = default;
 };

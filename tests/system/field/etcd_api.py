@@ -113,8 +113,8 @@ class Etcd:
 
     def __init__(self, host, credentials=None, **metadata):
         options = [("grpc.enable_http_proxy", 0), ("grpc.max_receive_message_length", -1),
-                   ("grpc.use_local_subchannel_pool", 1), ("grpc.initial_reconnect_backoff_ms", 100),
-                   ("grpc.max_reconnect_backoff_ms", 100)]
+                   ("grpc.use_local_subchannel_pool", 1), ("grpc.max_reconnect_backoff_ms", 100),
+                   ("grpc.initial_reconnect_backoff_ms", 100)]
         target = f"ipv4:{host}:{ETCD}"
         self.channel = (grpc.secure_channel(target, credentials, options) if credentials
                         else grpc.insecure_channel(target, options))

@@ -14,7 +14,8 @@ from requirements import program
 
 SEED = int(os.environ.get("KVHOST_SEED", 1))
 SORT_FIELDS = ["key", "version", "create_revision", "mod_revision", "value"]
-EARLIER_ERRORS = ["etcdserver: key not found", "etcdserver: mvcc: required revision has been compacted",
+EARLIER_ERRORS = ["etcdserver: key not found",
+                  "etcdserver: mvcc: required revision has been compacted",
                   "etcdserver: mvcc: required revision is a future revision"]
 
 

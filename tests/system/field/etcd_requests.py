@@ -74,7 +74,8 @@ class Requests:
         operand = [self.random.randrange(4), revision, revision, self.random.choice(VALUES),
                    self.random.choice([0] + LEASES)][target]
         keys = self.keys() if self.chance(0.4) else {"key": self.key()}
-        return keys | {"result": self.random.randrange(4), "target": target, TARGETS[target]: operand}
+        return keys | {"result": self.random.randrange(4), "target": target,
+                       TARGETS[target]: operand}
 
     def branch(self, depth, has_writes):
         ops = []
@@ -93,7 +94,8 @@ class Requests:
 
     def txn(self, depth=0, has_writes=True):
         return {"compare": [self.compare() for _ in range(self.random.choice([0, 1, 1, 1, 2, 3]))],
-                "success": self.branch(depth, has_writes), "failure": self.branch(depth, has_writes)}
+                "success": self.branch(depth, has_writes),
+                "failure": self.branch(depth, has_writes)}
 
     def watch(self):
         filters = [kind for kind in (0, 1) if self.chance(0.2)]

@@ -32,6 +32,11 @@ else()
 endif()
 
 if(TARGET kvctl AND NOT KVHOST_SANITIZED)
+  if(TARGET transport-etcd)
+    kvhost_validate_plugin(transport-etcd)
+  else()
+    kvhost_add_skipped_test("transport-etcd: validate" "this build has no transport-etcd")
+  endif()
   file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/static.toml
     "file = \"${PROJECT_SOURCE_DIR}/tests/data/users/v1.toml\"\n")
   file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/jwt.toml

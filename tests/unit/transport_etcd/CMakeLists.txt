@@ -1,0 +1,3 @@
+if(TARGET kvhost_etcd_server)
+  kvhost_add_test(transport_etcd_test FOLDERS . LIBRARIES kvhost_etcd_server)
+endif()
