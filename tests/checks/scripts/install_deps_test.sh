@@ -17,6 +17,9 @@ does_not_print 'cmake|[ -]redis|clang|catch2|iptables|strace|protobuf'
 
 succeeds "$install_deps" liblua5.4-dev
 prints '^apt-get install .* ninja-build .* redis-tools .* liblua5.4-dev$'
+prints '^apt-get install .* lintian .* etcd-client '
+# These packages would start a service.
+does_not_print ' (etcd-server|patroni|postgresql[-0-9]*|prometheus)( |$)'
 succeeds "$install_deps" --etcd
 prints '^apt-get install .* libnghttp2-dev libprotobuf-dev protobuf-compiler$'
 succeeds "$install_deps" --lint

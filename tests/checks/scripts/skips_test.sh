@@ -35,6 +35,10 @@ plant(both "echo 'SKIPPED: [kernel] no cgroups' && echo 'SKIPPED: no strace' && 
 plant(buried "seq 9999 && echo 'SKIPPED: one part' && seq 9999")
 plant(fails "echo 'SKIPPED: [kernel] no cgroups' && exit 1")
 plant(unexplained "exit 77")
+plant(slow true)
+kvhost_add_skipped_test(conda "a program is missing")
+set_tests_properties(slow conda PROPERTIES LABELS "process;release")
+set_tests_properties(passes PROPERTIES LABELS released)
 add_test(NAME absent COMMAND /nonexistent)
 foreach(class Empty Skips Fails)
   plant(${class} "python3 run.py planted.${class}")
@@ -58,6 +62,14 @@ for test in tool prose both buried Skips; do
   prints 'CI allows only'
   ends_with '1 passed, 0 failed, 1 skipped'
 done
+
+# Only the release check runs the tests with the label release, and it accepts no skip either.
+succeeds .ci/run -R '^(passes|slow|conda)$'
+ends_with '1 passed, 0 failed, 0 skipped'
+succeeds scripts/test --release -R '^(tool|slow)$'
+ends_with '1 passed, 0 failed, 0 skipped'
+fails scripts/test --release
+ends_with '1 passed, 0 failed, 1 skipped'
 
 for test in fails unexplained absent Empty Fails; do
   fails scripts/test -R "^(passes|kernel|$test)$"

@@ -1,6 +1,6 @@
 # Faults of the environment and of operators, replayed on real processes; see README.md.
 # Each class of a *_test.py file that derives from FieldTest is one test, unless it is a base
-# class, whose name ends in FieldTest.
+# class, whose name ends in FieldTest. The comment "# release check" gives a class the label release.
 if(NOT TARGET kvhost OR NOT TARGET kvctl OR NOT TARGET transport-http OR NOT TARGET transport-resp)
   return()
 endif()
@@ -20,6 +20,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${files})
 foreach(file IN LISTS files)
   cmake_path(GET file STEM module)
   file(STRINGS ${file} classes REGEX "^class [A-Za-z0-9_]+\\(.*FieldTest\\):")
+  file(STRINGS ${file} release_classes REGEX "^class .*:  # release check$")
   list(TRANSFORM classes REPLACE "^class ([A-Za-z0-9_]+).*" "\\1")
   list(FILTER classes EXCLUDE REGEX "FieldTest$")
   # The gRPC client is a package of Debian's own Python.
@@ -36,6 +37,9 @@ foreach(file IN LISTS files)
       COMMAND ${python} run.py ${module}.${class})
     set_tests_properties("field: ${module}.${class}" PROPERTIES TIMEOUT 900 LABELS process
       ENVIRONMENT "${environment}" SKIP_RETURN_CODE 77)
+    if(release_classes MATCHES "class ${class}\\(")
+      set_property(TEST "field: ${module}.${class}" APPEND PROPERTY LABELS release)
+    endif()
     # These keep a core busy in one step: rclone derives its key at each call, and promtool
     # evaluates every rule for each case.
     if(class MATCHES "^(Encrypted|Rules$)")

@@ -12,7 +12,7 @@ from secure import Authority
 MANIFESTS = Path(__file__).resolve().parents[3] / "deploy/kubernetes/kvhost.yaml"
 
 
-class RaftOnKubernetes(FieldTest):
+class RaftOnKubernetes(FieldTest):  # release check
     def serve(self, *command):
         with open(self.folder / "servers.log", "ab") as log:
             server = subprocess.Popen(command, stdout=log, stderr=log)
