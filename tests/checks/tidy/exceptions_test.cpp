@@ -57,6 +57,7 @@ TEST_CASE("bans: nothing sleeps without a listed reason") {
         "std::condition_variable().wait_until(lock, at);"},
        {{"client/src/client_routing.cpp",
          "nothing announces a new shard map; the pause is 20 ms and within the call's deadline"},
+        {"client/src/lock.cpp", "it paces retries on the caller's thread, which can cancel them"},
         {"client/src/watch.cpp", "it paces reconnects on the caller's thread, up to its deadline"},
         {"host/src/logging/log.cpp", "spdlog cannot signal an empty queue; the wait ends in 1 s"},
         {"kvctl/src/invocation.cpp", "kvctl polls at intervals, and a signal ends the process"},
