@@ -53,6 +53,7 @@ SecuritySettings SecuritySettings::from(const OptionValues& values, Diagnostics&
   settings.tls = {file("tls.cert"), file("tls.key"), file("tls.client_ca"),
                   values.string("tls.key_password")};
   settings.require_client_cert = values.boolean("tls.require_client_cert");
+  settings.stores_users = values.boolean("stored_users");
   settings.audit_file = values.string("audit.file");
   check_tls(values, diagnostics);
   for (const OptionValues& table : values.at("role").tables) {

@@ -61,6 +61,11 @@ inline constexpr auto kSecurityOptions = kvhost::options(
         .reloadable()
         .doc("the roles, each in a [[security.role]] section; the built-in role \"root\" can do "
              "everything"),
+    kvhost::boolean("stored_users", false)
+        .reloadable()
+        .doc(
+            "also accept the users and roles that `kvctl user add --stored` and `kvctl role` store "
+            "in the cluster; it needs an authenticator"),
     kvhost::file_path("audit.file")
         .reloadable()
         .doc("the file that records logins, denials, admin commands, range deletes and reloads; "
@@ -73,6 +78,7 @@ struct SecuritySettings {
   tls::Files tls;
   bool require_client_cert = false;
   std::map<std::string, Role, std::less<>> roles;
+  bool stores_users = false;
   std::string audit_file;
 
   bool has_tls() const { return !tls.certificate.path.empty(); }

@@ -71,6 +71,9 @@ class Node final : public NodeView {
   Status use_compaction(std::string_view name, std::string_view options) override;
   Result<std::string> reload_plugins(std::string_view name) override;
   Result<std::string> call_service(std::string_view path, std::string_view arguments) override;
+  Result<UsersEdit> edit_users(std::string_view record, std::string_view arguments) const override {
+    return security_.edit_users(record, arguments);
+  }
   NodeFindings findings() const override;
   bool is_expelled() const override { return found_.is_expelled.load(std::memory_order_relaxed); }
   Status accept_clock() override;

@@ -123,6 +123,7 @@ Status Node::run_up() {
                                                         settings_.data_dir, node_log_, found_,
                                                         facade_, post_look, reserve_bytes_});
   if (settings_.history_bytes != 0) facade_.attach_history(history_);
+  security_.follow_stored_users(*engine_, facade_);
   facade_.serve();
   KVHOST_TRY(start_parts(KVH_KIND_TRANSPORT));
   facade_.start_expiry();
@@ -170,6 +171,7 @@ void Node::look_after_parts() {
   is_look_posted_ = false;
   running_.set_leader(ordering_ == nullptr || ordering_->state_machine().role() == KVH_ROLE_LEADER);
   running_.advance_retired();
+  if (!is_down_) security_.follow_stored_users(*engine_, facade_);
   reread_backup_stamp();
 }
 

@@ -15,6 +15,8 @@ namespace {
 void warn_about_undefined_roles(const AuthenticatorAdapter& authenticator,
                                 const SecuritySettings& settings, const SourcePlace& place,
                                 Diagnostics& diagnostics) {
+  // The role may be a stored one.
+  if (settings.stores_users) return;
   std::vector<std::string> defined = {std::string(kRootRole)};
   for (const auto& [name, role] : settings.roles) defined.push_back(name);
   std::set<std::string> seen(defined.begin(), defined.end());
@@ -124,6 +126,11 @@ std::unique_ptr<SecurityState> NodeSecurity::load(
     diagnostics.warn(values.at("role").place,
                      "the roles have no effect, because there is no [[security.authenticator]]");
   }
+  if (authenticators.empty() && state->settings.stores_users) {
+    diagnostics.add(values.at("stored_users").place,
+                    "[security] stored_users: requires a [[security.authenticator]], whose users "
+                    "can add the first stored ones.");
+  }
   for (const PlannedComponent& planned : authenticators) {
     const std::size_t errors = diagnostics.items().size();
     auto instance =
@@ -155,8 +162,12 @@ void NodeSecurity::apply(std::unique_ptr<SecurityState> state, StoreFacade& stor
   audit_.use(std::move(state->audit_file));
   const tls::Context* const tls = state->certificates.for_clients();
   if (tls != nullptr) services_.net().set_tls(*tls);
-  store.set_policy(std::make_shared<const AccessPolicy>(AccessPolicy{
-      {state->authenticators.begin(), state->authenticators.end()}, state->settings.roles}));
+  std::shared_ptr<StoredLogins> stored = state->settings.stores_users ? stored_ : nullptr;
+  if (state->settings.stores_users && stored == nullptr) {
+    stored = std::make_shared<StoredLogins>(StoredUsers());
+    stored_version_.reset();
+  }
+  publish_policy(std::move(stored), *state, store);
   // The store has gone first, so that the audit log names the users who lose their connections.
   if (tls != nullptr) services_.net().close_unadmitted();
   members_.set_access_digest(digest_of(*state));
@@ -170,6 +181,53 @@ void NodeSecurity::apply(std::unique_ptr<SecurityState> state, StoreFacade& stor
     certificates_ = state->certificates.expiries();
   }
   state_ = std::move(state);
+}
+
+void NodeSecurity::publish_policy(std::shared_ptr<StoredLogins> stored, const SecurityState& state,
+                                  StoreFacade& store) {
+  AccessPolicy policy{{state.authenticators.begin(), state.authenticators.end()},
+                      state.settings.roles};
+  LocalNames names;
+  for (const auto& [name, role] : policy.roles) names.roles.insert(name);
+  if (stored != nullptr) {
+    for (const auto& authenticator : state.authenticators) {
+      for (const Identity& one : authenticator->list_users()) names.users.insert(one.user);
+    }
+    policy.authenticators.push_back(stored);
+    // A role of the configuration prevails.
+    for (const Role& role : stored->roles) policy.roles.emplace(role.name, role);
+  }
+  store.set_policy(std::make_shared<const AccessPolicy>(std::move(policy)));
+  if (stored_ != nullptr && stored_ != stored) stored_->retire();
+  stored_ = std::move(stored);
+  const std::lock_guard lock(mutex_);
+  local_names_ = std::move(names);
+  stored_revision_ = stored_ != nullptr ? std::optional(stored_->revision) : std::nullopt;
+}
+
+void NodeSecurity::follow_stored_users(engine::Engine& engine, StoreFacade& store) {
+  if (stored_ == nullptr) return;
+  const Result<engine::GetResult> record = engine.get({}, kUsersSpace, {});
+  // A failed read is logged once, as if it were a version.
+  const uint64_t version = record ? record->version : UINT64_MAX;
+  if (std::exchange(stored_version_, version) == version) return;
+  const Result<StoredUsers> stored =
+      record ? StoredUsers::decode(record->value.view()) : record.error();
+  if (!stored) return log_.error("cannot load the stored users: " + stored.error().message());
+  publish_policy(std::make_shared<StoredLogins>(*stored), *state_, store);
+}
+
+Result<UsersEdit> NodeSecurity::edit_users(std::string_view record,
+                                           std::string_view arguments) const {
+  std::unique_lock lock(mutex_);
+  const LocalNames local = local_names_;
+  lock.unlock();
+  return edit_stored_users(record, arguments, local);
+}
+
+void NodeSecurity::stop() {
+  if (stored_ != nullptr) std::exchange(stored_, nullptr)->retire();
+  state_.reset();
 }
 
 void NodeSecurity::reopen_audit_file() {
@@ -192,6 +250,7 @@ void NodeSecurity::add_findings(NodeFindings& findings) const {
   findings.members_with_other_access = members_.with_other_access();
   const std::lock_guard lock(mutex_);
   findings.certificates = certificates_;
+  findings.stored_users_revision = stored_revision_;
 }
 
 std::string NodeSecurity::certificate_name(kvh_net_connection* connection) {

@@ -16,6 +16,7 @@
 #include "request/store_facade.hpp"
 #include "security/audit_log.hpp"
 #include "security/node_certificates.hpp"
+#include "security/stored_logins.hpp"
 #include "services/host_services.hpp"
 
 namespace kvhost::host {
@@ -51,10 +52,15 @@ class NodeSecurity final : public AccessHooks {
   static Status start(SecurityState& state);
   // Puts a started state in force. It cannot fail.
   void apply(std::unique_ptr<SecurityState> state, StoreFacade& store);
+  // Puts the stored users in force if they have changed. If they cannot be read, the earlier ones
+  // stay.
+  void follow_stored_users(engine::Engine& engine, StoreFacade& store);
+  // Any thread.
+  Result<UsersEdit> edit_users(std::string_view record, std::string_view arguments) const;
   // Lets a rotation of the audit file take effect although the reload has failed.
   void reopen_audit_file();
   // Ends the logins in flight.
-  void stop() { state_.reset(); }
+  void stop();
 
   // The instances in force.
   std::vector<const ComponentInstance*> authenticators() const;
@@ -69,15 +75,23 @@ class NodeSecurity final : public AccessHooks {
  private:
   void report(const CertificateFlaw& flaw, const SourcePlace& place, Diagnostics& diagnostics);
 
+  // Makes `stored`, which may be null, and the current state the store's policy.
+  void publish_policy(std::shared_ptr<StoredLogins> stored, const SecurityState& state,
+                      StoreFacade& store);
+
   ComponentLog log_;
   HostServices& services_;
   Members& members_;
   AuditLog audit_;
   std::unique_ptr<SecurityState> state_;
   bool is_strict_ = false;
+  std::shared_ptr<StoredLogins> stored_;    // null without [security] stored_users
+  std::optional<uint64_t> stored_version_;  // of the record that was read last
 
   mutable std::mutex mutex_;
   std::vector<CertificateExpiry> certificates_;
+  LocalNames local_names_;
+  std::optional<uint64_t> stored_revision_;
 };
 
 }  // namespace kvhost::host

@@ -14,6 +14,7 @@
 #include "admin/command_arguments.hpp"
 #include "admin/current_data.hpp"
 #include "admin/track_command.hpp"
+#include "admin/users_commands.hpp"
 #include "request/store_core.hpp"
 #include "support/backup_paths.hpp"
 
@@ -170,7 +171,7 @@ struct Command {
   std::string_view name;
   Answer (*run)(CommandScope scope, std::string_view arguments);
 };
-constexpr std::array<Command, 19> kCommands = {{{"backup", &run_backup_command},
+constexpr std::array<Command, 21> kCommands = {{{"backup", &run_backup_command},
                                                 {"backup-check", &run_backup_check},
                                                 {"backup-close", &run_backup_close},
                                                 {"backup-done", &run_backup_done},
@@ -188,7 +189,9 @@ constexpr std::array<Command, 19> kCommands = {{{"backup", &run_backup_command},
                                                 {"resume", &resume},
                                                 {"scrub", &scrub},
                                                 {"sync", &sync},
-                                                {"track", &run_track_command}}};
+                                                {"track", &run_track_command},
+                                                {"users", &run_users_command},
+                                                {kUsersCopyCommand, &run_users_copy}}};
 
 const Command* find_command(std::string_view name) {
   for (const auto& command : kCommands) {
@@ -218,7 +221,9 @@ bool has_secret_arguments(std::string_view name) {
 Status unknown_command(std::string_view name, bool has_strategy) {
   std::string message =
       "unknown command \"" + std::string(name.substr(0, 100)) + "\"; the commands are";
-  for (const auto& command : kCommands) message.append(" ").append(command.name);
+  for (const auto& command : kCommands) {
+    if (command.name != kUsersCopyCommand) message.append(" ").append(command.name);
+  }
   message += " service/NAME/COMMAND";
   message += has_strategy
                  ? ", and " + std::string(kClusterPrefix) + "… for the replication strategy"

@@ -11,6 +11,7 @@
 #include "admin/audited_arguments.hpp"
 #include "admin/backup_source_commands.hpp"
 #include "admin/digest_command.hpp"
+#include "admin/users_commands.hpp"
 #include "request/store_core.hpp"
 
 namespace kvhost::host {
@@ -134,7 +135,11 @@ int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh
     if (to_view(name) == kBackupReadCommand && arguments.size <= kMaxArgumentBytes) {
       return core.authorizer.check_rights(call->session, KVH_RIGHT_ADMIN, kBackupReadCommand);
     }
-    const bool is_known = is_for_cluster(core, to_view(name)) || is_admin_command(to_view(name));
+    // It returns hashes, and a shard runs it several times a second.
+    const bool copies_users = to_view(name) == kUsersCopyCommand;
+    if (copies_users && is_service_session(call->session)) return {};
+    const bool is_known =
+        !copies_users && (is_for_cluster(core, to_view(name)) || is_admin_command(to_view(name)));
     const bool is_shown =
         is_known && !has_secret_arguments(to_view(name)) && arguments.size <= kMaxShownBytes;
     KVHOST_TRY(core.authorizer.use_rights(call->session, KVH_RIGHT_ADMIN, to_view(name),

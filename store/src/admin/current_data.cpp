@@ -7,7 +7,6 @@
 #include "shard/shard_info.hpp"
 
 namespace kvhost::host {
-namespace {
 
 Status pass_read_barrier(CommandScope scope, std::chrono::nanoseconds patience) {
   StoreCore& core = scope.core;
@@ -27,8 +26,6 @@ Status pass_read_barrier(CommandScope scope, std::chrono::nanoseconds patience) 
   });
   return passed->get_future().get();
 }
-
-}  // namespace
 
 Status check_is_current(CommandScope scope, std::chrono::nanoseconds patience) {
   Status status = pass_read_barrier(scope, patience);

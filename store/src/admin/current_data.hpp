@@ -10,6 +10,8 @@
 
 namespace kvhost::host {
 
+// OK if the node is a member and has passed a read barrier.
+Status pass_read_barrier(CommandScope scope, std::chrono::nanoseconds patience);
 // OK if the node is a member, has passed a read barrier, and serves its shard if it has one.
 Status check_is_current(CommandScope scope, std::chrono::nanoseconds patience);
 // Waits as long as a request does.

@@ -136,11 +136,13 @@ json::object security_json(StoreCore& core) {
                                         {"flaw", foreign_text(certificate.flaw)},
                                         {"expires_in_seconds", certificate.expires_at_s - now_s}});
   }
-  return {{"mode", core.settings.requires_login    ? "authenticated"
-                   : core.settings.allows_insecure ? "insecure"
-                                                   : "protected"},
-          {"certificates", std::move(certificates)},
-          {"dropped_audit_events", found.dropped_audit_events}};
+  json::object out{{"mode", core.settings.requires_login    ? "authenticated"
+                            : core.settings.allows_insecure ? "insecure"
+                                                            : "protected"},
+                   {"certificates", std::move(certificates)},
+                   {"dropped_audit_events", found.dropped_audit_events}};
+  if (found.stored_users_revision) out["stored_users_revision"] = *found.stored_users_revision;
+  return out;
 }
 
 json::array transports_json(StoreCore& core) {

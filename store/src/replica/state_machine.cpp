@@ -252,6 +252,7 @@ Result<engine::StateDigest> StateMachine::digest(const std::string& start,
     spaces.push_back(KVH_SERVICE_SPACE);
   }
   spaces.push_back(kRequestIdSpace);
+  spaces.push_back(kUsersSpace);
   KVHOST_TRY_ASSIGN(const auto snapshot, digest_points_.snapshot_at(index, kDigestPatience));
   return engine::digest_state(engine_, *snapshot, spaces, start, end, now_ms, &is_detached_);
 }

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,6 +44,13 @@ struct NodeFindings {
   uint64_t disk_size_bytes = 0;
   uint64_t last_backup_ms = 0;  // Unix time; 0 = none is known
   bool may_bootstrap = false;
+  // The revision that is in force. None without [security] stored_users.
+  std::optional<uint64_t> stored_users_revision{};
+};
+
+struct UsersEdit {
+  std::optional<std::string> record;  // none if nothing changes
+  std::string answer;                 // a JSON object
 };
 
 class NodeView {
@@ -69,6 +77,11 @@ class NodeView {
   // a command. Returns a JSON object. May block.
   virtual Result<std::string> call_service(std::string_view /*path*/,
                                            std::string_view /*arguments*/) {
+    return Status(StatusCode::NOT_SUPPORTED, "this store is not attached to a node");
+  }
+  // What the command "users" makes of the record of the stored users.
+  virtual Result<UsersEdit> edit_users(std::string_view /*record*/,
+                                       std::string_view /*arguments*/) const {
     return Status(StatusCode::NOT_SUPPORTED, "this store is not attached to a node");
   }
   virtual NodeFindings findings() const { return {}; }

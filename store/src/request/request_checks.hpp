@@ -18,6 +18,8 @@ namespace kvhost::host {
 inline constexpr uint32_t kClientSpaces = 16;
 // Where answers to requests with an id are kept.
 inline constexpr uint32_t kRequestIdSpace = 0xFFFFFFF0u;
+// Its one record, under the empty key, holds the stored users and roles.
+inline constexpr uint32_t kUsersSpace = 0xFFFFFFF3u;
 inline constexpr uint64_t kMaxRequestIdBytes = 128;
 
 // The members of `call` that can be wrong by themselves.
