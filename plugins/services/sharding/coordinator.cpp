@@ -122,6 +122,11 @@ Result<std::string> Coordinator::answer(std::string_view op, std::string_view bo
     return answer_with<Attendance>(op, body,
                                    [&](const Attendance& one) { return take_attendance(one); });
   }
+  if (op == UsersCopy::kOp) {
+    KVHOST_TRY(check_is_first());
+    return answer_with<std::string>(op, body,
+                                    [&](const std::string& known) { return users_.answer(known); });
+  }
   if (op == "order") {
     return answer_with<Order>(op, body, [&](const Order& one) { return directory_.execute(one); });
   }
@@ -139,6 +144,12 @@ Result<std::string> Coordinator::answer(std::string_view op, std::string_view bo
   }
   return answer_with<ImportStep>(
       op, body, [&](ImportStep step) { return run_import_step(group_, op, std::move(step)); });
+}
+
+Status Coordinator::copy_users() {
+  if (!role_.is_leader || settings_.is_drill || settings_.is_first()) return {};
+  KVHOST_TRY_ASSIGN(const Stored<ShardMap> map, group_.map());
+  return users_.step(membership_.first_shard(map.record));
 }
 
 Result<ShardMap> Coordinator::execute(const Order& order) const {

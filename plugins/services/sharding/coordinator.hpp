@@ -1,8 +1,8 @@
 // The parts of the service on one node, without their threads. It also dispatches the messages of
 // other shards and the administrator's commands to them.
 //
-// Threads:   report(), look_out() and move() each on one thread, and the rest on any that may
-//            block.
+// Threads:   report(), look_out(), move() and copy_users() each on one thread, and the rest on
+//            any that may block.
 // Errors:    those of the parts. NOT_LEADER makes the caller try another node of the group.
 // Lifetime:  it borrows the objects that its constructor takes by reference.
 #pragma once
@@ -16,6 +16,7 @@
 #include "membership.hpp"
 #include "mover.hpp"
 #include "replacer.hpp"
+#include "users_copy.hpp"
 
 namespace kvhost::sharding {
 
@@ -31,6 +32,7 @@ class Coordinator {
   Status report() { return membership_.step(); }
   Status look_out() { return lookout_.step(); }
   Status move() { return mover_.step(); }
+  Status copy_users();
 
   // `body` and the reply are encoded records.
   Result<std::string> answer(std::string_view op, std::string_view body);
@@ -58,6 +60,7 @@ class Coordinator {
   Membership membership_;
   Lookout lookout_;
   Mover mover_;
+  UsersCopy users_{settings_, group_};
 };
 
 }  // namespace kvhost::sharding

@@ -131,6 +131,10 @@ class Group {
   virtual Result<bool> has_keys() const = 0;
   // Approximately, in space 0; 0 if it cannot be estimated.
   virtual uint64_t key_count() const = 0;
+  // Runs the store's command "users-copy".
+  virtual Result<std::string> copy_users(std::string_view /*arguments*/) const {
+    return Status(StatusCode::NOT_SUPPORTED, "this group stores no users");
+  }
 
   // CONFIG_ERROR unless the node replicates with raft and has a tcp transport. It does not block.
   virtual Result<ShardNode> own_node() const = 0;

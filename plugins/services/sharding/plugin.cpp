@@ -18,6 +18,7 @@ namespace json = boost::json;
 constexpr std::chrono::milliseconds kReportInterval{250};
 constexpr std::chrono::milliseconds kMoverInterval{50};
 constexpr std::chrono::milliseconds kLookoutInterval{50};
+constexpr std::chrono::milliseconds kUsersInterval{500};
 
 class ShardingService final : public Service {
  public:
@@ -71,6 +72,7 @@ class ShardingService final : public Service {
         reporting_(context.log()),
         watching_(context.log()),
         moving_(context.log()),
+        copying_users_(context.log()),
         coordinator_(context, settings_, group_, moving_, is_starting(store)),
         slots_(gauge(context, "kvhost_shard_slots", "The slots that this node's shard serves.")),
         stage_(gauge(context, "kvhost_shard_moving", "1 while the shard takes part in a move.")),
@@ -90,6 +92,7 @@ class ShardingService final : public Service {
     });
     watching_.start(kLookoutInterval, [this] { return coordinator_.look_out(); });
     moving_.start(kMoverInterval, [this] { return coordinator_.move(); });
+    copying_users_.start(kUsersInterval, [this] { return coordinator_.copy_users(); });
     return {};
   }
 
@@ -103,13 +106,13 @@ class ShardingService final : public Service {
   }
 
   void drain(Deadline /*deadline*/, std::function<void()> drained) override {
-    for (Worker* const worker : {&reporting_, &watching_, &moving_}) worker->interrupt();
+    for (Worker* const worker : workers()) worker->interrupt();
     drained();
   }
 
   void stop(Deadline /*deadline*/) override {
-    for (Worker* const worker : {&reporting_, &watching_, &moving_}) worker->interrupt();
-    for (Worker* const worker : {&reporting_, &watching_, &moving_}) worker->join();
+    for (Worker* const worker : workers()) worker->interrupt();
+    for (Worker* const worker : workers()) worker->join();
     table_.set_note(table_.self, {});
     group_.close();
   }
@@ -144,6 +147,8 @@ class ShardingService final : public Service {
   }
 
  private:
+  std::array<Worker*, 4> workers() { return {&reporting_, &watching_, &moving_, &copying_users_}; }
+
   Series gauge(const Context& context, std::string_view name, std::string_view help) const {
     return context.metrics().gauge(name, help, {"shard"}).series({settings_.shard});
   }
@@ -164,6 +169,7 @@ class ShardingService final : public Service {
     std::string problem = moving_.problem();
     if (problem.empty()) problem = reporting_.problem();
     if (problem.empty()) problem = watching_.problem();
+    if (problem.empty()) problem = copying_users_.problem();
     problem_.set(problem.empty() ? 0 : 1);
     if (const auto own = group_.ownership(ReadLevel::kLocal)) {
       slots_.set(own->record.served().count());
@@ -188,6 +194,7 @@ class ShardingService final : public Service {
   Worker reporting_;
   Worker watching_;
   Worker moving_;
+  Worker copying_users_;
   Coordinator coordinator_;
   const Series slots_;
   const Series stage_;

@@ -165,6 +165,18 @@ uint64_t StoreGroup::key_count() const {
   return count->get_future().get();
 }
 
+Result<std::string> StoreGroup::copy_users(std::string_view arguments) const {
+  std::string answer;
+  KVHOST_TRY(wait_for([&](auto done) {
+    store_.command(call(0), "users-copy", arguments,
+                   [&answer, done](Status status, std::string json) {
+                     answer = std::move(json);
+                     done(std::move(status));
+                   });
+  }));
+  return answer;
+}
+
 Result<ShardNode> StoreGroup::own_node() const { return describe_own_node(settings_, store_); }
 
 Result<NodeStatus> StoreGroup::status() const { return read_node_status(store_); }

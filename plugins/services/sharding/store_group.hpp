@@ -38,6 +38,7 @@ class StoreGroup final : public Group {
   DiskSpace disk() const override;
   uint64_t now_ms() const override { return store_.now_ms(); }
   Clock::time_point now() const override { return Clock::now(); }
+  Result<std::string> copy_users(std::string_view arguments) const override;
   void set_hold(std::string_view reason) const override;
 
  private:
