@@ -44,6 +44,9 @@ data:
     tls_cert = "/etc/kvhost-secret/${HOSTNAME}-peer.crt"
     tls_key = "/etc/kvhost-secret/${HOSTNAME}-peer.key"
 
+    [security]
+    stored_users = true
+
     [security.tls]
     cert = "/etc/kvhost-secret/${HOSTNAME}-server.crt"
     key = "/etc/kvhost-secret/${HOSTNAME}-server.key"

@@ -53,12 +53,6 @@ client_ca = "ca.crt"
 [[security.authenticator]]
 plugin = "static"
 options = { file = "users.toml" }
-
-# Give every node the same roles. For example:
-# [[security.role]]
-# name = "orders"
-# grants = [{ prefix = "orders/", access = "write" }]
-# rights = ["script"]  # the locks of Redis libraries need Lua scripts
 )";
 
 constexpr const char* kShardRole = R"(
@@ -106,6 +100,7 @@ std::string node_file(const NewNode& node, const Layout& layout) {
   }
   if (layout.is_sharded()) text += sharding_section(node, layout);
   if (!layout.is_secure) return text;
+  text += "\n[security]\nstored_users = true  # see `kvctl help user add`\n";
   text += std::string("\n[security.audit]\nfile = \"") +
           (layout.is_packaged ? "/var/log/kvhost/" : "") + "audit.jsonl\"\n";
   return text + kSecuritySections + (layout.is_sharded() ? kShardRole : "");

@@ -154,7 +154,11 @@ Status read_options(Invocation& call, const CommandSpec& command,
         for (std::size_t i = 2; i < option.value.size(); ++i) {
           call.arguments.push_back(option.value[i]);
         }
-      } else if ((option.string_key == "role" || option.string_key == "ignore") &&
+      } else if ((option.string_key == "read" || option.string_key == "write") &&
+                 call.has(option.string_key)) {
+        (call.options[option.string_key] += '\0') += option.value.at(0);
+      } else if ((option.string_key == "role" || option.string_key == "right" ||
+                  option.string_key == "ignore") &&
                  call.has(option.string_key)) {
         call.options[option.string_key] += "," + option.value.at(0);
       } else if (command.group == "shards" && call.has(option.string_key) &&

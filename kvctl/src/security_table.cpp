@@ -1,5 +1,6 @@
-// The rows of the command table for init and user.
+// The rows of the command table for init, user and role.
 #include "command_table.hpp"
+#include "stored_users.hpp"
 
 namespace kvhost::kvctl {
 
@@ -10,6 +11,11 @@ std::vector<CommandSpec> security_commands() {
                                     "read a password from stdin instead of creating a token"};
   constexpr OptionSpec kCertificate = {
       "certificate", "", "create no token; the user logs in with a client certificate"};
+  constexpr OptionSpec kStored = {"stored", "",
+                                  "use the running cluster's users instead of a file"};
+  std::vector<OptionSpec> add_options = {
+      kStored, {"role", "ROLE[,…]", "the user's roles"}, kFile, kPassword, kCertificate};
+  for (const OptionSpec& option : grant_options()) add_options.push_back(option);
   return {
       {kGroup,
        "init",
@@ -33,35 +39,30 @@ std::vector<CommandSpec> security_commands() {
        "and "
        "prints how to start the nodes and connect. DIR must be new or empty. Without --base-port, "
        "the first node on a host uses the default ports, and each further node adds 1."},
-      {kGroup,
-       "user add",
-       "NAME",
-       "add a user to a users file, and print the user's token",
-       1,
-       1,
-       {{"role", "ROLE[,…]", "the user's roles (required)"}, kFile, kPassword, kCertificate},
-       &run_user_add,
-       "Creates the file if it does not exist. The file holds only a hash, so the token cannot be "
-       "shown again. A node reads the file when it starts and on SIGHUP."},
-      {kGroup, "user list", "", "list the users in a users file", 0, 0, {kFile}, &run_user_list},
-      {kGroup,
-       "user remove",
-       "NAME",
-       "remove a user from a users file",
-       1,
-       1,
-       {kFile},
-       &run_user_remove},
+      {kGroup, "user add", "NAME",
+       "add a user to the cluster or to a users file, and print the user's token", 1, 1,
+       add_options, &run_user_add,
+       "Only a hash is kept, so the token cannot be shown again. With --stored, the user works on "
+       "all members and shards when the command returns, and can have grants of its own. Otherwise "
+       "the command creates or edits the file, which a node reads when it starts and on SIGHUP."},
+      {kGroup, "user list", "", "list the users", 0, 0, {kStored, kFile}, &run_user_list},
+      {kGroup, "user remove", "NAME", "remove a user", 1, 1, {kStored, kFile}, &run_user_remove},
       {kGroup,
        "user rotate",
        "NAME",
        "replace a user's token or password",
        1,
        1,
-       {kFile, kPassword, kCertificate},
+       {kStored, kFile, kPassword, kCertificate},
        &run_user_rotate,
-       "When a node reloads the file, the old token or password stops working, and the node closes "
-       "the connections that logged in with it."},
+       "The old token or password stops working, and its connections are closed. For a users file, "
+       "that happens when a node reloads it."},
+      {kGroup, "role add", "NAME", "store a role in the cluster", 1, 1, grant_options(),
+       &run_role_change},
+      {kGroup, "role update", "NAME", "replace all grants and rights of a stored role", 1, 1,
+       grant_options(), &run_role_change},
+      {kGroup, "role list", "", "list the stored roles", 0, 0, {}, &run_role_list},
+      {kGroup, "role remove", "NAME", "remove a stored role", 1, 1, {}, &run_role_change},
   };
 }
 

@@ -1,4 +1,4 @@
-// user add, list, remove and rotate. They edit a users file and contact no node.
+// user add, list, remove and rotate. Without --stored, they edit a users file and contact no node.
 #include <fcntl.h>
 #include <sys/file.h>
 #include <termios.h>
@@ -12,6 +12,7 @@
 #include "kvhost/read_file.hpp"
 #include "private_file.hpp"
 #include "secrets.hpp"
+#include "stored_users.hpp"
 #include "text.hpp"
 #include "users_file.hpp"
 
@@ -117,13 +118,20 @@ void report_change(Invocation& call, const std::string& token) {
 
 Status run_user_add(Invocation& call) {
   User user{call.arguments[0], call.list_option("role")};
-  if (user.roles.empty()) return call.usage("user add needs --role ROLE");
+  if (!call.has("stored") && (has_grant_options(call) || call.has("space"))) {
+    return call.usage("only a user with --stored can have grants and rights of its own");
+  }
+  if (user.roles.empty() && !has_grant_options(call)) {
+    return call.usage(call.has("stored") ? "user add needs --role, --read, --write or --right"
+                                         : "user add needs --role ROLE");
+  }
   Status valid = users::check_name(user.name).with_context("NAME");
   for (const std::string& role : user.roles) {
     if (valid.is_ok()) valid = users::check_name(role).with_context("--role");
   }
   if (!valid.is_ok()) return call.usage(valid.message());
   KVHOST_TRY_ASSIGN(const std::string token, set_credential(call, user));
+  if (call.has("stored")) return change_stored_user(call, "add-user", user, token);
   KVHOST_TRY(edit_user(call, true, [&](const User& /*none*/) { return std::optional(user); }));
   report_change(call, token);
   return {};
@@ -132,6 +140,7 @@ Status run_user_add(Invocation& call) {
 Status run_user_rotate(Invocation& call) {
   User fresh{call.arguments[0]};
   KVHOST_TRY_ASSIGN(const std::string token, set_credential(call, fresh));
+  if (call.has("stored")) return change_stored_user(call, "rotate-user", fresh, token);
   KVHOST_TRY(edit_user(call, false, [&](User old) -> Result<std::optional<User>> {
     if (!token.empty() && old.token_sha256.empty()) {
       return call.usage("user \"" + old.name +
@@ -146,12 +155,14 @@ Status run_user_rotate(Invocation& call) {
 }
 
 Status run_user_remove(Invocation& call) {
+  if (call.has("stored")) return change_stored_user(call, "remove-user", {call.arguments[0]}, {});
   KVHOST_TRY(edit_user(call, false, [](const User& /*old*/) { return std::optional<User>(); }));
   report_change(call, "");
   return {};
 }
 
 Status run_user_list(Invocation& call) {
+  if (call.has("stored")) return list_stored_users(call);
   KVHOST_TRY_ASSIGN(const std::string text, read_file(users_path(call), users::kMaxFileBytes));
   KVHOST_TRY_ASSIGN(const std::vector<User> all, users::parse_users(text, users_path(call)));
   std::vector<std::vector<std::string>> rows = {{"USER", "ROLES", "LOGIN"}};
