@@ -11,7 +11,10 @@
 
 namespace kvhost::etcd {
 
-// Without an end, it is one key. The end "\0" stands for the end of the space.
+// As a key it is the first one, and as an end it is the end of the space.
+inline constexpr std::string_view kZeroByte("\0", 1);
+
+// Without an end, it is one key.
 struct KeyRange {
   template <typename Request>
   static KeyRange of(const Request& request) {
@@ -19,7 +22,7 @@ struct KeyRange {
   }
 
   bool is_single() const { return end.empty(); }
-  bool is_unbounded() const { return end == std::string_view("", 1); }
+  bool is_unbounded() const { return end == kZeroByte; }
   bool is_empty() const { return !is_single() && !is_unbounded() && end <= key; }
   bool contains(std::string_view other) const {
     return is_single() ? other == key : other >= key && (is_unbounded() || other < end);

@@ -94,7 +94,6 @@ Task serve_compact(Rpc& rpc, const pb::CompactionRequest& request,
 
 // Unlike etcd's hash, it covers one state and no history. Members agree on it for a given revision.
 Task serve_hash(Rpc& rpc, const pb::HashKVRequest& request, pb::HashKVResponse& response) {
-  constexpr std::string_view kZero("", 1);
   State state(rpc);
   state.select(request.revision(), false);
   RowHash hash;
@@ -102,7 +101,7 @@ Task serve_hash(Rpc& rpc, const pb::HashKVRequest& request, pb::HashKVResponse& 
     hash.add(row);
     return true;
   };
-  const Scan everything{{kZero, kZero}};
+  const Scan everything{{kZeroByte, kZeroByte}};
   KVHOST_CO_TRY(co_await state.scan(everything, visit));
   response.set_hash(hash.value());
   response.set_compact_revision(

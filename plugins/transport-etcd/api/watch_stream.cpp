@@ -131,7 +131,7 @@ class WatchStream {
 
   Status create(const pb::WatchCreateRequest& request) {
     KeyRange range = KeyRange::of(request);
-    if (range.key.empty()) range.key = std::string_view("", 1);
+    if (range.key.empty()) range.key = kZeroByte;
     if (range.is_empty()) return refuse("mvcc: watcher range is empty");
     int64_t id = request.watch_id();
     if (id == 0) {

@@ -36,7 +36,7 @@ class Routine : public std::enable_shared_from_this<Routine> {
       routine.pending_.fetch_add(1, std::memory_order_relaxed);
     }
     Completion(Completion&& other) noexcept
-        : routine_(std::exchange(other.routine_, nullptr)), results_(other.results_) {}
+        : routine_(std::exchange(other.routine_, nullptr)), results_(std::move(other.results_)) {}
     ~Completion() {
       if (routine_ != nullptr) routine_->complete_one();
     }

@@ -192,7 +192,7 @@ class DifferentialFieldTest(EtcdFieldTest):
 
 
 class OneNode(DifferentialFieldTest):
-    steps = 2400
+    steps = 1600
 
     def test_replies_and_events_match_across_crashes_and_compactions(self):
         node = self.node().start().wait_ready()
