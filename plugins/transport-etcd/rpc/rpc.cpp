@@ -78,8 +78,8 @@ void Rpc::end_response(const Status& result) {
   if (head.is_grpc) {
     send_head();
     trailers.emplace_back("grpc-status", std::to_string(static_cast<int>(error.code)));
-    if (!result.is_ok()) trailers.emplace_back("grpc-message", encode_grpc_message(error.text));
-    if (result.message() != error.text) {
+    if (!result.is_ok()) {
+      trailers.emplace_back("grpc-message", encode_grpc_message(error.text));
       trailers.emplace_back("kvhost-cause", encode_grpc_message(result.message()));
     }
   } else if (status == 0) {

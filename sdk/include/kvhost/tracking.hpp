@@ -1,5 +1,6 @@
 // Tracked key spaces, for protocols that work with revisions. Such a space records facts about each
 // key (kvh_key_facts), and its expired keys cause delete events. Calls on it set Call::is_tracked.
+// Such a write completes when this node has applied it.
 //
 // Threads:   as Store.
 // Lifetime:  as Store.

@@ -14,8 +14,10 @@
 namespace kvhost::host {
 namespace {
 
-// A write with KVH_CALL_KEEP_PRECEDING. It holds the history's floor from before its submission,
-// because only its outcome says which state must be pinned.
+// A tracked write that completes when this node has applied it, so that the client's next local
+// read or watch is not older than its revision. With KVH_CALL_KEEP_PRECEDING, it holds the
+// history's floor from before its submission, because only its outcome says which state must be
+// pinned.
 class PrecededWrite final : public PendingWrite {
  public:
   PrecededWrite(StoreCore& core, const PendingFacts& facts, ByteReservation bytes,
@@ -42,7 +44,7 @@ class PrecededWrite final : public PendingWrite {
   void end() noexcept {
     const auto self = CallRef<PrecededWrite>::adopt(this);
     if (take()) {
-      if (outcome_.has_result()) detail::swallowed([&] { pin_preceding(); });
+      if (floor_ && outcome_.has_result()) detail::swallowed([&] { pin_preceding(); });
       outcome_.tell(sink_);
       finish(outcome_.status);
     }
@@ -168,9 +170,13 @@ Status start_tracked_write(StoreCore& core, const kvh_call& call, const WriteInp
   encode_write(call.space, input, *batch);
   batch->require_tracked(call.space);
   const bool keeps_preceding = (call.flags & KVH_CALL_KEEP_PRECEDING) != 0;
-  CallRef<PendingWrite> write;
+  std::unique_ptr<engine::Snapshot> floor;
   if (keeps_preceding) {
-    KVHOST_TRY_ASSIGN(auto floor, core.engine.load()->hold_floor());
+    KVHOST_TRY_ASSIGN(floor, core.engine.load()->hold_floor());
+  }
+  const bool waits = keeps_preceding || core.ordering != nullptr;
+  CallRef<PendingWrite> write;
+  if (waits) {
     write = CallRef<PendingWrite>::adopt(
         new PrecededWrite(core, facts, std::move(reservation), sink, std::move(floor)));
   } else {
@@ -178,7 +184,7 @@ Status start_tracked_write(StoreCore& core, const kvh_call& call, const WriteInp
         new PendingWrite(core, facts, std::move(reservation), sink, {}));
   }
   KVHOST_TRY(core.pending.add(*write));
-  if (keeps_preceding) core.work.enter();
+  if (waits) core.work.enter();
   write->submit(core, call, *batch);
   return {};
 }

@@ -309,3 +309,16 @@ class RaftCluster(EtcdFieldTest):
         self.assertEqual(client.Range(key=b"k", serializable=True).count, 1)
         self.assertEqual([survivor.request("GET", path, port=ETCD).status
                           for path in ("/health", "/readyz", "/livez")], [503, 503, 200])
+
+
+class LeaderFollowerCluster(EtcdFieldTest):
+    strategy = "leader-follower"
+
+    def test_a_follower_has_applied_the_writes_that_it_acknowledges(self):
+        nodes = self.cluster(3)
+        client = self.client(nodes[1])
+        wait_until(lambda: client.serves("Put", key=b"k"), "a write succeeds")
+        for _ in range(200):
+            revision = client.Put(key=b"k").header.revision
+            row, = client.Range(key=b"k", serializable=True).kvs
+            self.assertEqual(row.mod_revision, revision)
