@@ -167,6 +167,9 @@ Http2Wire::Http2Wire(MakeExchange make_exchange, uint32_t max_streams)
   if (nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&options) == 0) {
     Callbacks::install(callbacks);
     nghttp2_option_set_no_auto_window_update(options, 1);
+    // Some of etcd's clients send an :authority that is not a host name, which these checks would
+    // refuse. Nothing here relies on them: frames delimit the body, and no header is passed on.
+    nghttp2_option_set_no_http_messaging(options, 1);
     nghttp2_option_set_no_closed_streams(options, 1);
     nghttp2_option_set_stream_reset_rate_limit(options, kResetBurst, kResetsPerSecond);
     if (nghttp2_session_server_new2(&session_, callbacks, this, options) != 0) session_ = nullptr;

@@ -40,10 +40,10 @@ class Http2:
         self.state.initiate_connection()
         self.pending = []
 
-    def call(self, method, body, headers=(), ends=True):
+    def call(self, method, body, headers=(), ends=True, authority="test"):
         stream = self.state.get_next_available_stream_id()
         self.state.send_headers(stream, [
-            (":method", "POST"), (":scheme", "http"), (":authority", "test"),
+            (":method", "POST"), (":scheme", "http"), (":authority", authority),
             (":path", PATHS[method]), ("content-type", "application/grpc"), *headers])
         self.state.send_data(stream, body, end_stream=ends)
         return stream
@@ -68,9 +68,12 @@ class Http2:
         return size
 
     def status(self):
-        kinds = h2.events.ResponseReceived, h2.events.TrailersReceived
+        kinds = h2.events.ResponseReceived, h2.events.TrailersReceived, h2.events.StreamReset
         while True:
-            headers = dict(self.next(*kinds).headers)
+            if isinstance(event := self.next(*kinds), h2.events.StreamReset):
+                assert event.error_code == 0, event
+                continue
+            headers = dict(event.headers)
             if b"grpc-status" in headers:
                 return int(headers[b"grpc-status"])
 
@@ -125,6 +128,22 @@ class BadRequests(EtcdFieldTest):
             self.assertEqual(connection.status(), expected, (body, options))
         large = connection.call("Range", valid, [(f"header{n}", "x" * 1000) for n in range(40)])
         self.assertEqual(connection.next(h2.events.StreamReset).stream_id, large)
+
+    def test_headers_need_not_follow_the_grammar_of_http(self):
+        connection = Http2(self, self.serve()[0])
+        connection.state.config.validate_outbound_headers = False
+        valid = framed(field(1, b"k"))
+        # The Go client 3.5.0, which CoreDNS 1.8 contains, sends the first one.
+        for authority in ("#initially=[http://a:2379;http://b:2379]", "/run/etcd.sock", ""):
+            connection.call("Range", valid, authority=authority)
+            self.assertEqual(connection.status(), 0, authority)
+        for headers, expected in (([], 0), ([(":path", "/a\r\n\0b")], 12), ([(":path", "")], 12)):
+            stream = connection.state.get_next_available_stream_id()
+            connection.state.send_headers(stream, [
+                (":method", "POST"), (":path", PATHS["Range"]), *headers,
+                ("content-type", "application/grpc")])
+            connection.state.send_data(stream, valid, end_stream=True)
+            self.assertEqual(connection.status(), expected, headers)
 
     def test_malformed_frames_and_resets_end_only_their_connection(self):
         node, client = self.serve(max_streams=4)
