@@ -17,3 +17,13 @@ if(TARGET kvhost AND TARGET kvhost_client)
   target_link_libraries(kvhost_test_nodes
     PUBLIC kvhost_test_support kvhost::client PRIVATE Catch2::Catch2 kvhost_warnings)
 endif()
+
+# etcd's Go client. With these flags it shares the raft plugin's packages in Go's cache.
+if(TARGET transport-etcd AND TARGET replication-raft)
+  file(GLOB go_sources CONFIGURE_DEPENDS etcd_client/*.go)
+  add_custom_command(OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/etcd_client
+    DEPENDS ${go_sources} kvhost_raft_core VERBATIM
+    COMMAND ${KVHOST_GO_ENVIRONMENT} ${KVHOST_GO} build -trimpath -buildmode=pie "-ldflags=-s -w"
+      -o ${CMAKE_CURRENT_BINARY_DIR}/etcd_client ${go_sources})
+  add_custom_target(kvhost_etcd_client ALL DEPENDS ${CMAKE_CURRENT_BINARY_DIR}/etcd_client)
+endif()

@@ -1,80 +1,42 @@
 """deploy/kubernetes: a real API server accepts the manifests, and their pods form a cluster."""
 import json
 import os
-import subprocess
 from pathlib import Path
 
-from nodes import PATIENCE_S, SUBNET, FieldTest, kvctl, wait_until
+from api_server import ApiServer
+from nodes import SUBNET, FieldTest, kvctl, wait_until
 from pods import Network, Pod
-from requirements import conda_program, denied, program
-from secure import Authority
+from programs import Program
+from requirements import denied, program
 
 MANIFESTS = Path(__file__).resolve().parents[3] / "deploy/kubernetes/kvhost.yaml"
 
 
 class RaftOnKubernetes(FieldTest):  # release check
-    def serve(self, *command):
-        with open(self.folder / "servers.log", "ab") as log:
-            server = subprocess.Popen(command, stdout=log, stderr=log)
-        self.addCleanup(server.wait)
-        self.addCleanup(server.kill)
-        return server
-
-    def start_api_server(self):
-        """Returns the server's process and that of its etcd."""
-        api_server, etcd, host = conda_program("kube-apiserver"), program("etcd"), f"{SUBNET}.100"
-        authority = Authority(self.folder, "kubernetes")
-        crt, key = authority.issue("api", "api", f"IP:{host}")
-        (self.folder / "tokens").write_text("secret,admin,1,system:masters\n")
-        (self.folder / "kubeconfig").touch()
-        self.client = [conda_program("kubectl"), f"--kubeconfig={self.folder}/kubeconfig",
-                       f"--cache-dir={self.folder}/cache", f"--server=https://{host}:16443",
-                       f"--certificate-authority={authority.crt}", "--token=secret",
-                       "--namespace=shop", "--warnings-as-errors"]
-        clients, peers = f"http://{host}:12379", f"http://{host}:12380"
-        servers = [
-            self.serve(etcd, f"--data-dir={self.folder}/etcd", f"--listen-client-urls={clients}",
-                       f"--advertise-client-urls={clients}", f"--listen-peer-urls={peers}",
-                       f"--initial-advertise-peer-urls={peers}",
-                       f"--initial-cluster=default={peers}"),
-            self.serve(api_server, f"--etcd-servers={clients}", f"--bind-address={host}",
-                       f"--advertise-address={host}", "--endpoint-reconciler-type=none",
-                       "--secure-port=16443", f"--tls-cert-file={crt}",
-                       f"--tls-private-key-file={key}", f"--token-auth-file={self.folder}/tokens",
-                       f"--service-account-issuer=https://{host}:16443",
-                       f"--service-account-key-file={crt}",
-                       f"--service-account-signing-key-file={key}",
-                       "--service-cluster-ip-range=10.96.0.0/24")]
-
-        def is_ready():
-            self.assertEqual([server.poll() for server in servers], [None, None],
-                             (self.folder / "servers.log").read_text()[-2000:])
-            return self.kubectl("get", "--raw", "/readyz", check=False).returncode == 0
-        wait_until(is_ready, "the API server is ready", 4 * PATIENCE_S)
-        return servers
-
-    def kubectl(self, *arguments, check=True, text=None):
-        done = subprocess.run([*self.client, *map(str, arguments)], capture_output=True, text=True,
-                              input=text, env={}, timeout=2 * PATIENCE_S)
-        self.assertTrue(done.returncode == 0 or not check, done.stderr)
-        return done
+    def start_etcd(self):
+        clients, peers = f"http://{SUBNET}.100:12379", f"http://{SUBNET}.100:12380"
+        return clients, Program(
+            self, program("etcd"), f"--listen-client-urls={clients}",
+            f"--advertise-client-urls={clients}", f"--listen-peer-urls={peers}",
+            f"--initial-advertise-peer-urls={peers}", f"--initial-cluster=default={peers}")
 
     def apply(self):
         """Returns the stored objects by kind and name."""
-        servers = self.start_api_server()
-        self.kubectl("create", "namespace", "shop")
-        self.kubectl("label", "namespace", "shop", "pod-security.kubernetes.io/warn=restricted")
+        url, etcd = self.start_etcd()
+        api = ApiServer(self, f"--etcd-servers={url}")
+        api.kubectl("create", "namespace", "shop")
+        api.kubectl("label", "namespace", "shop", "pod-security.kubernetes.io/warn=restricted")
         kvctl("init", self.folder / "init", "--kubernetes", "shop")
         files = ("-f", self.folder / "init/secret.yaml", "-f", MANIFESTS)
-        self.kubectl("apply", "--validate=strict", *files)
+        api.kubectl("apply", "--validate=strict", *files)
         for right, wrong in (("livenessProbe", "lifenessProbe"),
                              ("runAsNonRoot: true", "runAsNonRoot: false")):
-            done = self.kubectl("apply", "--validate=strict", "--dry-run=server", "-f", "-",
-                                text=MANIFESTS.read_text().replace(right, wrong), check=False)
+            done = api.kubectl("apply", "--validate=strict", "--dry-run=server", "-f", "-",
+                               text=MANIFESTS.read_text().replace(right, wrong), check=False)
             self.assertNotEqual(done.returncode, 0, wrong)
-        items = json.loads(self.kubectl("get", *files, "--output=json").stdout)["items"]
-        for server in servers:
-            server.kill()
+        items = json.loads(api.kubectl("get", *files, "--output=json").stdout)["items"]
+        api.program.kill()
+        etcd.kill()
         return {(item["kind"], item["metadata"]["name"]): item for item in items}
 
     def test_the_stored_pods_form_a_cluster_and_survive_a_rolling_update(self):

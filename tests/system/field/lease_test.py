@@ -178,17 +178,6 @@ class Grants(SecureFieldTest):
 
 
 class Replicated(Locks):
-    def replace_leader(self, nodes, stop):
-        """Stops the leader with `stop`, and returns it when another node leads."""
-        old = self.leader(nodes)
-        others = [node for node in nodes if node is not old]
-        stop(old)
-        if self.strategy == "leader-follower":
-            wait_until(lambda: any(node.kvctl("cluster", "promote", node.id,
-                                              check=False).returncode == 0 for node in others), "a follower is promoted")
-        self.leader(others)
-        return old, others
-
     def test_leases_and_keys_expire_under_a_new_leader(self):
         nodes = self.cluster(3, HISTORY)
         follower = next(node for node in nodes if node is not self.leader(nodes))

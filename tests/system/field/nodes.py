@@ -306,6 +306,17 @@ class FieldTest(unittest.TestCase):
             return leader is node
         wait_until(transfer, f"{node.id} leads")
 
+    def replace_leader(self, nodes, stop):
+        """Stops the leader with `stop`. Returns it and the others when one of those leads."""
+        old = self.leader(nodes)
+        others = [node for node in nodes if node is not old]
+        stop(old)
+        if self.strategy == "leader-follower":
+            wait_until(lambda: any(node.kvctl("cluster", "promote", node.id, check=False)
+                                   .returncode == 0 for node in others), "a follower is promoted")
+        self.leader(others)
+        return old, others
+
     @staticmethod
     def check_replicas(nodes):
         """Waits until `kvctl cluster check` finds that the replicas are equal."""

@@ -21,6 +21,13 @@ def conda_program(name):
     raise unittest.SkipTest(f"conda-forge's {name} is not in a directory of KVHOST_PROGRAMS")
 
 
+def unpacked(path):
+    """A path of a Debian package that scripts/install-test-tools unpacks."""
+    if not (TOOLS / path).exists():
+        raise unittest.SkipTest(f"/{path} is not unpacked; {INSTALL}")
+    return TOOLS / path
+
+
 def object_store_program(name):
     """conda-forge's `weed` or `rclone`."""
     if not (path := TOOLS / "object-store/bin" / name).exists():

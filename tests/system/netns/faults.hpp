@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdlib>
 #include <map>
 #include <optional>
 #include <random>
@@ -15,6 +16,12 @@
 #include "nodes.hpp"
 
 namespace kvhost::testing {
+
+// Reads a setting of the run, such as KVHOST_NETNS_SEED.
+inline uint64_t from_environment(const char* name, uint64_t otherwise) {
+  const char* const text = std::getenv(name);
+  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
+}
 
 class Faults {
  public:

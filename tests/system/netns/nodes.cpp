@@ -19,11 +19,13 @@ std::string tail(const std::string& text) {
 
 }  // namespace
 
-Nodes::Nodes(Network& network, int count, std::string strategy, const std::string& options)
+Nodes::Nodes(Network& network, int count, std::string strategy, const std::string& options,
+             std::string sections)
     : network_(network),
       count_(count),
       strategy_(std::move(strategy)),
       options_(options),
+      sections_(std::move(sections)),
       disks_(static_cast<std::size_t>(count)) {
   for (int node = 0; node < count; ++node) {
     std::filesystem::create_directories(directory_of(node));
@@ -51,7 +53,8 @@ void Nodes::configure(int node, const std::string& more) {
       << options_ << more << "[[transport]]\nplugin = \"tcp\"\n[transport.options]\nlisten = \""
       << network_.address(node) << ":9090\"\n"
       << "[[transport]]\nplugin = \"http\"\n[transport.options]\nlisten = \""
-      << network_.address(node) << ":" << kHttpPort << "\"\n[metrics]\nplugin = \"none\"\n";
+      << network_.address(node) << ":" << kHttpPort << "\"\n[metrics]\nplugin = \"none\"\n"
+      << sections_;
 }
 
 void Nodes::start(int node) {

@@ -23,8 +23,9 @@ namespace kvhost::testing {
 
 class Nodes {
  public:
-  // `options`: lines of [replication.options].
-  Nodes(Network& network, int count, std::string strategy, const std::string& options);
+  // `options`: lines of [replication.options]. `sections`: further sections of the configuration.
+  Nodes(Network& network, int count, std::string strategy, const std::string& options,
+        std::string sections = "");
   ~Nodes() { processes_.clear(); }
   Nodes(const Nodes&) = delete;
   Nodes& operator=(const Nodes&) = delete;
@@ -76,6 +77,7 @@ class Nodes {
   const int count_;
   const std::string strategy_;
   const std::string options_;
+  const std::string sections_;
   std::vector<engine::testing::SmallDisk> disks_;
   engine::testing::TemporaryDirectory directory_;
   std::map<int, std::unique_ptr<host::testing::NodeProcess>> processes_;

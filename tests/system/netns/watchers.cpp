@@ -20,6 +20,11 @@ void Watchers::note_acknowledged(const Write& write, uint64_t version) {
   violation_ = "two writes were acknowledged with version " + std::to_string(version);
 }
 
+void Watchers::note_stretch(Stretch stretch) {
+  const std::lock_guard lock(mutex_);
+  stretches_.push_back(std::move(stretch));
+}
+
 bool Watchers::is_over(uint64_t version) const {
   return version >= last_version_ || std::chrono::steady_clock::now() > limit_.load();
 }

@@ -23,6 +23,13 @@ class Watchers {
   // A key and its value, or nothing for a delete.
   using Write = std::pair<std::string, std::optional<std::string>>;
 
+  // What one watch delivered. After COMPACTED, its watcher starts another.
+  struct Stretch {
+    uint64_t from = 0;
+    uint64_t to = 0;
+    std::map<uint64_t, Write> events;
+  };
+
   explicit Watchers(Nodes& nodes) : nodes_(nodes) {}
   ~Watchers() { join(0); }
   Watchers(const Watchers&) = delete;
@@ -31,19 +38,14 @@ class Watchers {
   void start();
   void note_attempt(const Write& write);
   void note_acknowledged(const Write& write, uint64_t version);
+  // Adds a watch of another client to the comparison.
+  void note_stretch(Stretch stretch);
   // Waits until the watchers have passed the last acknowledged write. Returns the first violation.
   std::string finish();
   std::size_t events() const;
   std::size_t watches() const { return stretches_.size(); }
 
  private:
-  // What one watch delivered. After COMPACTED, its watcher starts another.
-  struct Stretch {
-    uint64_t from = 0;
-    uint64_t to = 0;
-    std::map<uint64_t, Write> events;
-  };
-
   void run(int home);
   void follow(client::Watch& watch);
   bool is_over(uint64_t version) const;
