@@ -2,7 +2,7 @@
 // put before, and prints what it counted as one line of JSON. With -first it only finds out how long until a
 // put is accepted; with -mib it writes so much into kvhost that does not compress, and ends.
 //
-//	clusterload -target etcd-grpc|etcd-gateway|kvhost-http -endpoints HOST:PORT,… [-op put|get] [-clients 64] [-seconds 10]
+//	clusterload -target etcd-grpc|etcd-gateway|kvhost-http -endpoints HOST:PORT,… [-op put|get|txn] [-clients 64] [-seconds 10]
 package main
 
 import (
@@ -68,6 +68,9 @@ func target(name, op string, endpoints []string) operation {
 				log.Fatal(err)
 			}
 			clients = append(clients, one)
+		}
+		if op == "txn" {
+			return guardedUpdate(clients)
 		}
 		return func(ctx context.Context, client int, key string) error {
 			if op == "put" {
@@ -185,10 +188,15 @@ func main() {
 	seconds := flag.Int("seconds", 10, "")
 	first := flag.Bool("first", false, "")
 	mib := flag.Int("mib", 0, "")
+	gb := flag.Float64("gb", 0, "load this many GB through etcd's API, and report the longest pause")
 	flag.Parse()
 	endpoints := strings.Split(*list, ",")
 	if *mib > 0 {
 		fillWithNoise(endpoints[0], *mib)
+		return
+	}
+	if *gb > 0 {
+		loadLargeData(endpoints[0], *gb)
 		return
 	}
 	one := target(*name, *op, endpoints)
@@ -212,7 +220,7 @@ func main() {
 			var mine []time.Duration
 			failed := 0
 			for i := 0; time.Now().Before(end); i++ {
-				if *op == "get" {
+				if *op != "put" {
 					i %= keysOfAClient
 				}
 				ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)

@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+"""Measures the transport etcd with etcd's own clients.
+
+Run it with scripts/bench --etcd. bench/README.md describes the method.
+"""
+
+import argparse
+import contextlib
+import json
+import re
+import statistics
+import subprocess
+import tempfile
+import time
+from pathlib import Path
+
+from security_rounds import TIME_LIMIT_S, free_port, output_of
+from watch_rounds import build_load
+
+
+class Cluster:
+    """Nodes of kvhost or of etcd. The first of the endpoints is the leader's."""
+
+    def __init__(self, stack: contextlib.ExitStack, options: argparse.Namespace, server: str,
+                 size: int = 3) -> None:
+        self.folder: Path = options.work / server
+        self.folder.mkdir()
+        ports = iter(list({free_port() for _ in range(8 * size)}))
+        self.peers = {f"node{number}": f"127.0.0.1:{next(ports)}" for number in range(size)}
+        self.endpoints = [f"127.0.0.1:{next(ports)}" for _ in self.peers]
+        self.processes = []
+        for name, endpoint in zip(self.peers, self.endpoints):
+            command = (self.etcd_command(name, endpoint) if server == "etcd"
+                       else self.kvhost_command(name, endpoint, options))
+            with open(self.folder / f"{name}.log", "wb") as log:
+                process = stack.enter_context(
+                    subprocess.Popen(command, cwd=self.folder, stdout=log, stderr=log))
+            stack.callback(process.kill)
+            self.processes.append(process)
+        self.wait_until_healthy()
+        self.endpoints.sort(key=self.is_leader, reverse=True)
+
+    def etcd_command(self, name: str, endpoint: str) -> list[str]:
+        members = ",".join(f"{peer}=http://{address}" for peer, address in self.peers.items())
+        return ["etcd", f"--name={name}", f"--initial-cluster={members}", "--logger=zap",
+                "--log-level=error", f"--listen-peer-urls=http://{self.peers[name]}",
+                f"--initial-advertise-peer-urls=http://{self.peers[name]}",
+                f"--listen-client-urls=http://{endpoint}",
+                f"--advertise-client-urls=http://{endpoint}"]
+
+    def kvhost_command(self, name: str, endpoint: str, options: argparse.Namespace) -> list[str]:
+        text = (f'node = {{ id = "{name}", data_dir = "{name}" }}\nmetrics.plugin = "none"\n'
+                f'engine.memory = "{options.memory}"\nhistory.retention = "1h"\n'
+                f'[[transport]]\nplugin = "etcd"\noptions.listen = "{endpoint}"\n')
+        if len(self.peers) > 1:
+            peers = ", ".join(f'{{ id = "{peer}", address = "{address}" }}'
+                              for peer, address in self.peers.items() if peer != name)
+            text += ('[replication]\nplugin = "raft"\n[replication.options]\ncluster_id = "bench"\n'
+                     f'listen = "{self.peers[name]}"\npeers = [{peers}]\n')
+        (self.folder / f"{name}.toml").write_text(text)
+        return [f"{options.build.resolve()}/bin/kvhost", "--config", f"{name}.toml"]
+
+    def etcdctl(self, *arguments: str) -> list[str]:
+        return ["etcdctl", "--endpoints", ",".join(self.endpoints), *arguments]
+
+    def wait_until_healthy(self) -> None:
+        deadline = time.monotonic() + TIME_LIMIT_S
+        while subprocess.run(self.etcdctl("endpoint", "health"), capture_output=True).returncode:
+            if time.monotonic() > deadline or any(one.poll() for one in self.processes):
+                raise SystemExit("".join(log.read_text() for log in self.folder.glob("*.log"))
+                                 + f"{self.folder.name} did not start")
+            time.sleep(0.1)
+
+    @staticmethod
+    def is_leader(endpoint: str) -> bool:
+        status = json.loads(output_of("etcdctl", "--endpoints", endpoint, "endpoint", "status",
+                                      "--write-out=json"))[0]["Status"]
+        return bool(status["leader"] == status["header"]["member_id"])
+
+    def peak_mib(self) -> float:
+        return sum(int(Path(f"/proc/{one.pid}/status").read_text().split("VmHWM:")[1].split()[0])
+                   for one in self.processes) / 1024
+
+
+def compare_rates(stack: contextlib.ExitStack, options: argparse.Namespace) -> None:
+    build_load("clusterload", options.work)
+    ours, theirs = Cluster(stack, options, "kvhost"), Cluster(stack, options, "etcd")
+
+    def measure(cluster: Cluster, operation: str, members: int) -> dict[str, float]:
+        result: dict[str, float] = json.loads(output_of(
+            options.work / "clusterload", "-target=etcd-grpc", f"-op={operation}",
+            f"-clients={options.clients}", f"-seconds={options.seconds}",
+            "-endpoints=" + ",".join(cluster.endpoints[:members])))
+        if result["failures"]:
+            raise SystemExit(f"{operation} failed at {cluster.folder.name}: {result}")
+        return result
+
+    print("| request | sent to | kvhost, per second | etcd | ratio (lowest–highest) "
+          "| p99 in ms, kvhost/etcd |\n|---|---|--:|--:|---|--:|")
+    for operation in ("put", "txn", "get"):
+        for target, members in (("the leader", 1), ("all members", 3)):
+            runs: dict[Cluster, list[dict[str, float]]] = {ours: [], theirs: []}
+            for number in range(options.rounds):
+                for cluster in (theirs, ours) if number % 2 else (ours, theirs):
+                    runs[cluster].append(measure(cluster, operation, members))
+            ratios = [a["per_second"] / b["per_second"] for a, b in zip(*runs.values())]
+            rates, tails = ([statistics.median(run[field] for run in own) for own in runs.values()]
+                            for field in ("per_second", "p99_ms"))
+            print(f"| {operation} | {target} | {rates[0]:,.0f} | {rates[1]:,.0f} "
+                  f"| **{statistics.median(ratios):.2f}** ({min(ratios):.2f}–{max(ratios):.2f}) "
+                  f"| {tails[0]:.1f}/{tails[1]:.1f} |", flush=True)
+    print(f"\nPeak memory of three nodes: kvhost {ours.peak_mib():,.0f} MiB, "
+          f"etcd {theirs.peak_mib():,.0f} MiB")
+
+
+def check_perf(stack: contextlib.ExitStack, options: argparse.Namespace) -> None:
+    cluster = Cluster(stack, options, options.server)
+    done = subprocess.run(cluster.etcdctl("check", "perf", f"--load={options.load}"), text=True,
+                          stdout=subprocess.PIPE, timeout=3 * TIME_LIMIT_S)
+    # The output begins with a progress bar.
+    print(*re.findall(r"(?:PASS|FAIL).*", done.stdout),
+          f"Peak memory of three nodes: {cluster.peak_mib():,.0f} MiB", sep="\n")
+    raise SystemExit(done.returncode)
+
+
+def load(stack: contextlib.ExitStack, options: argparse.Namespace) -> None:
+    build_load("clusterload", options.work)
+    node = Cluster(stack, options, "kvhost", size=1)
+    result = json.loads(subprocess.check_output(
+        [options.work / "clusterload", f"-gb={options.gb}", f"-endpoints={node.endpoints[0]}"]))
+    size = output_of("du", "--summarize", "--si", node.folder).split()[0]
+    print(f"Loaded {options.gb:g} GB in {result['keys']:,} keys in {result['seconds']:.0f} s, "
+          f"with {result['retries']} retries. On disk: {size}\n"
+          f"Peak memory: {node.peak_mib():,.0f} MiB with a budget of {options.memory}\n"
+          f"Longest pause: {result['put_max_ms']} ms for a put, {result['get_max_ms']} ms for a "
+          f"get, {result['load_max_ms']} ms for a put of the load")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", type=Path)
+    commands = parser.add_subparsers(required=True)
+    rates = commands.add_parser("rates", help="puts, transactions, reads and memory beside etcd")
+    rates.add_argument("--rounds", type=int, default=5)
+    rates.add_argument("--seconds", type=int, default=2)
+    rates.add_argument("--clients", type=int, default=64)
+    perf = commands.add_parser("check-perf", help="etcdctl check perf")
+    perf.add_argument("--load", choices=("s", "m", "l", "xl"), default="s")
+    perf.add_argument("--server", choices=("kvhost", "etcd"), default="kvhost")
+    large = commands.add_parser("load", help="the memory and the pauses of a large load")
+    large.add_argument("--gb", type=float, default=20)
+    for command, run, memory in ((rates, compare_rates, "128MiB"), (perf, check_perf, "128MiB"),
+                                 (large, load, "1GiB")):
+        command.add_argument("--memory", default=memory, help="kvhost's [engine] memory")
+        command.set_defaults(run=run)
+    options = parser.parse_args()
+    with contextlib.ExitStack() as stack:
+        options.work = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.build)))
+        options.run(stack, options)
+
+
+if __name__ == "__main__":
+    main()
