@@ -50,6 +50,12 @@ foreach(page CONCEPTS WATCH LEASES HISTORY SERVICES OPERATIONS BACKUP REMOTE_BAC
   kvhost_add_page_test(docs/${page}.md)
 endforeach()
 
+if(TARGET transport-etcd)
+  kvhost_add_page_test(docs/ETCD.md)
+else()
+  kvhost_add_skipped_test("manual: docs/ETCD.md" "this build has no etcd plugin")
+endif()
+
 set(strategies leader-follower)
 if(TARGET replication-raft)
   list(APPEND strategies raft)

@@ -116,7 +116,8 @@ def make_home(home, build):
     (home / ".curlrc").write_text("silent\nshow-error\nfail-with-body\n")
     environment = {name: value for name, value in os.environ.items()
                    if not name.lower().endswith("_proxy") and name != "KVCTL_ENDPOINT"}
-    path = f"{build / 'bin'}:{os.environ['PATH']}"
+    unpacked = Path(__file__).resolve().parents[3] / "build/tools/usr/bin"
+    path = f"{build / 'bin'}:{os.environ['PATH']}:{unpacked}"
     return environment | {"HOME": str(home), "CURL_HOME": str(home), "PATH": path}
 
 
