@@ -77,7 +77,7 @@ Status verdict(const std::vector<Digest>& digests) {
     if (digest.text == first->text) continue;
     return {StatusCode::CORRUPTION,
             "the replicas differ. Compare each with a backup to find the faulty node. Stop that "
-            "node, remove it from the cluster, and add an empty node with a new id"};
+            "node, and replace it with `kvctl cluster replace`"};
   }
   if (told == digests.size()) return {};
   if (has(digests, StatusCode::FORBIDDEN) && told == 0) return digests.front().failure;

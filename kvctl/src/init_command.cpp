@@ -5,9 +5,9 @@
 #include <map>
 
 #include "command_table.hpp"
+#include "init_joiner.hpp"
 #include "init_kubernetes.hpp"
 #include "init_layout.hpp"
-#include "kvhost/read_file.hpp"
 #include "kvhost/size_text.hpp"
 #include "kvhost/tls/authority.hpp"
 #include "private_file.hpp"
@@ -19,8 +19,6 @@ namespace kvhost::kvctl {
 namespace {
 
 constexpr int kAuthorityDays = 3650;
-// Some clients reject a server certificate with a longer life.
-constexpr int kCertificateDays = 825;
 
 // The content of each file, by its path below the directory.
 using NewFiles = std::map<std::string, std::string>;
@@ -30,15 +28,12 @@ std::string replication_section(const NewNode& node, const std::vector<NewNode>&
   std::string text = "\n[replication]\nplugin = \"raft\"\n[replication.options]\ncluster_id = \"" +
                      cluster_id + "\"\nlisten = \"" + node.listen(Port::kPeer) +
                      "\"\naddress = \"" + node.address(Port::kPeer) + "\"\nadvertise = \"" +
-                     (is_secure ? "https://" : "http://") + node.address(Port::kHttp) +
-                     "\"\npeers = [\n";
-  for (const NewNode& peer : nodes) {
-    if (peer.id == node.id) continue;
-    text += "  { id = \"" + peer.id + "\", address = \"" + peer.address(Port::kPeer) + "\" },\n";
-  }
-  text +=
-      "]\n# Once the cluster has formed, enable the next line and send the node SIGHUP.\n"
-      "# bootstrap = \"existing\"\n";
+                     (is_secure ? "https://" : "http://") + node.address(Port::kHttp) + "\"" +
+                     peers_option(node, nodes);
+  text += node.is_joiner
+              ? "\nbootstrap = \"existing\"\n"
+              : "\n# Once the cluster has formed, enable the next line and send the node SIGHUP.\n"
+                "# bootstrap = \"existing\"\n";
   if (is_secure)
     text += "tls_ca = \"peer-ca.crt\"\ntls_cert = \"peer.crt\"\ntls_key = \"peer.key\"\n";
   return text;
@@ -67,7 +62,7 @@ std::string sharding_section(const NewNode& node, const Layout& layout) {
   for (const NewNode& other : layout.nodes) {
     if (node.shard != first.shard) {
       if (other.shard == first.shard) items.push_back(other.address(Port::kTcp));
-    } else if (other.shard != first.shard && (items.empty() || items.back() != other.shard)) {
+    } else if (other.shard != first.shard && std::ranges::count(items, other.shard) == 0) {
       items.push_back(other.shard);
     }
   }
@@ -138,15 +133,18 @@ Result<SharedCredentials> create_credentials(NewFiles& files, const Layout& layo
   return shared;
 }
 
-Result<SharedCredentials> read_credentials(const std::filesystem::path& directory) {
+Result<SharedCredentials> read_credentials(const std::filesystem::path& directory,
+                                           const NewNode& model) {
   SharedCredentials shared;
   for (const auto& [name, content] : {std::pair("ca.crt", &shared.ca.certificate),
                                       {"ca.key", &shared.ca.key},
                                       {"peer-ca.crt", &shared.peer_ca.certificate},
-                                      {"peer-ca.key", &shared.peer_ca.key},
-                                      {"node1/users.toml", &shared.users},
-                                      {"node1/shard.token", &shared.shard_token}}) {
-    KVHOST_TRY_ASSIGN(*content, read_file(directory / name, 16 << 20));
+                                      {"peer-ca.key", &shared.peer_ca.key}}) {
+    KVHOST_TRY_ASSIGN(*content, read_init_file(directory / name));
+  }
+  KVHOST_TRY_ASSIGN(shared.users, read_init_file(directory / model.id / "users.toml"));
+  if (!model.shard.empty()) {
+    KVHOST_TRY_ASSIGN(shared.shard_token, read_init_file(directory / model.id / "shard.token"));
   }
   return shared;
 }
@@ -224,7 +222,12 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
   }
   if (layout.is_packaged) {
     text += std::string("  sudo systemctl enable --now kvhost") +
-            (is_spread ? "    # on each machine\n" : "\n");
+            (!is_spread          ? "\n"
+             : nodes.size() == 1 ? "    # on " + nodes[0].host + "\n"
+                                 : "    # on each machine\n");
+  }
+  if (nodes[0].is_joiner) {
+    return call.print(text + joining_steps(nodes[0]), {{"nodes", std::move(list)}});
   }
   if (layout.is_replicated()) {
     text +=
@@ -272,6 +275,29 @@ Status check_is_new(const Invocation& call, const std::filesystem::path& directo
           call.arguments[0] + " exists and is not an empty directory; nothing was written"};
 }
 
+// The existing node whose settings and users new nodes get: the first whose files are still there.
+const NewNode& model_node(const std::filesystem::path& directory, const Layout& layout) {
+  const NewNode& last = layout.nodes.back();
+  const auto model = std::ranges::find_if(layout.nodes, [&](const NewNode& node) {
+    std::error_code failure;
+    return (!last.is_joiner || node.shard == last.shard) &&
+           exists(directory / node.id / "node.toml", failure);
+  });
+  return model == layout.nodes.end() ? layout.nodes.front() : *model;
+}
+
+Result<std::string> joiner_file(Invocation& call, const std::filesystem::path& directory,
+                                const Layout& layout) {
+  const NewNode& joiner = layout.nodes.back();
+  const NewNode& model = model_node(directory, layout);
+  KVHOST_TRY_ASSIGN(const std::string text, read_init_file(directory / model.id / "node.toml"));
+  if (auto adapted = adapt_node_file(text, model, joiner, layout.group_of(joiner))) return *adapted;
+  call.streams.err << "warning: the id or the addresses in " << model.id
+                   << "/node.toml were edited, so copy your roles and other settings into "
+                   << joiner.id << "/node.toml yourself\n";
+  return node_file(joiner, layout);
+}
+
 Status init_kubernetes(Invocation& call, const std::filesystem::path& directory) {
   KVHOST_TRY_ASSIGN(const Layout layout, plan_pods(call));
   KVHOST_TRY(check_is_new(call, directory));
@@ -302,15 +328,18 @@ Status run_init(Invocation& call) {
       return {StatusCode::CONFLICT,
               (directory / node.id).string() + " exists; nothing was written"};
     }
-    files[node.id + "/node.toml"] = node_file(node, layout);
+    KVHOST_TRY_ASSIGN(files[node.id + "/node.toml"], node.is_joiner
+                                                         ? joiner_file(call, directory, layout)
+                                                         : node_file(node, layout));
   }
   if (layout.is_secure) {
-    KVHOST_TRY_ASSIGN(const SharedCredentials shared, layout.existing == 0
-                                                          ? create_credentials(files, layout)
-                                                          : read_credentials(directory));
+    KVHOST_TRY_ASSIGN(const SharedCredentials shared,
+                      layout.existing == 0
+                          ? create_credentials(files, layout)
+                          : read_credentials(directory, model_node(directory, layout)));
     KVHOST_TRY(add_credentials(files, layout, shared));
   }
-  if (layout.is_sharded()) files[kLayoutFile] = layout.to_json();
+  if (layout.is_replicated()) files[kLayoutFile] = layout.to_json();
   KVHOST_TRY(write_new_files(directory, files));
   print_next_steps(call, directory, layout);
   return {};

@@ -27,8 +27,8 @@ std::vector<std::string> server_names(const NewNode& pod, const std::string& spa
 }  // namespace
 
 Result<Layout> plan_pods(Invocation& call) {
-  for (const char* const other :
-       {"nodes", "shards", "add-shard", "hosts", "base-port", "no-security", "package"}) {
+  for (const char* const other : {"nodes", "shards", "add-shard", "add-node", "shard", "hosts",
+                                  "base-port", "no-security", "package"}) {
     if (call.has(other)) {
       return call.usage(std::string("--kubernetes cannot be combined with --") + other);
     }

@@ -21,6 +21,7 @@ struct NewNode {
   std::string shard;  // empty unless the cluster is sharded
   std::string host;
   std::array<int64_t, 5> ports;
+  bool is_joiner = false;  // --add-node has added it to its group
 
   std::string address(Port port, const std::string& at) const {
     return Address{at, static_cast<uint16_t>(ports.at(static_cast<std::size_t>(port)))}.to_string();
@@ -33,8 +34,12 @@ struct NewNode {
   }
 };
 
-// A sharded cluster keeps its layout in this file, so that --add-shard can continue it.
+// A cluster keeps its layout in this file, so that --add-shard and --add-node can continue it.
 inline constexpr const char* kLayoutFile = "layout.json";
+// Some clients reject a server certificate with a longer life.
+inline constexpr int kCertificateDays = 825;
+
+Result<std::string> read_init_file(const std::filesystem::path& path);
 
 struct Layout {
   std::string cluster_id;
@@ -44,7 +49,7 @@ struct Layout {
   std::vector<NewNode> nodes;
   std::size_t existing = 0;  // so many of the nodes have their files already
 
-  // From the options, and with --add-shard also from the directory's layout file.
+  // From the options, and with --add-shard or --add-node also from the directory's layout file.
   static Result<Layout> plan(Invocation& call, const std::filesystem::path& directory);
   std::string to_json() const;
 

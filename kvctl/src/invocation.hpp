@@ -23,6 +23,8 @@ enum class Format { kText, kJson, kTable };
 
 // The reason of an error from a Redis server that asks for a password.
 inline constexpr std::string_view kRedisLoginRequired = "redis-login-required";
+// The reason of an error from a command that continues its work when it is repeated.
+inline constexpr std::string_view kCanBeContinued = "can-be-continued";
 
 class Invocation {
  public:

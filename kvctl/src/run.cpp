@@ -251,6 +251,7 @@ std::string_view remedy_for(const Status& status) {
   if (reason == kRedisLoginRequired) {
     return "Put the Redis password into the URL, or set REDISCLI_AUTH.";
   }
+  if (reason == kCanBeContinued) return "Repeat the command to continue.";
   if (reason == KVH_REASON_LOGIN_REQUIRED) return "Pass --token-file FILE, or set KVCTL_TOKEN.";
   if (reason == KVH_REASON_TLS_REQUIRED) return "Pass --cacert FILE, or set KVCTL_CACERT.";
   if (reason == KVH_REASON_CERTIFICATE_REQUIRED) return "Pass --cert FILE and --key FILE.";

@@ -27,6 +27,8 @@ std::vector<CommandSpec> security_commands() {
          "the number of nodes, or of nodes in each shard (default: 1, or one for each host)"},
         {"shards", "M", "write a sharded cluster of M raft groups"},
         {"add-shard", "", "add the files of one more shard to a DIR that --shards wrote"},
+        {"add-node", "", "add the files of one more member to a cluster's DIR"},
+        {"shard", "SHARD", "with --add-node, the shard that gets the member"},
         {"hosts", "HOST[,…]", "the name or IP address of each node's machine (default: 127.0.0.1)"},
         {"base-port", "P",
          "use the ports from P: HTTP, TCP, Redis, metrics and replication, in this order. Each "
@@ -39,6 +41,16 @@ std::vector<CommandSpec> security_commands() {
        "and "
        "prints how to start the nodes and connect. DIR must be new or empty. Without --base-port, "
        "the first node on a host uses the default ports, and each further node adds 1."},
+      {kGroup,
+       "cert renew",
+       "DIR",
+       "renew the certificates in a directory that init wrote",
+       1,
+       1,
+       {},
+       &run_cert_renew,
+       "Signs the server and peer certificates of all nodes, or of the Kubernetes Secret, for "
+       "another 825 days, and prints how to roll them out. The keys, names and authorities stay."},
       {kGroup, "user add", "NAME",
        "add a user to the cluster or to a users file, and print the user's token", 1, 1,
        add_options, &run_user_add,

@@ -24,13 +24,17 @@ std::string to_pem(Write write) {
   return {bytes, static_cast<std::size_t>(size)};
 }
 
-bool describe(X509* certificate, const std::string& name, int days) {
+bool set_serial_and_dates(X509* certificate, int days) {
   const Owned<BIGNUM> serial(BN_new());
   return serial && BN_rand(serial.get(), kSerialBits, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&
          BN_to_ASN1_INTEGER(serial.get(), X509_get_serialNumber(certificate)) != nullptr &&
-         X509_set_version(certificate, X509_VERSION_3) == 1 &&
          X509_gmtime_adj(X509_getm_notBefore(certificate), -kBackdatingSeconds) != nullptr &&
-         X509_time_adj_ex(X509_getm_notAfter(certificate), days, 0, nullptr) != nullptr &&
+         X509_time_adj_ex(X509_getm_notAfter(certificate), days, 0, nullptr) != nullptr;
+}
+
+bool describe(X509* certificate, const std::string& name, int days) {
+  return set_serial_and_dates(certificate, days) &&
+         X509_set_version(certificate, X509_VERSION_3) == 1 &&
          X509_NAME_add_entry_by_NID(X509_get_subject_name(certificate), NID_commonName,
                                     MBSTRING_UTF8,
                                     reinterpret_cast<const unsigned char*>(name.data()),
@@ -79,6 +83,38 @@ Owned<BIO> reader_of(const std::string& text) {
   return Owned<BIO>(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
+Owned<X509> next_certificate(const Owned<BIO>& reader) {
+  return Owned<X509>(PEM_read_bio_X509(reader.get(), nullptr, nullptr, nullptr));
+}
+
+struct Issuer {
+  Owned<X509> certificate;
+  Owned<EVP_PKEY> key;
+};
+
+Result<Issuer> read_issuer(const KeyPair& authority) {
+  Owned<EVP_PKEY> key(
+      PEM_read_bio_PrivateKey(reader_of(authority.key).get(), nullptr, nullptr, nullptr));
+  if (!key) {
+    return Status(StatusCode::INVALID_ARGUMENT, "cannot read the authority's key: " + take_error());
+  }
+  // While an authority is being replaced, its file holds several certificates.
+  const Owned<BIO> reader = reader_of(authority.certificate);
+  Owned<X509> found = next_certificate(reader);
+  while (found && X509_check_private_key(found.get(), key.get()) != 1) {
+    found = next_certificate(reader);
+  }
+  ERR_clear_error();
+  if (!found) {
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  "the authority's key does not match its certificate");
+  }
+  if (X509_cmp_current_time(X509_get0_notAfter(found.get())) <= 0) {
+    return Status(StatusCode::INVALID_ARGUMENT, "the authority has expired");
+  }
+  return Issuer{std::move(found), std::move(key)};
+}
+
 }  // namespace
 
 Result<KeyPair> create_authority(const std::string& name, int days) {
@@ -91,13 +127,7 @@ Result<KeyPair> create_authority(const std::string& name, int days) {
 
 Result<KeyPair> issue_certificate(const KeyPair& authority, const std::string& name,
                                   const std::vector<std::string>& hosts, int days) {
-  const Owned<X509> issuer(
-      PEM_read_bio_X509(reader_of(authority.certificate).get(), nullptr, nullptr, nullptr));
-  const Owned<EVP_PKEY> issuer_key(
-      PEM_read_bio_PrivateKey(reader_of(authority.key).get(), nullptr, nullptr, nullptr));
-  if (!issuer || !issuer_key) {
-    return Status(StatusCode::INVALID_ARGUMENT, "cannot read the authority: " + take_error());
-  }
+  KVHOST_TRY_ASSIGN(const Issuer issuer, read_issuer(authority));
   Extensions extensions = {{NID_basic_constraints, "critical,CA:FALSE"},
                            {NID_key_usage, "critical,digitalSignature"},
                            {NID_ext_key_usage, "serverAuth,clientAuth"},
@@ -108,7 +138,32 @@ Result<KeyPair> issue_certificate(const KeyPair& authority, const std::string& n
     names.append(names.empty() ? "" : ",").append(is_ip_address(host) ? "IP:" : "DNS:") += host;
   }
   if (!names.empty()) extensions.emplace_back(NID_subject_alt_name, names);
-  return create(name, days, extensions, issuer.get(), issuer_key.get());
+  return create(name, days, extensions, issuer.certificate.get(), issuer.key.get());
+}
+
+Result<std::optional<std::string>> renew_certificate(const KeyPair& authority,
+                                                     const std::string& certificate, int days) {
+  KVHOST_TRY_ASSIGN(const Issuer issuer, read_issuer(authority));
+  const Owned<BIO> reader = reader_of(certificate);
+  const Owned<X509> leaf = next_certificate(reader);
+  if (!leaf) {
+    return Status(StatusCode::INVALID_ARGUMENT, "cannot read the certificate: " + take_error());
+  }
+  if (X509_verify(leaf.get(), issuer.key.get()) != 1) {
+    ERR_clear_error();
+    return std::optional<std::string>();
+  }
+  std::string renewed;
+  if (set_serial_and_dates(leaf.get(), days) &&
+      X509_sign(leaf.get(), issuer.key.get(), EVP_sha256()) != 0) {
+    renewed = to_pem([&](BIO* out) { return PEM_write_bio_X509(out, leaf.get()); });
+  }
+  if (renewed.empty()) {
+    return Status(StatusCode::INVALID_ARGUMENT, "cannot sign the certificate: " + take_error());
+  }
+  // The rest of the file holds the chain.
+  return std::optional(renewed +
+                       certificate.substr(certificate.size() - BIO_ctrl_pending(reader.get())));
 }
 
 }  // namespace kvhost::tls

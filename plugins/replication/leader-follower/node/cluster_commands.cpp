@@ -129,6 +129,14 @@ void ClusterNode::run_here(const std::string& name, const std::string& arguments
     replica_->add_member(expect_answer(std::move(end), deadline), {target, address}, time,
                          actions_);
   } else if (name == "remove") {
+    Members fewer = replica_->members();
+    fewer.erase(node_key(target));
+    if (is_set(*parsed, "keep_quorum") &&
+        fewer.write_quorum() < replica_->members().write_quorum()) {
+      return end(Status(StatusCode::CONFLICT,
+                        "the removal would lower the write quorum; nothing was changed"),
+                 "");
+    }
     replica_->remove_member(expect_answer(std::move(end), deadline), node_key(target), time,
                             actions_);
   } else {

@@ -73,6 +73,7 @@ void ClusterNode::refresh_view() {
   view["first_index"] = replica.log().base().index + 1;
   view["log_bytes"] = replica.log().total_bytes();
   view["write_quorum"] = replica.members().write_quorum();
+  view["is_write_quorum_fixed"] = replica.members().chosen_write_quorum != 0;
   view["read_quorum"] = replica.members().read_quorum();
   view["quorum_failures"] = replica.counters().quorum_failures;
   view["leader_changes"] = replica.counters().leader_changes;

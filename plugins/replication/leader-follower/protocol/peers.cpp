@@ -118,8 +118,8 @@ Status Peers::admit(const PeerHello& hello, NodeKey leader) const {
     return {StatusCode::CONFLICT,
             "\"" + hello.id +
                 "\" has a different data directory than before: either it lost its data, or two "
-                "nodes share its id. To replace a lost node, run `kvctl cluster remove " +
-                hello.id + "`, then add an empty node with a new id"};
+                "nodes share its id. To replace a lost node, run `kvctl cluster replace " +
+                hello.id + " --address HOST:PORT`"};
   }
   if (peer != peers_.end() && peer->second.is_up && peer->second.hello.identity != hello.identity) {
     return {StatusCode::CONFLICT, "two nodes have the id \"" + hello.id + "\""};

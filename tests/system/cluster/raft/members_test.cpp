@@ -117,7 +117,7 @@ TEST_CASE("raft: a wiped node under its old id is refused") {
   INFO(refused.err);
   CHECK(refused.exit_code == 78);
   CHECK(says(refused.err, "lost or replaced"));
-  CHECK(says(refused.err, "kvctl cluster remove node3"));
+  CHECK(says(refused.err, "kvctl cluster replace node3"));
   CHECK(cluster.takes_writes("node1"));
 }
 

@@ -112,6 +112,8 @@ func (n *Node) lead_(ctx context.Context, name string, arguments []byte) (answer
 		Node    string `json:"node"`
 		Address string `json:"address"`
 		Learner bool   `json:"learner"`
+
+		KeepQuorum bool `json:"keep_quorum"`
 	}
 	if len(arguments) > 0 {
 		if err := json.Unmarshal(arguments, &a); err != nil {
@@ -128,7 +130,7 @@ func (n *Node) lead_(ctx context.Context, name string, arguments []byte) (answer
 	case "add":
 		return n.add(ctx, a.ID, a.Address, a.Learner)
 	case "remove":
-		return n.remove(ctx, a.ID)
+		return n.remove(ctx, a.ID, a.KeepQuorum)
 	default:
 		return n.transferLeader(ctx, a.ID)
 	}
@@ -139,7 +141,7 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 	_, _, exists := n.conf.members.byName(id)
 	n.mu.Unlock()
 	if exists {
-		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: %s is already a member; to replace it, remove it first", id)}
+		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: %s is already a member; to replace it, run `kvctl cluster replace`", id)}
 	}
 	if address == "" {
 		return nil, false, &Error{CodeInvalidArgument, "add: the address is missing; give the new node's replication address " +
@@ -183,7 +185,7 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 		return nil, false, &Error{CodeInternal, err.Error()}
 	}
 	change := raftpb.ConfChange{Type: raftpb.ConfChangeAddLearnerNode, NodeID: raftID, Context: context}
-	if retry, err := n.change(ctx, change); retry || err != nil {
+	if retry, err := n.change(ctx, change, false); retry || err != nil {
 		return nil, retry, err
 	}
 	n.mu.Lock()
@@ -193,7 +195,7 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 	return []byte(fmt.Sprintf(`{"id":%q,"raft_id":%q,"role":"learner"}`, id, other.RaftID)), false, nil
 }
 
-func (n *Node) remove(ctx context.Context, id string) ([]byte, bool, error) {
+func (n *Node) remove(ctx context.Context, id string, keepQuorum bool) ([]byte, bool, error) {
 	n.mu.Lock()
 	conf := n.conf
 	n.mu.Unlock()
@@ -221,7 +223,7 @@ func (n *Node) remove(ctx context.Context, id string) ([]byte, bool, error) {
 	if problem != "" {
 		return nil, false, &Error{CodeConflict, problem}
 	}
-	if retry, err := n.change(ctx, raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode, NodeID: raftID}); retry || err != nil {
+	if retry, err := n.change(ctx, raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode, NodeID: raftID}, keepQuorum); retry || err != nil {
 		return nil, retry, err
 	}
 	return []byte(fmt.Sprintf(`{"id":%q}`, id)), false, nil
@@ -289,8 +291,18 @@ func names(m membership) string {
 	return text
 }
 
-// change proposes a change of the configuration and waits until it is part of it.
-func (n *Node) change(ctx context.Context, change raftpb.ConfChange) (retry bool, err error) {
+// lowersQuorum reports whether a majority of the voters is smaller without this member.
+func lowersQuorum(voters []uint64, gone uint64) bool {
+	for _, id := range voters {
+		if id == gone {
+			return len(voters)%2 == 0
+		}
+	}
+	return false
+}
+
+// change proposes a change of the configuration and waits until it is part of it. keepQuorum applies to a removal.
+func (n *Node) change(ctx context.Context, change raftpb.ConfChange, keepQuorum bool) (retry bool, err error) {
 	done := make(chan error, 1)
 	dropped := false
 	if !n.onLoop(ctx, func(r *runningRaft) {
@@ -300,6 +312,10 @@ func (n *Node) change(ctx context.Context, change raftpb.ConfChange) (retry bool
 		}
 		if !r.mayChange() {
 			dropped = true
+			return
+		}
+		if keepQuorum && lowersQuorum(r.history.newest().conf.Voters, change.NodeID) {
+			done <- &Error{CodeConflict, "the removal would lower the write quorum; nothing was changed"}
 			return
 		}
 		change.ID = hash64(randomName())

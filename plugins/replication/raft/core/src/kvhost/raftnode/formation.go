@@ -242,8 +242,8 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 func lostData(mine *hello, known string) error {
 	return &Error{CodeConfigError, fmt.Sprintf("the data of %s was lost or replaced, including its votes and "+
 		"acknowledged writes (cluster %q knows it as member %s, but this data directory belongs to member %s). "+
-		"Replace the node: run `kvctl cluster remove %s` on a running node, start this one with a new [node] id, "+
-		"an empty data directory and bootstrap = \"existing\", then add it with `kvctl cluster add`. If a majority "+
+		"Run `kvctl cluster replace %s --address HOST:PORT` on a running node, and start this node again when "+
+		"that command waits for it. If a majority "+
 		"of the nodes has lost its data, run `kvctl cluster recover` on a remaining node instead",
 		mine.NodeID, mine.ClusterID, known, mine.RaftID, mine.NodeID)}
 }

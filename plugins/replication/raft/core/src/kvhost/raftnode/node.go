@@ -31,8 +31,8 @@ const (
 	receiveQueue        = 4096
 )
 
-const corruptLogAdvice = "If the other members have a majority, replace this node: run `kvctl cluster remove`, then " +
-	"add an empty node with a new id. Otherwise run `kvctl repair`"
+const corruptLogAdvice = "If the other members have a majority, replace this node with `kvctl cluster replace`. " +
+	"Otherwise run `kvctl repair`"
 
 // Node is one member. Made by New, set going by Start, ended by Stop.
 type Node struct {

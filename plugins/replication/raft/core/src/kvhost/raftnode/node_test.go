@@ -278,7 +278,7 @@ func TestAWipedNodeIsRefused(t *testing.T) {
 	config.DataDir = t.TempDir()
 	c.configs["node3"] = config
 	err := c.tryStart("node3")
-	if err == nil || !strings.Contains(err.Error(), "lost or replaced") || !strings.Contains(err.Error(), "cluster remove node3") {
+	if err == nil || !strings.Contains(err.Error(), "lost or replaced") || !strings.Contains(err.Error(), "cluster replace node3") {
 		t.Fatalf("a wiped node under an old id: %v", err)
 	}
 	c.put("node1", "second")

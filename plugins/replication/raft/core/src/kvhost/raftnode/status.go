@@ -26,6 +26,8 @@ type peerStatus struct {
 	Progress   string   `json:"progress,omitempty"`
 	Problem    string   `json:"problem,omitempty"`
 	IsThisNode bool     `json:"self,omitempty"`
+
+	StaysLearner bool `json:"stays_learner,omitempty"`
 }
 
 type nodeStatus struct {
@@ -159,7 +161,7 @@ func (n *Node) fillStatus(s *nodeStatus) {
 	for _, member := range n.conf.members.list() {
 		id, _ := raftIDFromText(member.RaftID)
 		p := peerStatus{ID: member.ID, RaftID: member.RaftID, Address: n.addressOf(member), Advertise: member.Advertise, Role: "voter",
-			IsThisNode: id == n.raftID}
+			IsThisNode: id == n.raftID, StaysLearner: member.StaysLearner}
 		if learners[id] {
 			p.Role = "learner"
 		}
@@ -173,6 +175,9 @@ func (n *Node) fillStatus(s *nodeStatus) {
 			p.Connected = &connected
 			if view := n.hellos[p.Address]; view != nil {
 				connected, p.Problem = view.hello != nil, view.problem
+				if connected && view.hello.RaftID != member.RaftID {
+					connected, p.Problem = false, "the node at "+p.Address+" does not have the data directory of member "+member.ID
+				}
 				if connected {
 					seconds := view.rtt.Seconds()
 					p.RoundTrip = &seconds

@@ -1,0 +1,82 @@
+#include "init_joiner.hpp"
+
+#include <sstream>
+
+namespace kvhost::kvctl {
+namespace {
+
+bool replace_first(std::string& text, const std::string& from, const std::string& to) {
+  const std::size_t at = text.find(from);
+  if (at != std::string::npos) text.replace(at, from.size(), to);
+  return at != std::string::npos || from == to;
+}
+
+// The parts of a node.toml that name the node.
+std::vector<std::string> own_settings(const NewNode& node) {
+  std::vector<std::string> parts = {
+      "\nid = \"" + node.id + "\"", "\naddress = \"" + node.address(Port::kPeer) + "\"",
+      "://" + node.address(Port::kHttp) + "\"",
+      "listen = \"" + node.address(Port::kMetrics, "127.0.0.1") + "\""};
+  for (const Port port : {Port::kHttp, Port::kTcp, Port::kResp, Port::kPeer}) {
+    parts.push_back("listen = \"" + node.listen(port) + "\"");
+  }
+  return parts;
+}
+
+std::string without_bootstrap(const std::string& text) {
+  std::istringstream lines(text);
+  std::string rest;
+  for (std::string line; std::getline(lines, line);) {
+    const std::size_t start = line.find_first_not_of("# \t");
+    const std::string setting = start == std::string::npos ? "" : line.substr(start);
+    if (!setting.starts_with("bootstrap") && !setting.starts_with("Once the cluster has formed")) {
+      rest += line + "\n";
+    }
+  }
+  return rest;
+}
+
+std::string peer_entry(const NewNode& peer) {
+  return "  { id = \"" + peer.id + "\", address = \"" + peer.address(Port::kPeer) + "\" },";
+}
+
+}  // namespace
+
+std::string peers_option(const NewNode& node, const std::vector<NewNode>& group) {
+  std::string text = "\npeers = [\n";
+  for (const NewNode& peer : group) {
+    if (peer.id != node.id) text += peer_entry(peer) + "\n";
+  }
+  return text + "]";
+}
+
+std::optional<std::string> adapt_node_file(std::string text, const NewNode& model,
+                                           const NewNode& joiner,
+                                           const std::vector<NewNode>& group) {
+  text = without_bootstrap(text);
+  const std::vector<std::string> from = own_settings(model);
+  const std::vector<std::string> to = own_settings(joiner);
+  for (std::size_t i = 0; i < from.size(); ++i) {
+    if (!replace_first(text, from[i], to[i])) return std::nullopt;
+  }
+  const std::size_t start = text.find("\npeers = [\n");
+  const std::size_t end = text.find("\n]", start);
+  if (end == std::string::npos) return std::nullopt;
+  return text.replace(start, end + 2 - start,
+                      peers_option(joiner, group) + "\nbootstrap = \"existing\"");
+}
+
+std::string joining_steps(const NewNode& joiner) {
+  const std::string address = " --address " + joiner.address(Port::kPeer);
+  const bool is_sharded = !joiner.shard.empty();
+  return "\nThen either replace a dead member with it, or add it:\n  kvctl cluster replace NODE "
+         "--with " +
+         joiner.id + address + (is_sharded ? " --shard " + joiner.shard : "") +
+         "\n  kvctl cluster add " + joiner.id + address +
+         (is_sharded ? "    # with an --endpoint of " + joiner.shard : "") + "\n\nAdd " +
+         joiner.address(Port::kTcp) +
+         " to your clients' endpoints, and this line to the other members' `peers`:\n" +
+         peer_entry(joiner);
+}
+
+}  // namespace kvhost::kvctl
