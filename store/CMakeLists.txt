@@ -1,5 +1,7 @@
 # The request-serving layer between the transports and the engine. Nothing here is installed.
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
+find_package(PkgConfig REQUIRED)
+pkg_check_modules(SODIUM REQUIRED IMPORTED_TARGET GLOBAL libsodium)
 
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS src/*.cpp)
 add_library(kvhost_store STATIC ${sources})
@@ -15,4 +17,4 @@ endif()
 target_include_directories(kvhost_store PUBLIC src)
 target_link_libraries(kvhost_store
   PUBLIC kvhost::core kvhost::sdk kvhost::support Boost::json
-  PRIVATE kvhost_findings kvhost_warnings Threads::Threads)
+  PRIVATE PkgConfig::SODIUM kvhost_findings kvhost_warnings Threads::Threads)

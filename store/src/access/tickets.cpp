@@ -1,5 +1,6 @@
 #include "access/tickets.hpp"
 
+#include <sodium/crypto_hash_sha256.h>
 #include <unistd.h>
 
 #include <array>
@@ -16,26 +17,26 @@ namespace {
 constexpr std::string_view kTicketPrefix = "kvhl_";
 constexpr std::size_t kTicketRandomBytes = 48;
 constexpr std::size_t kTicketSize = kTicketPrefix.size() + kTicketRandomBytes / 3 * 4;
-// The rest of a ticket is compared in constant time, which a key is not.
-constexpr std::size_t kTicketIdSize = 20;
 constexpr uint64_t kTicketLifetimeMs = uint64_t{24} * 3600 * 1000;
 constexpr uint8_t kTicketFormat = 1;
 
 struct TicketRecord {
-  std::string ticket;
   std::string authenticator;
   Identity identity;
 };
 
+// Only the hash is stored, so a backup holds nothing that logs in.
 std::string ticket_key(std::string_view ticket) {
-  return "/tickets/" + std::string(ticket.substr(kTicketPrefix.size(), kTicketIdSize));
+  std::array<char, crypto_hash_sha256_BYTES> hash{};
+  crypto_hash_sha256(reinterpret_cast<unsigned char*>(hash.data()),
+                     reinterpret_cast<const unsigned char*>(ticket.data()), ticket.size());
+  return "/tickets/" + encode_base64url({hash.data(), hash.size()});
 }
 
 std::string encode_ticket(const TicketRecord& record) {
   std::string bytes;
   ByteWriter out(bytes);
   out.u8(kTicketFormat);
-  out.counted32(record.ticket);
   out.counted32(record.authenticator);
   out.counted32(record.identity.user);
   out.counted32(record.identity.stamp);
@@ -48,7 +49,7 @@ std::string encode_ticket(const TicketRecord& record) {
 Result<TicketRecord> decode_ticket(std::string_view bytes) {
   ByteReader in(bytes);
   if (in.u8("format") != kTicketFormat) in.refuse("format", "it is unknown");
-  TicketRecord record{in.text("ticket"), in.text("authenticator"), {}};
+  TicketRecord record{in.text("authenticator"), {}};
   record.identity.user = in.text("user");
   record.identity.stamp = in.text("stamp");
   record.identity.expires_at_ms = in.u64("expiry");
@@ -68,7 +69,7 @@ Status issue(StepCall& first, kvh_bytes_sink sink) {
       std::string(kTicketPrefix) + encode_base64url({random.data(), random.size()});
   engine::WriteBatch batch;
   batch.put(KVH_SERVICE_SPACE, ticket_key(ticket),
-            encode_ticket({ticket, principal->authenticator, principal->identity}),
+            encode_ticket({principal->authenticator, principal->identity}),
             {engine::Expiry::Kind::kAfter, kTicketLifetimeMs});
   return first.after_write(batch, [ticket, sink](StepCall& step, const WriteOutcome& outcome) {
     return step.complete([&] {
@@ -93,8 +94,7 @@ Status redeem(StepCall& first, const std::string& ticket, bool is_current) {
     }
     return lane.complete([&]() -> Status {
       const uint64_t session = lane.call().session;
-      if (equal_secrets(record.ticket, ticket) &&
-          logins.resume(session, record.authenticator, record.identity)) {
+      if (found.found() && logins.resume(session, record.authenticator, record.identity)) {
         return {};
       }
       Status refusal = Status(StatusCode::UNAUTHENTICATED,

@@ -55,6 +55,10 @@ class Grants(EtcdFieldTest, TlsFieldTest):
         self.assert_fails(*INVALID_TOKEN, stream.next)
         self.assert_fails(*INVALID_TOKEN, alice.Range, key=b"orders/1")
         self.assertNotIn(ticket, node.log() + node.audit_file.read_text())
+        node.kill()
+        stored = b"".join(path.read_bytes() for path in node.data.rglob("*") if path.is_file())
+        self.assertIn(b"/tickets/", stored)
+        self.assertNotIn(ticket[5:25].encode(), stored)
 
 
 class RaftPassword(EtcdFieldTest, TlsFieldTest):
