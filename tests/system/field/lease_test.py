@@ -241,3 +241,16 @@ class RaftShards(ShardedFieldTest):
         for command in (["lease", "grant", "10s"], ["track"], ["put", "k", "v", "--lease", "1"]):
             self.assertIn("a sharded node does not support",
                           self.nodes[0].kvctl(*command, check=False).stderr)
+
+    def test_a_group_becomes_a_shard_only_when_its_tracking_and_leases_have_ended(self):
+        node, = self.start(self.new_group())
+        node.kvctl("track")
+        node.kvctl("put", "leased", "v", "--lease", grant(node, "8s"))
+        node.put("kept")
+        node.stop()
+        self.make_shard([node])[0].start()
+        wait_until(lambda: "kvctl track --off" in node.log(), "the service names the remedy")
+        self.assertEqual(self.slots(), {})
+        node.kvctl("track", "--off")
+        wait_until(self.slots, "the shard exists")
+        self.assertEqual(list(self.contents()), ["kept"])
