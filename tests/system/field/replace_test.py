@@ -198,6 +198,16 @@ class Raft(Replace, FieldTest):
 class LeaderFollower(Replace, FieldTest):
     strategy = "leader-follower"
 
+    def test_the_old_member_may_return_with_its_data(self):
+        # etcd 1488. The node still has its promises, so it can join again.
+        leader, (_, lost) = self.running(3)
+        self.lose(lost, leader)
+        self.interrupt_when(leader, lost, lost,
+                            lambda: peers(leader).get(lost.id, {}).get("state") == "joining")
+        leader.put("during")
+        self.assertEqual(lost.start().wait_ready().get("during"), "v")
+        self.check_replicas(self.nodes)
+
 
 class InitFieldTest(FieldTest):
     """Runs the nodes of a directory that `kvctl init` wrote."""
