@@ -64,7 +64,8 @@ class Standalone(StoredFieldTest):
         self.assertEqual(self.root(node, "export", "-").stdout, "")
         # A stored root can remove itself.
         boss = self.add(node, "boss", "--role", "root")
-        self.assertEqual(self.run_as(boss, node, "user", "remove", "boss", "--stored").stdout, "OK\n")
+        removal = self.run_as(boss, node, "user", "remove", "boss", "--stored")
+        self.assertEqual(removal.stdout, "OK\n")
 
     def test_users_travel_with_a_backup_and_follow_the_option(self):
         node = self.secure_node(STORED)
