@@ -222,9 +222,15 @@ Result<boost::json::value> Invocation::run_on_node(std::string_view name,
   KVHOST_TRY_ASSIGN(auto* const node, client());
   client::CallOptions slow;
   slow.timeout = has("timeout") ? timeout : std::chrono::minutes(10);
-  KVHOST_TRY_ASSIGN(const auto text, node->command(name, boost::json::serialize(members), slow));
+  const auto text = node->command(name, boost::json::serialize(members), slow);
+  if (!text) {
+    const bool is_too_old =
+        text.error().code() == StatusCode::UNKNOWN_ROUTE && (name == "users" || name == "track");
+    return is_too_old ? text.error().with_context("upgrade the node to kvhost 0.3.0")
+                      : text.error();
+  }
   boost::system::error_code failure;
-  boost::json::value answer = boost::json::parse(text, failure);
+  boost::json::value answer = boost::json::parse(*text, failure);
   if (failure || !answer.is_object()) answer = boost::json::object();
   return answer;
 }
