@@ -245,7 +245,7 @@ class RaftShards(ShardedFieldTest):
     def test_a_group_becomes_a_shard_only_when_its_tracking_and_leases_have_ended(self):
         node, = self.start(self.new_group())
         node.kvctl("track")
-        node.kvctl("put", "leased", "v", "--lease", grant(node, "8s"))
+        node.kvctl("put", "leased", "v", "--lease", grant(node, 8))
         node.put("kept")
         node.stop()
         self.make_shard([node])[0].start()
