@@ -11,6 +11,7 @@
 #include <system_error>
 
 #include "kvhost/client/lock.hpp"
+#include "kvhost/listen.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -107,6 +108,12 @@ Result<pid_t> start_command(const Invocation& call, const client::Lock& lock,
   return error == 0 ? Result<pid_t>(child) : cannot_run(words[0], error);
 }
 
+// A stopped process would leave the signal pending.
+void deliver(pid_t target, int signal) {
+  ::kill(target, signal);
+  ::kill(target, SIGCONT);
+}
+
 // Returns the command's exit code.
 Result<int> supervise(pid_t child, bool has_own_group, const client::KeptLease& lease,
                       const HeldSignals& signals) {
@@ -115,13 +122,15 @@ Result<int> supervise(pid_t child, bool has_own_group, const client::KeptLease& 
   int state = 0;
   while (::waitpid(child, &state, WNOHANG) == 0) {
     const siginfo_t signal = signals.take(std::chrono::milliseconds(20));
-    // The terminal has sent its signal to the whole process group already.
-    const bool has_reached_child = !has_own_group && signal.si_code == SI_KERNEL;
-    if (signal.si_signo != 0 && !has_reached_child) ::kill(target, signal.si_signo);
+    // A terminal sends its signals to the whole process group, but a hangup only to the leader of
+    // its session.
+    const bool has_reached_child =
+        !has_own_group && signal.si_code == SI_KERNEL && signal.si_signo != SIGHUP;
+    if (signal.si_signo != 0 && !has_reached_child) deliver(target, signal.si_signo);
     const std::chrono::milliseconds left = lease.guaranteed_time();
     if (left < lease.ttl() / 5 && !loss) {
       loss = lease.last_failure();
-      ::kill(target, SIGTERM);
+      deliver(target, SIGTERM);
     }
     if (left.count() == 0) ::kill(target, SIGKILL);
   }
@@ -157,7 +166,9 @@ Status run_lock(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto lock, client::Lock::acquire(*client, call.arguments[0], options));
   if (options.is_cancelled())
     return {StatusCode::CANCELLED, "interrupted; the command did not run"};
-  const bool has_own_group = !call.streams.in_is_terminal;
+  // Job control follows the controlling terminal, whatever stdin is.
+  const bool has_own_group =
+      !ScopedFd(::open("/dev/tty", O_RDONLY | O_NOCTTY | O_NONBLOCK | O_CLOEXEC)).is_open();
   KVHOST_TRY_ASSIGN(const pid_t child, start_command(call, *lock, signals, has_own_group));
   KVHOST_TRY_ASSIGN(call.special_exit, supervise(child, has_own_group, lock->lease(), signals));
   if (const Status released = lock->release(); !released) {
