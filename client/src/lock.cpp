@@ -1,8 +1,8 @@
 #include "kvhost/client/lock.hpp"
 
-#include <algorithm>
 #include <array>
 #include <charconv>
+#include <set>
 #include <utility>
 
 namespace kvhost::client {
@@ -83,10 +83,14 @@ class Lock::Queue {
       KVHOST_TRY_ASSIGN(const std::vector<Entry> rows, cursor.next());
       has_more = !rows.empty();
       for (const Entry& row : rows) {
-        // Such a key belongs to a lock with a longer name.
-        if (row.key.find('/', prefix_.size()) != std::string::npos) continue;
+        // Such a key is ordinary data, or belongs to a lock with a longer name.
+        if (row.key.find_first_not_of("-0123456789abcdef", prefix_.size()) != std::string::npos) {
+          continue;
+        }
         has_own_key = has_own_key || row.version == lock_.version_;
-        if (row.version < lock_.version_ && row.version > nearest.version) nearest = row;
+        if (row.version >= lock_.version_ && !earlier_keys_.contains(row.key)) continue;
+        earlier_keys_.insert(row.key);
+        if (row.version > nearest.version) nearest = row;
       }
     }
     predecessor_ = nearest.key;
@@ -98,11 +102,14 @@ class Lock::Queue {
     if (awaits_predecessor && !watch_) {
       WatchOptions how;
       how.space = options_.space;
+      if (std::exchange(is_first_watch_, false)) how.from = lock_.version_;
+      if (!how.from) earlier_keys_.clear();
       // The queue must be read once more, because a change may precede the watch.
       if (auto opened = lock_.client_.watch(Range::with_prefix(prefix_), how)) {
         watch_.emplace(std::move(*opened));
         return {};
       }
+      earlier_keys_.clear();
     }
     const auto until = LockClock::now() + kLockRescan;
     do {
@@ -119,10 +126,19 @@ class Lock::Queue {
       return true;
     }
     const Result<std::vector<Event>> events = watch_->next(kLockPoll);
-    if (!events) watch_.reset();
-    return events && std::ranges::any_of(*events, [this](const Event& event) {
-             return event.type == EventType::kDeleteRange || event.key == predecessor_;
-           });
+    if (!events) {
+      watch_.reset();
+      earlier_keys_.clear();
+      return false;
+    }
+    bool is_relevant = false;
+    for (const Event& event : *events) {
+      if (event.type == EventType::kDeleteRange) earlier_keys_.clear();
+      if (event.type == EventType::kDelete) earlier_keys_.erase(event.key);
+      is_relevant =
+          is_relevant || event.type == EventType::kDeleteRange || event.key == predecessor_;
+    }
+    return is_relevant;
   }
 
   Lock& lock_;
@@ -132,6 +148,9 @@ class Lock::Queue {
   const LockClock::time_point started_ = LockClock::now();
   std::optional<std::string> predecessor_;  // none: not read yet; empty: this contender is first
   std::optional<Watch> watch_;
+  // An etcd client may write its key again, and keeps its place until the watch shows the deletion.
+  std::set<std::string> earlier_keys_;
+  bool is_first_watch_ = true;
 };
 
 Lock::Lock(Client& client, std::unique_ptr<KeptLease> lease, std::string key)
