@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
@@ -15,12 +16,21 @@ namespace {
 constexpr std::chrono::milliseconds kKeeperPause{200};
 // With many leases, the scans take at most this share of a core.
 constexpr int kPausePerScan = 20;
-// A thread that wakes this much too late has been suspended.
+// A round that ends this much too late has been suspended, or its writes have stalled.
 constexpr std::chrono::seconds kSuspension{1};
+constexpr std::chrono::milliseconds kSlowWrite{500};
+// A busy machine may stretch a scan by this factor.
+constexpr int kScanStretch = 5;
 constexpr std::size_t kClosesPerRound = 1'000;
 // The cleanups of one round stop growing at this size.
 constexpr std::size_t kCleanupBytesPerRound = 1 << 20;
 constexpr std::size_t kExpiryBatchBytes = 64 << 10;
+
+std::chrono::nanoseconds thread_cpu_time() {
+  timespec used{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
+}
 
 }  // namespace
 
@@ -40,16 +50,17 @@ void ExpiryKeeper::stop() {
 void ExpiryKeeper::run() {
   ::pthread_setname_np(::pthread_self(), "kvhost-expiry");
   while (true) {
+    const auto began = std::chrono::steady_clock::now();
     bool has_more = false;
     detail::swallowed([&] { has_more = run_round(monotonic_ns() / 1'000'000); });
-    const std::chrono::nanoseconds pause =
+    const auto pause = std::min<std::chrono::nanoseconds>(
         has_more ? scan_time_
-                 : std::max<std::chrono::nanoseconds>(kKeeperPause, kPausePerScan * scan_time_);
-    const auto until =
-        std::chrono::steady_clock::now() + std::min<std::chrono::nanoseconds>(pause, kSuspension);
+                 : std::max<std::chrono::nanoseconds>(kKeeperPause, kPausePerScan * scan_time_),
+        kSuspension);
     std::unique_lock lock(mutex_);
-    if (changed_.wait_until(lock, until, [this] { return is_stopping_; })) return;
-    if (std::chrono::steady_clock::now() > until + kSuspension) must_restart_ = true;
+    if (changed_.wait_for(lock, pause, [this] { return is_stopping_; })) return;
+    const auto planned = began + kScanStretch * scan_time_ + pause;
+    if (std::chrono::steady_clock::now() > planned + kSuspension) must_restart_ = true;
   }
 }
 
@@ -71,7 +82,7 @@ bool ExpiryKeeper::run_round(uint64_t monotonic_ms) {
   scan_time_ = {};
   if (!observe(now_ms, monotonic_ms)) core_.counters->leases = 0;
   if (!leader_.empty() || version == idle_version_) return false;
-  const auto started = std::chrono::steady_clock::now();
+  const auto started = thread_cpu_time();
   Work work;
   // A corrupt table must not keep the rest from expiring. Client requests report the cause.
   bool is_complete = collect_leases(engine, now_ms, work).is_ok();
@@ -79,10 +90,10 @@ bool ExpiryKeeper::run_round(uint64_t monotonic_ms) {
     if (engine.tracked_from(space) == 0) continue;
     is_complete = collect_expired(engine, space, now_ms, work).is_ok() && is_complete;
   }
-  scan_time_ = std::chrono::steady_clock::now() - started;
+  scan_time_ = thread_cpu_time() - started;
   idle_version_ = work.is_idle && is_complete ? version : UINT64_MAX;
   if (work.batches.empty()) return false;
-  must_restart_ = !submit(work);
+  must_restart_ = (work.closes != 0 && !can_write_promptly()) || !submit(work);
   return !must_restart_;
 }
 
@@ -129,6 +140,14 @@ Status ExpiryKeeper::collect_expired(engine::Engine& engine, uint32_t space, uin
   if (rows->valid() || !batch.empty()) work.is_idle = false;
   if (!batch.empty()) work.batches.push_back(std::move(batch));
   return {};
+}
+
+// A close that waited in the log through an outage would end a lease that nobody could renew.
+bool ExpiryKeeper::can_write_promptly() {
+  const auto started = std::chrono::steady_clock::now();
+  Work probe;
+  probe.batches.push_back(renew_batch(0));  // no lease has this id
+  return submit(probe) && std::chrono::steady_clock::now() - started < kSlowWrite;
 }
 
 bool ExpiryKeeper::submit(const Work& work) {

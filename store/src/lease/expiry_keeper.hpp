@@ -4,7 +4,8 @@
 // 2. Each of its writes names the version that it has read, so a deposed leader cannot end a lease
 //    that has been renewed, or delete a key that has been written again.
 // 3. All leases get their whole TTL again after anything that may have kept clients from renewing
-//    them or has moved the clock: a new leader, a pause, a failed write, or a leap of the time.
+//    them or has moved the clock: a new leader, a pause, a slow or failed write, or a leap of
+//    the time.
 //
 // Threads:   start() and stop() on the control thread; the rest on any.
 // Lifetime:  borrows the core until stop().
@@ -58,6 +59,7 @@ class ExpiryKeeper {
   Status collect_leases(engine::Engine& engine, uint64_t now_ms, Work& work);
   static Status collect_expired(engine::Engine& engine, uint32_t space, uint64_t now_ms,
                                 Work& work);
+  bool can_write_promptly();
   // Returns whether all batches have been evaluated.
   bool submit(const Work& work);
 
