@@ -30,8 +30,8 @@ uint32_t read_item_count(ByteReader& reader, const char* field, uint64_t element
 
 Moment read_moment(ByteReader& reader, Opcode opcode) {
   if (opcode != Opcode::kRead && opcode != Opcode::kScan && opcode != Opcode::kCursorOpen &&
-      opcode != Opcode::kCount && opcode != Opcode::kResolve) {
-    reader.refuse("moment", "applies only to read, scan, cursor open, count and resolve");
+      opcode != Opcode::kCount && opcode != Opcode::kResolve && opcode != Opcode::kLease) {
+    reader.refuse("moment", "applies only to read, scan, cursor open, count, resolve and lease");
   }
   const uint8_t kind = reader.u8("moment kind");
   if (kind > 1) reader.refuse("moment kind", "must be 0 or 1");

@@ -2,6 +2,7 @@
 #include <array>
 
 #include "command_table.hpp"
+#include "history/earlier_leases.hpp"
 #include "history/interval.hpp"
 #include "history/later_removals.hpp"
 #include "history/undo_writer.hpp"
@@ -153,6 +154,9 @@ Result<std::vector<StateReader>> open_states(const Interval& interval, client::R
 Status compare_states(std::vector<StateReader>& states, const Interval& interval,
                       const client::Range& range, UndoWriter* writer, UndoReport& report) {
   LaterRemovals later_removals(interval, range);
+  client::CallOptions slow;
+  slow.timeout = kUndoTimeout;
+  KVHOST_TRY_ASSIGN(EarlierLeases leases, EarlierLeases::load(interval, range, slow));
   for (std::string key;;) {
     const std::string* lowest = nullptr;
     for (StateReader& state : states) {
@@ -169,7 +173,10 @@ Status compare_states(std::vector<StateReader>& states, const Interval& interval
                                entry->expires_at_ms <= interval.present.now_ms;
       return has_expired ? nullptr : entry;
     };
-    client::Entry* const before = take_alive(states[0]);
+    KVHOST_TRY_ASSIGN(const EarlierLeases::Lease lease, leases.lease_of(key));
+    client::Entry* before = take_alive(states[0]);
+    // A released lock must not come back.
+    if (lease.has_ended) before = nullptr;
     const client::Entry* const after = take_alive(states[1]);
     const client::Entry* const now = take_alive(states[2]);
     UndoAction action = choose_action(before, after, now, interval.since);
@@ -185,6 +192,7 @@ Status compare_states(std::vector<StateReader>& states, const Interval& interval
     if (before != nullptr) {
       change.value = std::move(before->value);
       change.expires_at_ms = before->expires_at_ms;
+      change.lease = lease.id;
     }
     KVHOST_TRY(writer->add(std::move(change)));
   }

@@ -41,8 +41,13 @@ void UndoWriter::send(Changes changes) {
   for (const UndoChange& change : changes) {
     change.current_version == 0 ? batch.puts.require_absent(change.key)
                                 : batch.puts.require_version(change.key, change.current_version);
-    change.value ? batch.puts.put_until(change.key, *change.value, change.expires_at_ms)
-                 : batch.puts.erase(change.key);
+    if (!change.value) {
+      batch.puts.erase(change.key);
+    } else if (change.lease != 0) {
+      batch.puts.put_leased(change.key, *change.value, change.lease);
+    } else {
+      batch.puts.put_until(change.key, *change.value, change.expires_at_ms);
+    }
   }
   std::string place = "at the key \"" + printable(changes.front().key) + '"';
   batch.on_result = [this, sent = std::move(changes)](const client::WriteResult& result) mutable {

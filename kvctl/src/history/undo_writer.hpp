@@ -21,6 +21,7 @@ struct UndoChange {
   std::optional<std::string> value;  // none: delete the key
   uint64_t expires_at_ms = 0;
   uint64_t current_version = 0;  // the condition; 0 if the key is absent
+  int64_t lease = 0;
 };
 
 class UndoWriter {

@@ -63,7 +63,7 @@ void answer_for_path(const ExchangePtr& exchange, LeaseAction action) {
 Result<LeaseRequest> read_grant(std::string_view body) {
   KVHOST_TRY_ASSIGN(const JsonBody json, JsonBody::parse(body.empty() ? "{}" : body));
   KVHOST_TRY(JsonBody::check_members(json.root(), "", {"ttl", "id"}));
-  KVHOST_TRY_ASSIGN(const uint64_t ttl_ms, JsonBody::ttl_ms(json.root(), ""));
+  const uint64_t ttl_ms = JsonBody::ttl_ms(json.root(), "").value_or(0);
   KVHOST_TRY_ASSIGN(const auto id, JsonBody::integer(json.root(), "", "id"));
   if (ttl_ms != 0) return LeaseRequest{LeaseAction::kGrant, id.value_or(0), ttl_ms};
   return Status(StatusCode::INVALID_ARGUMENT,

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
@@ -9,6 +11,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/size_text.hpp"
 #include "lease/lease_records.hpp"
+#include "request/past_state.hpp"
 #include "request/step_call.hpp"
 #include "request/tracked_calls.hpp"
 
@@ -19,6 +22,7 @@ namespace {
 struct LeaseTask {
   kvh_lease_request request;
   kvh_lease_sink sink;
+  std::optional<Moment> at;
 };
 
 // JSON readers keep integers below 2^53 exact.
@@ -84,9 +88,13 @@ Status grant_lease(StepCall& first, LeaseTask task) {
   return first.after_write(grant_batch(task.request.id, task.request.ttl_ms), answer);
 }
 
-Status renew_lease(StepCall& first, const LeaseTask& task) {
-  const auto answer = [task](StepCall& step) -> Status {
+// A renewal counts from its proposal, but etcd's clients count from the reply. A slow one is
+// therefore repeated once.
+Status renew_lease(StepCall& first, const LeaseTask& task, bool is_repeated = false) {
+  const auto answer = [task, is_repeated, started_ns = monotonic_ns()](StepCall& step) -> Status {
     KVHOST_TRY_ASSIGN(const LeaseState lease, find_lease(step.engine(), task.request.id));
+    const bool is_slow = (monotonic_ns() - started_ns) / 1'000'000 > lease.ttl_ms / 4;
+    if (is_slow && !is_repeated) return renew_lease(step, task, true);
     return deliver_lease(step, task, lease.ttl_ms, lease.ttl_ms);
   };
   return first.after_write(renew_batch(task.request.id),
@@ -154,7 +162,34 @@ Status describe_lease(StepCall& lane, const LeaseTask& task) {
   return deliver_leases(lane, task, {&lease, 1});
 }
 
+// An undo needs this, so that it does not bring back the keys of a lease that has ended.
+Status list_past_leases(StepCall& lane, const LeaseTask& task, Moment at) {
+  StoreCore& core = lane.core();
+  KVHOST_TRY_ASSIGN(const auto principal, core.authorizer.principal(lane.call().session));
+  KVHOST_TRY_ASSIGN(const auto state, pin_past(lane.engine(), core.router, at, 0, false));
+  std::deque<std::string> names;
+  std::map<int64_t, std::vector<kvh_lease_key>> keys;
+  uint64_t bytes = 0;
+  KVHOST_TRY(visit_all_members(lane.engine(), *state, [&](int64_t id, engine::Member member) {
+    if (principal && !principal->permissions.readable(member.space).contains(member.key)) {
+      return Status();
+    }
+    keys[id].push_back({member.space, 0, detail::to_bytes(names.emplace_back(member.key))});
+    bytes += member.key.size() + sizeof(std::string) + sizeof(kvh_lease_key);
+    if (bytes <= core.settings.max_answer_bytes) return Status();
+    return Status(StatusCode::TOO_LARGE, "the keys that had leases exceed " +
+                                             exact_size_text(core.settings.max_answer_bytes));
+  }));
+  std::vector<kvh_lease> leases;
+  leases.reserve(keys.size());
+  for (const auto& [id, own] : keys) {
+    leases.push_back({sizeof(kvh_lease), 0, id, 0, 0, own.data(), own.size()});
+  }
+  return deliver_leases(lane, task, leases);
+}
+
 Status list_leases(StepCall& lane, const LeaseTask& task) {
+  if (task.at) return list_past_leases(lane, task, *task.at);
   std::vector<kvh_lease> leases;
   KVHOST_TRY(visit_leases(lane.engine(), [&](const LeaseState& lease) {
     if (lease.is_open) leases.push_back(lease_to_abi(lane, lease));
@@ -184,11 +219,16 @@ int32_t start_lease_call(StoreCore& core, const kvh_call* call, const kvh_lease_
     KVHOST_TRY(check_call(call));
     own = *call;
     own.flags = 0;
+    own.snapshot = 0;
     KVHOST_TRY(core.admit(&own, time));
     KVHOST_TRY(check_lease_request(request, sink));
     // A stale state would hide keys from the check of the caller's grants.
     if (request->action == KVH_LEASE_REVOKE) own.read_level = KVH_READ_DEFAULT;
-    const uint32_t rights = request->action == KVH_LEASE_LIST ? KVH_RIGHT_MONITOR : 0;
+    const bool is_list = request->action == KVH_LEASE_LIST;
+    if (moment_of(*call) && !is_list) {
+      return {StatusCode::INVALID_ARGUMENT, "of the calls on leases, only a list takes a moment"};
+    }
+    const uint32_t rights = is_list && !moment_of(*call) ? KVH_RIGHT_MONITOR : 0;
     KVHOST_TRY(core.authorizer.check_rights(call->session, rights, "lease"));
     return check_unsharded(core, "leases");
   };
@@ -196,7 +236,7 @@ int32_t start_lease_call(StoreCore& core, const kvh_call* call, const kvh_lease_
     return core.answer(RequestKind::kLease, time, status, error);
   }
   return StepCall::start(core, RequestKind::kLease, own, time, done, error, [&](StepCall& first) {
-    return run_lease_task(first, {*request, sink});
+    return run_lease_task(first, {*request, sink, moment_of(*call)});
   });
 }
 

@@ -29,12 +29,27 @@ LeaseState state_of(std::string_view key, std::string_view value, uint64_t versi
   return lease;
 }
 
-Result<std::unique_ptr<engine::Iterator>> first_member(engine::Engine& engine, int64_t id,
+Result<std::unique_ptr<engine::Iterator>> first_member(engine::Engine& engine,
+                                                       const std::string& prefix,
                                                        const engine::Snapshot* state) {
-  const std::string prefix = lease_key(LeaseRecord::kMember, id);
   KVHOST_TRY_ASSIGN(auto rows, engine.iterator({state}, {kLeaseSpace, prefix, prefix_end(prefix)}));
   rows->seek_to_first();
   return rows;
+}
+
+// A record outlasts the key's membership, which ends when the key is written again.
+Status visit_members_under(engine::Engine& engine, const engine::Snapshot& state,
+                           const std::string& prefix,
+                           const std::function<Status(int64_t, engine::Member)>& visit) {
+  KVHOST_TRY_ASSIGN(const auto rows, first_member(engine, prefix, &state));
+  for (; rows->valid(); rows->next()) {
+    const engine::Member member = engine::member_of(rows->key());
+    KVHOST_TRY_ASSIGN(const auto record, engine.get({&state}, member.space, member.key));
+    if (record.found() && record.version == engine::version_in(rows->value())) {
+      KVHOST_TRY(visit(engine::lease_of(rows->key()), member));
+    }
+  }
+  return rows->status();
 }
 
 }  // namespace
@@ -83,7 +98,8 @@ Result<Cleanup> next_cleanup(engine::Engine& engine, int64_t id, uint64_t closed
   Cleanup next;
   engine::WriteBatch& batch = next.batch;
   batch.require_version(kLeaseSpace, closed, closed_version);
-  KVHOST_TRY_ASSIGN(const auto rows, first_member(engine, id, nullptr));
+  KVHOST_TRY_ASSIGN(const auto rows,
+                    first_member(engine, lease_key(LeaseRecord::kMember, id), nullptr));
   for (; rows->valid() && batch.op_count() < 2 * kKeysPerCleanup &&
          batch.bytes().size() < kBytesPerCleanup;
        rows->next()) {
@@ -119,16 +135,13 @@ Status visit_leases(engine::Engine& engine, const std::function<void(const Lease
 
 Status visit_members(engine::Engine& engine, int64_t id,
                      const std::function<Status(engine::Member)>& visit) {
-  const std::unique_ptr<engine::Snapshot> state = engine.snapshot();
-  KVHOST_TRY_ASSIGN(const auto rows, first_member(engine, id, state.get()));
-  for (; rows->valid(); rows->next()) {
-    const engine::Member member = engine::member_of(rows->key());
-    KVHOST_TRY_ASSIGN(const auto record, engine.get({state.get()}, member.space, member.key));
-    if (record.found() && record.version == engine::version_in(rows->value())) {
-      KVHOST_TRY(visit(member));
-    }
-  }
-  return rows->status();
+  return visit_members_under(engine, *engine.snapshot(), lease_key(LeaseRecord::kMember, id),
+                             [&](int64_t /*lease*/, engine::Member one) { return visit(one); });
+}
+
+Status visit_all_members(engine::Engine& engine, const engine::Snapshot& state,
+                         const std::function<Status(int64_t, engine::Member)>& visit) {
+  return visit_members_under(engine, state, {static_cast<char>(LeaseRecord::kMember)}, visit);
 }
 
 }  // namespace kvhost::host

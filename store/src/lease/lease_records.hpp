@@ -50,5 +50,8 @@ Status visit_leases(engine::Engine& engine, const std::function<void(const Lease
 // The keys that belong to the lease, until `visit` fails.
 Status visit_members(engine::Engine& engine, int64_t id,
                      const std::function<Status(engine::Member)>& visit);
+// The same for all leases in an earlier state, in the order of the leases.
+Status visit_all_members(engine::Engine& engine, const engine::Snapshot& state,
+                         const std::function<Status(int64_t lease, engine::Member)>& visit);
 
 }  // namespace kvhost::host

@@ -1,6 +1,7 @@
 """Leases, `kvctl lock` and tracked spaces on real nodes."""
 import contextlib
 import json
+import os
 import signal
 import subprocess
 import time
@@ -18,20 +19,22 @@ def grant(node, ttl):
 
 
 class Locks:
-    def lock(self, nodes, script, *options):
+    def lock(self, nodes, script, *options, terminal=None):
         """Starts `kvctl lock` with a shell script, which runs in the test's folder."""
         process = subprocess.Popen(
             [BUILD / "bin/kvctl", "--endpoint", ",".join(node.endpoint for node in nodes), "lock",
              "job", *options, "--", "sh", "-c", script],
-            cwd=self.folder, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+            cwd=self.folder, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
+            start_new_session=True, preexec_fn=terminal and (lambda: os.open(terminal, os.O_RDWR)))
         self.addCleanup(process.stderr.close)
         self.addCleanup(process.wait, PATIENCE_S)
         self.addCleanup(process.kill)
         return process
 
-    def hold(self, nodes, *options):
+    def hold(self, nodes, *options, **more):
         """Returns the holder of the lock, and the process id of its command."""
-        holder = self.lock(nodes, "echo $$ > pid.new; mv pid.new pid; exec sleep 600", *options)
+        script = "echo $$ > pid.new; mv pid.new pid; exec sleep 600"
+        holder = self.lock(nodes, script, *options, **more)
         path = self.folder / "pid"
         command = int(wait_until(path.read_text, "the command runs"))
         path.unlink()
@@ -48,6 +51,50 @@ class Locks:
                 return stat.read().split()[2] == "Z"
             return True
         wait_until(has_ended, "the command has ended")
+
+
+class Undo(FieldTest):
+    def test_a_key_returns_with_its_lease_or_not_at_all(self):
+        node = self.node(HISTORY).start().wait_ready()
+        alive, ended = grant(node, 600), grant(node, 600)
+        node.kvctl("put", "a/alive", "v", "--lease", alive)
+        node.kvctl("put", "a/ended", "v", "--lease", ended)
+        node.kvctl("put", "a/freed", "v", "--lease", ended)
+        since = json.loads(node.kvctl("put", "a/freed", "v", "--output", "json").stdout)["version"]
+        node.kvctl("delete", "--prefix", "a/", "--yes")
+        node.kvctl("lease", "revoke", ended)
+        node.kvctl("undo", "--prefix", "a/", "--since", since)
+        self.assertEqual(list(node.get_all()), ["a/alive", "a/freed"])
+        node.kvctl("lease", "revoke", alive)
+        self.assertEqual(list(node.get_all()), ["a/freed"])
+
+
+class Contenders(Locks, FieldTest):
+    def test_an_ordinary_key_under_the_name_is_no_contender(self):
+        node = self.node().start().wait_ready()
+        node.put("job/color")
+        self.assertEqual(self.lock([node], "exit 7", "--no-wait").wait(PATIENCE_S), 7)
+
+    def test_a_holder_that_rewrites_its_key_keeps_its_place(self):
+        node = self.node().start().wait_ready()
+        node.put("job/1f")
+        waiter = self.lock([node], "true", "--wait", "5s")
+        wait_until(lambda: node.metric("kvhost_store_watches") == 1, "the waiter watches")
+        node.put("job/1f", "again")
+        self.assertEqual(waiter.wait(PATIENCE_S), 6)
+
+
+class Terminal(Locks, FieldTest):
+    def test_the_command_shares_the_job_of_kvctl_and_ends_at_a_hangup_even_if_stopped(self):
+        node = self.node().start().wait_ready()
+        master, slave = os.openpty()
+        holder, command = self.hold([node], terminal=os.ttyname(slave))
+        os.close(slave)
+        self.assertEqual(os.getpgid(command), os.getpgid(holder.pid))
+        os.kill(command, signal.SIGSTOP)
+        os.close(master)
+        self.assertEqual(holder.wait(PATIENCE_S), 128 + signal.SIGHUP)
+        self.assertEqual(len(node.get_all()), 0)
 
 
 class Standalone(Locks, FieldTest):
@@ -178,6 +225,19 @@ class Grants(SecureFieldTest):
 
 
 class Replicated(Locks):
+    def test_a_short_loss_of_the_quorum_ends_no_lease(self):
+        nodes = self.cluster(3)
+        leader = self.leader(nodes)
+        lease = grant(leader, 5)
+        followers = [node.process for node in nodes if node is not leader]
+        for follower in followers:
+            follower.send_signal(signal.SIGSTOP)
+        time.sleep(6)
+        for follower in followers:
+            follower.send_signal(signal.SIGCONT)
+        wait_until(lambda: leader.kvctl("lease", "renew", lease, "--timeout", "1s",
+                                        check=False).returncode == 0, "the lease is renewed")
+
     def test_leases_and_keys_expire_under_a_new_leader(self):
         nodes = self.cluster(3, HISTORY)
         follower = next(node for node in nodes if node is not self.leader(nodes))
