@@ -1,5 +1,7 @@
 // lease grant, renew, revoke, show and list; track; and their rows of the command table.
+#include "cluster_view.hpp"
 #include "command_table.hpp"
+#include "json_path.hpp"
 #include "kvhost/client/lock.hpp"
 #include "lease/lock_command.hpp"
 #include "text.hpp"
@@ -106,8 +108,22 @@ Status run_lease_list(Invocation& call) {
   return {};
 }
 
+// Such a transport would track the space again, but its keys would have lost their revisions.
+Status check_no_transport_tracks(Invocation& call, int64_t space) {
+  KVHOST_TRY_ASSIGN(auto* const client, call.client());
+  KVHOST_TRY_ASSIGN(const auto status, ask_section(*client, "status", call.timeout));
+  for (const boost::json::value& transport : array_at(status, {"transports"})) {
+    if (text_at(transport, {"info", "tracked_space"}) != std::to_string(space)) continue;
+    return {StatusCode::CONFLICT, "the transport " + text_at(transport, {"name"}) +
+                                      " needs this space to be tracked; remove it from the "
+                                      "configuration of every member first"};
+  }
+  return {};
+}
+
 Status run_track(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto space, call.integer_option("space"));
+  if (call.has("off")) KVHOST_TRY(check_no_transport_tracks(call, space.value_or(0)));
   const boost::json::object arguments{{"space", space.value_or(0)},
                                       {"action", call.has("off") ? "off" : "on"}};
   KVHOST_TRY_ASSIGN(const boost::json::value answer, call.run_on_node("track", arguments));

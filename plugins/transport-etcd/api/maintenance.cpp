@@ -2,6 +2,7 @@
 #include <vector>
 
 #include "api/handlers.hpp"
+#include "kvhost/address.hpp"
 #include "kvhost/json_text.hpp"
 #include "server/connection.hpp"
 
@@ -53,10 +54,10 @@ Task serve_members(Rpc& rpc, const pb::MemberListRequest& /*request*/,
   const Status login = co_await rpc.connection().logins().attach(rpc);
   if (!rpc.environment().node.requires_login || !rpc.head.token.empty()) KVHOST_CO_TRY(login);
   const ClusterView& cluster = rpc.loop().refresh_cluster();
-  add_member(
-      rpc,
-      {rpc.environment().node.node_id, {}, rpc.connection().local_address(), cluster.is_learner},
-      response);
+  // The certificate may lack the IP address, and a forwarded port has another number.
+  const std::string& own =
+      Address::parse(rpc.head.host) ? rpc.head.host : rpc.connection().local_address();
+  add_member(rpc, {rpc.environment().node.node_id, {}, own, cluster.is_learner}, response);
   if (login.is_ok()) {
     for (const MemberView& other : cluster.others) add_member(rpc, other, response);
   }

@@ -40,6 +40,11 @@ RevisionEvents EventFilter::apply(std::span<const EventView> batch) const {
   for (const auto [first, last] : changes_by_key(batch)) {
     const bool is_put = last->type == EventType::kPut;
     if (!(is_put ? wants_puts : wants_deletes)) continue;
+    // No revision had a key that the batch has both created and deleted.
+    if (!is_put && first->type == EventType::kPut && first->facts.changes == 1 &&
+        first->previous_version == 0) {
+      continue;
+    }
     mvccpb::Event& event = out.events.emplace_back();
     event.set_type(is_put ? mvccpb::Event::PUT : mvccpb::Event::DELETE);
     set_key_value(*event.mutable_kv(), last->key, last->value, last->facts);

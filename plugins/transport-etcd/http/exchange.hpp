@@ -41,6 +41,7 @@ struct RequestHead {
 
   std::string method;
   std::string path;  // without the query
+  std::string host;  // of HTTP/1.1, because etcd's gRPC clients may name another member
   std::string token;
   std::string timeout;
   bool is_grpc = false;

@@ -6,6 +6,10 @@
 #include <google/protobuf/util/type_resolver.h>
 #include <google/protobuf/util/type_resolver_util.h>
 
+#include <algorithm>
+#include <boost/json.hpp>
+#include <vector>
+
 #include "kvhost/assert.hpp"
 
 namespace kvhost::etcd {
@@ -15,12 +19,49 @@ namespace protobuf = ::google::protobuf;
 
 // A nested transaction takes two levels. etcd's default of 128 operations allows 128 transactions.
 constexpr int kMaxMessageDepth = 600;
+constexpr std::size_t kMaxJsonDepth = 200;
 constexpr const char* kTypePrefix = "etcd";
 constexpr unsigned char kDescriptors[] = {
 #include <descriptors.inc>
 };
 
 std::string type_url(const Message& message) { return kTypePrefix + ("/" + message.GetTypeName()); }
+
+// Removes what etcd's gateway skips: unknown fields, and line breaks in base64. The library's own
+// option for unknown fields would also read a misspelled enum value as the default.
+void remove_skipped_parts(boost::json::value& request, const protobuf::Descriptor* request_type) {
+  struct Part {
+    boost::json::value* value;
+    const protobuf::Descriptor* type;
+  };
+  for (std::vector<Part> open{{&request, request_type}}; !open.empty();) {
+    const Part part = open.back();
+    open.pop_back();
+    if (auto* const items = part.value->if_array()) {
+      for (boost::json::value& item : *items) open.push_back({&item, part.type});
+    }
+    auto* const members = part.value->if_object();
+    if (members == nullptr || part.type == nullptr) continue;
+    const auto field_of = [&](const std::string& name) {
+      const protobuf::FieldDescriptor* const field = part.type->FindFieldByName(name);
+      return field != nullptr ? field : part.type->FindFieldByCamelcaseName(name);
+    };
+    boost::json::object known;
+    for (auto& member : *members) {
+      const protobuf::FieldDescriptor* const field = field_of(std::string(member.key()));
+      if (field != nullptr) known[field->name()] = std::move(member.value());
+    }
+    *members = std::move(known);
+    for (auto& member : *members) {
+      const protobuf::FieldDescriptor* const field = field_of(std::string(member.key()));
+      open.push_back({&member.value(), field->message_type()});
+      auto* const text = member.value().if_string();
+      if (text == nullptr || field->type() != protobuf::FieldDescriptor::TYPE_BYTES) continue;
+      const auto is_break = [](char c) { return c == '\n' || c == '\r'; };
+      text->erase(std::remove_if(text->begin(), text->end(), is_break), text->end());
+    }
+  }
+}
 
 }  // namespace
 
@@ -50,16 +91,24 @@ JsonCodec::JsonCodec() : types_(std::make_unique<Types>()) {
 JsonCodec::~JsonCodec() = default;
 
 Status JsonCodec::parse(std::string_view json, Message& message) const {
-  protobuf::util::JsonParseOptions options;
-  options.ignore_unknown_fields = true;
   std::string bytes;
-  const auto status = protobuf::util::JsonToBinaryString(
-      types_->resolver.get(), type_url(message), {json.data(), json.size()}, &bytes, options);
-  if (status.ok()) return parse_message(bytes, message);
+  const auto convert = [&](std::string_view text) {
+    bytes.clear();
+    return protobuf::util::JsonToBinaryString(types_->resolver.get(), type_url(message),
+                                              {text.data(), text.size()}, &bytes)
+        .ok();
+  };
+  if (convert(json)) return parse_message(bytes, message);
+  boost::system::error_code failure;
+  boost::json::parse_options options;
+  options.max_depth = kMaxJsonDepth;
+  boost::json::value request = boost::json::parse(json, failure, {}, options);
+  remove_skipped_parts(request, types_->pool.FindMessageTypeByName(message.GetTypeName()));
+  if (request.is_object() && convert(serialize(request))) return parse_message(bytes, message);
   // The library's message quotes the input, which may hold a password.
-  return {StatusCode::INVALID_ARGUMENT, "the request is not the JSON form of " +
-                                            message.GetTypeName() +
-                                            "; keys and values must be in base64"};
+  return {StatusCode::INVALID_ARGUMENT,
+          "the request is not the JSON form of " + message.GetTypeName() +
+              "; keys and values must be in base64, and enum values in capitals"};
 }
 
 Status JsonCodec::append(const Message& message, std::string& out) const {

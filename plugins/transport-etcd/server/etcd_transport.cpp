@@ -68,7 +68,7 @@ std::shared_ptr<NetConnection> EtcdTransport::make_connection(NetLoop& loop, con
 std::string EtcdTransport::info() const {
   const uint32_t space = environment_->options.space;
   return R"({"listen":")" + addresses().front() + R"(","connections":)" +
-         std::to_string(open_connections()) + R"(,"space":)" + std::to_string(space) +
+         std::to_string(open_connections()) + R"(,"tracked_space":)" + std::to_string(space) +
          R"(,"compact_revision":)" + std::to_string(environment_->tracking.tracked_from(space)) +
          "}";
 }

@@ -36,6 +36,9 @@ class Start(EtcdFieldTest):
 
     def test_another_space(self):
         node, client = self.serve(space=3)
+        node.kvctl("track", "--off")
+        self.assertIn("needs this space to be tracked",
+                      node.kvctl("track", "--off", "--space", "3", check=False).stderr)
         client.Put(key=b"k", value=b"three")
         self.assertIsNone(node.get("k"))
         self.assertIn("three", node.redis("SELECT 3\r\nGET k"))
@@ -191,6 +194,15 @@ class Watches(EtcdFieldTest):
         self.assertEqual((event.prev_kv.value, event.kv), (b"old", client.Range(key=b"k").kvs[0]))
         self.assertEqual(event.kv.value, b"last")
 
+    def test_a_key_that_one_batch_creates_and_deletes_has_no_event(self):
+        node, client = self.serve()
+        stream = self.stream(client)
+        stream.watch(key=b"k")
+        ops = [{"op": "put", "key": "k", "value": "brief"}, {"op": "delete", "key": "k"}]
+        node.write("POST", "/v1/batch", json.dumps({"ops": ops}))
+        client.Put(key=b"k", value=b"next")
+        self.assertEqual(stream.events(1)[0].kv.value, b"next")
+
 
 class Leases(EtcdFieldTest):
     def test_renewals_keep_their_order_and_an_expiry_is_an_event(self):
@@ -233,6 +245,21 @@ class Gateway(EtcdFieldTest):
             self.post(node, "/v3/kv/put", {"key": key}, {"Origin": "https://example.org"}),
             self.post(node, "/v2/keys", {}), node.request("GET", "/v3/kv/range", port=ETCD),
             node.request("POST", "/v3/cluster/member/list", port=ETCD))], [400, 403, 404, 405, 200])
+
+    def test_a_misspelled_enum_value_is_refused_and_line_breaks_in_base64_are_skipped(self):
+        node, client = self.serve()
+        put = {"request_put": {"key": encoded(b"k"), "value": "YQ==\r\n", "unknown": [{}]}}
+        for wrong in ({"target": "mod_revision"}, {"result": "NOT_EQUALS"}):
+            txn = {"compare": [{"key": encoded(b"k")} | wrong], "success": [put]}
+            self.assertEqual(self.post(node, "/v3/kv/txn", txn).status, 400)
+        self.assertEqual(client.Range(key=b"k").count, 0)
+        self.assertEqual(self.post(node, "/v3/kv/txn", {"success": [put]}).status, 200)
+        self.assertEqual(client.Range(key=b"k").kvs[0].value, b"a")
+
+    def test_the_member_has_the_name_by_which_it_was_reached(self):
+        node, _ = self.serve()
+        reply = self.post(node, "/v3/cluster/member/list", {}, {"Host": "db.example:2379"})
+        self.assertEqual(reply.body["members"][0]["clientURLs"], ["http://db.example:2379"])
 
     def test_a_watch_streams_lines_until_the_node_stops(self):
         node, client = self.serve()
