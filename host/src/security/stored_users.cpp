@@ -164,7 +164,8 @@ Status change_stored_role(StoredUsers& all, const std::string& action, const Rol
   return {};
 }
 
-std::string own_role_name(const std::string& user) { return "user:" + user; }
+// No role's name has a colon, and no OAuth scope has a space.
+std::string own_role_name(const std::string& user) { return "user: " + user; }
 
 }  // namespace
 

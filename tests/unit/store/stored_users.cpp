@@ -25,7 +25,7 @@ StatusCode outcome_of_edit(std::string_view arguments) {
 TEST_CASE("stored users: the fixture is read and written unchanged, and a list has no hash") {
   const StoredUsers all = StoredUsers::decode(stored_fixture()).value();
   CHECK(all.encode() == stored_fixture());
-  CHECK(all.logins().at(0).roles == std::vector<std::string>{"readers", "user:shop"});
+  CHECK(all.logins().at(0).roles == std::vector<std::string>{"readers", "user: shop"});
   CHECK(all.all_roles().at(1).rights == KVH_RIGHT_SCRIPT);
   const UsersEdit listed = edit_stored_users(stored_fixture(), "{}", {}).value();
   CHECK_FALSE(listed.record.has_value());
@@ -52,10 +52,10 @@ TEST_CASE("stored users: a change cannot take a name twice or leave a user witho
   for (const char* invalid :
        {"[]", "{", R"({"action":"erase","name":"a"})", R"({"action":"add-user"})",
         R"({"action":"add-user","name":"a","roles":["none"]})",
-        R"({"action":"add-user","name":"a","roles":["user:shop"]})",
+        R"({"action":"add-user","name":"a","roles":["user: shop"]})",
         R"({"action":"add-user","name":"a","token_sha256":"kvh_plain"})",
         R"({"action":"add-user","name":"a","password_argon2id":"plain"})",
-        R"({"action":"add-role","name":"user:shop"})",
+        R"({"action":"add-role","name":"user: shop"})",
         R"({"action":"add-role","name":"a","rights":["all"]})",
         R"({"action":"add-role","name":"a","grants":[{"access":"read"}]})",
         R"({"action":"add-role","name":"a","grants":[{"prefix":"","access":"read","space":16}]})",
