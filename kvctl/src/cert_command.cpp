@@ -140,8 +140,10 @@ Status run_cert_renew(Invocation& call) {
   std::error_code failure;
   Status prepared = exists(secret, failure) ? renew_secret(renewal, secret) : renew_nodes(renewal);
   if (prepared.is_ok() && renewal.renewed.empty()) {
-    prepared = {StatusCode::INVALID_ARGUMENT,
-                renewal.directory.string() + " holds no certificate that `kvctl init` has issued"};
+    prepared = {
+        StatusCode::INVALID_ARGUMENT,
+        renewal.directory.string() +
+            " has no nodes that `kvctl init` has written; pass the directory that holds ca.key"};
   }
   if (!prepared) return prepared.with_message(prepared.message() + "; nothing was written");
   KVHOST_TRY(write_renewal(renewal));

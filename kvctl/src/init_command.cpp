@@ -87,8 +87,8 @@ std::string node_file(const NewNode& node, const Layout& layout) {
     text += std::string("\n[[transport]]\nplugin = \"") + plugin + "\"\noptions = { listen = \"" +
             node.listen(port) + "\" }\n";
   }
-  text +=
-      "\n[metrics]\noptions = { listen = \"" + node.address(Port::kMetrics, "127.0.0.1") + "\" }\n";
+  text += "\n[metrics]\noptions = { listen = \"" + node.address(Port::kMetrics, node.local_host()) +
+          "\" }\n";
   if (layout.is_replicated()) {
     const std::string group_id = layout.cluster_id + (layout.is_sharded() ? "-" + node.shard : "");
     text += replication_section(node, layout.group_of(node), group_id, layout.is_secure);
@@ -291,7 +291,13 @@ Result<std::string> joiner_file(Invocation& call, const std::filesystem::path& d
   const NewNode& joiner = layout.nodes.back();
   const NewNode& model = model_node(directory, layout);
   KVHOST_TRY_ASSIGN(const std::string text, read_init_file(directory / model.id / "node.toml"));
-  if (auto adapted = adapt_node_file(text, model, joiner, layout.group_of(joiner))) return *adapted;
+  if (auto adapted = adapt_node_file(text, model, joiner, layout.group_of(joiner))) {
+    for (const std::string& line : unadapted_listeners(*adapted, model, joiner)) {
+      call.streams.err << "warning: " << joiner.id << "/node.toml has this line of " << model.id
+                       << ", so change its address: " << printable(line) << '\n';
+    }
+    return *adapted;
+  }
   call.streams.err << "warning: the id or the addresses in " << model.id
                    << "/node.toml were edited, so copy your roles and other settings into "
                    << joiner.id << "/node.toml yourself\n";

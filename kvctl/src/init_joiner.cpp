@@ -1,5 +1,6 @@
 #include "init_joiner.hpp"
 
+#include <algorithm>
 #include <sstream>
 
 namespace kvhost::kvctl {
@@ -13,10 +14,9 @@ bool replace_first(std::string& text, const std::string& from, const std::string
 
 // The parts of a node.toml that name the node.
 std::vector<std::string> own_settings(const NewNode& node) {
-  std::vector<std::string> parts = {
-      "\nid = \"" + node.id + "\"", "\naddress = \"" + node.address(Port::kPeer) + "\"",
-      "://" + node.address(Port::kHttp) + "\"",
-      "listen = \"" + node.address(Port::kMetrics, "127.0.0.1") + "\""};
+  std::vector<std::string> parts = {"\nid = \"" + node.id + "\"",
+                                    "\naddress = \"" + node.address(Port::kPeer) + "\"",
+                                    "://" + node.address(Port::kHttp) + "\""};
   for (const Port port : {Port::kHttp, Port::kTcp, Port::kResp, Port::kPeer}) {
     parts.push_back("listen = \"" + node.listen(port) + "\"");
   }
@@ -59,11 +59,36 @@ std::optional<std::string> adapt_node_file(std::string text, const NewNode& mode
   for (std::size_t i = 0; i < from.size(); ++i) {
     if (!replace_first(text, from[i], to[i])) return std::nullopt;
   }
+  // An operator may have moved the metrics from the loopback address to the node's own.
+  const auto move_metrics = [&](const std::string& from_host, const std::string& to_host) {
+    const std::string old = "listen = \"" + model.address(Port::kMetrics, from_host) + "\"";
+    return text.find(old) != std::string::npos &&
+           replace_first(text, old, "listen = \"" + joiner.address(Port::kMetrics, to_host) + "\"");
+  };
+  if (!move_metrics("127.0.0.1", joiner.local_host()) && !move_metrics(model.host, joiner.host) &&
+      !move_metrics("0.0.0.0", "0.0.0.0")) {
+    return std::nullopt;
+  }
   const std::size_t start = text.find("\npeers = [\n");
   const std::size_t end = text.find("\n]", start);
   if (end == std::string::npos) return std::nullopt;
   return text.replace(start, end + 2 - start,
                       peers_option(joiner, group) + "\nbootstrap = \"existing\"");
+}
+
+std::vector<std::string> unadapted_listeners(const std::string& text, const NewNode& model,
+                                             const NewNode& joiner) {
+  const bool shares_host = model.host == joiner.host;
+  std::vector<std::string> found;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    const auto has = [&](const std::string& part) { return line.find(part) != std::string::npos; };
+    const auto is_own_port = [&](int64_t port) { return has(":" + std::to_string(port) + "\""); };
+    if (line.starts_with('#') || !has("listen") || !has(":")) continue;
+    if (std::ranges::any_of(joiner.ports, is_own_port)) continue;
+    if (shares_host || has(model.host)) found.push_back(line);
+  }
+  return found;
 }
 
 std::string joining_steps(const NewNode& joiner) {

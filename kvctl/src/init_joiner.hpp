@@ -23,4 +23,8 @@ std::optional<std::string> adapt_node_file(std::string text, const NewNode& mode
 // The commands that make a member of the running node.
 std::string joining_steps(const NewNode& joiner);
 
+// The lines of an adapted file with listeners that an operator has added, and that cannot stay.
+std::vector<std::string> unadapted_listeners(const std::string& text, const NewNode& model,
+                                             const NewNode& joiner);
+
 }  // namespace kvhost::kvctl

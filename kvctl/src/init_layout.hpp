@@ -27,6 +27,8 @@ struct NewNode {
     return Address{at, static_cast<uint16_t>(ports.at(static_cast<std::size_t>(port)))}.to_string();
   }
   std::string address(Port port) const { return address(port, host); }
+  // Nodes with different loopback addresses share a machine, and so cannot share 127.0.0.1.
+  std::string local_host() const { return host.starts_with("127.") ? host : "127.0.0.1"; }
   // A machine behind NAT cannot bind the address by which others know it.
   std::string listen(Port port) const {
     if (Address{host}.is_loopback()) return address(port);

@@ -161,8 +161,9 @@ Result<std::optional<std::string>> renew_certificate(const KeyPair& authority,
   if (renewed.empty()) {
     return Status(StatusCode::INVALID_ARGUMENT, "cannot sign the certificate: " + take_error());
   }
-  // The rest of the file holds the chain.
-  return std::optional(renewed +
+  // The file may also hold the key and the chain.
+  const std::size_t start = certificate.find("-----BEGIN CERTIFICATE-----");
+  return std::optional(certificate.substr(0, start == std::string::npos ? 0 : start) + renewed +
                        certificate.substr(certificate.size() - BIO_ctrl_pending(reader.get())));
 }
 

@@ -328,6 +328,24 @@ class Files(InitFieldTest):
         self.assertEqual(re.findall(r'id = "node(\d)"', config), list("51234"))
         self.assertEqual(re.findall(r':(2100\d)', config), ["21004"])
 
+    def test_no_two_nodes_get_the_same_listener_without_a_warning(self):
+        self.init("--hosts", "127.0.0.1,127.0.0.2")
+        with open(self.directory / "node1/node.toml", "a") as config:
+            config.write('[[transport]]\nplugin = "etcd"\noptions.listen = "127.0.0.1:2379"\n')
+        warnings = kvctl("init", self.directory, "--add-node", "--hosts", "127.0.0.3").stderr
+        self.assertEqual(re.findall(r":(\d+)", warnings), ["2379"])
+        for number in (1, 2, 3):
+            self.assertIn(f"127.0.0.{number}:2112",
+                          (self.directory / f"node{number}/node.toml").read_text())
+
+    def test_a_renewal_keeps_a_key_that_precedes_the_certificate(self):
+        self.init()
+        path = self.directory / "node1/server.crt"
+        key = path.with_suffix(".key").read_text()
+        path.write_text(key + path.read_text())
+        kvctl("cert", "renew", self.directory)
+        self.assertTrue(path.read_text().startswith(key + "-----BEGIN CERTIFICATE"))
+
     def test_an_expired_certificate_is_renewed_and_a_foreign_one_is_kept(self):
         self.init("--nodes", 2)
         authority = Authority(self.folder, "other")
