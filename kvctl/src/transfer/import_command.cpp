@@ -16,10 +16,20 @@ Status import_text(Invocation& call, const RowLayout& layout, std::istream& in, 
   TextInput input(in, call.arguments[0]);
   Importer importer(call, *client, rows_per_batch, &input, bytes);
   const int first = input.peek_past_space();
+  if (first == TextInput::kEnd && input.failure().is_ok()) {
+    call.streams.err << "warning: " << call.arguments[0] << " is empty\n";
+  }
   const bool is_json = first == '{' || first == '[' || first == TextInput::kEnd;
   const Status reading =
       is_json ? read_json_rows(input, layout, importer) : read_csv_rows(input, layout, importer);
   return importer.finish(input.failure().is_ok() ? reading : input.failure());
+}
+
+// A snapshot is a Bolt database, which has its magic number at offset 16.
+bool is_etcd_snapshot(const std::string& path) {
+  std::string head(20, '\0');
+  std::ifstream(path, std::ios::binary).read(head.data(), std::ssize(head));
+  return head.ends_with("\xed\xda\x0c\xed");
 }
 
 }  // namespace
@@ -50,6 +60,11 @@ Status run_import(Invocation& call) {
   }
   std::error_code is_pipe;
   const uint64_t bytes = std::filesystem::file_size(path, is_pipe);
+  if (!is_pipe && is_etcd_snapshot(path)) {
+    return {
+        StatusCode::INVALID_ARGUMENT,
+        path + " is a snapshot of etcd; import the output of `etcdctl get --prefix \"\" -w json`"};
+  }
   return import_text(call, layout, file, is_pipe ? 0 : bytes, rows_per_batch);
 }
 

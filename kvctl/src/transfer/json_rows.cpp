@@ -59,6 +59,11 @@ class JsonReader {
   Status read_all_rows() {
     while (input_.peek_past_space() != TextInput::kEnd)
       KVHOST_TRY(input_.peek() == '[' ? read_array({}, {}) : read_object(input_.place(), {}));
+    if (etcd_pairs_ != 0 && etcd_values_ == 0) {
+      importer_.warn(
+          "no key of the dump has a value, so all are empty now; was it created with "
+          "--keys-only?");
+    }
     if (!has_rows_ || importer_.has_failed()) return {};
     for (const std::string& name : missing_names_) {
       importer_.warn("--ignore: there is no member \"" + printable(name) + "\" in any row" +
@@ -210,6 +215,8 @@ class JsonReader {
       return importer_.reject(place,
                               R"(expected "key" and "value" in base64, as etcdctl writes them)");
     }
+    ++etcd_pairs_;
+    if (!value->empty()) ++etcd_values_;
     const json::value* const lease = pair.if_contains("lease");
     if (lease == nullptr || lease->is_null() || *lease == 0 || layout_.ignores("lease"))
       return importer_.add({*key, *value}, place);
@@ -224,6 +231,8 @@ class JsonReader {
   Importer& importer_;
   RowBuilder rows_;
   bool has_rows_ = false;
+  uint64_t etcd_pairs_ = 0;
+  uint64_t etcd_values_ = 0;
   std::vector<std::string> missing_names_ = layout_.ignored;  // that no row has had so far
 };
 
