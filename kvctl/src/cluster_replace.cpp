@@ -131,7 +131,10 @@ class ReplaceJob {
       case StatusCode::CONFIG_ERROR:
         return status;
       default:
-        say("Waiting: " + status.message());
+        say(removal_ == Change::kMade
+                ? "Waiting: " + state_.old_id + " is removed, but " + state_.new_id +
+                      " is not added yet. The last attempt: " + status.message()
+                : "Waiting: " + status.message());
         return {};
     }
   }
@@ -148,6 +151,10 @@ class ReplaceJob {
       done += (done.empty() ? "" : ", and ") + id +
               (change == Change::kMade ? " was" : " may have been") + verb;
     }
+    if (done.empty() && has_begun_ && !state_.is_old_seen) {
+      return why.with_message(why.message() + ". " + state_.old_id +
+                              " is not a member, and this run has changed nothing");
+    }
     if (done.empty()) return why.with_message(why.message() + ". Nothing was changed");
     return why.with_message(why.message() + ". So far, " + done).with_reason(kCanBeContinued);
   }
@@ -160,6 +167,10 @@ class ReplaceJob {
                        " and has caught up.";
     if (state_.old_id != state_.new_id) {
       text += " " + state_.old_id + (has_removed ? " was removed." : " was not a member.");
+      if (!has_removed && has_added) {
+        say("Warning: this run has removed nobody. If " + state_.old_id +
+            " is mistyped, `kvctl cluster status` shows the member that is left to remove.");
+      }
     }
     call_.print(text, {{"old", state_.old_id},
                        {"new", state_.new_id},

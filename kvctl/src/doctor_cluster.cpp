@@ -39,9 +39,22 @@ void look_at_identities(const std::vector<Member>& members, std::vector<Finding>
                       "replace the members that differ from the majority"});
 }
 
+// An interrupted replacement leaves a cluster of three in this state.
+void look_at_size(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  const auto leads_a_pair = [](const Member& member) {
+    return member.reached() && member.strategy() == "raft" && member.role() == "leader" &&
+           member.peers().size() == 1 && text_at(*member.peers()[0], {"role"}) != "learner";
+  };
+  if (std::ranges::none_of(members, leads_a_pair)) return;
+  Finding& pair = findings.emplace_back(Finding{"members", "two voters tolerate no failure",
+                                                "add a third member with `kvctl cluster add`"});
+  pair.is_warning = true;
+}
+
 }  // namespace
 
 void look_at_group(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  look_at_size(members, findings);
   look_at_identities(members, findings);
   look_at_bootstrap(members, findings);
 }

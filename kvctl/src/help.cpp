@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "command_table.hpp"
+#include "kvhost/assert.hpp"
 #include "support/edit_distance.hpp"
 #include "text.hpp"
 
@@ -9,8 +10,8 @@ namespace kvhost::kvctl {
 
 namespace {
 
-constexpr std::string_view kGroups[] = {"data",    "node",    "cluster", "shards", "security",
-                                        "backups", "offline", "plugins", "tools"};
+constexpr std::string_view kGroups[] = {"data",     "leases",  "node",    "cluster", "shards",
+                                        "security", "backups", "offline", "plugins", "tools"};
 
 std::string option_text(const OptionSpec& option) {
   std::string text = "--" + std::string(option.name);
@@ -56,10 +57,14 @@ std::string nearest(std::string_view wrong, const std::vector<std::string>& know
 }
 
 std::string usage_line(const CommandSpec& command) {
+  KVHOST_ASSERT(std::ranges::count(kGroups, command.group) == 1,
+                "the help lacks a command's group");
   std::string text = "kvctl " + std::string(command.name);
-  if (!command.arguments.empty()) text += " " + std::string(command.arguments);
+  // An option after "--" would be an argument.
+  const std::string_view own = command.arguments.substr(0, command.arguments.find(" -- "));
+  if (!own.empty()) text += " " + std::string(own);
   for (const auto& option : command.options) text += " [" + option_text(option) + "]";
-  return text;
+  return text + std::string(command.arguments.substr(own.size()));
 }
 
 std::string help_text(const CommandSpec& command) {

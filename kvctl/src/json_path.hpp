@@ -12,11 +12,13 @@
 
 namespace kvhost::kvctl {
 
+// NOLINTBEGIN(misc-unused-using-decls): the files that include this one use them.
 using support::array_at;
 using support::JsonPath;
 using support::member_of;
 using support::number_at;
 using support::text_at;
+// NOLINTEND(misc-unused-using-decls)
 
 Result<boost::json::value> ask_section(client::Client& node, std::string_view name,
                                        std::chrono::milliseconds timeout);

@@ -151,7 +151,10 @@ Status check_address(const Roster& roster, const Replacement& state) {
     if (seat.id == state.new_id && seat.address != state.address) {
       return {StatusCode::INVALID_ARGUMENT,
               "the members know " + seat.id + " at " + seat.address + ", not at " + state.address +
-                  ". A node at another address needs an unused id: pass it with --with"};
+                  (state.old_id == state.new_id
+                       ? ". A node at another address needs an unused id: pass it with --with"
+                       : ". If their address is wrong, run `kvctl cluster remove " + seat.id +
+                             "` and repeat this command")};
     }
     if (seat.id != state.new_id && seat.id != state.old_id && seat.address == state.address) {
       return {StatusCode::INVALID_ARGUMENT, state.address + " is the address of " + seat.id};

@@ -23,15 +23,20 @@ Status add_grants(Invocation& call, const std::string& access, int64_t space,
   };
   if (call.has(access + "-all")) add("");
   if (!call.has(access)) return {};
+  const std::string complaint =
+      "--" + access + ": expected a prefix in UTF-8; for all keys, pass --" + access + "-all";
   std::istringstream prefixes(call.option(access).value_or("") + '\0');
   for (std::string prefix; std::getline(prefixes, prefix, '\0');) {
     // An unset variable in a script must not grant everything.
     if (prefix.empty() || !is_utf8(prefix)) {
-      return call.usage("--" + access + ": expected a prefix in UTF-8; for all keys, pass --" +
-                        access + "-all");
+      return call.usage(complaint);
     }
     if (prefix.find('*') != std::string::npos) {
       call.streams.err << "Warning: a prefix is not a pattern, so its * is matched literally.\n";
+    }
+    if (prefix.find("/,") != std::string::npos) {
+      call.streams.err << "Warning: a comma is part of the prefix. For several, repeat --" << access
+                       << ".\n";
     }
     add(prefix);
   }
@@ -102,7 +107,10 @@ Status change_stored(Invocation& call, const boost::json::object& subject,
   KVHOST_TRY_ASSIGN(const boost::json::value answer,
                     at_endpoints(call, groups.front()).run_on_node("users", subject));
   call.print(token.empty() ? "OK" : token, result);
-  call.streams.out.flush();
+  if (!call.streams.out.flush() && !token.empty()) {
+    call.streams.err << "kvctl: the change was made, but the token is lost; run `kvctl user rotate "
+                     << call.arguments[0] << " --stored`\n";
+  }
   const auto revision =
       static_cast<uint64_t>(parse_integer(text_at(answer, {"revision"})).value_or(0));
   for (const std::vector<std::string>& endpoints : groups) {

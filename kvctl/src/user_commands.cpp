@@ -90,7 +90,8 @@ Status edit_user(Invocation& call, bool is_new,
   }
   if (!is_new && old == all.end()) {
     return {StatusCode::INVALID_ARGUMENT,
-            users_path(call) + " has no user \"" + printable(name) + "\""};
+            users_path(call) + " has no user \"" + printable(name) +
+                "\"; for a user that the cluster stores, pass --stored"};
   }
   KVHOST_TRY_ASSIGN(const std::optional<User> changed, change(is_new ? User() : *old));
   KVHOST_TRY_ASSIGN(text, users::with_user(text, users_path(call), name, changed));
@@ -98,10 +99,14 @@ Status edit_user(Invocation& call, bool is_new,
   const auto is_other_root = [&name](const User& user) {
     return user.name != name && std::ranges::count(user.roles, "root") != 0;
   };
-  if (all.empty()) {
-    call.streams.err << "This is the first user in " << path.string() << ".\n";
-  } else if (!changed && std::ranges::none_of(all, is_other_root)) {
+  if (all.empty()) call.streams.err << "This is the first user in " << path.string() << ".\n";
+  const bool is_root = changed && std::ranges::count(changed->roles, "root") != 0;
+  if (!is_root && (all.empty() || !changed) && std::ranges::none_of(all, is_other_root)) {
     call.streams.err << "Warning: no user in this file has the role root.\n";
+  }
+  if (!call.has("file")) {
+    call.streams.err
+        << "No node was contacted. For the users of a running cluster, pass --stored.\n";
   }
   return {};
 }

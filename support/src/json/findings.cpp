@@ -168,8 +168,11 @@ class Examination {
       add("leader", leader_of(status), {});
     } else if (member_of(status, {"replication", "status", "leader"}) != nullptr) {
       add("leader", "none is known",
-          "start a majority of the members; if they are lost for good, see `kvctl help cluster "
-          "recover`");
+          strategy == "leader-follower"
+              ? "start the leader, or run `kvctl cluster promote NODE` for a running member"
+              : "start a majority of the members; if they are lost for good, see `kvctl help "
+                "cluster "
+                "recover`");
     }
     look_at_peers(status);
   }
