@@ -149,9 +149,8 @@ def main() -> None:
     perf.add_argument("--server", choices=("kvhost", "etcd"), default="kvhost")
     large = commands.add_parser("load", help="the memory and the pauses of a large load")
     large.add_argument("--gb", type=float, default=20)
-    for command, run, memory in ((rates, compare_rates, "128MiB"), (perf, check_perf, "128MiB"),
-                                 (large, load, "1GiB")):
-        command.add_argument("--memory", default=memory, help="kvhost's [engine] memory")
+    for command, run in ((rates, compare_rates), (perf, check_perf), (large, load)):
+        command.add_argument("--memory", default="1GiB", help="kvhost's [engine] memory")
         command.set_defaults(run=run)
     options = parser.parse_args()
     with contextlib.ExitStack() as stack:

@@ -226,9 +226,11 @@ class Grants(SecureFieldTest):
 
 class Replicated(Locks):
     def test_a_short_loss_of_the_quorum_ends_no_lease(self):
-        nodes = self.cluster(3)
+        # Without a timeout for its peers, the leader's writes wait instead of failing.
+        is_raft = self.strategy == "raft"
+        nodes = self.cluster(3, {} if is_raft else {"replication.options.peer_timeout": "30s"})
         leader = self.leader(nodes)
-        lease = grant(leader, 5)
+        lease = grant(leader, 4)
         followers = [node.process for node in nodes if node is not leader]
         for follower in followers:
             follower.send_signal(signal.SIGSTOP)
