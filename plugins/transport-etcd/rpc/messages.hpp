@@ -14,6 +14,7 @@
 
 namespace kvhost::etcd {
 
+// NOLINTNEXTLINE(misc-unused-alias-decls): the files that include this one use it.
 namespace pb = ::etcdserverpb;
 using KeyValue = ::mvccpb::KeyValue;
 using Message = ::google::protobuf::MessageLite;
