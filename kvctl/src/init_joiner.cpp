@@ -53,6 +53,7 @@ std::string peers_option(const NewNode& node, const std::vector<NewNode>& group)
 std::optional<std::string> adapt_node_file(std::string text, const NewNode& model,
                                            const NewNode& joiner,
                                            const std::vector<NewNode>& group) {
+  std::erase(text, '\r');
   text = without_bootstrap(text);
   const std::vector<std::string> from = own_settings(model);
   const std::vector<std::string> to = own_settings(joiner);

@@ -330,8 +330,9 @@ class Files(InitFieldTest):
 
     def test_no_two_nodes_get_the_same_listener_without_a_warning(self):
         self.init("--hosts", "127.0.0.1,127.0.0.2")
-        with open(self.directory / "node1/node.toml", "a") as config:
-            config.write('[[transport]]\nplugin = "etcd"\noptions.listen = "127.0.0.1:2379"\n')
+        config = self.directory / "node1/node.toml"
+        added = '[[transport]]\nplugin = "etcd"\noptions.listen = "127.0.0.1:2379"\n'
+        config.write_text(config.read_text() + added, newline="\r\n")
         warnings = kvctl("init", self.directory, "--add-node", "--hosts", "127.0.0.3").stderr
         self.assertEqual(re.findall(r":(\d+)", warnings), ["2379"])
         for number in (1, 2, 3):
