@@ -81,9 +81,9 @@ def count(describe: Callable[[Path], Servers], parent: Path, clients: int,
         events = re.findall(r"^(\d+),", (work / "counts").read_text(), re.MULTILINE)
         # The columns are bytes, and then nmalloc, ndalloc and nrequests, each with its rate.
         totals = re.findall(r"^total:(?: +\d+){5} +(\d+)", (work / "log").read_text(), re.MULTILINE)
-        if len(events) != len(EVENTS) or len(totals) != len(servers):
-            raise SystemExit("perf or jemalloc did not report its counts")
-        return [*map(int, events), sum(map(int, totals))]
+    if len(events) != len(EVENTS) or len(totals) != len(servers):
+        raise SystemExit("perf or jemalloc did not report its counts")
+    return [*map(int, events), sum(map(int, totals))]
 
 
 def main() -> None:

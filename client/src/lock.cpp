@@ -37,7 +37,7 @@ class Lock::Queue {
 
   Status wait_for_turn() {
     while (true) {
-      const Status step = lock_.version_ == 0 ? enter() : find_predecessor();
+      Status step = lock_.version_ == 0 ? enter() : find_predecessor();
       if (!step.is_ok() && !is_transient(step)) return step;
       if (step.is_ok() && !predecessor_) continue;
       const bool is_first = step.is_ok() && predecessor_ && predecessor_->empty();

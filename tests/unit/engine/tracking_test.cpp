@@ -212,7 +212,8 @@ TEST_CASE("tracking: the oldest revision only rises, and untracking deletes the 
   CHECK(track(story, kUntrack).outcome.is_ok());
   story.put("b", "1", Expiry::after_ms(1000));
   CHECK(story.engine().tracked_from(0) == 0);
-  CHECK(story.scan({facts_space(0), {}, {}}) + story.scan({expiry_space(0), {}, {}}) == "");
+  CHECK(story.scan({facts_space(0), {}, {}}).empty());
+  CHECK(story.scan({expiry_space(0), {}, {}}).empty());
 
   WriteBatch crowded;
   crowded.track(0, 0);
