@@ -48,6 +48,12 @@ client_ca = "ca.crt"
 [[security.authenticator]]
 plugin = "static"
 options = { file = "users.toml" }
+
+# A role for the users file. Give every node the same roles:
+# [[security.role]]
+# name = "orders"
+# grants = [{ prefix = "orders/", access = "write" }]
+# rights = ["script"]  # the locks of Redis libraries need Lua scripts
 )";
 
 constexpr const char* kShardRole = R"(

@@ -56,7 +56,8 @@ std::vector<CommandSpec> security_commands() {
        add_options, &run_user_add,
        "Only a hash is kept, so the token cannot be shown again. With --stored, the user works on "
        "all members and shards when the command returns, and can have grants of its own. Otherwise "
-       "the command creates or edits the file, which a node reads when it starts and on SIGHUP."},
+       "the command creates or edits the file, which a node reads when it starts and on SIGHUP. "
+       "The locks of Redis libraries need the right script."},
       {kGroup, "user list", "", "list the users", 0, 0, {kStored, kFile}, &run_user_list},
       {kGroup, "user remove", "NAME", "remove a user", 1, 1, {kStored, kFile}, &run_user_remove},
       {kGroup,
