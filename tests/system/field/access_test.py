@@ -13,6 +13,7 @@ from secure import (FORBIDDEN, OK, ROLES, UNAUTHENTICATED, USERS, Http, Redis, R
 SOURCE = Path(__file__).parents[3]
 NOT_SUPPORTED = 8
 PRIVATE = "private/hidden-key"
+LEASE = 7
 ONE = struct.pack("<I", 1)
 
 
@@ -27,7 +28,10 @@ class Walk(SecureFieldTest):
         super().setUp()
         self.one = self.secure_node()
         self.root = self.keep(Redis(self.one.host, token("root")))
-        self.root("SET", PRIVATE, "424242")
+        http, login = self.keep(Http(self.one.host)), bearer(token("root"))
+        http("POST", "/v1/leases", login, json.dumps({"id": LEASE, "ttl": 600}))
+        body = json.dumps({"value": "424242", "lease": LEASE})
+        self.assertEqual(http("PUT", f"/v1/kv/{PRIVATE}", login, body).status, 200)
 
     def assert_untouched(self):
         self.assertEqual(self.root("KEYS", "*"), [PRIVATE])
@@ -39,25 +43,28 @@ class Walk(SecureFieldTest):
         routes = [(method.upper(), path) for path in paths for method in paths[path]]
         routes += [("HEAD", path) for method, path in routes if method == "GET"]
         self.assertGreater(len(routes), 20)
-        bodies = {"PUT": '{"value":"1"}',
+        bodies = {"PUT": '{"value":"1"}', "/v1/leases": '{"ttl":600}',
                   "/v1/batch": json.dumps({"ops": [{"op": "delete", "key": PRIVATE}]})}
 
         def walk(user):
             return {(method, path): http(
                 # The stream of a watch does not end.
                 "HEAD" if (path, user) == ("/v1/watch", "root") else method,
-                path.format(key=PRIVATE, command="sync", file=""),
+                path.format(key=PRIVATE, command="sync", file="", id=LEASE),
                 user and bearer(token(user)),
                 bodies.get(method, bodies.get(path))).status for method, path in routes}
 
         def allowed(user, refusal):
             statuses = walk(user)
             self.assertLessEqual(set(statuses.values()), {200, refusal}, statuses)
-            return {path for (_, path), status in statuses.items() if status == 200}
+            # The rights of a lease's routes depend on the method.
+            return {f"{method.replace('HEAD', 'GET')} {path}" if "leases" in path else path
+                    for (method, path), status in statuses.items() if status == 200}
         public = {"/v1/health", "/v1/ready", "/v1/console/{file}"}
-        any_user = public | {"/v1/openapi.json", "/v1/whoami"}
+        any_user = public | {"/v1/openapi.json", "/v1/whoami", "POST /v1/leases",
+                             "GET /v1/leases/{id}", "POST /v1/leases/{id}/renew"}
         monitor = any_user | {"/v1/status", "/v1/stats", "/v1/plugins", "/v1/shards",
-                              "/v1/findings", "/v1/rates"}
+                              "/v1/findings", "/v1/rates", "GET /v1/leases"}
         self.assertEqual(allowed(None, 401), public)
         self.assertEqual(allowed("unknown", 401), public)
         self.assertEqual(allowed("alice", 403), any_user)
@@ -80,7 +87,8 @@ class Walk(SecureFieldTest):
                     "command": counted("sync") + counted("{}"), "info": counted("status"),
                     "shard_view": b"", "count": everything, "resolve": everything,
                     "watch_open": everything + bytes(8),
-                    "watch_credit": struct.pack("<Q", 1), "watch_close": struct.pack("<Q", 1)}
+                    "watch_credit": struct.pack("<Q", 1), "watch_close": struct.pack("<Q", 1),
+                    "lease": struct.pack("<BqQ", 3, LEASE, 0)}  # revoke
         self.assertEqual(set(payloads) | {"authenticate"}, set(names))
 
         def walk(user):
@@ -90,7 +98,7 @@ class Walk(SecureFieldTest):
         limited = walk("alice")
         self.assertEqual({name for name, code in limited.items() if code == FORBIDDEN},
                          {"read", "write", "scan", "cursor_open", "command", "info", "count",
-                          "resolve", "watch_open"})
+                          "resolve", "watch_open", "lease"})
         self.assertNotIn(OK, (limited["cursor_next"], limited["watch_credit"]))
         self.assert_untouched()
         self.assertEqual({name: code for name, code in walk("root").items() if code != OK},

@@ -1,5 +1,5 @@
 """A node refuses to start without the newest segment of its log, and repair is the way out."""
-from nodes import FieldTest, kvctl
+from nodes import FieldTest, kvctl, wait_until
 
 
 class MissingSegments:
@@ -11,6 +11,10 @@ class MissingSegments:
         # No write follows the one that begins the segment.
         while max(node.data.glob(self.segments)) == first:
             node.put("filler", "x" * 1_000_000)
+        newest = max(node.data.glob(self.segments))
+        if self.strategy != "raft":
+            # A background thread prepares the segment, which is not in use before it is recorded.
+            wait_until((newest.parent / f"newest-{newest.stem}").exists, "the segment's record")
         node.kill()
         kvctl("verify", node.data)
         newest = max(node.data.glob(self.segments))
