@@ -1,0 +1,67 @@
+#!/usr/bin/env bash
+# scripts/check-release on a checkout with planted results.   check_release_test.sh SOURCE_DIR
+source "$(dirname "$0")/lib.sh"
+cd "$checkout"
+mkdir -p tests/{fuzz,checks/release}
+touch tests/fuzz/{one,two}_fuzz.cpp
+echo /build/ >.gitignore
+write_script scripts/fuzz "echo \$2 >>$work/calls; echo \$2 has ended; test ! -e $work/fails-\$2"
+write_script scripts/soak "sleep 600 & echo \$! >$work/child; wait"
+write_script scripts/test 'echo "0 passed, 0 failed, 3 skipped"'
+write_script tests/checks/release/programs.sh 'echo "SKIPPED: no programs"; exit 77'
+write_script tests/checks/release/redis_suite.sh 'exit 77'
+commit() { git add -A && git -c user.name=test -c user.email=test@example.org commit -qm test; }
+calls_are() { [[ $(xargs <"$work/calls") == "$*" ]] || fail "the calls were $(xargs <"$work/calls")"; }
+child_has_ended() { ! grep -qs '^State:.[^Z]' "/proc/$(cat "$work/child")/status"; }
+await() {
+  for _ in $(seq 600); do
+    if "$@"; then return; fi
+    sleep 0.1
+  done
+  fail "timed out waiting for $*"
+}
+git init -q
+commit
+
+# A failure does not stop the check, and only the failed step runs again.
+touch "$work/fails-one"
+fails scripts/check-release fuzz
+prints '^fuzz +failed .*1 of 2 steps passed; one: one has ended'
+rm "$work/fails-one"
+succeeds scripts/check-release fuzz
+prints "^fuzz +passed +$(git rev-parse --short=8 HEAD)"
+succeeds scripts/check-release fuzz
+calls_are one two one
+
+# A part that did not run is never a pass.
+fails scripts/check-release programs asan redis-suite
+prints '^programs +skipped .*no programs'
+prints '^asan +skipped'
+prints '^redis-suite +failed'
+fails scripts/check-release --table
+prints '^fuzz +passed'
+prints '^packages +not run'
+fails scripts/check-release mutants
+fails scripts/check-release fuz
+prints 'unknown part fuz'
+
+# A result holds for one commit.
+touch change
+fails scripts/check-release fuzz
+prints 'commit your changes'
+commit
+fails scripts/check-release --table fuzz
+prints '^fuzz +outdated'
+succeeds scripts/check-release fuzz
+calls_are one two one one two
+
+# An interruption and the time limit both end a step's processes.
+scripts/check-release soak >"$work/out" &
+await test -s "$work/child"
+kill $!
+if wait $!; then fail "an interrupted check succeeded"; fi
+prints '^soak +not run'
+await child_has_ended
+KVHOST_STEP_SECONDS=1 fails scripts/check-release soak
+prints '^soak +failed .*not finished after 1 s'
+await child_has_ended
