@@ -4,6 +4,8 @@ set(runner ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_page.py ${CMAKE
 
 add_test(NAME "manual: links"
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_links.py ${PROJECT_SOURCE_DIR})
+add_test(NAME "manual: the guarantees name tests that exist"
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_test_names.py ${PROJECT_SOURCE_DIR})
 
 foreach(fault command output output-of-failure exit-code hang)
   set(name "manual: the runner detects a fault, ${fault}")
