@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "backup/archive_links.hpp"
@@ -134,26 +135,63 @@ class LegReader {
   std::vector<Damage> damage_;
 };
 
-// History that is older than all backups is left over from pruning.
+// The nodes that made the scheduled backups of `runs`, whose names are 20260131T235959.999Z-NODE.
+std::set<std::string> nodes_with_backups(std::span<const ArchiveRun> runs) {
+  constexpr std::size_t kZoneOffset = 19;
+  std::set<std::string> nodes;
+  for (const ArchiveRun& run : runs) {
+    for (const ArchivedBackup& backup : run.backups) {
+      if (backup.name.find("Z-") == kZoneOffset) nodes.insert(backup.name.substr(kZoneOffset + 2));
+    }
+  }
+  return nodes;
+}
+
+// Nobody prunes the backups of a member that has left or has stopped leading, and the other members
+// do not keep the history that continues them. Returns the newest backup before the run `next` if
+// only such members made the backups before it.
+const ArchivedBackup* abandoned_backup(std::span<const ArchiveRun> runs, const ArchiveRun& next) {
+  const auto is_same = [&](const ArchiveRun& run) {
+    return run.leg.incarnation == next.leg.incarnation;
+  };
+  const std::span before(&*std::ranges::find_if(runs, is_same), &next);
+  const ArchiveRun& last = *std::find_if(runs.rbegin(), runs.rend(), is_same);
+  const auto earlier = nodes_with_backups(before);
+  const auto current = nodes_with_backups({&last, 1});
+  if (earlier.empty() || current.empty()) return nullptr;
+  if (std::ranges::find_first_of(earlier, current) != earlier.end()) return nullptr;
+  const auto has_backup = [](const ArchiveRun& run) { return !run.backups.empty(); };
+  return &std::find_if(before.rbegin(), before.rend(), has_backup)->backups.back();
+}
+
+// History that is older than all backups of its incarnation is left over from pruning.
 void check_links(const ArchiveLinks& links, VerifyReport& report) {
   const ArchiveRun* previous = nullptr;
-  bool has_backup = false;
-  for (const ArchiveRun& run : links.runs()) {
+  bool has_any_backup = false;
+  bool has_backup = false;  // that leads into the current incarnation
+  const std::span runs(links.runs());
+  for (const ArchiveRun& run : runs) {
     const bool is_restorable = links.interval_of(run).has_value();
     const bool follows = previous != nullptr && previous->leg.incarnation == run.leg.incarnation;
-    if (!run.leg.files.empty() && follows && has_backup) {
+    const bool is_newest = &run == &runs.back();
+    const bool ends_incarnation = is_newest || (&run)[1].leg.incarnation != run.leg.incarnation;
+    has_backup = has_backup && follows;
+    if (!run.leg.files.empty() && has_backup) {
       const std::string gap = "the changes after version " + std::to_string(previous->leg.last) +
                               " and up to " + std::to_string(run.leg.after) + " are missing";
-      if (is_restorable && previous->leg.files.empty()) {
-        report.notes.push_back("no history continues " + previous->backups.back().name + ": " +
-                               gap);
+      const ArchivedBackup* const alone = is_restorable && previous->leg.files.empty()
+                                              ? &previous->backups.back()
+                                              : abandoned_backup(runs, run);
+      if (alone != nullptr) {
+        report.notes.push_back("no history continues " + alone->name + ": " + gap);
       } else {
         report.damage.push_back({run.leg.files.front().path, "the chain is broken: " + gap});
       }
-    } else if (!is_restorable && (has_backup || &run == &links.runs().back())) {
+    } else if (!is_restorable && ends_incarnation && (has_any_backup || is_newest)) {
       report.damage.push_back({run.leg.files.front().path, "no backup leads to this file"});
     }
     has_backup = has_backup || is_restorable;
+    has_any_backup = has_any_backup || is_restorable;
     previous = &run;
   }
 }

@@ -267,6 +267,8 @@ Result<std::vector<BackupEntry>> list_backups(FileSystem& files, const std::stri
     BackupEntry entry;
     entry.name = name;
     auto info = read_info(files, root + "/" + name);
+    // A service may have pruned the backup meanwhile.
+    if (!info && !files.exists(root + "/" + name).value_or(true)) continue;
     entry.status = info.status();
     if (info) entry.info = std::move(*info);
     entries.push_back(std::move(entry));

@@ -1,6 +1,8 @@
 // Finds, shows and verifies the archives of a place.
+#include <algorithm>
 #include <charconv>
 #include <filesystem>
+#include <set>
 
 #include "backup/point_in_time.hpp"
 #include "kvhost/engine/identity.hpp"
@@ -16,6 +18,40 @@ uint64_t identity_number(const std::string& text) {
   uint64_t number = 0;
   std::from_chars(text.data(), text.data() + text.size(), number, 16);
   return engine::identity_text(number) == text ? number : 0;
+}
+
+// The backups and the history files with writes.
+std::set<std::string> parts_of(const Archives& archives) {
+  std::set<std::string> parts;
+  for (const auto& [database, one] : archives) {
+    for (const engine::ArchivedBackup& backup : one.archive.backups) parts.insert(backup.name);
+    for (const engine::ArchivedFile& file : one.archive.files) {
+      if (!file.is_empty()) parts.insert(file.path);
+    }
+  }
+  return parts;
+}
+
+Result<Archives> read_current_archives(BackupPlace& place) {
+  place.forget_contents();
+  KVHOST_TRY_ASSIGN(const Listings backups, place.list());
+  return read_archives(place, backups);
+}
+
+// What a service prunes during the check looks like corruption, so the check then starts again.
+Result<engine::VerifyReport> verify_archives(BackupPlace& place) {
+  constexpr int kAttempts = 20;
+  KVHOST_TRY_ASSIGN(Archives archives, read_current_archives(place));
+  for (int attempt = 1;; ++attempt) {
+    engine::VerifyReport report;
+    for (const auto& entry : archives) {
+      KVHOST_TRY(engine::verify_history(engine::posix_file_system(), entry.second.archive, report));
+    }
+    if (report.is_whole() || attempt == kAttempts) return report;
+    const std::set<std::string> checked = parts_of(archives);
+    KVHOST_TRY_ASSIGN(archives, read_current_archives(place));
+    if (std::ranges::includes(parts_of(archives), checked)) return report;
+  }
 }
 
 }  // namespace
@@ -74,15 +110,20 @@ void add_restorable_end(const Archives& archives, const backup::Listing& backup,
 }
 
 Result<engine::VerifyReport> verify_place(BackupPlace& place) {
+  KVHOST_TRY_ASSIGN(engine::VerifyReport all, verify_archives(place));
   KVHOST_TRY_ASSIGN(const Listings backups, place.list());
-  KVHOST_TRY_ASSIGN(const Archives archives, read_archives(place, backups));
-  engine::VerifyReport all;
-  for (const auto& entry : archives) {
-    KVHOST_TRY(engine::verify_history(engine::posix_file_system(), entry.second.archive, all));
-  }
   for (const auto& [name, backup] : backups) {
     if (backup && !backup->shards.empty()) continue;
-    add_report(all, place.path_of(name), backup ? place.verify(name) : backup.error());
+    const Result<engine::VerifyReport> report = backup ? place.verify(name) : backup.error();
+    if (!report || !report->is_whole()) {
+      place.forget_contents();
+      KVHOST_TRY_ASSIGN(const Listings remaining, place.list());
+      if (!remaining.contains(name)) {
+        all.notes.push_back(place.path_of(name) + " was removed during the check");
+        continue;
+      }
+    }
+    add_report(all, place.path_of(name), report);
   }
   return all;
 }

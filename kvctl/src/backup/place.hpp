@@ -29,6 +29,8 @@ class BackupPlace {
   virtual std::string path_of(const std::string& name) const = 0;
   // Fails if the place does not exist.
   virtual Result<Listings> list() = 0;
+  // A remote is listed only once, until this is called.
+  virtual void forget_contents() {}
   // The record of the set `name`. It has no shards if `name` is a single backup.
   virtual Result<backup::Listing> set_named(const std::string& name) = 0;
   // Whether a node's service uses this place.

@@ -34,6 +34,11 @@ class RemotePlace final : public BackupPlace {
     return found->backups;
   }
 
+  void forget_contents() override {
+    contents_.reset();
+    fetched_.clear();
+  }
+
   Result<backup::Listing> set_named(const std::string& name) override { return find(name); }
 
   bool has_marker() override {
@@ -141,7 +146,7 @@ class RemotePlace final : public BackupPlace {
   Status withdraw(const std::string& name) override { return remote_.withdraw(name); }
 
  private:
-  // As they were at the start of the command.
+  // As they were when the command first needed them.
   Result<const backup::RemoteContents*> contents() {
     if (contents_ == nullptr) {
       KVHOST_TRY_ASSIGN(backup::RemoteContents found, remote_.read());

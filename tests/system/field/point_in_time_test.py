@@ -3,6 +3,7 @@ import json
 import os
 import re
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta
 
 import live
@@ -173,6 +174,36 @@ class Directory(Recovery, FieldTest):
         copy_history(node)
         self.assertEqual(archived(), new[1:])
 
+    def test_what_is_pruned_during_a_verification_is_not_corrupt(self):
+        node = self.configure(keep=1).start().wait_ready()
+
+        def steps(count):
+            for _ in range(count):
+                node.put_all(many(500))
+                now(node)
+                live.ask(node, "backup", "copy-history")
+        steps(1)
+        with ThreadPoolExecutor() as pool:
+            pruning = pool.submit(steps, 15)
+            while not pruning.done():
+                kvctl("backup", "verify", self.place)
+        pruning.result()
+
+    def test_history_that_awaits_pruning_after_a_restore_is_not_corrupt(self):
+        node = self.configure(keep=1).start().wait_ready()
+        put(node, "old")
+        now(node)
+        copy_history(node)
+        restore(self.place, node, "--latest")
+        node.start().wait_ready()
+        for key in "ab":
+            now(node)
+            put(node, key)
+            copy_history(node)
+        put(node, "not-copied")
+        now(node)
+        kvctl("backup", "verify", self.place)
+
     def test_a_gap_triggers_one_backup_in_an_interval(self):
         node = self.configure(interval="1h").start().wait_ready()
         copy_history(node)
@@ -268,6 +299,26 @@ class Failover:
         restore(place, nodes[0], "--before", before_mistake, command="cluster")
         self.assertEqual([node.get_all() for node in self.start(nodes)], [values | more] * 3)
         self.check_replicas(nodes)
+
+    def test_the_backups_of_a_lost_member_do_not_break_the_chain(self):
+        place = self.folder / "offsite"
+        nodes = self.start([with_backups(node, directory=place, keep=2)
+                            for node in self.members(3, HISTORY)])
+        leader = self.leader(nodes)
+
+        def step(node):
+            now(node)
+            for key in "ab":
+                leader.put(key)
+                copy_history(node)
+        step(lost := next(node for node in nodes if node is not leader))
+        lost.kill()
+        for _ in range(4):
+            step(leader)
+        self.assertRegex(kvctl("backup", "verify", place).stdout,
+                         f"no history continues .*{lost.id}")
+        files_in(place)[-3].unlink()
+        self.assertIn("chain is broken", kvctl("backup", "verify", place, check=False).stdout)
 
 
 class RaftFailover(Failover, FieldTest):
