@@ -1,5 +1,6 @@
 # KVHOST_SANITIZE = "address,undefined" | "thread" instruments everything, plugins included.
 set(KVHOST_SANITIZE "" CACHE STRING "Sanitizers to build with, comma separated")
+set(KVHOST_SHARD_STRATEGY raft)
 if(KVHOST_SANITIZE)
   add_compile_options(-fsanitize=${KVHOST_SANITIZE} -fno-omit-frame-pointer
     -fno-sanitize-recover=all)
@@ -9,6 +10,8 @@ if(KVHOST_SANITIZE)
   if(KVHOST_SANITIZE MATCHES "thread")
     # gcc's TSan does not know atomic_thread_fence; the code does not use it.
     add_compile_options(-Wno-tsan)
+    # TSan cannot run the raft plugin, so this build tests the shard code on the other strategy.
+    set(KVHOST_SHARD_STRATEGY leader-follower)
   endif()
 endif()
 

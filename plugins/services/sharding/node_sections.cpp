@@ -49,7 +49,7 @@ Result<ShardNode> describe_own_node(const Settings& settings, const Store& store
   const std::string strategy = string_at(status, "/replication/strategy");
   if (strategy.empty())
     return Status(StatusCode::STARTING, "the node does not report its strategy");
-  if (strategy != "raft") {
+  if (strategy != KVHOST_SHARD_STRATEGY) {
     return Status(StatusCode::CONFIG_ERROR,
                   "a shard must be a raft group, even if it has only one node; set [replication] "
                   "plugin = \"raft\"");
@@ -92,6 +92,10 @@ Result<NodeStatus> read_node_status(const Store& store) {
   for (const json::value& peer : items_at(section, "/replication/status/peers")) {
     status.members.push_back(
         {string_at(peer, "/id"), {}, member_at(peer, "/connected") != json::value(false)});
+  }
+  // Unlike raft, the strategy of the ThreadSanitizer build does not list the node among its peers.
+  if (string_at(section, "/replication/strategy") == "leader-follower") {
+    status.members.push_back({string_at(section, "/node/id"), {}, true});
   }
   status.incarnation = string_at(section, "/database/incarnation");
   for (const json::value& ancestor : items_at(section, "/database/ancestors")) {

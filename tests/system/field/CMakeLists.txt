@@ -10,7 +10,8 @@ target_include_directories(kvhost_check_history PRIVATE ${PROJECT_SOURCE_DIR}/te
 set_target_properties(kvhost_check_history PROPERTIES
   RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
 
-set(environment KVHOST_BUILD=${CMAKE_BINARY_DIR} PYTHONDONTWRITEBYTECODE=1 ${KVHOST_MEMORY_FOLDER})
+set(environment KVHOST_BUILD=${CMAKE_BINARY_DIR} PYTHONDONTWRITEBYTECODE=1 ${KVHOST_MEMORY_FOLDER}
+  KVHOST_SHARD_STRATEGY=${KVHOST_SHARD_STRATEGY})
 if(KVHOST_SANITIZED)
   list(APPEND environment KVHOST_SANITIZED=1)
 endif()
@@ -21,6 +22,10 @@ foreach(file IN LISTS files)
   cmake_path(GET file STEM module)
   file(STRINGS ${file} classes REGEX "^class [A-Za-z0-9_]+\\(.*FieldTest\\):")
   file(STRINGS ${file} release_classes REGEX "^class .*:  # release check$")
+  set(classes_without_raft)
+  if(NOT KVHOST_SHARD_STRATEGY STREQUAL "raft")
+    file(STRINGS ${file} classes_without_raft REGEX "^class .*:  # also under TSan$")
+  endif()
   list(TRANSFORM classes REPLACE "^class ([A-Za-z0-9_]+).*" "\\1")
   list(FILTER classes EXCLUDE REGEX "FieldTest$")
   # The gRPC client is a package of Debian's own Python.
@@ -29,7 +34,8 @@ foreach(file IN LISTS files)
     set(python /usr/bin/python3)
   endif()
   foreach(class IN LISTS classes)
-    if(class MATCHES "Raft" AND NOT TARGET replication-raft)
+    if(class MATCHES "Raft" AND NOT TARGET replication-raft
+       AND NOT classes_without_raft MATCHES "class ${class}\\(")
       kvhost_add_skipped_test("field: ${module}.${class}" "this build has no raft plugin")
       continue()
     endif()

@@ -67,7 +67,7 @@ class RaftStockClients(ShardedFieldTest):
             "[OK] All 16384 slots covered"])
 
 
-class RaftAsynchronousCalls(ShardedFieldTest):
+class RaftAsynchronousCalls(ShardedFieldTest):  # also under TSan
     """`kvctl bench` and `kvctl import` use the asynchronous calls of the C++ client."""
 
     def start_kvctl(self, *arguments):

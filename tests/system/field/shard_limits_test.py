@@ -10,7 +10,7 @@ from requirements import denied
 from shards import ShardedFieldTest, key_in, many
 
 
-class RaftBusyMoves(ShardedFieldTest):
+class RaftBusyMoves(ShardedFieldTest):  # also under TSan
     def test_range_deletes_on_both_shards_do_not_starve_a_move(self):
         nodes = self.shards()
         values = self.load(many(5000, size=100))

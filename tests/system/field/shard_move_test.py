@@ -11,7 +11,7 @@ from secure import Http, Redis, Tcp, counted
 from shards import MOVING, ClusterClient, ShardedFieldTest, key_in, many, slot_of
 
 
-class RaftPreserves(ShardedFieldTest):
+class RaftPreserves(ShardedFieldTest):  # also under TSan
     def test_values_ttls_versions_and_request_ids(self):
         one, two = self.shards()
         values = self.load(many(3000))
@@ -111,7 +111,7 @@ class RaftPreserves(ShardedFieldTest):
         self.assertEqual(failures, [])
 
 
-class RaftHides(ShardedFieldTest):
+class RaftHides(ShardedFieldTest):  # also under TSan
     def test_an_import_is_invisible_and_watches_end_at_the_handover(self):
         one, two = self.shards()
         values = self.load(many(2000))
@@ -274,7 +274,7 @@ class RaftRefuses(ShardedFieldTest):
         self.assertEqual(self.contents(), values)
 
 
-class RaftLateMessages(ShardedFieldTest):
+class RaftLateMessages(ShardedFieldTest):  # also under TSan
     def replay(self, node, messages):
         tcp = self.keep(Tcp(node.host))
         for message in messages:

@@ -13,7 +13,7 @@ LOW, HIGH = key_in(0, 8191), key_in(8192, 16383)
 WRONG_SHARD = 39
 
 
-class RaftRedirects(ShardedFieldTest):
+class RaftRedirects(ShardedFieldTest):  # also under TSan
     def test_resp_follows_the_rules_of_redis_cluster(self):
         one, two = self.shards()
         redis = self.keep(Redis(one.host))

@@ -3,6 +3,7 @@ import binascii
 import contextlib
 import itertools
 import json
+import os
 import re
 import socket
 import struct
@@ -190,7 +191,7 @@ class ClusterClient:
 
 class ShardedFieldTest(FieldTest):
     """`self.groups` holds the nodes of shard1, shard2 and so on."""
-    strategy = "raft"
+    strategy = os.environ.get("KVHOST_SHARD_STRATEGY", "raft")
     relays_raft = False
 
     def setUp(self):
