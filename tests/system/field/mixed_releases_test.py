@@ -11,7 +11,7 @@ def level(node):
 
 
 def use_release(node, version):
-    """The builds of earlier releases have no resp transport and no metrics exporter."""
+    """Leaves out the resp transport and the metrics exporter, which not every build has."""
     node.build = release(version)
     node.config["transport"] = [one for one in node.config["transport"] if one["plugin"] != "resp"]
     del node.config["metrics.options.listen"]

@@ -80,6 +80,8 @@ class Node:
         self.build = BUILD
         self.environment = {}
         self.wrapper = []  # a command that executes its arguments
+        self.tls = None  # the SSL context of request()
+        self.headers = {}  # sent with every request()
         self.process = None
         self.config_file = folder / f"{self.id}.toml"
         self.log_file = folder / f"{self.id}.log"
@@ -141,9 +143,11 @@ class Node:
         self.environment |= {"LD_PRELOAD": str(SHIFTED_CLOCK), "KVHOST_CLOCK_SHIFT": str(path)}
 
     def request(self, method, target, body=None, headers=None, port=18080):
-        connection = http.client.HTTPConnection(self.host, port, timeout=PATIENCE_S)
+        connection = (
+            http.client.HTTPSConnection(self.host, port, timeout=PATIENCE_S, context=self.tls)
+            if self.tls else http.client.HTTPConnection(self.host, port, timeout=PATIENCE_S))
         with contextlib.closing(connection):
-            connection.request(method, target, body, headers or {})
+            connection.request(method, target, body, self.headers | (headers or {}))
             reply = connection.getresponse()
             content = reply.read()
         is_json = "json" in reply.getheader("Content-Type", "").replace("ndjson", "")
