@@ -12,8 +12,18 @@ func TestALaggingNodeTakesASnapshot(t *testing.T) {
 	c := threeNodes(t)
 	c.put("node1", "first")
 	lagging := c.other(c.leader())
+	laggingID := c.hosts[lagging].node.raftID
 	c.crash(lagging)
 	alive := []string{c.leader(), c.other(c.leader(), lagging)}
+	// The leader offers a snapshot to a node that it heard recently, and keeps its log for that offer.
+	c.eventually("the leader takes "+lagging+" for inactive", func() (isInactive bool) {
+		leader := c.hosts[c.leader()].node
+		leader.onLoop(leader.life, func(r *runningRaft) {
+			progress, isLeader := r.node.Status().Progress[laggingID]
+			isInactive = isLeader && !progress.RecentActive
+		})
+		return isInactive
+	})
 	filler := strings.Repeat("x", 50_000)
 	for i := 0; i < 100; i++ {
 		c.put(alive[0], fmt.Sprint(i, filler))
