@@ -16,16 +16,38 @@ async function connect() {
   return cluster;
 }
 
+// node-redis closes the connection to a node that has lost its last slot, and fails the commands that
+// are in flight there. Returns `null` for such a command, whose outcome is unknown.
+async function unlessDropped(command) {
+  try {
+    return { reply: await command };
+  } catch (error) {
+    if (name === "redis" && error instanceof library.DisconnectsClientError) return null;
+    throw error;
+  }
+}
+
+async function repeatIfDropped(send) {
+  const outcome = await unlessDropped(send());
+  return outcome ? outcome.reply : send();
+}
+
+async function increment(cluster, key, round) {
+  const outcome = await unlessDropped(cluster.incr(key));
+  if (outcome) return outcome.reply;
+  return Number(await cluster.get(key)) === round ? round : cluster.incr(key);
+}
+
 async function main() {
   const cluster = await connect();
   let isOver = false;
   process.stdin.on("end", () => (isOver = true)).resume();
   const count = async (key) => {
     for (let round = 1; !isOver; ++round) {
-      assert.strictEqual(await cluster.incr(key), round);
-      await cluster.set(`{${key}}copy`, String(round));
-      assert.strictEqual(await cluster.get(`{${key}}copy`), String(round));
-      assert.strictEqual(await cluster.get(key), String(round));
+      assert.strictEqual(await increment(cluster, key, round), round);
+      await repeatIfDropped(() => cluster.set(`{${key}}copy`, String(round)));
+      assert.strictEqual(await repeatIfDropped(() => cluster.get(`{${key}}copy`)), String(round));
+      assert.strictEqual(await repeatIfDropped(() => cluster.get(key)), String(round));
       if (round === 1 && key === "key0") console.log("running");
     }
   };
