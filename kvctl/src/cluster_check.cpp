@@ -1,7 +1,9 @@
 // cluster check: every replica hashes its records as of one index, and the hashes are compared.
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <thread>
+#include <utility>
 
 #include "cluster_view.hpp"
 #include "command_table.hpp"
@@ -65,6 +67,15 @@ std::vector<Digest> ask_all(std::vector<Member>& members, uint64_t index, uint64
 bool has(const std::vector<Digest>& digests, StatusCode code) {
   return std::any_of(digests.begin(), digests.end(),
                      [&](const Digest& digest) { return digest.failure.code() == code; });
+}
+
+// Returns how far ahead the index must lie after nodes had passed it in `misses` rounds in a row.
+// The last round took `elapsed`, in which the index grew by `progress`. The result is at most two
+// seconds of such writes, because a node does not wait long for an index.
+uint64_t lead(int misses, uint64_t progress, std::chrono::duration<double> elapsed) {
+  if (misses == 0) return 0;
+  const double rounds = std::min(std::pow(4.0, misses), std::chrono::seconds(2) / elapsed);
+  return static_cast<uint64_t>(std::ceil(static_cast<double>(progress + 1) * rounds));
 }
 
 Status verdict(const std::vector<Digest>& digests) {
@@ -147,16 +158,20 @@ Status run_cluster_check(Invocation& call) {
   const uint64_t expiry_margin_ms = 2 * static_cast<uint64_t>(timeout.count());
   std::vector<Digest> digests;
   uint64_t index = 0;
-  // While writes go on, an index that lies ahead is met by every node in passing; when they stop,
-  // the newest one is.
+  uint64_t newest = 0;
+  int misses = 0;
+  auto round_began = std::chrono::steady_clock::now();
+  // Without writes, all nodes reach the newest index. With writes, they pass one that lies ahead.
   for (int round = 0; round < kRounds; ++round) {
     uint64_t now_ms = 0;
-    index = 0;
+    const uint64_t previous = newest;
     for (const Member& member : members) {
-      index = std::max(index, member.applied_index());
+      newest = std::max(newest, member.applied_index());
       now_ms = std::max(now_ms, member.now_ms());
     }
-    if (has(digests, StatusCode::COMPACTED)) index += uint64_t{64} << (3 * round);
+    misses = has(digests, StatusCode::COMPACTED) ? misses + 1 : 0;
+    const auto now = std::chrono::steady_clock::now();
+    index = newest + lead(misses, newest - previous, now - std::exchange(round_began, now));
     digests = ask_all(members, index, now_ms + expiry_margin_ms, time_until(deadline));
     if (round + 1 == kRounds || std::chrono::steady_clock::now() >= deadline) break;
     if (!has(digests, StatusCode::COMPACTED) && !has(digests, StatusCode::DEADLINE_EXCEEDED)) break;

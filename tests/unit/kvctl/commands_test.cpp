@@ -374,3 +374,24 @@ TEST_CASE("kvctl cluster check: an unreachable node has dashes instead of figure
   CHECK_THAT(ran.out, Catch::Contains("  42     7        abc\n"));
   CHECK_THAT(ran.out, Catch::Contains("  -      -        "));
 }
+
+TEST_CASE("kvctl cluster check: slow but steady writes reach the chosen index") {
+  testing::TcpServer server;
+  int64_t applied = 40;
+  const auto write_twice = [&] {
+    applied += 2;
+    server.store.sections["status"] =
+        R"({"node":{"id":"node1"},"replication":{"strategy":"raft","role":"leader",)"
+        R"("applied_index":)" +
+        std::to_string(applied) + "}}";
+  };
+  write_twice();
+  server.store.on_command = [&](std::string_view, std::string_view text) -> Result<std::string> {
+    write_twice();
+    const int64_t index = boost::json::parse(text).at("index").as_int64();
+    if (index < applied) return Status(StatusCode::COMPACTED, "the node has passed the index");
+    if (index > applied + 100) return Status(StatusCode::DEADLINE_EXCEEDED, "it is too far ahead");
+    return std::string(R"({"records":7,"digest":"abc"})");
+  };
+  CHECK(run(server, {"cluster", "check"}).code == 0);
+}
