@@ -32,6 +32,8 @@ file(GLOB sources CONFIGURE_DEPENDS api/*.cpp http/*.cpp rpc/*.cpp server/*.cpp)
 add_library(kvhost_etcd_server STATIC ${sources})
 kvhost_unity(kvhost_etcd_server BY_FOLDER)
 kvhost_optimize(kvhost_etcd_server RELEASE -O2 DEV -Og)
+# Clang 14 cannot compile coroutines with this check of UndefinedBehaviorSanitizer (LLVM bug 49689).
+target_compile_options(kvhost_etcd_server PUBLIC $<$<CXX_COMPILER_ID:Clang>:-fno-sanitize=function>)
 target_include_directories(kvhost_etcd_server PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(kvhost_etcd_server
   PUBLIC kvhost::sdk kvhost_etcd_messages Boost::json Threads::Threads PRIVATE kvhost_warnings)
