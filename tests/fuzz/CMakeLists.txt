@@ -30,7 +30,7 @@ function(kvhost_fuzz_target name)
 endfunction()
 
 kvhost_fuzz_target(log_reader TARGET kvhost_test_support CORPUS ${replayed}/log/corpus ${replayed}/log/v1)
-kvhost_fuzz_target(history TARGET kvhost_test_support CORPUS ${replayed}/history/v1)
+kvhost_fuzz_target(history TARGET kvhost_test_support CORPUS ${replayed}/history/v1 ${replayed}/fuzz/history)
 kvhost_fuzz_target(sstable TARGET kvhost_test_support CORPUS ${replayed}/sstable)
 kvhost_fuzz_target(manifest TARGET kvhost_test_support CORPUS ${replayed}/version)
 kvhost_fuzz_target(batch TARGET kvhost_test_support CORPUS ${replayed}/fuzz/batch)

@@ -8,6 +8,19 @@ namespace {
 
 constexpr uint8_t kLogBatchVersion = 1;
 
+bool is_engine_key(std::string_view key) {
+  if (key.empty()) return false;
+  const auto first = static_cast<uint8_t>(key.front());
+  return first < kOneByteSpaces || (first == kOneByteSpaces && key.size() >= kMaxSpacePrefix);
+}
+
+bool has_engine_keys(const Effect& effect) {
+  if (effect.type == EffectType::kNothing) return true;
+  if (!is_engine_key(effect.key)) return false;
+  return effect.type != EffectType::kRangeTombstone || is_engine_key(effect.value) ||
+         effect.value == space_end_key(space_of_key(effect.key));
+}
+
 }  // namespace
 
 void LogBatchEncoder::begin() {
@@ -104,7 +117,7 @@ std::optional<Effect> LogBatchDecoder::next() {
     return std::nullopt;
   }
   std::optional<Effect> effect = read_effect(from_);
-  if (!effect) {
+  if (!effect || !has_engine_keys(*effect)) {
     fail("effect " + std::to_string(seen_) + " of " + std::to_string(header_.effects));
     return std::nullopt;
   }

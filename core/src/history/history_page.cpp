@@ -40,7 +40,8 @@ bool is_valid_page(std::string_view page, uint64_t after) {
       return false;
     }
     const std::string_view bytes = take_batch(page);
-    const LogBatchDecoder batch(bytes);
+    LogBatchDecoder batch(bytes);
+    while (batch.next()) continue;
     if (!batch.status().is_ok() || batch.header().effects == 0 ||
         batch.header().first_sequence <= after) {
       return false;

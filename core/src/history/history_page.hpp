@@ -30,7 +30,7 @@ inline std::string_view take_batch(std::string_view& page) {
 // The time of a valid batch, in Unix milliseconds.
 inline uint64_t time_of(std::string_view batch) { return LogBatchDecoder(batch).header().now_ms; }
 
-// Whether `page` consists of whole batches with valid headers and rising versions above `after`.
+// Whether `page` consists of whole, valid batches with rising versions above `after`.
 bool is_valid_page(std::string_view page, uint64_t after);
 
 // Advances `file` past the batches of a valid page.

@@ -60,6 +60,27 @@ TEST_CASE("history format: no changed bit and no truncation yields other changes
   }
 }
 
+TEST_CASE("history format: a page with a malformed effect is invalid") {
+  const auto is_valid = [](std::string_view start, std::string_view end, std::size_t cut = 0) {
+    std::string batch;
+    LogBatchEncoder encoder(batch);
+    encoder.begin();
+    encoder.erase_range(start, end);
+    encoder.finish(1, 1000);
+    batch.resize(batch.size() - cut);
+    std::string page;
+    append_fixed32(page, static_cast<uint32_t>(batch.size()));
+    return is_valid_page(page + batch, 0);
+  };
+  CHECK(is_valid("\x01", "\x02"));
+  CHECK(is_valid("\xf8\xff\xff\xff\xff", "\xf9"));
+  CHECK_FALSE(is_valid("\x01", "\x02", 1));
+  for (const char* key : {"", "\xf8\x01", "\xf9"}) {
+    CHECK_FALSE(is_valid(key, "\x02"));
+    CHECK_FALSE(is_valid("\x01", key));
+  }
+}
+
 TEST_CASE("history format: only the canonical name of a possible file is accepted") {
   const HistoryFile file{0xab, 5, 9, 12, 1000, 2000, 0};
   CHECK(file.name() == "00000000000000ab-5-9-12-1000-2000.log");
