@@ -25,6 +25,22 @@ UNITS = ["unit/printver", "unit/auth", "unit/protocol", "unit/keyspace", "unit/s
          "unit/client-eviction"]
 HERE = os.path.dirname(os.path.abspath(__file__))
 LINE = re.compile(r"^\[(ok|err|exception|skip|ignore)\]: (.*?)(?: \(\d+ ms\)| in tests/\S+)?$")
+# With --force-resp3, the suite changes the default protocol of the servers that it starts itself.
+# A running server must be switched by each connection.
+SWITCH_TO_RESP3 = r"""
+rename redis connect_with_resp2
+proc redis args {
+    set handle [connect_with_resp2 {*}$args]
+    if {$::force_resp3} {
+        set channel [$handle channel]
+        puts -nonewline $channel "HELLO 3\r\nPING\r\n"
+        flush $channel
+        if {[string index [gets $channel] 0] ne "%"} { error "HELLO 3 did not return a map" }
+        while {[string trim [gets $channel]] ne "+PONG" && ![eof $channel]} {}
+    }
+    return $handle
+}
+"""
 
 
 def differences():
@@ -45,6 +61,8 @@ def prepared(suite, work):
     os.makedirs(os.path.join(copy, "src"))
     for name in ("tests", "utils"):
         shutil.copytree(os.path.join(suite, name), os.path.join(copy, name))
+    with open(os.path.join(copy, "tests/support/redis.tcl"), "a") as client:
+        client.write(SWITCH_TO_RESP3)
     for program in ("redis-cli", "redis-benchmark", "redis-server"):
         os.symlink(shutil.which(program), os.path.join(copy, "src", program))
     return copy
@@ -64,7 +82,7 @@ def run_unit(copy, node, unit, skips, flags):
         counts[match.group(1)] += 1
         if match.group(1) in ("err", "exception"):
             failed.append(match.group(2))
-    if "[TIMEOUT]" in said or ("[exception]" in said and not failed):
+    if "[TIMEOUT]" in said or ("The End" not in said and not failed):
         failed.append("did not end")
     if failed:
         print(said[-6000:])
