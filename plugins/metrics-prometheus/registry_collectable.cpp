@@ -1,8 +1,10 @@
 #include "registry_collectable.hpp"
 
+#include <future>
 #include <limits>
 #include <string>
 #include <string_view>
+#include <system_error>
 
 namespace kvhost::prometheus_exporter {
 namespace {
@@ -80,8 +82,18 @@ prometheus::MetricFamily to_metric_family(const kvh_family& family) {
 
 std::vector<prometheus::MetricFamily> RegistryCollectable::Collect() const {
   std::vector<prometheus::MetricFamily> families;
-  const Status status = registry_.collect(
-      [&](const kvh_family& family) { families.push_back(to_metric_family(family)); });
+  const auto collect = [&] {
+    return registry_.collect(
+        [&](const kvh_family& family) { families.push_back(to_metric_family(family)); });
+  };
+  // A collection runs code of the host and of other plugins, but the threads of prometheus-cpp's
+  // server have stacks of only 100 KiB.
+  Status status;
+  try {
+    status = std::async(std::launch::async, collect).get();
+  } catch (const std::system_error& thrown) {
+    status = {StatusCode::OVERLOADED, std::string("cannot start a thread: ") + thrown.what()};
+  }
   if (!status.is_ok()) log_.warning("cannot collect the metrics: " + status.to_string());
   return families;
 }

@@ -1,4 +1,6 @@
 // The exporter with a registry in memory: what a scrape shows, and what a wrong address says.
+#include <pthread.h>
+
 #include <atomic>
 #include <catch2/catch.hpp>
 #include <cmath>
@@ -62,6 +64,26 @@ TEST_CASE("a scrape shows the node's metrics under their own names") {
   CHECK_THAT(scrape(address, "/elsewhere"), Catch::StartsWith("HTTP/1.1 404"));
   exporter->stop(Deadline::max());
   CHECK_THROWS(SocketClient(address));
+}
+
+TEST_CASE("a scrape collects the metrics on a stack of the usual size") {
+  FakeHost host;
+  FakeRegistry registry;
+  std::atomic<std::size_t> stack_bytes = 0;
+  registry.on_collect = [&] {
+    pthread_attr_t attributes;
+    std::size_t bytes = 0;
+    if (pthread_getattr_np(pthread_self(), &attributes) != 0) return;
+    pthread_attr_getstacksize(&attributes, &bytes);
+    pthread_attr_destroy(&attributes);
+    stack_bytes = bytes;
+  };
+  const auto exporter = make(host, "127.0.0.1:0");
+  REQUIRE(exporter->start().is_ok());
+  REQUIRE(exporter->attach(Registry(registry.table())).is_ok());
+  CHECK_THAT(scrape(exporter->addresses().at(0)), Catch::Contains("kvstore_memtable_size_bytes"));
+  CHECK(stack_bytes >= 1024 * 1024);
+  exporter->stop(Deadline::max());
 }
 
 TEST_CASE("histograms without bounds double from 10 microseconds") {

@@ -5,6 +5,7 @@
 
 #include <array>
 #include <atomic>
+#include <functional>
 #include <vector>
 
 #include "kvhost/exporter.hpp"
@@ -26,6 +27,7 @@ class FakeRegistry {
   std::atomic<double> puts{0};
   std::atomic<bool> broken{false};  // fails after the first family
   bool declares_bounds = true;
+  std::function<void()> on_collect = [] {};
 
  private:
   static kvh_family family(uint32_t type, const char* name, const char* help) {
@@ -40,6 +42,7 @@ class FakeRegistry {
   }
 
   int32_t collect(kvh_family_sink sink, kvh_error* error) const noexcept {
+    on_collect();
     histogram(sink);
     if (broken) return detail::write_error(error, KVH_INTERNAL, "a gauge could not be read");
     kvh_family gauge = family(KVH_METRIC_GAUGE, "kvstore_memtable_size_bytes", "Memtable size.");
