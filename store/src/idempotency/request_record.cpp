@@ -44,7 +44,7 @@ uint64_t fingerprint_of(std::string_view bytes) {
   std::size_t at = 0;
   for (; at + 8 <= bytes.size(); at += 8) mix(load<uint64_t>(bytes, at));
   uint64_t rest = 0;
-  std::memcpy(&rest, bytes.data() + at, bytes.size() - at);
+  if (at < bytes.size()) std::memcpy(&rest, bytes.data() + at, bytes.size() - at);
   mix(rest);
   return hash * kMultiplier;
 }

@@ -270,6 +270,7 @@ TEST_CASE("records survive their encoding, and damage is told") {
   CHECK(fingerprint_of("abc") != fingerprint_of("abd"));
   CHECK(fingerprint_of("12345678") != fingerprint_of("12345679"));
   CHECK(fingerprint_of("abc") == fingerprint_of("abc"));
+  CHECK(fingerprint_of({}) == fingerprint_of(""));
 }
 
 TEST_CASE("a record of format 2 has a slot, and gives the same answer after a move") {
