@@ -190,7 +190,7 @@ class GreedyClients(EtcdFieldTest):
 
 class LargeLease(EtcdFieldTest):
     def test_a_lease_with_100_000_keys(self):
-        _, client = self.serve(max_txn_ops=2000)
+        _, client = self.serve({"node.request_timeout": f"{PATIENCE_S}s"}, max_txn_ops=2000)
         lease = client.LeaseGrant(ID=1, TTL=3600).ID
         for first in range(0, 100_000, 2000):
             client.raw(PATHS["Txn"], b"".join(
