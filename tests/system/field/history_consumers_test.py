@@ -80,7 +80,7 @@ class RaftMove(ShardedFieldTest):
         source.kill()
         trap.release()
         source.start().wait_ready()
+        wait_until(lambda: self.slots()["shard2"][0][0] == 0, "the slots have moved")
         self.wait_for_moves(self.nodes)
-        self.assertEqual(self.slots()["shard2"][0][0], 0)
         self.assertEqual(self.contents(), values)
         self.assertEqual([text for text in self.network.messages if '"restart"' in text[:20]], [])

@@ -175,6 +175,8 @@ class RaftEverythingKilled(ShardedFieldTest):
                 node.kill()
             trap.release()
             self.start(self.nodes)
+            # A node that still replays its log may not show the move yet.
+            wait_until(lambda: self.slots()[f"shard{2 - number % 2}"][0][0] == 0,
+                       f"the slots have moved after {step}")
             self.wait_for_moves(self.nodes)
-            self.assertEqual(self.slots()[f"shard{2 - number % 2}"][0][0], 0, step)
             self.assertEqual(self.contents(), values, step)

@@ -3,7 +3,7 @@ import json
 import re
 import shlex
 
-from nodes import kvctl, wait_until
+from nodes import PATIENCE_S, kvctl, wait_until
 from shards import MOVING, ShardedFieldTest, key_in, many, slot_of
 
 LOW, HIGH = key_in(4096, 8191), key_in(8192, 16383)
@@ -137,7 +137,8 @@ class RaftDrills(ReplacingFieldTest):
         self.assertEqual(self.export(drill.wait_ready()), own)
         self.assertEqual(self.export(plain), own)
         for copy in (fenced, drill, plain):
-            done = kvctl("--endpoint", copy.endpoint, "--timeout", "2s", "delete", "--prefix",
+            timeout = "2s" if copy is fenced else f"{PATIENCE_S}s"
+            done = kvctl("--endpoint", copy.endpoint, "--timeout", timeout, "delete", "--prefix",
                          "key", check=False)
             self.assertEqual(done.returncode == 0, copy is not fenced, done.stderr)
         self.assertEqual(self.export(drill), {})

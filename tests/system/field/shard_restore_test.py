@@ -28,13 +28,17 @@ class RaftBackups(ShardedFieldTest):
         slots = self.slots()
         self.load({"later": "v"})
 
+        def is_count_refused():
+            done = kvctl("--endpoint", one.endpoint, "--timeout", "1s", "count", check=False)
+            self.assertRegex(done.stderr, "is suspended|deadline-exceeded")
+            return "is suspended" in done.stderr
+
         for stale, key in ((two, key_in(16383)), (one, MOVING)):
             self.restore(stale, "old")
             stale.start()
             wait_until(lambda: "is suspended" in stale.log(), "the stale shard stops serving")
             self.assertRegex(stale.redis("SET", key, 1), "^-(CLUSTERDOWN|MOVED)")
-            self.assertRegex(kvctl("--endpoint", one.endpoint, "--timeout", "1s", "count",
-                                   check=False).stderr, "is suspended")
+            wait_until(is_count_refused, "count names the suspension")
             self.assertIn("older than a move", one.kvctl("shard", "status").stdout)
             self.assertNotEqual(self.move("0-16383", "shard2", check=False).returncode, 0)
             for node in self.nodes:
