@@ -17,6 +17,12 @@ if(EXISTS /dev/shm)
 endif()
 
 # kvhost_add_test(NAME folder… [LIBRARIES target…] [LABELS label…] [APART file…] [SERIAL] [IN_MEMORY])
+# The time limits only end tests that hang, so they grow with the cost of a sanitizer.
+set(KVHOST_SLOWDOWN 1)
+if(KVHOST_SANITIZED)
+  set(KVHOST_SLOWDOWN 8)
+endif()
+
 # One program from every *.cpp of the folders; each TEST_CASE is one test of ctest. APART is as in
 # kvhost_unity(). SERIAL runs the program's tests one at a time, beside those of other programs.
 function(kvhost_add_test name)
@@ -32,6 +38,7 @@ function(kvhost_add_test name)
   if(NOT TEST_TIMEOUT)
     set(TEST_TIMEOUT 300)
   endif()
+  math(EXPR TEST_TIMEOUT "${TEST_TIMEOUT} * ${KVHOST_SLOWDOWN}")
   add_executable(${name} ${sources} $<TARGET_OBJECTS:kvhost_test_main>)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(${name} PRIVATE Catch2::Catch2 kvhost_warnings ${TEST_LIBRARIES})

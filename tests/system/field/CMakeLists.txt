@@ -12,6 +12,7 @@ set_target_properties(kvhost_check_history PROPERTIES
 
 set(environment KVHOST_BUILD=${CMAKE_BINARY_DIR} PYTHONDONTWRITEBYTECODE=1 ${KVHOST_MEMORY_FOLDER}
   KVHOST_SHARD_STRATEGY=${KVHOST_SHARD_STRATEGY})
+math(EXPR timeout "900 * ${KVHOST_SLOWDOWN}")
 if(KVHOST_SANITIZED)
   list(APPEND environment KVHOST_SANITIZED=1)
 endif()
@@ -41,7 +42,7 @@ foreach(file IN LISTS files)
     endif()
     add_test(NAME "field: ${module}.${class}" WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
       COMMAND ${python} run.py ${module}.${class})
-    set_tests_properties("field: ${module}.${class}" PROPERTIES TIMEOUT 900 LABELS process
+    set_tests_properties("field: ${module}.${class}" PROPERTIES TIMEOUT ${timeout} LABELS process
       ENVIRONMENT "${environment}" SKIP_RETURN_CODE 77)
     if(release_classes MATCHES "class ${class}\\(")
       set_property(TEST "field: ${module}.${class}" APPEND PROPERTY LABELS release)
