@@ -67,9 +67,11 @@ else()
   kvhost_add_skipped_test("manual: the pages with raft" "this build has no raft plugin")
 endif()
 foreach(strategy IN LISTS strategies)
-  # Both pages run CLUSTERS.md first.
+  # Both pages run CLUSTERS.md first. SECURITY.md also starts a raft cluster from `kvctl init`.
   kvhost_add_page_test(docs/CLUSTER_MAINTENANCE.md VARIANT ${strategy})
-  kvhost_add_page_test(docs/SECURITY.md VARIANT ${strategy})
+  if(TARGET replication-raft)
+    kvhost_add_page_test(docs/SECURITY.md VARIANT ${strategy})
+  endif()
 endforeach()
 
 if(NOT KVHOST_SANITIZED)
