@@ -143,7 +143,11 @@ bool WatchDispatcher::catch_up(const WatcherRef& watcher) {
 
 bool WatchDispatcher::advance(Watcher& watcher, uint64_t version) {
   const bool is_awaited = watcher.awaited_version != 0 && version >= watcher.awaited_version;
-  if (is_awaited) watcher.add_mark(KVH_WATCH_PROGRESS, std::min(version, history_.last_version()));
+  // A watcher may wait for a future version. The history's last version is no bound for the mark,
+  // because a read can return a batch before the history announces it.
+  if (is_awaited) {
+    watcher.add_mark(KVH_WATCH_PROGRESS, std::min(version, source_.engine().last_sequence()));
+  }
   if (watcher.has_events() && !offer(watcher)) return false;
   if (is_awaited) watcher.awaited_version = 0;
   watcher.position = version;
