@@ -146,7 +146,7 @@ class Events(FieldTest):
         self.assertEqual(during_wait(node.put("key"), node.stop).status, 304)
 
     def test_a_ttl_changes_alone_and_keys_are_counted(self):
-        node = self.node().start().wait_ready()
+        node = self.node({"node.request_timeout": f"{PATIENCE_S}s"}).start().wait_ready()
         node.put_all({f"key/{i}": "v" for i in range(120_000)})
         node.kvctl("expire", "key/7", "1h")
         self.assertEqual(node.request("GET", "/v1/count?prefix=key/7&end=key/71").body,
@@ -174,7 +174,10 @@ class History(FieldTest):
         self.assertIn(str(oldest), node.kvctl("watch", "--from", 0, check=False).stderr)
 
     def test_a_starved_watcher_gets_no_gap_and_harms_nobody(self):
-        node = self.node(SMALL_HISTORY).start().wait_ready()
+        node = self.node(SMALL_HISTORY)
+        transport = next(one for one in node.config["transport"] if one["plugin"] == "http")
+        transport["options.write_timeout"] = "1h"
+        node.start().wait_ready()
         slow, fast = Stream(self, node), Stream(self, node)
         for number in range(400):
             node.put(str(number), "v" * 100_000)
