@@ -16,13 +16,13 @@ if(EXISTS /dev/shm)
   set(KVHOST_MEMORY_FOLDER TMPDIR=/dev/shm)
 endif()
 
-# kvhost_add_test(NAME folder… [LIBRARIES target…] [LABELS label…] [APART file…] [SERIAL] [IN_MEMORY])
 # The time limits only end tests that hang, so they grow with the cost of a sanitizer.
 set(KVHOST_SLOWDOWN 1)
 if(KVHOST_SANITIZED)
   set(KVHOST_SLOWDOWN 8)
 endif()
 
+# kvhost_add_test(NAME folder… [LIBRARIES target…] [LABELS label…] [APART file…] [SERIAL] [IN_MEMORY])
 # One program from every *.cpp of the folders; each TEST_CASE is one test of ctest. APART is as in
 # kvhost_unity(). SERIAL runs the program's tests one at a time, beside those of other programs.
 function(kvhost_add_test name)

@@ -1,7 +1,7 @@
 // The node's registry as prometheus-cpp wants to see metrics: names, labels and bounds pass as they
 // are, histograms become cumulative.
 //
-// Threads:   any; each call collects anew.
+// Threads:   any; each call collects anew on a thread of its own, and waits for it.
 // Lifetime:  the registry outlives it.
 // Errors:    a collection that fails shows what came before the failure, and is logged.
 #pragma once

@@ -143,8 +143,8 @@ bool WatchDispatcher::catch_up(const WatcherRef& watcher) {
 
 bool WatchDispatcher::advance(Watcher& watcher, uint64_t version) {
   const bool is_awaited = watcher.awaited_version != 0 && version >= watcher.awaited_version;
-  // A watcher may wait for a future version. The history's last version is no bound for the mark,
-  // because a read can return a batch before the history announces it.
+  // A watch may start at a future version, which a mark must not report. The limit is the engine's
+  // last version, because the history's can lag behind events that were already delivered.
   if (is_awaited) {
     watcher.add_mark(KVH_WATCH_PROGRESS, std::min(version, source_.engine().last_sequence()));
   }
