@@ -2,10 +2,10 @@
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 jobs=$(nproc)
 
-# Cached objects are good in every checkout and build directory.
+# Cached objects are good in every checkout, build directory and locale.
 export CCACHE_BASEDIR="$root"
 export CCACHE_NOHASHDIR=1
-export CCACHE_SLOPPINESS=pch_defines,time_macros
+export CCACHE_SLOPPINESS=pch_defines,time_macros,locale
 
 # configure PRESET [cmake argument…]: prints nothing unless it fails.
 configure() {
