@@ -1,5 +1,6 @@
 // Calls that have a better home, and how long a file may be.
 #include <catch2/catch.hpp>
+#include <cctype>
 #include <regex>
 #include <set>
 #include <string>
@@ -42,6 +43,14 @@ bool is_allowed(const std::string& path, const std::set<std::string>& prefixes) 
   return false;
 }
 
+// A match inside a longer path does not count: /usr/lib/kvhost/ is not under /kvhost/.
+bool has_path_under(const std::string& text, const std::string& folder) {
+  for (auto at = text.find(folder); at != std::string::npos; at = text.find(folder, at + 1)) {
+    if (at == 0 || std::islower(static_cast<unsigned char>(text[at - 1])) == 0) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 TEST_CASE("bans: calls that have a better home") {
@@ -66,12 +75,14 @@ TEST_CASE("sizes: no source file is longer than 600 lines") {
 }
 
 TEST_CASE("words: nothing names a machine or a helper program of its authors") {
+  CHECK(has_path_under("-I/kvhost/plugins/a", "/kvhost/plugins/"));
+  CHECK_FALSE(has_path_under("/usr/lib/kvhost/plugins/a", "/kvhost/plugins/"));
   for (const auto& file : sources()) {
     if (file.is_under("tests/checks/tidy")) continue;
     INFO(file.path);
     // An absolute path into this very checkout is good on one machine only.
     for (const char* room : {"/core/", "/sdk/", "/host/", "/plugins/", "/tests/", "/build/"}) {
-      CHECK(file.text.find(kvhost::testing::source_dir() + room) == std::string::npos);
+      CHECK_FALSE(has_path_under(file.text, kvhost::testing::source_dir() + room));
     }
     CHECK(file.text.find("../shared") == std::string::npos);
   }
