@@ -292,6 +292,17 @@ class Grants(SecureFieldTest):
                          "^NOPERM.* in space 1")
         self.assertEqual(alice.pipeline(["SELECT", 0], ["GET", "orders/1"])[1], "v")
 
+    def test_read_access_to_another_space_allows_no_write_there(self):
+        roles = [{"name": "copier", "grants": [{"prefix": "", "access": "write"},
+                                               {"prefix": "", "access": "read", "space": 1}]}]
+        node = self.secure(self.node(), {"alice": ["copier"]}, roles).start().wait_ready()
+        alice = self.keep(Redis(node.host, token("alice")))
+        alice("SET", "k", "v")
+        for command in (["MOVE", "k", 1], ["COPY", "k", "k", "DB", 1, "REPLACE"], ["FLUSHALL"]):
+            self.assertRegex(str(alice(*command)), "^NOPERM.*write access.* in space 1")
+        self.assertEqual(alice.pipeline(["GET", "k"], ["SELECT", 1], ["GET", "k"]),
+                         ["v", "OK", None])
+
     def test_request_ids_belong_to_their_user(self):
         http = self.keep(Http(self.secure_node().host))
         sums = [json.loads(http("POST", "/v1/kv/orders/n/incr",
