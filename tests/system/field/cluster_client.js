@@ -6,9 +6,12 @@ const [name, host, port] = process.argv.slice(2);
 const library = require(name);
 
 async function connect() {
+  // A busy machine exceeds the defaults, such as the one second that ioredis waits for the slots.
+  const timeoutMs = 60000;
+  const socket = { connectTimeout: timeoutMs };
   const cluster = name === "ioredis"
-    ? new library.Cluster([{ host, port }])
-    : library.createCluster({ rootNodes: [{ url: `redis://${host}:${port}` }] });
+    ? new library.Cluster([{ host, port }], { slotsRefreshTimeout: timeoutMs, redisOptions: socket })
+    : library.createCluster({ rootNodes: [{ url: `redis://${host}:${port}` }], defaults: { socket } });
   cluster.on("error", (error) => {
     throw error;
   });

@@ -22,7 +22,8 @@ class RaftStockClients(ShardedFieldTest):
                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                   stderr=subprocess.STDOUT)
         self.addCleanup(client.kill)
-        greeting = client.stdout.readline()
+        # communicate() would miss the further lines that a buffered read has taken.
+        greeting = client.stdout.buffer.raw.readline().decode()
         first.kvctl("shard", "rebalance")
         first.kvctl("shard", "rebalance", "--without", "shard2")
         output = greeting + client.communicate(timeout=PATIENCE_S)[0]
