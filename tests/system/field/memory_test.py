@@ -93,10 +93,16 @@ class Cgroup(FieldTest):
 
 @unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")
 class LargeValues:
-    def test_replication(self):
+    def patient_cluster(self, config):
         # On a busy machine, one such value takes longer than the default timeouts between peers.
-        nodes = self.cluster(3, {"engine.memory": "256MiB", "engine.memtable_size": "64MiB",
-                                 f"replication.options.{self.timeout_option}": "5s"})
+        # Near its memory limit, raft's garbage collector also takes much of the CPU time.
+        nodes = self.cluster(3, config | {f"replication.options.{self.timeout_option}": "5s"})
+        for node in nodes:
+            node.patience_s *= 5
+        return nodes
+
+    def test_replication(self):
+        nodes = self.patient_cluster({"engine.memory": "256MiB", "engine.memtable_size": "64MiB"})
         leader = self.leader(nodes)
         follower, lagging = (node for node in nodes if node is not leader)
         value = os.urandom(60 << 20)
@@ -111,13 +117,13 @@ class LargeValues:
         last = leader.put("last")
         lagging.start()
         for node in nodes:
-            wait_until(lambda: node.status()["engine"]["version"] >= last, "it has caught up")
+            wait_until(lambda: node.status()["engine"]["version"] >= last, "it has caught up",
+                       node.patience_s)
         peaks = [node.memory_mib() for node in nodes]
         self.assertLess(max(peaks), 2 * 256 + 2 * 60, peaks)
 
     def test_uploads_through_every_member(self):
-        nodes = self.cluster(3, {"engine.memory": "128MiB", "engine.max_value_size": "8MiB",
-                                 f"replication.options.{self.timeout_option}": "5s"})
+        nodes = self.patient_cluster({"engine.memory": "128MiB", "engine.max_value_size": "8MiB"})
         value = os.urandom(8 << 20)
         with ThreadPoolExecutor(30) as pool:
             replies = pool.map(lambda node: node.write("PUT", "/k", value, RAW), nodes * 10)

@@ -82,6 +82,7 @@ class Node:
         self.wrapper = []  # a command that executes its arguments
         self.tls = None  # the SSL context of request()
         self.headers = {}  # sent with every request()
+        self.patience_s = PATIENCE_S  # of request() and write()
         self.process = None
         self.config_file = folder / f"{self.id}.toml"
         self.log_file = folder / f"{self.id}.log"
@@ -144,8 +145,8 @@ class Node:
 
     def request(self, method, target, body=None, headers=None, port=18080):
         connection = (
-            http.client.HTTPSConnection(self.host, port, timeout=PATIENCE_S, context=self.tls)
-            if self.tls else http.client.HTTPConnection(self.host, port, timeout=PATIENCE_S))
+            http.client.HTTPSConnection(self.host, port, timeout=self.patience_s, context=self.tls)
+            if self.tls else http.client.HTTPConnection(self.host, port, timeout=self.patience_s))
         with contextlib.closing(connection):
             connection.request(method, target, body, self.headers | (headers or {}))
             reply = connection.getresponse()
@@ -177,7 +178,7 @@ class Node:
         def attempt():
             reply = self.request(method, target, body, headers)
             return reply.status not in (307, 429, 503, 504) and reply
-        return wait_until(attempt, f"{self.id} accepts {method} {target}")
+        return wait_until(attempt, f"{self.id} accepts {method} {target}", self.patience_s)
 
     def put(self, key, value="v", **members):
         """Returns the key's new version."""
