@@ -4,6 +4,8 @@ if(NOT TARGET kvhost OR NOT TARGET kvctl OR KVHOST_SANITIZED)
   return()
 endif()
 set(prefix ${CMAKE_CURRENT_BINARY_DIR}/prefix)
+# Some tests compile for minutes, on a core that they share with up to seven other tests.
+set(timeout_s 2700)
 
 add_test(NAME "package: install"
   COMMAND ${CMAKE_COMMAND} --install ${CMAKE_BINARY_DIR} --prefix ${prefix})
@@ -11,14 +13,14 @@ set_tests_properties("package: install" PROPERTIES FIXTURES_SETUP kvhost_package
 
 add_test(NAME "package: lintian, the licenses and the manual's links"
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lintian.sh ${CMAKE_BINARY_DIR})
-set_tests_properties("package: lintian, the licenses and the manual's links" PROPERTIES TIMEOUT 900
+set_tests_properties("package: lintian, the licenses and the manual's links" PROPERTIES TIMEOUT ${timeout_s}
   SKIP_RETURN_CODE 77)
 
 # kvhost_add_package_test(NAME script argument…)
 function(kvhost_add_package_test name script)
   add_test(NAME "package: ${name}"
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${prefix} ${CMAKE_CXX_COMPILER} ${ARGN})
-  set_tests_properties("package: ${name}" PROPERTIES FIXTURES_REQUIRED kvhost_package TIMEOUT 900
+  set_tests_properties("package: ${name}" PROPERTIES FIXTURES_REQUIRED kvhost_package TIMEOUT ${timeout_s}
     SKIP_RETURN_CODE 77)
 endfunction()
 
