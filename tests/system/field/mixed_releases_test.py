@@ -1,5 +1,5 @@
 """Clusters whose members run different releases. scripts/build-releases builds the earlier ones."""
-from nodes import BUILD, FieldTest, wait_until
+from nodes import BUILD, PATIENCE_S, FieldTest, wait_until
 from requirements import release
 
 PREVIOUS = "0.2.0"
@@ -13,6 +13,8 @@ def level(node):
 def use_release(node, version):
     """Leaves out the resp transport and the metrics exporter, which not every build has."""
     node.build = release(version)
+    # Without optimization, recovery takes seconds of CPU time to scan a preallocated WAL segment.
+    node.patience_s = 3 * PATIENCE_S
     node.config["transport"] = [one for one in node.config["transport"] if one["plugin"] != "resp"]
     del node.config["metrics.options.listen"]
     node.config["metrics.plugin"] = "none"

@@ -82,7 +82,7 @@ class Node:
         self.wrapper = []  # a command that executes its arguments
         self.tls = None  # the SSL context of request()
         self.headers = {}  # sent with every request()
-        self.patience_s = PATIENCE_S  # of request() and write()
+        self.patience_s = PATIENCE_S  # of request(), write() and wait_ready()
         self.process = None
         self.config_file = folder / f"{self.id}.toml"
         self.log_file = folder / f"{self.id}.log"
@@ -168,7 +168,7 @@ class Node:
         def is_ready():
             assert self.is_running(), f"{self.id} exited with {self.process.returncode}"
             return self.is_ready()
-        wait_until(is_ready, f"{self.id} is ready")
+        wait_until(is_ready, f"{self.id} is ready", self.patience_s)
         return self
 
     def write(self, method, target, body=None, headers=None):

@@ -67,7 +67,9 @@ class Standalone(FixtureTest):
         kvctl("backup", "verify", new)
 
     def test_the_users_log_in(self):
-        node = self.node_with_users().start().wait_ready()
+        node = self.node_with_users()
+        node.config["node.request_timeout"] = f"{PATIENCE_S}s"  # Hashing a password is slow.
+        node.start().wait_ready()
         token = (self.folder / "alice.token").read_text().strip()
         for login, statuses in [(bearer(token), [200, 403]), (basic("carol", PASSWORD), [200, 403]),
                                 (basic("carol", "wrong"), [401, 401]),
