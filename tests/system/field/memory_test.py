@@ -95,7 +95,7 @@ class Cgroup(FieldTest):
 class LargeValues:
     def patient_cluster(self, config):
         # On a busy machine, one such value takes longer than the default timeouts between peers.
-        # Near its memory limit, raft's garbage collector also takes much of the CPU time.
+        # With raft, each case also needs tens of seconds of CPU time.
         nodes = self.cluster(3, config | {f"replication.options.{self.timeout_option}": "5s"})
         for node in nodes:
             node.patience_s *= 5
