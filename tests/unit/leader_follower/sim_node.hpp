@@ -44,6 +44,7 @@ struct SimNode {
   std::string id;
   NodeKey key = 0;
   SimDisk disk;
+  bool is_disk_stalled = false;
 
   // What a crash takes.
   std::unique_ptr<Replica> replica;

@@ -324,6 +324,7 @@ void Simulation::write_journal(SimNode& node, JournalOp op) {
 
 void Simulation::disk_done(SimNode& node) {
   if (node.pending.empty()) return;
+  if (node.is_disk_stalled) return at_node(node, kTick, [this, &node] { disk_done(node); });
   const uint64_t sequence = node.pending.front().sequence;
   node.disk.carry_out(node.pending.front());
   node.pending.pop_front();
