@@ -18,7 +18,6 @@ constexpr uint64_t kDrainLingerNs = 100 * kMillisecond;
 constexpr uint64_t kDozeNs = 2000 * kMillisecond;
 // How often a connection polls what raises no event.
 constexpr uint64_t kThrottlePollNs = 5 * kMillisecond;
-constexpr uint64_t kBudgetPollNs = 100 * kMillisecond;
 constexpr uint64_t kHangUpPollNs = 500 * kMillisecond;
 // Copying a larger send costs more than a system call of its own.
 constexpr std::size_t kDirectBytes = 16 << 10;
@@ -143,7 +142,7 @@ Connection::Times Connection::times() const {
   }
   due.login = login_deadline_ns_;
   due.write = timeout_at(output_.size() != 0, written_ns_, limits.write_timeout_ns);
-  if (share_.is_large()) due.poll = now_ns + kBudgetPollNs;
+  if (share_.is_large()) due.poll = now_ns + MemoryBudget::kPollNs;
   if (phase_ != Phase::kOpen) return due;
   if (is_throttled_) {
     due.poll = now_ns + kThrottlePollNs;

@@ -99,15 +99,25 @@ bool MemoryBudget::must_wait_for_backlog(uint64_t now_ns) {
   return now_ns < backlog_patience_ns_;
 }
 
-bool MemoryBudget::must_close(const Share& share, Stall stall, uint64_t now_ns) {
+bool MemoryBudget::must_close(Share& share, Stall stall, uint64_t now_ns) {
+  const uint64_t elapsed_ns = now_ns - std::exchange(share.polled_ns_, now_ns);
+  const auto observe = [elapsed_ns](uint64_t& seen_ns, uint64_t lasted_ns) {
+    if (lasted_ns <= elapsed_ns) seen_ns = 0;
+    seen_ns = std::min(lasted_ns, seen_ns + std::min(elapsed_ns, 2 * kPollNs));
+  };
+  const uint64_t since_ns = clogged_since_ns_;
+  observe(share.not_sending_ns_, stall.sending_ns);
+  observe(share.not_reading_ns_, stall.reading_ns);
+  observe(share.clogged_ns_, since_ns == 0 || since_ns > now_ns ? 0 : now_ns - since_ns);
+
   if (!memory_->is_exceeded()) return false;
   const std::lock_guard lock(mutex_);
   if (clogged_since_ns_ == 0) {
-    return first_ == &share && line_.size() > 1 && stall.sending_ns >= kSenderPatienceNs;
+    return first_ == &share && line_.size() > 1 && share.not_sending_ns_ >= kSenderPatienceNs;
   }
   if (share.output_ == 0) return false;
-  return stall.reading_ns >= kReaderPatienceNs ||
-         (now_ns >= clogged_since_ns_ + kClogPatienceNs && share.output_ == *outputs_.rbegin());
+  return share.not_reading_ns_ >= kReaderPatienceNs ||
+         (share.clogged_ns_ >= kClogPatienceNs && share.output_ == *outputs_.rbegin());
 }
 
 }  // namespace kvhost::net

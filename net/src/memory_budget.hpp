@@ -32,6 +32,7 @@ namespace kvhost::net {
 class MemoryBudget {
  public:
   static constexpr uint64_t kFreeBytes = support::RequestMemory::kFreeBytes;
+  static constexpr uint64_t kPollNs = 100'000'000;
 
   // One connection's part. Set it to zero before it is destroyed.
   class Share {
@@ -43,6 +44,11 @@ class MemoryBudget {
     uint64_t input_ = 0;
     uint64_t output_ = 0;
     std::list<const Share*>::iterator place_;  // in the line, while input_ is not 0
+    uint64_t polled_ns_ = 0;
+    // How long must_close() has seen each condition last.
+    uint64_t not_sending_ns_ = 0;
+    uint64_t not_reading_ns_ = 0;
+    uint64_t clogged_ns_ = 0;
   };
   // How long a client has been making no progress; 0 if the node is not waiting for it.
   struct Stall {
@@ -61,7 +67,9 @@ class MemoryBudget {
   bool admit_reply(uint64_t bytes, std::chrono::steady_clock::time_point deadline);
   void note_reply(Share& share, uint64_t bytes);
   bool may_read(const Share& share, uint64_t now_ns);
-  bool must_close(const Share& share, Stall stall, uint64_t now_ns);
+  // Call it every kPollNs while the share is large. A late call counts as two intervals at most,
+  // because a client cannot make progress while the node is busy or paused.
+  bool must_close(Share& share, Stall stall, uint64_t now_ns);
 
  private:
   void update(Share& share, uint64_t input, uint64_t output, uint64_t now_ns);
