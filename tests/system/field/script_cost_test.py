@@ -6,8 +6,8 @@ import subprocess
 import tomllib
 
 from nodes import PATIENCE_S, SANITIZED, kvctl
-from script_test import configure_resp
-from secure import RESP, Redis, SecureFieldTest, token
+from script_test import ScriptFieldTest
+from secure import RESP, token
 
 LINES = ("a" * 19 + "\n") * 50_000
 
@@ -15,13 +15,6 @@ LINES = ("a" * 19 + "\n") * 50_000
 def similar_strings(count, first=0):
     """Lua 5.1 hashes every ninth of these 260 bytes, and none of the id's."""
     return [f"{'a' * 252}{number:07}a" for number in range(first, first + count)]
-
-
-class ScriptFieldTest(SecureFieldTest):
-    def connect(self, config=None, **options):
-        config = {"node.request_timeout": f"{PATIENCE_S // 3}s"} | (config or {})
-        self.one = configure_resp(self.node(config), **options).start().wait_ready()
-        return self.keep(Redis(self.one.host))
 
 
 class Work(ScriptFieldTest):

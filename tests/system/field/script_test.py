@@ -1,10 +1,11 @@
 """Lua scripts: the sandbox, grants, contention and failover."""
+import os
 import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
-from nodes import FieldTest, wait_until
+from nodes import PATIENCE_S, FieldTest, wait_until
 from secure import ROLES, USERS, Http, Redis, RedisError, SecureFieldTest, token
 
 WRITE = "redis.call('set', 'written', 1) "
@@ -18,11 +19,16 @@ def configure_resp(node, **options):
     return node
 
 
-class Sandbox(SecureFieldTest):
+class ScriptFieldTest(SecureFieldTest):
     def connect(self, config=None, **options):
-        self.one = configure_resp(self.node(config), **options).start().wait_ready()
-        return self.keep(Redis(self.one.host))
+        config = {"node.request_timeout": f"{PATIENCE_S // 3}s"} | (config or {})
+        self.one = configure_resp(self.node(config), **options)
+        # TSan would check the whole rest of a text for each search, wherever the match is.
+        self.one.environment["TSAN_OPTIONS"] = os.getenv("TSAN_OPTIONS", "") + ":intercept_memmem=0"
+        return self.keep(Redis(self.one.start().wait_ready().host))
 
+
+class Sandbox(ScriptFieldTest):
     def test_nothing_outside_the_interpreter_is_reachable(self):
         redis = self.connect()
         for name in ("io os debug package require module dofile loadfile load loadstring getfenv "
