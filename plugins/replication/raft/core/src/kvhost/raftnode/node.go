@@ -37,7 +37,7 @@ const corruptLogAdvice = "If the other members have a majority, replace this nod
 // Node is one member. Made by New, set going by Start, ended by Stop.
 type Node struct {
 	config Config
-	host   Host
+	host   *guardedHost
 	zap    *zap.Logger
 	inbox  *inbox
 
@@ -57,7 +57,7 @@ type Node struct {
 	life    context.Context // ends with stopc
 	die     context.CancelFunc
 	stopped sync.Once
-	running sync.WaitGroup
+	running taskGroup
 
 	// Guards what the loop, status and peers' goroutines share.
 	mu             sync.Mutex
@@ -117,7 +117,7 @@ type runningRaft struct {
 
 // New checks the configuration and reads the identity; it starts nothing.
 func New(configText []byte, host Host) (*Node, error) {
-	n := &Node{host: host, inbox: newInbox(host), stopc: make(chan struct{}), wakec: make(chan struct{}, 1),
+	n := &Node{host: &guardedHost{Host: host}, inbox: newInbox(host), stopc: make(chan struct{}), wakec: make(chan struct{}, 1),
 		hellos: map[string]*peerView{}, looking: map[string]bool{}, callers: map[string]*peerView{}, guests: map[uint64]Member{},
 		confirmed: map[uint64]bool{}, tooOld: map[uint64]bool{}, role: roleFollower}
 	if err := json.Unmarshal(configText, &n.config); err != nil {
@@ -126,7 +126,7 @@ func New(configText []byte, host Host) (*Node, error) {
 	if err := n.config.check(); err != nil {
 		return nil, err
 	}
-	n.zap = newZapLogger(host)
+	n.zap = newZapLogger(n.host)
 	if err := n.ReloadTLS(); err != nil {
 		return nil, err
 	}
@@ -172,12 +172,11 @@ func (n *Node) Start() error {
 
 // goRun starts a goroutine whose panic ends the process.
 func (n *Node) goRun(name string, run func()) {
-	if n.isStopping() {
+	if !n.running.enter() {
 		return
 	}
-	n.running.Add(1)
 	go func() {
-		defer n.running.Done()
+		defer n.running.leave()
 		defer n.failStop(name)
 		run()
 	}()
@@ -205,6 +204,7 @@ func (n *Node) Wake() {
 func (n *Node) Stop() {
 	n.stopped.Do(func() {
 		n.handOver()
+		n.running.close()
 		close(n.stopc)
 		n.die()
 		if n.server != nil {
@@ -217,9 +217,9 @@ func (n *Node) Stop() {
 			r.applier.stop()
 			r.log.GiveUp()
 		}
-		n.running.Wait()
+		n.running.wait()
 		n.inbox.close()
-		if r != nil {
+		if r = n.raft; r != nil { // A join may have finished in the meantime.
 			r.links.stop()
 			r.snapshots.close()
 			if err := r.log.Close(); err != nil {
@@ -228,6 +228,7 @@ func (n *Node) Stop() {
 		}
 		n.clients.close()
 		n.moves.finishAll()
+		n.host.mute()
 	})
 }
 

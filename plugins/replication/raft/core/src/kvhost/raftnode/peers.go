@@ -175,6 +175,12 @@ func (n *Node) serve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, why, http.StatusUnauthorized)
 		return
 	}
+	if strings.HasPrefix(r.URL.Path, ownPrefix) {
+		if !n.running.enter() {
+			panic(http.ErrAbortHandler) // Stop is about to close all connections.
+		}
+		defer n.running.leave()
+	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxPeerBody)
 	switch {
 	case r.URL.Path == helloPath:
