@@ -228,18 +228,12 @@ func shortenProbing(m *raftpb.Message, commit uint64) {
 }
 
 func (n *Node) roleMoved(r *runningRaft, soft *raft.SoftState) {
-	role := roleFollower
+	role := r.history.newest().passiveRole(n.raftID)
 	switch soft.RaftState {
 	case raft.StateLeader:
 		role = roleLeader
 	case raft.StateCandidate, raft.StatePreCandidate:
 		role = roleCandidate
-	default:
-		for _, id := range r.history.newest().conf.Learners {
-			if id == n.raftID {
-				role = roleLearner
-			}
-		}
 	}
 	n.mu.Lock()
 	if soft.Lead != 0 && soft.Lead != n.lead {
@@ -330,6 +324,7 @@ func (n *Node) confMoved(r *runningRaft, at configuration) {
 	formed := n.formed
 	n.mu.Unlock()
 	n.updatePeers(r, at.members)
+	n.updatePassiveRole(r)
 	if formed {
 		n.shareMembers()
 	}
