@@ -297,6 +297,12 @@ class RaftLateMessages(ShardedFieldTest):  # also under TSan
         self.replay(two, early)
         self.assertEqual(self.info(two)["stage"], "idle")
         self.assertEqual(self.contents(), values | {MOVING: "newer"})
+        # Once the slots have moved back, only the epoch shows that the messages are old.
+        self.move("0-4095", "shard1")
+        wait_until(lambda: self.info(two)["stage"] == "idle", "the source has cleaned up")
+        self.replay(two, early[:1])
+        self.assertEqual(self.info(two)["stage"], "idle")
+        self.assertEqual(self.contents(), values | {MOVING: "newer"})
 
     def test_a_copy_that_arrives_after_a_later_one_is_refused(self):
         one, two = self.shards()
