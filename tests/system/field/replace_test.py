@@ -48,7 +48,8 @@ class Replace:
     def replace(self, via, old, new):
         answer = json.loads(via.kvctl(*self.arguments(old, new)).stdout)
         self.assertEqual(new.get("key49", "local"), "v")
-        self.assertIn(strategy_status(new)["role"], ("follower", "leader"))
+        wait_until(lambda: strategy_status(new)["role"] in ("follower", "leader"),
+                   f"{new.id} knows that it votes")
         return answer["removed"], answer["added"]
 
     def check_refused(self, via, old, new, words):
