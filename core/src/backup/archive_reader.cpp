@@ -72,6 +72,9 @@ class LegReader {
   const std::vector<Damage>& damage() const { return damage_; }
 
  private:
+  static constexpr const char* kEarlierWrite =
+      "the backup, which has an earlier write with that version";
+
   Status read_first(std::span<const ArchivedFile> rest, const ArchivedBatchSink& take) {
     const ArchivedFile& file = rest.front();
     while (!seen_.empty() && seen_.front().first <= file.after) seen_.pop_front();
@@ -83,6 +86,9 @@ class LegReader {
       if (last < base_) return true;
       if (last == base_) return is_last_write_of_base(file, batch);
       if (last > leg_.last) return false;
+      if (file.after == leg_.after && file.after_ms >= late_base_ms_) {
+        return disagree(file, base_, kEarlierWrite);
+      }
       const std::pair entry(last, checksum64(batch));
       const bool is_new = index == seen_.size();
       if (is_new ? follows != reached_ : entry != seen_[index]) {
@@ -102,10 +108,11 @@ class LegReader {
   }
 
   // A node whose data directory was rolled back has made other writes with the same versions. The
-  // time of a file's last write proves nothing, because the clock may have been rewound after it.
+  // clock may have been rewound after a file's last write, but the next file then begins earlier.
   bool is_last_write_of_base(const ArchivedFile& file, std::string_view batch) {
-    if (file.last > base_ && time_of(batch) > base_ms_) {
-      return disagree(file, base_, "the backup, which has an earlier write with that version");
+    if (time_of(batch) > base_ms_) {
+      if (file.last > base_) return disagree(file, base_, kEarlierWrite);
+      late_base_ms_ = time_of(batch);
     }
     if (!base_checksum_) {
       base_checksum_ = checksum64(batch);
@@ -125,7 +132,8 @@ class LegReader {
   FileSystem& files_;
   const Archive& archive_;
   const RecoveryPlan::Leg& leg_;
-  const uint64_t base_ms_;  // not before the write `base_`
+  const uint64_t base_ms_;              // not before the write `base_`
+  uint64_t late_base_ms_ = UINT64_MAX;  // a file's time for that write, if it is after `base_ms_`
   std::optional<uint64_t> base_checksum_;
   uint64_t base_;
   uint64_t reached_;

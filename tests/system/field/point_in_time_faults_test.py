@@ -89,6 +89,16 @@ class WrongClock(ArchiveFieldTest):
         later = time_text(quiet_time([node]) + 3_600_000)
         self.assertIn("available", self.refused("--before", later))
 
+    def test_a_rewind_is_not_taken_for_a_rollback_when_the_clock_has_caught_up(self):
+        self.run_a_year_ahead()
+        kvctl("clock", "rewind", self.one.data)
+        now(node := self.one.start().wait_ready())
+        node.stop()
+        node.shift_clock(2 * YEAR_S)
+        last = put(node.start().wait_ready(), "later")
+        copy_history(node)
+        self.assertEqual(self.restored_version("--latest"), last)
+
 
 class RolledBack(ArchiveFieldTest):
     def roll_back(self):
@@ -111,12 +121,13 @@ class RolledBack(ArchiveFieldTest):
 
     def test_files_do_not_continue_a_backup_of_other_writes(self):
         node = self.roll_back()
-        old_file = files_in(self.place)[-1]
+        old_files = files_in(self.place)
         for key in "uvwxy":
             put(node, key)
         copy_history(node)
         self.assertIn("rolled back", self.refused("--latest"))
-        old_file.unlink()
+        for file in old_files:
+            file.unlink(missing_ok=True)
         self.assertIn("rolled back", self.refused("--latest"))
         kvctl("backup", "remove", self.place / self.abandoned)
         restore(self.place, node, "--latest")
@@ -124,10 +135,14 @@ class RolledBack(ArchiveFieldTest):
 
     def test_a_file_that_begins_at_the_backup_does_not_continue_it(self):
         node = self.roll_back()
+        old_files = files_in(self.place)
         for keys in ("uvw", "x"):
             for key in keys:
                 put(node, key)
             copy_history(node)
+        self.assertIn("rolled back", self.refused("--latest"))
+        for file in old_files:
+            file.unlink(missing_ok=True)
         self.assertIn("rolled back", self.refused("--latest"))
 
     def test_the_node_reports_it_and_a_new_incarnation_ends_it(self):
