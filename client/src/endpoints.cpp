@@ -119,8 +119,9 @@ Status Endpoints::connect_next() {
 
 Status Endpoints::authenticate(Channel& channel) const {
   if (options_.user.empty() && options_.secret.empty()) return {};
-  const Channel::Terms terms{std::chrono::steady_clock::now() + options_.connect_timeout, false,
-                             true};
+  // A busy node may need seconds for the hash of a password.
+  const auto timeout = std::max(options_.connect_timeout, options_.request_timeout);
+  const Channel::Terms terms{std::chrono::steady_clock::now() + timeout, false, true};
   return call_and_wait(
              channel, terms,
              [&](tcp::RequestEncoder& encoder, uint64_t id) {

@@ -5,7 +5,7 @@ import subprocess
 
 from etcd_api import ETCD, EtcdFieldTest, grpc, prefix, put_op
 from nodes import PATIENCE_S, wait_until
-from secure import HTTP, USERS, Client, Http, bearer, token, users_text
+from secure import HTTP, SLOW_LOGINS, USERS, Client, Http, bearer, token, users_text
 from tls_test import TlsFieldTest
 
 PASSWORD = "correct horse battery"
@@ -65,7 +65,7 @@ class RaftPassword(EtcdFieldTest, TlsFieldTest):
     strategy = "raft"
 
     def test_the_token_for_a_password_works_on_every_member_and_after_a_restart(self):
-        nodes = self.members(3)
+        nodes = self.members(3, SLOW_LOGINS)
         for node in nodes:
             self.secure(node)
         subprocess.run([nodes[0].build / "bin/kvctl", "user", "add", "carol", "--role", "orders",

@@ -1,12 +1,14 @@
 """Logins, their end, the users file and the audit log."""
 import os
+import select
 import socket
 import subprocess
+import threading
 import time
 
 from nodes import BUILD, PATIENCE_S, kvctl, wait_until
-from secure import (HTTP, OK, RESP, ROLES, TCP, UNAUTHENTICATED, USERS, Client, Http, Redis,
-                    SecureFieldTest, Tcp, basic, bearer, counted, token, users_text)
+from secure import (HTTP, OK, RESP, ROLES, SLOW_LOGINS, TCP, UNAUTHENTICATED, USERS, Client, Http,
+                    Redis, SecureFieldTest, Tcp, basic, bearer, counted, token, users_text)
 
 
 def add_password(users_file, command, name, password, *options):
@@ -49,6 +51,22 @@ class Logins(SecureFieldTest):
         self.assertIn("KVCTL_TOKEN", node.kvctl("get", "orders/1", check=False).stderr)
         self.assertEqual(node.kvctl("health").returncode, 0)
 
+    def test_kvctl_waits_for_a_slow_login_as_long_as_its_timeout_allows(self):
+        node = self.secure_node()
+        (secret := self.folder / "token").write_text(token("alice"))
+        listener = self.keep(socket.create_server((node.host, 0)))
+
+        def relay():
+            with listener.accept()[0] as near, socket.create_connection((node.host, TCP)) as far:
+                while data := (source := select.select([near, far], [], [])[0][0]).recv(65536):
+                    if secret.read_bytes() in data:
+                        time.sleep(6)
+                    (far if source is near else near).sendall(data)
+        threading.Thread(target=relay, daemon=True).start()
+        kvctl("--endpoint", f"{node.host}:{listener.getsockname()[1]}", "--token-file", secret,
+              "--timeout", f"{PATIENCE_S}s", "put", "orders/1", "v")
+        self.assertEqual(node.kvctl("--token-file", secret, "get", "orders/1").stdout, "v\n")
+
     def test_pipelined_http_requests_keep_their_own_credentials(self):
         node = self.secure_node()
         client = self.keep(Client(node.host, HTTP))
@@ -61,7 +79,7 @@ class Logins(SecureFieldTest):
                          [b"200", b"401", b"403", b"200"])
 
     def test_passwords_and_the_user_commands(self):
-        node = self.secure(self.node())
+        node = self.secure(self.node(SLOW_LOGINS))
         file = node.users_file
         file.write_text("# ours\n" + file.read_text())
         add_password(file, "add", "carol", "open sesame", "--role", "orders")

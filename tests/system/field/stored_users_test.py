@@ -4,7 +4,7 @@ import os
 import subprocess
 
 from nodes import BUILD, PATIENCE_S, FieldTest, kvctl, wait_until
-from secure import Redis, SecureFieldTest, bearer, token
+from secure import SLOW_LOGINS, Redis, SecureFieldTest, bearer, token
 
 STORED = {"security.stored_users": True}
 
@@ -31,7 +31,7 @@ class StoredFieldTest(SecureFieldTest):
 
 class Standalone(StoredFieldTest):
     def test_grants_roles_and_credentials_change_at_once(self):
-        node = self.secure_node(STORED)
+        node = self.secure_node(STORED | SLOW_LOGINS)
         self.root(node, "role", "add", "team", "--read", "a,b/", "--read", "c/")
         shop = self.add(node, "shop", "--write", "shop/", "--role", "team")
         self.run_as(shop, node, "put", "shop/1", "v")
