@@ -145,6 +145,7 @@ class RaftMoverPaused(Faults, ShardedFieldTest):
     def disturb(self, trap, source, target):
         victim = self.leader(source)
         victim.pause()
+        self.network.trap = None  # for the messages of the next mover
         self.finish_without(victim)
         trap.release()
         victim.process.send_signal(signal.SIGCONT)

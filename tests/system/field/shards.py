@@ -35,7 +35,7 @@ MOVING = key_in(0, 4095)
 
 
 class Trap:
-    """Holds back one message between shards, or the reply to it, until release()."""
+    """Holds back a message between shards and its retries, or the replies, until release()."""
 
     def __init__(self, op, holds_reply=False, after=None):
         self.op, self.holds_reply, self.after = op, holds_reply, after
@@ -44,7 +44,7 @@ class Trap:
     def matches(self, op):
         if self.after == op:
             self.after = None
-        elif self.after is None and self.op == op and not self.caught.is_set():
+        elif self.after is None and self.op == op:
             return True
         return False
 
