@@ -47,10 +47,14 @@ foreach(file IN LISTS files)
     if(release_classes MATCHES "class ${class}\\(")
       set_property(TEST "field: ${module}.${class}" APPEND PROPERTY LABELS release)
     endif()
-    # These keep a core busy in one step: rclone derives its key at each call, and promtool
-    # evaluates every rule for each case.
-    if(class MATCHES "^(Encrypted|Rules$)")
+    # These keep a core busy in one step: rclone derives its key at each call, promtool evaluates
+    # every rule for each case, and three members copy values of 60 MiB.
+    if("${module}.${class}" MATCHES "\\.(Encrypted|Rules$)|Rclone$|^memory_test.Raft$")
       set_tests_properties("field: ${module}.${class}" PROPERTIES PROCESSORS 3)
+    endif()
+    # Long scripts run at a low priority, so beside other tests they would only meet the time limit.
+    if(module STREQUAL "script_cost_test" AND class MATCHES "^(Work|Memory)$")
+      set_tests_properties("field: ${module}.${class}" PROPERTIES RUN_SERIAL TRUE)
     endif()
   endforeach()
 endforeach()

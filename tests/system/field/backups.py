@@ -2,7 +2,7 @@
 import json
 
 import live
-from nodes import kvctl
+from nodes import PATIENCE_S, kvctl
 
 SUCCESS = "kvhost_backup_last_success_timestamp_seconds"
 UPLOAD = "kvhost_backup_last_upload_timestamp_seconds"
@@ -15,6 +15,8 @@ def with_backups(node, **options):
     options = {name: value if isinstance(value, int) else str(value)
                for name, value in ({"interval": "0s"} | options).items()}
     node.config["service"] = [*others, {"plugin": "backup", "options": options}]
+    if "remote" in options:
+        node.patience_s = 3 * PATIENCE_S  # one backup starts rclone many times
     return node
 
 

@@ -96,7 +96,8 @@ class LargeValues:
     def patient_cluster(self, config):
         # On a busy machine, one such value takes longer than the default timeouts between peers.
         # With raft, each case also needs tens of seconds of CPU time.
-        nodes = self.cluster(3, config | {f"replication.options.{self.timeout_option}": "5s"})
+        nodes = self.cluster(3, config | {f"replication.options.{self.timeout_option}": "5s",
+                                          "node.request_timeout": "60s"})
         for node in nodes:
             node.patience_s *= 5
         return nodes

@@ -39,9 +39,9 @@ def wait_until(condition, what, patience_s=PATIENCE_S):
         time.sleep(0.05)
 
 
-def kvctl(*arguments, check=True, build=BUILD):
+def kvctl(*arguments, check=True, build=BUILD, patience_s=PATIENCE_S):
     done = subprocess.run([build / "bin/kvctl", *map(str, arguments)], text=True, errors="replace",
-                          capture_output=True, timeout=2 * PATIENCE_S)
+                          capture_output=True, timeout=2 * patience_s)
     if check and done.returncode != 0:
         raise AssertionError(f"kvctl {arguments}: exit code {done.returncode}\n"
                              f"{done.stdout}{done.stderr}")
@@ -82,7 +82,7 @@ class Node:
         self.wrapper = []  # a command that executes its arguments
         self.tls = None  # the SSL context of request()
         self.headers = {}  # sent with every request()
-        self.patience_s = PATIENCE_S  # of request(), write() and wait_ready()
+        self.patience_s = PATIENCE_S  # of request(), write(), wait_ready() and kvctl()
         self.process = None
         self.config_file = folder / f"{self.id}.toml"
         self.log_file = folder / f"{self.id}.log"
@@ -227,8 +227,8 @@ class Node:
         return int(status.split(field + ":")[1].split()[0]) / 1024
 
     def kvctl(self, *arguments, check=True):
-        return kvctl("--endpoint", self.endpoint, "--timeout", f"{PATIENCE_S}s", *arguments,
-                     check=check)
+        return kvctl("--endpoint", self.endpoint, "--timeout", f"{self.patience_s}s", *arguments,
+                     check=check, patience_s=self.patience_s)
 
     def tables(self):
         return sorted(self.data.glob("**/tables/*.sst"))

@@ -174,7 +174,7 @@ TEST_CASE("history: an idle engine frees the deleted data when the retention has
   CHECK(story.get("key7", pinned->get()) == std::string(1000, 'v'));
   pinned->reset();
   CHECK(comes_true([&] {
-    story.clock.advance_ms(1);
+    story.clock.advance_ms(1000);  // deletes are flushed after a pause of ten seconds
     return story.engine().statistics().table_bytes < 40'000;
   }));
 }

@@ -12,10 +12,10 @@ if(TARGET replication-raft AND TARGET kvhost AND TARGET kvhost_client)
   # cache serve the tests too.
   add_test(NAME "raft core: go test"
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go_test.sh
-      ${KVHOST_GO_ENVIRONMENT} go test -v -trimpath -buildmode=pie -count=1 -timeout 560s
+      ${KVHOST_GO_ENVIRONMENT} go test -v -trimpath -buildmode=pie -count=1 -timeout 1200s
       kvhost/raftlog kvhost/raftnode)
-  set_tests_properties("raft core: go test" PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77
-    ENVIRONMENT "${KVHOST_MEMORY_FOLDER}")
+  set_tests_properties("raft core: go test" PROPERTIES TIMEOUT 1500 SKIP_RETURN_CODE 77
+    PROCESSORS 3 ENVIRONMENT "${KVHOST_MEMORY_FOLDER}")
 else()
   kvhost_add_skipped_test("test_raft, and raft core: go test" "this build has no raft plugin")
 endif()

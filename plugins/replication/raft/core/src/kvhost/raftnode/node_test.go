@@ -167,7 +167,10 @@ func TestABatchAboveTheLogsRecordLimitIsTakenWhole(t *testing.T) {
 	c.ready(c.names...)
 	large := strings.Repeat("0123456789abcdef", 25<<16) // 25 MiB
 	c.put("node2", "before")
-	c.put("node2", large)
+	// A retry after a timeout could store the batch twice.
+	if got := <-c.hosts["node2"].propose(large, 3*time.Minute); got.code != CodeOK {
+		t.Fatalf("the outcome is %d %q", got.code, got.text)
+	}
 	c.put("node3", "after")
 	c.same(3, c.names...)
 	if got := c.hosts["node1"].batches(); got[1] != large || got[2] != "after" {
