@@ -14,7 +14,8 @@ namespace {
 
 constexpr uint64_t kTrimAfterNs = 2'000'000'000;
 // One reply may be larger than the output limit; a client that takes it has all the time it needs.
-constexpr uint64_t kPatienceNs = 10'000'000'000;
+// The checks are a second apart. Counting them leaves out the time in which the node was paused.
+constexpr unsigned kPatienceChecks = 10;
 constexpr std::size_t kKeptBytes = 256 << 10;
 // An input buffer above this size is not kept for the next command.
 constexpr std::size_t kKeptInputBytes = 4 << 20;
@@ -69,7 +70,7 @@ void Connection::on_hang_up() {
 }
 
 void Connection::on_writable(uint64_t sent_bytes) {
-  taking_ns_ = loop().now_ns;
+  stuck_checks_ = 0;
   sent(sent_bytes);
   update_interest();
 }
@@ -114,7 +115,7 @@ void Connection::settle() {
     send_output();
     if (held_input_bytes() > kKeptInputBytes) trim();
     tell_buffers(false);
-    if (!cut_off_if_stuck(loop().now_ns)) update_interest();
+    if (!cut_off_if_stuck()) update_interest();
   });
 }
 
@@ -130,14 +131,12 @@ void Connection::update_interest() {
 }
 
 // Whoever listens to others has no say in how much there is to send: it must keep up.
-bool Connection::cut_off_if_stuck(uint64_t now_ns) {
+bool Connection::cut_off_if_stuck() {
   if (!is_over_output_limit()) {
-    over_limit_ns_ = 0;
+    stuck_checks_ = 0;
     return false;
   }
-  if (over_limit_ns_ == 0) over_limit_ns_ = now_ns;
-  const uint64_t since = std::max(over_limit_ns_, taking_ns_);
-  if (!client().is_monitor && now_ns - std::min(now_ns, since) < kPatienceNs) return false;
+  if (!client().is_monitor && stuck_checks_ <= kPatienceChecks) return false;
   server().counters.output_limit_closes.fetch_add(1);
   abort();
   server().log.warning("disconnected the client at " + client().address +
@@ -145,8 +144,9 @@ bool Connection::cut_off_if_stuck(uint64_t now_ns) {
   return true;
 }
 
-void Connection::look_after(uint64_t now_ns) {
-  if (is_closed_ || cut_off_if_stuck(now_ns)) return;
+void Connection::look_after() {
+  ++stuck_checks_;
+  if (is_closed_ || cut_off_if_stuck()) return;
   if (silent_ns() > kTrimAfterNs && in_flight() == 0) {
     trim();
     tell_buffers(false);

@@ -26,7 +26,7 @@ class Connection final : public NetConnection, public Session {
   // Sends what is ready and says what it waits for; after serve().
   void settle();
   // The periodic check: gives memory back, and disconnects a client that is stuck.
-  void look_after(uint64_t now_ns);
+  void look_after();
   bool is_gone() const { return is_closed_ && in_flight() == 0; }
 
  private:
@@ -42,11 +42,10 @@ class Connection final : public NetConnection, public Session {
 
   void send_output();
   void update_interest();
-  bool cut_off_if_stuck(uint64_t now_ns);
+  bool cut_off_if_stuck();
 
   Loop& owner_;
-  uint64_t taking_ns_ = 0;      // when the client last took something
-  uint64_t over_limit_ns_ = 0;  // since when too much waits for it; 0: it does not
+  unsigned stuck_checks_ = 0;  // since the client last read or was within the output limit
   bool is_adopted_ = false;
   bool is_closed_ = false;
 };

@@ -58,7 +58,7 @@ uint64_t Loop::on_turn_end() {
 void Loop::run() {
   services_.timers.add(services_.now_ns + kLookNs, *this);
   services_.server.look(services_.now_ns);
-  for (const auto& connection : connections_) connection->look_after(services_.now_ns);
+  for (const auto& connection : connections_) connection->look_after();
 }
 
 }  // namespace kvhost::resp
