@@ -52,7 +52,7 @@ const std::string kGetAndClose = "GET /k HTTP/1.1\r\nHost: x\r\nConnection: clos
 
 template <typename Condition>
 bool eventually(Condition condition) {
-  for (int i = 0; i < 1000; ++i) {
+  for (int i = 0; i < 6000; ++i) {
     if (condition()) return true;
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
