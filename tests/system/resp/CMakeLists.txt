@@ -31,6 +31,8 @@ if(TARGET kvhost AND TARGET transport-resp)
     set_tests_properties("resp: replies are those of redis-server" "resp: clients"
                          "resp: redis-py over RESP3" "resp: hostile clients"
       PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
+    # It limits the latency of a bystander, which other tests would add to.
+    set_tests_properties("resp: hostile clients" PROPERTIES RUN_SERIAL TRUE)
   else()
     kvhost_add_skipped_test("resp: all tests" "redis-server or /usr/bin/python3 is not installed")
   endif()
