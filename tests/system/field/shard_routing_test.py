@@ -151,10 +151,7 @@ class RaftFailures(ShardedFieldTest):
                    and not leader.status()["replication"]["status"].get("leader"),
                    "the node knows no leader")
         for command in (("GET", HIGH), ("SET", HIGH, 1), ("APPEND", HIGH, 1), ("DBSIZE",)):
-            # If the deadline passes before raft gets the CPU, the node does not learn the cause.
-            replies = (leader.redis(*command) for _ in range(3))
-            reply = next((one for one in replies if not one.startswith("-TIMEOUT")), "-TIMEOUT")
-            self.assertRegex(reply, "^-CLUSTERDOWN", command)
+            self.assertRegex(leader.redis(*command), "^-CLUSTERDOWN", command)
 
     def test_a_group_that_has_lost_its_data_does_not_take_its_slots_again(self):
         one, two = self.shards()

@@ -24,7 +24,7 @@ def memory_factor(build):
     """What a sanitizer's margins and shadows make of each byte of the node."""
     with open(os.path.join(build, "bin", "kvhost"), "rb") as program:
         text = program.read()
-    return 10 if b"__tsan_init" in text else 5 if b"__asan_init" in text else 1
+    return 5 if b"__asan_init" in text or b"__tsan_init" in text else 1
 
 
 def resident(node):
@@ -65,8 +65,6 @@ class Bystander:
 
     def __init__(self, node):
         self.peer = Peer(node.port)
-        # A sanitizer's shadow memory makes large replies that much slower to build.
-        self.patience_s = PATIENCE_S * node.memory_factor
         self.longest, self.answers, self.wrong = 0.0, 0, None
         self.is_over = threading.Event()
         self.thread = threading.Thread(target=self.run)
@@ -95,7 +93,7 @@ class Bystander:
         self.peer.close()
         if kind is None:
             check("a bystander is served", self.wrong is None and self.answers > 0, self.wrong)
-            check("a bystander waits less than %d s" % self.patience_s, self.longest < self.patience_s, self.longest)
+            check("a bystander waits less than %d s" % PATIENCE_S, self.longest < PATIENCE_S, self.longest)
 
 
 def idle(node, count):
@@ -142,7 +140,7 @@ def large_reply(node):
     for name in ("a", "b", "c"):
         answer = peer.ask("SET", name, b"x" * (60 * MIB))
         check("a large value is taken", answer == b"+OK\r\n", answer)
-    peer.socket.settimeout(PATIENCE_S * node.memory_factor)
+    peer.socket.settimeout(PATIENCE_S)
     for pause_s in (0, 3):
         peer.socket.sendall(b"MGET a b c\r\n")
         # The longer pause outlasts the 2 s after which the node trims a silent client's buffers.
