@@ -86,6 +86,7 @@ class LegReader {
       if (last < base_) return true;
       if (last == base_) return is_last_write_of_base(file, batch);
       if (last > leg_.last) return false;
+      // After a rewind of the clock, the file would begin before `late_base_ms_`.
       if (file.after == leg_.after && file.after_ms >= late_base_ms_) {
         return disagree(file, base_, kEarlierWrite);
       }
@@ -108,7 +109,7 @@ class LegReader {
   }
 
   // A node whose data directory was rolled back has made other writes with the same versions. The
-  // clock may have been rewound after a file's last write, but the next file then begins earlier.
+  // clock may have been rewound after a file's last write, so the next file decides that case.
   bool is_last_write_of_base(const ArchivedFile& file, std::string_view batch) {
     if (time_of(batch) > base_ms_) {
       if (file.last > base_) return disagree(file, base_, kEarlierWrite);

@@ -52,7 +52,7 @@ foreach(file IN LISTS files)
     if("${module}.${class}" MATCHES "\\.(Encrypted|Rules$)|Rclone$|^memory_test.Raft$")
       set_tests_properties("field: ${module}.${class}" PROPERTIES PROCESSORS 3)
     endif()
-    # Long scripts run at a low priority, so beside other tests they would only meet the time limit.
+    # Long scripts run at a low priority, so beside other tests they would time out.
     if(module STREQUAL "script_cost_test" AND class MATCHES "^(Work|Memory)$")
       set_tests_properties("field: ${module}.${class}" PROPERTIES RUN_SERIAL TRUE)
     endif()

@@ -21,7 +21,7 @@ ROLES = [
     {"name": "watcher", "rights": ["monitor"]},
     {"name": "operator", "rights": ["admin"]},
 ]
-# On a busy machine, the hash of a password takes longer than the default.
+# On a busy machine, the hash of a password takes longer than the default request timeout.
 SLOW_LOGINS = {"node.request_timeout": f"{PATIENCE_S}s"}
 USERS = {"root": ["root"], "alice": ["orders"], "bob": ["orders"], "mona": ["orders", "watcher"],
          "oscar": ["operator"]}
