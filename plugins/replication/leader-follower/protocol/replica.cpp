@@ -244,7 +244,7 @@ void Replica::forwarded(NodeKey from, Forward request, Nanos now, Actions& out) 
 }
 
 void Replica::submit(Held held, Nanos now, Actions& out) {
-  held.until = std::min(held.deadline, now + settings_.hold_limit);
+  held.start_waiting(now, settings_.hold_limit);
   if (requests_.held_count() == 0 && begin(held, now, out)) return;
   requests_.hold(std::move(held), out);
 }

@@ -1,6 +1,5 @@
 #include "protocol/requests.hpp"
 
-#include <algorithm>
 #include <string>
 
 namespace kvhost::leader_follower {
@@ -105,7 +104,7 @@ void Requests::peer_down(NodeKey key, Nanos now, Actions& out) {
     Held held = std::move(sent->second.held);
     sent = forwarded_.erase(sent);
     if (held.kind == ForwardKind::kBarrier) {
-      held.until = std::min(held.deadline, now + settings_.hold_limit);
+      held.start_waiting(now, settings_.hold_limit);
       held_.push_back(std::move(held));
     } else {
       held.refuse(

@@ -8,6 +8,7 @@
 //            again if its link breaks.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <utility>
@@ -27,6 +28,10 @@ struct Held {
   Nanos until = 0;  // refused after this unless it could be begun
   Nanos not_before = 0;
 
+  // The refusal must precede the deadline, at which the caller reports an unknown outcome.
+  void start_waiting(Nanos now, Nanos limit) {
+    until = now + std::min(limit, (std::max(deadline, now) - now) / 4 * 3);
+  }
   void refuse(Status status, Actions& out) const { out.answer(origin, kind, std::move(status)); }
 };
 

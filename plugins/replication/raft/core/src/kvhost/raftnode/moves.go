@@ -17,6 +17,9 @@ const (
 	maxQuestions = 2
 	// A ReadIndex context holds the raft id, the run, the batch of reads and the attempt.
 	questionBytes = 32
+	// An unsent write is refused this long before its deadline, or a quarter of its time if that is
+	// less. At the deadline the caller gives up, and must assume that the write may take effect.
+	refusalLead = 250 * time.Millisecond
 )
 
 // proposal of this node, until it is applied here or its outcome is told.
@@ -25,7 +28,8 @@ type proposal struct {
 	data     [][]byte // of its entries
 	bytes    int
 	deadline time.Time
-	term     uint64 // in which it was sent; 0: it waits, and is not executed
+	refuseAt time.Time // if it is still unsent
+	term     uint64    // in which it was sent; 0: it waits, and is not executed
 	// A snapshot may have carried it: it must not be sent again.
 	uncertain bool
 }
@@ -188,6 +192,11 @@ func (m *moves) takeProposals() {
 		frames = frames[24+headerBytes+size:]
 		p := &proposal{seq: seq, bytes: len(framed), deadline: now.Add(time.Duration(patience)),
 			data: splitBatch(framed, m.n.raftID, seq)}
+		lead := time.Duration(patience) / 4
+		if lead > refusalLead {
+			lead = refusalLead
+		}
+		p.refuseAt = p.deadline.Add(-lead)
 		m.proposals[seq] = p
 		m.waiting = append(m.waiting, p)
 		m.bytes += p.bytes
@@ -443,7 +452,7 @@ func (m *moves) expire(now time.Time) {
 	var ends []end
 	m.mu.Lock()
 	for _, p := range m.proposals {
-		if now.Before(p.deadline) {
+		if now.Before(p.refuseAt) || (p.term != 0 && now.Before(p.deadline)) {
 			continue
 		}
 		m.forget(p)
