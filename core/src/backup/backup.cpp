@@ -224,6 +224,25 @@ Result<BackupInfo> write_backup(FileSystem& files, const std::string& source,
   return info;
 }
 
+std::vector<BackupEntry> read_entries(FileSystem& files, const std::string& root,
+                                      const std::vector<std::string>& names) {
+  std::vector<BackupEntry> entries;
+  for (const std::string& name : names) {
+    if (!check_backup_name(name).is_ok()) continue;
+    // A folder that cannot be examined is listed with that error.
+    if (!files.exists(info_path(root + "/" + name)).value_or(true)) continue;
+    BackupEntry entry;
+    entry.name = name;
+    auto info = read_info(files, root + "/" + name);
+    // A service may have pruned the backup meanwhile.
+    if (!info && !files.exists(root + "/" + name).value_or(true)) continue;
+    entry.status = info.status();
+    if (info) entry.info = std::move(*info);
+    entries.push_back(std::move(entry));
+  }
+  return entries;
+}
+
 }  // namespace
 
 Result<BackupInfo> create_backup(FileSystem& files, const std::string& source,
@@ -254,26 +273,19 @@ Result<IncrementalBackup> create_incremental_backup(FileSystem& files, const std
 }
 
 Result<std::vector<BackupEntry>> list_backups(FileSystem& files, const std::string& root) {
-  std::vector<BackupEntry> entries;
   KVHOST_TRY_ASSIGN(const bool there, files.exists(root));
   if (!there) {
     return Status(StatusCode::INVALID_ARGUMENT, root + ": no such directory");
   }
-  KVHOST_TRY_ASSIGN(const auto names, files.list(root));
-  for (const std::string& name : names) {
-    if (!check_backup_name(name).is_ok()) continue;
-    // A folder that cannot be examined is listed with that error.
-    if (!files.exists(info_path(root + "/" + name)).value_or(true)) continue;
-    BackupEntry entry;
-    entry.name = name;
-    auto info = read_info(files, root + "/" + name);
-    // A service may have pruned the backup meanwhile.
-    if (!info && !files.exists(root + "/" + name).value_or(true)) continue;
-    entry.status = info.status();
-    if (info) entry.info = std::move(*info);
-    entries.push_back(std::move(entry));
+  // If a backup is pruned after its name was listed, its successor may not be among the names.
+  constexpr int kAttempts = 10;
+  KVHOST_TRY_ASSIGN(auto names, files.list(root));
+  for (int attempt = 1;; ++attempt) {
+    std::vector<BackupEntry> entries = read_entries(files, root, names);
+    KVHOST_TRY_ASSIGN(auto current, files.list(root));
+    if (current == names || attempt == kAttempts) return entries;
+    names = std::move(current);
   }
-  return entries;
 }
 
 Result<VerifyReport> verify_backup(FileSystem& files, const std::string& backup) {
