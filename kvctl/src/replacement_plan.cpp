@@ -46,6 +46,8 @@ Seat seat_of(const boost::json::value& peer, const Member& leader,
   for (const Member& member : members) {
     if (!member.reached()) continue;
     for (const boost::json::value* const view : member.peers()) {
+      // A follower that never met the member accepts a wiped node under its id.
+      if (seat.is_voter && text_at(*view, {"state"}) == "joining") continue;
       seat.is_seen = seat.is_seen ||
                      (text_at(*view, {"id"}) == seat.id &&
                       text_at(*view, {"connected"}) == "true" && member.told("obstacle") == "-");

@@ -199,6 +199,23 @@ class Raft(Replace, FieldTest):
 class LeaderFollower(Replace, FieldTest):
     strategy = "leader-follower"
 
+    def test_a_follower_that_never_met_the_old_member_does_not_vouch_for_the_wiped_one(self):
+        nodes = leader, other, lost = self.members(3)
+        for node in (other, lost):
+            node.config["replication.options.peers"][1]["address"] = f"{node.host}:20002"
+        self.start(nodes)
+        leader.put_all(VALUES)
+        for node in (other, lost):
+            self.assertEqual(node.get_all(), VALUES)
+            self.lose(node, leader)
+        lost.wipe()
+        for node in (other, lost):
+            self.make_member(node, nodes).start()
+        other.wait_ready()
+        wait_until(lambda: peers(other)[lost.id]["connected"], "the follower sees the wiped node")
+        self.assertEqual(self.replace(other, lost, lost), (True, True))
+        self.check_replicas(nodes)
+
     def test_the_old_member_may_return_with_its_data(self):
         # etcd 1488. The node still has its promises, so it can join again.
         leader, (_, lost) = self.running(3)

@@ -42,6 +42,8 @@ json::object peer_json(const Replica& replica, const Member& member, const Mesh&
     one["rtt_seconds"] = static_cast<double>(peer.round_trip_ns) / 1e9;
     if (peer.awaits_checkpoint) one["state"] = "checkpoint";
     if (peer.is_learner) one["state"] = "joining";
+  } else if (is_connected && at->second.is_newcomer()) {
+    one["state"] = "joining";
   }
   if (!is_connected) one["problem"] = mesh.problem_of(member.id);
   return one;
