@@ -16,7 +16,8 @@ void Connection::open() {
       login_deadline_ns_ = loop_.now_ns() + tenant.admission.timeout_ns;
       pending_login_ = loop_.add_pending_login(*this);
     }
-    // A client needs no buffer until it sends. A TLS handshake may read ahead of the socket.
+    // A client needs no buffer until it sends. Under TLS, the handshake may already have taken the
+    // first request from the socket, so waiting for the socket would miss it.
     is_dozing_ = !tenant.uses_tls;
     if (!tenant.uses_tls) return hand_to_transport({});
     phase_ = Phase::kHandshake;

@@ -17,8 +17,8 @@ const (
 	maxQuestions = 2
 	// A ReadIndex context holds the raft id, the run, the batch of reads and the attempt.
 	questionBytes = 32
-	// An unsent write is refused this long before its deadline, or a quarter of its time if that is
-	// less. At the deadline the caller gives up, and must assume that the write may take effect.
+	// An unsent write is refused this long before its deadline, but waits for at least three quarters
+	// of its timeout. At the deadline the caller gives up, and must assume that it may take effect.
 	refusalLead = 250 * time.Millisecond
 )
 
