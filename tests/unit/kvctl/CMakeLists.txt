@@ -2,4 +2,5 @@ if(TARGET kvhost_kvctl AND TARGET kvhost_tcp_server)
   kvhost_add_test(kvctl_test FOLDERS . LIBRARIES kvhost_kvctl kvhost::conformance kvhost_tcp_server kvhost::net kvhost::core
     kvhost_test_support
     APART stopped_node_test.cpp)
+  target_include_directories(kvctl_test PRIVATE ${PROJECT_SOURCE_DIR}/plugins/services/backup)
 endif()
