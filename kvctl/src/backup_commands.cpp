@@ -6,6 +6,7 @@
 
 #include "backup/place.hpp"
 #include "backup/point_in_time.hpp"
+#include "backup/pruning.hpp"
 #include "command_table.hpp"
 #include "data_owner.hpp"
 #include "kvhost/engine/clock.hpp"
@@ -160,8 +161,11 @@ Result<engine::VerifyReport> verify_set(BackupPlace& place, const std::string& n
 Result<engine::VerifyReport> verify_one(Invocation& call) {
   KVHOST_TRY_ASSIGN(const NamedBackup backup, open_backup(call, call.arguments[0]));
   KVHOST_TRY_ASSIGN(const auto set, backup.place->set_named(backup.name));
-  return set.shards.empty() ? backup.place->verify(backup.name)
-                            : verify_set(*backup.place, backup.name, set);
+  const bool existed = !backup.place->is_missing(backup.name);
+  auto report = set.shards.empty() ? backup.place->verify(backup.name)
+                                   : verify_set(*backup.place, backup.name, set);
+  if (existed) KVHOST_TRY(check_were_kept(*backup.place, {backup.name}, outcome_of(report)));
+  return report;
 }
 
 // The name of the backup to restore, which --shard chooses from a set.
@@ -213,7 +217,10 @@ Result<backup::Listing> restore_one(Invocation& call, NamedBackup& backup,
                                     const std::string& target) {
   KVHOST_TRY_ASSIGN(backup, open_backup(call, call.arguments[0]));
   KVHOST_TRY_ASSIGN(const std::string name, chosen_backup(call, backup));
-  return backup.place->restore(name, target, {});
+  const bool existed = !backup.place->is_missing(name);
+  auto restored = backup.place->restore(name, target, {});
+  if (existed) KVHOST_TRY(check_were_kept(*backup.place, {name}, restored.status().code()));
+  return restored;
 }
 
 Status restore(Invocation& call, bool as_seed) {
@@ -273,8 +280,8 @@ Status run_backup_create(Invocation& call) {
 
 Status run_backup_list(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto place, open_place(call, call.arguments[0]));
-  KVHOST_TRY_ASSIGN(const auto entries, place->list());
-  KVHOST_TRY_ASSIGN(const auto archives, read_archives(*place, entries));
+  KVHOST_TRY_ASSIGN(const PlaceContents contents, read_place(*place));
+  const auto& [entries, archives] = contents;
   json::array list;
   std::vector<std::vector<std::string>> rows = {
       {"NAME", "CREATED", "SEQUENCE", "FILES", "SIZE", "DATABASE", "INCARNATION"}};

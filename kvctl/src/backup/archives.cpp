@@ -5,6 +5,7 @@
 #include <set>
 
 #include "backup/point_in_time.hpp"
+#include "backup/pruning.hpp"
 #include "kvhost/engine/identity.hpp"
 #include "kvhost/time_text.hpp"
 #include "text.hpp"
@@ -12,6 +13,8 @@
 
 namespace kvhost::kvctl {
 namespace {
+
+constexpr int kReadAttempts = 20;
 
 // Returns 0 unless `text` is an id.
 uint64_t identity_number(const std::string& text) {
@@ -31,30 +34,6 @@ std::set<std::string> parts_of(const Archives& archives) {
   }
   return parts;
 }
-
-Result<Archives> read_current_archives(BackupPlace& place) {
-  place.forget_contents();
-  KVHOST_TRY_ASSIGN(const Listings backups, place.list());
-  return read_archives(place, backups);
-}
-
-// What a service prunes during the check looks like corruption, so the check then starts again.
-Result<engine::VerifyReport> verify_archives(BackupPlace& place) {
-  constexpr int kAttempts = 20;
-  KVHOST_TRY_ASSIGN(Archives archives, read_current_archives(place));
-  for (int attempt = 1;; ++attempt) {
-    engine::VerifyReport report;
-    for (const auto& entry : archives) {
-      KVHOST_TRY(engine::verify_history(engine::posix_file_system(), entry.second.archive, report));
-    }
-    if (report.is_whole() || attempt == kAttempts) return report;
-    const std::set<std::string> checked = parts_of(archives);
-    KVHOST_TRY_ASSIGN(archives, read_current_archives(place));
-    if (std::ranges::includes(parts_of(archives), checked)) return report;
-  }
-}
-
-}  // namespace
 
 Result<Archives> read_archives(BackupPlace& place, const Listings& backups) {
   KVHOST_TRY_ASSIGN(const backup::FileSizes files, place.history_files());
@@ -81,6 +60,43 @@ Result<Archives> read_archives(BackupPlace& place, const Listings& backups) {
     }
   }
   return archives;
+}
+
+// What a service prunes or uploads during the check looks like corruption. If the place has
+// changed, a finding therefore counts only when the next check repeats it.
+Result<engine::VerifyReport> verify_archives(BackupPlace& place) {
+  KVHOST_TRY_ASSIGN(PlaceContents contents, read_place(place));
+  std::vector<engine::Damage> earlier;
+  for (int attempt = 1;; ++attempt) {
+    engine::VerifyReport report;
+    for (const auto& entry : contents.archives) {
+      KVHOST_TRY(engine::verify_history(engine::posix_file_system(), entry.second.archive, report));
+    }
+    constexpr auto kFile = &engine::Damage::file;
+    const bool is_repeated = std::ranges::equal(report.damage, earlier, {}, kFile, kFile);
+    if (report.is_whole() || is_repeated || attempt == kReadAttempts) return report;
+    const std::set<std::string> checked = parts_of(contents.archives);
+    KVHOST_TRY_ASSIGN(contents, read_place(place));
+    if (parts_of(contents.archives) == checked) return report;
+    earlier = std::move(report.damage);
+  }
+}
+
+}  // namespace
+
+// History is pruned after the backup that needs it, so it is complete if no backup has changed.
+Result<PlaceContents> read_place(BackupPlace& place) {
+  KVHOST_TRY_ASSIGN(Listings backups, place.list());
+  for (int attempt = 1;; ++attempt) {
+    KVHOST_TRY_ASSIGN(Archives archives, read_archives(place, backups));
+    place.forget_contents();
+    KVHOST_TRY_ASSIGN(Listings current, place.list());
+    constexpr auto kName = &Listings::value_type::first;
+    if (std::ranges::equal(backups, current, {}, kName, kName) || attempt == kReadAttempts) {
+      return PlaceContents{std::move(backups), std::move(archives)};
+    }
+    backups = std::move(current);
+  }
 }
 
 std::string restorable_text(const Archives& archives) {
@@ -115,15 +131,11 @@ Result<engine::VerifyReport> verify_place(BackupPlace& place) {
   for (const auto& [name, backup] : backups) {
     if (backup && !backup->shards.empty()) continue;
     const Result<engine::VerifyReport> report = backup ? place.verify(name) : backup.error();
-    if (!report || !report->is_whole()) {
-      place.forget_contents();
-      KVHOST_TRY_ASSIGN(const Listings remaining, place.list());
-      if (!remaining.contains(name)) {
-        all.notes.push_back(place.path_of(name) + " was removed during the check");
-        continue;
-      }
+    if (check_were_kept(place, {name}, outcome_of(report))) {
+      add_report(all, place.path_of(name), report);
+    } else {
+      all.notes.push_back(place.path_of(name) + " was removed during the check");
     }
-    add_report(all, place.path_of(name), report);
   }
   return all;
 }

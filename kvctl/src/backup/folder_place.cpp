@@ -38,6 +38,11 @@ class FolderPlace final : public BackupPlace {
     return all;
   }
 
+  bool is_missing(const std::string& name) override {
+    return !files_.exists(path_of(name)).value_or(true) &&
+           files_.exists(path_of(".")).value_or(false);
+  }
+
   Result<backup::Listing> set_named(const std::string& name) override {
     KVHOST_TRY(check_is_not_remote(name));
     return has(name, "SET") ? read_set(name) : backup::Listing();

@@ -31,6 +31,8 @@ class BackupPlace {
   virtual Result<Listings> list() = 0;
   // A remote is listed only once, until this is called.
   virtual void forget_contents() {}
+  // False if the place cannot be read.
+  virtual bool is_missing(const std::string& name) = 0;
   // The record of the set `name`. It has no shards if `name` is a single backup.
   virtual Result<backup::Listing> set_named(const std::string& name) = 0;
   // Whether a node's service uses this place.

@@ -1,8 +1,10 @@
 // Chooses the database and the target of a point-in-time recovery, and refuses a move's middle.
 #include "backup/point_in_time.hpp"
 
+#include <algorithm>
 #include <filesystem>
 
+#include "backup/pruning.hpp"
 #include "kvhost/abi/store.h"
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/moment_text.hpp"
@@ -121,12 +123,17 @@ Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
     if (!parsed) return call.usage("--before: " + parsed.error().message());
     before = *parsed;
   }
-  KVHOST_TRY_ASSIGN(const Listings backups, place.list());
-  KVHOST_TRY_ASSIGN(const Archives archives, read_archives(place, backups));
+  KVHOST_TRY_ASSIGN(const PlaceContents contents, read_place(place));
+  const auto& [backups, archives] = contents;
   KVHOST_TRY_ASSIGN(const engine::Archive* const archive, chosen_archive(call, archives));
   auto& files = engine::posix_file_system();
   const auto planned =
       engine::plan_recovery(files, *archive, before, engine::system_clock().wall_ms());
+  if (planned.status().code() == StatusCode::CORRUPTION) {
+    std::vector<std::string> names(archive->backups.size());
+    std::ranges::transform(archive->backups, names.begin(), &engine::ArchivedBackup::name);
+    KVHOST_TRY(check_were_kept(place, names, StatusCode::CORRUPTION));
+  }
   if (!planned) return with_unreadable_backups(planned.error(), backups);
   const engine::RecoveryPlan& plan = *planned;
   const auto step = [&](const std::string& directory) -> Result<uint64_t> {
@@ -138,6 +145,7 @@ Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
   if (base.status().code() == StatusCode::NO_SPACE) {
     return with_space_needed(base.error(), *backups.at(plan.backup.name), plan, data_dir);
   }
+  KVHOST_TRY(check_were_kept(place, {plan.backup.name}, base.status().code()));
   KVHOST_TRY(base.status());
   return Recovery{std::move(*base),
                   {{"restored_version", plan.target.version},

@@ -19,7 +19,12 @@ struct DatabaseArchive {
 // By database id. A database without history files has no archive.
 using Archives = std::map<std::string, DatabaseArchive>;
 
-Result<Archives> read_archives(BackupPlace& place, const Listings& backups);
+struct PlaceContents {
+  Listings backups;
+  Archives archives;
+};
+// The backups match the history files, even if a service prunes both meanwhile.
+Result<PlaceContents> read_place(BackupPlace& place);
 // One line for each interval that has a history.
 std::string restorable_text(const Archives& archives);
 // Adds `restorable_to` if history files continue the backup.

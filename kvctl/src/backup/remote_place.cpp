@@ -39,6 +39,11 @@ class RemotePlace final : public BackupPlace {
     fetched_.clear();
   }
 
+  bool is_missing(const std::string& name) override {
+    const auto found = contents();
+    return found && (*found)->folder && !(*found)->backups.contains(name);
+  }
+
   Result<backup::Listing> set_named(const std::string& name) override { return find(name); }
 
   bool has_marker() override {
