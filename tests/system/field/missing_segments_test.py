@@ -18,6 +18,9 @@ class MissingSegments:
         node.kill()
         kvctl("verify", node.data)
         newest = max(node.data.glob(self.segments))
+        if self.strategy != "raft" and not (newest.parent / f"newest-{newest.stem}").exists():
+            newest.unlink()  # the crash interrupted the preparation of one more
+            newest = max(node.data.glob(self.segments))
         newest.unlink()
         name = newest.name.split("-")[0]
 

@@ -18,9 +18,17 @@ TEST_CASE("deleted newest WAL segments are noticed, and repair is the way out") 
   REQUIRE(story.engine().sync_wal());
   story.halt();
   is_power_cut ? story.disk.crash({}) : story.disk.kill_process();
-  REQUIRE(verify_database(story.disk, "db").value().is_whole());
+  const VerifyReport intact = verify_database(story.disk, "db").value();
+  REQUIRE(intact.is_whole());
 
-  const auto numbers = segment_numbers(story.disk.list("db/wal").value());
+  auto numbers = segment_numbers(story.disk.list("db/wal").value());
+  // The crash may interrupt the preparation of a segment, which has no records until it is marked.
+  const std::string last = segment_file_name(numbers.back());
+  if (!story.disk.exists("db/wal/newest-" + last.substr(0, last.find('.'))).value()) {
+    REQUIRE(story.disk.remove("db/wal/" + last));
+    REQUIRE(verify_database(story.disk, "db").value().last_sequence == intact.last_sequence);
+    numbers.pop_back();
+  }
   REQUIRE(numbers.size() > deleted);
   for (std::size_t i = numbers.size() - deleted; i < numbers.size(); ++i) {
     REQUIRE(story.disk.remove("db/wal/" + segment_file_name(numbers[i])));
