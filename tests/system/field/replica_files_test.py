@@ -41,6 +41,9 @@ class EachFile:
             return reply.body["code"] == "corruption" and ["corruption"]
         return wait_until(settled, f"{node.id} serves or exits")[0]
 
+    def roll_back(self, node, sound):
+        copy_tree(sound, node.data)
+
     def try_each_file(self, node, keys):
         node.kill()
         sound = self.folder / "sound"
@@ -48,7 +51,7 @@ class EachFile:
         for name in sorted(path.relative_to(sound) for path in sound.rglob("*")):
             for fault in [remove] if (sound / name).is_dir() else [remove, truncate, corrupt]:
                 with self.subTest(file=str(name), fault=fault.__name__):
-                    copy_tree(sound, node.data)
+                    self.roll_back(node, sound)
                     fault(node.data / name)
                     found = self.outcome(node.start())
                     if node.is_running():
@@ -96,6 +99,19 @@ class RaftSoleMember(SoleMember, FieldTest):
 
 class RaftFollower(Follower, FieldTest):
     strategy = "raft"
+
+    def try_each_file(self, node, keys):
+        self.copied_index = node.status()["replication"]["applied_index"]
+        super().try_each_file(node, keys)
+
+    def roll_back(self, node, sound):
+        # An election adds an entry that the copy lacks. If the node has acknowledged it, the leader
+        # detects the rollback, which is a second fault. A new leader knows of no acknowledgements.
+        others = [other for other in self.nodes if other is not node]
+        leader = self.leader(others)
+        if leader.status()["replication"]["status"]["last_index"] > self.copied_index:
+            self.make_leader(next(other for other in others if other is not leader), others)
+        super().roll_back(node, sound)
 
 
 class LeaderFollowerSoleMember(SoleMember, FieldTest):
