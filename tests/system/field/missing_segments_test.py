@@ -16,10 +16,12 @@ class MissingSegments:
             # A background thread prepares the segment, which is not in use before it is recorded.
             wait_until((newest.parent / f"newest-{newest.stem}").exists, "the segment's record")
         node.kill()
-        kvctl("verify", node.data)
+        intact = kvctl("verify", node.data).stdout
         newest = max(node.data.glob(self.segments))
         if self.strategy != "raft" and not (newest.parent / f"newest-{newest.stem}").exists():
-            newest.unlink()  # the crash interrupted the preparation of one more
+            # The crash interrupted the preparation of one more, which has no records yet.
+            newest.unlink()
+            self.assertEqual(kvctl("verify", node.data).stdout, intact)
             newest = max(node.data.glob(self.segments))
         newest.unlink()
         name = newest.name.split("-")[0]
