@@ -1,6 +1,7 @@
 // Tells a backup that was pruned during a command from one that is corrupt.
 //
 // Threads:   one.
+// Errors:    CONFLICT if a backup was removed.
 #pragma once
 
 #include <string>
