@@ -61,6 +61,30 @@ class Pruning:
                 shutil.copytree(before, self.far)
                 yield run_interrupted(self.far / path.relative_to(before), self.prune, *arguments)
 
+    def check_a_lost_backup_is_reported(self, *arguments):
+        for done in self.outcomes(*arguments):
+            if done.returncode == 0:
+                continue
+            self.assertFalse(self.restored.exists())
+            self.assertNotIn("corrupt", done.stdout + done.stderr)
+            if f"{self.place}/{self.old} was removed" not in done.stderr:
+                afterwards = kvctl(*done.args[1:], check=False)
+                self.assertEqual(done.stderr, afterwards.stderr)
+
+
+class NamedBackup(Pruning):
+    def test_a_command_that_loses_the_named_backup_says_so(self):
+        self.check_a_lost_backup_is_reported("verify", f"{self.place}/{self.old}")
+        self.check_a_lost_backup_is_reported("restore", f"{self.place}/{self.old}", self.restored)
+
+
+class PointInTime(Pruning):
+    def test_a_restore_that_loses_its_backup_says_so(self):
+        for point in (["--latest"], ["--before", self.old_version]):
+            self.check_a_lost_backup_is_reported("restore", self.place, self.restored, *point)
+
+
+class Target(Pruning):
     def test_the_target_is_whole(self):
         for done in self.outcomes("verify", self.place):
             self.assertEqual(done.returncode, 0, done)
@@ -70,20 +94,6 @@ class Pruning:
             self.assertEqual(["restorable_to" in one for one in json.loads(done.stdout)], [True],
                              done)
 
-    def test_a_command_that_loses_its_backup_says_so(self):
-        old = f"{self.place}/{self.old}"
-        for arguments in (["verify", old], ["restore", old, self.restored],
-                          ["restore", self.place, self.restored, "--latest"],
-                          ["restore", self.place, self.restored, "--before", self.old_version]):
-            for done in self.outcomes(*arguments):
-                if done.returncode == 0:
-                    continue
-                self.assertFalse(self.restored.exists())
-                self.assertNotIn("corrupt", done.stdout + done.stderr)
-                if f"{old} was removed" not in done.stderr:
-                    afterwards = kvctl(*done.args[1:], check=False)
-                    self.assertEqual(done.stderr, afterwards.stderr)
-
     def test_a_file_that_arrives_after_its_successor_is_no_gap(self):
         first, late, _ = files_in(self.far)
         aside = late.rename(self.folder / "late")
@@ -92,7 +102,7 @@ class Pruning:
         self.assertEqual(done.returncode, 0, done)
 
 
-class Directory(Pruning, FieldTest):
+class Directory(NamedBackup, PointInTime, Target, FieldTest):
     def configure(self, node):
         self.place = self.far
         return with_backups(node, directory=self.place, keep=1)
@@ -103,8 +113,22 @@ class Directory(Pruning, FieldTest):
         self.assertNotEqual(done.returncode, 0, done)
 
 
-class Remote(Pruning, FieldTest):
+class OnRemote:
+    """Each command starts rclone many times, so these tests run as several classes."""
+
     def configure(self, node):
         isolate(self, program("rclone"), f"http://{HOST}:1")
         self.place = f":local:{self.far}"
         return with_backups(node, remote=self.place, keep=1)
+
+
+class Remote(OnRemote, Target, FieldTest):
+    pass
+
+
+class RemoteNamedBackup(OnRemote, NamedBackup, FieldTest):
+    pass
+
+
+class RemotePointInTime(OnRemote, PointInTime, FieldTest):
+    pass
