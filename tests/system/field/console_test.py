@@ -110,8 +110,11 @@ class Standalone(FieldTest):
         browser.wait_for("#keys-note", "No key")
         node.put("first", "old")
         browser.wait_for("#key-list", "first\told")
-        node.put("first", "new", ttl=3)
+        node.put("first", "new")
         browser.wait_for("#key-list", "first\tnew")
+        # The key is renewed until it is shown, because a busy browser may miss its whole life.
+        wait_until(lambda: node.put("first", "brief", ttl=3)
+                   and "first\tbrief" in browser.text("#key-list"), "the expiring value is shown")
         browser.wait_for("#keys-note", "No key")
         show(browser, "overview")
         wait_until(lambda: node.metric("kvhost_store_watches") == 0, "the watch is closed")
