@@ -89,6 +89,8 @@ class Target(Pruning):
         for done in self.outcomes("verify", self.place):
             self.assertEqual(done.returncode, 0, done)
 
+
+class Listing(Pruning):
     def test_the_list_has_a_backup_with_its_history(self):
         for done in self.outcomes("list", self.place):
             self.assertEqual(["restorable_to" in one for one in json.loads(done.stdout)], [True],
@@ -102,7 +104,7 @@ class Target(Pruning):
         self.assertEqual(done.returncode, 0, done)
 
 
-class Directory(NamedBackup, PointInTime, Target, FieldTest):
+class Directory(NamedBackup, PointInTime, Target, Listing, FieldTest):
     def configure(self, node):
         self.place = self.far
         return with_backups(node, directory=self.place, keep=1)
@@ -123,6 +125,10 @@ class OnRemote:
 
 
 class Remote(OnRemote, Target, FieldTest):
+    pass
+
+
+class RemoteListing(OnRemote, Listing, FieldTest):
     pass
 
 

@@ -183,7 +183,7 @@ class RaftRecentRclone(OnS3, ShardedFieldTest):
     find_rclone = staticmethod(lambda: object_store_program("rclone"))
 
 
-class RemoteFaults(FieldTest):
+class LocalRemoteFieldTest(FieldTest):
     """rclone's backend for local folders stands in for the remote, and a silent port for S3."""
 
     def setUp(self):
@@ -194,6 +194,8 @@ class RemoteFaults(FieldTest):
         self.place = self.folder / "remote"
         self.remote = f":local:{self.place}"
 
+
+class RemoteKills(LocalRemoteFieldTest):
     def test_a_kill_at_any_step_leaves_every_listed_backup_restorable(self):
         node = with_backups(self.node(), remote=self.remote, keep=1).start().wait_ready()
         node.put("key")
@@ -219,6 +221,8 @@ class RemoteFaults(FieldTest):
         newest, = listed(self.remote).values()
         self.assertEqual(len(list(self.place.glob(".files/*/*"))), newest["files"])
 
+
+class RemoteFaults(LocalRemoteFieldTest):
     def test_an_upload_that_did_not_happen_is_not_a_success(self):
         node = with_backups(self.node(), remote=self.remote, keep=1).start().wait_ready()
         good = now(node)

@@ -28,7 +28,8 @@ def isolate(test, program, endpoint):
         "PATH": f"{folder / 'bin'}:{os.environ['PATH']}", "HOME": str(folder),
         "TMPDIR": str(folder / "tmp"), "RCLONE_CONFIG": str(folder / "rclone.conf"),
         "AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET, "AWS_ENDPOINT_URL": endpoint,
-        "AWS_EC2_METADATA_DISABLED": "true"}, clear=True)
+        # Debian's rclone would spend half of each start on a table for its terminal interface.
+        "TCELL_MINIMIZE": "1", "AWS_EC2_METADATA_DISABLED": "true"}, clear=True)
     patch.start()
     test.addCleanup(patch.stop)
     (folder / "rclone.conf").write_text(
