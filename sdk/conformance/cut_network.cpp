@@ -9,9 +9,8 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
-#include <fstream>
-#include <sstream>
+
+#include "peer_socket.hpp"
 
 namespace kvhost::conformance {
 namespace {
@@ -24,34 +23,9 @@ sockaddr_in loopback(uint16_t port) {
   return to;
 }
 
-uint16_t peer_port(int socket) {
-  sockaddr_in from{};
-  socklen_t length = sizeof(from);
-  ::getpeername(socket, reinterpret_cast<sockaddr*>(&from), &length);
-  return ntohs(from.sin_port);
-}
-
 void send_at_once(int socket) {
   const int one = 1;
   ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-}
-
-// The inode of the socket on this machine with these ports; empty when there is none.
-std::string inode_of(uint16_t port, uint16_t peer) {
-  std::ifstream table("/proc/net/tcp");
-  std::string line;
-  std::getline(table, line);
-  while (std::getline(table, line)) {
-    unsigned here = 0;
-    unsigned there = 0;
-    char inode[32] = "";
-    if (std::sscanf(line.c_str(), " %*d: %*8X:%X %*8X:%X %*X %*s %*s %*s %*s %*s %31s", &here,
-                    &there, inode) == 3 &&
-        here == port && there == peer) {
-      return inode;
-    }
-  }
-  return {};
 }
 
 bool has_socket(pid_t process, const std::string& inode) {
@@ -115,10 +89,12 @@ void CutNetwork::start(std::vector<pid_t> processes) {
   thread_ = std::thread([this] { run(); });
 }
 
-int CutNetwork::owner_of(uint16_t port, uint16_t peer) const {
-  const std::string inode = inode_of(port, peer);
-  for (std::size_t i = 0; i < processes_.size() && !inode.empty(); ++i) {
-    if (has_socket(processes_[i], inode)) return static_cast<int>(i);
+int CutNetwork::owner_of(int socket) const {
+  // Nothing is forwarded during this call, so the slow scan is the last resort.
+  const auto answer = query_peer_inode(socket);
+  const ino_t inode = answer ? *answer : scan_for_peer_inode(socket);
+  for (std::size_t i = 0; i < processes_.size() && inode != 0; ++i) {
+    if (has_socket(processes_[i], std::to_string(inode))) return static_cast<int>(i);
   }
   return kNone;
 }
@@ -133,7 +109,7 @@ void CutNetwork::take(std::size_t node) {
   if (from < 0) return;
   Pair pair;
   pair.from_socket = from;
-  pair.from = owner_of(peer_port(from), outer_[node].number);
+  pair.from = owner_of(from);
   pair.to = static_cast<int>(node);
   const sockaddr_in to = loopback(inner_[node].number);
   pair.to_socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);

@@ -54,7 +54,7 @@ class CutNetwork {
   static Port make_port();
   void run();
   void take(std::size_t node);
-  int owner_of(uint16_t port, uint16_t peer_port) const;
+  int owner_of(int socket) const;
   bool is_cut(const Pair& pair) const;
   static bool pass(int from, int to);
 
