@@ -256,7 +256,7 @@ class RaftRefuses(ShardedFieldTest):
     def test_a_second_move_is_refused_and_a_cancelled_move_leaves_nothing(self):
         one, two = self.shards()
         values = self.load(many(2000, size=1000))
-        self.move("0-4095", "shard2", "--rate", "20KiB", "--no-wait")
+        self.move("0-4095", "shard2", "--rate", "2KiB", "--no-wait")
         for command in (["move", "--slots", "9000", "--to", "shard1"], ["rebalance"]):
             self.assertIn("0-4095 are already moving", self.refused(*command))
         self.assertIn("slots are moving", self.refused("checkpoint", "now"))

@@ -23,7 +23,9 @@ class RaftShardUpgrade(ShardedFieldTest):
     def test_rolling_upgrade_during_a_move(self):
         self.start(self.plan_old_shards(3))
         first, second = self.groups
-        values = self.load(many(2000, size=200))
+        # The padding is copied last, and would take minutes. It keeps the move from ending early.
+        padding = many(2000, "padding", size=2000)
+        values = self.load(many(2000, size=200) | padding)
         self.move("0-4095", "shard2", "--rate", "4KiB", "--no-wait")
         # Both groups are mixed for a while, and then only the first shard is.
         for node in (second[0], first[0], second[1], first[1], second[2], first[2]):
@@ -34,6 +36,8 @@ class RaftShardUpgrade(ShardedFieldTest):
             node.start().wait_ready()
             self.make_leader(node, group)
             self.write_and_check(values, node.id)
+        first[0].kvctl("delete", "--prefix", "padding")
+        values = {key: value for key, value in values.items() if key not in padding}
         self.wait_for_moves(self.nodes)
         self.assertEqual(self.slots()["shard2"], [[0, 4095], [8192, 16383]])
         self.assertEqual(self.contents(), values)
