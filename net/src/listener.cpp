@@ -79,13 +79,17 @@ void Listener::begin_accepting() {
   loops_[0]->run([this] { accept(); });
 }
 
+void Listener::close_acceptor_then(std::function<void()> next) {
+  // A client may have been accepted already. Its handler runs before the second of these.
+  loops_[0]->run([this, next = std::move(next)]() mutable {
+    close_acceptor();
+    loops_[0]->run(std::move(next));
+  });
+}
+
 void Listener::stop_accepting() {
   descriptor_ = -1;
-  // A client may have been accepted already. Its handler runs before the second of these.
-  loops_[0]->run([this, hold = hold_handle()] {
-    close_acceptor();
-    loops_[0]->run([hold] {});
-  });
+  close_acceptor_then([hold = hold_handle()] {});
 }
 
 std::shared_ptr<void> Listener::hold_handle() {
@@ -149,8 +153,7 @@ void Listener::drain(uint64_t deadline_ns, kvh_done done) {
   // It is ready when the last loop has dropped its copy of the promise.
   auto begun = std::make_shared<std::promise<void>>();
   const std::future<void> all_begun = begun->get_future();
-  loops_[0]->run([this, deadline_ns, begun = std::move(begun)] {
-    close_acceptor();
+  close_acceptor_then([this, deadline_ns, begun = std::move(begun)] {
     if (deadline_ns != 0) drain_deadline_.set(deadline_ns, [this] { finish_drain(); });
     for (const auto& loop : loops_) {
       loop->run([this, &loop, begun] {
@@ -171,8 +174,7 @@ void Listener::finish_drain() {
 void Listener::stop() {
   descriptor_ = -1;
   if (std::exchange(started_, 0) != 0) {
-    loops_[0]->run([this] {
-      close_acceptor();
+    close_acceptor_then([this] {
       for (const auto& loop : loops_) loop->run([&loop] { loop->stop(); });
     });
     for (const auto& loop : loops_) loop->join();

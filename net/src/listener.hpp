@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <boost/asio/ip/tcp.hpp>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -47,6 +48,8 @@ class Listener final : public kvh_net_listener {
   std::shared_ptr<void> hold_handle();
   void accept();
   void close_acceptor();
+  // Runs `next` on the first loop, after the last accepted client was handed to its loop.
+  void close_acceptor_then(std::function<void()> next);
   void finish_drain();
 
   Tenant& tenant_;
