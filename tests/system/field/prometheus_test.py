@@ -71,10 +71,8 @@ class Rules(FieldTest):
                 "eval_time": "70m", "exp_samples": [{"labels": "{}", "value": 1}] * fires}],
         } for alert, series in CASES.items() for fires in (0, 1)]
         path = self.folder / "tests.yml"
-        for pair in zip(tests[::2], tests[1::2]):
-            path.write_text(json.dumps({"rule_files": [str(RULES)], "tests": pair}))
-            subprocess.run([program("promtool"), "test", "rules", path], check=True,
-                           timeout=PATIENCE_S)
+        path.write_text(json.dumps({"rule_files": [str(RULES)], "tests": tests}))
+        subprocess.run([program("promtool"), "test", "rules", path], check=True, timeout=PATIENCE_S)
 
     def test_the_backups_of_one_shard_do_not_silence_the_alerts_of_another(self):
         members = {"a": ("shard1", 0), "b": ("shard1", -200000), "c": ("shard2", -200000)}
