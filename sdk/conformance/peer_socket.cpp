@@ -5,13 +5,14 @@
 #include <linux/sock_diag.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <array>
 #include <cstdio>
 #include <fstream>
 #include <sstream>
 #include <string>
+
+#include "kvhost/listen.hpp"
 
 namespace kvhost::conformance {
 namespace {
@@ -52,13 +53,12 @@ std::optional<ino_t> query_peer_inode(int socket) {
   request.body.sdiag_protocol = IPPROTO_TCP;
   request.body.id = *id;
 
-  const int kernel = ::socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-  if (kernel < 0) return std::nullopt;
+  const ScopedFd kernel(::socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
+  if (!kernel.is_open()) return std::nullopt;
   // The kernel queues its reply before send() returns.
   NetlinkMessage<inet_diag_msg> reply{};
-  const bool has_reply = ::send(kernel, &request, sizeof(request), 0) == sizeof(request) &&
-                         ::recv(kernel, &reply, sizeof(reply), MSG_DONTWAIT) == sizeof(reply);
-  ::close(kernel);
+  const bool has_reply = ::send(kernel.get(), &request, sizeof(request), 0) == sizeof(request) &&
+                         ::recv(kernel.get(), &reply, sizeof(reply), MSG_DONTWAIT) == sizeof(reply);
   if (!has_reply || reply.header.nlmsg_type != SOCK_DIAG_BY_FAMILY) return std::nullopt;
   return reply.body.idiag_inode;
 }

@@ -1,4 +1,8 @@
 // Finds the other end of an IPv4 connection within this machine.
+//
+// Threads:   any.
+// Lifetime:  the caller keeps the socket open during a call.
+// Errors:    the scan returns 0 if it cannot read the table.
 #pragma once
 
 #include <sys/types.h>

@@ -6,12 +6,12 @@
 #include <linux/sock_diag.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <catch2/catch.hpp>
 
+#include "kvhost/listen.hpp"
 #include "support/skip.hpp"
 
 namespace {
@@ -27,11 +27,10 @@ bool has_tcp_diagnostics() {
     nlmsghdr header;
     int error;
   } reply{};
-  const int kernel = ::socket(AF_NETLINK, SOCK_DGRAM, NETLINK_SOCK_DIAG);
-  if (kernel < 0) return false;
-  ::send(kernel, &request, sizeof(request), 0);
-  ::recv(kernel, &reply, sizeof(reply), MSG_DONTWAIT);
-  ::close(kernel);
+  const kvhost::ScopedFd kernel(::socket(AF_NETLINK, SOCK_DGRAM, NETLINK_SOCK_DIAG));
+  if (!kernel.is_open()) return false;
+  ::send(kernel.get(), &request, sizeof(request), 0);
+  ::recv(kernel.get(), &reply, sizeof(reply), MSG_DONTWAIT);
   return reply.header.nlmsg_type == NLMSG_DONE && reply.error == 0;
 }
 
