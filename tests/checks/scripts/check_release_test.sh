@@ -6,7 +6,7 @@ mkdir -p tests/{fuzz,checks/release}
 touch tests/fuzz/{one,two}_fuzz.cpp
 echo /build/ >.gitignore
 write_script scripts/fuzz "echo \$2 >>$work/calls; echo \$2 has ended; test ! -e $work/fails-\$2"
-write_script scripts/soak "sleep 600 & echo \$! >$work/child; wait"
+write_script scripts/soak "trap 'sleep 1; touch $work/cleaned' TERM; sleep 600 & echo \$! >$work/child; wait"
 write_script scripts/test 'echo "0 passed, 0 failed, 3 skipped"'
 write_script tests/checks/release/programs.sh 'echo "SKIPPED: no programs"; exit 77'
 write_script tests/checks/release/redis_suite.sh 'exit 77'
@@ -55,12 +55,13 @@ prints '^fuzz +outdated'
 succeeds scripts/check-release fuzz
 calls_are one two one one two
 
-# An interruption and the time limit both end a step's processes.
+# An interruption and the time limit both end a step's processes, after they have cleaned up.
 scripts/check-release soak >"$work/out" &
 await test -s "$work/child"
 kill $!
 if wait $!; then fail "an interrupted check succeeded"; fi
 prints '^soak +not run'
+[[ -e $work/cleaned ]] || fail "the step was killed while it cleaned up"
 await child_has_ended
 KVHOST_STEP_SECONDS=1 fails scripts/check-release soak
 prints '^soak +failed .*not finished after 1 s'
