@@ -15,6 +15,9 @@ bool is_local_to_node(StatusCode code) {
          code == StatusCode::DRAINING || code == StatusCode::UNKNOWN_ROUTE;
 }
 
+// These messages store nothing, so a command that fails on one has had no effect.
+bool is_question(std::string_view op) { return op == "describe" || op == "inquire"; }
+
 Status without_command_name(const Status& failure) {
   return failure.with_message(std::string(failure.cause()));
 }
@@ -39,6 +42,9 @@ Result<std::string> Link::call_any(std::vector<std::string> endpoints, std::stri
     // A follower's refusal says less than the leader's failure.
     if (i == 0 || code != StatusCode::NOT_LEADER) failure = without_command_name(reply.error());
     if (code == StatusCode::UNKNOWN_ROUTE) failure = failure.with_context(current_);
+    if (code == StatusCode::OUTCOME_UNKNOWN && is_question(op)) {
+      failure = {StatusCode::CONNECTION_FAILED, current_ + " did not answer"};
+    }
     const bool may_continue = (!client_ && !wire_) || is_local_to_node(code);
     if (may_continue || code == StatusCode::OUTCOME_UNKNOWN ||
         code == StatusCode::DEADLINE_EXCEEDED) {

@@ -70,6 +70,33 @@ TEST_CASE("moves: range deletes that outnumber the steps cannot starve a move") 
   REQUIRE(imported == expected);
 }
 
+TEST_CASE("moves: a command has no effect if a group does not answer its first question") {
+  Cluster cluster;
+  cluster.form();
+  bool is_stalled = false;
+  Settings settings = cluster.settings_for(1);
+  settings.wire = [&, wire = settings.wire](const std::string& to, std::string_view op,
+                                            std::string_view body) -> Result<std::string> {
+    if (is_stalled && to == "home3") return Status(StatusCode::OUTCOME_UNKNOWN, "timed out");
+    return wire(to, op, body);
+  };
+  Machine& first = cluster.start("home1", settings, cluster.stop("home1"));
+  REQUIRE(cluster.run_until_whole());
+
+  is_stalled = true;
+  for (const Status& failure : {cluster.move("home1", Cluster::part_of(2), 3),
+                                first.coordinator.execute({"rebalance", "shard3", {}, {}}).status(),
+                                first.coordinator.execute({"add", {}, {}, "home3"}).status(),
+                                cluster.replace("home1", {"shard3", "home3"}).status()}) {
+    CHECK(failure.code() == StatusCode::CONNECTION_FAILED);
+    CHECK_THAT(failure.message(), Catch::Contains("home3 did not answer"));
+  }
+  REQUIRE(first.map().moves.empty());
+
+  is_stalled = false;
+  REQUIRE(cluster.move("home1", Cluster::part_of(2), 3));
+}
+
 TEST_CASE("moves: a move needs space on its target, and pauses before the disk is full") {
   Cluster cluster;
   cluster.form();
