@@ -52,6 +52,10 @@ foreach(file IN LISTS files)
     if("${module}.${class}" MATCHES "\\.(Encrypted|Rules$)|Rclone$|^memory_test.Raft$")
       set_tests_properties("field: ${module}.${class}" PROPERTIES PROCESSORS 3)
     endif()
+    # Each has six nodes under load. Under ASan, all of them together would need over 20 GB.
+    if(KVHOST_SANITIZED AND module STREQUAL "shard_faults_test")
+      set_tests_properties("field: ${module}.${class}" PROPERTIES RESOURCE_LOCK six_nodes)
+    endif()
     # Long scripts run at a low priority, so beside other tests they would time out.
     if(module STREQUAL "script_cost_test" AND class MATCHES "^(Work|Memory)$")
       set_tests_properties("field: ${module}.${class}" PROPERTIES RUN_SERIAL TRUE)
