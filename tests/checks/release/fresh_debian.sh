@@ -3,7 +3,6 @@
 #   fresh_debian.sh run     ./scripts/run, and a put and a get on the node that it starts
 #   fresh_debian.sh test    ./scripts/test
 set -euo pipefail
-source "$(dirname "${BASH_SOURCE[0]}")/../../../scripts/lib.sh"
 
 if [[ ${1:-} != run && ${1:-} != test ]]; then
   echo "usage: fresh_debian.sh run|test" >&2
@@ -13,13 +12,7 @@ if [[ $EUID -ne 0 ]]; then
   echo "SKIPPED: a new Debian root needs root privileges"
   exit 77
 fi
-"$root/scripts/install-deps" --node debootstrap
-work=$(mktemp -d)
-trap 'rm -rf --one-file-system "$work"' EXIT
-# shellcheck disable=SC2016 # apt expands this.
-mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Codename: bookworm' | head -n 1)
-debootstrap --variant=minbase bookworm "$work/root" "$mirror" >"$work/debootstrap.log"
-cp -r /etc/apt/apt.conf.d/*[Pp]rox* "$work/root/etc/apt/apt.conf.d/" 2>/dev/null || true
+source "$(dirname "${BASH_SOURCE[0]}")/../../system/package/debian_root.sh"
 cp --parents -r /etc/hosts /usr/local/share/ca-certificates "$work/root/" 2>/dev/null || true
 git clone --quiet --no-hardlinks "$root" "$work/root/kvhost"
 

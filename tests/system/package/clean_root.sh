@@ -2,15 +2,8 @@
 # Installs, uses, upgrades and removes the Debian packages in a new Debian 12 root without build
 # tools. It needs root and a Debian mirror, and takes a few minutes, so ctest does not run it.
 set -euo pipefail
-source "$(dirname "${BASH_SOURCE[0]}")/../../../scripts/lib.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/debian_root.sh"
 
-"$root/scripts/install-deps" --node debootstrap
-work=$(mktemp -d)
-trap 'rm -rf --one-file-system "$work"' EXIT
-# shellcheck disable=SC2016 # apt expands this.
-mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Codename: bookworm' | head -n 1)
-debootstrap --variant=minbase bookworm "$work/root" "$mirror" >"$work/debootstrap.log"
-cp -r /etc/apt/apt.conf.d/*[Pp]rox* "$work/root/etc/apt/apt.conf.d/" 2>/dev/null || true
 KVHOST_PACKAGE_REVISION=1 "$root/scripts/package" "$work/root/old" 2>/dev/null
 KVHOST_PACKAGE_REVISION=2 "$root/scripts/package" "$work/root/new" 2>/dev/null
 
