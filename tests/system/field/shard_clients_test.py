@@ -12,16 +12,6 @@ from shards import ShardedFieldTest
 HERE = Path(__file__).parent
 
 
-def order_under_load(node, *arguments):
-    """Repeats a shard command that had no effect, because the load delayed a group's answer."""
-    def is_accepted():
-        done = node.kvctl("shard", *arguments, check=False)
-        may_repeat = re.match("kvctl: (connection-failed|deadline-exceeded):", done.stderr)
-        assert done.returncode == 0 or may_repeat, done.stderr
-        return done.returncode == 0
-    wait_until(is_accepted, f"`kvctl shard {arguments[0]}` is accepted")
-
-
 class RaftStockClients(ShardedFieldTest):
     def rebalance_under(self, command, environment=None):
         """The client prints a line when it works, and checks its data when stdin ends."""
@@ -34,8 +24,8 @@ class RaftStockClients(ShardedFieldTest):
         self.addCleanup(client.kill)
         # communicate() would miss the further lines that a buffered read has taken.
         greeting = client.stdout.buffer.raw.readline().decode()
-        order_under_load(first, "rebalance")
-        order_under_load(first, "rebalance", "--without", "shard2")
+        first.kvctl("shard", "rebalance")
+        first.kvctl("shard", "rebalance", "--without", "shard2")
         output = greeting + client.communicate(timeout=PATIENCE_S)[0]
         self.assertEqual((client.returncode, output), (0, "running\nok\n"))
 
@@ -94,7 +84,7 @@ class RaftAsynchronousCalls(ShardedFieldTest):  # also under TSan
         bench = self.start_kvctl("--output", "json", "bench", "--seconds", "4", "--keys", "500")
         wait_until(lambda: self.contents() or bench.poll() is not None, "the load has begun")
         for to in itertools.cycle(("shard2", "shard1")):
-            order_under_load(one, "move", "--slots", "0-4095", "--to", to)
+            self.move("0-4095", to)
             if bench.poll() is not None:
                 break
         output, errors = bench.communicate(timeout=PATIENCE_S)
@@ -107,7 +97,7 @@ class RaftAsynchronousCalls(ShardedFieldTest):  # also under TSan
         expected = {}
         rounds = itertools.count()
         for to in ("shard2", "shard1") * 2:
-            order_under_load(self.nodes[0], "move", "--slots", "0-4095", "--to", to, "--no-wait")
+            self.move("0-4095", to, "--no-wait")
             while self.info(self.nodes[0])["moves"]:
                 number = next(rounds)
                 for row in range(600):
