@@ -15,7 +15,7 @@ bool is_local_to_node(StatusCode code) {
          code == StatusCode::DRAINING || code == StatusCode::UNKNOWN_ROUTE;
 }
 
-// These messages store nothing, so a command that fails on one has had no effect.
+// These messages only ask a group for its state, so a lost answer leaves no outcome in doubt.
 bool is_question(std::string_view op) { return op == "describe" || op == "inquire"; }
 
 Status without_command_name(const Status& failure) {

@@ -52,7 +52,7 @@ foreach(file IN LISTS files)
     if("${module}.${class}" MATCHES "\\.(Encrypted|Rules$)|Rclone$|^memory_test.Raft$")
       set_tests_properties("field: ${module}.${class}" PROPERTIES PROCESSORS 3)
     endif()
-    # Each has six nodes under load. Under ASan, all of them together would need over 20 GB.
+    # Most of these run six nodes under load. Together they can exhaust the memory under ASan.
     if(KVHOST_SANITIZED AND module STREQUAL "shard_faults_test")
       set_tests_properties("field: ${module}.${class}" PROPERTIES RESOURCE_LOCK six_nodes)
     endif()
