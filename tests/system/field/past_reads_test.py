@@ -7,7 +7,7 @@ from urllib.parse import quote
 
 from mixed_releases_test import PREVIOUS, use_release
 from nodes import FieldTest, wait_until
-from secure import Tcp, counted
+from secure import OK, Tcp, counted
 from shards import ShardedFieldTest, many
 
 HISTORY = {"history.retention": "1h"}
@@ -104,10 +104,18 @@ class Standalone(FieldTest):
         self.assertEqual(json_lines(node.kvctl("history", "k", "--previous", "--output", "json")),
                          events)
         # A client that has not requested the feature gets events without times.
+        expected = b"".join(struct.pack("<BBQQ", kind, 0, event["version"], 0)
+                            + counted("k") + counted(value)
+                            for event, kind, value in zip(events, (1, 1, 2), ("a", "b", "")))
         with closing(Tcp(node.host)) as old:
             handle = old(0x30, Tcp.range("", None) + bytes(8))[1][:8]
-            self.assertEqual(old(0x31, handle)[1][:29], struct.pack("<BBQQ", 1, 0, first, 0)
-                             + counted("k") + counted("a") + b"\x01")
+            # A reply can end after any event, such as the last one of a history file.
+            received = b""
+            while len(received) < len(expected):
+                code, payload = old(0x31, handle)
+                self.assertEqual(code, OK, payload)
+                received += payload
+            self.assertEqual(received[:len(expected)], expected)
 
     def test_bad_moments_are_refused(self):
         node = self.node().start().wait_ready()
