@@ -111,6 +111,7 @@ class RaftMembers(FieldTest):
         for node in founders:
             node.start()
         for node in founders:
+            wait_until(node.status, "the wiped node answers")
             wait_until(lambda: "lost or replaced" in node.log() or node.is_ready(), "it decides")
             self.assertFalse(node.is_ready())
 
