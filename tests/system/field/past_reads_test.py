@@ -99,6 +99,7 @@ class Standalone(FieldTest):
                                        "--output", "json"))
         self.assertEqual([event.get("previous", {}).get("value") for event in events],
                          [None, "a", "b"])
+        self.assertEqual(events[0]["version"], first)
         self.assertEqual(events[1]["previous"]["version"], first)
         self.assertTrue(all(before < event["time_ms"] < after for event in events), events)
         self.assertEqual(json_lines(node.kvctl("history", "k", "--previous", "--output", "json")),
