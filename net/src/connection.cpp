@@ -295,6 +295,8 @@ void Connection::on_read(error_code failure, std::size_t bytes) {
     is_dozing_ = false;
   }
   deliver();
+  // The budget must know these bytes before it allows the next read, which can double them.
+  account();
   // Asio reuses this operation's memory if the next one starts here.
   read();
 }
