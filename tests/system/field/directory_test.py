@@ -3,6 +3,7 @@ import base64
 import json
 import os
 import shutil
+import signal
 import subprocess
 
 from nodes import BUILD, FieldTest, wait_until
@@ -13,6 +14,15 @@ def refuses_writes(node):
     if not node.is_running():
         return node.process.returncode != 0
     return not node.is_ready() and node.request("PUT", "/k", '{"value":"v"}').status >= 500
+
+
+def damage(node, fault, path):
+    """Pauses the node meanwhile, because a file that it creates would make rmtree() fail."""
+    node.pause()
+    try:
+        fault(path)
+    finally:
+        node.process.send_signal(signal.SIGCONT)
 
 
 class Standalone(FieldTest):
@@ -32,7 +42,7 @@ class Standalone(FieldTest):
             with self.subTest(name):
                 node = self.node({"engine.wal_segment_size": "1MiB"}).start().wait_ready()
                 node.put("k")
-                fault(node.data)
+                damage(node, fault, node.data)
                 wait_until(lambda: refuses_writes(node), "writes are refused")
                 resumed = node.kvctl("resume", check=False).returncode == 0
                 self.assertEqual(resumed, name == "segment")
@@ -74,7 +84,7 @@ class Cluster:
         node, = self.cluster(1)
         node.put("k")
         wait_until(lambda: node.status()["replication"]["feature_level"] > 1, "it is watched")
-        shutil.rmtree(node.data / ("raft" if self.strategy == "raft" else "journals"))
+        damage(node, shutil.rmtree, node.data / ("raft" if self.strategy == "raft" else "journals"))
         wait_until(lambda: refuses_writes(node), "writes are refused")
 
     def test_replacing_the_state_does_not_follow_a_symbolic_link(self):
