@@ -63,13 +63,14 @@ TEST_CASE("net budget: a sender that stalls loses its turn") {
   CHECK(eventually([&] { return host.logged("disconnected the slow client at 127.0.0.1:"); }));
 }
 
-TEST_CASE("net budget: no read follows the one that makes a waiting request large") {
+TEST_CASE("net budget: a large request is not read further while it waits for its turn") {
   SocketHost host(nullptr, kBudget);
   ScriptedTransport server(host, {.max_input_bytes = 0});
   auto first = server.connect();
   first.send(std::string(2 * kBudget, 'f'));
   REQUIRE(eventually([&] { return host.metric("kvhost_net_buffered_bytes") == 2 * kBudget; }));
-  // The pause lets the socket fill, so that each read fills the buffer and doubles it.
+  // The server sleeps until the socket is full, so that each read doubles the input buffer.
+  // The request gets its turn when the stalled first client is disconnected.
   auto reply = std::async(std::launch::async, [&] {
     auto client = server.connect();
     client.send("sleep 100\n" + std::string(1 << 20, 'w') + "\necho done\n");
@@ -78,6 +79,7 @@ TEST_CASE("net budget: no read follows the one that makes a waiting request larg
   const auto is_done = [&] {
     return reply.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
   };
+  // The first client's bytes, plus one doubling of the largest buffer that is not counted.
   CHECK(peak_until(host, is_done) <= 2 * kBudget + 2 * support::RequestMemory::kFreeBytes);
   CHECK(reply.get());
 }
