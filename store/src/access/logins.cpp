@@ -81,7 +81,8 @@ void Logins::end_login(SessionClient& client, const char* why) const {
   client.end_of_login = why;
   detail::swallowed([&] {
     if (client.connection != nullptr && (client.flags & KVH_SESSION_PER_REQUEST) == 0) {
-      hooks_->disconnect(client.connection);
+      client.is_disconnect_due = client.owed_replies != 0;
+      if (!client.is_disconnect_due) hooks_->disconnect(client.connection);
     }
     audit({.event = "logout", .user = ended->identity.user, .detail = why}, client);
   });

@@ -31,6 +31,8 @@ struct SessionClient {
   std::shared_ptr<const Principal> principal;
   const char* end_of_login = nullptr;  // why `principal` was taken away
   bool has_shown_secret = false;       // it logged in with neither a certificate nor a ticket
+  uint32_t owed_replies = 0;           // see owed_reply.hpp
+  bool is_disconnect_due = false;      // its login has ended while a reply was owed
 };
 
 }  // namespace kvhost::host

@@ -1,11 +1,13 @@
 // kvh_store.command: runs on the background lane; what begins with kClusterPrefix at the strategy,
 // whose thread it is then.
 #include <new>
+#include <optional>
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/size_text.hpp"
 #include "kvhost/ticket.hpp"
+#include "access/owed_reply.hpp"
 #include "access/tickets.hpp"
 #include "admin/admin_commands.hpp"
 #include "admin/audited_arguments.hpp"
@@ -32,6 +34,8 @@ constexpr std::string_view kShardPeerCommand = "service/sharding/peer";
 bool is_for_cluster(const StoreCore& core, std::string_view name) {
   return core.ordering != nullptr && name.starts_with(kClusterPrefix);
 }
+
+bool can_end_logins(std::string_view name) { return name == "users" || name == "plugin-reload"; }
 
 class PendingCommand final : public PendingCall {
  public:
@@ -77,6 +81,8 @@ class PendingCommand final : public PendingCall {
     finish(answer.status());
   }
   void run() noexcept {
+    std::optional<OwedReply> owed;
+    if (can_end_logins(name_)) owed.emplace(core_.sessions, core_.logins.hooks(), facts().session);
     try {
       if (is_for_cluster(core_, name_)) return run_cluster_command();
       engine::Engine* const engine = core_.engine.load(std::memory_order_acquire);

@@ -62,6 +62,45 @@ struct GuardedStore : StoreFixture {
       std::make_shared<ManualAuthenticator>();
 };
 
+// A node whose commands revoke every login before they return.
+class RevokingNode final : public NodeView, public AccessHooks {
+ public:
+  std::string node_id() const override { return "n1"; }
+  std::string host_version() const override { return {}; }
+  std::vector<TransportFacts> transports() const override { return {}; }
+  std::string plugins_json() const override { return "[]"; }
+  std::string config_json() const override { return "{}"; }
+  NodeFindings findings() const override { return {.stored_users_revision = 1}; }
+  Status use_compaction(std::string_view /*name*/, std::string_view /*options*/) override {
+    revoke();
+    return {};
+  }
+  Result<std::string> reload_plugins(std::string_view /*name*/) override {
+    revoke();
+    return std::string("{}");
+  }
+  Result<UsersEdit> edit_users(std::string_view /*record*/,
+                               std::string_view /*arguments*/) const override {
+    revoke();
+    return UsersEdit{std::nullopt, "{}"};
+  }
+
+  void audit(const AuditEvent& /*event*/) override {}
+  std::string certificate_name(kvh_net_connection* /*connection*/) override { return {}; }
+  bool is_admitted(kvh_net_connection* /*connection*/) override { return true; }
+  void note_login(kvh_net_connection* /*connection*/) override {}
+  void disconnect(kvh_net_connection* /*connection*/) override { note("disconnect"); }
+
+  void note(std::string event) {
+    events.push_back(std::move(event));
+    noted.add();
+  }
+
+  std::function<void()> revoke;
+  std::vector<std::string> events;
+  Counter noted;
+};
+
 }  // namespace
 
 TEST_CASE("access: a set of prefixes agrees with a list of all keys") {
@@ -150,6 +189,36 @@ TEST_CASE("access: a login expires without waiting for the sweep") {
   CHECK(eventually([&] { return node.put("k", "v")->status.code() != StatusCode::OK; }));
   CHECK(engine::system_clock().wall_ms() >= node.authenticator->expires_at_ms);
   CHECK(node.put("k", "v")->status.code() == StatusCode::UNAUTHENTICATED);
+}
+
+TEST_CASE("access: a command that ends its caller's login is answered before the disconnect") {
+  RevokingNode view;
+  GuardedStore node;
+  node.facade->attach(*node.engine, nullptr, &view);
+  node.facade->attach_access(view);
+  auto* const connection = reinterpret_cast<kvh_net_connection*>(&view);
+  node.session = node.store().open_session("test", "nowhere", connection).value();
+  REQUIRE(node.store().authenticate(node.session, "", "root").is_ok());
+  view.revoke = [&] {
+    node.facade->set_policy(std::make_shared<const AccessPolicy>());
+    view.note(node.store().is_logged_in(node.session) ? "access" : "no access");
+  };
+  const auto run = [&](std::string_view command, std::string_view arguments) {
+    node.store().command(node.call(), command, arguments,
+                         [&view](const Status& status, const std::string& /*json*/) {
+                           view.note(status.is_ok() ? "reply" : status.to_string());
+                         });
+    view.noted.wait_for(3);
+    return view.events;
+  };
+  using Events = std::vector<std::string>;
+  SECTION("a change of the users, or of an authenticator") {
+    CHECK(run(GENERATE("users", "plugin-reload"), "{}") ==
+          Events{"no access", "reply", "disconnect"});
+  }
+  SECTION("other commands do not delay the disconnect") {
+    CHECK(run("compaction-use", R"({"name":"any"})") == Events{"disconnect", "no access", "reply"});
+  }
 }
 
 TEST_CASE("access: a new session does not inherit the login of its slot") {
