@@ -156,11 +156,15 @@ void Connection::on_wake() {
   if (box_->has_lost_reply()) return abort();
   if (!session_.wants_input()) reading_since_ns_ = net_loop().now_ns();
   runner_->watches().collect();
+  take_replies();
+  check_login();
+  work();
+}
+
+void Connection::take_replies() {
   auto ready = box_->take(std::move(ready_spare_));
   session_.reply(ready.frames, ready.count);
   keep_if_small(ready_spare_, std::move(ready.frames));
-  check_login();
-  work();
 }
 
 void Connection::run_requests() {
@@ -238,6 +242,8 @@ void Connection::on_deadline() {
 
 void Connection::on_limit(NetLimit limit) {
   if (const Status failure = login_failure(limit); !failure.is_ok()) {
+    // The wake-up for a finished request can arrive after this call.
+    if (session_.is_open()) take_replies();
     session_.in_handshake() ? session_.refuse(failure) : session_.fail(failure);
     return work();
   }

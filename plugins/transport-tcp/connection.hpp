@@ -67,6 +67,7 @@ class Connection final : public NetConnection {
   Session make_session();
   Status open_box(const NetPeer& peer);
   void check_login();
+  void take_replies();
   void work();
   void run_requests();
   bool count_input();
