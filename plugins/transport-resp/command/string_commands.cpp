@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "command/expire_time.hpp"
 #include "command/handlers.hpp"
@@ -39,8 +40,18 @@ void run_get(Arguments words, KeyView& view, ReplyWriter& reply) {
 }
 
 void run_mget(Arguments words, KeyView& view, ReplyWriter& reply) {
-  reply.array(words.size() - 1);
-  for (const auto key : words.subspan(1)) reply_value(view.find(key), reply);
+  // "$", a length of up to 20 digits, and two line ends.
+  constexpr std::size_t kFramingBytes = 25;
+  std::vector<const Record*> records;
+  records.reserve(words.size() - 1);
+  std::size_t bytes = 0;
+  for (const auto key : words.subspan(1)) {
+    const Record* const record = records.emplace_back(view.find(key));
+    bytes += kFramingBytes + (record == nullptr ? 0 : record->value.size());
+  }
+  reply.array(records.size());
+  reply.reserve(bytes);
+  for (const Record* const record : records) reply_value(record, reply);
 }
 
 void run_setnx(Arguments words, KeyView& view, ReplyWriter& reply) {

@@ -5,6 +5,7 @@
 // Format:    docs/protocols/resp.md
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -29,6 +30,7 @@ class ReplyWriter {
   void integer(int64_t value) { header(':', value); }
   void bulk(std::string_view text) {
     header('$', static_cast<int64_t>(text.size()));
+    reserve(text.size() + 2);
     out_.append(text);
     out_.append("\r\n");
   }
@@ -48,6 +50,11 @@ class ReplyWriter {
   void boolean(bool value);
   // A reply that is written already.
   void raw(std::string_view reply) { out_.append(reply); }
+  // Makes room for `bytes` more, so that a large reply is not copied while it is written.
+  void reserve(std::size_t bytes) {
+    const std::size_t needed = out_.size() + bytes;
+    if (needed > out_.capacity()) out_.reserve(std::max(needed, 2 * out_.capacity()));
+  }
 
  private:
   void header(char type, int64_t number) {

@@ -41,7 +41,7 @@ TEST_CASE("resp memory: a command that finds no room ends its connection, others
 TEST_CASE("resp memory: a reply that finds no room is an error or the end, at once or later") {
   RespServer server("64MiB", GENERATE(Completion::kAtOnce, Completion::kThread));
   // The store's copy is allowed, the reply around it is not.
-  server.store.put("large", std::string(kRefused - 20, 'v'));
+  server.store.put("large", std::string(kRefused - 10, 'v'));
   for (int i = 0; i < 1100; ++i) server.store.put(std::to_string(i) + std::string(1000, 'k'), "v");
   std::string many = "*40001\r\n" + bulk("MSET");
   for (int i = 0; i < 40'000; ++i) many += "$1\r\nk\r\n";
