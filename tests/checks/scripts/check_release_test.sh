@@ -66,3 +66,22 @@ await child_has_ended
 KVHOST_STEP_SECONDS=1 fails scripts/check-release soak
 prints '^soak +failed .*not finished after 1 s'
 await child_has_ended
+
+# The same holds for an interruption that arrives while the step is being started.
+rm -f "$work/child" "$work/cleaned"
+fails python3 -c '
+import os, runpy, signal, subprocess, sys, time
+child = sys.argv.pop()
+class InterruptedStart(subprocess.Popen):
+    def __init__(self, command, **options):
+        super().__init__(command, **options)
+        if command == "scripts/soak 30":
+            deadline = time.monotonic() + 60
+            while not os.path.exists(child) and time.monotonic() < deadline:
+                time.sleep(0.1)
+            signal.raise_signal(signal.SIGTERM)
+subprocess.Popen = InterruptedStart
+runpy.run_path("scripts/check-release", run_name="__main__")' soak "$work/child"
+prints '^soak +not run'
+[[ -e $work/cleaned ]] || fail "a step that was being started outlived the check"
+await child_has_ended
