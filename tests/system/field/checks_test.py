@@ -30,6 +30,10 @@ class OneEndpoint:
         nodes[2].config["transport"][0]["options.listen"] = "0.0.0.0:0"
         leader = self.leader(self.start(nodes))
         leader.put("k")
+        # Two followers may connect to each other after the cluster has begun to serve.
+        wait_until(lambda: all(peer.get("connected", True) for node in nodes
+                               for peer in node.status()["replication"]["status"]["peers"]),
+                   "all members are connected")
         follower = next(node for node in nodes[:2] if node is not leader)
         wait_until(lambda: ask(follower, "cluster", "check").returncode == 0, "the check passes")
         return nodes, leader, follower
