@@ -78,6 +78,18 @@ uint64_t lead(int misses, uint64_t progress, std::chrono::duration<double> elaps
   return static_cast<uint64_t>(std::ceil(static_cast<double>(progress + 1) * rounds));
 }
 
+Status check_one_cluster(const std::vector<Member>& members) {
+  for (const Member& one : members) {
+    for (const Member& other : members) {
+      if (!one.is_in_other_cluster_than(other)) continue;
+      return {StatusCode::INVALID_ARGUMENT,
+              one.endpoint + " and " + other.endpoint +
+                  " belong to different clusters; list the members of one with --endpoint"};
+    }
+  }
+  return {};
+}
+
 Status verdict(const std::vector<Digest>& digests) {
   std::size_t told = 0;
   const Digest* first = nullptr;
@@ -154,6 +166,7 @@ Status run_cluster_check(Invocation& call) {
     return member.reached() && member.strategy() != "none";
   });
   if (!is_replicated) return nobody_replicates();
+  if (Status mixed = check_one_cluster(members); !mixed.is_ok()) return mixed;
   // Records that expire while the digests are made count as gone on every node; clocks differ.
   const uint64_t expiry_margin_ms = 2 * static_cast<uint64_t>(timeout.count());
   std::vector<Digest> digests;

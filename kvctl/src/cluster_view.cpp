@@ -135,6 +135,14 @@ std::string Member::told(const char* name) const {
   return text.empty() ? "-" : text;
 }
 
+bool Member::is_in_other_cluster_than(const Member& other) const {
+  const auto differ = [](const std::string& one, const std::string& two, const char* unknown) {
+    return !one.empty() && !two.empty() && one != unknown && two != unknown && one != two;
+  };
+  return differ(strategy(), other.strategy(), "none") ||
+         differ(told("cluster_id"), other.told("cluster_id"), "-");
+}
+
 std::chrono::milliseconds time_until(Clock::time_point deadline) {
   return std::max(std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now()),
                   std::chrono::milliseconds(1));
@@ -145,7 +153,9 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
   const Result<client::ClientOptions> options = call.client_options();
   std::vector<Member> members;
   std::vector<std::future<Member>> answers;
-  const auto ask = [&](Member member) {
+  std::vector<std::size_t> named_by;  // for a given endpoint, its own index
+  const auto ask = [&](Member member, std::size_t source) {
+    named_by.push_back(source);
     Member& waiting = members.emplace_back();
     waiting.endpoint = member.endpoint;
     waiting.expected_node = member.expected_node;
@@ -153,7 +163,7 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
         std::async(std::launch::async, &look_at, options, std::move(member), deadline));
   };
   // A peer is asked as soon as any node has named it, so a node that hangs delays no other.
-  const auto ask_peer = [&](Member peer) {
+  const auto ask_peer = [&](Member peer, std::size_t source) {
     for (Member& known : members) {
       if (known.endpoint == peer.endpoint && known.endpoint != "-") {
         if (known.expected_node.empty()) known.expected_node = peer.expected_node;
@@ -162,9 +172,10 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
       if (known.node() == peer.expected_node && (known.endpoint != "-" || peer.endpoint == "-"))
         return;
     }
-    ask(std::move(peer));
+    ask(std::move(peer), source);
   };
-  for (const std::string& endpoint : call.endpoints) ask({endpoint, {}, nullptr, {}, {}});
+  for (const std::string& endpoint : call.endpoints)
+    ask({endpoint, {}, nullptr, {}, {}}, members.size());
   for (std::size_t done = 0, i = 0; done < answers.size(); i = (i + 1) % answers.size()) {
     if (!answers[i].valid() ||
         answers[i].wait_for(std::chrono::milliseconds(1)) != std::future_status::ready)
@@ -173,10 +184,15 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
     const std::string expected_node = members[i].expected_node;
     members[i] = answers[i].get();
     members[i].expected_node = expected_node;
+    if (members[i].is_in_other_cluster_than(members[named_by[i]])) {
+      members[i].failure = {StatusCode::CONNECTION_FAILED,
+                            "a node of another cluster answers at this address"};
+      members[i].status = nullptr;
+    }
     std::vector<Member> peers;
     for (const json::value* const peer : members[i].peers())
       peers.push_back(peer_to_ask(members[i], *peer, options && options->tls != nullptr));
-    for (Member& peer : peers) ask_peer(std::move(peer));
+    for (Member& peer : peers) ask_peer(std::move(peer), i);
   }
   drop_duplicates(members);
   drop_other_shards(members);

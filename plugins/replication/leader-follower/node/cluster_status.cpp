@@ -64,6 +64,7 @@ void ClusterNode::refresh_view() {
   const uint32_t role = role_number(replica);
   const bool has_leader = replica.leader() != 0;
   json::object view;
+  view["cluster_id"] = options_.cluster_id;
   view["role"] = failure_.is_ok() ? role_name(role) : "failed";
   view["member"] = replica.is_member();
   view["serving"] = replica.is_serving();
