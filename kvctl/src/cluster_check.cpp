@@ -7,6 +7,7 @@
 
 #include "cluster_view.hpp"
 #include "command_table.hpp"
+#include "one_cluster.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -76,18 +77,6 @@ uint64_t lead(int misses, uint64_t progress, std::chrono::duration<double> elaps
   if (misses == 0) return 0;
   const double rounds = std::min(std::pow(4.0, misses), std::chrono::seconds(2) / elapsed);
   return static_cast<uint64_t>(std::ceil(static_cast<double>(progress + 1) * rounds));
-}
-
-Status check_one_cluster(const std::vector<Member>& members) {
-  for (const Member& one : members) {
-    for (const Member& other : members) {
-      if (!one.is_in_other_cluster_than(other)) continue;
-      return {StatusCode::INVALID_ARGUMENT,
-              one.endpoint + " and " + other.endpoint +
-                  " belong to different clusters; list the members of one with --endpoint"};
-    }
-  }
-  return {};
 }
 
 Status verdict(const std::vector<Digest>& digests) {
@@ -166,7 +155,6 @@ Status run_cluster_check(Invocation& call) {
     return member.reached() && member.strategy() != "none";
   });
   if (!is_replicated) return nobody_replicates();
-  if (Status mixed = check_one_cluster(members); !mixed.is_ok()) return mixed;
   // Records that expire while the digests are made count as gone on every node; clocks differ.
   const uint64_t expiry_margin_ms = 2 * static_cast<uint64_t>(timeout.count());
   std::vector<Digest> digests;
@@ -176,6 +164,7 @@ Status run_cluster_check(Invocation& call) {
   auto round_began = std::chrono::steady_clock::now();
   // Without writes, all nodes reach the newest index. With writes, they pass one that lies ahead.
   for (int round = 0; round < kRounds; ++round) {
+    KVHOST_TRY(check_one_cluster(members));
     uint64_t now_ms = 0;
     const uint64_t previous = newest;
     for (const Member& member : members) {

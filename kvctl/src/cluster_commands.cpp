@@ -3,6 +3,7 @@
 #include "command_table.hpp"
 #include "json_path.hpp"
 #include "kvhost/detail/released_errors.hpp"
+#include "one_cluster.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -92,6 +93,7 @@ Status order_cluster(Invocation& call, const std::string& name, json::object arg
                      const std::string& preferred_node) {
   const auto deadline = std::chrono::steady_clock::now() + call.timeout;
   auto members = look_at_cluster(call, call.timeout / 2);
+  KVHOST_TRY(check_one_cluster(members));
   Member* const member = best_member(members, preferred_node);
   if (member == nullptr) return nobody_answers(members);
   if (member->strategy() == "none") return nobody_replicates();
@@ -133,6 +135,8 @@ Status run_cluster_status(Invocation& call) {
     is_replicated = is_replicated || (!member.strategy().empty() && member.strategy() != "none");
   }
   if (!is_anyone_there) return nobody_answers(members);
+  if (const Status mixed = check_one_cluster(members); !mixed.is_ok())
+    call.streams.err << "Warning: " << mixed.message() << '\n';
   if (call.format == Format::kJson) {
     call.streams.out << json::serialize(all_as_json(members)) << '\n';
   } else {

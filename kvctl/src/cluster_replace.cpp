@@ -7,6 +7,7 @@
 #include "command_table.hpp"
 #include "kvhost/address.hpp"
 #include "kvhost/transport_address.hpp"
+#include "one_cluster.hpp"
 #include "replacement_plan.hpp"
 #include "shard_access.hpp"
 
@@ -39,6 +40,7 @@ class ReplaceJob {
     const auto start = std::chrono::steady_clock::now();
     while (true) {
       const std::vector<Member> members = look();
+      if (const Status mixed = check_one_cluster(members); !mixed) return failure(mixed);
       const Result<ReplacementStep> step = plan_replacement(members, state_);
       if (!step) return failure(step.error());
       confirm_changes(*step);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "json_path.hpp"
+#include "one_cluster.hpp"
 #include "support/findings.hpp"
 #include "kvhost/address.hpp"
 #include "kvhost/transport_address.hpp"
@@ -135,14 +136,6 @@ std::string Member::told(const char* name) const {
   return text.empty() ? "-" : text;
 }
 
-bool Member::is_in_other_cluster_than(const Member& other) const {
-  const auto differ = [](const std::string& one, const std::string& two, const char* unknown) {
-    return !one.empty() && !two.empty() && one != unknown && two != unknown && one != two;
-  };
-  return differ(strategy(), other.strategy(), "none") ||
-         differ(told("cluster_id"), other.told("cluster_id"), "-");
-}
-
 std::chrono::milliseconds time_until(Clock::time_point deadline) {
   return std::max(std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now()),
                   std::chrono::milliseconds(1));
@@ -184,7 +177,7 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
     const std::string expected_node = members[i].expected_node;
     members[i] = answers[i].get();
     members[i].expected_node = expected_node;
-    if (members[i].is_in_other_cluster_than(members[named_by[i]])) {
+    if (are_in_different_clusters(members[i], members[named_by[i]])) {
       members[i].failure = {StatusCode::CONNECTION_FAILED,
                             "a node of another cluster answers at this address"};
       members[i].status = nullptr;

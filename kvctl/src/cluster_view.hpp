@@ -32,8 +32,6 @@ struct Member {
   std::vector<const boost::json::value*> peers() const;
   uint64_t applied_index() const;
   uint64_t now_ms() const;
-  // Whether both nodes replicate, and report different strategies or cluster ids.
-  bool is_in_other_cluster_than(const Member& other) const;
   // A member of the strategy's own status, as text; "-" when it is not there.
   std::string told(const char* name) const;
 };

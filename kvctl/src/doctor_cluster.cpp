@@ -3,6 +3,7 @@
 
 #include "doctor.hpp"
 #include "json_path.hpp"
+#include "one_cluster.hpp"
 #include "shard_access.hpp"
 
 namespace kvhost::kvctl {
@@ -51,9 +52,19 @@ void look_at_size(const std::vector<Member>& members, std::vector<Finding>& find
   pair.is_warning = true;
 }
 
+void look_at_endpoints(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  const Status mixed = check_one_cluster(members);
+  if (mixed.is_ok()) return;
+  findings.push_back({.check = "endpoints",
+                      .found = mixed.message(),
+                      .remedy = "compare [replication] in the files of the two nodes",
+                      .is_warning = true});
+}
+
 }  // namespace
 
 void look_at_group(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  look_at_endpoints(members, findings);
   look_at_size(members, findings);
   look_at_identities(members, findings);
   look_at_bootstrap(members, findings);

@@ -28,10 +28,17 @@ class OtherCluster:
         self.assertEqual(check.returncode, 7, check.stderr)
         self.assertRegex(leader.kvctl("cluster", "status", check=False).stdout,
                          f"{stranger.id} .*a node of another cluster")
-        listed = kvctl("--endpoint", f"{leader.endpoint},{stranger.endpoint}", "cluster", "check",
-                       check=False)
-        self.assertIn("belong to different clusters", listed.stderr)
-        self.assertEqual(listed.returncode, 1)
+        listed = ("--endpoint", f"{leader.endpoint},{stranger.endpoint}")
+        for command in ("check", f"remove {stranger.id}", f"transfer-leader {stranger.id}",
+                        f"promote {stranger.id}", f"add node4 --address {stranger.peer_address}",
+                        f"replace {stranger.id} --address {stranger.peer_address}"):
+            with self.subTest(command):
+                done = kvctl(*listed, "cluster", *command.split(), check=False)
+                self.assertIn("belong to different clusters", done.stderr)
+                self.assertEqual(done.returncode, 1)
+        self.assertIn("belong to different clusters", kvctl(*listed, "cluster", "status").stderr)
+        self.assertRegex(kvctl(*listed, "doctor", check=False).stdout,
+                         r"\?\? +endpoints .* belong to different clusters")
         leader.kvctl("cluster", "remove", stranger.id)
         wait_until(lambda: stranger.id not in leader.kvctl("cluster", "status").stdout,
                    "the member is removed from its own cluster")
