@@ -10,8 +10,10 @@ constexpr uint64_t kReaderPatienceNs = 1'000'000'000;
 constexpr uint64_t kSenderPatienceNs = 5'000'000'000;
 constexpr uint64_t kClogPatienceNs = 5'000'000'000;
 constexpr uint64_t kBacklogPatienceNs = 3'000'000'000;
-// An admitted value may never be sent, for example if the client asked only for its length.
+// An admitted value may never be sent, for example if the client asked only for its length. It
+// stops counting after this time, unless a loop is stalled and may still have it in its queue.
 constexpr std::chrono::milliseconds kAdmissionLife{200};
+constexpr std::chrono::milliseconds kAdmissionPoll{10};
 
 }  // namespace
 
@@ -56,17 +58,25 @@ bool MemoryBudget::admit_reply(uint64_t bytes, std::chrono::steady_clock::time_p
   std::unique_lock lock(mutex_);
   while (true) {
     const auto now = std::chrono::steady_clock::now();
-    if (admitted_ == 0 || now >= admitted_at_ + kAdmissionLife) {
-      admitted_ = 0;
-      admitted_at_ = now;
-    }
+    expire_admissions(now);
     const bool fits = admitted_ + output_ + memory_->backlog() + bytes <= limit_;
     if (clogged_since_ns_ == 0 && (admitted_ == 0 || fits)) break;
     if (now >= deadline) return false;
-    room_.wait_until(lock, std::min(deadline, admitted_at_ + kAdmissionLife));
+    room_.wait_until(lock, std::min(deadline, now + kAdmissionPoll));
   }
   admitted_ += bytes;
   return true;
+}
+
+void MemoryBudget::expire_admissions(std::chrono::steady_clock::time_point now) {
+  if (admitted_ != 0 && now >= admitted_at_ + kAdmissionLife) {
+    if (!has_probed_) loops_.send();
+    has_probed_ = true;
+    if (loops_.have_all_answered()) admitted_ = 0;
+  }
+  if (admitted_ != 0) return;
+  admitted_at_ = now;
+  has_probed_ = false;
 }
 
 void MemoryBudget::note_reply(Share& share, uint64_t bytes) {

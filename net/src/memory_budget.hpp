@@ -25,6 +25,7 @@
 #include <set>
 
 #include "kvhost/context.hpp"
+#include "loop_probe.hpp"
 #include "support/request_memory.hpp"
 
 namespace kvhost::net {
@@ -60,6 +61,7 @@ class MemoryBudget {
       : memory_(std::move(memory)), limit_(memory_->limit()) {}
   uint64_t limit() const { return limit_; }
   void report_to(Series gauge);
+  LoopProbe& loops() { return loops_; }
 
   void set(Share& share, uint64_t input_bytes, uint64_t output_bytes, uint64_t now_ns);
   // Blocks until a reply of this size fits, or returns false at the deadline. The bytes then count
@@ -74,17 +76,21 @@ class MemoryBudget {
  private:
   void update(Share& share, uint64_t input, uint64_t output, uint64_t now_ns);
   bool must_wait_for_backlog(uint64_t now_ns);
+  // Requires mutex_.
+  void expire_admissions(std::chrono::steady_clock::time_point now);
 
   const std::shared_ptr<support::RequestMemory> memory_;
   const uint64_t limit_;
   std::atomic<uint64_t> clogged_since_ns_{0};  // 0: rule 2 does not apply
   std::atomic<const Share*> first_{nullptr};
+  LoopProbe loops_;
 
   std::mutex mutex_;
   uint64_t input_ = 0;
   uint64_t output_ = 0;
   uint64_t admitted_ = 0;  // on their way to a connection
   std::chrono::steady_clock::time_point admitted_at_;
+  bool has_probed_ = false;  // since admitted_at_
   uint64_t drain_steps_ = 0;
   uint64_t backlog_patience_ns_ = 0;  // when to stop waiting if drain_steps_ stays; 0: not waiting
   std::condition_variable room_;

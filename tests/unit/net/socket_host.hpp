@@ -18,6 +18,8 @@ class SocketHost : public FakeHost {
     offer(KVH_SERVICE_NET, service_.table_for("test", Context(table())));
   }
 
+  net::NetService& service() { return service_; }
+
   const std::shared_ptr<support::RequestMemory> memory;
 
  private:
