@@ -1,4 +1,7 @@
 // Tells the nodes of different clusters apart. They may have the same node ids and addresses.
+//
+// Threads:   any.
+// Errors:    check_one_cluster() returns them.
 #pragma once
 
 #include <vector>
