@@ -30,6 +30,8 @@ esac
 start_node() {
   printf '%s\n' "$2" >"$work/$1.toml"
   kvhost --config "$work/$1.toml" --check-config >/dev/null
+  # The background shell may open the log late, and it still holds the last start's addresses.
+  : >"$work/$1.log"
   kvhost --config "$work/$1.toml" >"$work/$1.log" 2>&1 &
   nodes+=($!)
   for _ in $(seq 300); do
