@@ -2,8 +2,10 @@
 import base64
 import json
 import os
+import shutil
 import socket
 import subprocess
+import tempfile
 import urllib.request
 
 from nodes import PATIENCE_S, wait_until
@@ -18,7 +20,11 @@ class Browser:
         chromium, chromedriver = program("chromium"), program("chromedriver")
         with socket.create_server(("127.0.0.1", 0)) as probe:
             port = probe.getsockname()[1]
-        driver = subprocess.Popen([chromedriver, f"--port={port}", "--silent"])
+        # Chromium and its driver leave their temporary files behind.
+        scratch = tempfile.mkdtemp()
+        test.addCleanup(shutil.rmtree, scratch, ignore_errors=True)
+        driver = subprocess.Popen([chromedriver, f"--port={port}", "--silent"],
+                                  env=os.environ | {"TMPDIR": scratch})
         test.addCleanup(driver.wait)
         test.addCleanup(driver.kill)
         self.url = f"http://127.0.0.1:{port}"
