@@ -3,6 +3,7 @@
 //
 // Threads:   any.
 // Lifetime:  on the stack, until the transport has the reply. It borrows the sessions and hooks.
+// Errors:    none are reported. If the disconnect cannot be posted, the connection stays open.
 #pragma once
 
 #include <cstdint>
