@@ -3,9 +3,10 @@ import itertools
 import json
 import re
 import subprocess
+import time
 from pathlib import Path
 
-from nodes import BUILD, PATIENCE_S, wait_until
+from nodes import BUILD, PATIENCE_S, SANITIZED, wait_until
 from requirements import node_modules, program
 from shards import ShardedFieldTest
 
@@ -98,7 +99,13 @@ class RaftAsynchronousCalls(ShardedFieldTest):  # also under TSan
         rounds = itertools.count()
         for to in ("shard2", "shard1") * 2:
             self.move("0-4095", to, "--no-wait")
+            begun = time.monotonic()
             while self.info(self.nodes[0])["moves"]:
+                elapsed = time.monotonic() - begun
+                self.assertLess(elapsed, 3 * PATIENCE_S, "the move does not end")
+                if SANITIZED:
+                    # The handover waits for as long as the import overloads the target.
+                    time.sleep(elapsed / 10)
                 number = next(rounds)
                 for row in range(600):
                     key = f"key{number}-{row % 20}"
