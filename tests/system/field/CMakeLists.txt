@@ -48,8 +48,8 @@ foreach(file IN LISTS files)
       set_property(TEST "field: ${module}.${class}" APPEND PROPERTY LABELS release)
     endif()
     # These keep a core busy in one step: rclone derives its key at each call, promtool evaluates
-    # every rule for each case, and three members copy values of 60 MiB.
-    if("${module}.${class}" MATCHES "\\.(Encrypted|Rules$)|Rclone$|^memory_test.Raft$")
+    # every rule for each case, three members copy values of 60 MiB, and one call deletes 100,000 keys.
+    if("${module}.${class}" MATCHES "\\.(Encrypted|Rules$|LargeLease$)|Rclone$|^memory_test.Raft$")
       set_tests_properties("field: ${module}.${class}" PROPERTIES PROCESSORS 3)
     endif()
     # Most of these run six nodes under load. Together they can exhaust the memory under ASan.

@@ -100,7 +100,10 @@ TEST_CASE("what is no TOML, and what is no file") {
 
 TEST_CASE("an address that is not up exits with 74, and a name that cannot exist with 78") {
   const NodeFolder folder;
-  folder.write("[security]\nallow_insecure = true\n[engine]\nmemory = \"32MiB\"\n");
+  // Each restart reads the whole WAL segment, which is slow under TSan at the default size.
+  folder.write(
+      "[security]\nallow_insecure = true\n"
+      "[engine]\nmemory = \"32MiB\"\nwal_segment_size = \"1MiB\"\n");
   // TEST-NET-1, and a name that is too long to be looked up.
   for (const std::string& host : {std::string("192.0.2.1"), std::string(64, 'x')}) {
     const int code = host == "192.0.2.1" ? 74 : 78;
@@ -119,7 +122,7 @@ TEST_CASE("an address that is not up exits with 74, and a name that cannot exist
 
 TEST_CASE("a strategy that did not come up is given up without ado") {
   const NodeFolder folder;
-  folder.write("[engine]\nmemory = \"32MiB\"\n");
+  folder.write("[engine]\nmemory = \"32MiB\"\nwal_segment_size = \"1MiB\"\n");
   const std::vector<std::string> nowhere = {"--set", "replication.plugin=leader-follower",
                                             "--set", "replication.listen=no-host.invalid:0",
                                             "--set", "metrics.plugin=none"};
