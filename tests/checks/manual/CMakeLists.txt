@@ -17,8 +17,7 @@ foreach(fault command output output-of-failure exit-code hang)
   endif()
   add_test(NAME ${name} COMMAND ${runner} ${CMAKE_CURRENT_SOURCE_DIR}/faulty_page.md
     --variant ${fault} --deadline ${deadline})
-  math(EXPR timeout "300 * ${KVHOST_SLOWDOWN}")
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} SKIP_RETURN_CODE 77
+  set_tests_properties(${name} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
     PASS_REGULAR_EXPRESSION "FAILED: .*: ${expected}")
 endforeach()
 
@@ -44,8 +43,7 @@ function(kvhost_add_page_test page)
     set(environment CXX=${CMAKE_CXX_COMPILER})
   endif()
   add_test(NAME ${name} COMMAND ${command})
-  math(EXPR timeout "900 * ${KVHOST_SLOWDOWN}")
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} SKIP_RETURN_CODE 77
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77
     ENVIRONMENT "${environment}")
 endfunction()
 

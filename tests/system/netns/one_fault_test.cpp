@@ -31,11 +31,6 @@ bool is_skipped(const std::string& strategy) {
   return !why.empty();
 }
 
-// An attempt must last long enough to transfer the value, or no retry can succeed.
-std::chrono::seconds attempt_timeout(const std::string& value) {
-  return value.size() < (1 << 20) ? 1s : 10s;
-}
-
 // Three nodes that serve.
 struct Trio {
   explicit Trio(const std::string& strategy, const std::string& options = "")
@@ -64,12 +59,11 @@ struct Trio {
                   : Status(StatusCode::CONNECTION_FAILED, "no connection");
   }
   void put(int node, const std::string& key = "k", const std::string& value = "v") const {
-    await("a write at " + Nodes::name(node),
-          [&] { return try_put(node, attempt_timeout(value), key, value).is_ok(); });
+    await("a write at " + Nodes::name(node), [&] { return try_put(node, 1s, key, value).is_ok(); });
   }
   void expect(int node, const std::string& key, const std::string& value) const {
     await(key + " at " + Nodes::name(node), [&] {
-      auto client = nodes.connect(node, attempt_timeout(value));
+      auto client = nodes.connect(node, 1s);
       if (!client) return false;
       const auto entry = client->get(key);
       if (entry) REQUIRE((entry->has_value() && (*entry)->value == value));

@@ -21,7 +21,6 @@ endif()
 foreach(test IN LISTS tests)
   add_test(NAME "released: ${test}" WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
     COMMAND ${Python3_EXECUTABLE} -m unittest --buffer --verbose ${test})
-  math(EXPR timeout "900 * ${KVHOST_SLOWDOWN}")
-  set_tests_properties("released: ${test}" PROPERTIES TIMEOUT ${timeout} LABELS process
-    SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}" RESOURCE_LOCK released_addresses)
+  set_tests_properties("released: ${test}" PROPERTIES TIMEOUT 900 LABELS process SKIP_RETURN_CODE 77
+    ENVIRONMENT "${environment}" RESOURCE_LOCK released_addresses)
 endforeach()

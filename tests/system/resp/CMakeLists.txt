@@ -10,8 +10,7 @@ if(TARGET kvhost AND TARGET transport-resp)
     if(EXISTS ${valkey})
       add_test(NAME "resp: replies are those of Valkey" COMMAND ${PYTHON3}
         ${CMAKE_CURRENT_SOURCE_DIR}/differential.py ${CMAKE_BINARY_DIR} --seconds 8 --valkey ${valkey})
-      math(EXPR timeout "600 * ${KVHOST_SLOWDOWN}")
-      set_tests_properties("resp: replies are those of Valkey" PROPERTIES TIMEOUT ${timeout})
+      set_tests_properties("resp: replies are those of Valkey" PROPERTIES TIMEOUT 600)
     else()
       kvhost_add_skipped_test("resp: replies are those of Valkey"
         "Valkey is not installed; run scripts/install-test-tools")
@@ -29,10 +28,9 @@ if(TARGET kvhost AND TARGET transport-resp)
     # --idle 9990 is the long run.
     add_test(NAME "resp: hostile clients"
       COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/hostile.py ${CMAKE_BINARY_DIR})
-    math(EXPR timeout "600 * ${KVHOST_SLOWDOWN}")
     set_tests_properties("resp: replies are those of redis-server" "resp: clients"
                          "resp: redis-py over RESP3" "resp: hostile clients"
-      PROPERTIES TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
+      PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
     # It limits the latency of a bystander, which other tests would add to.
     set_tests_properties("resp: hostile clients" PROPERTIES RUN_SERIAL TRUE)
   else()

@@ -9,8 +9,7 @@ if(TARGET kvhost AND TARGET kvctl AND TARGET kvhost_client)
   endif()
   foreach(test IN LISTS tests)
     add_test(NAME "e2e: ${test}" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${test}.sh ${CMAKE_BINARY_DIR})
-    math(EXPR timeout "300 * ${KVHOST_SLOWDOWN}")
-    set_tests_properties("e2e: ${test}" PROPERTIES TIMEOUT ${timeout} RESOURCE_LOCK default_ports
+    set_tests_properties("e2e: ${test}" PROPERTIES TIMEOUT 300 RESOURCE_LOCK default_ports
       SKIP_RETURN_CODE 77)
   endforeach()
 endif()
