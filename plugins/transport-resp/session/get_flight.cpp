@@ -50,7 +50,7 @@ void GetFlight::start(Session& session, std::span<const std::string_view> keys) 
   }
   flight->after_read();
   if (flight->answered_ == flight->total_) {
-    session.say(flight->reply_);
+    session.say(ReplyText::movable(flight->reply_));
     session.loop().gets.recycle(std::move(flight));
     return;
   }
@@ -164,7 +164,7 @@ void GetFlight::run() {
   --session_->loop().in_flight;
   session_->gets().read_ended(reply_.size());
   after_read();
-  session_->append_part(*slot_, reply_);
+  session_->append_part(*slot_, ReplyText::movable(reply_));
   reply_.clear();
   go_on();
 }
@@ -176,7 +176,7 @@ void GetFlight::go_on() {
     if (!session_->has_room_for(*slot_)) return session_->gets().stall(*this);
     if (read(keys_.view().subspan(answered_, 1)) == KVH_PENDING) return;
     after_read();
-    session_->append_part(*slot_, reply_);
+    session_->append_part(*slot_, ReplyText::movable(reply_));
     reply_.clear();
   }
   finish();

@@ -579,9 +579,9 @@ void KeyFlight::finish() {
     const uint64_t duration_ns = steady_ns() - started_ns_;
     session_.server().metrics.duration_ns(duration_ns);
     if (session_.is_slow(duration_ns) && !is_transaction_) session_.keep_words(*slot_, words_of(0));
-    session_.complete(*slot_, reply_);
+    session_.complete(*slot_, ReplyText::movable(reply_));
   } else {
-    session_.answer(command_, reply_);
+    session_.answer(command_, ReplyText::movable(reply_));
   }
 }
 

@@ -308,7 +308,7 @@ class ListingFlight final : public Task {
       reply.error(session_.server().for_client(failure_));
     }
     walk_.close();
-    session_.complete(slot_, text);
+    session_.complete(slot_, ReplyText::movable(text));
   }
 
   Session& session_;

@@ -35,20 +35,20 @@ bool ReplyQueue::next_is_silent() {
   return std::exchange(skips_next_, false);
 }
 
-void ReplyQueue::say(std::string_view reply) {
+void ReplyQueue::say(ReplyText reply) {
   if (!next_is_silent()) put_in_order(reply);
 }
 
 // Memory that cannot be had for a reply ends the connection, wherever the reply comes from.
-void ReplyQueue::put(std::string& out, std::string_view reply) {
+void ReplyQueue::put(std::string& out, ReplyText reply) {
   try {
-    out.append(reply);
+    reply.append_to(out);
   } catch (const std::bad_alloc&) {
     session_.abandon();
   }
 }
 
-void ReplyQueue::put_in_order(std::string_view reply) {
+void ReplyQueue::put_in_order(ReplyText reply) {
   if (slots_.empty()) return put(output_, reply);
   Slot& slot = slots_.push_back();
   slot.is_ready = true;
@@ -68,25 +68,26 @@ ReplyQueue::Slot& ReplyQueue::slot(uint64_t number) {
   return slots_[number - first_slot_];
 }
 
-void ReplyQueue::append_part(uint64_t number, std::string_view part) {
+void ReplyQueue::append_part(uint64_t number, ReplyText part) {
   Slot& slot = slots_[number - first_slot_];
   put(slot.reply, part);
   waiting_bytes_ += part.size();
-  if (number != first_slot_) return;
-  if (!slot.is_silent) put(output_, slot.reply);
+  if (number == first_slot_) pass_to_output(slot);
+}
+
+void ReplyQueue::pass_to_output(Slot& slot) {
+  if (slot.reply.empty()) return;
   waiting_bytes_ -= slot.reply.size();
+  if (!slot.is_silent) put(output_, ReplyText::movable(slot.reply));
   slot.reply.clear();
 }
 
-void ReplyQueue::complete(uint64_t number, std::string_view reply) {
+void ReplyQueue::complete(uint64_t number, ReplyText reply) {
   Slot& slot = slots_[number - first_slot_];
   slot.is_ready = true;
   if (number == first_slot_) {
-    if (!slot.is_silent) {
-      if (!slot.reply.empty()) put(output_, slot.reply);
-      put(output_, reply);
-    }
-    slot.is_silent = true;
+    pass_to_output(slot);
+    if (!slot.is_silent) put(output_, reply);
     drain_slots();
   } else {
     put(slot.reply, reply);
@@ -106,9 +107,7 @@ void ReplyQueue::Slot::recycle() {
 
 void ReplyQueue::drain_slots() {
   while (!slots_.empty() && slots_.front().is_ready) {
-    Slot& slot = slots_.front();
-    if (!slot.is_silent) put(output_, slot.reply);
-    waiting_bytes_ -= slot.reply.size();
+    pass_to_output(slots_.front());
     slots_.pop_front();
     ++first_slot_;
   }

@@ -15,6 +15,7 @@
 #include "command/command.hpp"
 #include "kvhost/detail/conflicts.hpp"
 #include "kvhost/detail/slot_ring.hpp"
+#include "session/reply_text.hpp"
 
 namespace kvhost::resp {
 
@@ -51,8 +52,8 @@ class ReplyQueue {
   void set_mode(Mode mode);
   bool silences_next() const { return mode_ != Mode::kOn || skips_next_; }
   // The reply of the next command, unless CLIENT REPLY has silenced it.
-  void say(std::string_view reply);
-  void put_in_order(std::string_view reply);
+  void say(ReplyText reply);
+  void put_in_order(ReplyText reply);
   // Text that is no reply to a command.
   void push(std::string_view bytes) { put(output_, bytes); }
 
@@ -62,12 +63,13 @@ class ReplyQueue {
   // The new slot is last().
   Slot& open();
   Slot& slot(uint64_t number);
-  void append_part(uint64_t number, std::string_view part);
-  void complete(uint64_t number, std::string_view reply);
+  void append_part(uint64_t number, ReplyText part);
+  void complete(uint64_t number, ReplyText reply);
 
  private:
   bool next_is_silent();
-  void put(std::string& out, std::string_view reply);
+  void put(std::string& out, ReplyText reply);
+  void pass_to_output(Slot& slot);
   void drain_slots();
 
   Session& session_;

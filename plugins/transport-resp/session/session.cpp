@@ -430,13 +430,13 @@ bool Session::run_direct(const Command& command, Arguments words, Touch touch) {
 
 // ---- replies
 
-void Session::answer(const Command& command, std::string_view reply) {
-  if (reply.empty()) return;  // a command that is never answered
-  if (reply[0] == '-') note_error(&command, reply);
+void Session::answer(const Command& command, ReplyText reply) {
+  if (reply.view().empty()) return;  // a command that is never answered
+  if (reply.view().starts_with('-')) note_error(&command, reply.view());
   say(reply);
 }
 
-void Session::say(std::string_view reply) {
+void Session::say(ReplyText reply) {
   gets_.read();
   replies_.say(reply);
 }
@@ -452,7 +452,7 @@ uint64_t Session::open_slot(const Command& command, Touch touch) {
   return replies_.last();
 }
 
-void Session::complete(uint64_t number, std::string_view reply) {
+void Session::complete(uint64_t number, ReplyText reply) {
   KVHOST_INVARIANT(loop_.mailbox.is_owner(), "a command is completed outside its session's loop");
   KVHOST_INVARIANT(in_flight_ != 0, "a completed command was not counted as in flight");
   ReplyQueue::Slot& slot = replies_.slot(number);
@@ -462,12 +462,12 @@ void Session::complete(uint64_t number, std::string_view reply) {
   write_bytes_ -= slot.write_bytes;
   loop_.write_bytes -= slot.write_bytes;
   slot.write_bytes = 0;
-  if (!reply.empty() && reply[0] == '-') note_error(slot.command, reply);
+  if (reply.view().starts_with('-')) note_error(slot.command, reply.view());
   replies_.complete(number, reply);
   loop_.touch(*this);
 }
 
-void Session::append_part(uint64_t number, std::string_view part) {
+void Session::append_part(uint64_t number, ReplyText part) {
   replies_.append_part(number, part);
   if (number == replies_.first()) loop_.touch(*this);
 }

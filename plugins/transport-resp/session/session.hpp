@@ -102,22 +102,22 @@ class Session {
 
   // ---- for commands under way
   uint64_t open_slot(const Command& command, Touch touch);
-  void complete(uint64_t slot, std::string_view reply);
+  void complete(uint64_t slot, ReplyText reply);
   // The beginning of a reply that complete() ends.
-  void append_part(uint64_t slot, std::string_view part);
+  void append_part(uint64_t slot, ReplyText part);
   // More of a reply that comes in parts may be made: it is its turn, and the client takes it.
   bool has_room_for(uint64_t slot) const;
   // Of the command that is carried out.
   std::size_t command_bytes() const { return parser_.command_bytes(); }
   // Writes a reply whose errors are counted already.
-  void say(std::string_view reply);
+  void say(ReplyText reply);
   // For INFO: `reply` begins with an error, of `command` where there is one.
   void note_error(const Command* command, std::string_view reply);
   // For SLOWLOG: words of a command under way, which is told when it is done and was slow.
   bool is_slow(uint64_t duration_ns) const;
   void keep_words(uint64_t slot, Arguments words);
   // The reply of a command that never was under way.
-  void answer(const Command& command, std::string_view reply);
+  void answer(const Command& command, ReplyText reply);
   // The command is not executed. `command` is null if its name is unknown.
   void refuse_command(std::string_view error, const Command* command);
   void tell_monitors(const Command& command, Arguments words);

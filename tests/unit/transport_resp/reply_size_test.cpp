@@ -2,12 +2,16 @@
 // capacity and copies what it holds, and the other clients of the loop wait meanwhile.
 #include <catch2/catch.hpp>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "command/handlers.hpp"
 #include "command/key_view.hpp"
+#include "conversation.hpp"
+#include "session/reply_queue.hpp"
+#include "session/reply_text.hpp"
 #include "wire/reply_writer.hpp"
 
 namespace kvhost::resp {
@@ -38,6 +42,39 @@ TEST_CASE("resp reply size: MGET allocates its reply for all values at once") {
   const std::string bulk = "$1048576\r\n" + value + "\r\n";
   CHECK(out == "*4\r\n" + bulk + "$-1\r\n" + bulk + bulk);
   CHECK(out.capacity() < out.size() + kSpareBytes);
+}
+
+TEST_CASE("resp reply size: a large reply reaches an empty output without a copy") {
+  testing::Conversation with;
+  ReplyQueue queue(with.session);
+  std::string reply(kValueBytes, 'v');
+  const void* const buffer = reply.data();
+  SECTION("at once") { queue.say(ReplyText::movable(reply)); }
+  SECTION("as a part") {
+    queue.open();
+    queue.append_part(queue.last(), ReplyText::movable(reply));
+  }
+  SECTION("after it has waited for an earlier command") {
+    queue.open();
+    queue.open();
+    queue.complete(queue.last(), ReplyText::movable(reply));
+    CHECK(queue.waiting_bytes() == kValueBytes);
+    queue.complete(queue.first(), {});
+  }
+  CHECK(static_cast<const void*>(queue.output().data()) == buffer);
+  CHECK(queue.ready_bytes() == kValueBytes);
+  CHECK(queue.waiting_bytes() == 0);
+}
+
+TEST_CASE("resp reply size: large replies keep their order, and a skipped one stays unsent") {
+  testing::Conversation with(GENERATE(testing::Completion::kAtOnce, testing::Completion::kManual));
+  with.server.settings.output_limit = uint64_t{64} * kValueBytes;
+  const std::string value(300'000, 'v');
+  with.store.put("k", value);
+  std::string said = with.ask("mget k\r\nping\r\nclient reply skip\r\nmget k\r\nget k\r\nping\r\n");
+  for (std::string more = with.ask(""); !more.empty(); more = with.ask("")) said += more;
+  const std::string bulk = "$300000\r\n" + value + "\r\n";
+  CHECK(said == "*1\r\n" + bulk + "+PONG\r\n" + bulk + "+PONG\r\n");
 }
 
 TEST_CASE("resp reply size: many small values grow the buffer geometrically") {
