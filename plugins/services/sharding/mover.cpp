@@ -29,6 +29,16 @@ bool was_aborted(const Ownership& own, const ShardMap& map) {
          self != nullptr && (self->slots & own.moving).empty();
 }
 
+Status with_remedy_for_overload(const Status& failure) {
+  const StatusCode code = failure.code();
+  if (code != StatusCode::OVERLOADED && code != StatusCode::DEADLINE_EXCEEDED &&
+      code != StatusCode::OUTCOME_UNKNOWN) {
+    return failure;
+  }
+  return failure.with_message(failure.message() +
+                              "; if the handover keeps failing, reduce the write load");
+}
+
 }  // namespace
 
 Mover::Mover(const Context& context, const Settings& settings, const Group& group, Worker& worker,
@@ -112,13 +122,13 @@ Status Mover::copy(Stored<Ownership>& own, const ShardMap& map) {
   total_keys_ = group_.key_count() * own.record.moving.count() / own.record.slots.count();
   KVHOST_TRY_ASSIGN(const bool is_ready, catch_up(copier));
   if (!is_ready) return {};
-  Status released = freeze_and_release(own, copier);
+  const Status released = freeze_and_release(own, copier);
   if (own.record.stage == MoveStage::kFrozen) {
     // If the release did succeed, this fails. If it fails for another reason, the next step thaws.
     static_cast<void>(enter(own, MoveStage::kCopying));
     record_pause();
   }
-  return released;
+  return with_remedy_for_overload(released);
 }
 
 Result<bool> Mover::catch_up(Copier& copier) {

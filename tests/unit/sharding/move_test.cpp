@@ -97,6 +97,36 @@ TEST_CASE("moves: a command has no effect if a group does not answer its first q
   REQUIRE(cluster.move("home1", Cluster::part_of(2), 3));
 }
 
+TEST_CASE("moves: a target that is too slow for the handover is reported with the remedy") {
+  const StatusCode code = GENERATE(StatusCode::OUTCOME_UNKNOWN, StatusCode::DEADLINE_EXCEEDED,
+                                   StatusCode::OVERLOADED, StatusCode::NO_SPACE);
+  Cluster cluster;
+  cluster.form();
+  bool is_failing = true;
+  Settings settings = cluster.settings_for(2);
+  settings.wire = [&, wire = settings.wire](const std::string& to, std::string_view op,
+                                            std::string_view body) -> Result<std::string> {
+    if (is_failing && cluster.at("home2").own().stage == MoveStage::kFrozen) {
+      return Status(code, "the cause");
+    }
+    return wire(to, op, body);
+  };
+  const Machine& source = cluster.start("home2", settings, cluster.stop("home2"));
+  REQUIRE(cluster.run_until_whole());
+  REQUIRE(cluster.move("home1", Cluster::part_of(2), 3));
+  cluster.run(5);
+  const std::string problem = source.move_problem.message();
+  CHECK_THAT(problem, Catch::Contains("the cause"));
+  CHECK((problem.find("reduce the write load") == std::string::npos) ==
+        (code == StatusCode::NO_SPACE));
+  CHECK(source.own().stage == MoveStage::kCopying);
+
+  is_failing = false;
+  REQUIRE(cluster.run_until_whole());
+  CHECK((source.served() & Cluster::part_of(2)).empty());
+  CHECK(cluster.lost_keys().empty());
+}
+
 TEST_CASE("moves: a move needs space on its target, and pauses before the disk is full") {
   Cluster cluster;
   cluster.form();
