@@ -22,11 +22,13 @@ if(KVHOST_SANITIZED)
   set(KVHOST_SLOWDOWN 8)
 endif()
 
-# kvhost_add_test(NAME folder… [LIBRARIES target…] [LABELS label…] [APART file…] [SERIAL] [IN_MEMORY])
+# kvhost_add_test(NAME folder… [LIBRARIES target…] [LABELS label…] [APART file…] [SERIAL] [IN_MEMORY]
+#                 [CPU_BOUND])
 # One program from every *.cpp of the folders; each TEST_CASE is one test of ctest. APART is as in
 # kvhost_unity(). SERIAL runs the program's tests one at a time, beside those of other programs.
+# CPU_BOUND optimizes the program under a sanitizer too, because it runs longer than it compiles.
 function(kvhost_add_test name)
-  cmake_parse_arguments(TEST "SERIAL;IN_MEMORY" "TIMEOUT" "FOLDERS;LIBRARIES;LABELS;APART" ${ARGN})
+  cmake_parse_arguments(TEST "SERIAL;IN_MEMORY;CPU_BOUND" "TIMEOUT" "FOLDERS;LIBRARIES;LABELS;APART" ${ARGN})
   set(sources)
   foreach(folder IN LISTS TEST_FOLDERS)
     file(GLOB found CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/${folder}/*.cpp)
@@ -43,7 +45,9 @@ function(kvhost_add_test name)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(${name} PRIVATE Catch2::Catch2 kvhost_warnings ${TEST_LIBRARIES})
   kvhost_unity(${name} APART ${TEST_APART})
-  if(KVHOST_SANITIZED)
+  if(KVHOST_SANITIZED AND TEST_CPU_BOUND)
+    kvhost_optimize(${name} RELEASE -O1 DEV -O1)
+  elseif(KVHOST_SANITIZED)
     # Assertions of tests take the sanitizers' optimiser twice as long as all else together.
     kvhost_optimize(${name} RELEASE -O0 DEV -O0)
   else()

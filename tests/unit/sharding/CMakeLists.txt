@@ -1,3 +1,3 @@
 if(TARGET kvhost_sharding)
-  kvhost_add_test(test_sharding FOLDERS . LIBRARIES kvhost_sharding)
+  kvhost_add_test(test_sharding CPU_BOUND FOLDERS . LIBRARIES kvhost_sharding)
 endif()

@@ -161,9 +161,10 @@ bool Cluster::is_whole() const {
            const Machine& machine = *entry.second;
            if (machine.served().empty()) return true;
            const ShardMap map = machine.map();
+           const Shard* const own = map.find(machine.own().shard);
            const auto is_found = [](const Shard& shard) { return !shard.nodes.empty(); };
            return machine.problem.is_ok() && machine.own().stage == MoveStage::kIdle &&
-                  map.moves.empty() && map.find(machine.own().shard)->slots == machine.served() &&
+                  map.moves.empty() && own != nullptr && own->slots == machine.served() &&
                   std::ranges::all_of(map.shards, is_found);
          });
 }

@@ -165,7 +165,7 @@ TEST_CASE("resp limits: reads under way have room for what they bring") {
     with.run_posted();
     with.turn();
     const std::string said = with.said();
-    replies += static_cast<std::size_t>(std::count(said.begin(), said.end(), '$'));
+    for (auto at = said.find('$'); at != std::string::npos; at = said.find('$', at + 1)) ++replies;
     if (replies > 128) most = std::max(most, with.store.pending());
   }
   CHECK(replies == 1000);
