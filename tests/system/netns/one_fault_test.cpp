@@ -205,13 +205,16 @@ TEST_CASE("netns: a new node gets its data no faster than the rate allows") {
   if (is_skipped(strategy)) return;
   Trio trio(strategy,
             strategy == "raft" ? "snapshot_rate = \"1MiB\"\n" : "checkpoint_rate = \"1MiB\"\n");
-  std::string value(1 << 20, '\0');
-  std::generate(value.begin(), value.end(), std::minstd_rand());  // does not compress
-  for (int i = 0; i < 6; ++i) trio.put(trio.leader, std::to_string(i), value);
+  // 6 MiB that do not compress, in values that a slow machine writes within one attempt.
+  std::string value(64 << 10, '\0');
+  for (unsigned i = 1; i <= 96; ++i) {
+    std::generate(value.begin(), value.end(), std::minstd_rand(i));
+    trio.put(trio.leader, std::to_string(i), value);
+  }
   trio.nodes.kill(trio.third);
   const auto begun = Clock::now();
   REQUIRE(trio.nodes.replace(trio.third) == "");
-  trio.expect(trio.third, "5", value);
+  trio.expect(trio.third, "96", value);
   CHECK(trio.nodes.check().exit_code == 0);
   // Some may go at once. A slow machine cannot fail this.
   CHECK(Clock::now() - begun > 4s);
