@@ -12,6 +12,10 @@ if(TARGET kvhost AND TARGET kvctl AND TARGET kvhost_client)
     set_tests_properties("e2e: ${test}" PROPERTIES TIMEOUT 300 RESOURCE_LOCK default_ports
       SKIP_RETURN_CODE 77)
   endforeach()
+  # Under a sanitizer, its workers need a whole core to finish in time.
+  if(TARGET kvbench AND KVHOST_SANITIZED)
+    set_tests_properties("e2e: kvbench_rounds" PROPERTIES RUN_SERIAL TRUE)
+  endif()
 endif()
 
 # The strategies that ship stand what validate asks of every strategy of several nodes.
