@@ -3,4 +3,7 @@ if(TARGET kvhost_kvctl AND TARGET kvhost_tcp_server)
     kvhost_test_support
     APART stopped_node_test.cpp)
   target_include_directories(kvctl_test PRIVATE ${PROJECT_SOURCE_DIR}/plugins/services/backup)
+  if(KVHOST_SANITIZED)
+    set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_LIST_DIR}/Serial.cmake)
+  endif()
 endif()
