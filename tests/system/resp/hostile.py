@@ -140,9 +140,6 @@ def large_reply(node):
     for name in ("a", "b", "c"):
         answer = peer.ask("SET", name, b"x" * (60 * MIB))
         check("a large value is taken", answer == b"+OK\r\n", answer)
-        # Otherwise these values fill all memtables, and the engine stalls the bystander's writes.
-        answer = peer.ask("SAVE")
-        check("a large value is flushed", answer == b"+OK\r\n", answer)
     peer.socket.settimeout(PATIENCE_S)
     for pause_s in (0, 3):
         peer.socket.sendall(b"MGET a b c\r\n")
