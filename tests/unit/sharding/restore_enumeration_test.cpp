@@ -211,26 +211,19 @@ std::vector<Case> enumerate(const std::vector<Disks>& steps, Place place) {
   return cases;
 }
 
-// The simulation has one thread, so further cases cannot show ThreadSanitizer a race.
-#ifdef __SANITIZE_THREAD__
-constexpr std::size_t kCaseStride = 11;
-#else
-constexpr std::size_t kCaseStride = 1;
-#endif
-
 void check_all_restores(int from, int to, bool is_cancelled) {
   const std::vector<Disks> steps = record_move(from, to, is_cancelled);
   const Place place = GENERATE(Place::kSame, Place::kElsewhere, Place::kOldOnesReturnFirst,
                                Place::kOldOnesReturnLater);
   const std::vector<Case> cases = enumerate(steps, place);
   REQUIRE(cases.size() > 100);
-  for (std::size_t number = 0; number < cases.size(); number += kCaseStride) {
+  for (std::size_t number = 0; number < cases.size(); ++number) {
     Trial trial(steps, cases[number], number);
     const std::string violation = trial.run();
     INFO((violation.empty() ? "" : violation + "\n" + trial.story()));
     REQUIRE(violation.empty());
   }
-  WARN((cases.size() + kCaseStride - 1) / kCaseStride << " of " << cases.size() << " cases");
+  WARN(cases.size() << " cases");
 }
 
 }  // namespace
