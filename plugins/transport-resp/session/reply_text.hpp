@@ -1,7 +1,9 @@
 // The bytes of a reply on their way to a connection's output. A large reply hands over its buffer,
 // because the other clients of the loop would wait while it is copied.
 //
+// Threads:   the session's loop.
 // Lifetime:  a parameter that refers to the caller's bytes, like a string_view.
+// Errors:    append_to() throws std::bad_alloc if it must copy and memory runs out.
 #pragma once
 
 #include <concepts>
@@ -27,7 +29,7 @@ class ReplyText {
   std::size_t size() const { return text_.size(); }
   std::string_view view() const { return text_; }
 
-  // Call it at most once.
+  // Call it at most once. Afterwards, only size() remains valid.
   void append_to(std::string& out) const {
     if (buffer_ != nullptr && out.empty()) {
       out.swap(*buffer_);
