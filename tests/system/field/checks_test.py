@@ -86,7 +86,7 @@ class OneEndpoint:
     def test_a_member_that_hangs_fails_the_check_and_delays_no_command(self):
         nodes, leader, follower = self.healthy_cluster()
         asked, frozen = (follower, nodes[2]) if leader is not nodes[2] else nodes[:2]
-        frozen.process.send_signal(signal.SIGSTOP)
+        frozen.pause()
         started = time.monotonic()
         check = ask(asked, "cluster", "check", timeout="1s")
         self.assertEqual(check.returncode, 7, check.stdout)

@@ -231,12 +231,12 @@ class Replicated(Locks):
         nodes = self.cluster(3, {} if is_raft else {"replication.options.peer_timeout": "30s"})
         leader = self.leader(nodes)
         lease = grant(leader, 4)
-        followers = [node.process for node in nodes if node is not leader]
+        followers = [node for node in nodes if node is not leader]
         for follower in followers:
-            follower.send_signal(signal.SIGSTOP)
+            follower.pause()
         time.sleep(6)
         for follower in followers:
-            follower.send_signal(signal.SIGCONT)
+            follower.process.send_signal(signal.SIGCONT)
         wait_until(lambda: leader.kvctl("lease", "renew", lease, "--timeout", "1s",
                                         check=False).returncode == 0, "the lease is renewed")
 

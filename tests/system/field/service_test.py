@@ -87,14 +87,16 @@ class Backup(FieldTest):
     def test_the_schedule_survives_a_failure(self):
         node = self.backup_node(interval="100ms", keep=2)
         wait_until(lambda: len(live.ask(node, "backup", "list")["backups"]) >= 2, "two exist")
-        node.process.send_signal(signal.SIGSTOP)
+        node.pause()
         self.backups.rename(self.folder / "moved")
         self.backups.write_text("a file in the directory's place")
         node.process.send_signal(signal.SIGCONT)
         wait_until(lambda: node.metric("kvhost_backup_failures_total"), "a failure is counted")
+        node.pause()
         self.backups.unlink()
         before = max(os.listdir(self.folder / "moved"))
         (self.folder / "moved").rename(self.backups)
+        node.process.send_signal(signal.SIGCONT)
         wait_until(lambda: live.ask(node, "backup", "list")["backups"][-1] > before,
                    "backups continue")
         node.stop()

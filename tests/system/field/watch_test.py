@@ -265,7 +265,7 @@ class LeaderFollower(FieldTest):
         command = start_kvctl(self, [watched, lagging], "--from", leader.put("start"),
                               "--count", 20)
         wait_for_watches(watched, 1)
-        lagging.process.send_signal(signal.SIGSTOP)
+        lagging.pause()
         lines = [f"{leader.put(str(number))}\tput\t{number}\tv\n" for number in range(10)]
         self.assertEqual([command.stdout.readline() for _ in lines], lines)
         watched.kill()
