@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(kvhost VERSION 0.3.0 LANGUAGES C CXX
+project(kvhost VERSION 0.4.0 LANGUAGES C CXX
   DESCRIPTION "A plugin-based storage node around an LSM-tree engine")
 
 option(KVHOST_BUILD_TESTS "Build the tests" ON)

@@ -132,7 +132,7 @@ spec:
         - name: kvhost
           # Build deploy/container/Containerfile, push it to your registry, and name it here. The
           # placeholder's domain does not exist, so that nobody else's image is pulled by accident.
-          image: registry.invalid/kvhost:0.3.0
+          image: registry.invalid/kvhost:0.4.0
           command: [kvhost, --config, /etc/kvhost/node.toml]
           # Once the cluster has formed, change "new" to "existing" and apply this file again.
           args: [--set, replication.options.bootstrap=new]
