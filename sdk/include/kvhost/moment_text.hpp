@@ -25,7 +25,8 @@ namespace detail {
 
 // In `shape`, 0 matches any digit.
 inline bool starts_with_shape(std::string_view text, std::string_view shape) {
-  return std::ranges::equal(text.substr(0, shape.size()), shape, [](char c, char wanted) {
+  text = text.substr(0, shape.size());
+  return std::equal(text.begin(), text.end(), shape.begin(), shape.end(), [](char c, char wanted) {
     return wanted == '0' ? c >= '0' && c <= '9' : c == wanted;
   });
 }

@@ -143,11 +143,13 @@ struct ShardMap {
   bool is_cancelled = false;
 
   const Shard* find(std::string_view id) const {
-    const auto found = std::ranges::find(shards, id, &Shard::id);
+    const auto found = std::find_if(shards.begin(), shards.end(),
+                                    [id](const Shard& shard) { return shard.id == id; });
     return found == shards.end() ? nullptr : &*found;
   }
   Shard* find(std::string_view id) {
-    const auto found = std::ranges::find(shards, id, &Shard::id);
+    const auto found = std::find_if(shards.begin(), shards.end(),
+                                    [id](const Shard& shard) { return shard.id == id; });
     return found == shards.end() ? nullptr : &*found;
   }
   // False after the group has been removed, even if another group has taken its id.
@@ -159,8 +161,9 @@ struct ShardMap {
     return !own.first_group.empty() && !shards.empty() && !has_member(own);
   }
   const Shard* owner_of(uint32_t slot) const {
-    const auto found = std::ranges::find_if(
-        shards, [slot](const Shard& shard) { return shard.slots.contains(slot); });
+    const auto found = std::find_if(shards.begin(), shards.end(), [slot](const Shard& shard) {
+      return shard.slots.contains(slot);
+    });
     return found == shards.end() ? nullptr : &*found;
   }
   void assign(const SlotSet& slots, std::string_view id) {

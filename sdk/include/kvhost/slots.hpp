@@ -126,7 +126,8 @@ class SlotSet {
   const kvh_slots& to_abi() const { return bits_; }
 
   bool operator==(const SlotSet& other) const {
-    return std::ranges::equal(bits_.words, other.bits_.words);
+    return std::equal(std::begin(bits_.words), std::end(bits_.words),
+                      std::begin(other.bits_.words));
   }
   SlotSet operator|(const SlotSet& other) const {
     return combined(other, [](uint64_t a, uint64_t b) { return a | b; });
@@ -142,7 +143,8 @@ class SlotSet {
   template <typename Combine>
   SlotSet combined(const SlotSet& other, Combine combine) const {
     SlotSet set;
-    std::ranges::transform(bits_.words, other.bits_.words, std::begin(set.bits_.words), combine);
+    std::transform(std::begin(bits_.words), std::end(bits_.words), std::begin(other.bits_.words),
+                   std::begin(set.bits_.words), combine);
     return set;
   }
 

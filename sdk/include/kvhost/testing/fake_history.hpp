@@ -55,7 +55,9 @@ class FakeHistory {
       return Status(StatusCode::INVALID_ARGUMENT, "the moment is in the future")
           .with_reason(KVH_REASON_FUTURE);
     }
-    const auto later = std::ranges::upper_bound(states_, call.snapshot, {}, point);
+    const auto later =
+        std::partition_point(states_.begin(), states_.end(),
+                             [&](const FakeData& state) { return state.*point <= call.snapshot; });
     if (later == states_.begin()) {
       return Status(StatusCode::COMPACTED, "the moment precedes the history")
           .with(KVH_DETAIL_FLOOR_VERSION, std::to_string(later->version))
