@@ -15,7 +15,7 @@ import warnings
 from collections import Counter
 
 from combination_actions import ACTIONS, ActionsFieldTest
-from mixed_releases_test import PREVIOUS
+from mixed_releases_test import SECOND
 from requirements import release
 
 SEED = int(os.environ.get("KVHOST_COMBINATION_SEED", 1))
@@ -25,7 +25,7 @@ SECONDS = float(os.environ.get("KVHOST_COMBINATION_SECONDS", 0))
 class Combination:
     def previous_release(self):
         try:
-            return release(PREVIOUS)
+            return release(SECOND)
         except unittest.SkipTest as skip:
             self.skips.append(skip)
             return None

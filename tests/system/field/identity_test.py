@@ -1,7 +1,7 @@
 """All members share one database id, and every loss of writes begins a new incarnation."""
 import shutil
 
-from mixed_releases_test import PREVIOUS, use_release
+from mixed_releases_test import SECOND, use_release
 from nodes import BUILD, FieldTest, kvctl, wait_until
 
 
@@ -89,7 +89,7 @@ class Identity:
         self.check_continues(identity, self.start(nodes), version)
 
     def test_a_rolling_upgrade_ends_with_one_identity(self):
-        nodes = self.start([use_release(node, PREVIOUS) for node in self.members(3)])
+        nodes = self.start([use_release(node, SECOND) for node in self.members(3)])
         version = nodes[0].put("k")
         self.make_leader(nodes[0], nodes)
         nodes[2].get("k")
@@ -116,7 +116,7 @@ class Identity:
         nodes = [self.node() for _ in range(3)]
         nodes[0].start().wait_ready().put("k")
         nodes[0].stop()
-        use_release(nodes[2], PREVIOUS)
+        use_release(nodes[2], SECOND)
         self.start([self.make_member(node, nodes) for node in nodes])
         self.assertNotRegex(nodes[0].kvctl("doctor", check=False).stdout, "!! +database")
         nodes[2].get("k")

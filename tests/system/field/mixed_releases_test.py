@@ -2,8 +2,8 @@
 from nodes import BUILD, PATIENCE_S, FieldTest, wait_until
 from requirements import release
 
-PREVIOUS = "0.2.0"
-FIRST = "0.1.0"
+FIRST, SECOND, THIRD = "0.1.0", "0.2.0", "0.3.0"
+LEVEL = 5
 
 
 def level(node):
@@ -39,11 +39,14 @@ class MixedReleases:
                 written[f"{upgraded.id}-{leader.id}"] = "v"
                 upgraded.put(f"{upgraded.id}-{leader.id}", ttl=3600)
             self.assertEqual([node.get_all() for node in nodes], [written] * 3)
-        wait_until(lambda: all(level(node) == 5 for node in nodes), "the level is 5")
+        wait_until(lambda: all(level(node) == LEVEL for node in nodes), "the level has risen")
         return nodes
 
-    def test_rolling_upgrade_from_the_previous_release(self):
-        self.check_replicas(self.upgrade_one_by_one(PREVIOUS, 4))
+    def test_rolling_upgrade_from_the_third_release(self):
+        self.check_replicas(self.upgrade_one_by_one(THIRD, 5))
+
+    def test_rolling_upgrade_from_the_second_release(self):
+        self.check_replicas(self.upgrade_one_by_one(SECOND, 4))
 
     def test_rolling_upgrade_from_the_first_release(self):
         nodes = self.upgrade_one_by_one(FIRST, 1)
@@ -51,7 +54,7 @@ class MixedReleases:
         wait_until(old.start().status, "the old node answers")
         refused = self.leader(nodes).kvctl("cluster", "add", old.id, "--address", old.peer_address,
                                            check=False)
-        self.assertIn("requires level 5", refused.stderr)
+        self.assertIn(f"requires level {LEVEL}", refused.stderr)
         self.check_replicas(nodes)
 
     def test_a_new_operation_waits_for_the_last_upgrade(self):
@@ -80,8 +83,11 @@ class MixedReleases:
         self.check_replicas(nodes)
         self.assertNotRegex(nodes[1].log(), "unknown message type|frame: expected")
 
-    def test_the_previous_release_leads_and_follows(self):
-        self.check_either_release_leads(PREVIOUS)
+    def test_the_third_release_leads_and_follows(self):
+        self.check_either_release_leads(THIRD)
+
+    def test_the_second_release_leads_and_follows(self):
+        self.check_either_release_leads(SECOND)
 
     def test_the_first_release_leads_and_follows(self):
         self.check_either_release_leads(FIRST)

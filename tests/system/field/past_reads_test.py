@@ -5,7 +5,7 @@ from contextlib import closing
 from datetime import datetime, timedelta, timezone
 from urllib.parse import quote
 
-from mixed_releases_test import PREVIOUS, use_release
+from mixed_releases_test import SECOND, use_release
 from nodes import FieldTest, wait_until
 from secure import OK, Tcp, counted
 from shards import ShardedFieldTest, many
@@ -148,7 +148,7 @@ class Standalone(FieldTest):
         self.assertEqual(node.get("k"), "v")
 
     def test_a_node_without_a_history_never_answers_with_the_present(self):
-        for node in self.start([self.node(), use_release(self.node(), PREVIOUS)]):
+        for node in self.start([self.node(), use_release(self.node(), SECOND)]):
             version = node.put("k")
             for target in (f"/k?at={version}", f"/v1/kv?at={version}", "/v1/watch?previous"):
                 self.assertEqual(node.request("GET", target).status, 400)

@@ -1,16 +1,16 @@
-"""A sharded cluster is upgraded from the previous release while slots move."""
+"""A sharded cluster is upgraded from an earlier release while slots move."""
 import shutil
 
-from mixed_releases_test import PREVIOUS, use_release
+from mixed_releases_test import SECOND, THIRD, use_release
 from nodes import BUILD, kvctl, wait_until
 from requirements import release
 from shards import ShardedFieldTest, many
 
 
 class RaftShardUpgrade(ShardedFieldTest):
-    def plan_old_shards(self, count):
+    def plan_old_shards(self, count, version=SECOND):
         for node in self.plan_shards(2, count):
-            use_release(node, PREVIOUS)
+            use_release(node, version)
         return self.nodes
 
     def write_and_check(self, values, name):
@@ -21,7 +21,13 @@ class RaftShardUpgrade(ShardedFieldTest):
         self.assertEqual(self.contents(), values)
 
     def test_rolling_upgrade_during_a_move(self):
-        self.start(self.plan_old_shards(3))
+        self.upgrade_during_a_move(SECOND)
+
+    def test_rolling_upgrade_from_the_third_release_during_a_move(self):
+        self.upgrade_during_a_move(THIRD)
+
+    def upgrade_during_a_move(self, version):
+        self.start(self.plan_old_shards(3, version))
         first, second = self.groups
         # The padding is copied last, and would take minutes. It keeps the move from ending early.
         padding = many(2000, "padding", size=2000)
@@ -79,7 +85,7 @@ class RaftShardUpgrade(ShardedFieldTest):
         mixed = self.folder / "mixed"
         plugins = "lib/kvhost/plugins"
         shutil.copytree(BUILD / plugins, mixed / plugins)
-        shutil.copy(release(PREVIOUS) / plugins / "service-sharding.so", mixed / plugins)
+        shutil.copy(release(SECOND) / plugins / "service-sharding.so", mixed / plugins)
         (mixed / "bin").mkdir()
         shutil.copy(BUILD / "bin/kvhost", mixed / "bin")
         for build in (BUILD, mixed):

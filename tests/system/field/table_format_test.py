@@ -1,5 +1,5 @@
 """Nodes write SSTables of version 2 only where no earlier release has to read them."""
-from mixed_releases_test import PREVIOUS, level, use_release
+from mixed_releases_test import SECOND, level, use_release
 from nodes import BUILD, FieldTest, kvctl, wait_until
 from shards import many
 
@@ -20,7 +20,7 @@ class Standalone(FieldTest):
         rewrite(node, values := many(2000))
         node.stop()
         del node.config["engine.table_format"]
-        self.assertEqual(use_release(node, PREVIOUS).start().wait_ready().get_all(), values)
+        self.assertEqual(use_release(node, SECOND).start().wait_ready().get_all(), values)
         node.stop()
 
         node.build = BUILD
@@ -38,7 +38,7 @@ class Standalone(FieldTest):
         same_data = {name: node.config[name] for name in ("node.id", "node.data_dir")}
         for _ in range(2):  # A restart writes a new MANIFEST.
             before = node.tables()
-            old = use_release(self.node(same_data), PREVIOUS).start()
+            old = use_release(self.node(same_data), SECOND).start()
             wait_until(lambda: not old.is_running() or old.is_ready(), "it has started or exited")
             self.assertEqual(old.process.poll(), 65)
             self.assertEqual(node.tables(), before)
@@ -64,7 +64,7 @@ class AnyStrategy:
         wait_until(node.tables, "the tables have arrived")
 
     def test_checkpoints_travel_in_both_directions_during_an_upgrade(self):
-        seed = use_release(self.node(), PREVIOUS).start().wait_ready()
+        seed = use_release(self.node(), SECOND).start().wait_ready()
         rewrite(seed, values := many(2000))
         seed.stop()
         nodes = self.start([self.make_member(seed, [seed])])
@@ -74,7 +74,7 @@ class AnyStrategy:
         self.make_leader(new, nodes)
         rewrite(new, values := many(2000, size=20))
         self.assertEqual(versions(new), {1})
-        self.join(old := use_release(self.joiner(nodes), PREVIOUS), nodes)
+        self.join(old := use_release(self.joiner(nodes), SECOND), nodes)
         self.assertEqual(old.get_all(), values)
 
         for node in (seed, old):
