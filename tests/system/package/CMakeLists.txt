@@ -29,6 +29,10 @@ kvhost_add_package_test("the first hour of docs/PLUGINS.md" first_hour.sh
 foreach(kind transport replication metrics authenticator service)
   kvhost_add_package_test("a new project of kind ${kind}" new_project.sh ${kind})
 endforeach()
+foreach(compiler "g++" "clang++" "clang++ -stdlib=libc++")
+  separate_arguments(command UNIX_COMMAND ${compiler})
+  kvhost_add_package_test("headers and templates compile with ${compiler}" installed_sources.sh ${command})
+endforeach()
 kvhost_add_package_test("the examples" examples.sh ${PROJECT_SOURCE_DIR}/examples)
 kvhost_add_package_test("likely mistakes get one compile error" mistakes.sh)
 # One line for each released ABI.
