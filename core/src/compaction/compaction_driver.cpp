@@ -76,6 +76,10 @@ void CompactionDriver::Impl::wait() {
 void CompactionDriver::Impl::notify(TreeEventType type, uint64_t file_id) {
   const MutexLock lock(mutex_);
   if (events_.size() < kMaxEvents) events_.emplace(type, file_id);
+  // The flush may have brought the deletes that free some space.
+  if (type == TreeEventType::kFlushDone && last_failure_.code() == StatusCode::NO_SPACE) {
+    not_before_ = {};
+  }
   is_asked_ = true;
   changed_.notify_all();
 }

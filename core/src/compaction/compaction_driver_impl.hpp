@@ -25,6 +25,7 @@
 #include "compaction/job_executor.hpp"
 #include "compaction/policy_progress.hpp"
 #include "compaction/policy_runner.hpp"
+#include "compaction/space_reclaimer.hpp"
 #include "kvhost/policy/leveled.hpp"
 
 namespace kvhost::engine {
@@ -60,6 +61,7 @@ class CompactionDriver::Impl {
     std::unique_ptr<JobControl> control;
     // Somebody asked for it by compact_range().
     bool is_manual = false;
+    bool is_reclaiming = false;  // planned by SpaceReclaimer
     bool is_running = false;
   };
 
@@ -98,6 +100,8 @@ class CompactionDriver::Impl {
   void wait_for_reason() KVHOST_REQUIRES(mutex_);
   // Opens the mutex meanwhile.
   void watch_files() KVHOST_REQUIRES(mutex_);
+  // Returns whether it has admitted a job. Releases the mutex meanwhile.
+  bool reclaim_space() KVHOST_REQUIRES(mutex_);
   Round begin_round() KVHOST_REQUIRES(mutex_);
   void decide(Round& round);
   std::optional<PolicyAnswer> ask(Round& round, const std::shared_ptr<const OwnedTree>& tree);
@@ -141,6 +145,8 @@ class CompactionDriver::Impl {
   JobExecutor executor_;
   // Used by the deciding thread alone.
   LeveledPolicy built_in_;
+  SpaceReclaimer reclaimer_{{dependencies_.files, dependencies_.versions, dependencies_.tables,
+                             dependencies_.clock, dependencies_.host}};
   FileWatch watch_;
   uint64_t last_write_bytes_per_s_ = 0;  // as the last round was told
 

@@ -32,6 +32,8 @@ class CompactionHost {
   virtual uint64_t write_bytes_per_second() = 0;
   // A flush wants the disk: running merges wait at their next block until this turns false.
   virtual bool is_flush_urgent() = 0;
+  // Whether writes are refused for lack of disk space.
+  virtual bool is_disk_full() { return false; }
 
   // A new Version is current; readers should pin it soon.
   virtual void tree_changed() = 0;

@@ -105,6 +105,7 @@ CompactionIterator::Verdict CompactionIterator::judge(const Record& record) {
       inputs_.tombstones.covering_sequence(record.key, stripe) > record.sequence) {
     return Verdict::kDeleted;
   }
+  if (inputs_.newer != nullptr && inputs_.newer->hides(record)) return Verdict::kShadowed;
   const bool has_expired = record.type == RecordType::kPut && record.expires_at_ms != 0 &&
                            record.expires_at_ms <= inputs_.now_ms;
   record_ = record;

@@ -25,6 +25,7 @@
 #include <string>
 #include <vector>
 
+#include "compaction/newer_data.hpp"
 #include "compaction/older_data.hpp"
 #include "format/range_tombstones.hpp"
 #include "format/record_iterator.hpp"
@@ -60,6 +61,8 @@ class CompactionIterator {
     const OlderData& older;
     // Every number from this one on counts as a snapshot.
     SequenceNumber floor = kMaxSequence;
+    // If it is set, the records that it hides are dropped as shadowed too.
+    const NewerData* newer = nullptr;
   };
 
   explicit CompactionIterator(Inputs inputs);

@@ -30,12 +30,30 @@ void CompactionDriver::Impl::decide_loop() {
       wait_for_reason();
       continue;
     }
+    if (reclaim_space()) continue;
     Round round = begin_round();
     lock.unlock();
     decide(round);
     lock.lock();
     end_round(round);
   }
+}
+
+bool CompactionDriver::Impl::reclaim_space() {
+  if (!active_.empty()) return false;
+  mutex_.unlock();
+  std::optional<Job> job = reclaimer_.plan([this] {
+    const MutexLock lock(mutex_);
+    return closing_;
+  });
+  const VersionPtr version = dependencies_.versions.current();
+  mutex_.lock();
+  if (!job || closing_ || !admit(*version, {}, Round(), *job)) return false;
+  active_.front()->is_reclaiming = true;
+  // The end of the job causes the next round.
+  is_asked_ = false;
+  changed_.notify_all();
+  return true;
 }
 
 bool CompactionDriver::Impl::may_decide() const {

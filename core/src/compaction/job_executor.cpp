@@ -189,7 +189,7 @@ Result<JobResult> JobExecutor::change_metadata(const Job& job, const std::string
 }
 
 Result<JobResult> JobExecutor::merge(const Job& job, const std::string& policy_name,
-                                     JobControl& control, std::size_t threads) {
+                                     JobControl& control, std::size_t threads, bool is_reclaiming) {
   // Nothing can be installed, however good it is.
   KVHOST_TRY(dependencies_.versions.status());
   // The Version before the snapshots: what a later reader sees is newer than all of these tables.
@@ -201,10 +201,11 @@ Result<JobResult> JobExecutor::merge(const Job& job, const std::string& policy_n
                     place_again(*version, retarget(*version, job), admission));
   const uint64_t bytes_in = total_bytes(placement);
   const SpaceReservation reservation(reserved_bytes_, bytes_in);
-  KVHOST_TRY(check_space());
+  if (!is_reclaiming) KVHOST_TRY(check_space());
 
   KVHOST_TRY_ASSIGN(const auto tombstones, InputTombstones::read(placement, dependencies_.tables));
   const OlderData older(*version, placement.first_older(), placement.numbers);
+  const NewerData newer{*version, dependencies_.tables, oldest_reader_of(dependencies_.host)};
   // Each part holds a record twice, so very large records are merged by one thread.
   const bool has_large_records = std::ranges::any_of(placement.files, [](const TableFilePtr& file) {
     return file->metadata().bytes / (file->metadata().entries + 1) >= kVeryLargeValueBytes / 2;
@@ -222,7 +223,8 @@ Result<JobResult> JobExecutor::merge(const Job& job, const std::string& policy_n
     parts.push_back(std::make_unique<MergePart>(
         std::move(stretch),
         CompactionIterator::Inputs{std::move(inputs), tombstones->all(), snapshots,
-                                   admission.now_ms, older, floor},
+                                   admission.now_ms, older, floor,
+                                   is_reclaiming ? &newer : nullptr},
         target, OutputSplitter(splits, run_below(*version, placement))));
   }
   KVHOST_TRY(run_together(parts, [&control] { return control.at_block_border(); }));

@@ -67,11 +67,15 @@ class JobExecutor {
   // `policy_name` is kept with the job's policy_state. A large merge uses up to `threads`.
   Result<JobResult> run(const Job& job, const std::string& policy_name, JobControl& control,
                         std::size_t threads = 1);
+  // Runs a job of SpaceReclaimer, which has already checked that the output fits.
+  Result<JobResult> reclaim(const Job& job, JobControl& control) {
+    return merge(job, {}, control, 1, /*is_reclaiming=*/true);
+  }
 
  private:
   AdmissionRules rules() const;
   Result<JobResult> merge(const Job& job, const std::string& policy_name, JobControl& control,
-                          std::size_t threads);
+                          std::size_t threads, bool is_reclaiming = false);
   Result<JobResult> change_metadata(const Job& job, const std::string& policy_name);
   Status check_space() const;
   struct Installed {

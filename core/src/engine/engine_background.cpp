@@ -12,6 +12,7 @@ namespace {
 constexpr uint64_t kNsPerSecond = 1'000'000'000;
 // How long point deletes must have paused before they cause a flush.
 constexpr uint64_t kDeletePauseNs = 10 * kNsPerSecond;
+constexpr std::size_t kMostUrgentRuns = 200;
 
 }  // namespace
 
@@ -74,15 +75,24 @@ bool EngineImpl::have_deletes_hidden_much(const SuperVersion& now) {
   const Memtable& table = now.active->table;
   const uint64_t much = options_.memtable_size / 8;
   const RangeDeletes ranges{now.active->id, table.range_tombstone_count()};
-  if (std::exchange(last_range_deletes_, ranges) == ranges &&
-      std::exchange(judged_range_deletes_, ranges) != ranges &&
+  const bool have_ranges_paused = std::exchange(last_range_deletes_, ranges) == ranges;
+  if (have_ranges_paused && std::exchange(judged_range_deletes_, ranges) != ranges &&
       flusher_->hidden_bytes(now) >= much) {
     return true;
   }
   const RangeDeletes points{now.active->id, table.tombstones()};
   if (std::exchange(last_deletes_, points) != points) last_delete_ns_ = last_maintained_ns_;
-  if (points.second == 0 || last_maintained_ns_ - last_delete_ns_ < kDeletePauseNs) return false;
-  last_delete_ns_ = last_maintained_ns_;
+  const uint64_t paused_ns = last_maintained_ns_ - last_delete_ns_;
+  // On a full disk, any delete may be the one that lets writes resume. The limit on the runs keeps
+  // a trickle of deletes from making countless SSTables that no merge has space for.
+  const bool is_urgent =
+      is_disk_full() &&
+      files_.free_bytes(versions_->directory()).value_or(uint64_t{0}) > table.approximate_bytes();
+  const bool has_paused = (ranges.second != 0 && have_ranges_paused) ||
+                          (points.second != 0 && paused_ns >= kNsPerSecond);
+  if (is_urgent && has_paused && now.version->level0_runs() < kMostUrgentRuns) return true;
+  if (points.second == 0 || (!is_urgent && paused_ns < kDeletePauseNs)) return false;
+  if (!is_urgent) last_delete_ns_ = last_maintained_ns_;
   uint64_t puts = 0;
   now.version->for_each_file([&](const SortedRun&, const TableFilePtr& file) {
     puts += file->metadata().entries - file->metadata().tombstones;

@@ -157,6 +157,7 @@ class EngineImpl final : public Engine, private CompactionHost {
   uint64_t durable_log_time_ms() override;
   uint64_t write_bytes_per_second() override;
   bool is_flush_urgent() override;
+  bool is_disk_full() override { return background_error().code() == StatusCode::NO_SPACE; }
   void tree_changed() override;
   void compaction_failed(const Status& failure) override;
   Status finish_log();
