@@ -63,10 +63,23 @@ Seat seat_of(const boost::json::value& peer, const Member& leader,
   return seat;
 }
 
+// A leader that listens on all interfaces may not know the address at which its peers reach it.
+std::string address_of_leader(const Member& leader, const std::vector<Member>& members) {
+  for (const Member& member : members) {
+    for (const boost::json::value& peer :
+         array_at(member.status, {"replication", "status", "peers"})) {
+      if (text_at(peer, {"id"}) == leader.node()) return text_at(peer, {"address"});
+    }
+  }
+  return leader.told("listen");
+}
+
 struct Roster {
   Roster(const Member& source, const std::vector<Member>& members) : leader(&source) {
-    seats.push_back(
-        {.id = source.node(), .is_corrupt = source.told("corruption") != "-", .node = &source});
+    seats.push_back({.id = source.node(),
+                     .address = address_of_leader(source, members),
+                     .is_corrupt = source.told("corruption") != "-",
+                     .node = &source});
     for (const boost::json::value* const peer : source.peers()) {
       seats.push_back(seat_of(*peer, source, members));
     }

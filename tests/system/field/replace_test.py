@@ -144,6 +144,10 @@ class Replace:
             self.check_refused(lost, healthy, new, "stop it first")
         self.lose(lost, leader)
         self.check_refused(leader, new, new, "node4 is not a member")
+        for member in (leader, other):
+            own, new.peer_address = new.peer_address, member.peer_address
+            self.check_refused(leader, lost, new, f"is the address of {member.id}")
+            new.peer_address = own
         # Consul 457: the members keep dialing the old address of a known id.
         new.id = lost.id
         self.check_refused(leader, lost, new, "needs an unused id")
@@ -154,6 +158,15 @@ class Replace:
         for node in self.start([other, lost]):
             self.assertEqual(node.get_all(), VALUES)
         self.assertEqual(len(peers(self.leader([leader, other, lost]))), 2)
+
+    def test_another_nodes_address_leaves_no_phantom_member(self):
+        leader, (other,) = self.running(2)
+        # A leading zero spells the same port differently.
+        for address in (spelling for node in (leader, other) for spelling in
+                        (node.peer_address, node.peer_address.replace(":", ":0"))):
+            done = leader.kvctl("cluster", "add", "node9", "--address", address, check=False)
+            self.assertRegex(done.stderr, "conflict|invalid-argument|connection-failed")
+            wait_until(lambda: "node9" not in peers(leader), "the node is not listed", 10)
 
     def test_four_members_keep_their_quorum_of_three(self):
         # etcd 6103: a new member that never starts must not count in the quorum.
@@ -215,6 +228,21 @@ class LeaderFollower(Replace, FieldTest):
         wait_until(lambda: peers(other)[lost.id]["connected"], "the follower sees the wiped node")
         self.assertEqual(self.replace(other, lost, lost), (True, True))
         self.check_replicas(nodes)
+
+    def test_a_member_that_returns_with_a_corrupt_table_gets_a_copy(self):
+        leader, (_, lost) = self.running(3)
+        lost.kvctl("flush")
+        self.lose(lost, leader)
+        flip_bytes(max(lost.tables(), key=lambda table: table.stat().st_size), 100)
+        command = [BUILD / "bin/kvctl", "--endpoint", leader.endpoint, "--timeout",
+                   f"{PATIENCE_S}s", *self.arguments(lost, lost), "--wait", f"{PATIENCE_S}s"]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL) as replacing:
+            wait_until(lambda: peers(leader).get(lost.id, {}).get("state") == "joining",
+                       "the old member is removed")
+            lost.start()
+            self.assertEqual(replacing.wait(2 * PATIENCE_S), 0)
+        lost.stop()
+        kvctl("verify", lost.data)
 
     def test_the_old_member_may_return_with_its_data(self):
         # etcd 1488. The node still has its promises, so it can join again.

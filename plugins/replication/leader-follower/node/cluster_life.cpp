@@ -242,7 +242,11 @@ void ClusterNode::make_mesh(const std::shared_ptr<boost::asio::ssl::context>& tl
             drop_commands_to(peer);
             touch();
           },
-          [this](NodeKey from, Message message) { on_message(from, std::move(message)); }});
+          [this](NodeKey from, Message message) { on_message(from, std::move(message)); },
+          [this](NodeKey peer, const Status& why) {
+            replica_->cancel_join(peer, why, actions_);
+            touch();
+          }});
 }
 
 void ClusterNode::journal_reached(uint64_t sequence) {

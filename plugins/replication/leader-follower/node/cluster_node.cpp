@@ -217,7 +217,13 @@ void ClusterNode::drop_former_members() {
 }
 
 Status ClusterNode::admit(const Hello& hello) {
-  KVHOST_TRY(replica_->admit(hello.peer));
+  if (Status refusal = replica_->admit(hello.peer); !refusal) {
+    // Waiting cannot help a node that has other data.
+    if (hello.peer.data_version != 0 && hello.peer.incarnation != replica_->state().incarnation) {
+      replica_->cancel_join(hello.peer.key(), refusal, actions_);
+    }
+    return refusal;
+  }
   const Status reported = machine_.peer_report(hello.peer.id, hello.report);
   if (!reported.is_ok()) replica_->cancel_join(hello.peer.key(), reported, actions_);
   return reported;

@@ -198,9 +198,11 @@ Status Mesh::judge(Link& link, const Hello& hello, const std::string& expected_i
   if (identity.is_ok() && !hello.peer.id.empty()) callbacks_.on_greeting(hello);
   KVHOST_TRY(hello.check(callbacks_.own_hello()));
   if (!expected_id.empty() && hello.peer.id != expected_id) {
-    if (hello.peer.id == settings_.node_id) return callbacks_.admit(hello);
-    return {StatusCode::CONFLICT, "at " + link.address() + " expected node \"" + expected_id +
-                                      "\", found \"" + hello.peer.id + "\""};
+    const Status wrong(StatusCode::CONFLICT, "at " + link.address() + " expected node \"" +
+                                                 expected_id + "\", found \"" + hello.peer.id +
+                                                 "\"");
+    callbacks_.on_wrong_node(node_key(expected_id), wrong);
+    return hello.peer.id == settings_.node_id ? callbacks_.admit(hello) : wrong;
   }
   KVHOST_TRY(identity);
   return callbacks_.admit(hello);

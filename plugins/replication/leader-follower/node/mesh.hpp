@@ -44,6 +44,8 @@ class Mesh {
     std::function<void(const PeerHello&)> on_up;
     std::function<void(NodeKey)> on_down;
     std::function<void(NodeKey, Message)> on_message;
+    // Another node answers at this peer's address.
+    std::function<void(NodeKey, const Status&)> on_wrong_node = [](NodeKey, const Status&) {};
   };
   Mesh(boost::asio::io_context& loop, MeshSettings settings, Log log, Callbacks callbacks);
 

@@ -31,6 +31,12 @@ void MemberChanges::add(Origin origin, Member member, Nanos now, Actions& out) {
   if (member.id.empty() || member.address.empty()) {
     return refuse_change(StatusCode::INVALID_ARGUMENT, "a new member needs an id and an address");
   }
+  for (const Member& other : log_.members().nodes) {
+    const bool is_running = other.key() == peers_.self() || peers_.is_usable(other.key());
+    if (!is_running || other.address != member.address) continue;
+    return refuse_change(StatusCode::INVALID_ARGUMENT,
+                         member.address + " is the address of " + other.id);
+  }
   if (applier_.is_corrupt()) {
     return refuse_change(StatusCode::CORRUPTION,
                          "the leader cannot send a checkpoint, because its "
@@ -38,6 +44,10 @@ void MemberChanges::add(Origin origin, Member member, Nanos now, Actions& out) {
                              applier_.corruption().message());
   }
   peers_.all()[member.key()].is_learner = true;
+  // A former member may return with tables whose corruption nobody has noticed yet. It can get past
+  // this new entry only by a checkpoint, which replaces them.
+  log_.order(epoch_, EntryKind::kNothing, draft_payload({}));
+  replicator_.set_join_index(log_.last_index());
   change_ = Change{origin, 0, std::move(member), now + kJoinTimeouts * settings_.promotion_timeout};
   out.members_changed = true;
 }
@@ -129,7 +139,8 @@ void MemberChanges::tick(bool is_serving, Nanos now, Actions& out) {
   }
   if (change_->index != 0 || !is_serving) return;
   constexpr uint64_t kClose = 1000;
-  if (peer == nullptr || !peer->is_usable || match == 0 || match + kClose < log_.last_index()) {
+  if (peer == nullptr || !peer->is_usable || match < replicator_.join_index() ||
+      match + kClose < log_.last_index()) {
     return;
   }
   Members more = log_.members();

@@ -20,7 +20,7 @@ namespace kvhost::leader_follower {
 class MemberChanges {
  public:
   MemberChanges(const ReplicaSettings& settings, Storage& storage, ReplicaLog& log, Peers& peers,
-                const Applier& applier, const Replicator& replicator, Epoch epoch)
+                const Applier& applier, Replicator& replicator, Epoch epoch)
       : settings_(settings),
         storage_(storage),
         log_(log),
@@ -65,7 +65,7 @@ class MemberChanges {
   ReplicaLog& log_;
   Peers& peers_;
   const Applier& applier_;
-  const Replicator& replicator_;
+  Replicator& replicator_;
   const Epoch epoch_;
   std::optional<Change> change_;
 };

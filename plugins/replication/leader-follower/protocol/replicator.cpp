@@ -70,10 +70,12 @@ void Replicator::feed(NodeKey key, Peer& link, Nanos now, Actions& out) {
     if (!is_heard || !is_wanted || now - peer.last_sent < settings_.heartbeat) return;
     return send_entries(key, peer, {}, now, out);
   }
-  if (!link.is_usable || peer.next <= log_.readable_base()) {
+  // A node that counts in a quorum must get entries, or the join index might never be committed.
+  const uint64_t least = link.is_learner && !log_.decides(key) ? join_index_ : 0;
+  if (!link.is_usable || peer.next <= std::max(least, log_.readable_base())) {
     if (!link.is_usable && !link.is_newcomer()) return;
-    if (now < link.not_before || applier_.applied_index() == 0 || applier_.is_advancing() ||
-        applier_.is_corrupt()) {
+    if (now < link.not_before || applier_.applied_index() < std::max<uint64_t>(least, 1) ||
+        applier_.is_advancing() || applier_.is_corrupt()) {
       if (now - peer.last_sent >= settings_.heartbeat) send_entries(key, peer, {}, now, out);
       return;
     }

@@ -32,6 +32,10 @@ class Replicator {
   // The highest index that a write quorum of `members` has stored.
   uint64_t quorum_index(const Members& members) const;
 
+  // A joining node gets the entries up to this index only as a checkpoint.
+  uint64_t join_index() const { return join_index_; }
+  void set_join_index(uint64_t index) { join_index_ = index; }
+
   void peer_up(NodeKey key);
   void peer_down(NodeKey key) { progress_[key].reading_ticket = 0; }
   // Sends each peer the entries, the heartbeat or the checkpoint that is due.
@@ -70,6 +74,7 @@ class Replicator {
   const Applier& applier_;
   Retention& retention_;
   const Epoch epoch_;
+  uint64_t join_index_ = 0;
   std::map<NodeKey, Progress> progress_;
 };
 
