@@ -26,8 +26,13 @@ std::vector<ListeningAddress> Node::addresses() const {
 
 std::vector<std::string> Node::not_ready_reasons() const {
   if (!is_up_) return {"some transports are not listening yet"};
-  const Status failure = ordering_ == nullptr ? Status() : ordering_->state_machine().failure();
-  if (!failure) return {"writes are refused: " + failure.message()};
+  if (ordering_ == nullptr) return {};
+  const StateMachine& state = ordering_->state_machine();
+  if (const Status failure = state.failure(); !failure) {
+    return {"writes are refused: " + failure.message()};
+  }
+  if (const Status refusal = state.install_refusal(); !refusal) return {refusal.message()};
+  if (state.is_installing()) return {"this node is copying a checkpoint from another member"};
   return {};
 }
 

@@ -96,6 +96,12 @@ void NodeWatch::check_log_directories(ReplicationAdapter& ordering) {
 
 void NodeWatch::check_members(ReplicationAdapter& ordering, bool is_leader) {
   with_.findings.is_expelled = log_progress(ordering.status()).is_expelled;
+  const Status refusal = ordering.state_machine().install_refusal();
+  if (!std::exchange(has_refused_checkpoint_, !refusal) && !refusal) {
+    with_.log.error(refusal.message());
+  }
+  // Readiness compares samples of the replica's progress, and probes alone take too few.
+  static_cast<void>(with_.store.is_ready());
   if (may_have_seed_marker_ && ordering.state_machine().durable_index() != 0) {
     std::error_code failure;
     std::filesystem::remove(with_.data_dir + "/" + kSeedFile, failure);

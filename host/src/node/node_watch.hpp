@@ -69,6 +69,7 @@ class NodeWatch {
   FullDisks full_disks_{with_.members, with_.store, with_.log};
   std::list<engine::PathWatch> paths_;
   bool knows_time_ = false;
+  bool has_refused_checkpoint_ = false;
   bool is_skewed_ = false;
   bool may_have_seed_marker_ = true;
   std::string with_other_limits_;

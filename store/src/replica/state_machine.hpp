@@ -63,6 +63,8 @@ class StateMachine {
   // Null if the host keeps none.
   const Members* members() const { return place_.members; }
   StateTransfer::Counts transfers() const { return transfer_.counts(); }
+  bool is_installing() const { return transfer_.is_installing(); }
+  Status install_refusal() const { return transfer_.refusal(); }
 
  private:
   static StateMachine& of(void* self) { return *static_cast<StateMachine*>(self); }

@@ -123,12 +123,14 @@ Result<uint64_t> StateTransfer::begin_install(std::string_view text) {
                       ", found one created by \"" + manifest.position.strategy.substr(0, 100) +
                       "\"");
   }
+  KVHOST_TRY(guard_.admit_offer(manifest.position));
   const std::lock_guard lock(mutex_);
   if (install_ != 0) {
     return Status(StatusCode::CONFLICT, "install_begin: another install is in progress");
   }
   KVHOST_TRY_ASSIGN(
       receiver_, engine::StateReceiver::begin(*place_.files, place_.data_dir, std::move(manifest)));
+  last_receiver_ = receiver_;
   install_ = next_handle_++;
   ++counts_.installs_begun;
   return install_;
@@ -163,6 +165,13 @@ Result<engine::ReplicationPosition> StateTransfer::commit_install(uint64_t insta
     install_ = 0;
     receiver_.reset();
   }
+  const auto identity = engine::stored_identity(*place_.files, directory);
+  const Status admitted =
+      identity ? guard_.admit_state(receiver->manifest().position, *identity) : identity.error();
+  if (!admitted) {
+    remove_directory(directory);
+    return admitted;
+  }
   KVHOST_TRY(place_.engine->replace(directory));
   const std::lock_guard lock(mutex_);
   ++counts_.installs_committed;
@@ -178,6 +187,11 @@ void StateTransfer::abort_install(uint64_t install, bool keeps_files) {
     receiver = std::move(receiver_);
   }
   if (!keeps_files) static_cast<void>(receiver->abandon());
+}
+
+bool StateTransfer::is_installing() const {
+  const std::lock_guard lock(mutex_);
+  return !last_receiver_.expired();
 }
 
 StateTransfer::Counts StateTransfer::counts() const {

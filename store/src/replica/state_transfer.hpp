@@ -5,7 +5,8 @@
 // Lifetime:  borrows engine and file system.
 // Errors:    OVERLOADED (too many checkpoints), CONFLICT (an install is under way),
 // INVALID_ARGUMENT
-//            (a handle, a manifest, a piece), and those of state_directory.hpp.
+//            (a handle, a manifest, a piece), and those of state_directory.hpp and
+//            foreign_data.hpp.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +18,7 @@
 
 #include "kvhost/engine/replaceable_engine.hpp"
 #include "kvhost/engine/state_directory.hpp"
+#include "replica/foreign_data.hpp"
 #include "support/request_memory.hpp"
 
 namespace kvhost::host {
@@ -70,6 +72,9 @@ class StateTransfer {
     uint64_t install_bytes_written = 0;
   };
   Counts counts() const;
+  bool is_installing() const;
+  // See ForeignDataGuard::refusal().
+  Status refusal() const { return guard_.refusal(); }
 
  private:
   struct Checkpoint {
@@ -85,11 +90,13 @@ class StateTransfer {
 
   const StatePlace place_;
   const std::string strategy_;
+  ForeignDataGuard guard_{place_.engine, place_.data_dir};
   mutable std::mutex mutex_;
   uint64_t next_handle_ = 1;
   std::map<uint64_t, Checkpoint> checkpoints_;
   uint64_t install_ = 0;  // 0: none
   ReceiverPointer receiver_;
+  ReceiverPointer::weak_type last_receiver_;  // expires when its commit or abort returns
   Counts counts_;
 };
 

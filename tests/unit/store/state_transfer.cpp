@@ -26,6 +26,9 @@ class Node {
     auto opened = engine::ReplaceableEngine::open(directory_.path(), options, {});
     REQUIRE(opened.has_value());
     engine = std::move(*opened);
+    use_strategy(std::move(strategy));
+  }
+  void use_strategy(std::string strategy) {
     machine = std::make_unique<StateMachine>(
         *engine, std::move(strategy),
         StatePlace{engine.get(), &engine::posix_file_system(), directory_.path()});
@@ -35,7 +38,7 @@ class Node {
     engine.reset();
   }
   kvhost::StateMachine face() const { return kvhost::StateMachine(machine->table()); }
-  void apply(uint64_t first, uint64_t last) const {
+  void apply(uint64_t first, uint64_t last, uint64_t cluster = 1) const {
     std::vector<engine::WriteBatch> batches(last - first + 1);
     std::vector<kvh_ordered_batch> ordered;
     for (uint64_t index = first; index <= last; ++index) {
@@ -45,10 +48,11 @@ class Node {
       ordered.push_back({1'000 + index, detail::to_bytes(batch.bytes())});
     }
     std::vector<uint64_t> told;
-    const Status applied = face().apply(
-        {1, 2, first}, ordered, [&](uint64_t offset, const Status&, const kvh_result* result) {
-          told.push_back(result->index - offset);
-        });
+    const Status applied =
+        face().apply({cluster, 2, first}, ordered,
+                     [&](uint64_t offset, const Status&, const kvh_result* result) {
+                       told.push_back(result->index - offset);
+                     });
     INFO(applied.to_string());
     REQUIRE(applied.is_ok());
     REQUIRE(told == std::vector<uint64_t>(ordered.size(), first));
@@ -119,6 +123,39 @@ TEST_CASE("a checkpoint that one node opens is installed by another") {
   to.apply(501, 520);
   CHECK(*to.face().digest("", "", 520, 5'000) == *from.face().digest("", "", 520, 5'000));
   CHECK(to.machine->transfers().installs_committed == 1);
+}
+
+TEST_CASE("a checkpoint never replaces data from outside its cluster") {
+  const Node from;
+  from.apply(1, 50);
+  const auto checkpoint = from.face().checkpoint_open();
+  REQUIRE(checkpoint.has_value());
+  Node to("earlier");
+  const auto adopt = [&](const Node& node) -> Status {
+    KVHOST_TRY_ASSIGN(const uint64_t install, node.face().install_begin(checkpoint->manifest));
+    CHECK(node.machine->is_installing());
+    KVHOST_TRY(send(from, checkpoint->handle, checkpoint->manifest, node, install));
+    return node.face().install_commit(install);
+  };
+  const bool is_of_other_strategy = GENERATE(true, false);
+  if (is_of_other_strategy) to.apply(1, 3);
+  to.use_strategy("test");
+  if (!is_of_other_strategy) to.apply(1, 3, /*cluster=*/2);
+  for (int attempt = 0; attempt < 2; ++attempt) CHECK(adopt(to).code() == StatusCode::CONFLICT);
+  CHECK_THAT(to.machine->install_refusal().message(), Contains("kvctl cluster recover"));
+  CHECK(to.machine->transfers().installs_begun == (is_of_other_strategy ? 0 : 1));
+  CHECK_FALSE(to.machine->is_installing());
+  CHECK(to.engine->get({}, 0, "key1")->value.view() == std::string(500, 'v') + "1");
+
+  // A member has missed the entries since a forced promotion, which renumbers the cluster.
+  const Node member;
+  REQUIRE(adopt(member).is_ok());
+  from.apply(51, 60, /*cluster=*/3);
+  const auto later = from.face().checkpoint_open();
+  const auto install = member.face().install_begin(later->manifest);
+  REQUIRE(install.has_value());
+  REQUIRE(send(from, later->handle, later->manifest, member, *install).is_ok());
+  CHECK(member.face().install_commit(*install).is_ok());
 }
 
 TEST_CASE("manifests that are none, or of another strategy, are refused with words") {

@@ -162,8 +162,8 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 	if other.NodeID != id {
 		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: the node at %s has the id %q, not %q", address, other.NodeID, id)}
 	}
-	if other.IsSeed {
-		return nil, false, &Error{CodeConflict, "add: " + seedRefusal(id)}
+	if why := other.joinRefusal(); why != "" {
+		return nil, false, &Error{CodeConflict, "add: " + why}
 	}
 	if err := n.host.PeerReport(id, other.Report); err != nil {
 		return nil, false, &Error{codeOf(err), "add: " + err.Error()}

@@ -19,8 +19,8 @@ const (
 const removedText = "this node was removed from the cluster. To rejoin, give it a new id and an empty data directory, " +
 	"and run `kvctl cluster add`"
 
-// A cluster is formed once, by one node, the founder: a seed, or the only one with bootstrap = "new",
-// or the one of these that holds data, or else the one with the smallest id. It waits until all its
+// A cluster is formed once, by one node, the founder: a seed, or the only one that holds data,
+// or else the one with the smallest id among those with bootstrap = "new". It waits until all its
 // peers have told their raft ids, writes the first configuration into its log, and has the others adopt
 // the formation. They begin empty and take the founder's state as a snapshot.
 //
@@ -192,6 +192,9 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 				"data of cluster %q. If that cluster still works, replace this node. If that cluster is lost, "+
 				"start %s with an empty data directory", other.NodeID, mine.ClusterID, other.NodeID), nil
 		}
+		if mine.HasData {
+			return foreignDataRefusal(mine.NodeID), nil
+		}
 		for _, member := range other.Members {
 			if member.ID != mine.NodeID || removed[member.RaftID] {
 				continue
@@ -206,6 +209,9 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 		}
 		return fmt.Sprintf("cluster %q exists, but this node is not a member; on one of its nodes, run: kvctl cluster add %s --address %s", mine.ClusterID,
 			mine.NodeID, mine.Address), nil
+	}
+	if mine.Bootstrap != "new" && mine.HasData {
+		return waitingHolderAdvice(mine.NodeID), nil
 	}
 	if mine.Bootstrap != "new" {
 		return "bootstrap = \"existing\": waiting to be added to a cluster; to form a new cluster instead, remove this setting", nil
@@ -267,15 +273,17 @@ func (n *Node) refuseSecondCluster(mine, caller *hello) {
 
 func chooseFounder(all []hello) (founder, why string) {
 	var candidates, holders, seeds []string
+	holderMayForm := false
 	for _, h := range all {
 		if h.IsSeed {
 			seeds = append(seeds, h.NodeID)
 		}
 		if h.Bootstrap == "new" {
 			candidates = append(candidates, h.NodeID)
-			if h.HasData {
-				holders = append(holders, h.NodeID)
-			}
+		}
+		if h.HasData {
+			holders = append(holders, h.NodeID)
+			holderMayForm = h.Bootstrap == "new"
 		}
 	}
 	sort.Strings(candidates)
@@ -289,19 +297,17 @@ func chooseFounder(all []hello) (founder, why string) {
 		return "", "only " + seeds[0] + ", the seed of the new cluster, may hold data, but " + strings.Join(holders, " and ") +
 			" already hold data; empty the data directory of every node except " + seeds[0]
 	}
-	if len(holders) > 1 && len(candidates) > 1 {
+	if len(holders) > 1 {
 		return "", strings.Join(holders, " and ") + " already hold data: choose the node whose data the cluster should keep, " +
-			"and set bootstrap = \"existing\" on the others; their data will be replaced"
+			"such as the former leader, and restart the others with their data directories moved aside"
+	}
+	if len(holders) == 1 && !holderMayForm {
+		return "", waitingHolderAdvice(holders[0])
 	}
 	if len(holders) == 1 {
 		return holders[0], ""
 	}
 	return candidates[0], ""
-}
-
-func seedRefusal(node string) string {
-	return node + " was restored or recovered as the seed of a new cluster, and joining would replace its data; empty its " +
-		"data directory first"
 }
 
 // found makes this node the first of a new cluster.
@@ -363,8 +369,8 @@ func (n *Node) serveAdopt(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the request is addressed to a different node", http.StatusConflict)
 		return
 	}
-	if mine.IsSeed {
-		http.Error(w, seedRefusal(mine.NodeID), http.StatusConflict)
+	if why := mine.joinRefusal(); why != "" {
+		http.Error(w, why, http.StatusConflict)
 		return
 	}
 	// A new log takes two segments at once.

@@ -461,7 +461,9 @@ func TestWhoFoundsACluster(t *testing.T) {
 	}{
 		{[]hello{of("b", "new", false), of("a", "new", false), of("c", "new", false)}, "a", ""},
 		{[]hello{of("b", "new", true), of("a", "new", false)}, "b", ""},
-		{[]hello{of("b", "new", false), of("a", "existing", true)}, "b", ""},
+		{[]hello{of("b", "new", false), of("a", "existing", false)}, "b", ""},
+		{[]hello{of("b", "new", false), of("a", "existing", true)}, "", "a holds data"},
+		{[]hello{of("b", "new", true), of("a", "existing", true)}, "", "hold data"},
 		{[]hello{of("b", "new", true), of("a", "new", true)}, "", "hold data"},
 	} {
 		founder, why := chooseFounder(test.all)
