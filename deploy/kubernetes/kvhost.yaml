@@ -156,8 +156,9 @@ spec:
             httpGet: {path: /v1/health, port: http, scheme: HTTPS}
             timeoutSeconds: 5
             failureThreshold: 6
+          # Equal volumes fill up together, and clients then still need their reads and deletes.
           readinessProbe:
-            httpGet: {path: /v1/ready, port: http, scheme: HTTPS}
+            httpGet: {path: "/v1/ready?for=reads", port: http, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 5
           # The engine takes a third of the memory limit, and at most 1 GiB, unless it is configured.

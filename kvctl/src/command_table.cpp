@@ -32,7 +32,7 @@ std::vector<CommandSpec> node_commands() {
        "check whether the node can serve requests",
        0,
        0,
-       {},
+       {{"reads", "", "check only that it serves reads, as it does on a full disk"}},
        &run_health,
        "Exits with code 1 if the node is running but cannot serve requests."},
       {kNode,

@@ -85,9 +85,8 @@ Status run_status(Invocation& call) {
 
 Status run_health(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto ready, call.section("ready"));
-  const auto* const is_ready =
-      ready.is_object() ? ready.get_object().if_contains("ready") : nullptr;
-  const bool serves = is_ready != nullptr && is_ready->is_bool() && is_ready->get_bool();
+  const bool serves = text_at(ready, {"ready"}) == "true" ||
+                      (call.has("reads") && text_at(ready, {"ready_for_reads"}) == "true");
   if (call.format != Format::kText) {
     call.show(ready);
   } else {

@@ -39,7 +39,13 @@ void show_ready(const ExchangePtr& exchange) {
   if (ec || !value.is_object()) {
     return exchange->fail({StatusCode::INTERNAL, "the section \"ready\" is not a JSON object"});
   }
-  const auto* ready = value.get_object().if_contains("ready");
+  const auto purpose = exchange->request().target.parameter("for");
+  if (purpose && *purpose != "reads" && *purpose != "writes") {
+    return exchange->fail({StatusCode::INVALID_ARGUMENT, "for: expected reads or writes"});
+  }
+  const auto* ready =
+      purpose == "reads" ? value.get_object().if_contains("ready_for_reads") : nullptr;
+  if (ready == nullptr) ready = value.get_object().if_contains("ready");
   const bool serves = ready != nullptr && ready->is_bool() && ready->get_bool();
   const auto verbose = exchange->request().target.parameter("verbose");
   const bool wants_all = verbose && *verbose != "false" && *verbose != "0";

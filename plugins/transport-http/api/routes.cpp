@@ -69,7 +69,9 @@ constexpr std::array kRangeParameters = {
     kConsistency,
     kTimeout};
 constexpr std::array kReadyParameters = {
-    Parameter{"verbose", "query", "boolean", "list the reasons why the node is not ready"}};
+    Parameter{"verbose", "query", "boolean", "list the reasons why the node is not ready"},
+    Parameter{"for", "query", "string",
+              "writes (the default), or reads, which a full disk allows"}};
 constexpr std::array kCommandParameters = {kTimeout};
 
 constexpr auto kRoutes = std::to_array<Route>({

@@ -8,6 +8,7 @@
 #include "access/whoami.hpp"
 #include "admin/engine_json.hpp"
 #include "admin/own_findings.hpp"
+#include "admin/readiness.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/utf8.hpp"
 #include "request/store_core.hpp"
@@ -43,39 +44,18 @@ json::value embedded(std::string_view text) {
   return failure ? foreign_text(text) : value;
 }
 
-std::vector<std::string> not_ready_reasons(StoreCore& core, engine::Engine* engine) {
-  std::vector<std::string> reasons;
-  if (const Status serving = core.check_serving(); !serving.is_ok()) {
-    reasons.push_back(serving.message());
-  }
-  if (engine != nullptr) {
-    if (const Status fault = engine->background_error(); !fault.is_ok()) {
-      reasons.push_back("writes are refused: " + fault.to_string());
-    }
-    if (auto obstacle = shard_obstacle(core.router, *engine)) reasons.push_back(*obstacle);
-  }
-  if (core.ordering != nullptr) {
-    if (auto obstacle = obstacle_of(*core.ordering)) {
-      reasons.push_back("replication strategy " + core.ordering->name() + ": " + *obstacle);
-    }
-  }
-  if (core.node != nullptr) {
-    for (auto& reason : core.node->not_ready_reasons()) reasons.push_back(std::move(reason));
-  }
-  return reasons;
-}
-
 Result<json::value> health(StoreCore& core, engine::Engine*) {
   return json::value(json::object{{"status", "ok"}, {"state", state_name(core.state.load())}});
 }
 
-Result<json::value> ready(StoreCore& core, engine::Engine* engine) {
-  const auto reasons = not_ready_reasons(core, engine);
+Result<json::value> ready(StoreCore& core, engine::Engine*) {
+  const auto [reasons, serves_reads] = readiness_of(core);
   json::array list;
   for (const auto& reason : reasons) list.emplace_back(reason);
   return json::value(json::object{{"ready", reasons.empty()},
                                   {"state", state_name(core.state.load())},
-                                  {"reasons", std::move(list)}});
+                                  {"reasons", std::move(list)},
+                                  {"ready_for_reads", serves_reads}});
 }
 
 json::object node_json(StoreCore& core) {
@@ -275,22 +255,6 @@ Result<json::value> tell(StoreCore& core, std::string_view name) {
 }
 
 }  // namespace
-
-std::optional<std::string> obstacle_of(const Ordering& ordering) {
-  const json::value status = embedded(ordering.status());
-  if (!status.is_object()) return std::nullopt;
-  const auto text_of = [&](const char* member) -> const json::string* {
-    const json::value* const value = status.get_object().if_contains(member);
-    return value == nullptr ? nullptr : value->if_string();
-  };
-  const json::string* const obstacle = text_of("obstacle");
-  if (obstacle != nullptr && !obstacle->empty()) return std::string(*obstacle);
-  const json::string* const leader = text_of("leader");
-  if (leader != nullptr && leader->empty()) return "no leader is known";
-  return std::nullopt;
-}
-
-bool is_ready(StoreCore& core) { return not_ready_reasons(core, core.engine.load()).empty(); }
 
 uint32_t rights_for_section(std::string_view name) {
   for (const auto& section : kSections) {

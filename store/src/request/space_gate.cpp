@@ -28,14 +28,19 @@ bool adds_data(const engine::WriteBatch& batch) {
 
 }  // namespace
 
-Status SpaceGate::admit(engine::Engine& engine, const engine::WriteBatch& batch) const {
+Status SpaceGate::refusal(engine::Engine& engine) const {
   Status refusal = engine.background_error();
   if (refusal.is_ok() && is_cluster_full_.load(std::memory_order_relaxed)) {
     const std::lock_guard lock(mutex_);
     refusal = cluster_refusal_;
   }
+  return refusal;
+}
+
+Status SpaceGate::admit(engine::Engine& engine, const engine::WriteBatch& batch) const {
+  const Status cause = refusal(engine);
   // The engine and the strategy answer for every other fault themselves.
-  return refusal.code() == StatusCode::NO_SPACE && adds_data(batch) ? refusal : Status();
+  return cause.code() == StatusCode::NO_SPACE && adds_data(batch) ? cause : Status();
 }
 
 void SpaceGate::set_cluster_refusal(Status refusal) {

@@ -19,6 +19,8 @@ class SpaceGate {
   Status admit(engine::Engine& engine, const engine::WriteBatch& batch) const;
   // Sets why the disks of other members forbid new data. OK lifts that.
   void set_cluster_refusal(Status refusal);
+  // Why a write that adds data would fail: a fault of the engine, or the cluster's refusal.
+  Status refusal(engine::Engine& engine) const;
 
  private:
   std::atomic<bool> is_cluster_full_{false};

@@ -18,6 +18,7 @@
 #include "kvhost/abi/store.h"
 #include "kvhost/engine/engine.hpp"
 #include "lease/expiry_keeper.hpp"
+#include "replica/catch_up.hpp"
 #include "request/activity_count.hpp"
 #include "request/byte_reservation.hpp"
 #include "request/node_view.hpp"
@@ -112,6 +113,7 @@ class StoreCore {
   WatchHub watches{settings, authorizer, *counters};
   PendingTable pending;
   SpaceGate space;
+  CatchUp catch_up;
   Router router;
   ShardGate gate;
   const kvh_shard shard_table = make_shard_table(*this);
@@ -162,9 +164,5 @@ uint32_t rights_for_section(std::string_view name);
 int32_t tell_info(StoreCore& core, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error);
 // The section "whoami", which needs only a login.
 int32_t tell_whoami(StoreCore& core, uint64_t session, kvh_bytes_sink sink, kvh_error* error);
-// Why the strategy cannot execute requests now, if it reports a reason.
-std::optional<std::string> obstacle_of(const Ordering& ordering);
-// What the section "ready" says.
-bool is_ready(StoreCore& core);
 
 }  // namespace kvhost::host

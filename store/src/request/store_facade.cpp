@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "admin/readiness.hpp"
 #include "kvhost/assert.hpp"
 #include "request/store_core.hpp"
 #include "request/store_table.hpp"
@@ -13,7 +14,7 @@ StoreFacade::StoreFacade(StoreSettings settings, TimerService& timer, ExecutorSe
   add_table();
 }
 
-bool StoreFacade::is_ready() const { return host::is_ready(*core_); }
+bool StoreFacade::is_ready() const { return readiness_of(*core_).reasons.empty(); }
 
 void StoreFacade::attach_access(AccessHooks& hooks) { core_->logins.attach(hooks); }
 

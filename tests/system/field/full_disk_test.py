@@ -110,6 +110,11 @@ class AnyStrategy(SmallDisks):
             wait_for_alarm(node)
             self.assertEqual(try_put(node, "refused"), 507)
             self.assertIn("OOM", node.redis("INCR", "refused"))
+        for node in nodes:
+            wait_until(lambda: node.kvctl("health", "--reads", check=False).returncode == 0
+                       and node.request("GET", "/v1/ready?for=reads").status == 200,
+                       f"{node.id} is ready for reads")
+            self.assertFalse(node.is_ready())
         delete(nodes[0], {"op": "delete", "key": "b"})
         delete(nodes[-1], {"op": "delete_range", "start": "a", "end": "b"})
         nodes[-1].kill()
@@ -166,6 +171,7 @@ class AnyCluster(AnyStrategy):
         leader.put("kept")
         fill(second)
         wait_until(lambda: try_put(leader, "doomed") == 507, "the leader refuses new data")
+        self.assertFalse(leader.is_ready())
         delete(leader, {"op": "delete", "key": "doomed"})
         (second.data / "filler").unlink()
         wait_until(lambda: try_put(leader, "new") == 200, "the leader accepts writes")

@@ -72,6 +72,7 @@ void ClusterNode::refresh_view() {
   view["leader"] = has_leader ? replica.name_of(replica.leader()) : "";
   view["incarnation"] = replica.state().incarnation;
   view["applied_index"] = replica.applied_index();
+  view["leader_commit_index"] = replica.leader_commit_index();
   view["durable_index"] = replica.durable_index();
   view["first_index"] = replica.log().base().index + 1;
   view["log_bytes"] = replica.log().total_bytes();
@@ -84,6 +85,7 @@ void ClusterNode::refresh_view() {
   view["snapshots_sent"] = transfers_->sent();
   view["snapshots_received"] = transfers_->received();
   std::string obstacle = failure_.is_ok() ? replica.obstacle(last_view_) : failure_.message();
+  view["serves_reads"] = obstacle.empty();
   if (obstacle.empty()) obstacle = check_room().message();
   if (!obstacle.empty()) view["obstacle"] = obstacle;
   if (replica.role() == Role::kLeader) view["lacks_quorum"] = replica.lacks_quorum(last_view_);

@@ -34,6 +34,7 @@ void Follower::follow(NodeKey leader, Epoch epoch, Nanos now, Actions& out) {
 
 Status Follower::on_append(NodeKey from, Append& message, Nanos now, Actions& out) {
   follow(from, message.epoch, now, out);
+  leader_commit_ = message.commit;
   // What came in now would go with the old log.
   if (state_.installing) return {};
   if (asks_for_rebuild(from, message, out)) return {};

@@ -26,6 +26,8 @@ class Follower {
 
   // Returns 0 if no leader is known.
   NodeKey leader() const { return leader_; }
+  // The commit index in the leader's last message, or 0 if no leader is known.
+  uint64_t leader_commit() const { return leader_ != 0 ? leader_commit_ : 0; }
   void forget_leader() { leader_ = 0; }
   // Like forget_leader(), and starts the wait after which a former leader resumes.
   void lose_leader(Nanos now, Actions& out);
@@ -54,6 +56,7 @@ class Follower {
 
   NodeKey leader_ = 0;
   Nanos leader_heard_ = 0;
+  uint64_t leader_commit_ = 0;
   uint64_t verified_ = 0;  // as the leader of this epoch has it
   bool owes_ack_ = false;
   uint64_t ack_echo_ns_ = 0;

@@ -363,6 +363,11 @@ void Replica::checkpoint_ended(NodeKey peer, const Status& outcome, Nanos now) {
 
 // ---- views
 
+uint64_t Replica::leader_commit_index() const {
+  if (const Follower* const follower = roles_.as_follower()) return follower->leader_commit();
+  return is_serving() ? commit_index() : 0;
+}
+
 uint64_t Replica::match_index(NodeKey peer) const {
   return role() == Role::kLeader ? roles_.as_leader()->replicator().match(peer) : 0;
 }

@@ -121,6 +121,8 @@ class Replica {
   NodeKey leader() const { return roles_.known_leader(); }
   NodeKey self() const { return peers_.self(); }
   uint64_t commit_index() const { return log_.commit_index(); }
+  // Returns 0 if it is not known.
+  uint64_t leader_commit_index() const;
   uint64_t applied_index() const { return applier_.applied_index(); }
   uint64_t durable_index() const { return storage_.durable_index(); }
   // No client's batch lies beyond it in the log.

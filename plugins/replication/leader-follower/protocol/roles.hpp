@@ -41,6 +41,7 @@ class Roles {
   Role role() const { return static_cast<Role>(role_.index()); }
   // Each returns null if the node has another role.
   Follower* as_follower() { return std::get_if<Follower>(&role_); }
+  const Follower* as_follower() const { return std::get_if<Follower>(&role_); }
   Candidate* as_candidate() { return std::get_if<Candidate>(&role_); }
   Leader* as_leader() { return std::get_if<Leader>(&role_); }
   const Leader* as_leader() const { return std::get_if<Leader>(&role_); }

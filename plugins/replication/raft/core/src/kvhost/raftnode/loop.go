@@ -73,6 +73,7 @@ func (n *Node) tick(r *runningRaft) {
 		r.node.Tick()
 	}
 	n.moves.tick(r)
+	n.askLeaderCommit(r)
 	n.mark(r)
 	n.promoteLearners(r)
 	r.snapshots.tick()

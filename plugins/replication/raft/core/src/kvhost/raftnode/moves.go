@@ -361,6 +361,10 @@ func (m *moves) readable(state raft.ReadState) {
 		return
 	}
 	id := binary.LittleEndian.Uint64(context[16:])
+	if id == leaderCommitRead {
+		m.n.leaderCommit.set(state.Index)
+		return
+	}
 	m.mu.Lock()
 	_, asked := m.reads[id]
 	delete(m.reads, id)

@@ -88,6 +88,8 @@ type Node struct {
 	sent           uint64
 	received       uint64
 
+	leaderCommit leaderCommit // has its own lock
+
 	wakec chan struct{} // proposals or reads wait
 	moves *moves        // local proposals and reads on their way
 }

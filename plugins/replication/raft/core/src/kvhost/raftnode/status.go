@@ -44,6 +44,7 @@ type nodeStatus struct {
 	LastIndex         uint64       `json:"last_index"`
 	LastBatchIndex    uint64       `json:"last_batch_index"` // no client's batch lies beyond it
 	CommitIndex       uint64       `json:"commit_index"`
+	LeaderCommitIndex uint64       `json:"leader_commit_index"` // 0: not known
 	AppliedIndex      uint64       `json:"applied_index"`
 	DurableIndex      uint64       `json:"durable_index"`
 	PendingProposals  int          `json:"pending_proposals"`
@@ -189,6 +190,10 @@ func (n *Node) fillStatus(s *nodeStatus) {
 			p.MatchIndex, p.Lag, p.Progress = &match, &lag, fmt.Sprint(pr.State)
 		}
 		s.Peers = append(s.Peers, p)
+	}
+	s.LeaderCommitIndex = n.leaderCommit.within(leaderCommitInterval + n.config.ElectionTimeout)
+	if n.role == roleLeader {
+		s.LeaderCommitIndex = commit
 	}
 	s.LacksQuorum = n.lead == 0
 	if s.Obstacle == "" {
