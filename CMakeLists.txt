@@ -1,14 +1,24 @@
 cmake_minimum_required(VERSION 3.25)
+set(outer_version "${CMAKE_PROJECT_VERSION}")
 project(kvhost VERSION 0.4.0 LANGUAGES C CXX
   DESCRIPTION "A plugin-based storage node around an LSM-tree engine")
+# project() gives this version to an enclosing project that has none.
+if(NOT PROJECT_IS_TOP_LEVEL AND outer_version STREQUAL "")
+  foreach(part "" _MAJOR _MINOR _PATCH _TWEAK)
+    unset(CMAKE_PROJECT_VERSION${part} CACHE)
+  endforeach()
+endif()
 
-option(KVHOST_BUILD_TESTS "Build the tests" ON)
+option(KVHOST_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(KVHOST_CORE_ONLY "Build sdk and core alone" OFF)
 
-list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
+# An enclosing project may have modules of the same names.
+list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 # The parts for developers name their own component, "sdk".
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME node)
-include(GNUInstallDirs)
+if(NOT KVHOST_CORE_ONLY)
+  include(GNUInstallDirs)
+endif()
 include(Toolchain)
 include(Warnings)
 include(Sanitizers)
@@ -33,5 +43,7 @@ endif()
 
 if(NOT KVHOST_CORE_ONLY)
   include(Install)
-  include(Package)
+  if(PROJECT_IS_TOP_LEVEL)
+    include(Package)
+  endif()
 endif()

@@ -36,10 +36,11 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/deploy/monitoring ${PROJECT_SOURCE_DIR}/
 install(EXPORT kvhost-targets NAMESPACE kvhost:: DESTINATION ${package_dir} COMPONENT sdk)
 install(EXPORT kvhost-engine-targets NAMESPACE kvhost:: DESTINATION ${package_dir} COMPONENT sdk)
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/kvhost-config.cmake.in
-  ${CMAKE_BINARY_DIR}/kvhost-config.cmake INSTALL_DESTINATION ${package_dir})
-write_basic_package_version_file(${CMAKE_BINARY_DIR}/kvhost-config-version.cmake
+  ${PROJECT_BINARY_DIR}/kvhost-config.cmake INSTALL_DESTINATION ${package_dir}
+  NO_SET_AND_CHECK_MACRO NO_CHECK_REQUIRED_COMPONENTS_MACRO)
+write_basic_package_version_file(${PROJECT_BINARY_DIR}/kvhost-config-version.cmake
   VERSION ${PROJECT_VERSION} COMPATIBILITY SameMajorVersion ARCH_INDEPENDENT)
-install(FILES ${CMAKE_BINARY_DIR}/kvhost-config.cmake
-  ${CMAKE_BINARY_DIR}/kvhost-config-version.cmake
+install(FILES ${PROJECT_BINARY_DIR}/kvhost-config.cmake
+  ${PROJECT_BINARY_DIR}/kvhost-config-version.cmake
   ${PROJECT_SOURCE_DIR}/cmake/Plugin.cmake ${PROJECT_SOURCE_DIR}/cmake/plugin.version
   DESTINATION ${package_dir} COMPONENT sdk)

@@ -7,7 +7,6 @@
 #
 # Adds the test "NAME: validate": what every plugin of its kind has to stand, by `kvctl plugin
 # validate` with the arguments given.
-set(KVHOST_PLUGIN_CMAKE_DIR ${CMAKE_CURRENT_LIST_DIR})
 
 function(kvhost_add_plugin name)
   cmake_parse_arguments(PLUGIN "" "" "SOURCES;LIBRARIES" ${ARGN})
@@ -28,9 +27,9 @@ function(kvhost_add_plugin name)
     $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)
   target_link_options(${name} PRIVATE
     -Wl,-z,now
-    -Wl,--version-script=${KVHOST_PLUGIN_CMAKE_DIR}/plugin.version)
+    -Wl,--version-script=${CMAKE_CURRENT_FUNCTION_LIST_DIR}/plugin.version)
   set_property(TARGET ${name} APPEND PROPERTY
-    LINK_DEPENDS ${KVHOST_PLUGIN_CMAKE_DIR}/plugin.version)
+    LINK_DEPENDS ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/plugin.version)
   if(NOT KVHOST_SANITIZED)
     target_link_options(${name} PRIVATE -Wl,-z,defs)
   endif()

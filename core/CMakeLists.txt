@@ -1,7 +1,8 @@
-# The LSM engine: no Boost, spdlog or TOML++ here.
-pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
-pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
+# The LSM engine: no Boost, spdlog or TOML++ here. The prefixes name cache variables, which an
+# enclosing project shares.
+pkg_check_modules(KVHOST_LZ4 REQUIRED IMPORTED_TARGET liblz4)
+pkg_check_modules(KVHOST_ZSTD REQUIRED IMPORTED_TARGET libzstd)
+pkg_check_modules(KVHOST_XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 
 # Every source under src/, so that parts can grow without touching this file.
 file(GLOB_RECURSE KVHOST_CORE_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)
@@ -14,8 +15,8 @@ target_include_directories(kvhost_core
   PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
   PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src)
 target_link_libraries(kvhost_core PUBLIC kvhost::sdk Threads::Threads
-  PRIVATE $<BUILD_INTERFACE:kvhost_warnings> $<BUILD_INTERFACE:PkgConfig::LZ4>
-    $<BUILD_INTERFACE:PkgConfig::ZSTD> $<BUILD_INTERFACE:PkgConfig::XXHASH>
+  PRIVATE $<BUILD_INTERFACE:kvhost_warnings> $<BUILD_INTERFACE:PkgConfig::KVHOST_LZ4>
+    $<BUILD_INTERFACE:PkgConfig::KVHOST_ZSTD> $<BUILD_INTERFACE:PkgConfig::KVHOST_XXHASH>
     $<INSTALL_INTERFACE:kvhost::engine_libraries>)
 
 add_library(kvhost::engine ALIAS kvhost_core)
@@ -27,7 +28,7 @@ if(NOT KVHOST_CORE_ONLY)
 endif()
 
 include(CheckCXXSymbolExists)
-set(CMAKE_REQUIRED_LIBRARIES PkgConfig::XXHASH)
+set(CMAKE_REQUIRED_LIBRARIES PkgConfig::KVHOST_XXHASH)
 check_cxx_symbol_exists(XXH3_64bits_withSeed_dispatch xxh_x86dispatch.h KVHOST_XXHASH_DISPATCHES)
 # A sanitizer would not see the library read beyond a buffer.
 if(KVHOST_XXHASH_DISPATCHES AND NOT KVHOST_SANITIZED)

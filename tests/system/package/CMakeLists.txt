@@ -33,6 +33,7 @@ foreach(compiler "g++" "clang++" "clang++ -stdlib=libc++")
   separate_arguments(command UNIX_COMMAND ${compiler})
   kvhost_add_package_test("headers and templates compile with ${compiler}" installed_sources.sh ${command})
 endforeach()
+kvhost_add_package_test("an enclosing project keeps its settings" enclosing.sh ${PROJECT_SOURCE_DIR})
 kvhost_add_package_test("the examples" examples.sh ${PROJECT_SOURCE_DIR}/examples)
 kvhost_add_package_test("likely mistakes get one compile error" mistakes.sh)
 # One line for each released ABI.

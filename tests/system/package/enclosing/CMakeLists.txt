@@ -1,0 +1,45 @@
+# A project that fails to configure if kvhost changes its variables or depends on its settings.
+# It adds the source tree KVHOST_SOURCE, or else finds the package.
+cmake_minimum_required(VERSION 3.25)
+project(enclosing LANGUAGES C CXX)
+
+# CMake's own modules cache what they find, whichever project asks first.
+block()
+  find_package(Threads REQUIRED)
+  find_package(PkgConfig REQUIRED)
+  find_package(OpenSSL QUIET)
+endblock()
+
+set(CMAKE_MODULE_PATH ${CMAKE_BINARY_DIR}/modules)
+foreach(module Warnings Sanitizers Version)
+  file(WRITE ${CMAKE_MODULE_PATH}/${module}.cmake "message(SEND_ERROR \"kvhost uses our ${module}\")")
+endforeach()
+set(PACKAGE_PREFIX_DIR /of/another/package)
+set(ZSTD_LIBRARIES our-zstd CACHE STRING "")
+
+function(write_variables file)
+  get_cmake_property(names VARIABLES)
+  list(FILTER names EXCLUDE REGEX "KVHOST|kvhost|^_|^ARG|^file$|^CMAKE_MATCH_|^FIND_PACKAGE_MESSAGE|^prefix_result$")
+  list(REMOVE_DUPLICATES names)
+  foreach(name IN LISTS names)
+    file(APPEND ${CMAKE_BINARY_DIR}/${file} "${name}=${${name}}\n")
+  endforeach()
+endfunction()
+
+write_variables(before)
+if(KVHOST_SOURCE)
+  set(KVHOST_CORE_ONLY ON)
+  set(KVHOST_BUILD_TESTS OFF)
+  add_subdirectory(${KVHOST_SOURCE} kvhost)
+else()
+  find_package(kvhost REQUIRED COMPONENTS engine client)
+endif()
+write_variables(after)
+execute_process(COMMAND diff before after WORKING_DIRECTORY ${CMAKE_BINARY_DIR} COMMAND_ERROR_IS_FATAL ANY)
+
+file(TOUCH ${CMAKE_BINARY_DIR}/ours.cpp)
+kvhost_add_plugin(ours SOURCES ${CMAKE_BINARY_DIR}/ours.cpp LIBRARIES kvhost::engine)
+get_target_property(script ours LINK_DEPENDS)
+if(NOT EXISTS ${script})
+  message(SEND_ERROR "kvhost_add_plugin() links with ${script}, which does not exist")
+endif()
