@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "kvhost/engine/allocator.hpp"
+#include "kvhost/engine/mapped_writes.hpp"
 #include "kvhost/host/standard_files.hpp"
 #include "kvhost/status.hpp"
 #include "node/program.hpp"
@@ -32,6 +33,7 @@ int main(int argc, char** argv) {
   // Before any library can make a thread.
   kvhost::host::Signals::block();
   kvhost::engine::tune_allocator();
+  kvhost::engine::enable_mapped_writes();
   try {
     return kvhost::host::run_program(std::vector<std::string>(argv + 1, argv + argc), std::cout,
                                      std::cerr);

@@ -8,6 +8,7 @@
 
 #include "database.hpp"
 #include "kvhost/engine/engine.hpp"
+#include "kvhost/engine/mapped_writes.hpp"
 #include "kvhost/policy/lazy_leveled.hpp"
 #include "kvhost/policy/leveled.hpp"
 #include "kvhost/policy/tiered.hpp"
@@ -96,6 +97,7 @@ class KvhostDatabase final : public Database {
     options.compression = settings.compress ? kvhost::Codec::kLz4 : kvhost::Codec::kNone;
     if (std::getenv("KVBENCH_HISTORY") != nullptr)
       options.history_retention = std::chrono::hours(1);
+    engine::enable_mapped_writes();
     engine_ = must(engine::Engine::open(settings.directory, options, environment()), "open");
   }
   ~KvhostDatabase() override { must(engine_->close(), "close"); }

@@ -14,6 +14,7 @@
 
 #include "base/random.hpp"
 #include "kvhost/engine/engine.hpp"
+#include "kvhost/engine/mapped_writes.hpp"
 
 using namespace kvhost::engine;  // NOLINT(*-build-using-namespace)
 using kvhost::Status;
@@ -79,6 +80,7 @@ int main(int argc, char** argv) {
                                           : WalSync::kNever;
   const uint64_t threads = argc > 5 ? std::strtoull(argv[5], nullptr, 10) : 1;
 
+  enable_mapped_writes();
   auto opened = Engine::open(argv[1], options, {});
   check(opened.status());
   Engine& engine = **opened;

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "kvhost/engine/engine.hpp"
+#include "kvhost/engine/mapped_writes.hpp"
 
 namespace {
 
@@ -58,6 +59,7 @@ int main(int argc, char** argv) {
   options.history_retention = std::chrono::hours(1);
   std::cout << "| versions | in | get, ns | scan of three keys, ns | get of the past, ns |\n";
   for (const uint64_t versions : {1, 1000, 1'000'000}) {
+    engine::enable_mapped_writes();
     auto opened = engine::Engine::open(argv[1] + ("/" + std::to_string(versions)), options, {});
     check(opened.status());
     engine::Engine& database = **opened;

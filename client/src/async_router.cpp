@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "kvhost/detail/library_thread.hpp"
 #include "kvhost/slots.hpp"
 #include "wire/reply.hpp"
 
@@ -73,7 +74,7 @@ void AsyncRouter::complete(std::unique_lock<std::mutex>& lock, const Tracked& ca
 }
 
 void AsyncRouter::hold(CallPtr call) {
-  if (!thread_.joinable()) thread_ = std::thread([this] { run(); });
+  if (!thread_.joinable()) thread_ = kvhost::detail::library_thread([this] { run(); });
   CallPtr& place = waiting_[call->slot][call->number];
   place = std::move(call);
   ++waiting_count_;

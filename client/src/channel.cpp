@@ -11,6 +11,7 @@
 #include <array>
 #include <utility>
 
+#include "kvhost/detail/library_thread.hpp"
 #include "kvhost/size_text.hpp"
 #include "wire/reply.hpp"
 
@@ -79,7 +80,7 @@ Channel::Channel(Socket socket, std::string endpoint, tcp::ServerHello hello, st
       silence_(options.silence_timeout),
       input_(std::move(rest)) {
   watch_input(EPOLL_CTL_ADD, EPOLLIN);
-  thread_ = std::thread([this] { run(); });
+  thread_ = kvhost::detail::library_thread([this] { run(); });
 }
 
 Channel::~Channel() { stop(); }

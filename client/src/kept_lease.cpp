@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "kvhost/client/lock.hpp"
+#include "kvhost/detail/library_thread.hpp"
 
 namespace kvhost::client {
 namespace {
@@ -28,7 +29,7 @@ Result<std::unique_ptr<KeptLease>> KeptLease::keep(Client& client, int64_t id) {
 
 KeptLease::KeptLease(Client& client, const LeaseInfo& lease, std::chrono::nanoseconds renewed_at)
     : client_(client), id_(lease.id), ttl_(lease.ttl_ms), renewed_at_(renewed_at) {
-  thread_ = std::thread([this] { run(); });
+  thread_ = kvhost::detail::library_thread([this] { run(); });
 }
 
 void KeptLease::stop() {

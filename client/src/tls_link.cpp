@@ -1,6 +1,7 @@
 // The only part of the client that uses OpenSSL. Nothing else refers to it by name, so a program
 // that does not call load_tls() does not link it.
 #include <array>
+#include <filesystem>
 #include <mutex>
 
 #include "kvhost/client/tls.hpp"
@@ -76,10 +77,19 @@ class TlsLink final : public Link {
 
 class OpenSslTls final : public Tls {
  public:
-  explicit OpenSslTls(tls::Files files) : files_(std::move(files)) {}
+  explicit OpenSslTls(tls::Files files) : files_(std::move(files)) {
+    // The program may change its working directory before a reload.
+    for (std::string* path :
+         {&files_.certificate.path, &files_.key.path, &files_.authorities.path}) {
+      std::error_code failure;
+      const std::filesystem::path absolute = std::filesystem::absolute(*path, failure);
+      if (!path->empty() && !failure) *path = absolute.string();
+    }
+  }
 
-  Status load() const {
-    KVHOST_TRY_ASSIGN(tls::Context loaded, tls::Context::for_client(files_));
+  Status reload() const { return load(files_); }
+  Status load(const tls::Files& files) const {
+    KVHOST_TRY_ASSIGN(tls::Context loaded, tls::Context::for_client(files));
     const std::lock_guard lock(mutex_);
     context_ = std::move(loaded);
     return {};
@@ -90,7 +100,7 @@ class OpenSslTls final : public Tls {
   }
 
  private:
-  const tls::Files files_;
+  tls::Files files_;
   mutable std::mutex mutex_;
   mutable tls::Context context_;
 };
@@ -101,16 +111,17 @@ Result<std::shared_ptr<const Tls>> load_tls(const TlsOptions& options) {
   if (options.cert_file.empty() && !options.key_file.empty()) {
     return Status(StatusCode::CONFIG_ERROR, "a client key requires a client certificate");
   }
-  auto made = std::make_shared<const OpenSslTls>(
-      tls::Files{{"client certificate", options.cert_file},
-                 {"client key", options.key_file.empty() ? options.cert_file : options.key_file},
-                 {"CA certificate", options.ca_file},
-                 options.key_password});
-  KVHOST_TRY(made->load());
+  const tls::Files files{
+      {"client certificate", options.cert_file},
+      {"client key", options.key_file.empty() ? options.cert_file : options.key_file},
+      {"CA certificate", options.ca_file},
+      options.key_password};
+  auto made = std::make_shared<const OpenSslTls>(files);
+  KVHOST_TRY(made->load(files));
   return std::shared_ptr<const Tls>(std::move(made));
 }
 
 // Only load_tls() creates a Tls.
-Status reload_tls(const Tls& tls) { return static_cast<const OpenSslTls&>(tls).load(); }
+Status reload_tls(const Tls& tls) { return static_cast<const OpenSslTls&>(tls).reload(); }
 
 }  // namespace kvhost::client

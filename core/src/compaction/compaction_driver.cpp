@@ -4,6 +4,7 @@
 
 #include "base/assert.hpp"
 #include "compaction/compaction_driver_impl.hpp"
+#include "kvhost/detail/library_thread.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -42,9 +43,9 @@ void CompactionDriver::Impl::start() {
     started_ = true;
     last_round_ = last_watch_ = std::chrono::steady_clock::now();
   }
-  decider_ = std::thread([this] { decide_loop(); });
+  decider_ = kvhost::detail::library_thread([this] { decide_loop(); });
   for (uint32_t i = 0; i < std::max(settings_.workers, 1u); ++i) {
-    workers_.emplace_back([this] { work_loop(); });
+    workers_.push_back(kvhost::detail::library_thread([this] { work_loop(); }));
   }
   notify(TreeEventType::kOpened, 0);
 }

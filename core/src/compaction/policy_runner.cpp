@@ -8,6 +8,7 @@
 
 #include "base/mutex.hpp"
 #include "base/thread_name.hpp"
+#include "kvhost/detail/library_thread.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -108,7 +109,7 @@ void PolicyRunner::State::serve() {
 
 PolicyRunner::PolicyRunner(std::shared_ptr<CompactionPolicy> policy, std::string name)
     : name_(std::move(name)), state_(std::make_shared<State>(std::move(policy))) {
-  state_->thread = std::thread([state = state_] { state->serve(); });
+  state_->thread = kvhost::detail::library_thread([state = state_] { state->serve(); });
 }
 
 PolicyRunner::~PolicyRunner() {

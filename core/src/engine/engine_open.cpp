@@ -3,7 +3,9 @@
 
 #include "base/thread_name.hpp"
 #include "engine/engine_impl.hpp"
+#include "file/anchored_path.hpp"
 #include "file/passing_error.hpp"
+#include "kvhost/detail/library_thread.hpp"
 #include "kvhost/engine/change_history.hpp"
 #include "kvhost/size_text.hpp"
 #include "version/file_names.hpp"
@@ -56,8 +58,9 @@ Status check_options(const Options& options) {
 Result<std::unique_ptr<Engine>> Engine::open(const std::string& directory, Options options,
                                              Environment environment) {
   KVHOST_TRY(check_options(options));
+  const std::string anchored = anchored_path(environment.file_system, directory);
   auto engine = std::make_unique<EngineImpl>(std::move(options), std::move(environment));
-  KVHOST_TRY(engine->start(directory));
+  KVHOST_TRY(engine->start(anchored));
   return std::unique_ptr<Engine>(std::move(engine));
 }
 
@@ -194,11 +197,11 @@ void EngineImpl::start_threads() {
   snapshots_->on_release([this] { compaction_->notify(TreeEventType::kSnapshotReleased); });
   last_maintained_ns_ = clock_.monotonic_ns();
   tree_changed();
-  flush_thread_ = std::thread([this] {
+  flush_thread_ = kvhost::detail::library_thread([this] {
     set_thread_name("kv-flush");
     flusher_->run();
   });
-  commit_thread_ = std::thread([this] { run_commit_thread(); });
+  commit_thread_ = kvhost::detail::library_thread([this] { run_commit_thread(); });
   if (options_.wal_sync == WalSync::kInterval) {
     log_sync_ = std::make_unique<WorkerThread>(
         "kv-log-sync", std::chrono::milliseconds(0), options_.wal_sync_interval, [this] {

@@ -1,6 +1,7 @@
 #include "engine/worker_thread.hpp"
 
 #include "base/thread_name.hpp"
+#include "kvhost/detail/library_thread.hpp"
 
 namespace kvhost::engine {
 
@@ -9,7 +10,7 @@ using std::chrono::steady_clock;
 WorkerThread::WorkerThread(std::string name, std::chrono::milliseconds interval,
                            std::chrono::milliseconds delay, std::function<bool()> work)
     : interval_(interval), delay_(delay), work_(std::move(work)) {
-  thread_ = std::thread([this, name = std::move(name)] { run(name); });
+  thread_ = kvhost::detail::library_thread([this, name = std::move(name)] { run(name); });
 }
 
 void WorkerThread::run(const std::string& name) {

@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <cstring>
 
+#include "kvhost/engine/mapped_writes.hpp"
+
 namespace kvhost::engine {
 namespace {
 
@@ -21,6 +23,7 @@ struct RunningCopy {
 [[gnu::tls_model("initial-exec")]] thread_local RunningCopy running_copy;
 struct sigaction earlier_bus_action;
 std::size_t mapped_page_bytes;
+std::atomic<bool> has_bus_handler{false};
 
 // Puts an anonymous page in the place of the failed one, so that the interrupted copy can finish.
 void on_bus_error(int signal, siginfo_t* info, void* context) {
@@ -43,7 +46,7 @@ void on_bus_error(int signal, siginfo_t* info, void* context) {
 
 }  // namespace
 
-bool prepare_mapped_copies() {
+void enable_mapped_writes() {
   static const bool kIsInstalled = [] {
     mapped_page_bytes = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
     struct sigaction action {};
@@ -52,8 +55,10 @@ bool prepare_mapped_copies() {
     action.sa_flags = SA_SIGINFO | SA_ONSTACK;
     return ::sigaction(SIGBUS, &action, &earlier_bus_action) == 0;
   }();
-  return kIsInstalled;
+  has_bus_handler = kIsInstalled;
 }
+
+bool may_copy_to_mappings() { return has_bus_handler; }
 
 bool copy_to_mapping(char* to, std::string_view bytes) {
   running_copy = {to, to + bytes.size(), false};

@@ -7,12 +7,14 @@
 #include <cerrno>
 #include <utility>
 
+#include "file/anchored_path.hpp"
 #include "file/posix_file.hpp"
 
 namespace kvhost::engine {
 
 PathWatch::PathWatch(std::string path)
-    : path_(std::move(path)), fd_(Descriptor::open(path_, O_PATH).release()) {}
+    : path_(anchored_path(nullptr, std::move(path))),
+      fd_(Descriptor::open(path_, O_PATH).release()) {}
 
 PathWatch::~PathWatch() {
   if (fd_ >= 0) ::close(fd_);

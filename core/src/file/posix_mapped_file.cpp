@@ -185,7 +185,7 @@ bool overwrites_in_place(int fd) {
 Result<std::unique_ptr<PositionedFile>> make_posix_mapped_file(std::string path, Descriptor fd) {
   struct stat status {};
   if (::fstat(fd.get(), &status) != 0) return posix_error(path, "fstat", errno);
-  if (!overwrites_in_place(fd.get()) || !prepare_mapped_copies()) {
+  if (!overwrites_in_place(fd.get()) || !may_copy_to_mappings()) {
     return make_posix_positioned_file(path, std::move(fd));
   }
   const auto size = static_cast<uint64_t>(status.st_size);

@@ -9,6 +9,7 @@
 #include "file/file_tree.hpp"
 #include "file/passing_error.hpp"
 #include "history/history_page.hpp"
+#include "kvhost/detail/library_thread.hpp"
 #include "kvhost/size_text.hpp"
 
 namespace kvhost::engine {
@@ -44,7 +45,7 @@ Status DiskHistory::start(const State& flushed, uint64_t floor) {
   KVHOST_TRY(directory_.recover(flushed.identity, floor, empty_file_at(flushed)));
   replayed_ = directory_.open_file().last;
   publish_state();
-  thread_ = std::thread([this] { run(); });
+  thread_ = kvhost::detail::library_thread([this] { run(); });
   return {};
 }
 

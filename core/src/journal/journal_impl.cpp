@@ -7,6 +7,7 @@
 #include "base/thread_name.hpp"
 #include "file/passing_error.hpp"
 #include "journal/journal_reader.hpp"
+#include "kvhost/detail/library_thread.hpp"
 #include "kvhost/engine/shared_histogram.hpp"
 #include "kvhost/size_text.hpp"
 #include "log/log_format.hpp"
@@ -51,11 +52,11 @@ Status JournalImpl::start(const LogEnd& end) {
   log_options.trims_last = true;
   KVHOST_TRY_ASSIGN(log_, LogWriter::open(files_, directory_, log_options, end));
   segment_ = log_->end_position().segment;
-  writer_ = std::thread([this] {
+  writer_ = kvhost::detail::library_thread([this] {
     set_thread_name("kv-journal");
     run_writer();
   });
-  keeper_ = std::thread([this] {
+  keeper_ = kvhost::detail::library_thread([this] {
     set_thread_name("kv-journal-keep");
     run_keeper();
   });

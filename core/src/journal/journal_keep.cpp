@@ -1,6 +1,7 @@
 // The journal's values beside the log, and what its keeper does: whole segments go, spares come.
 #include <utility>
 
+#include "file/anchored_path.hpp"
 #include "file/passing_error.hpp"
 #include "file/whole_file.hpp"
 #include "journal/journal_impl.hpp"
@@ -20,23 +21,24 @@ std::string parent_of(const std::string& path) {
 
 Result<std::unique_ptr<Journal>> Journal::open(FileSystem& files, const std::string& directory,
                                                const JournalOptions& options, Logger& logger) {
+  const std::string anchored = anchored_path(&files, directory);
   if (options.is_read_only) {
     KVHOST_TRY_ASSIGN(const bool exists, files.exists(directory));
     RecoveredJournal recovered;
     if (exists) {
-      KVHOST_TRY_ASSIGN(recovered, recover_journal(files, directory, /*keeps_prefix=*/true));
+      KVHOST_TRY_ASSIGN(recovered, recover_journal(files, anchored, /*keeps_prefix=*/true));
     }
     return std::unique_ptr<Journal>(
-        std::make_unique<JournalImpl>(files, directory, options, logger, std::move(recovered)));
+        std::make_unique<JournalImpl>(files, anchored, options, logger, std::move(recovered)));
   }
   KVHOST_TRY(files.create_directories(directory));
   // The folder of all journals may be new, too.
   KVHOST_TRY(files.sync_directory(parent_of(directory)));
   KVHOST_TRY(files.sync_directory(parent_of(parent_of(directory))));
-  KVHOST_TRY_ASSIGN(RecoveredJournal recovered, recover_journal(files, directory));
+  KVHOST_TRY_ASSIGN(RecoveredJournal recovered, recover_journal(files, anchored));
   const LogEnd end = recovered.end;
   auto journal =
-      std::make_unique<JournalImpl>(files, directory, options, logger, std::move(recovered));
+      std::make_unique<JournalImpl>(files, anchored, options, logger, std::move(recovered));
   KVHOST_TRY(journal->start(end));
   return std::unique_ptr<Journal>(std::move(journal));
 }

@@ -7,8 +7,10 @@
 
 #include "base/mutex.hpp"
 #include "base/thread_name.hpp"
+#include "file/anchored_path.hpp"
 #include "file/file_tree.hpp"
 #include "file/passing_error.hpp"
+#include "kvhost/detail/library_thread.hpp"
 #include "kvhost/engine/change_history.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "state/held_state.hpp"
@@ -25,7 +27,7 @@ constexpr std::chrono::milliseconds kRetireInterval{50};
 class Replaceable final : public ReplaceableEngine {
  public:
   Replaceable(std::string data_dir, Options options, Environment environment)
-      : data_dir_(std::move(data_dir)),
+      : data_dir_(anchored_path(environment.file_system, std::move(data_dir))),
         options_(std::move(options)),
         environment_(std::move(environment)),
         files_(environment_.file_system ? *environment_.file_system : posix_file_system()),
@@ -44,7 +46,7 @@ class Replaceable final : public ReplaceableEngine {
     }
     KVHOST_TRY_ASSIGN(current_, open_state(active, environment_));
     KVHOST_TRY(remove_other_states(files_, data_dir_, active));
-    retirer_ = std::thread([this] {
+    retirer_ = kvhost::detail::library_thread([this] {
       set_thread_name("kv-retire");
       retire();
     });
@@ -202,7 +204,7 @@ class Replaceable final : public ReplaceableEngine {
   Result<HeldStatePointer> open_state(const std::string& directory,
                                       const Environment& environment) const {
     auto state = std::make_shared<HeldState>();
-    state->directory = directory;
+    state->directory = anchored_path(&files_, directory);
     KVHOST_TRY_ASSIGN(state->engine, Engine::open(directory, options_, environment));
     return state;
   }

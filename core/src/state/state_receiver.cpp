@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/checksum_stream.hpp"
+#include "file/anchored_path.hpp"
 #include "file/file_tree.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "kvhost/size_text.hpp"
@@ -191,7 +192,8 @@ Result<std::unique_ptr<StateReceiver>> StateReceiver::begin(FileSystem& files,
                                                             StateManifest manifest) {
   KVHOST_TRY(check_state_manifest(manifest));
   KVHOST_TRY_ASSIGN(const uint64_t number, next_state_number(files, data_dir));
-  auto receiver = std::make_unique<Receiver>(files, data_dir, number, std::move(manifest));
+  auto receiver = std::make_unique<Receiver>(files, anchored_path(&files, data_dir), number,
+                                             std::move(manifest));
   KVHOST_TRY(receiver->start());
   return std::unique_ptr<StateReceiver>(std::move(receiver));
 }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "kvhost/engine/engine.hpp"
+#include "kvhost/engine/mapped_writes.hpp"
 
 using namespace kvhost::engine;  // NOLINT(*-build-using-namespace)
 
@@ -60,6 +61,7 @@ int main(int argc, char** argv) {
   options.target_file_size = 128 << 10;
   if (std::strcmp(argv[2], "interval") == 0) options.wal_sync = WalSync::kInterval;
   if (std::strcmp(argv[2], "never") == 0) options.wal_sync = WalSync::kNever;
+  enable_mapped_writes();
   auto engine = Engine::open(argv[1], options, {});
   if (!engine) give_up(engine.status().to_string());
   if (std::strcmp(argv[2], "open") == 0) {

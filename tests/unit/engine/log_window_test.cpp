@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "engine_story.hpp"
+#include "kvhost/engine/mapped_writes.hpp"
 #include "support/temporary_directory.hpp"
 
 namespace kvhost::engine::testing {
@@ -31,6 +32,7 @@ std::string value_of(int number) {
 }
 
 TEST_CASE("only a window of an unsynced log is mapped, and what has left it survives a kill") {
+  enable_mapped_writes();
   constexpr int kKeys = 50'000;  // two segments and a half
   const TemporaryDirectory directory;
   const std::string live = directory.path() + "/live", killed = directory.path() + "/killed";

@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "file/whole_file.hpp"
+#include "kvhost/engine/mapped_writes.hpp"
 #include "support/crash_file_system.hpp"
 #include "support/fault_file_system.hpp"
 #include "support/recording_file_system.hpp"
@@ -96,6 +97,7 @@ TEMPLATE_TEST_CASE("a preallocated file is zeros of one size, overwritten in pla
 }
 
 TEMPLATE_TEST_CASE("a mapped file is a positioned file for many small writes", "", EVERY_WORLD) {
+  enable_mapped_writes();
   TestType world;
   const std::string path = world.root + "/segment";
   const uint64_t size = 3 * 300'000;

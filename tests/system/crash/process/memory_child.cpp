@@ -12,6 +12,7 @@
 
 #include "kvhost/engine/allocator.hpp"
 #include "kvhost/engine/engine.hpp"
+#include "kvhost/engine/mapped_writes.hpp"
 
 using namespace kvhost::engine;  // NOLINT(*-build-using-namespace)
 
@@ -91,6 +92,7 @@ int main(int argc, char** argv) {
   options.wal_segment_size = uint64_t{8} << 20;
   options.wal_sync = WalSync::kNever;
   const uint64_t writes = (std::strtoull(argv[3], nullptr, 10) << 20) / 2000;
+  enable_mapped_writes();
   auto opened = Engine::open(argv[1], options, {});
   if (!opened) give_up(opened.status().to_string());
   Engine& engine = **opened;

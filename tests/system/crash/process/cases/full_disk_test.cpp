@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "kvhost/engine/engine.hpp"
+#include "kvhost/engine/mapped_writes.hpp"
 #include "machine.hpp"
 
 using namespace kvhost;                   // NOLINT(*-build-using-namespace)
@@ -28,6 +29,7 @@ Options small_options() {
 std::unique_ptr<Engine> open(const std::string& directory, WalSync sync = WalSync::kAlways) {
   Options options = small_options();
   options.wal_sync = sync;
+  enable_mapped_writes();
   auto opened = Engine::open(directory, options, {});
   INFO(opened.status().to_string());
   REQUIRE(opened.has_value());
