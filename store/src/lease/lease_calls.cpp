@@ -46,16 +46,14 @@ Status check_lease_request(const kvh_lease_request* request, kvh_lease_sink sink
   return {};
 }
 
-kvh_lease lease_to_abi(const StepCall& step, const LeaseState& lease) {
-  const int64_t remaining_ms =
-      lease.remaining_ms(step.engine().now_ms(), step.core().keeper.timed_since_ms());
-  return {sizeof(kvh_lease),
-          0,
-          lease.id,
-          lease.ttl_ms,
-          static_cast<uint64_t>(std::max<int64_t>(remaining_ms, 0)),
-          nullptr,
-          0};
+LeaseTime lease_time(const StepCall& lane) {
+  return lane.core().keeper.clock().read(lane.engine(), lane.engine().now_ms());
+}
+
+kvh_lease lease_to_abi(const LeaseTime& time, const LeaseState& lease) {
+  const auto remaining_ms = static_cast<uint64_t>(std::max<int64_t>(time.remaining_ms(lease), 0));
+  return {sizeof(kvh_lease), 0, lease.id, lease.ttl_ms, std::min(remaining_ms, lease.ttl_ms),
+          nullptr,           0};
 }
 
 Status deliver_leases(StepCall& step, const LeaseTask& task, std::span<const kvh_lease> leases) {
@@ -156,7 +154,7 @@ Status describe_lease(StepCall& lane, const LeaseTask& task) {
   if (task.request.action == KVH_LEASE_DESCRIBE_KEYS) {
     KVHOST_TRY(visit_members(lane.engine(), state.id, collect));
   }
-  kvh_lease lease = lease_to_abi(lane, state);
+  kvh_lease lease = lease_to_abi(lease_time(lane), state);
   lease.keys = keys.data();
   lease.key_count = keys.size();
   return deliver_leases(lane, task, {&lease, 1});
@@ -190,9 +188,10 @@ Status list_past_leases(StepCall& lane, const LeaseTask& task, Moment at) {
 
 Status list_leases(StepCall& lane, const LeaseTask& task) {
   if (task.at) return list_past_leases(lane, task, *task.at);
+  const LeaseTime time = lease_time(lane);
   std::vector<kvh_lease> leases;
   KVHOST_TRY(visit_leases(lane.engine(), [&](const LeaseState& lease) {
-    if (lease.is_open) leases.push_back(lease_to_abi(lane, lease));
+    if (lease.is_open) leases.push_back(lease_to_abi(time, lease));
   }));
   return deliver_leases(lane, task, leases);
 }

@@ -54,14 +54,6 @@ Status visit_members_under(engine::Engine& engine, const engine::Snapshot& state
 
 }  // namespace
 
-int64_t LeaseState::remaining_ms(uint64_t now_ms, uint64_t since_ms) const {
-  // A renewal lies in the future after the store's time has been rewound.
-  constexpr uint64_t kToleranceMs = 10'000;
-  const bool is_plausible = renewed_at_ms <= now_ms + kToleranceMs;
-  const uint64_t start_ms = std::min(now_ms, std::max(is_plausible ? renewed_at_ms : 0, since_ms));
-  return static_cast<int64_t>(ttl_ms) - static_cast<int64_t>(now_ms - start_ms);
-}
-
 engine::WriteBatch grant_batch(int64_t id, uint64_t ttl_ms) {
   engine::WriteBatch batch;
   batch.require_absent(kLeaseSpace, lease_key(LeaseRecord::kClosed, id));

@@ -22,10 +22,6 @@ struct LeaseState {
   bool is_open = false;
   uint64_t ttl_ms = 0;
   uint64_t renewed_at_ms = 0;  // the time of that batch
-
-  // How long it has left at `now_ms`, if no lease is timed from before `since_ms`. It is negative
-  // when the lease is overdue.
-  int64_t remaining_ms(uint64_t now_ms, uint64_t since_ms) const;
 };
 
 // Its conditions fail if the id is in use.

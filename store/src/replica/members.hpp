@@ -23,7 +23,9 @@
 namespace kvhost::host {
 
 // Raise this with every new operation or format that members send to each other.
-inline constexpr uint64_t kFeatureLevel = 5;
+inline constexpr uint64_t kFeatureLevel = 6;
+// From this level on, the leader stores the uptime by which leases age.
+inline constexpr uint64_t kLeaseUptimeLevel = 6;
 // From this level on, members read SSTables of version 2, which travel in checkpoints.
 inline constexpr uint64_t kTableFormat2Level = 5;
 // From this level on, a digest of the state covers the key space of services.

@@ -32,13 +32,13 @@ class Members:
 
     def test_the_feature_level_rises_and_is_remembered(self):
         nodes = self.cluster(3)
-        wait_until(lambda: all(level(node) == 5 for node in nodes), "the level is 5")
+        wait_until(lambda: all(level(node) == 6 for node in nodes), "the level is 6")
         for node in nodes:
             node.kill()
         nodes[2].start()
-        self.assertEqual(wait_until(lambda: level(nodes[2]), "it answers"), 5)
+        self.assertEqual(wait_until(lambda: level(nodes[2]), "it answers"), 6)
         nodes[2].kill()
-        (nodes[2].data / "LEVEL").write_text("kvhost-level 1\n6\n")
+        (nodes[2].data / "LEVEL").write_text("kvhost-level 1\n7\n")
         self.assertEqual(nodes[2].start().exit_code(), 65)
 
 

@@ -3,7 +3,7 @@ from nodes import BUILD, PATIENCE_S, FieldTest, wait_until
 from requirements import release
 
 FIRST, SECOND, THIRD = "0.1.0", "0.2.0", "0.3.0"
-LEVEL = 5
+LEVEL = 6
 
 
 def level(node):

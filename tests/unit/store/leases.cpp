@@ -1,4 +1,4 @@
-// A lease's life on one node: its keys, its renewals, and what restarts its time.
+// A lease's life on one node: its keys, its renewals, and which time counts.
 #include "lease/lease_records.hpp"
 #include "unit/store/history_store.hpp"
 
@@ -91,7 +91,7 @@ TEST_CASE("leases: a put with an absent lease fails alone in its group") {
   CHECK(second.get_future().get().code() == StatusCode::KEY_ABSENT);
 }
 
-TEST_CASE("leases: a restart and a leap of the clock give every lease its whole TTL again") {
+TEST_CASE("leases: downtime and a leap of the clock do not age a lease") {
   HistoryStore node;
   grant_with_key(node);
   if (GENERATE(false, true)) {
@@ -104,6 +104,24 @@ TEST_CASE("leases: a restart and a leap of the clock give every lease its whole 
     node.pass(0);
   }
   node.pass(10'000);
+  CHECK(node.has("k"));
+  node.pass(250);
+  CHECK_FALSE(node.has("k"));
+}
+
+TEST_CASE("leases: a lease keeps its age through a restart, and then gets a grace period") {
+  HistoryStore node;
+  grant_with_key(node);
+  const auto remaining_after_restart = [&](uint64_t uptime_ms) {
+    node.pass(uptime_ms);
+    node.clock.advance_ms(60'000);
+    node.restart();
+    return lease(node, LeaseAction::kDescribe, 1).second.at(0).remaining_ms;
+  };
+  CHECK(remaining_after_restart(4'000) == 6'000);
+  CHECK(remaining_after_restart(5'000) == 3'000);
+  CHECK(remaining_after_restart(2'000) == 2'000);
+  node.pass(2'000);
   CHECK(node.has("k"));
   node.pass(250);
   CHECK_FALSE(node.has("k"));
