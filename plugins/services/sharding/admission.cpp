@@ -195,6 +195,12 @@ Result<bool> Admission::pursue(const OwnState& state, const Attendance& self, Se
   std::ranges::copy(settlement.to_halt, std::back_inserter(findings.to_halt));
   if (contains(settlement.to_halt, self.incarnation)) KVHOST_TRY(state.halt(group_));
   if (!settlement.to_halt.empty()) return false;
+  if (!self.is_live()) {
+    std::vector<Attendance> parties;
+    parties.reserve(settlement.parties.size());
+    for (const Party& party : settlement.parties) parties.push_back(*party.group);
+    KVHOST_TRY(users_.gather(parties));
+  }
 
   Batch batch;
   Topology& next = settlement.topology;

@@ -20,6 +20,7 @@
 #include "kvhost/context.hpp"
 #include "own_state.hpp"
 #include "settlement.hpp"
+#include "users_copy.hpp"
 
 namespace kvhost::sharding {
 
@@ -30,8 +31,9 @@ std::vector<Attendance> members_among(std::vector<Attendance> groups, const Topo
 
 class Admission {
  public:
-  Admission(Log log, const Group& group, const Directory& directory, const Inbox& inbox)
-      : log_(log), group_(group), directory_(directory), inbox_(inbox) {}
+  Admission(Log log, const Group& group, const Directory& directory, const Inbox& inbox,
+            const UsersCopy& users)
+      : log_(log), group_(group), directory_(directory), inbox_(inbox), users_(users) {}
 
   // Both require a registry.
   Status step(const OwnState& state, const Attendance& self);
@@ -62,6 +64,7 @@ class Admission {
   const Group& group_;
   const Directory& directory_;
   const Inbox& inbox_;
+  const UsersCopy& users_;
   mutable std::mutex mutex_;
   Findings findings_;
 };

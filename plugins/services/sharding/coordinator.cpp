@@ -30,8 +30,8 @@ Coordinator::Coordinator(const Context& context, const Settings& settings, const
                          Worker& moving, bool is_starting)
     : settings_(settings),
       group_(group),
-      admission_(context.log(), group, directory_, inbox_),
-      membership_(context.log(), settings, group, directory_, admission_, inbox_, role_),
+      admission_(context.log(), group, directory_, inbox_, users_),
+      membership_(context.log(), settings, group, directory_, admission_, inbox_, users_, role_),
       lookout_(settings, group, inbox_, role_, is_starting),
       mover_(context, settings, group, moving, role_) {}
 
@@ -122,10 +122,10 @@ Result<std::string> Coordinator::answer(std::string_view op, std::string_view bo
     return answer_with<Attendance>(op, body,
                                    [&](const Attendance& one) { return take_attendance(one); });
   }
-  if (op == UsersCopy::kOp) {
-    KVHOST_TRY(check_is_first());
-    return answer_with<std::string>(op, body,
-                                    [&](const std::string& known) { return users_.answer(known); });
+  if (op == UsersCopy::kOp || op == UsersCopy::kKeptOp) {
+    return answer_with<std::string>(op, body, [&](const std::string& known) {
+      return op == UsersCopy::kOp ? hand_out_users(known) : users_.answer_kept(known);
+    });
   }
   if (op == "order") {
     return answer_with<Order>(op, body, [&](const Order& one) { return directory_.execute(one); });
@@ -146,10 +146,33 @@ Result<std::string> Coordinator::answer(std::string_view op, std::string_view bo
       op, body, [&](ImportStep step) { return run_import_step(group_, op, std::move(step)); });
 }
 
+// Only the leader answers, because it must learn that a shard has other users.
+Result<std::string> Coordinator::hand_out_users(const std::string& fingerprint) {
+  KVHOST_TRY(check_is_first());
+  KVHOST_TRY(check_is_leader());
+  if (!role_.is_cleared) return not_ready_for_reports();
+  KVHOST_TRY_ASSIGN(const Stored<Ownership> own, group_.ownership(ReadLevel::kLinearizable));
+  return users_.answer(fingerprint, own.record);
+}
+
+Status Coordinator::gather_users() {
+  if (!users_.take_difference()) return {};
+  KVHOST_TRY_ASSIGN(const OwnState state, OwnState::load(group_));
+  std::vector<Attendance> groups = inbox_.recent();
+  std::erase_if(groups, [&](const Attendance& group) {
+    return !group.is_live() || !group.is_current(state.topology);
+  });
+  return users_.gather(groups);
+}
+
 Status Coordinator::copy_users() {
-  if (!role_.is_leader || settings_.is_drill || settings_.is_first()) return {};
+  if (!role_.is_leader || settings_.is_drill) return {};
+  if (settings_.is_first()) return gather_users();
   KVHOST_TRY_ASSIGN(const Stored<ShardMap> map, group_.map());
-  return users_.step(membership_.first_shard(map.record));
+  KVHOST_TRY_ASSIGN(const Stored<Ownership> own, group_.ownership(ReadLevel::kLinearizable));
+  // Until the group is a shard, its users are its own.
+  if (own.version == 0) return {};
+  return users_.follow(membership_.first_shard(map.record), own.record);
 }
 
 Result<ShardMap> Coordinator::execute(const Order& order) const {

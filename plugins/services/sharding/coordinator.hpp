@@ -49,18 +49,20 @@ class Coordinator {
   Result<Attendance> describe(ReadLevel level) const;
   Result<MapUpdate> take_report(const Report& report);
   Result<Verdict> take_attendance(const Attendance& group);
+  Result<std::string> hand_out_users(const std::string& fingerprint);
+  Status gather_users();
 
   const Settings& settings_;
   const Group& group_;
   Role role_;
   Inbox inbox_{group_};
   const Directory directory_{settings_, group_};
-  const Replacer replacer_{settings_, group_, directory_, inbox_};
+  UsersCopy users_{settings_, group_};
+  const Replacer replacer_{settings_, group_, directory_, inbox_, users_};
   Admission admission_;
   Membership membership_;
   Lookout lookout_;
   Mover mover_;
-  UsersCopy users_{settings_, group_};
 };
 
 }  // namespace kvhost::sharding

@@ -16,7 +16,9 @@ bool is_local_to_node(StatusCode code) {
 }
 
 // These messages only ask a group for its state, so a lost answer leaves no outcome in doubt.
-bool is_question(std::string_view op) { return op == "describe" || op == "inquire"; }
+bool is_question(std::string_view op) {
+  return op == "describe" || op == "inquire" || op == "kept-users";
+}
 
 Status without_command_name(const Status& failure) {
   return failure.with_message(std::string(failure.cause()));

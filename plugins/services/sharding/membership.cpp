@@ -136,6 +136,7 @@ Status Membership::create_record(const Roster& roster) {
             "this group has keys, so it can only be the first shard of a cluster; remove the "
             "service sharding to use them again"};
   }
+  if (!settings_.is_first()) KVHOST_TRY(users_.check_has_none());
   Batch batch;
   if (settings_.is_first()) {
     // Without keys, it may be a first shard that has lost its data. Its old shards will report.
@@ -216,6 +217,7 @@ Status Membership::follow_topology(const OwnState& state, const Attendance& self
     return {StatusCode::CONFLICT, "the first shard's data is older than this shard's last move"};
   }
   if (const std::optional<Grant> grant = self.pending_grant(topology)) {
+    if (!self.is_live()) KVHOST_TRY(users_.join(first_shard(topology.map), self.own()));
     Batch batch;
     state.apply(batch, *grant, topology.map.shards.front().group,
                 topology.map.find(self.shard())->group, group_.now_ms());

@@ -13,18 +13,20 @@
 #include "kvhost/context.hpp"
 #include "link.hpp"
 #include "role.hpp"
+#include "users_copy.hpp"
 
 namespace kvhost::sharding {
 
 class Membership {
  public:
   Membership(Log log, const Settings& settings, const Group& group, const Directory& directory,
-             Admission& admission, const Inbox& inbox, Role& role)
+             Admission& admission, const Inbox& inbox, const UsersCopy& users, Role& role)
       : settings_(settings),
         group_(group),
         directory_(directory),
         admission_(admission),
         inbox_(inbox),
+        users_(users),
         role_(role),
         log_(log),
         link_(settings) {}
@@ -54,6 +56,7 @@ class Membership {
   const Directory& directory_;
   Admission& admission_;
   const Inbox& inbox_;
+  const UsersCopy& users_;
   Role& role_;
   const Log log_;
   Link link_;

@@ -168,6 +168,7 @@ Result<ReplacementPlan> Replacer::run(const Replacement& order) const {
     return Status();
   };
   if (inheritance) {
+    KVHOST_TRY(users_.inherit(groups));
     KVHOST_TRY(confirm(*inheritance));
     KVHOST_TRY(state.fence(group_, self.own(), std::move(*inheritance)));
   } else {

@@ -13,14 +13,15 @@
 #include "directory.hpp"
 #include "inbox.hpp"
 #include "own_state.hpp"
+#include "users_copy.hpp"
 
 namespace kvhost::sharding {
 
 class Replacer {
  public:
   Replacer(const Settings& settings, const Group& group, const Directory& directory,
-           const Inbox& inbox)
-      : settings_(settings), group_(group), directory_(directory), inbox_(inbox) {}
+           const Inbox& inbox, const UsersCopy& users)
+      : settings_(settings), group_(group), directory_(directory), inbox_(inbox), users_(users) {}
 
   Result<ReplacementPlan> run(const Replacement& order) const;
 
@@ -37,6 +38,7 @@ class Replacer {
   const Group& group_;
   const Directory& directory_;
   const Inbox& inbox_;
+  const UsersCopy& users_;
 };
 
 }  // namespace kvhost::sharding

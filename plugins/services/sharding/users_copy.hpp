@@ -1,34 +1,64 @@
-// Keeps a shard's stored users equal to those of the first shard. The leader of every other shard
-// asks for them regularly, so a new or restored shard gets them too.
+// Keeps the stored users of all shards equal. Only the first shard changes them, and each change
+// raises their revision.
 //
-// Threads:   step() on one thread, and answer() on any that may block.
+// 1. The first shard hands its users out only while it serves. Before it serves again after a
+//    restore or a replacement, it takes the highest revision that any shard has.
+// 2. A shard that has joined a cluster takes users only from that cluster's first shard, and never
+//    a lower revision, except when it is admitted again.
+// 3. A first shard that has fallen behind without a restore learns that from the shards' requests.
+//
+// Threads:   follow() on one thread, and the rest on any that may block.
 // Lifetime:  borrows its arguments.
-// Errors:    those of the store and the link. A node or a first shard without stored users is not
-//            an error.
+// Errors:    those of the store and the link. A group without stored users is not an error.
+//            STARTING means that the caller should try again.
 #pragma once
 
+#include <atomic>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "group.hpp"
 #include "link.hpp"
+#include "registry.hpp"
 
 namespace kvhost::sharding {
 
 class UsersCopy {
  public:
+  // Both ask for the users unless they have a given fingerprint. The first asks the first shard.
   static constexpr std::string_view kOp = "users";
+  static constexpr std::string_view kKeptOp = "kept-users";
 
-  UsersCopy(const Settings& settings, const Group& group) : group_(group), link_(settings) {}
+  UsersCopy(const Settings& settings, const Group& group)
+      : settings_(settings), group_(group), link_(settings) {}
 
-  Status step(const std::vector<std::string>& first_shard);
-  // On the first shard. The reply is the JSON object of the store's command.
-  Result<std::string> answer(const std::string& fingerprint) const;
+  // On the other shards.
+  Status check_has_none() const;
+  Status follow(const Names& first_shard, const Ownership& own);
+  // Succeeds once the first shard's users are in force on this node.
+  Status join(const Names& first_shard, const Ownership& own) const;
+  Result<std::string> answer_kept(const std::string& fingerprint) const;
+
+  // On the first shard. `own` must have been read before the call.
+  Result<std::string> answer(const std::string& fingerprint, const Ownership& own);
+  // Whether a shard with other users has asked since the last call.
+  bool take_difference() { return has_difference_.exchange(false); }
+  // Succeeds once the newest users of `groups` and this group are in force on this node.
+  Status gather(const std::vector<Attendance>& groups) const;
+  // For a group that takes over another cluster, whose revisions do not compare with its own.
+  Status inherit(const std::vector<Attendance>& groups) const;
 
  private:
+  Status copy_from_first(Link& link, const Names& first_shard, const Ownership& own,
+                         bool is_joining) const;
+  Status copy_newest(const std::vector<Attendance>& groups, bool ignores_own) const;
+  Status check_in_force() const;
+
+  const Settings& settings_;
   const Group& group_;
   Link link_;
+  std::atomic<bool> has_difference_{false};
 };
 
 }  // namespace kvhost::sharding

@@ -18,11 +18,14 @@ constexpr std::size_t kMostUsersBytes = 512 << 10;
 // Concurrent changes make a write fail its condition.
 constexpr int kMostUsersAttempts = 20;
 
-Status check_stores_users(const StoreCore& core) {
-  if (core.node != nullptr && core.node->findings().stored_users_revision) return {};
-  return {StatusCode::NOT_SUPPORTED,
-          "this node has no stored users; set [security] stored_users = true on every node, and "
-          "send each SIGHUP"};
+Result<uint64_t> users_in_force(const StoreCore& core) {
+  if (core.node != nullptr) {
+    if (const auto revision = core.node->findings().stored_users_revision) return *revision;
+  }
+  return Status{
+      StatusCode::NOT_SUPPORTED,
+      "this node has no stored users; set [security] stored_users = true on every node, and "
+      "send each SIGHUP"};
 }
 
 Status check_may_change_users(CommandScope scope) {
@@ -33,9 +36,16 @@ Status check_may_change_users(CommandScope scope) {
                                        "and roles requires"};
   }
   if (!scope.core.router.is_enabled()) return {};
+  // A restored group is held until it has suspended itself.
+  const bool is_held = !scope.core.router.check_not_held().is_ok();
   KVHOST_TRY_ASSIGN(const ShardView view, scope.core.router.view(scope.engine));
-  if (!view.map.shards.empty() && view.map.shards.front().id == view.ownership.shard) return {};
-  return {StatusCode::CONFLICT, "only the first shard changes users; send the command there"};
+  if (view.map.shards.empty() || view.map.shards.front().id != view.ownership.shard) {
+    return {StatusCode::CONFLICT, "only the first shard changes users; send the command there"};
+  }
+  if (!is_held && !view.ownership.is_suspended) return {};
+  return {StatusCode::STARTING,
+          "the first shard cannot change users until it serves, because other shards may have "
+          "newer ones; see `kvctl shard status`"};
 }
 
 Status write_users(CommandScope scope, const engine::GetResult& old, std::string_view record) {
@@ -55,7 +65,7 @@ Status write_users(CommandScope scope, const engine::GetResult& old, std::string
 }  // namespace
 
 Result<boost::json::object> run_users_command(CommandScope scope, std::string_view arguments) {
-  KVHOST_TRY(check_stores_users(scope.core));
+  KVHOST_TRY(users_in_force(scope.core).status());
   for (int attempt = 0; attempt < kMostUsersAttempts; ++attempt) {
     KVHOST_TRY(pass_read_barrier(scope, scope.core.settings.request_timeout));
     KVHOST_TRY_ASSIGN(const engine::GetResult old, scope.engine.get({}, kUsersSpace, {}));
@@ -74,17 +84,22 @@ Result<boost::json::object> run_users_command(CommandScope scope, std::string_vi
 }
 
 Result<boost::json::object> run_users_copy(CommandScope scope, std::string_view text) {
-  KVHOST_TRY(check_stores_users(scope.core));
-  KVHOST_TRY_ASSIGN(const auto arguments,
-                    CommandArguments::parse(kUsersCopyCommand, text, {"record", "unless"}));
+  KVHOST_TRY_ASSIGN(const uint64_t in_force, users_in_force(scope.core));
+  KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse(kUsersCopyCommand, text,
+                                                                  {"record", "unless", "version"}));
   KVHOST_TRY_ASSIGN(const auto record, arguments.text("record"));
   KVHOST_TRY_ASSIGN(const auto unless, arguments.text("unless"));
   // An outdated copy could bring a removed user back.
   if (unless) KVHOST_TRY(pass_read_barrier(scope, scope.core.settings.request_timeout));
   KVHOST_TRY_ASSIGN(const engine::GetResult old, scope.engine.get({}, kUsersSpace, {}));
+  KVHOST_TRY_ASSIGN(const uint64_t version, arguments.number("version", old.version, INT64_MAX));
+  if (version != old.version) {
+    return Status(StatusCode::CONDITION_FAILED, "the users have changed in the meantime");
+  }
   if (record) KVHOST_TRY(write_users(scope, old, *record));
   const std::string fingerprint = std::to_string(fingerprint_of(old.value.view()));
-  boost::json::object answer{{"fingerprint", fingerprint}};
+  boost::json::object answer{
+      {"fingerprint", fingerprint}, {"version", old.version}, {"in_force", in_force}};
   if (unless && *unless != fingerprint) answer["record"] = std::string(old.value.view());
   return answer;
 }

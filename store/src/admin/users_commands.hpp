@@ -19,8 +19,9 @@ inline constexpr std::string_view kUsersCopyCommand = "users-copy";
 // Lists or changes the users and roles. A change needs the role root, because it can grant
 // anything.
 Result<boost::json::object> run_users_command(CommandScope scope, std::string_view arguments);
-// With "record", it stores that. Otherwise it returns the record's "fingerprint", and the current
-// record itself if "unless" is another fingerprint.
+// With "record", it stores that, unless the old record does not have the given "version". Otherwise
+// it returns the record's "fingerprint" and "version", the revision that is "in_force" on this
+// node, and the current record itself if "unless" is another fingerprint.
 Result<boost::json::object> run_users_copy(CommandScope scope, std::string_view arguments);
 
 }  // namespace kvhost::host
