@@ -115,6 +115,7 @@ Status run_cert_renew(Invocation&);
 Status run_user_add(Invocation&);
 Status run_user_list(Invocation&);
 Status run_user_remove(Invocation&);
+Status run_user_update(Invocation& call);
 Status run_user_rotate(Invocation&);
 Status run_bench(Invocation&);
 Status run_completion(Invocation&);

@@ -13,9 +13,11 @@ std::vector<CommandSpec> security_commands() {
       "certificate", "", "create no token; the user logs in with a client certificate"};
   constexpr OptionSpec kStored = {"stored", "",
                                   "use the running cluster's users instead of a file"};
-  std::vector<OptionSpec> add_options = {
-      kStored, {"role", "ROLE[,…]", "the user's roles"}, kFile, kPassword, kCertificate};
-  for (const OptionSpec& option : grant_options()) add_options.push_back(option);
+  constexpr OptionSpec kRole = {"role", "ROLE[,…]", "the user's roles"};
+  const auto with_grants = [](std::vector<OptionSpec> options) {
+    for (const OptionSpec& option : grant_options()) options.push_back(option);
+    return options;
+  };
   return {
       {kGroup,
        "init",
@@ -53,11 +55,16 @@ std::vector<CommandSpec> security_commands() {
        "another 825 days, and prints how to roll them out. The keys, names and authorities stay."},
       {kGroup, "user add", "NAME",
        "add a user to the cluster or to a users file, and print the user's token", 1, 1,
-       add_options, &run_user_add,
+       with_grants({kStored, kRole, kFile, kPassword, kCertificate}), &run_user_add,
        "Only a hash is kept, so the token cannot be shown again. With --stored, the user works on "
        "all members and shards when the command returns, and can have grants of its own. Otherwise "
        "the command creates or edits the file, which a node reads when it starts and on SIGHUP. "
        "The locks of Redis libraries need the right script."},
+      {kGroup, "user update", "NAME", "replace all roles, grants and rights of a user", 1, 1,
+       with_grants({kStored, kRole, kFile}), &run_user_update,
+       "The user keeps only what the options name. Its token or password stays valid, and the "
+       "change also applies to its open connections. Only a user with --stored can have grants and "
+       "rights of its own."},
       {kGroup, "user list", "", "list the users", 0, 0, {kStored, kFile}, &run_user_list},
       {kGroup, "user remove", "NAME", "remove a user", 1, 1, {kStored, kFile}, &run_user_remove},
       {kGroup,

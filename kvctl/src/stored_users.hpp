@@ -17,8 +17,8 @@ namespace kvhost::kvctl {
 std::vector<OptionSpec> grant_options();
 bool has_grant_options(const Invocation& call);
 
-// `action` is "add-user", "rotate-user" or "remove-user". It prints `token`, if there is one, as
-// soon as the change is stored.
+// `action` is "add-user", "update-user", "rotate-user" or "remove-user". It prints `token`, if
+// there is one, as soon as the change is stored.
 Status change_stored_user(Invocation& call, const std::string& action, const users::User& user,
                           const std::string& token);
 Status list_stored_users(Invocation& call);

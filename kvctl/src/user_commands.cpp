@@ -1,4 +1,4 @@
-// user add, list, remove and rotate. Without --stored, they edit a users file and contact no node.
+// The commands on users. Without --stored, they edit a users file and contact no node.
 #include <fcntl.h>
 #include <sys/file.h>
 #include <termios.h>
@@ -101,7 +101,9 @@ Status edit_user(Invocation& call, bool is_new,
   };
   if (all.empty()) call.streams.err << "This is the first user in " << path.string() << ".\n";
   const bool is_root = changed && std::ranges::count(changed->roles, "root") != 0;
-  if (!is_root && (all.empty() || !changed) && std::ranges::none_of(all, is_other_root)) {
+  const bool was_root = !is_new && std::ranges::count(old->roles, "root") != 0;
+  if (!is_root && (all.empty() || !changed || was_root) &&
+      std::ranges::none_of(all, is_other_root)) {
     call.streams.err << "Warning: no user in this file has the role root.\n";
   }
   if (!call.has("file")) {
@@ -119,26 +121,44 @@ void report_change(Invocation& call, const std::string& token) {
                    << ". Copy it to every node, and send each node SIGHUP.\n";
 }
 
-}  // namespace
-
-Status run_user_add(Invocation& call) {
+// The name and the roles that `user add` or `user update` was given.
+Result<User> described_user(Invocation& call) {
   User user{call.arguments[0], call.list_option("role")};
   if (!call.has("stored") && (has_grant_options(call) || call.has("space"))) {
     return call.usage("only a user with --stored can have grants and rights of its own");
   }
   if (user.roles.empty() && !has_grant_options(call)) {
-    return call.usage(call.has("stored") ? "user add needs --role, --read, --write or --right"
-                                         : "user add needs --role ROLE");
+    return call.usage(call.command + (call.has("stored")
+                                          ? " needs --role, --read, --write or --right"
+                                          : " needs --role ROLE"));
   }
   Status valid = users::check_name(user.name).with_context("NAME");
   for (const std::string& role : user.roles) {
     if (valid.is_ok()) valid = users::check_name(role).with_context("--role");
   }
   if (!valid.is_ok()) return call.usage(valid.message());
+  return user;
+}
+
+}  // namespace
+
+Status run_user_add(Invocation& call) {
+  KVHOST_TRY_ASSIGN(User user, described_user(call));
   KVHOST_TRY_ASSIGN(const std::string token, set_credential(call, user));
   if (call.has("stored")) return change_stored_user(call, "add-user", user, token);
   KVHOST_TRY(edit_user(call, true, [&](const User& /*none*/) { return std::optional(user); }));
   report_change(call, token);
+  return {};
+}
+
+Status run_user_update(Invocation& call) {
+  KVHOST_TRY_ASSIGN(const User given, described_user(call));
+  if (call.has("stored")) return change_stored_user(call, "update-user", given, {});
+  KVHOST_TRY(edit_user(call, false, [&](User old) {
+    old.roles = given.roles;
+    return std::optional(std::move(old));
+  }));
+  report_change(call, "");
   return {};
 }
 

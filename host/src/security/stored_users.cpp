@@ -98,20 +98,26 @@ json::object stored_users_json(const StoredUsers& all, bool with_hashes) {
   return {{"revision", all.revision}, {"users", std::move(users)}, {"roles", std::move(roles)}};
 }
 
+Status check_roles_exist(const StoredUsers& all, const StoredUser& user, const LocalNames& local) {
+  for (const std::string& role : user.login.roles) {
+    if (role == kRootRole || all.roles.contains(role) || local.roles.contains(role)) continue;
+    return invalid_user("there is no role " + in_quotes(role) +
+                        "; create it with `kvctl role add`");
+  }
+  return {};
+}
+
 Status add_stored_user(StoredUsers& all, StoredUser user, const LocalNames& local) {
   const std::string name = user.login.name;
   if (all.users.contains(name) || local.users.contains(name)) {
     return {StatusCode::CONFLICT,
             all.users.contains(name)
                 ? "the user " + in_quotes(name) +
-                      " exists; `kvctl user rotate --stored` replaces a token or password"
+                      " exists; `kvctl user update --stored` replaces its grants, and `kvctl user "
+                      "rotate --stored` its token or password"
                 : "this node's users file has a user " + in_quotes(name) + "; choose another name"};
   }
-  for (const std::string& role : user.login.roles) {
-    if (role == kRootRole || all.roles.contains(role) || local.roles.contains(role)) continue;
-    return invalid_user("there is no role " + in_quotes(role) +
-                        "; create it with `kvctl role add`");
-  }
+  KVHOST_TRY(check_roles_exist(all, user, local));
   all.users.emplace(name, std::move(user));
   return {};
 }
@@ -128,6 +134,10 @@ Status change_stored_user(StoredUsers& all, const std::string& action, StoredUse
   users::User& login = old->second.login;
   if (action == "remove-user") {
     all.users.erase(old);
+  } else if (action == "update-user") {
+    KVHOST_TRY(check_roles_exist(all, given, local));
+    login.roles = std::move(given.login.roles);
+    old->second.own = std::move(given.own);
   } else if (!given.login.token_sha256.empty() && login.token_sha256.empty()) {
     return invalid_user("the user " + in_quotes(name) +
                         " has no token. To set a password, pass --password. To give the user a "
@@ -158,7 +168,7 @@ Status change_stored_role(StoredUsers& all, const std::string& action, const Rol
   for (const auto& [user_name, user] : all.users) {
     if (std::ranges::count(user.login.roles, role.name) == 0) continue;
     return {StatusCode::CONFLICT, "the user " + in_quotes(user_name) + " has the role " + name +
-                                      "; remove the user first"};
+                                      "; first take it away with `kvctl user update --stored`"};
   }
   all.roles.erase(role.name);
   return {};
@@ -227,7 +237,8 @@ Result<UsersEdit> edit_stored_users(std::string_view record, std::string_view ar
     return UsersEdit{std::nullopt, json::serialize(stored_users_json(all, /*with_hashes=*/false))};
   }
   KVHOST_TRY_ASSIGN(StoredUser subject, read_stored_user(given));
-  if (action == "add-user" || action == "rotate-user" || action == "remove-user") {
+  if (action == "add-user" || action == "update-user" || action == "rotate-user" ||
+      action == "remove-user") {
     KVHOST_TRY(change_stored_user(all, action, std::move(subject), local));
   } else if (action == "add-role" || action == "update-role" || action == "remove-role") {
     KVHOST_TRY(change_stored_role(all, action, subject.own, local));

@@ -53,6 +53,27 @@ class Standalone(StoredFieldTest):
         self.audit(node, event="admin", action="users", user="root")
         self.assertNotRegex(node.audit_file.read_text() + node.log(), "argon2id\\$|[0-9a-f]{64}")
 
+    def test_an_update_keeps_the_token_and_applies_to_open_connections(self):
+        node = self.secure_node(STORED)
+        self.root(node, "role", "add", "team", "--write", "team/")
+        shop = self.add(node, "shop", "--write", "old/", "--role", "team", "--right", "admin")
+        client = self.keep(Redis(node.host, shop))
+        self.assertIn("kvctl user update", self.root(node, "role", "remove", "team",
+                                                     check=False).stderr)
+        update = ("user", "update", "shop", "--stored", "--write", "new/", "--role", "orders")
+        self.assertIn("kvctl: forbidden:", self.run_as(shop, node, *update, check=False).stderr)
+        self.assertEqual(self.root(node, *update, "--right", "admin").stdout, "OK\n")
+        self.assertEqual([client("SET", f"{key}/1", "v") == "OK"
+                          for key in ("old", "team", "new", "orders")], [False, False, True, True])
+        self.root(node, *update)
+        self.assertIn("kvctl: forbidden:", self.run_as(shop, node, "status", check=False).stderr)
+        self.root(node, "role", "remove", "team")
+
+        kvctl("user", "update", "alice", "--file", node.users_file, "--role", "watcher")
+        self.assertTrue(self.reload(node))
+        self.run_as(token("alice"), node, "status")
+        self.assertEqual(self.status_for(token("alice"), node, "orders/1"), 403)
+
     def test_only_root_changes_users_and_no_client_reads_hashes(self):
         node = self.secure_node(STORED)
         admin = self.add(node, "admin2", "--right", "admin")

@@ -59,6 +59,8 @@ TEST_CASE("stored users: a change cannot take a name twice or leave a user witho
         R"({"action":"add-role","name":"a","rights":["all"]})",
         R"({"action":"add-role","name":"a","grants":[{"access":"read"}]})",
         R"({"action":"add-role","name":"a","grants":[{"prefix":"","access":"read","space":16}]})",
+        R"({"action":"update-user","name":"root"})",
+        R"({"action":"update-user","name":"shop","roles":["none"]})",
         R"({"action":"update-role","name":"a"})", R"({"action":"remove-user","name":"root"})"}) {
     INFO(invalid);
     CHECK(outcome_of_edit(invalid) == StatusCode::INVALID_ARGUMENT);
