@@ -49,8 +49,8 @@ class ExpiryKeeper {
  private:
   struct Work {
     std::vector<engine::WriteBatch> batches;
-    std::size_t closes = 0;  // the first batches close leases
-    bool is_idle = true;     // nothing will become due without a write
+    std::size_t closes = 0;                   // the first batches close leases
+    bool is_idle = true;                      // nothing will become due without a write
     uint64_t oldest_renewal_ms = UINT64_MAX;  // both of the open leases
     uint64_t shortest_ttl_ms = UINT64_MAX;
   };
