@@ -1,4 +1,4 @@
-// Parses a moment as people write it: a version, or an RFC 3339 time with a zone.
+// Parses a moment as people write it: a version, or an RFC 3339 or ISO 8601 time with a zone.
 //
 // Threads:   any.
 // Errors:    INVALID_ARGUMENT, with the cause and the accepted forms.
@@ -38,14 +38,33 @@ inline int small_number(std::string_view digits) {
   return number;
 }
 
+// Other names than UTC and GMT are ambiguous, so they count only after an offset, as Go prints
+// them.
 inline std::optional<std::chrono::minutes> zone_offset(std::string_view zone) {
-  if (zone == "Z" || zone == "z") return std::chrono::minutes(0);
-  if (zone.size() != 6 || !(starts_with_shape(zone, "+00:00") || starts_with_shape(zone, "-00:00")))
-    return std::nullopt;
+  if (zone.starts_with(' ')) zone.remove_prefix(1);
+  if (zone == "Z" || zone == "z" || zone == "UTC" || zone == "utc" || zone == "GMT") {
+    return std::chrono::minutes(0);
+  }
+  if (!zone.starts_with('+') && !zone.starts_with('-')) return std::nullopt;
+  const std::size_t name = zone.find_last_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+  if (zone[name] == ' ' && name + 3 < zone.size()) zone = zone.substr(0, name);
+  const auto has_shape = [digits = zone.substr(1)](std::string_view shape) {
+    return digits.size() == shape.size() && starts_with_shape(digits, shape);
+  };
+  if (!has_shape("00") && !has_shape("0000") && !has_shape("00:00")) return std::nullopt;
   const int hours = small_number(zone.substr(1, 2));
-  const int minutes = small_number(zone.substr(4, 2));
+  const int minutes = has_shape("00") ? 0 : small_number(zone.substr(zone.size() - 2));
   if (hours > 23 || minutes > 59) return std::nullopt;
   return std::chrono::minutes((hours * 60 + minutes) * (zone[0] == '-' ? -1 : 1));
+}
+
+// Converts ISO 8601's basic format, in which backups are named. Any other text stays as it is.
+inline std::string with_time_separators(std::string_view text) {
+  std::string time(text);
+  if (starts_with_shape(text, "00000000T000000")) {
+    time.insert(13, 1, ':').insert(11, 1, ':').insert(6, 1, '-').insert(4, 1, '-');
+  }
+  return time;
 }
 
 // Returns Unix milliseconds. An error's message continues a sentence that quotes the text.
@@ -63,7 +82,7 @@ inline Result<uint64_t> parse_rfc3339(std::string_view text) {
   }
   std::string_view zone = text.substr(19);
   std::string fraction;
-  if (starts_with_shape(zone, ".0")) {
+  if (starts_with_shape(zone, ".0") || starts_with_shape(zone, ",0")) {
     fraction = zone.substr(1, zone.find_first_not_of("0123456789", 1) - 1);
     zone.remove_prefix(1 + fraction.size());
   }
@@ -87,7 +106,7 @@ inline Result<Moment> parse_moment(std::string_view text, std::string_view forms
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), version);
   const bool is_number = !text.empty() && end == text.data() + text.size();
   if (is_number && error == std::errc()) return Moment::of_version(version);
-  const auto time_ms = detail::parse_rfc3339(text);
+  const auto time_ms = detail::parse_rfc3339(detail::with_time_separators(text));
   if (time_ms) return Moment::of_time(*time_ms);
   const std::string cause = is_number ? "is too large for a version" : time_ms.error().message();
   return Status(StatusCode::INVALID_ARGUMENT, "\"" + std::string(text.substr(0, 64)) + "\" " +
