@@ -244,7 +244,7 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
     if (is_secure)
       text += "\nFirst copy the roles that you have defined into the new node.toml files.\n";
     text += "\nThen add the shard, and give it slots:\n  kvctl shard add " +
-            nodes[0].address(Port::kTcp) + "\n  kvctl shard rebalance";
+            shell_word(nodes[0].address(Port::kTcp)) + "\n  kvctl shard rebalance";
     return call.print(text, {{"nodes", std::move(list)}});
   }
   text += "\nConnect:\n  export KVCTL_ENDPOINT=" + shell_word(endpoints) + "\n";
@@ -260,9 +260,9 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
   if (is_secure) {
     text +=
         std::string(layout.is_sharded() ? "\n  curl --location-trusted" : "\n  curl") +
-        " --cacert \"$KVCTL_CACERT\" -H \"Authorization: Bearer $KVCTL_TOKEN\" https://" +
-        nodes[0].address(Port::kHttp) +
-        "/greeting\n  REDISCLI_AUTH=$KVCTL_TOKEN redis-cli --tls --cacert \"$KVCTL_CACERT\" -h " +
+        " --cacert \"$KVCTL_CACERT\" -H \"Authorization: Bearer $KVCTL_TOKEN\" " +
+        shell_word("https://" + nodes[0].address(Port::kHttp) + "/greeting") +
+        "\n  REDISCLI_AUTH=$KVCTL_TOKEN redis-cli --tls --cacert \"$KVCTL_CACERT\" -h " +
         nodes[0].host + " -p " + std::to_string(nodes[0].ports[static_cast<int>(Port::kResp)]) +
         (layout.is_sharded() ? " -c" : "") +
         " get greeting\n\nKeep root.token and the .key files beside it secret. The nodes do not "

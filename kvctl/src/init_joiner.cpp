@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <sstream>
 
+#include "kvhost/shell_text.hpp"
+
 namespace kvhost::kvctl {
 namespace {
 
@@ -93,7 +95,7 @@ std::vector<std::string> unadapted_listeners(const std::string& text, const NewN
 }
 
 std::string joining_steps(const NewNode& joiner) {
-  const std::string address = " --address " + joiner.address(Port::kPeer);
+  const std::string address = " --address " + shell_word(joiner.address(Port::kPeer));
   const bool is_sharded = !joiner.shard.empty();
   return "\nThen either replace a dead member with it, or add it:\n  kvctl cluster replace NODE "
          "--with " +

@@ -26,7 +26,7 @@ bool is_host_name(const std::string& host) {
   const auto is_allowed = [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_' || c == ':';
   };
-  return !host.empty() && std::ranges::all_of(host, is_allowed) &&
+  return !host.empty() && !host.starts_with('-') && std::ranges::all_of(host, is_allowed) &&
          std::ranges::count(host, ':') != 1 && host != "0.0.0.0" && host != "::";
 }
 

@@ -5,6 +5,7 @@
 #include "command_table.hpp"
 #include "json_path.hpp"
 #include "kvhost/host/plugin_list.hpp"
+#include "kvhost/shell_text.hpp"
 #include "plugin_template.hpp"
 #include "text.hpp"
 
@@ -111,7 +112,7 @@ Status run_plugin_new(Invocation& call) {
   }
   std::string text = "created " + folder.string() + ":";
   for (const auto& file : *project) text += "\n  " + file.path;
-  const std::string name = folder.string();
+  const std::string name = shell_path(folder);
   text += "\nbuild it: cmake -S " + name + " -B " + name + "/build && cmake --build " + name +
           "/build && ctest --test-dir " + name +
           "/build\nif CMake does not find kvhost, add -DCMAKE_PREFIX_PATH=<installation prefix>";

@@ -3,6 +3,7 @@
 
 #include "command_table.hpp"
 #include "data_owner.hpp"
+#include "kvhost/shell_text.hpp"
 #include "offline_node.hpp"
 #include "text.hpp"
 
@@ -33,7 +34,7 @@ Status run_cluster_recover(Invocation& call) {
     return {done.code(),
             "the node's data is corrupt; to start a new cluster from what is left, run `kvctl "
             "repair --in-place " +
-                data_dir + "`: " + done.message()};
+                shell_path(data_dir) + "`: " + done.message()};
   }
   KVHOST_TRY(done);
   call.print(
@@ -55,7 +56,7 @@ Status run_clock_rewind(Invocation& call) {
             data_dir +
                 " belongs to a cluster, and one member's clock cannot be rewound. Stop all members "
                 "and run `kvctl cluster recover " +
-                data_dir + "` first"};
+                shell_path(data_dir) + "` first"};
   }
   KVHOST_TRY_ASSIGN(const auto report, host::rewind_store_time(node.database));
   KVHOST_TRY(give_to_owner_of(data_dir, data_dir));

@@ -17,6 +17,7 @@
 #include "data_owner.hpp"
 #include "kvhost/engine/repair.hpp"
 #include "kvhost/engine/state_directory.hpp"
+#include "kvhost/shell_text.hpp"
 #include "offline_node.hpp"
 #include "real_path.hpp"
 #include "text.hpp"
@@ -47,7 +48,7 @@ Status check_is_no_mount_point(const std::string& data_dir) {
           data_dir +
               " is a mount point, so the repaired copy cannot be created next to it. Run `kvctl "
               "repair " +
-              data_dir + " --to " + data_dir +
+              shell_path(data_dir) + " --to " + shell_path(data_dir) +
               "/repaired`, then set [node] data_dir to that directory"};
 }
 

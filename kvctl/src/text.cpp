@@ -65,21 +65,6 @@ std::string printable(std::string_view bytes) { return escaped(bytes, true); }
 
 std::string one_line(std::string_view words) { return escaped(words, false); }
 
-std::string shell_word(const std::string& bytes) {
-  const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 ||
-           std::string_view("/._-+:,").find(static_cast<char>(c)) != std::string_view::npos;
-  };
-  if (!bytes.empty() && std::ranges::all_of(bytes, is_plain)) return bytes;
-  const bool needs_escapes = one_line(bytes) != bytes;
-  const char* const quote = needs_escapes ? "\\'" : "'\\''";
-  std::string quoted = needs_escapes ? "$'" : "'";
-  for (const char c : needs_escapes ? printable(bytes) : bytes) {
-    quoted += c == '\'' ? quote : std::string(1, c);
-  }
-  return quoted + "'";
-}
-
 std::size_t display_width(std::string_view text) {
   return static_cast<std::size_t>(std::count_if(text.begin(), text.end(), [](char c) {
     return (static_cast<unsigned char>(c) & 0xc0) != 0x80;

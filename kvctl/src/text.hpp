@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kvhost/client/types.hpp"
+#include "kvhost/shell_text.hpp"
 
 namespace kvhost::kvctl {
 
@@ -17,8 +18,6 @@ namespace kvhost::kvctl {
 std::string printable(std::string_view bytes);
 // The same for the engine's words, whose keys are printable already: backslashes stay.
 std::string one_line(std::string_view words);
-// Quotes the bytes for a shell, unless that is not needed.
-std::string shell_word(const std::string& bytes);
 // Characters of UTF-8 text; each is taken to be one column wide.
 std::size_t display_width(std::string_view text);
 std::string human_duration(uint64_t ms);

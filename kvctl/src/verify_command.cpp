@@ -1,6 +1,7 @@
 // verify: a stopped node's database, checked in full.
 #include "command_table.hpp"
 #include "kvhost/engine/verify.hpp"
+#include "kvhost/shell_text.hpp"
 #include "kvhost/size_text.hpp"
 #include "offline_node.hpp"
 #include "text.hpp"
@@ -46,7 +47,7 @@ Status run_verify(Invocation& call) {
   if (shown.code() != StatusCode::CORRUPTION) return shown;
   return shown.with_message(shown.message() +
                             "; restore from a backup or another node, or run `kvctl repair " +
-                            call.arguments[0] + "`");
+                            shell_path(call.arguments[0]) + "`");
 }
 
 }  // namespace kvhost::kvctl

@@ -6,6 +6,7 @@
 #include "file/passing_error.hpp"
 #include "format/log_batch.hpp"
 #include "history/disk_history.hpp"
+#include "kvhost/shell_text.hpp"
 #include "version/file_names.hpp"
 
 namespace kvhost::engine {
@@ -46,7 +47,8 @@ Result<ReplayedLog> replay_log(FileSystem& files, const std::string& directory,
   if (!end) {
     const Status& failure = end.error();
     if (failure.code() != StatusCode::CORRUPTION) return failure;
-    return failure.with_message(failure.message() + "; run `kvctl repair " + directory + "`");
+    return failure.with_message(failure.message() + "; run `kvctl repair " + shell_path(directory) +
+                                "`");
   }
   replayed.end = std::move(*end);
   return replayed;

@@ -6,6 +6,7 @@
 
 #include "file/file_tree.hpp"
 #include "file/whole_file.hpp"
+#include "kvhost/shell_text.hpp"
 #include "version/file_names.hpp"
 
 namespace kvhost::engine {
@@ -64,7 +65,7 @@ Status check_fit_for_creation(FileSystem& files, const std::string& directory) {
                                         name +
                                         "\" but no CURRENT file. Choose an empty directory for a "
                                         "new database, or run `kvctl repair " +
-                                        directory + "` if the file CURRENT was lost"};
+                                        shell_path(directory) + "` if the file CURRENT was lost"};
     }
   }
   return {};
@@ -95,7 +96,7 @@ Result<uint64_t> read_current(FileSystem& files, const std::string& directory) {
   }
   return Status(StatusCode::CORRUPTION,
                 path + " at offset 0: expected the name of a MANIFEST and a newline, found " +
-                    found + "; run `kvctl repair " + directory + "`");
+                    found + "; run `kvctl repair " + shell_path(directory) + "`");
 }
 
 Status switch_current(FileSystem& files, const std::string& directory, uint64_t number) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "file/passing_error.hpp"
+#include "kvhost/shell_text.hpp"
 #include "version/database_directory.hpp"
 #include "version/file_names.hpp"
 #include "version/identity_rules.hpp"
@@ -17,7 +18,8 @@ namespace {
 
 Status with_remedy(const Status& failure, const std::string& directory) {
   if (failure.code() != StatusCode::CORRUPTION) return failure;
-  return failure.with_message(failure.message() + "; run `kvctl repair " + directory + "`");
+  return failure.with_message(failure.message() + "; run `kvctl repair " + shell_path(directory) +
+                              "`");
 }
 
 }  // namespace
@@ -60,7 +62,7 @@ Status VersionSet::recover() {
   if (!there) {
     return {StatusCode::CORRUPTION, current_path(directory_) + " names " + manifest_name(number) +
                                         ", but that file is missing; run `kvctl repair " +
-                                        directory_ + "`"};
+                                        shell_path(directory_) + "`"};
   }
   {
     const MutexLock lock(edit_mutex_);

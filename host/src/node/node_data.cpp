@@ -7,6 +7,7 @@
 
 #include "config/embedded_texts.hpp"
 #include "kvhost/engine/state_directory.hpp"
+#include "kvhost/shell_text.hpp"
 #include "node/node.hpp"
 #include "node/strategy_record.hpp"
 
@@ -49,7 +50,7 @@ Status check_replica_files(const std::string& data_dir, const std::optional<Stra
     return Status(StatusCode::CORRUPTION, what +
                                               " is missing. If the cluster still works, replace "
                                               "this node; otherwise run `kvctl repair " +
-                                              data_dir + "`");
+                                              shell_path(data_dir) + "`");
   };
   KVHOST_TRY_ASSIGN(const std::string active, engine::active_state_directory(files, data_dir));
   KVHOST_TRY_ASSIGN(const bool has_current, files.exists(active + "/CURRENT"));

@@ -15,6 +15,7 @@
 #include "idempotency/request_record.hpp"
 #include "kvhost/host/plugin_file.hpp"
 #include "kvhost/read_file.hpp"
+#include "kvhost/shell_text.hpp"
 #include "plugin/load_error.hpp"
 #include "plugin/private_library.hpp"
 
@@ -100,19 +101,21 @@ Status check_plugin_file(const std::string& path) {
   if (!S_ISREG(file.st_mode)) return refused("is not a regular file");
   if ((file.st_mode & S_IWOTH) != 0) {
     return refused("is world-writable, and a plugin runs with the full privileges of this process",
-                   "Run: chmod o-w " + path);
+                   "Run: chmod o-w " + shell_path(path));
   }
-  if (!is_trusted_owner(file)) return refused(owner_text(file), "Run: chown root " + path);
+  if (!is_trusted_owner(file))
+    return refused(owner_text(file), "Run: chown root " + shell_path(path));
   const std::string directory = std::filesystem::absolute(path).parent_path().string();
   struct stat above {};
   if (stat(directory.c_str(), &above) != 0) {
     return refused("its directory cannot be accessed: " + std::string(std::strerror(errno)));
   }
   if ((above.st_mode & S_IWOTH) != 0) {
-    return refused("is in a world-writable directory", "Run: chmod o-w " + directory);
+    return refused("is in a world-writable directory", "Run: chmod o-w " + shell_path(directory));
   }
   if (!is_trusted_owner(above)) {
-    return refused("is in a directory that " + owner_text(above), "Run: chown root " + directory);
+    return refused("is in a directory that " + owner_text(above),
+                   "Run: chown root " + shell_path(directory));
   }
   return {};
 }
@@ -123,7 +126,8 @@ std::string plugin_file_doubt(const std::string& path) {
     struct stat facts {};
     if (stat(place.c_str(), &facts) != 0 || (facts.st_mode & S_IWGRP) == 0) continue;
     return place + " is writable by group " + std::to_string(facts.st_gid) +
-           ", and a plugin runs with the full privileges of this process. Run: chmod g-w " + place;
+           ", and a plugin runs with the full privileges of this process. Run: chmod g-w " +
+           shell_path(place);
   }
   return {};
 }

@@ -1,6 +1,7 @@
 // Backs up all shards of a cluster as one set. The backups match if no slot has moved between the
 // first and the last, and the set's record, which is written last, states that.
 #include "backup/place.hpp"
+#include "kvhost/shell_text.hpp"
 #include "shard_access.hpp"
 
 namespace kvhost::kvctl {
@@ -44,7 +45,7 @@ void withdraw_members(Invocation& call, BackupPlace& place, const backup::Listin
     const std::string name = backup::member_name(set.name, member.first);
     if (place.withdraw(name)) continue;
     call.streams.err << "kvctl: a part of the set is left; run `kvctl backup remove "
-                     << place.path_of(name) << "`\n";
+                     << shell_path(place.path_of(name)) << "`\n";
   }
 }
 

@@ -15,6 +15,7 @@
 
 #include "kvhost/private_copy.hpp"
 #include "kvhost/read_file.hpp"
+#include "kvhost/shell_text.hpp"
 
 namespace kvhost::raft {
 namespace {
@@ -33,7 +34,7 @@ Status check_entry(const std::string& path) {
                              ". It must be in the same directory as the raft plugin");
   }
   if ((facts.st_mode & S_IWOTH) != 0) {
-    return refused(path, "is world-writable. Run: chmod o-w " + path);
+    return refused(path, "is world-writable. Run: chmod o-w " + shell_path(path));
   }
   if (facts.st_uid != 0 && facts.st_uid != geteuid()) {
     return refused(path, "is owned by neither root nor the user running this process");
