@@ -25,6 +25,7 @@ po::options_description main_options() {
       ("config", po::value<std::string>()->value_name("FILE"), "the configuration file (default: the built-in configuration)")
       ("set", po::value<std::vector<std::string>>()->value_name("SECTION.KEY=VALUE")->composing(), "set one option, overriding the file; can be repeated")
       ("check-config", "check the configuration, report every error, and exit")
+      ("reload", po::value<int>()->value_name("PID"), "make a running node reload its configuration, and fail if the node rejects it")
       ("print-config", "print the effective configuration without its secrets, and exit")
       ("print-default-config", "print a configuration file with every option, and exit")
       ("print-config-reference", "print the configuration reference as Markdown, and exit")
@@ -98,6 +99,7 @@ Result<CommandMode> mode_of(const po::variables_map& given) {
       {"help", CommandMode::kHelp},
       {"version", CommandMode::kVersion},
       {"check-config", CommandMode::kCheckConfig},
+      {"reload", CommandMode::kReload},
       {"print-config", CommandMode::kPrintConfig},
       {"print-default-config", CommandMode::kPrintDefaultConfig},
       {"print-config-reference", CommandMode::kPrintConfigReference},
@@ -154,6 +156,12 @@ Result<CommandLine> parse_command_line(const std::vector<std::string>& arguments
     command.json = given.count("json") != 0;
     if (command.json && command.mode != CommandMode::kListPlugins) {
       return usage("--json requires --list-plugins");
+    }
+    if (command.mode == CommandMode::kReload) {
+      command.node_process = given["reload"].as<int>();
+      if (command.node_process <= 0 || given.size() != 1) {
+        return usage("--reload takes the process id of a node, and no other option");
+      }
     }
     if (given.count("config") != 0) {
       KVHOST_TRY_ASSIGN(const auto file, support::expand_path(given["config"].as<std::string>()));

@@ -20,6 +20,7 @@ enum class CommandMode : uint8_t {
   kPrintDefaultConfig,
   kPrintConfigReference,
   kListPlugins,
+  kReload,
   kVersion,
   kHelp,
 };
@@ -27,6 +28,7 @@ enum class CommandMode : uint8_t {
 struct CommandLine {
   CommandMode mode = CommandMode::kRun;
   bool json = false;
+  int node_process = 0;  // for kReload
   ConfigRequest request;
 };
 

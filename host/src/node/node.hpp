@@ -57,8 +57,8 @@ class Node final : public NodeView {
   std::chrono::nanoseconds drain_timeout() const { return settings_.drain_timeout; }
 
   // Reads the configuration and the plugin files again, and applies all changes or none. The log
-  // names the changes that need a restart.
-  void reload();
+  // and the result name the changes that need a restart.
+  Result<std::string> reload();
   // Drains at most until `deadline`, then stops and closes everything. Safe to repeat.
   Status shut_down(TimePoint deadline);
 

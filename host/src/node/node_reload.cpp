@@ -179,7 +179,7 @@ void Node::commit(PartChanges& changes) {
   publish_pages();
 }
 
-void Node::reload() {
+Result<std::string> Node::reload() {
   Diagnostics diagnostics;
   PartChanges changes(running_, factory_, node_log_);
   rescan_plugins();
@@ -196,8 +196,9 @@ void Node::reload() {
     for (const auto& item : diagnostics.items()) {
       node_log_.error(item.place.source ? item.to_string() : item.text);
     }
-    node_log_.error("reloading the configuration failed; nothing was changed");
-    return;
+    const std::string failure = "reloading the configuration failed; nothing was changed";
+    node_log_.error(failure);
+    return diagnostics.to_status().with_context(failure);
   }
   security_.apply(std::move(security), facade_);
   security_.audit({.event = "reload", .detail = joined(changes.applied)});
@@ -205,12 +206,14 @@ void Node::reload() {
   log_.set_level(settings_.log_level);
   commit(changes);
   for (const Diagnostic& warning : diagnostics.warnings()) node_log_.warning(warning.to_string());
-  node_log_.info(changes.applied.empty() ? "reloaded: no reloadable option has changed"
-                                         : "reloaded: " + joined(changes.applied));
-  if (!changes.needs_restart.empty()) {
-    node_log_.warning("these changes take effect only after a restart: " +
-                      joined(changes.needs_restart));
-  }
+  std::string report = changes.applied.empty() ? "reloaded: no reloadable option has changed"
+                                               : "reloaded: " + joined(changes.applied);
+  node_log_.info(report);
+  if (changes.needs_restart.empty()) return report;
+  const std::string pending =
+      "these changes take effect only after a restart: " + joined(changes.needs_restart);
+  node_log_.warning(pending);
+  return report + "\n" + pending;
 }
 
 Result<std::string> Node::reload_plugins(std::string_view name) {

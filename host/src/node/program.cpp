@@ -9,6 +9,7 @@
 #include "node/command_line.hpp"
 #include "node/node.hpp"
 #include "node/offline.hpp"
+#include "node/reload_request.hpp"
 #include "node/service_manager.hpp"
 #include "node/signals.hpp"
 #include "node/start_extension.hpp"
@@ -90,6 +91,13 @@ int list_plugins(const Console& console, const CommandLine& command) {
   return 0;
 }
 
+int reload_node(const Console& console, const CommandLine& command) {
+  const auto answer = request_reload(command.node_process);
+  if (!answer) return report(console, answer.error());
+  console.out << *answer << "\n";
+  return 0;
+}
+
 void announce(const Console& console, const Node& node, ComponentLog& log) {
   std::string all;
   for (const auto& listening : node.addresses()) {
@@ -130,10 +138,10 @@ int serve(const Console& console, const CommandLine& command) {
   Signals signals({
       .terminate = [&] { control.request_stop(); },
       .reload =
-          [&] {
-            control.post([&] {
+          [&](ReloadRequester requester) {
+            control.post([&, requester] {
               if (node == nullptr) return;
-              node->reload();
+              answer_reload(requester, node->reload());
               signals.set_stop_limit(node->drain_timeout() + kStopGrace);
             });
           },
@@ -189,6 +197,8 @@ int run_program(const std::vector<std::string>& arguments, std::ostream& out, st
       return print_page(console, *command);
     case CommandMode::kListPlugins:
       return list_plugins(console, *command);
+    case CommandMode::kReload:
+      return reload_node(console, *command);
     case CommandMode::kRun:
       return serve(console, *command);
   }

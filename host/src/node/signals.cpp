@@ -23,10 +23,10 @@ timespec to_timespec(std::chrono::nanoseconds time) {
 }
 
 // The next signal, or 0 when none came in time.
-int next_signal(std::chrono::nanoseconds patience) {
+int next_signal(std::chrono::nanoseconds patience, siginfo_t& info) {
   const sigset_t set = waited_signals();
   const timespec limit = to_timespec(patience);
-  const int number = sigtimedwait(&set, nullptr, &limit);
+  const int number = sigtimedwait(&set, &info, &limit);
   return number > 0 ? number : 0;
 }
 
@@ -58,11 +58,13 @@ void Signals::run() {
   Clock::time_point limit;
   while (!finished_) {
     const auto patience = stopping ? limit - Clock::now() : Clock::duration(kLong);
+    siginfo_t info{};
     const int number =
-        next_signal(patience > Clock::duration::zero() ? patience : Clock::duration::zero());
+        next_signal(patience > Clock::duration::zero() ? patience : Clock::duration::zero(), info);
     if (finished_) return;
     if (number == SIGHUP) {
-      callbacks_.reload();
+      callbacks_.reload(info.si_code == SI_QUEUE ? ReloadRequester{info.si_pid, info.si_int}
+                                                 : ReloadRequester());
     } else if (number == 0) {
       if (!stopping || Clock::now() < limit) continue;
       callbacks_.last_words(70,

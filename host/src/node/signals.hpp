@@ -14,13 +14,15 @@
 #include <functional>
 #include <thread>
 
+#include "node/reload_request.hpp"
+
 namespace kvhost::host {
 
 class Signals {
  public:
   struct Callbacks {
     std::function<void()> terminate;
-    std::function<void()> reload;
+    std::function<void(ReloadRequester)> reload;
     // The process is about to end by force, with this exit code; says why in the log.
     std::function<void(int exit_code, const char* why)> last_words;
   };
