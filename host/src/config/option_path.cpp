@@ -1,8 +1,8 @@
 #include "config/option_path.hpp"
 
-#include <cctype>
 #include <filesystem>
 
+#include "kvhost/detail/path_checks.hpp"
 #include "support/user_path.hpp"
 
 namespace kvhost::host {
@@ -20,12 +20,8 @@ Result<std::string> resolve_path(const std::string& written, const std::string& 
 Status check_is_not_remote(const std::string& written, const std::string& resolved,
                            const SourcePlace& place, Diagnostics& diagnostics) {
   const std::size_t colon = written.find(':');
-  if (colon >= written.find('/') || written.starts_with('.')) return {};
-  const auto is_digit = [&](std::size_t at) {
-    return at < written.size() && std::isdigit(static_cast<unsigned char>(written[at])) != 0;
-  };
-  const bool is_time_of_day = is_digit(colon - 2) && is_digit(colon - 1) && is_digit(colon + 1);
-  if (is_time_of_day || written.compare(colon, 3, "://") == 0) return {};
+  if (colon >= written.find('/')) return {};
+  if (detail::is_colon_of_time(written, colon) || written.compare(colon, 3, "://") == 0) return {};
   const std::string advice =
       "begin a local path with ./, and give a remote to the option remote of the service backup";
   if (std::error_code ignored; !std::filesystem::exists(resolved, ignored)) {

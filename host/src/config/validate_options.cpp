@@ -8,6 +8,7 @@
 #include "config/option_path.hpp"
 #include "config/option_text.hpp"
 #include "config/option_values.hpp"
+#include "kvhost/detail/path_checks.hpp"
 #include "kvhost/read_file.hpp"
 #include "support/units.hpp"
 
@@ -231,7 +232,8 @@ class Validator {
     if (option.type == OptionType::kPath) {
       const std::string written = value.string;
       KVHOST_TRY_ASSIGN(value.string, path_of(written, found.place));
-      if (option.path == "directory") {
+      KVHOST_TRY(detail::check_outlives_service(value.string));
+      if (option.path == "directory" || option.path == "backup_dir") {
         KVHOST_TRY(check_is_not_remote(written, value.string, found.place, diagnostics_));
       }
     }

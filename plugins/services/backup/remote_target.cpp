@@ -1,4 +1,5 @@
 // A remote as a target. The node opens a checkpoint, and rclone uploads from it.
+#include "kvhost/detail/path_checks.hpp"
 #include "remote/remote.hpp"
 #include "target.hpp"
 
@@ -35,6 +36,8 @@ class RemoteTarget final : public Target {
   }
 
   Status write_marker() override {
+    KVHOST_TRY_ASSIGN(const Storage storage, remote_.rclone().storage());
+    if (storage.type == "local") KVHOST_TRY(detail::check_outlives_service(storage.path));
     KVHOST_TRY_ASSIGN(const RemoteContents found, remote_.read());
     KVHOST_TRY(remote_.check_is_writable(found));
     return remote_.put(marker(), "kvhost backups\n");

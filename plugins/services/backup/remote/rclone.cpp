@@ -59,6 +59,7 @@ Result<Rclone> Rclone::find(const RemotePath& remote, RcloneSettings settings) {
 }
 
 Result<boost::json::value> Rclone::configuration() const {
+  if (remote_.for_rclone().starts_with(':')) return boost::json::value();
   KVHOST_TRY_ASSIGN(const std::string text,
                     run_with(variables_, "read rclone's configuration", {"config", "dump"}));
   boost::system::error_code failure;
@@ -72,16 +73,29 @@ Result<bool> Rclone::has_remote(const std::string& name) const {
   return !remote_setting(variables_, remotes, name, "type").empty();
 }
 
+Result<Storage> Rclone::storage() const {
+  KVHOST_TRY_ASSIGN(const boost::json::value remotes, configuration());
+  return storage_of(variables_, remote_, remotes);
+}
+
 Result<std::string> Rclone::run(const std::string& action,
                                 std::vector<std::string> arguments) const {
   // The operator may edit the configuration while a node runs.
-  boost::json::value remotes;
-  if (!remote_.for_rclone().starts_with(':')) {
-    KVHOST_TRY_ASSIGN(remotes, configuration());
-  }
+  KVHOST_TRY_ASSIGN(const boost::json::value remotes, configuration());
+  const Storage found = storage_of(variables_, remote_, remotes);
   Variables variables = variables_;
-  add_s3_variables(variables, remote_, remotes);
-  return run_with(variables, action, std::move(arguments));
+  add_s3_variables(variables, found, remotes);
+  // rclone would first ask whether the folder bucket/team is an object, which a key for
+  // bucket/team/* must not do. A final slash prevents that too, but wrappers drop it.
+  const bool names_object = arguments.front() == "cat" || arguments.front() == "deletefile";
+  if (found.type == "s3" && found.is_direct) {
+    variables["RCLONE_S3_NO_HEAD_OBJECT"] = names_object ? "false" : "true";
+  }
+  Result<std::string> output = run_with(variables, action, std::move(arguments));
+  if (output || !found.type.empty()) return output;
+  return output.error().with_message(
+      output.error().message() + "; define the remote \"" + found.name +
+      "\" with `rclone config` (the type sftp reaches an SSH host), or begin a local path with ./");
 }
 
 Result<std::string> Rclone::run_with(const Variables& variables, const std::string& action,

@@ -33,6 +33,7 @@ class Rclone {
   Result<std::string> run(const std::string& action, std::vector<std::string> arguments) const;
   // Whether rclone's configuration or the environment defines a remote with this name.
   Result<bool> has_remote(const std::string& name) const;
+  Result<Storage> storage() const;
 
  private:
   Rclone() = default;

@@ -83,20 +83,34 @@ std::string remote_setting(const Variables& all, const boost::json::value& confi
   return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
 }
 
+Storage storage_of(const Variables& all, const RemotePath& remote,
+                   const boost::json::value& configuration) {
+  Storage storage;
+  std::string path = remote.for_rclone();
+  for (int i = 0; i < kMaxWrappers; ++i) {
+    const std::size_t end = path.find_first_of(":,", 1);
+    if (end >= path.find('/')) return {"", "local", path, storage.is_direct};
+    storage.name = path.substr(0, end);
+    storage.path = path.substr(path.find(':', end) + 1);
+    storage.type = path.starts_with(':') ? storage.name.substr(1)
+                                         : remote_setting(all, configuration, storage.name, "type");
+    path = remote_setting(all, configuration, storage.name, "remote");
+    if (path.empty()) break;
+    path = (RemotePath{path} / storage.path).text;
+    storage.is_direct = storage.is_direct && (storage.type == "alias" || storage.type == "crypt");
+  }
+  return storage;
+}
+
 // RCLONE_S3_… variables override rclone's configuration file, so they must not be set for a remote
 // that has these settings. The parameters of a remote such as ":s3,region=x:" override them.
-void add_s3_variables(Variables& all, const RemotePath& remote,
+void add_s3_variables(Variables& all, const Storage& storage,
                       const boost::json::value& configuration) {
-  std::string name;
+  const std::string& name = storage.name;
   const auto setting = [&](const char* key) {
     return remote_setting(all, configuration, name, key);
   };
-  std::string path = remote.for_rclone();
-  for (int i = 0; i < kMaxWrappers && !path.empty(); ++i) {
-    name = path.substr(0, path.find_first_of(":,", 1));
-    path = setting("remote");
-  }
-  if (name != ":s3" && (setting("type") != "s3" || !setting("endpoint").empty())) return;
+  if (storage.type != "s3" || !setting("endpoint").empty()) return;
   pass_on(all, "AWS_ENDPOINT_URL_S3", "RCLONE_S3_ENDPOINT");
   pass_on(all, "AWS_ENDPOINT_URL", "RCLONE_S3_ENDPOINT");
   if (setting("region").empty()) {

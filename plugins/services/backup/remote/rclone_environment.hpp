@@ -18,9 +18,20 @@ using Variables = std::map<std::string, std::string>;
 // rclone prints or which files it handles.
 Variables rclone_variables(const RemotePath& remote, std::chrono::milliseconds timeout);
 
-// Passes the AWS_… endpoint and region on, if `remote` leads to S3 and has none of its own.
+// Where a remote keeps its files, behind any wrappers such as crypt.
+struct Storage {
+  std::string name;  // of the innermost remote; empty for a local path
+  std::string type;
+  std::string path;
+  // No wrapper looks up single objects in order to decide where a file is, as chunker does.
+  bool is_direct = true;
+};
 // `configuration` is the output of `rclone config dump`.
-void add_s3_variables(Variables& all, const RemotePath& remote,
+Storage storage_of(const Variables& all, const RemotePath& remote,
+                   const boost::json::value& configuration);
+
+// Passes the AWS_… endpoint and region on, if `storage` is S3 and has none of its own.
+void add_s3_variables(Variables& all, const Storage& storage,
                       const boost::json::value& configuration);
 
 // The value of `key` in the remote `name`, or an empty string.

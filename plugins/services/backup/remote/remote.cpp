@@ -8,6 +8,7 @@
 
 #include "kvhost/assert.hpp"
 #include "kvhost/read_file.hpp"
+#include "kvhost/shell_text.hpp"
 #include "remote/scratch.hpp"
 
 namespace kvhost::backup {
@@ -125,7 +126,7 @@ Status Remote::put(const std::string& name, const std::string& text) const {
     const Scratch folder(scratch_);
     const RemotePath path = root_ / name;
     KVHOST_TRY(rclone_
-                   .run("write " + path.text, {"copyto", "--ignore-times",
+                   .run("write " + path.text, {"copyto", "--no-check-dest",
                                                folder.write("object", text), path.for_rclone()})
                    .status());
     KVHOST_TRY_ASSIGN(const std::string found,
@@ -143,10 +144,10 @@ Status Remote::publish(const Listing& listing) const {
   const RemotePath path = root_ / listing.name / claim;
   Status published = with_file_errors([&]() -> Status {
     const Scratch folder(scratch_);
-    KVHOST_TRY(
-        rclone_
-            .run("write " + path.text, {"copyto", folder.write("claim", claim), path.for_rclone()})
-            .status());
+    KVHOST_TRY(rclone_
+                   .run("write " + path.text, {"copyto", "--no-check-dest",
+                                               folder.write("claim", claim), path.for_rclone()})
+                   .status());
     KVHOST_TRY(check_is_only_claim(listing.name, claim));
     return put(listing.name + "/BACKUP", encode_listing(listing));
   });
@@ -287,7 +288,7 @@ Status Remote::upload_directory(const std::string& directory, const std::string&
   const RemotePath path = root_ / folder;
   KVHOST_TRY(rclone_
                  .run("upload to " + path.text,
-                      {"copy", "--ignore-times", "--no-traverse", directory, path.for_rclone()})
+                      {"copy", "--no-check-dest", "--no-traverse", directory, path.for_rclone()})
                  .status());
   KVHOST_TRY_ASSIGN(const FileSizes found, objects_in(folder));
   for (const auto& [name, bytes] : files) {
@@ -330,8 +331,8 @@ Status Remote::remove_unlisted(std::set<std::string> paths, const RemoteContents
   for (const auto& [name, listing] : contents.backups) {
     if (paths.empty() || listing || is_copy_of_local_backup(listing)) continue;
     return listing.error().with_context(
-        "cannot know which files are unused until `kvctl backup remove " + (root_ / name).text +
-        "` has run");
+        "cannot know which files are unused until `kvctl backup remove " +
+        shell_word((root_ / name).text) + "` has run");
   }
   return remove_objects(paths);
 }

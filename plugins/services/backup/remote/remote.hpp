@@ -68,6 +68,7 @@ class Remote {
         now_ms_(std::move(now_ms)) {}
 
   const RemotePath& root() const { return root_; }
+  const Rclone& rclone() const { return rclone_; }
   Result<RemoteContents> read() const;
   // Fails if the bucket is missing. Some servers would create it, and others deny the access.
   Status check_is_writable(const RemoteContents& contents) const;

@@ -4,14 +4,17 @@
 #include <cctype>
 #include <filesystem>
 
+#include "kvhost/detail/path_checks.hpp"
+
 namespace kvhost::backup {
 namespace {
 
+// rclone itself decides about characters outside ASCII, which its versions treat differently.
 bool is_remote_name(std::string_view name) {
-  return !name.empty() && name.front() != '-' && name.front() != '.' &&
-         std::ranges::all_of(name, [](unsigned char c) {
-           return std::isalnum(c) != 0 || c == '_' || c == '-' || c == '.' || c == '+';
-         });
+  return !name.empty() && name.front() != '-' && std::ranges::all_of(name, [](unsigned char c) {
+    return std::isalnum(c) != 0 || c >= 0x80 ||
+           std::string_view("_-.+@ ").find(static_cast<char>(c)) != std::string_view::npos;
+  });
 }
 
 Status check_url(const std::string& text, std::size_t colon) {
@@ -56,7 +59,12 @@ Result<std::optional<RemotePath>> parse_remote_path(const std::string& text) {
   if (colon == std::string::npos) return local;
   const std::size_t begin = text.starts_with(':') ? 1 : 0;
   const std::size_t end = std::min(colon, text.find(','));
-  if (!is_remote_name(std::string_view(text).substr(begin, end - begin))) return local;
+  if (text.find('/') < colon && text.find('/') < text.find('=', end)) return local;
+  if (!is_remote_name(std::string_view(text).substr(begin, end - begin))) {
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  "the text before the colon is not a valid name of a remote; define one with "
+                  "`rclone config`, or begin a local path with ./");
+  }
   if (begin == 0 && end == colon && text.compare(colon, 3, "://") == 0) {
     KVHOST_TRY(check_url(text, colon));
   } else if (end != colon) {
@@ -77,10 +85,8 @@ Result<std::optional<RemotePath>> parse_remote_path(const std::string& text) {
 bool may_be_local(const std::string& text) {
   const std::size_t colon = text.find(':');
   if (colon == 0 || colon >= text.find('/') || text.compare(colon, 3, "://") == 0) return false;
-  const auto is_digit = [](unsigned char c) { return std::isdigit(c) != 0; };
   std::error_code ignored;
-  return (colon >= 2 && is_digit(text[colon - 2]) && is_digit(text[colon - 1]) &&
-          is_digit(text[colon + 1])) ||
+  return detail::is_colon_of_time(text, colon) ||
          std::filesystem::exists(text.substr(0, text.find('/')), ignored);
 }
 

@@ -19,13 +19,15 @@ struct RemotePath {
   bool is_s3_url() const { return text.starts_with("s3://"); }
   std::string for_rclone() const { return is_s3_url() ? ":s3:" + text.substr(5) : text; }
   RemotePath operator/(const std::string& name) const {
-    return {text + (text.ends_with(':') || text.ends_with('/') ? "" : "/") + name};
+    const bool is_root = text.find(':', 1) == text.size() - 1;
+    return {text + (is_root || text.ends_with('/') ? "" : "/") + name};
   }
   // The parent and the last part.
   Result<std::pair<RemotePath, std::string>> split() const;
 };
 
-// Returns nothing for a text that can only be a local path. A URL is never local.
+// Returns nothing for a text that can only be a local path. As for rclone and scp, a colon before
+// the first slash makes a path remote.
 Result<std::optional<RemotePath>> parse_remote_path(const std::string& text);
 
 // Whether a text of the form NAME:PATH is also plausible as a local path: its first part exists in

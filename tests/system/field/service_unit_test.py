@@ -1,0 +1,87 @@
+"""What the package's systemd unit does to a node, reproduced without systemd."""
+import re
+import subprocess
+from pathlib import Path
+
+from backups import now, refused_now, with_backups
+from nodes import BUILD, PATIENCE_S
+from object_store import HOST, isolate
+from requirements import denied, program
+from secure import USERS, SecureFieldTest, bearer, token, users_text
+
+UNIT = Path(__file__).resolve().parents[3] / "deploy/debian/kvhost.service"
+
+
+def systemctl_reload(node):
+    script = " && ".join(re.findall("^ExecReload=(.*)", UNIT.read_text(), re.MULTILINE))
+    script = script.replace("/usr/bin/kvhost", '"$1"').replace("/etc/kvhost/node.toml", '"$2"')
+    return subprocess.run(["sh", "-c", script.replace("$MAINPID", str(node.process.pid)), "sh",
+                           BUILD / "bin/kvhost", node.write_config()],
+                          text=True, capture_output=True, timeout=PATIENCE_S)
+
+
+class Reload(SecureFieldTest):
+    def test_it_succeeds_only_when_the_node_has_applied_the_files(self):
+        def login():
+            return node.request("GET", "/v1/status", headers=bearer(token("mona"))).status
+        node = self.secure_node()
+        node.users_file.write_text(users_text({name: user for name, user in USERS.items()
+                                               if name != "mona"}))
+        # --check-config does not try to create the directory.
+        with_backups(node, directory=node.users_file / "offsite")
+        done = systemctl_reload(node)
+        self.assertEqual((done.returncode, login()), (78, 200))
+        self.assertRegex(done.stderr, "nothing was changed.*cannot write backups")
+
+        del node.config["service"]
+        node.config["engine.memory"] = "256MiB"
+        done = systemctl_reload(node)
+        self.assertEqual((done.returncode, login()), (0, 401))
+        self.assertIn("only after a restart: [engine] memory", done.stdout)
+
+
+class RaftReload(SecureFieldTest):
+    strategy = "raft"
+
+    def test_a_member_without_a_quorum_answers(self):
+        node, other = self.cluster(2)
+        other.kill()
+        for _ in range(5):
+            self.assertIn("reloaded", systemctl_reload(node).stdout)
+
+
+class PrivateTmp(SecureFieldTest):
+    def setUp(self):
+        if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0:
+            raise denied("mounts")
+        super().setUp()
+        self.private = self.folder / "systemd-private-0-kvhost.service-x/tmp"
+        self.private.mkdir(parents=True)
+        self.tmp = self.folder / "var-tmp"
+        self.tmp.mkdir()
+
+    def service(self, config=None):
+        node = self.node(config)
+        node.wrapper = ["unshare", "--mount", "sh", "-c", f"mount --bind {self.private} {self.tmp}"
+                        ' && SYSTEMD_EXEC_PID=$$ exec "$@"', "sh"]
+        return node
+
+    def test_no_option_may_lead_there(self):
+        (link := self.folder / "link").symlink_to(self.tmp)
+        for config in [{"node.data_dir": f"{self.tmp}/data"}, {"node.backup_dir": f"{link}/b"},
+                       {"security.audit.file": f"{self.tmp}/audit.jsonl"},
+                       *({"service": [{"plugin": name, "options.directory": str(self.tmp)}]}
+                         for name in ("backup", "changelog"))]:
+            node = self.service(config).start("--check-config")
+            self.assertEqual(node.exit_code(), 78, config)
+            self.assertIn("PrivateTmp", node.log())
+        node = with_backups(self.service(), directory=f"{self.tmp}-beside").start().wait_ready()
+        now(node)
+        self.assertFalse(self.reload(with_backups(node, directory=self.tmp)))
+
+    def test_no_remote_may_lead_there(self):
+        isolate(self, program("rclone"), f"http://{HOST}:1")
+        (self.folder / "rclone.conf").write_text(f"[far]\ntype = alias\nremote = {self.folder}\n")
+        for remote in (f":local:{self.tmp}/kv", "far:var-tmp/kv"):
+            node = with_backups(self.service(), remote=remote).start().wait_ready()
+            self.assertIn("PrivateTmp", refused_now(node))
