@@ -19,7 +19,7 @@ kvhost_optimize(service-backup RELEASE -O1 DEV -Og)
 
 kvhost_add_plugin(service-changelog
   SOURCES changelog/plugin.cpp changelog/change_files.cpp changelog/follower.cpp
-  LIBRARIES Threads::Threads kvhost_warnings)
+  LIBRARIES Boost::json Threads::Threads kvhost_warnings)
 
 # The tests run everything but plugin.cpp without a host.
 file(GLOB sharding_sources CONFIGURE_DEPENDS sharding/*.cpp)

@@ -22,10 +22,10 @@ Status not_yet(const std::string& why) {
   return Status(StatusCode::CONFLICT, why).with_reason(kNotYet);
 }
 
-Status rolled_back(uint64_t copied, uint64_t present) {
+Status rolled_back(const std::string& abandoned) {
   return {StatusCode::CONFLICT,
-          "this node has copied version " + std::to_string(copied) + " but is now at version " +
-              std::to_string(present) +
+          abandoned +
+              " has writes that this node lacks"
               ", so its data directory was rolled back and it reuses versions; stop it, back it up "
               "with `kvctl backup create --from`, and restore that backup"};
 }
@@ -42,6 +42,7 @@ struct Archiver::Round {
   std::string folder;  // of the database
   std::string own;     // the beginning of this node's paths in it
   FileSizes archived;
+  std::string abandoned{};  // a backup or a file that shows a rollback
 };
 
 Status Archiver::start() {
@@ -81,12 +82,14 @@ Status Archiver::copy_now() {
 }
 
 Status Archiver::copy() {
+  // The other instance of a reload must not copy files that are newer than this round's mark.
+  const Result<ScopedFd> held = state_.lock(*link_);
   KVHOST_TRY_ASSIGN(const boost::json::object history, link_->command("backup-history"));
   if (const std::lock_guard lock(mutex_); !interval_) {
     interval_.emplace(history.at("interval_ms").as_int64());
     reach_ = reach_family_.series({kind_});
   }
-  KVHOST_TRY_ASSIGN(const ScopedFd lock, state_.lock(*link_));
+  KVHOST_TRY(held.status());
   state_.clear_scratch();
   const bool was_marked = schedule_.state().is_marked();
   KVHOST_TRY_ASSIGN(const TargetContents contents, target_->read());
@@ -102,6 +105,11 @@ Status Archiver::copy() {
               settings.names.node() + "/",
               {}};
   KVHOST_TRY_ASSIGN(round.archived, target_->files_below(round.folder));
+  KVHOST_TRY(find_abandoned(round, contents.scheduled));
+  if (!round.abandoned.empty()) {
+    KVHOST_TRY(copy_files(round));
+    return rolled_back(round.abandoned);
+  }
   const auto prune_if_safe = [&]() -> Status {
     if (!history.contains("mark")) return not_yet(text_member(history, "outdated"));
     if (contents.unreadable.empty()) return prune(round);
@@ -118,6 +126,32 @@ Status Archiver::copy() {
   return marked;
 }
 
+// A current node is behind its own backups or files only after a rollback. Its versions soon pass
+// theirs, so the finding is stored. It lasts until no restore can use them.
+Status Archiver::find_abandoned(Round& round, const ScheduledBackups& backups) {
+  const auto mark = HistoryName::parse(text_member(round.history, "mark"));
+  const std::string incarnation = text_member(round.history, "incarnation");
+  const auto check = [&](const std::string& name, uint64_t version) -> Status {
+    if (mark && version > mark->last) KVHOST_TRY(state_.set_abandoned(name));
+    if (state_.is_abandoned(name)) round.abandoned = name;
+    return {};
+  };
+  for (const auto& entry : round.archived) {
+    const auto file = HistoryName::parse(entry.first);
+    if (!file || !entry.first.starts_with(round.own) || file->incarnation != incarnation) continue;
+    const std::string name = std::filesystem::path(entry.first).filename();
+    if (!file->is_mark() && round.rules.is_needed(*file)) KVHOST_TRY(check(name, file->last));
+    if (mark && file->last > mark->last) round.abandoned = name;
+  }
+  for (const auto& [name, backup] : backups) {
+    if (!backup.is_own || backup.origin.incarnation != incarnation) continue;
+    // A backup of this run may be newer than the mark.
+    const bool is_earlier = schedule_.settings().names.time_of(name) < schedule_.idle_at_ms();
+    KVHOST_TRY(check(name, is_earlier ? backup.version : 0));
+  }
+  return {};
+}
+
 // A file that the node has trimmed meanwhile, or that is corrupt, leaves a gap.
 Status Archiver::copy_files(Round& round) {
   namespace fs = std::filesystem;
@@ -128,7 +162,7 @@ Status Archiver::copy_files(Round& round) {
     const auto file = HistoryName::parse(name);
     std::error_code error;
     const uint64_t bytes = fs::file_size(directory / name, error);
-    if (error || !file || !round.rules.is_needed(*file)) continue;
+    if (error || !file || (round.abandoned.empty() && !round.rules.is_needed(*file))) continue;
     const auto known = round.archived.find(round.own + name);
     if (known != round.archived.end() && known->second == bytes) continue;
     const std::string path = staged.path() + "/" + name;
@@ -158,12 +192,7 @@ Status Archiver::write_mark(Round& round, const std::string& name) {
   std::vector<HistoryName> files;
   for (const auto& entry : round.archived) {
     const auto file = HistoryName::parse(entry.first);
-    if (!file) continue;
-    if (entry.first.starts_with(round.own) && file->incarnation == mark.incarnation &&
-        file->last > mark.last) {
-      return rolled_back(file->last, mark.last);
-    }
-    files.push_back(*file);
+    if (file) files.push_back(*file);
   }
   const std::optional<uint64_t> gap = round.rules.gap_before(mark.last, std::move(files));
   schedule_.require_backup(gap.value_or(0));

@@ -5,6 +5,8 @@
 //    node's data is current. A node changes only its own folder.
 // 2. A mark is written after the files that lead to it, and the marks before it are removed last.
 // 3. Each round starts from what the target holds, so it repairs whatever a kill has left.
+// 4. While the target has writes that a rollback undid, no mark is written and every file is kept,
+//    so that a restore can find the contradiction.
 //
 // Threads:   start() and stop() on the control thread; the others on any thread.
 // Lifetime:  borrows the schedule of the same place.
@@ -52,6 +54,7 @@ class Archiver {
 
   void follow_history();
   Status copy();
+  Status find_abandoned(Round& round, const ScheduledBackups& backups);
   Status copy_files(Round& round);
   Status write_mark(Round& round, const std::string& name);
   Status prune(const Round& round);

@@ -84,13 +84,15 @@ class FolderTarget final : public Target {
   Status remove(const std::vector<std::string>& names) override {
     return with_file_errors([&] {
       const fs::path root = directory_;
-      // A crash must not leave half a backup under the name of a complete one. Renaming also keeps
-      // a cancelled backup, which may still be running, from completing without its files.
+      // A crash must not leave half a backup under the name of a complete one.
       for (const std::string& name : names) fs::rename(root / name, root / (name + kDoomed));
       for (const std::string& name : entries()) {
-        if (names_.time_of(name.substr(1), ".lock.unfinished")) fs::remove(root / name);
+        if (names_.time_of(name.substr(1), kLock) && !is_locked(root / name))
+          fs::remove(root / name);
         const auto time_ms = names_.time_of(name.substr(1), ".unfinished");
         if (!name.starts_with('.') || !time_ms) continue;
+        if (is_locked(root / ("." + names_.at(*time_ms) + kLock))) continue;
+        // Without locks, renaming keeps a running backup from completing without its files.
         const fs::path doomed = root / (names_.at(*time_ms) + kDoomed);
         fs::remove_all(doomed);
         fs::rename(root / name, doomed);
@@ -116,10 +118,12 @@ class FolderTarget final : public Target {
       }
       for (const auto& file : files) {
         if (link_.is_interrupted()) return {StatusCode::CANCELLED, "the service is stopping"};
-        fs::remove(to / ".unfinished");
-        fs::copy_file(fs::path(directory) / file.first, to / ".unfinished");
-        sync(to / ".unfinished");
-        fs::rename(to / ".unfinished", to / file.first);
+        // The name begins with the incarnation, which keeps a restored copy's files apart.
+        const fs::path partial = to / (".unfinished-" + file.first.substr(0, file.first.find('-')));
+        fs::remove(partial);
+        fs::copy_file(fs::path(directory) / file.first, partial);
+        sync(partial);
+        fs::rename(partial, to / file.first);
       }
       sync(to);
       return {};
@@ -135,6 +139,15 @@ class FolderTarget final : public Target {
 
  private:
   static constexpr const char* kDoomed = ".tmp";
+  static constexpr const char* kLock = ".lock.unfinished";
+
+  // A restored copy has the same node id as its original, which may be writing a backup.
+  static bool is_locked(const fs::path& path) {
+    const ScopedFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    struct flock range {};
+    range.l_type = F_WRLCK;
+    return ::fcntl(file.get(), F_OFD_GETLK, &range) == 0 && range.l_type != F_UNLCK;
+  }
 
   static void sync(const fs::path& path) {
     const ScopedFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));

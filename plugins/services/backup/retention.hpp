@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <map>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -22,14 +21,13 @@ struct Origin {
 // One node's backups by name, which is by time.
 using Origins = std::map<std::string, Origin>;
 
-// Keeps the backups of other databases, the newest backup of each other incarnation, and the newest
-// `keep` of the rest. Backups without an id belong to `incarnation_without_id`, which is empty
-// unless the database is older than ids.
+// Keeps the newest `keep` backups of the running incarnation, and all others: a restored node
+// cannot know whether it has replaced its original or runs beside it. Backups without an id belong
+// to `incarnation_without_id`, which is empty unless the database is older than ids.
 inline std::vector<std::string> backups_to_remove(const Origins& backups, const Origin& own,
                                                   const std::string& incarnation_without_id,
                                                   std::size_t keep) {
   std::vector<std::string> names;
-  std::set<std::string> seen_incarnations = {own.incarnation};
   std::size_t kept = 0;
   for (auto backup = backups.rbegin(); backup != backups.rend(); ++backup) {
     Origin origin = backup->second;
@@ -37,8 +35,7 @@ inline std::vector<std::string> backups_to_remove(const Origins& backups, const 
       if (incarnation_without_id.empty()) continue;
       origin = {own.database, incarnation_without_id};
     }
-    if (origin.database != own.database) continue;
-    if (seen_incarnations.insert(origin.incarnation).second) continue;
+    if (origin != own) continue;
     if (++kept > keep) names.push_back(backup->first);
   }
   return names;

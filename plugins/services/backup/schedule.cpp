@@ -25,7 +25,8 @@ struct Schedule::Survey {
 Status Schedule::start() {
   // The directory of a known target is not created again, because its disk may be unmounted.
   if (!state_.is_marked() && !state_.is_restored()) KVHOST_TRY(target_->prepare());
-  state_.prepare();
+  const uint64_t now_ms = link_->now_ms();
+  if (state_.prepare()) idle_at_ms_ = now_ms;
   settings_.last_success.set(state_.last_success_seconds());
   KVHOST_TRY(link_->open());
   if (settings_.interval.count() != 0) {

@@ -48,6 +48,8 @@ class Schedule {
   const TargetState& state() const { return state_; }
   const ScheduleSettings& settings() const { return settings_; }
   const std::string& place() const { return target_->place(); }
+  // Every backup with an earlier time in its name was finished before start(). It may be 0.
+  uint64_t idle_at_ms() const { return idle_at_ms_; }
 
   Result<boost::json::object> back_up_now();
   // Makes a backup due if this node's newest one has a lower version.
@@ -75,6 +77,7 @@ class Schedule {
   const std::unique_ptr<NodeLink> link_;
   const std::unique_ptr<Target> target_;
   const TargetState state_;
+  uint64_t idle_at_ms_ = 0;
   std::atomic<uint64_t> required_version_{0};
   std::chrono::steady_clock::time_point next_extra_backup_;  // used by the thread
   mutable std::mutex problem_mutex_;

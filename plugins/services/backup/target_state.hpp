@@ -39,14 +39,19 @@ class TargetState {
   double last_success_seconds() const { return time_of("success"); }
   Status note_success() const { return touch("success"); }
 
-  // Creates the folders, and removes the temporary files of a process that was killed.
-  void prepare() const {
+  // Whether a backup or a history file has writes that a rollback of the data directory undid.
+  bool is_abandoned(const std::string& name) const { return time_of("abandoned-" + name) != 0; }
+  Status set_abandoned(const std::string& name) const { return touch("abandoned-" + name); }
+
+  // Creates the folders, and removes the temporary files of a process that was killed. Returns
+  // false if another instance holds the lock.
+  bool prepare() const {
     std::error_code ignored;  // a backup reports it; the node must start even on a full disk
     const ScopedFd folder(::open(folder_.c_str(), O_RDONLY | O_CLOEXEC));
-    if (folder.is_open() && ::flock(folder.get(), LOCK_EX | LOCK_NB) == 0) {
-      std::filesystem::remove_all(scratch(), ignored);
-    }
+    if (folder.is_open() && ::flock(folder.get(), LOCK_EX | LOCK_NB) != 0) return false;
+    std::filesystem::remove_all(scratch(), ignored);
     std::filesystem::create_directories(scratch(), ignored);
+    return true;
   }
   // Requires the lock.
   void clear_scratch() const {

@@ -64,6 +64,7 @@ Status ChangeFiles::open() {
   if (directory_ < 0) return failure("open", "");
   if (::flock(directory_, LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return failure("lock", "");
+    KVHOST_TRY(read_position());
     return {StatusCode::LOCKED, "another changelog service is writing to " + settings_.directory};
   }
   KVHOST_TRY(read_position());

@@ -32,7 +32,7 @@ class ChangeFiles {
 
   // Creates the directory and checks that it is writable.
   static Status prepare(const std::string& directory);
-  // Fails with LOCKED while another instance has the directory open.
+  // Fails with LOCKED while another instance has the directory open, whose position it then has.
   Status open();
   // Nothing if no position is stored for these prefixes.
   std::optional<uint64_t> position() const { return position_; }

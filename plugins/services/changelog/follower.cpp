@@ -1,6 +1,7 @@
 #include "follower.hpp"
 
 #include <algorithm>
+#include <boost/json.hpp>
 #include <future>
 #include <memory>
 #include <utility>
@@ -54,7 +55,9 @@ void Follower::wait(std::chrono::milliseconds time) {
 
 Status Follower::run() {
   ChangeFiles files(settings_);
-  KVHOST_TRY(files.open());
+  const Status opened = files.open();
+  found_position_ = files.position();
+  KVHOST_TRY(opened);
   Call call;
   KVHOST_TRY_ASSIGN(call.session, store_.open_session("changelog", {}));
   const SessionCloser closer{store_, call.session};
@@ -68,6 +71,13 @@ Status Follower::run() {
   }
   KVHOST_TRY(write_listing(files, call));
   return follow(files, call);
+}
+
+bool Follower::is_locked_by_original() const {
+  boost::system::error_code ignored;  // the member is then missing
+  const auto status = boost::json::parse(store_.info("status").value_or(""), ignored);
+  const auto* const first = status.find_pointer("/database/first_version", ignored);
+  return first != nullptr && found_position_ && *found_position_ + 1 < first->to_number<uint64_t>();
 }
 
 // After a crash, a member is behind its own position until its cluster has committed the log again.

@@ -27,6 +27,9 @@ class Follower {
   // Returns early when there are events, and after drain().
   void wait(std::chrono::milliseconds time);
   uint64_t position() const { return position_; }
+  // After run() has failed with LOCKED: whether the holder records an earlier incarnation. Call it
+  // on the service's thread.
+  bool is_locked_by_original() const;
 
  private:
   Result<uint64_t> newest_version(Call call, uint64_t position);
@@ -42,6 +45,7 @@ class Follower {
   const Log log_;
   const Series position_gauge_;
   const Series gaps_;
+  std::optional<uint64_t> found_position_;
   std::atomic<uint64_t> position_{0};
   std::atomic<bool> is_draining_{false};
   std::mutex mutex_;

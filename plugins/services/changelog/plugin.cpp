@@ -99,10 +99,19 @@ class ChangelogService final : public Service {
       }
       // During a reload, the previous instance holds the lock until it has drained.
       const bool is_handover = status.code() == StatusCode::LOCKED && ++locked_attempts < 100;
+      // A copy that went on trying would take the directory over when its original restarts.
+      if (status.code() == StatusCode::LOCKED && !is_handover &&
+          follower_.is_locked_by_original()) {
+        report(status.with_message(status.message() +
+                                   ", and this node is a restored copy; give it another directory, "
+                                   "or restart it when the original has stopped for good"),
+               "has stopped");
+        break;
+      }
       const bool is_expected = is_handover || status.code() == StatusCode::DRAINING ||
                                status.code() == StatusCode::STARTING ||
                                status.code() == StatusCode::COMPACTED;
-      if (!is_expected) report(status);
+      if (!is_expected) report(status, "is paused and will retry");
       is_last = is_last && !is_handover;
       if (is_handover || !follower_.is_draining())
         follower_.wait(milliseconds(is_expected ? 50 : 1000));
@@ -113,11 +122,11 @@ class ChangelogService final : public Service {
     lock.unlock();
     if (drained) drained();
   }
-  void report(const Status& status) {
+  void report(const Status& status, const std::string& effect) {
     failures_.add();
     const std::lock_guard lock(mutex_);
     if (error_ != status.message() || error_position_ != follower_.position()) {
-      log_.error("the changelog is paused and will retry: " + status.message());
+      log_.error("the changelog " + effect + ": " + status.message());
     }
     error_ = status.message();
     error_position_ = follower_.position();

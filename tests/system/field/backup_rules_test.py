@@ -123,7 +123,7 @@ class Pruning(FieldTest):
         self.assertRegex(kvctl("backup", "list", self.place).stdout,
                          "{name}.* {database} +{incarnation}".format(**found[good[0]]))
 
-    def test_the_newest_backup_before_a_restore_stays_until_it_is_removed(self):
+    def test_the_backups_before_a_restore_stay_until_they_are_removed(self):
         node = self.one.start().wait_ready()
         node.put("key")
         restored, last = now(node), now(node)
@@ -133,11 +133,11 @@ class Pruning(FieldTest):
         node.start().wait_ready()
         new = [now(node) for _ in range(3)]
         found = listed(self.place)
-        self.assertEqual(list(found), [last, *new[1:]])
+        self.assertEqual(list(found), [restored, last, *new[1:]])
         self.assertEqual(found[last]["database"], found[new[1]]["database"])
         self.assertNotEqual(found[last]["incarnation"], found[new[1]]["incarnation"])
         kvctl("backup", "remove", self.place / last)
-        self.assertEqual(list(listed(self.place)), new[1:])
+        self.assertEqual(list(listed(self.place)), [restored, *new[1:]])
         self.assertIn("not a backup", refusal(kvctl("backup", "remove", node.data, check=False)))
 
     def test_only_a_database_that_is_older_than_ids_prunes_backups_without_one(self):

@@ -168,11 +168,12 @@ class Directory(Recovery, FieldTest):
         restore(self.place, node, "--before", old[3])
         node.start().wait_ready()
         new = [step(key) for key in "efg"]
-        self.assertEqual(archived(), old[3:] + new[1:])
+        self.assertEqual(archived(), old[2:] + new[1:])
         kvctl("backup", "verify", self.place)
-        kvctl("backup", "remove", self.place / min(listed(self.place)))
-        copy_history(node)
-        self.assertEqual(archived(), new[1:])
+        for rest in (old[3:], []):
+            kvctl("backup", "remove", self.place / min(listed(self.place)))
+            copy_history(node)
+            self.assertEqual(archived(), rest + new[1:])
 
     def test_what_is_pruned_during_a_verification_is_not_corrupt(self):
         node = self.configure(keep=1).start().wait_ready()
