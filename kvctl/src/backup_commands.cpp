@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "backup/local_path.hpp"
 #include "backup/place.hpp"
 #include "backup/point_in_time.hpp"
 #include "backup/pruning.hpp"
@@ -64,16 +65,16 @@ Result<std::optional<backup::RemotePath>> remote_of(const Invocation& call,
   auto remote = backup::parse_remote_path(path);
   if ((remote && !*remote) || !backup::may_be_local(path)) return remote;
   const std::string name = path.substr(0, path.find(':'));
-  if (const auto rclone = backup::Rclone::find({path}, {});
-      rclone && rclone->has_remote(name).value_or(false)) {
+  if (is_known_remote(path)) {
     std::error_code ignored;
     if (!std::filesystem::exists(path.substr(0, path.find('/')), ignored)) return remote;
     return Status(StatusCode::INVALID_ARGUMENT,
-                  path + " names both rclone's remote " + name + " and a local folder; write ./" +
-                      path + " for the folder, or rename the folder to use the remote");
+                  path + " names both rclone's remote " + name + " and a local folder; write " +
+                      shell_word("./" + path) +
+                      " for the folder, or rename the folder to use the remote");
   }
   call.streams.err << "kvctl: " << path << " is taken as a local path, because no remote " << name
-                   << " is known; write ./" << path << " to avoid this note\n";
+                   << " is known; write " << shell_word("./" + path) << " to avoid this note\n";
   return std::optional<backup::RemotePath>();
 }
 
@@ -104,12 +105,6 @@ Result<NamedBackup> open_backup(const Invocation& call, std::string path) {
   return NamedBackup{make_folder_place(local.parent_path()), local.filename()};
 }
 
-Status check_is_local(const std::string& path, const std::string& what) {
-  const std::size_t colon = path.find("://");
-  if (colon == std::string::npos || colon > path.find('/')) return {};
-  return {StatusCode::INVALID_ARGUMENT, what + " must be a local directory, but it is a URL"};
-}
-
 Result<WrittenBackup> back_up_node(Invocation& call, BackupPlace& place, const std::string& name,
                                    uint64_t now_ms) {
   KVHOST_TRY_ASSIGN(auto* const node, call.client());
@@ -131,7 +126,6 @@ Result<WrittenBackup> back_up_node(Invocation& call, BackupPlace& place, const s
 Result<WrittenBackup> create(Invocation& call, BackupPlace& place, const std::string& name,
                              uint64_t now_ms) {
   if (const auto from = call.option("from")) {
-    KVHOST_TRY(check_is_local(*from, "--from"));
     KVHOST_TRY_ASSIGN(const auto source, BackupSource::of_directory(call, *from));
     KVHOST_TRY(place.check_is_free(name));
     KVHOST_TRY_ASSIGN(WrittenBackup made, place.write(name, now_ms, *source));
@@ -152,7 +146,7 @@ Result<engine::VerifyReport> verify_set(BackupPlace& place, const std::string& n
   for (const std::string& shard : set.shards) {
     const std::string member = backup::member_name(name, shard);
     const Status belongs = check_member(entries, name, set, shard);
-    const Result<engine::VerifyReport> one = belongs ? place.verify(member) : belongs;
+    const Result<engine::VerifyReport> one = belongs ? place.verify(member, {}) : belongs;
     add_report(all, place.path_of(member), one);
   }
   return all;
@@ -162,7 +156,7 @@ Result<engine::VerifyReport> verify_one(Invocation& call) {
   KVHOST_TRY_ASSIGN(const NamedBackup backup, open_backup(call, call.arguments[0]));
   KVHOST_TRY_ASSIGN(const auto set, backup.place->set_named(backup.name));
   const bool existed = !backup.place->is_missing(backup.name);
-  auto report = set.shards.empty() ? backup.place->verify(backup.name)
+  auto report = set.shards.empty() ? backup.place->verify(backup.name, {})
                                    : verify_set(*backup.place, backup.name, set);
   if (existed) KVHOST_TRY(check_were_kept(*backup.place, {backup.name}, outcome_of(report)));
   return report;
@@ -205,12 +199,17 @@ std::string possible_members(const Listings& entries, const std::string& name) {
          boost::algorithm::join(found, ", ");
 }
 
-// After BACKUP was not found: returns the place that it names instead, if that has a history.
-std::unique_ptr<BackupPlace> place_with_history(Invocation& call, const Status& failure) {
-  if (failure.code() != StatusCode::INVALID_ARGUMENT) return nullptr;
+// After BACKUP was not found: returns the place that it names instead, if that has a history. A key
+// that is limited to a place cannot read its parent, so after an IO_ERROR any backup is enough.
+std::unique_ptr<BackupPlace> place_named_instead(Invocation& call, const Status& failure) {
+  const bool is_unreadable = failure.code() == StatusCode::IO_ERROR;
+  if (failure.code() != StatusCode::INVALID_ARGUMENT && !is_unreadable) return nullptr;
   auto place = open_place(call, call.arguments[0]);
-  if (!place || (*place)->history_files().value_or(backup::FileSizes()).empty()) return nullptr;
-  return std::move(*place);
+  if (!place) return nullptr;
+  const bool is_empty = is_unreadable
+                            ? (*place)->list().value_or(Listings()).empty()
+                            : (*place)->history_files().value_or(backup::FileSizes()).empty();
+  return is_empty ? nullptr : std::move(*place);
 }
 
 Result<backup::Listing> restore_one(Invocation& call, NamedBackup& backup,
@@ -220,12 +219,14 @@ Result<backup::Listing> restore_one(Invocation& call, NamedBackup& backup,
   const bool existed = !backup.place->is_missing(name);
   auto restored = backup.place->restore(name, target, {});
   if (existed) KVHOST_TRY(check_were_kept(*backup.place, {name}, restored.status().code()));
-  return restored;
+  if (restored.status().code() != StatusCode::CORRUPTION) return restored;
+  return restored.error().with_message(
+      restored.error().message() + "; restore another of the backups that `kvctl backup list " +
+      shell_path(backup.place->path_of("").empty() ? "." : backup.place->path_of("")) + "` shows");
 }
 
 Status restore(Invocation& call, bool as_seed) {
   auto& files = engine::posix_file_system();
-  KVHOST_TRY(check_is_local(call.arguments[1], "DATA_DIR"));
   KVHOST_TRY_ASSIGN(const std::string place, real_path(call.arguments[1]));
   KVHOST_TRY_ASSIGN(const bool is_there, files.exists(place));
   std::string target = call.arguments[1];
@@ -236,9 +237,11 @@ Status restore(Invocation& call, bool as_seed) {
     KVHOST_TRY_ASSIGN(backup.place, open_place(call, call.arguments[0]));
     KVHOST_TRY_ASSIGN(restored, restore_point_in_time(call, *backup.place, target));
   } else {
-    if (call.has("database")) return call.usage("--database needs --before or --latest");
+    for (const std::string name : {"database", "incarnation"}) {
+      if (call.has(name)) return call.usage("--" + name + " needs --before or --latest");
+    }
     Result<backup::Listing> one = restore_one(call, backup, target);
-    if (place_with_history(call, one.status())) {
+    if (place_named_instead(call, one.status())) {
       return one.error().with_message(
           call.arguments[0] +
           " holds backups and their history; add --latest or --before, or "
@@ -324,7 +327,7 @@ Status run_backup_list(Invocation& call) {
 Status run_backup_verify(Invocation& call) {
   const auto report = verify_one(call);
   if (report) return show_report(call, *report, call.arguments[0]);
-  const auto place = place_with_history(call, report.error());
+  const auto place = place_named_instead(call, report.error());
   if (!place) return report.error();
   KVHOST_TRY_ASSIGN(const engine::VerifyReport all, verify_place(*place));
   return show_report(call, all, call.arguments[0]);

@@ -20,7 +20,9 @@ std::vector<OptionSpec> restore_options() {
            "restore the state just before this time or version; BACKUP is the backup service's "
            "directory or remote"},
           {"latest", "", "like --before, but restore as far as the copied history reaches"},
-          {"database", "ID", "the database for --before or --latest, if BACKUP holds several"}};
+          {"database", "ID", "the database for --before or --latest, if BACKUP holds several"},
+          {"incarnation", "ID",
+           "the incarnation for --before or --latest, if a restored copy ran beside its original"}};
 }
 
 std::vector<CommandSpec> node_commands() {

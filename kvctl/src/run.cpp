@@ -6,6 +6,7 @@
 #include <optional>
 #include <sstream>
 
+#include "backup/local_path.hpp"
 #include "command_table.hpp"
 #include "kvhost/version.h"
 #include "support/commit.hpp"
@@ -218,12 +219,21 @@ Status expand_paths(Invocation& call, const CommandSpec& command) {
   };
   std::istringstream names{std::string(command.arguments)};
   for (std::string& argument : call.arguments) {
-    if (std::string name; names >> name && is_path(name)) paths.push_back(&argument);
+    std::string name;
+    names >> name;
+    if (is_path(name)) paths.push_back(&argument);
+    const bool may_be_remote =
+        name == "BACKUP" || (name == "DIR" && command.name.starts_with("backup "));
+    if ((is_path(name) && !may_be_remote) || command.name.ends_with("checkpoint")) {
+      KVHOST_TRY(check_is_local(argument, name));
+    }
   }
   for (const auto* options : {&command.options, &global_options()}) {
     for (const OptionSpec& option : *options) {
       const auto given = call.options.find(std::string(option.name));
-      if (given != call.options.end() && is_path(option.value)) paths.push_back(&given->second);
+      if (given == call.options.end() || !is_path(option.value)) continue;
+      KVHOST_TRY(check_is_local(given->second, "--" + given->first));
+      paths.push_back(&given->second);
     }
   }
   for (const char* const name : {"KVCTL_CACERT", "KVCTL_CERT", "KVCTL_KEY"}) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -144,15 +145,18 @@ class LegReader {
   std::vector<Damage> damage_;
 };
 
-// The nodes that made the scheduled backups of `runs`, whose names are 20260131T235959.999Z-NODE.
-std::set<std::string> nodes_with_backups(std::span<const ArchiveRun> runs) {
+// Empty unless the backup is a scheduled one, whose name is 20260131T235959.999Z-NODE.
+std::string node_of(const ArchivedBackup& backup) {
   constexpr std::size_t kZoneOffset = 19;
+  return backup.name.find("Z-") == kZoneOffset ? backup.name.substr(kZoneOffset + 2) : "";
+}
+
+std::set<std::string> nodes_with_backups(std::span<const ArchiveRun> runs) {
   std::set<std::string> nodes;
   for (const ArchiveRun& run : runs) {
-    for (const ArchivedBackup& backup : run.backups) {
-      if (backup.name.find("Z-") == kZoneOffset) nodes.insert(backup.name.substr(kZoneOffset + 2));
-    }
+    for (const ArchivedBackup& backup : run.backups) nodes.insert(node_of(backup));
   }
+  nodes.erase("");
   return nodes;
 }
 
@@ -207,6 +211,31 @@ void check_links(const ArchiveLinks& links, VerifyReport& report) {
 
 }  // namespace
 
+Status diverged_archive(const std::string& problem) {
+  return Status(
+             StatusCode::CORRUPTION,
+             problem +
+                 "; restore one backup by its name, or remove the files of the member that "
+                 "is wrong, or the backups and files that a node abandoned when its data directory "
+                 "was rolled back")
+      .with_reason(kDivergedArchive);
+}
+
+// The names of a node's backups rise even if its clock does not.
+Status check_backups_advance(const Archive& archive, uint64_t incarnation) {
+  std::vector<ArchivedBackup> backups = archive.backups;
+  std::ranges::sort(backups, std::greater(), &ArchivedBackup::name);
+  std::map<std::string, ArchivedBackup> newest;
+  for (const ArchivedBackup& backup : backups) {
+    if (backup.incarnation != incarnation || node_of(backup).empty()) continue;
+    const ArchivedBackup& later = newest.try_emplace(node_of(backup), backup).first->second;
+    if (later.version >= backup.version) continue;
+    return diverged_archive(backup.name + " has writes that the later backup " + later.name +
+                            " lacks");
+  }
+  return {};
+}
+
 Status read_archived_file(FileSystem& files, const Archive& archive,
                           std::span<const ArchivedFile> upcoming,
                           const std::function<Result<bool>(std::string_view batch)>& take,
@@ -243,11 +272,9 @@ Status read_planned_batches(FileSystem& files, const Archive& archive, const Rec
     std::string text = reader.damage().empty()
                            ? "no batch ends at version " + std::to_string(leg.last)
                            : reader.damage().back().problem;
-    text += reader.disagrees()
-                ? "; remove the files of the member that is wrong, or the backups and files that a "
-                  "node abandoned when its data directory was rolled back"
-                : "; the history is intact up to version " + std::to_string(reader.reached()) +
-                      ", which --before " + std::to_string(reader.reached() + 1) + " restores";
+    if (reader.disagrees()) return diverged_archive(text);
+    text += "; the history is intact up to version " + std::to_string(reader.reached()) +
+            ", which --before " + std::to_string(reader.reached() + 1) + " restores";
     return {StatusCode::CORRUPTION, text};
   }
   return {};
@@ -264,6 +291,14 @@ Status verify_history(FileSystem& files, const Archive& archive, VerifyReport& r
     LegReader reader(files, archive, run.leg, UINT64_MAX);
     KVHOST_TRY(reader.read({}));
     report.damage.insert(report.damage.end(), reader.damage().begin(), reader.damage().end());
+  }
+  std::set<uint64_t> incarnations;
+  for (const ArchivedBackup& backup : archive.backups) {
+    if (!incarnations.insert(backup.incarnation).second) continue;
+    if (const Status checked = check_backups_advance(archive, backup.incarnation); !checked) {
+      report.damage.push_back(
+          {"incarnation " + identity_text(backup.incarnation), checked.message()});
+    }
   }
   check_links(links, report);
   return {};

@@ -15,6 +15,14 @@
 
 namespace kvhost::engine {
 
+// Parts of the archive are intact, but have different writes with the same versions.
+inline constexpr std::string_view kDivergedArchive = "diverged-archive";
+// Returns CORRUPTION with that reason and with the way out.
+Status diverged_archive(const std::string& problem);
+
+// Fails if a node's newest scheduled backup of `incarnation` is behind one of its earlier ones.
+Status check_backups_advance(const Archive& archive, uint64_t incarnation);
+
 // Reads the first of `upcoming` until `take` returns false. The batches that `take` gets are
 // intact, even if the file is corrupt further on.
 Status read_archived_file(FileSystem& files, const Archive& archive,

@@ -357,6 +357,8 @@ Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
   const auto copy = [&](const std::string& partial) -> Status {
     for (const BackupFile& file : info.files) {
       const std::string from = backup + "/" + file.name;
+      KVHOST_TRY_ASSIGN(const bool is_there, files.exists(from));
+      if (!is_there) return {StatusCode::CORRUPTION, from + ": the file is missing"};
       KVHOST_TRY_ASSIGN(const CopiedBytes copied,
                         copy_counting(files, from, partial + "/" + file.name));
       KVHOST_TRY(check_copied(from, file, copied));

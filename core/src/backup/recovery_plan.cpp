@@ -190,6 +190,7 @@ Result<RecoveryPlan> plan_recovery(FileSystem& files, const Archive& archive,
     }
   } else if (!links.runs().empty()) {
     target = newest_point(links, now_ms);
+    KVHOST_TRY(check_backups_advance(archive, target->incarnation));
   }
   auto plan = target ? plan_from_sound_backup(archive, *target, now_ms) : std::nullopt;
   if (target && !plan) plan = links.plan(*target, ArchiveLinks::Base::kNearest);

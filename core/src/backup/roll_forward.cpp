@@ -3,6 +3,7 @@
 
 #include "backup/archive_links.hpp"
 #include "backup/archive_reader.hpp"
+#include "backup/history_comparison.hpp"
 #include "format/log_batch.hpp"
 #include "format/space_key.hpp"
 #include "kvhost/assert.hpp"
@@ -73,6 +74,7 @@ Status add_planned_tables(FileSystem& files, const Archive& archive, const Recov
 
 Result<uint64_t> roll_forward(FileSystem& files, const Archive& archive, const RecoveryPlan& plan,
                               const std::string& directory) {
+  KVHOST_TRY(compare_with_history(files, archive, plan.backup, directory).status());
   KVHOST_TRY_ASSIGN(auto versions, VersionSet::open(files, directory, {}, null_logger()));
   KVHOST_TRY(versions->status());
   versions->remove_orphans();

@@ -6,7 +6,7 @@
 
 namespace kvhost::engine {
 
-Status BatchTables::add(std::string_view payload) {
+Status add_batch_to(Memtable& memtable, std::string_view payload) {
   LogBatchDecoder from(payload);
   SequenceNumber sequence = from.header().first_sequence;
   while (const auto effect = from.next()) {
@@ -18,20 +18,24 @@ Status BatchTables::add(std::string_view payload) {
       case EffectType::kPutExpiring:
         record.value = effect->value;
         record.expires_at_ms = effect->expires_at_ms;
-        memtable_->add(record);
+        memtable.add(record);
         break;
       case EffectType::kTombstone:
         record.type = RecordType::kTombstone;
-        memtable_->add(record);
+        memtable.add(record);
         break;
       case EffectType::kRangeTombstone:
-        memtable_->add_range_tombstone(effect->key, effect->value, record.sequence);
+        memtable.add_range_tombstone(effect->key, effect->value, record.sequence);
         break;
       case EffectType::kNothing:
         break;
     }
   }
-  KVHOST_TRY(from.status());
+  return from.status();
+}
+
+Status BatchTables::add(std::string_view payload) {
+  KVHOST_TRY(add_batch_to(*memtable_, payload));
   return memtable_->approximate_bytes() >= table_bytes_ ? write() : Status::ok();
 }
 

@@ -15,6 +15,9 @@
 
 namespace kvhost::engine {
 
+// Requires a payload that is newer than all that `memtable` has.
+Status add_batch_to(Memtable& memtable, std::string_view payload);
+
 class BatchTables {
  public:
   BatchTables(FileSystem& files, VersionSet& versions, uint64_t table_bytes)

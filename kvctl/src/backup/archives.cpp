@@ -64,8 +64,7 @@ Result<Archives> read_archives(BackupPlace& place, const Listings& backups) {
 
 // What a service prunes or uploads during the check looks like corruption. If the place has
 // changed, a finding therefore counts only when the next check repeats it.
-Result<engine::VerifyReport> verify_archives(BackupPlace& place) {
-  KVHOST_TRY_ASSIGN(PlaceContents contents, read_place(place));
+Result<engine::VerifyReport> verify_archives(BackupPlace& place, PlaceContents& contents) {
   std::vector<engine::Damage> earlier;
   for (int attempt = 1;; ++attempt) {
     engine::VerifyReport report;
@@ -80,6 +79,20 @@ Result<engine::VerifyReport> verify_archives(BackupPlace& place) {
     if (parts_of(contents.archives) == checked) return report;
     earlier = std::move(report.damage);
   }
+}
+
+Result<engine::VerifyReport> verify_with_history(BackupPlace& place, const Archives& archives,
+                                                 const std::string& name) {
+  return place.verify(name, [&](const std::string& directory) {
+    for (const auto& entry : archives) {
+      const engine::Archive& archive = entry.second.archive;
+      const auto found = std::ranges::find(archive.backups, name, &engine::ArchivedBackup::name);
+      if (found == archive.backups.end()) continue;
+      return engine::verify_backup_matches_history(engine::posix_file_system(), archive, *found,
+                                                   directory);
+    }
+    return Status();
+  });
 }
 
 }  // namespace
@@ -126,11 +139,13 @@ void add_restorable_end(const Archives& archives, const backup::Listing& backup,
 }
 
 Result<engine::VerifyReport> verify_place(BackupPlace& place) {
-  KVHOST_TRY_ASSIGN(engine::VerifyReport all, verify_archives(place));
+  KVHOST_TRY_ASSIGN(PlaceContents contents, read_place(place));
+  KVHOST_TRY_ASSIGN(engine::VerifyReport all, verify_archives(place, contents));
   KVHOST_TRY_ASSIGN(const Listings backups, place.list());
   for (const auto& [name, backup] : backups) {
     if (backup && !backup->shards.empty()) continue;
-    const Result<engine::VerifyReport> report = backup ? place.verify(name) : backup.error();
+    const Result<engine::VerifyReport> report =
+        backup ? verify_with_history(place, contents.archives, name) : backup.error();
     if (check_were_kept(place, {name}, outcome_of(report))) {
       add_report(all, place.path_of(name), report);
     } else {

@@ -6,6 +6,7 @@
 #include "backup/place.hpp"
 #include "kvhost/engine/identity.hpp"
 #include "kvhost/read_file.hpp"
+#include "kvhost/shell_text.hpp"
 #include "remote/scratch.hpp"
 
 namespace kvhost::kvctl {
@@ -97,8 +98,10 @@ class FolderPlace final : public BackupPlace {
     return files_.sync_directory(root_);
   }
 
-  Result<engine::VerifyReport> verify(const std::string& name) override {
-    return engine::verify_backup(files_, path_of(name));
+  Result<engine::VerifyReport> verify(const std::string& name, const Check& check) override {
+    auto report = engine::verify_backup(files_, path_of(name));
+    if (check && report && report->is_whole()) KVHOST_TRY(check(path_of(name)));
+    return report;
   }
 
   Result<backup::Listing> restore(const std::string& name, const std::string& data_dir,
@@ -144,8 +147,8 @@ class FolderPlace final : public BackupPlace {
     std::string first_line;
     std::ifstream in(path_of(name) + "/BACKUP");
     if (!std::getline(in, first_line) || !first_line.starts_with(backup::kListMagic)) return {};
-    return {StatusCode::INVALID_ARGUMENT,
-            path_of(name) + " has the layout of a remote; use :local:" + path_of(name)};
+    return {StatusCode::INVALID_ARGUMENT, path_of(name) + " has the layout of a remote; use " +
+                                              shell_word(":local:" + path_of(name))};
   }
   Result<backup::Listing> read_set(const std::string& name) const {
     const std::string path = path_of(name) + "/SET";

@@ -5,6 +5,7 @@
 // Errors:    those of kvhost/engine/backup.hpp and remote/remote.hpp.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -44,7 +45,9 @@ class BackupPlace {
   virtual Result<WrittenBackup> write(const std::string& name, uint64_t now_ms,
                                       BackupSource& source) = 0;
   virtual Status write_set(const backup::Listing& set) = 0;
-  virtual Result<engine::VerifyReport> verify(const std::string& name) = 0;
+  // If the backup is whole, `check` gets a directory with its files, and its error is returned.
+  using Check = std::function<Status(const std::string& directory)>;
+  virtual Result<engine::VerifyReport> verify(const std::string& name, const Check& check) = 0;
   virtual Result<backup::Listing> restore(const std::string& name, const std::string& data_dir,
                                           const engine::RestoreStep& step) = 0;
   // By their paths below the folder backup::kHistoryFolder.

@@ -6,7 +6,9 @@
 
 #include "backup/pruning.hpp"
 #include "kvhost/abi/store.h"
+#include "kvhost/assert.hpp"
 #include "kvhost/engine/clock.hpp"
+#include "kvhost/engine/identity.hpp"
 #include "kvhost/moment_text.hpp"
 #include "kvhost/shard_map.hpp"
 #include "kvhost/size_text.hpp"
@@ -89,6 +91,45 @@ Result<const engine::Archive*> chosen_archive(Invocation& call, const Archives& 
                     " has the history of " + choices);
 }
 
+// The part of the archive that --incarnation chooses.
+Result<engine::Archive> chosen_incarnation(Invocation& call, engine::Archive archive) {
+  const auto wanted = call.option("incarnation");
+  if (!wanted) return archive;
+  const auto is_other = [id = *wanted](const auto& part) {
+    return engine::identity_text(part.incarnation) != id;
+  };
+  std::erase_if(archive.backups, is_other);
+  std::erase_if(archive.files, is_other);
+  if (!archive.backups.empty()) return archive;
+  return call.usage("--incarnation: no backup has this id; `kvctl backup list` shows the ids");
+}
+
+// A restored copy that ran beside its original may have been a drill, and a time names a state of
+// each. The original has the lower versions.
+Status check_is_not_a_drill(const engine::Archive& archive, uint64_t incarnation, uint64_t now_ms) {
+  // A later time comes from a wrong clock.
+  const uint64_t plausible_ms = now_ms + 60'000;
+  std::map<uint64_t, uint64_t> highest;
+  for (const engine::ArchivedFile& file : archive.files) {
+    highest[file.incarnation] = std::max(highest[file.incarnation], file.end());
+  }
+  const auto intervals = engine::restorable_intervals(archive);
+  for (const engine::RestorableInterval& copy : intervals) {
+    for (const engine::RestorableInterval& other : intervals) {
+      if (copy.incarnation != incarnation || other.incarnation == incarnation) continue;
+      if (other.last_ms <= copy.first_ms || copy.last_ms <= other.first_ms) continue;
+      if (other.last_ms > plausible_ms || highest[other.incarnation] > highest[incarnation])
+        continue;
+      return {StatusCode::CONFLICT, "a restored copy ran beside its original; add --incarnation " +
+                                        engine::identity_text(other.incarnation) +
+                                        " for the original, " + other.to_string() +
+                                        ", or --incarnation " + engine::identity_text(incarnation) +
+                                        " for the copy, " + copy.to_string()};
+    }
+  }
+  return {};
+}
+
 // Such a backup may be the one that the chain lacks.
 Status with_unreadable_backups(const Status& failure, const Listings& backups) {
   std::string text = failure.message();
@@ -112,6 +153,73 @@ Status with_space_needed(const Status& failure, const backup::Listing& base,
                               rounded_size_text(free.value_or(0)) + " is free");
 }
 
+Result<engine::RecoveryPlan> plan_from(BackupPlace& place, const engine::Archive& archive,
+                                       std::optional<Moment> before) {
+  const uint64_t now_ms = engine::system_clock().wall_ms();
+  auto plan = engine::plan_recovery(engine::posix_file_system(), archive, before, now_ms);
+  if (plan.status().code() == StatusCode::CORRUPTION) {
+    std::vector<std::string> names(archive.backups.size());
+    std::ranges::transform(archive.backups, names.begin(), &engine::ArchivedBackup::name);
+    KVHOST_TRY(check_were_kept(place, names, StatusCode::CORRUPTION));
+  }
+  if (plan && (!before || before->is_time())) {
+    KVHOST_TRY(check_is_not_a_drill(archive, plan->target.incarnation, now_ms));
+  }
+  return plan;
+}
+
+// Returns false if the plan's backup is corrupt, and then replaces `listing` with the cause.
+Result<bool> follow_plan(BackupPlace& place, const engine::Archive& archive,
+                         const engine::RecoveryPlan& plan, const std::string& data_dir,
+                         Result<backup::Listing>& listing) {
+  bool was_copied = false;
+  const auto step = [&](const std::string& directory) -> Result<uint64_t> {
+    was_copied = true;
+    KVHOST_TRY_ASSIGN(const uint64_t seen,
+                      engine::roll_forward(engine::posix_file_system(), archive, plan, directory));
+    KVHOST_TRY(check_is_outside_move(archive, plan, directory));
+    return seen;
+  };
+  const Status restored = place.restore(plan.backup.name, data_dir, step).status();
+  if (restored) return true;
+  if (restored.code() == StatusCode::NO_SPACE) {
+    return with_space_needed(restored, *listing, plan, data_dir);
+  }
+  KVHOST_TRY(check_were_kept(place, {plan.backup.name}, restored.code()));
+  if (was_copied || restored.code() != StatusCode::CORRUPTION) return restored;
+  listing = restored;
+  return false;
+}
+
+// A backup whose MANIFEST is corrupt has no id, so no archive lists it. It matters if it is newer.
+void note_corrupt_manifests(BackupPlace& place, uint64_t restored_version, Listings& backups) {
+  for (auto& [name, backup] : backups) {
+    if (!backup || !backup->database.empty() || backup->last_sequence <= restored_version) continue;
+    if (outcome_of(place.verify(name, {})) != StatusCode::CORRUPTION) continue;
+    backup = Status(StatusCode::CORRUPTION, "it is corrupt, and may have had later writes");
+  }
+}
+
+Recovery report_recovery(Invocation& call, const Listings& backups,
+                         const engine::RecoveryPlan& plan, uint64_t wanted_version) {
+  Recovery done{*backups.at(plan.backup.name),
+                {{"restored_version", plan.target.version},
+                 {"restored_time", utc_time_text(plan.target.time_ms)}}};
+  boost::json::array skipped;
+  for (const auto& [name, backup] : backups) {
+    if (backup) continue;
+    skipped.emplace_back(name);
+    call.streams.err << "kvctl: skipped the backup " << name << ": "
+                     << one_line(backup.error().message()) << '\n';
+  }
+  if (!skipped.empty()) done.reached["skipped_backups"] = std::move(skipped);
+  if (plan.target.version < wanted_version) {
+    call.streams.err << "kvctl: the writes after version " << plan.target.version << " and up to "
+                     << wanted_version << " are lost, because only a skipped backup has them\n";
+  }
+  return done;
+}
+
 }  // namespace
 
 Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
@@ -123,33 +231,25 @@ Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
     if (!parsed) return call.usage("--before: " + parsed.error().message());
     before = *parsed;
   }
-  KVHOST_TRY_ASSIGN(const PlaceContents contents, read_place(place));
-  const auto& [backups, archives] = contents;
-  KVHOST_TRY_ASSIGN(const engine::Archive* const archive, chosen_archive(call, archives));
-  auto& files = engine::posix_file_system();
-  const auto planned =
-      engine::plan_recovery(files, *archive, before, engine::system_clock().wall_ms());
-  if (planned.status().code() == StatusCode::CORRUPTION) {
-    std::vector<std::string> names(archive->backups.size());
-    std::ranges::transform(archive->backups, names.begin(), &engine::ArchivedBackup::name);
-    KVHOST_TRY(check_were_kept(place, names, StatusCode::CORRUPTION));
+  KVHOST_TRY_ASSIGN(PlaceContents contents, read_place(place));
+  KVHOST_TRY_ASSIGN(const engine::Archive* const archive, chosen_archive(call, contents.archives));
+  KVHOST_TRY_ASSIGN(engine::Archive usable, chosen_incarnation(call, *archive));
+  // The history also leads from an earlier backup to the target.
+  for (uint64_t wanted_version = 0;;) {
+    const Result<engine::RecoveryPlan> plan = plan_from(place, usable, before);
+    if (!plan) return with_unreadable_backups(plan.error(), contents.backups);
+    wanted_version = std::max(wanted_version, plan->target.version);
+    const std::string& name = plan->backup.name;
+    KVHOST_TRY_ASSIGN(const bool is_restored,
+                      follow_plan(place, *archive, *plan, data_dir, contents.backups.at(name)));
+    if (is_restored) {
+      note_corrupt_manifests(place, plan->target.version, contents.backups);
+      return report_recovery(call, contents.backups, *plan, wanted_version);
+    }
+    const auto removed =
+        std::erase_if(usable.backups, [&](const auto& one) { return one.name == name; });
+    KVHOST_ASSERT(removed == 1, "a restore would try the same backup for ever");
   }
-  if (!planned) return with_unreadable_backups(planned.error(), backups);
-  const engine::RecoveryPlan& plan = *planned;
-  const auto step = [&](const std::string& directory) -> Result<uint64_t> {
-    KVHOST_TRY_ASSIGN(const uint64_t seen, engine::roll_forward(files, *archive, plan, directory));
-    KVHOST_TRY(check_is_outside_move(*archive, plan, directory));
-    return seen;
-  };
-  Result<backup::Listing> base = place.restore(plan.backup.name, data_dir, step);
-  if (base.status().code() == StatusCode::NO_SPACE) {
-    return with_space_needed(base.error(), *backups.at(plan.backup.name), plan, data_dir);
-  }
-  KVHOST_TRY(check_were_kept(place, {plan.backup.name}, base.status().code()));
-  KVHOST_TRY(base.status());
-  return Recovery{std::move(*base),
-                  {{"restored_version", plan.target.version},
-                   {"restored_time", utc_time_text(plan.target.time_ms)}}};
 }
 
 }  // namespace kvhost::kvctl

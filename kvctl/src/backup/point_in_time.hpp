@@ -37,7 +37,8 @@ struct Recovery {
   backup::Listing backup;  // from which it started
   boost::json::object reached;
 };
-// Follows the options --before, --latest, --database and --shard.
+// Follows the options --before, --latest, --database, --incarnation and --shard. It passes over
+// corrupt backups, and names them.
 Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
                                        const std::string& data_dir);
 

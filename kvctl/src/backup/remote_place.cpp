@@ -4,6 +4,7 @@
 
 #include "backup/place.hpp"
 #include "kvhost/engine/clock.hpp"
+#include "kvhost/shell_text.hpp"
 #include "remote/scratch.hpp"
 
 namespace kvhost::kvctl {
@@ -90,13 +91,16 @@ class RemotePlace final : public BackupPlace {
 
   Status write_set(const backup::Listing& set) override { return remote_.publish(set); }
 
-  Result<engine::VerifyReport> verify(const std::string& name) override {
+  Result<engine::VerifyReport> verify(const std::string& name, const Check& check) override {
     KVHOST_TRY_ASSIGN(const backup::Listing listing, find(name));
     return backup::with_file_errors([&]() -> Result<engine::VerifyReport> {
       const backup::Scratch copy(scratch_);
       KVHOST_TRY_ASSIGN(const auto bad, remote_.download(listing, copy.path()));
-      if (bad.empty()) return engine::verify_database(files_, copy.path());
       engine::VerifyReport report;
+      if (bad.empty()) {
+        KVHOST_TRY_ASSIGN(report, engine::verify_database(files_, copy.path()));
+        if (check && report.is_whole()) KVHOST_TRY(check(copy.path()));
+      }
       for (const backup::BadObject& one : bad) report.damage.push_back({one.path, one.problem});
       return report;
     });
@@ -108,8 +112,7 @@ class RemotePlace final : public BackupPlace {
     const auto download = [&](const std::string& directory) -> Status {
       KVHOST_TRY_ASSIGN(const auto bad, remote_.download(listing, directory));
       if (bad.empty()) return {};
-      return {StatusCode::CORRUPTION,
-              bad.front().path + ": " + bad.front().problem + "; restore another backup"};
+      return {StatusCode::CORRUPTION, bad.front().path + ": " + bad.front().problem};
     };
     KVHOST_TRY(engine::restore_received_backup(files_, info_of(listing), download, data_dir, step));
     return listing;
@@ -162,9 +165,9 @@ class RemotePlace final : public BackupPlace {
   Result<backup::Listing> find(const std::string& name) {
     KVHOST_TRY_ASSIGN(const auto all, list());
     if (const auto found = all.find(name); found != all.end()) return found->second;
-    return Status(StatusCode::INVALID_ARGUMENT, path_of(name) +
-                                                    " is not a backup; `kvctl backup list " +
-                                                    remote_.root().text + "` shows the names");
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  path_of(name) + " is not a backup; `kvctl backup list " +
+                      shell_word(remote_.root().text) + "` shows the names");
   }
 
   engine::FileSystem& files_ = engine::posix_file_system();

@@ -1,11 +1,13 @@
 """Point-in-time recovery after a wrong clock, a rolled-back directory or a corrupt remote."""
+import json
 import os
 import shutil
 import subprocess
 
+import live
 from backups import listed, now, refusal, with_backups
 from full_disk_test import SMALL, SmallDisks, fill, wait_for_alarm
-from nodes import PATIENCE_S, FieldTest, flip_bytes, kvctl
+from nodes import PATIENCE_S, FieldTest, flip_bytes, kvctl, wait_until
 from object_store import HOST, isolate
 from past_reads_test import quiet_time, time_text
 from point_in_time_test import HISTORY, copy_history, files_in, put, restore
@@ -101,7 +103,7 @@ class WrongClock(ArchiveFieldTest):
 
 
 class RolledBack(ArchiveFieldTest):
-    def roll_back(self):
+    def roll_back(self, with_backup=True, with_file=True):
         """Leaves a backup and a file with versions 2 to 4, which the node then uses again."""
         node = self.one.start().wait_ready()
         put(node, "kept")
@@ -109,22 +111,78 @@ class RolledBack(ArchiveFieldTest):
         copy_history(node)
         node.stop()
         shutil.copytree(node.data, self.folder / "snapshot")
-        node.start().wait_ready()
+        copy_history(node.start().wait_ready())
         for key in "abc":
             put(node, key, "abandoned")
-        self.abandoned = now(node)
-        copy_history(node)
+        self.abandoned = with_backup and now(node)
+        if with_file:
+            copy_history(node)
         node.stop()
         node.wipe()
         (self.folder / "snapshot").rename(node.data)
-        return node.start().wait_ready()
+        node.start().wait_ready()
+        wait_until(lambda: node.kvctl("service", "backup", "status", check=False).returncode == 0,
+                   "the service runs")
+        node.kvctl("service", "backup", "copy-history", check=False)
+        return node
+
+    def check_the_node_reports_it(self):
+        """The node copies its files nevertheless."""
+        self.assertIn("rolled back",
+                      refusal(self.one.kvctl("service", "backup", "copy-history", check=False)))
+
+    def check_the_archive_is_refused(self):
+        self.assertIn("rolled back", self.refused("--latest"))
+        checked = kvctl("backup", "verify", self.place, check=False)
+        self.assertEqual(checked.returncode, 5)
+        self.assertIn("rolled back", checked.stdout)
+
+    def test_abandoned_files_do_not_continue_a_new_backup(self):
+        node = self.roll_back(with_backup=False)
+        put(node, "a", "other")
+        put(node, "b", "abandoned")
+        name = now(node)
+        node.stop()
+        self.check_the_archive_is_refused()
+        restore(self.place / name, node)
+        self.assertEqual(set(node.start().wait_ready().get_all()), {"kept", "a", "b"})
+
+    def test_an_abandoned_backup_is_not_the_latest_state(self):
+        node = self.roll_back(with_file=False)
+        put(node, "u")
+        now(node)
+        self.check_the_archive_is_refused()
+
+    def test_the_checks_fail_until_the_abandoned_backup_is_removed(self):
+        node = self.roll_back(with_file=False)
+        last = [put(node, key) for key in "uvwxy"][-1]
+        node.stop()
+        node.start().wait_ready()
+        self.check_the_node_reports_it()
+        self.assertIn(self.abandoned, live.ask(node, "backup", "status")["problems"][0])
+        self.check_the_archive_is_refused()
+        kvctl("backup", "remove", self.place / self.abandoned)
+        copy_history(node)
+        kvctl("backup", "verify", self.place)
+        self.assertEqual(self.restored_version("--latest"), last)
+
+    def test_a_crash_that_makes_the_versions_jump_is_not_a_rollback(self):
+        self.one.config["engine.wal_sync"] = "never"
+        for key in ("a", None, "b", None):
+            node = self.one.start().wait_ready()
+            if key:
+                put(node, key)
+            now(node)
+            copy_history(node)
+            node.kill()
+        kvctl("backup", "verify", self.place)
 
     def test_files_do_not_continue_a_backup_of_other_writes(self):
         node = self.roll_back()
         old_files = files_in(self.place)
         for key in "uvwxy":
             put(node, key)
-        copy_history(node)
+        self.check_the_node_reports_it()
         self.assertIn("rolled back", self.refused("--latest"))
         for file in old_files:
             file.unlink(missing_ok=True)
@@ -139,7 +197,7 @@ class RolledBack(ArchiveFieldTest):
         for keys in ("uvw", "x"):
             for key in keys:
                 put(node, key)
-            copy_history(node)
+            self.check_the_node_reports_it()
         self.assertIn("rolled back", self.refused("--latest"))
         for file in old_files:
             file.unlink(missing_ok=True)
@@ -148,8 +206,7 @@ class RolledBack(ArchiveFieldTest):
     def test_the_node_reports_it_and_a_new_incarnation_ends_it(self):
         node = self.roll_back()
         put(node, "u")
-        self.assertIn("rolled back",
-                      refusal(node.kvctl("service", "backup", "copy-history", check=False)))
+        self.check_the_node_reports_it()
         node.stop()
         kvctl("backup", "create", self.folder / "other", "--from", node.data, "--name", "own")
         node.wipe()
@@ -159,6 +216,57 @@ class RolledBack(ArchiveFieldTest):
         copy_history(node)
         restore(self.place, node, "--latest")
         self.assertEqual(set(node.start().wait_ready().get_all()), {"kept", "u", "v"})
+
+
+class CorruptBackup(ArchiveFieldTest):
+    def back_up(self):
+        self.one.start().wait_ready()
+        for key in "abc":
+            self.last = put(self.one, key)
+            name = now(self.one)
+            copy_history(self.one)
+        return name
+
+    def notes(self):
+        shutil.rmtree(self.copy.data, ignore_errors=True)
+        return kvctl("backup", "restore", self.place, self.copy.data, "--latest").stderr
+
+    def test_a_restore_starts_from_an_earlier_backup(self):
+        newest = self.place / self.back_up()
+        for path in (max(newest.glob("tables/*")), *newest.glob("[A-Z]*")):
+            intact = path.read_bytes()
+            os.truncate(path, len(intact) // 2)
+            self.assertEqual(self.restored_version("--latest"), self.last)
+            self.assertIn(f"kvctl backup list {self.place}", refusal(kvctl(
+                "backup", "restore", newest, self.folder / "refused", check=False)))
+            path.unlink()
+            self.assertEqual(self.restored_version("--before", self.last + 1), self.last)
+            path.write_bytes(intact)
+        self.assertEqual(set(self.copy.start().wait_ready().get_all()), set("abc"))
+
+    def test_a_remote_has_the_same_way_out(self):
+        isolate(self, program("rclone"), f"http://{HOST}:1")
+        far, self.place = self.place, f":local:{self.place}"
+        with_backups(self.one, remote=self.place)
+        name = self.back_up()
+        files = json.loads((far / name / "BACKUP").read_text().splitlines()[1])["files"]
+        table = max(files, key=lambda file: file["name"])
+        os.truncate(next(far.glob(f".files/*/{int(table['checksum']):016x}-*")), 10)
+        done = restore(self.place, self.copy, "--latest")
+        self.assertEqual((done["restored_version"], done["skipped_backups"]), (self.last, [name]))
+
+    def test_lost_writes_are_named_and_no_intact_backup_is_an_error(self):
+        self.back_up()
+        put(self.one, "not-archived")
+        newest = self.place / now(self.one)
+        self.one.kill()
+        os.truncate(max(newest.glob("tables/*")), 10)
+        self.assertIn(f"after version {self.last} and up to {self.last + 1} are lost", self.notes())
+        os.truncate(next(newest.glob("MANIFEST*")), 10)
+        self.assertIn("may have had later writes", self.notes())
+        for table in self.place.glob("*/tables/*"):
+            os.truncate(table, 10)
+        self.assertIn("no backup is available", self.refused("--latest"))
 
 
 class EncryptedRemote(ArchiveFieldTest):

@@ -157,6 +157,32 @@ TEST_CASE("point in time: members that disagree are refused") {
   CHECK_FALSE(database.damage().empty());
 }
 
+TEST_CASE("point in time: a backup matches only the history of its own writes") {
+  const unsigned seed = GENERATE(1, 2, 3);
+  const std::string form = GENERATE("flushed", "compacted", "stopped");
+  ArchivedDatabase database;
+  write_three_files(database);
+  if (form == "compacted") {
+    // The history and the expiring keys end, so that the compaction drops records.
+    database.clock.advance_ms(7'200'000);
+    database.start("db");
+    REQUIRE(database.engine->compact(std::nullopt).is_ok());
+  }
+  if (form == "stopped") {
+    database.engine.reset();
+    database.add_backup("db", "second");
+  } else {
+    database.back_up("second");
+  }
+  database.archive.files.clear();
+  add_member(database, seed);
+  const StatusCode expected = seed == 1 ? StatusCode::OK : StatusCode::CORRUPTION;
+  CHECK(verify_backup_matches_history(database.disk, database.archive, database.archive.backups[1],
+                                      "backups/second")
+            .code() == expected);
+  CHECK(database.restore(database.disk, std::nullopt, "restored").status().code() == expected);
+}
+
 TEST_CASE("point in time: a file of another database is refused") {
   ArchivedDatabase database;
   write_three_files(database);

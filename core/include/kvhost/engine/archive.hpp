@@ -71,6 +71,11 @@ std::vector<RestorableInterval> restorable_intervals(const Archive& archive);
 // Reads every history file. Adds corrupt files, disagreements and broken chains to the report.
 Status verify_history(FileSystem& files, const Archive& archive, VerifyReport& report);
 
+// Fails with CORRUPTION if the backup, whose intact files are in `directory`, has other writes than
+// the history has for the same versions. verify_history() reports corrupt history files.
+Status verify_backup_matches_history(FileSystem& files, const Archive& archive,
+                                     const ArchivedBackup& backup, const std::string& directory);
+
 // Reads one closed history file in full.
 Status verify_history_file(FileSystem& files, const ArchivedFile& file, uint64_t database);
 
