@@ -40,6 +40,8 @@ Connection::Connection(Loop& loop, Socket socket)
       stream_(std::move(socket)),
       alarm_(loop.context()),
       peer_(peer_address(stream_.descriptor())),
+      account_(std::make_shared<ConnectionAccount>(budget(), *this)),
+      share_(account_->share()),
       read_ns_(loop.now_ns()),
       written_ns_(read_ns_),
       consumed_ns_(read_ns_) {}
@@ -71,7 +73,7 @@ void Connection::send(std::span<const kvh_bytes> pieces) noexcept {
       for (const kvh_bytes& piece : pieces) output_.append(detail::to_view(piece));
     }
     account();
-    budget().note_reply(share_, total);
+    budget().note_reply(share_);
   });
 }
 
@@ -115,7 +117,7 @@ void Connection::abort() noexcept {
 
 void Connection::account() {
   budget().set(share_, input_.size() + held_input_bytes_, output_.size() + held_output_bytes_,
-               loop_.now_ns());
+               loop_.now_ns(), output_.size() != 0 || waits_for_window());
 }
 
 // ---- time
@@ -222,6 +224,7 @@ void Connection::settle() noexcept {
       if (phase_ == Phase::kClosed || is_aborted_) return;
       read();
       account();
+      account_->settle();
       const Times due = times();
       const uint64_t at_ns = std::min(
           {due.deadline, due.login, due.idle, due.read, due.write, due.doze, due.linger, due.poll});
@@ -381,6 +384,7 @@ void Connection::linger() {
 
 void Connection::leave_transport() {
   held_input_bytes_ = held_output_bytes_ = 0;
+  account_->close();
   leave_pending_logins();
   if (std::exchange(is_counted_, false)) {
     loop_.endpoint().connections.fetch_sub(1);
@@ -397,9 +401,9 @@ void Connection::shut() {
   stream_.close();
   alarm_.cancel();
   output_ = {};
-  budget().set(share_, 0, 0, loop_.now_ns());
   loop_.note_socket_closed();
   leave_transport();
+  budget().set(share_, 0, 0, loop_.now_ns());
 }
 
 }  // namespace kvhost::net

@@ -24,6 +24,7 @@
 #include <string>
 
 #include "buffers.hpp"
+#include "connection_account.hpp"
 #include "loop.hpp"
 
 namespace kvhost::net {
@@ -49,6 +50,7 @@ class Connection final : public kvh_net_connection,
   bool is_admitted() const;
   void note_login();
   void end_login();
+  std::shared_ptr<support::ReplyAccount> reply_account() const { return account_; }
 
   // As the slots of kvh_net.
   Loop& loop() const { return loop_; }
@@ -114,7 +116,8 @@ class Connection final : public kvh_net_connection,
   void* state_ = nullptr;  // the transport's, until `closed`
   InputBuffer input_;
   OutputQueue output_;
-  MemoryBudget::Share share_;
+  const std::shared_ptr<ConnectionAccount> account_;
+  MemoryBudget::Share& share_;
   uint64_t held_input_bytes_ = 0;
   uint64_t held_output_bytes_ = 0;
   uint64_t unreported_bytes_ = 0;  // written, but not passed to `writable` yet

@@ -42,17 +42,14 @@ void Loop::start(std::size_t number) {
   thread_ = std::thread([this, name] {
     ::pthread_setname_np(::pthread_self(), name.c_str());
     const auto work = boost::asio::make_work_guard(context_);
-    LoopProbe& probe = endpoint_.tenant.budget.loops();
     while (!context_.stopped()) {
       try {
-        probe.add(context_);
         context_.run();
       } catch (const std::bad_alloc&) {
         // Connections contain their own failures, so this one has cost a new client at most.
         endpoint_.tenant.log.warning("closed a new connection: out of memory");
       }
     }
-    probe.remove(context_);
   });
 }
 

@@ -10,10 +10,6 @@ constexpr uint64_t kReaderPatienceNs = 1'000'000'000;
 constexpr uint64_t kSenderPatienceNs = 5'000'000'000;
 constexpr uint64_t kClogPatienceNs = 5'000'000'000;
 constexpr uint64_t kBacklogPatienceNs = 3'000'000'000;
-// An admitted value may never be sent, for example if the client asked only for its length. It
-// stops counting after this time, unless a loop is stalled and may still have it in its queue.
-constexpr std::chrono::milliseconds kAdmissionLife{200};
-constexpr std::chrono::milliseconds kAdmissionPoll{10};
 
 }  // namespace
 
@@ -22,78 +18,65 @@ void MemoryBudget::report_to(Series gauge) {
   gauge_ = gauge;
 }
 
-void MemoryBudget::set(Share& share, uint64_t input_bytes, uint64_t output_bytes, uint64_t now_ns) {
+void MemoryBudget::set(Share& share, uint64_t input_bytes, uint64_t output_bytes, uint64_t now_ns,
+                       bool awaits_client) {
   const uint64_t input = input_bytes > kFreeBytes ? input_bytes : 0;
   const uint64_t output = output_bytes > kFreeBytes ? output_bytes : 0;
-  if (input == share.input_ && output == share.output_) return;
-  const uint64_t before = share.input_ + share.output_;
-  update(share, input, output, now_ns);
+  awaits_client = awaits_client && output != 0;
+  ReplyLedger::Entry& replies = share.replies_;
+  if (input == share.input_ && output == replies.output && awaits_client == replies.awaits_client) {
+    return;
+  }
+  const uint64_t before = share.input_ + replies.output;
+  if (before == 0) {
+    share.polled_ns_ = now_ns;
+    share.clogged_ns_ = 0;
+  }
+  std::unique_lock lock(mutex_);
+  if (input != 0 && share.input_ == 0) share.place_ = line_.insert(line_.end(), &share);
+  if (input == 0 && share.input_ != 0) line_.erase(share.place_);
+  first_ = line_.empty() ? nullptr : line_.front();
+  input_ += input - std::exchange(share.input_, input);
+  KVHOST_INVARIANT(line_.empty() == (input_ == 0), "the budget's total does not match its shares");
+  output_ += output - replies.output;
+  ledger_.set_output(replies, output, awaits_client);
+  gauge_.set(static_cast<double>(input_ + output_));
+  resume_reads(lock);
   memory_->change(support::RequestMemory::Use::kConnections, before, input + output);
 }
 
-void MemoryBudget::update(Share& share, uint64_t input, uint64_t output, uint64_t now_ns) {
-  const std::lock_guard lock(mutex_);
-  if (output != 0) outputs_.insert(output);
-  if (share.output_ != 0) outputs_.erase(outputs_.find(share.output_));
-  output_ += output - share.output_;
-  share.output_ = output;
-  if (input != 0 && share.input_ == 0) share.place_ = line_.insert(line_.end(), &share);
-  if (input == 0 && share.input_ != 0) line_.erase(share.place_);
-  input_ += input - share.input_;
-  share.input_ = input;
-
-  first_ = line_.empty() ? nullptr : line_.front();
-  KVHOST_INVARIANT(line_.empty() == (input_ == 0) && outputs_.empty() == (output_ == 0),
-                   "the budget's totals do not match its shares");
-  if (input_ + output_ <= limit_ || outputs_.empty() ||
-      output_ - *outputs_.rbegin() <= limit_ / 2) {
-    if (clogged_since_ns_.exchange(0) != 0) room_.notify_all();
-  } else if (clogged_since_ns_ == 0) {
-    clogged_since_ns_ = now_ns;
+void MemoryBudget::update_clog() {
+  const bool is_clogged = ledger_.is_full() && (input_ + output_ > limit_ || ledger_.has_waiters());
+  if (is_clogged != is_clogged_) {
+    is_clogged_ = is_clogged;
+    if (is_clogged) ++clogs_;
   }
-  gauge_.set(static_cast<double>(input_ + output_));
+  is_flooded_ = is_clogged && ledger_.unreserved_bytes() > 2 * limit_;
 }
 
-bool MemoryBudget::admit_reply(uint64_t bytes, std::chrono::steady_clock::time_point deadline) {
-  std::unique_lock lock(mutex_);
-  while (true) {
-    const auto now = std::chrono::steady_clock::now();
-    expire_admissions(now);
-    const bool fits = admitted_ + output_ + memory_->backlog() + bytes <= limit_;
-    if (clogged_since_ns_ == 0 && (admitted_ == 0 || fits)) break;
-    if (now >= deadline) return false;
-    room_.wait_until(lock, std::min(deadline, now + kAdmissionPoll));
-  }
-  admitted_ += bytes;
-  return true;
+void MemoryBudget::resume_reads(std::unique_lock<std::mutex>& lock) {
+  // A clog ends when replies drain, even if waiting reads take their place immediately.
+  update_clog();
+  const ReplyLedger::Waiters finished = ledger_.take_finished();
+  if (!finished.empty()) update_clog();
+  lock.unlock();
+  for (const ReplyLedger::Waiter& waiter : finished) waiter.resume(waiter.outcome);
 }
 
-void MemoryBudget::expire_admissions(std::chrono::steady_clock::time_point now) {
-  if (admitted_ != 0 && now >= admitted_at_ + kAdmissionLife) {
-    if (!has_probed_) loops_.send();
-    has_probed_ = true;
-    if (loops_.have_all_answered()) admitted_ = 0;
-  }
-  if (admitted_ != 0) return;
-  admitted_at_ = now;
-  has_probed_ = false;
-}
-
-void MemoryBudget::note_reply(Share& share, uint64_t bytes) {
-  if (bytes > kFreeBytes) {
-    const std::lock_guard lock(mutex_);
-    admitted_ -= std::min(admitted_, bytes);
-    room_.notify_all();
-  }
+void MemoryBudget::note_reply(Share& share) {
   if (share.input_ == 0 || first_ != &share) return;
   const std::lock_guard lock(mutex_);
+  // A connection can reply while it holds other requests. If each then gave up its turn, all would
+  // fill their buffers.
+  if (share.input_ > limit_ / 32 && input_ > limit_ + limit_ / 2) return;
   line_.splice(line_.end(), line_, share.place_);
   first_ = line_.front();
 }
 
 bool MemoryBudget::may_read(const Share& share, uint64_t now_ns) {
   if (!memory_->is_exceeded()) return true;
-  if (clogged_since_ns_ != 0) return false;
+  if (is_flooded_ || (is_clogged_ && share.replies_.output != 0) || is_far_ahead(share))
+    return false;
   return share.input_ == 0 || (first_ == &share && !must_wait_for_backlog(now_ns));
 }
 
@@ -115,19 +98,31 @@ bool MemoryBudget::must_close(Share& share, Stall stall, uint64_t now_ns) {
     if (lasted_ns <= elapsed_ns) seen_ns = 0;
     seen_ns = std::min(lasted_ns, seen_ns + std::min(elapsed_ns, 2 * kPollNs));
   };
-  const uint64_t since_ns = clogged_since_ns_;
   observe(share.not_sending_ns_, stall.sending_ns);
   observe(share.not_reading_ns_, stall.reading_ns);
-  observe(share.clogged_ns_, since_ns == 0 || since_ns > now_ns ? 0 : now_ns - since_ns);
 
-  if (!memory_->is_exceeded()) return false;
-  const std::lock_guard lock(mutex_);
-  if (clogged_since_ns_ == 0) {
-    return first_ == &share && line_.size() > 1 && share.not_sending_ns_ >= kSenderPatienceNs;
+  std::unique_lock lock(mutex_);
+  if (std::exchange(share.clog_, clogs_) != clogs_ || !is_clogged_) share.clogged_ns_ = 0;
+  share.clogged_ns_ += std::min(elapsed_ns, 2 * kPollNs);
+  const bool is_evicted = has_stalled(share);
+  if (is_evicted) ledger_.note_eviction();
+  ledger_.expire(now_ns);
+  resume_reads(lock);
+  return is_evicted;
+}
+
+bool MemoryBudget::has_stalled(const Share& share) const {
+  if (memory_->is_exceeded() && first_ == &share && line_.size() > 1 &&
+      share.not_sending_ns_ >= kSenderPatienceNs) {
+    return true;
   }
-  if (share.output_ == 0) return false;
+  if (share.replies_.output == 0) return false;
+  if (!is_clogged_) {
+    return share.not_reading_ns_ >= kClogPatienceNs &&
+           (is_far_ahead(share) || !share.replies_.waiters.empty());
+  }
   return share.not_reading_ns_ >= kReaderPatienceNs ||
-         (share.clogged_ns_ >= kClogPatienceNs && share.output_ == *outputs_.rbegin());
+         (share.clogged_ns_ >= kClogPatienceNs && ledger_.is_largest(share.replies_));
 }
 
 }  // namespace kvhost::net

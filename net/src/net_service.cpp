@@ -1,6 +1,5 @@
 #include "kvhost/net/net_service.hpp"
 
-#include <algorithm>
 #include <exception>
 #include <utility>
 
@@ -162,9 +161,8 @@ void NetService::note_login(kvh_net_connection* connection) { of(connection).not
 
 void NetService::end_login(kvh_net_connection* connection) { of(connection).end_login(); }
 
-bool NetService::admit_reply(uint64_t bytes, uint64_t deadline_ns) {
-  const std::chrono::nanoseconds deadline(std::min<uint64_t>(deadline_ns, INT64_MAX));
-  return budget_->admit_reply(bytes, std::chrono::steady_clock::time_point(deadline));
+std::shared_ptr<support::ReplyAccount> NetService::reply_account(kvh_net_connection* connection) {
+  return of(connection).reply_account();
 }
 
 const kvh_net* NetService::table_for(const std::string& name, const Context& context) {

@@ -81,8 +81,8 @@ class Node final : public NodeView {
   std::map<std::string, std::string> member_endpoints() const override {
     return members_.endpoints();
   }
-  bool admit_reply(uint64_t bytes, uint64_t deadline_ns) override {
-    return services_.net().admit_reply(bytes, deadline_ns);
+  std::shared_ptr<support::ReplyAccount> reply_account(kvh_net_connection* connection) override {
+    return net::NetService::reply_account(connection);
   }
 
  private:

@@ -9,6 +9,7 @@
 
 #include "access/permissions.hpp"
 #include "kvhost/authenticator.hpp"
+#include "support/reply_account.hpp"
 
 namespace kvhost::host {
 
@@ -33,6 +34,7 @@ struct SessionClient {
   bool has_shown_secret = false;       // it logged in with neither a certificate nor a ticket
   uint32_t owed_replies = 0;           // see owed_reply.hpp
   bool is_disconnect_due = false;      // its login has ended while a reply was owed
+  std::shared_ptr<support::ReplyAccount> replies;  // may be null
 };
 
 }  // namespace kvhost::host

@@ -6,6 +6,7 @@
 
 #include "kvhost/detail/boundary.hpp"
 #include "request/past_state.hpp"
+#include "request/reply_reservation.hpp"
 #include "request/request_checks.hpp"
 #include "request/store_core.hpp"
 
@@ -21,10 +22,12 @@ class PendingPage final : public PendingCall {
         cursor_(std::move(cursor)),
         max_rows_(max_rows),
         max_bytes_(max_bytes),
-        sink_(sink) {}
+        sink_(sink),
+        reply_(core, facts.session, true) {}
 
   Status abandoned(Abandon why) const override {
     if (why == Abandon::kDeadline) {
+      if (reply_.is_waiting()) return ReplyReservation::timeout();
       return {StatusCode::DEADLINE_EXCEEDED, "the deadline passed before the page was read"};
     }
     if (why == Abandon::kCancelled) return {StatusCode::CANCELLED, "the caller cancelled the scan"};
@@ -68,7 +71,15 @@ class PendingPage final : public PendingCall {
     now_ms_ = barrier->now_ms;
     if (const Status posted = go_to_lane(); !posted.is_ok()) give_up(posted);
   }
+  void wait_for_memory() {
+    cursor_->unread();
+    reply_.wait(facts().deadline_ns, [self = CallRef<PendingPage>::share(this)] {
+      if (self->is_taken()) return self->release_cursor();
+      if (const Status posted = self->go_to_lane(); !posted.is_ok()) self->give_up(posted);
+    });
+  }
   Result<CursorPage> read() {
+    KVHOST_TRY(reply_.check());
     engine::Engine& engine = *core_.engine.load(std::memory_order_acquire);
     if (!cursor_->is_open()) {
       SessionTable::SnapshotRef past;
@@ -94,6 +105,7 @@ class PendingPage final : public PendingCall {
     try {
       const Result<CursorPage> page = read();
       if (!page) return give_up(page.error());
+      if (!reply_.cover(page->bytes())) return wait_for_memory();
       const bool mine = take();
       if (!mine) cursor_->unread();
       cursor_->end();
@@ -113,6 +125,7 @@ class PendingPage final : public PendingCall {
   const uint64_t max_rows_;
   const uint64_t max_bytes_;
   const kvh_entry_sink sink_;
+  ReplyReservation reply_;
   uint64_t now_ms_ = 0;
 };
 

@@ -6,12 +6,15 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "kvhost/abi/store.h"
 #include "kvhost/result.hpp"
+#include "support/reply_account.hpp"
 
 namespace kvhost::host {
 
@@ -93,8 +96,10 @@ class NodeView {
   virtual Status note_backup() { return {}; }
   // See Members::endpoints().
   virtual std::map<std::string, std::string> member_endpoints() const { return {}; }
-  // Blocks until the node can buffer a large reply, or returns false at the deadline.
-  virtual bool admit_reply(uint64_t /*bytes*/, uint64_t /*deadline_ns*/) { return true; }
+  // Null if the replies of this connection do not count against a budget.
+  virtual std::shared_ptr<support::ReplyAccount> reply_account(kvh_net_connection* /*connection*/) {
+    return nullptr;
+  }
 };
 
 }  // namespace kvhost::host

@@ -1,4 +1,5 @@
 // kvh_store.read: what memory holds is answered inside the call; the rest goes to the read lane.
+#include <algorithm>
 #include <new>
 #include <string>
 #include <utility>
@@ -7,8 +8,8 @@
 #include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "request/entry_ttl.hpp"
-#include "request/node_view.hpp"
 #include "request/past_state.hpp"
+#include "request/reply_reservation.hpp"
 #include "request/request_checks.hpp"
 #include "request/request_group.hpp"
 #include "request/store_core.hpp"
@@ -49,9 +50,7 @@ struct ReadView {
   uint64_t max_bytes = 0;
   ReadFence* fence = nullptr;  // null unless the read is routed
   bool is_tracked = false;
-  // Set for a pending read. The connections' limits do not cover its reply until it is delivered.
-  NodeView* node = nullptr;
-  uint64_t deadline_ns = 0;
+  ReplyReservation* reply = nullptr;
 
   engine::ReadOptions options(bool memory_only) const {
     return {snapshot, memory_only, true, now_ms};
@@ -63,6 +62,7 @@ enum class Step : uint8_t {
   kAnswered,  // the sink is filled; whoever asked completes the call
   kDropped,   // somebody else has completed the call
   kNeedsDisk,
+  kNeedsMemory,
   kHeld,  // its slot is between two shards
 };
 
@@ -71,17 +71,6 @@ Result<Step> pass_fence(const ReadView& view, std::span<const KeyRef> keys, bool
                     view.fence->confirm(*view.engine, view.snapshot, keys, memory_only));
   if (verdict == ReadFence::Verdict::kPassed) return Step::kAnswered;
   return verdict == ReadFence::Verdict::kHeld ? Step::kHeld : Step::kNeedsDisk;
-}
-
-// Returns kAnswered when the reply may be delivered. Only the read lane may wait for that.
-Result<Step> admit_reply(const ReadView& view, uint64_t bytes, bool memory_only) {
-  constexpr uint64_t kLargeReplyBytes = 1 << 20;
-  if (view.node == nullptr || bytes <= kLargeReplyBytes) return Step::kAnswered;
-  if (memory_only) return Step::kNeedsDisk;
-  if (view.node->admit_reply(bytes, view.deadline_ns)) return Step::kAnswered;
-  return Status(
-      StatusCode::DEADLINE_EXCEEDED,
-      "the deadline passed while the read waited for memory held by other clients' unread replies");
 }
 
 // `call` is null while the call is answered where it was made.
@@ -95,8 +84,7 @@ Result<Step> read_one(const ReadView& view, std::string_view key, bool memory_on
     const Result<Step> fenced = pass_fence(view, {&ref, 1}, memory_only);
     if (!fenced || *fenced != Step::kAnswered) return fenced;
   }
-  KVHOST_TRY_ASSIGN(const Step step, admit_reply(view, got.value.view().size(), memory_only));
-  if (step != Step::kAnswered) return step;
+  if (!view.reply->cover(got.value.view().size())) return Step::kNeedsMemory;
   const kvh_entry entry = to_entry(key, got, got.expires_at_ms == 0 ? 0 : view.time());
   if (call != nullptr && !call->take()) return Step::kDropped;
   sink.fn(sink.ctx, &entry, 1, sizeof entry);
@@ -107,12 +95,23 @@ Result<Step> read_many(const ReadView& view, std::span<const KeyRef> keys, bool 
                        kvh_entry_sink sink, PendingCall* call) {
   engine::ReadOptions options = view.options(memory_only);
   options.max_bytes = view.max_bytes;
+  if (!memory_only && keys.size() > 1) {
+    options.max_bytes = std::min(view.max_bytes, view.reply->loadable_bytes());
+  }
   std::unique_ptr<engine::Snapshot> own_state;
   if (view.is_tracked && options.snapshot == nullptr) {
     own_state = view.engine->snapshot();
     options.snapshot = own_state.get();
   }
-  KVHOST_TRY_ASSIGN(const std::vector<GetResult> got, view.engine->multi_get(options, keys));
+  Result<std::vector<GetResult>> loaded = view.engine->multi_get(options, keys);
+  if (!loaded && loaded.error().code() == StatusCode::TOO_LARGE &&
+      options.max_bytes < view.max_bytes) {
+    if (!view.reply->reserve(view.max_bytes)) return Step::kNeedsMemory;
+    options.max_bytes = view.max_bytes;
+    loaded = view.engine->multi_get(options, keys);
+  }
+  if (!loaded) return loaded.error();
+  const std::vector<GetResult>& got = *loaded;
   uint64_t bytes = 0;
   for (const auto& each : got) {
     if (each.outcome == Lookup::kNeedsDisk) return Step::kNeedsDisk;
@@ -122,8 +121,7 @@ Result<Step> read_many(const ReadView& view, std::span<const KeyRef> keys, bool 
     const Result<Step> fenced = pass_fence(view, keys, memory_only);
     if (!fenced || *fenced != Step::kAnswered) return fenced;
   }
-  KVHOST_TRY_ASSIGN(const Step step, admit_reply(view, bytes, memory_only));
-  if (step != Step::kAnswered) return step;
+  if (!view.reply->cover(bytes)) return Step::kNeedsMemory;
   std::vector<kvh_entry> entries;
   entries.reserve(keys.size());
   const uint64_t now_ms = view.time();
@@ -158,7 +156,8 @@ class PendingRead final : public PendingCall {
         call_(call),
         snapshot_(std::move(snapshot)),
         sink_(sink),
-        fence_(std::move(fence)) {
+        fence_(std::move(fence)),
+        reply_(core, call.session, true) {
     call_.deadline_ns = facts.deadline_ns;
     call_.read_level = level;
     call_.request_id = {};
@@ -169,13 +168,13 @@ class PendingRead final : public PendingCall {
              core.settings.max_answer_bytes,
              fence_ ? &*fence_ : nullptr,
              is_tracked(call),
-             core.node,
-             facts.deadline_ns};
+             &reply_};
     copy_keys(keys, count);
   }
 
   Status abandoned(Abandon why) const override {
     if (why == Abandon::kDeadline) {
+      if (reply_.is_waiting()) return ReplyReservation::timeout();
       return {StatusCode::DEADLINE_EXCEEDED, "the deadline passed before the read finished"};
     }
     if (why == Abandon::kCancelled) return {StatusCode::CANCELLED, "the caller cancelled the read"};
@@ -238,8 +237,16 @@ class PendingRead final : public PendingCall {
       if (!self->is_taken()) self->run(false);
     });
   }
+  void wait_for_memory() {
+    reply_.wait(call_.deadline_ns, [self = CallRef<PendingRead>::share(this)] {
+      if (self->is_taken()) return;
+      const Status posted = self->go_to_lane();
+      if (!posted.is_ok() && self->take()) self->finish(posted);
+    });
+  }
 
   Result<Step> read(bool memory_only) {
+    KVHOST_TRY(reply_.check());
     if (const std::optional<Moment> at = moment_of(call_); at && snapshot_ == nullptr) {
       if (memory_only) return Step::kNeedsDisk;
       KVHOST_TRY_ASSIGN(snapshot_, pin_past(*view_.engine, core_.router, *at, call_.space,
@@ -258,6 +265,7 @@ class PendingRead final : public PendingCall {
       if (step && *step == Step::kAnswered) return finish({});
       if (step && *step == Step::kDropped) return;
       if (step && *step == Step::kHeld) return wait_for_move();
+      if (step && *step == Step::kNeedsMemory) return wait_for_memory();
       failure = step ? go_to_lane() : step.error();
     } catch (const std::bad_alloc&) {
       failure = Status(StatusCode::OUT_OF_MEMORY, {});
@@ -271,6 +279,7 @@ class PendingRead final : public PendingCall {
   SessionTable::SnapshotRef snapshot_;
   const kvh_entry_sink sink_;
   std::optional<ReadFence> fence_;
+  ReplyReservation reply_;
   ReadView view_;
   std::string bytes_;
   std::vector<KeyRef> keys_;
@@ -340,13 +349,15 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
   core.counters->operations(OperationKind::kGet, count);
   if (RequestGroup* const group = RequestGroup::of(core)) group->submit_writes_to({keys, count});
   if (snapshot != nullptr || (!core.needs_barrier(level) && !moment_of(*call))) {
+    ReplyReservation reply(core, call->session, false);
     const ReadView view{core.engine.load(std::memory_order_acquire),
                         call->space,
                         snapshot.get(),
                         0,
                         core.settings.max_answer_bytes,
                         fence ? &*fence : nullptr,
-                        is_tracked(*call)};
+                        is_tracked(*call),
+                        &reply};
     const Result<Step> step =
         count == 1 && !view.is_tracked
             ? read_one(view, to_view(keys[0]), true, sink, nullptr)

@@ -67,6 +67,10 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
       KVHOST_TRY(core.authorizer.check_peer(client, is_exposed(self)));
       // Services drain after the clients, and may need a session to finish their work.
       KVHOST_TRY(client.service.empty() ? core.check_serving() : core.check_calls_go_on());
+      if (core.node != nullptr && KVH_COVERS(info, kvh_session_info, flags) &&
+          info->connection != nullptr) {
+        client.replies = core.node->reply_account(info->connection);
+      }
       const bool has_certificate = !client.certificate_name.empty();
       KVHOST_TRY_ASSIGN(*session, core.sessions.open(std::move(client)));
       if (has_certificate) detail::swallowed([&] { log_in_by_certificate(core, *session); });

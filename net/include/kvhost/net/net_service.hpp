@@ -14,6 +14,7 @@
 #include "kvhost/abi/net.h"
 #include "kvhost/context.hpp"
 #include "kvhost/tls/context.hpp"
+#include "support/reply_account.hpp"
 #include "support/request_memory.hpp"
 
 namespace kvhost::net {
@@ -70,10 +71,7 @@ class NetService {
   static bool is_admitted(kvh_net_connection* connection);
   static void note_login(kvh_net_connection* connection);
   static void end_login(kvh_net_connection* connection);
-
-  // Any thread but a loop's. Blocks until the connections can buffer a reply of this size, or
-  // returns false at `deadline_ns` of the steady clock.
-  bool admit_reply(uint64_t bytes, uint64_t deadline_ns);
+  static std::shared_ptr<support::ReplyAccount> reply_account(kvh_net_connection* connection);
 
  private:
   const std::unique_ptr<MemoryBudget> budget_;
