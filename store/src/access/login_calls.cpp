@@ -38,13 +38,14 @@ Status check_identity(const Identity& identity, const std::string& authenticator
 class PendingLogin final : public PendingCall {
  public:
   PendingLogin(StoreCore& core, const PendingFacts& facts, const Credentials& credentials,
-               bool is_delayed)
+               bool is_delayed, bool is_implicit)
       : PendingCall(core.pending, facts),
         core_(core),
         user_(credentials.user),
         secret_(credentials.secret),
         certificate_name_(credentials.certificate_name),
-        is_delayed_(is_delayed) {}
+        is_delayed_(is_delayed),
+        is_implicit_(is_implicit) {}
 
   Status abandoned(Abandon why) const override {
     if (why == Abandon::kDeadline) {
@@ -62,6 +63,13 @@ class PendingLogin final : public PendingCall {
   }
   void refuse(const Status& why) {
     if (!take()) return;
+    if (is_implicit_) {
+      detail::swallowed([&] {
+        core_.sessions.with_client(
+            facts().session, [&](SessionClient& client) { client.certificate_refusal = why; });
+      });
+      return withdraw();
+    }
     Status delayed(StatusCode::OUT_OF_MEMORY, {});
     detail::swallowed([&] { delayed = delay(why); });
     delayed.is_ok() ? withdraw() : finish(why);
@@ -132,19 +140,15 @@ class PendingLogin final : public PendingCall {
   const std::string secret_;
   const std::string certificate_name_;
   const bool is_delayed_;
+  const bool is_implicit_;  // the store tries the certificate, and no caller waits
   Logins::PolicyRef policy_;
   std::size_t next_ = 0;
   Status refusal_;  // the first that an authenticator has explained
   std::string account_;
 };
 
-}  // namespace
-
-int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentials, bool is_delayed,
-                    kvh_done done, kvh_error* error) {
-  if (core.settings.requires_login && credentials.user.empty() && is_ticket(credentials.secret)) {
-    return start_ticket_login(core, call, credentials.secret, done, error);
-  }
+int32_t ask_authenticators(StoreCore& core, const kvh_call* call, Credentials credentials,
+                           bool is_delayed, bool is_implicit, kvh_done done, kvh_error* error) {
   CallTime time;
   const auto started = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
@@ -162,8 +166,8 @@ int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentia
     // Without a token it cannot be cancelled, which would end a failure without its delay.
     const PendingFacts facts{RequestKind::kLogin, call->session,   0,
                              time.deadline_ns,    time.started_ns, done};
-    const auto login =
-        CallRef<PendingLogin>::adopt(new PendingLogin(core, facts, credentials, is_delayed));
+    const auto login = CallRef<PendingLogin>::adopt(
+        new PendingLogin(core, facts, credentials, is_delayed, is_implicit));
     const Status too_long =
         fits ? Status()
              : Status(StatusCode::UNAUTHENTICATED,
@@ -180,6 +184,41 @@ int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentia
   };
   const Status status = started();
   return status.is_ok() ? KVH_PENDING : core.answer(RequestKind::kLogin, time, status, error);
+}
+
+}  // namespace
+
+int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentials, bool is_delayed,
+                    kvh_done done, kvh_error* error) {
+  if (check_call(call).is_ok()) {
+    core.sessions.with_client(call->session,
+                              [](SessionClient& client) { client.has_sent_credentials = true; });
+  }
+  if (core.settings.requires_login && credentials.user.empty() && is_ticket(credentials.secret)) {
+    return start_ticket_login(core, call, credentials.secret, done, error);
+  }
+  return ask_authenticators(core, call, credentials, is_delayed, false, done, error);
+}
+
+void log_in_by_certificate(StoreCore& core, uint64_t session) {
+  kvh_call call = internal_call(0);
+  call.session = session;
+  const kvh_done ignore{[](void*, int32_t, const kvh_error*) noexcept {}, nullptr};
+  ask_authenticators(core, &call, {}, false, true, ignore, nullptr);
+}
+
+void report_refused_certificate(StoreCore& core, uint64_t session) {
+  Status refusal;
+  std::string name;
+  core.sessions.with_client(session, [&](const SessionClient& client) {
+    if (client.has_sent_credentials) return;
+    refusal = client.certificate_refusal;
+    name = client.certificate_name;
+  });
+  if (refusal.is_ok()) return;
+  core.counters->request_done(session, RequestKind::kLogin, static_cast<int32_t>(refusal.code()),
+                              0);
+  core.logins.refuse(session, name, refusal);
 }
 
 }  // namespace kvhost::host

@@ -35,6 +35,9 @@ struct SessionClient {
   uint32_t owed_replies = 0;           // see owed_reply.hpp
   bool is_disconnect_due = false;      // its login has ended while a reply was owed
   std::shared_ptr<support::ReplyAccount> replies;  // may be null
+  // A certificate that names no user is a failed login only if no credentials follow it.
+  Status certificate_refusal;
+  bool has_sent_credentials = false;
 };
 
 }  // namespace kvhost::host

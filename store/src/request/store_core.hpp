@@ -159,6 +159,10 @@ int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh
 // With `is_delayed`, a failure is answered after a pause that grows with the client's failures.
 int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentials, bool is_delayed,
                     kvh_done done, kvh_error* error);
+// A refusal is kept back, because the client may still log in with other credentials.
+void log_in_by_certificate(StoreCore& core, uint64_t session);
+// For a session that is about to close: records that refusal, unless other credentials followed.
+void report_refused_certificate(StoreCore& core, uint64_t session);
 // The KVH_RIGHT_… that a section needs. 0 means that it needs no login either.
 uint32_t rights_for_section(std::string_view name);
 int32_t tell_info(StoreCore& core, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error);

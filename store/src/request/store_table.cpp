@@ -24,12 +24,6 @@ StoreCore& core_after_writes(void* self) {
 }
 bool is_exposed(void* self) { return static_cast<StoreTable*>(self)->is_exposed; }
 
-void log_in_by_certificate(StoreCore& core, uint64_t session) {
-  const kvh_call call = Call{session}.to_abi();
-  const kvh_done ignore{[](void*, int32_t, const kvh_error*) noexcept {}, nullptr};
-  start_login(core, &call, {}, false, ignore, nullptr);
-}
-
 SessionClient client_of(const StoreCore& core, const kvh_session_info& info) {
   SessionClient client;
   client.transport = detail::to_view(info.transport);
@@ -81,6 +75,7 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
 }
 
 void session_close(void* self, uint64_t session) noexcept {
+  detail::swallowed([&] { report_refused_certificate(core_of(self), session); });
   detail::swallowed([&] { core_of(self).watches.close_session(session); });
   detail::swallowed([&] { core_of(self).sessions.close(session); });
   detail::swallowed([&] { core_of(self).backup_sources.close_session(session); });

@@ -5,7 +5,7 @@ import subprocess
 
 from etcd_api import ETCD, EtcdFieldTest, grpc, prefix, put_op
 from nodes import PATIENCE_S, wait_until
-from secure import HTTP, SLOW_LOGINS, USERS, Client, Http, bearer, token, users_text
+from secure import HTTP, SLOW_LOGINS, USERS, Client, Http, Redis, Tcp, bearer, token, users_text
 from tls_test import TlsFieldTest
 
 PASSWORD = "correct horse battery"
@@ -125,3 +125,29 @@ class Tls(EtcdFieldTest, TlsFieldTest):
         self.assert_fails(*INVALID_TOKEN, self.client(node, credentials, token="x").Status)
         with contextlib.closing(Http(node.host, self.tls, ETCD)) as http:
             self.assertEqual(http("GET", "/health").status, 200)
+
+
+class CertificateAndToken(EtcdFieldTest, TlsFieldTest):
+    def test_a_certificate_without_a_user_fails_only_if_no_token_follows(self):
+        node = self.encrypt(self.secure(self.node({"security.tls.require_client_cert": True})))
+        crt, key = self.ca.issue("machine", "machine")
+        tls, secret = self.ca.client((crt, key)), token("alice")
+        self.await_ready(node.start(), tls)
+        Redis(node.host, secret, tls).close()
+        Tcp(node.host, secret, tls).close()
+        self.assertEqual(self.keep(Http(node.host, tls))("GET", "/orders/1", bearer(secret)).status,
+                         404)
+        credentials = grpc.ssl_channel_credentials(*(file.read_bytes()
+                                                     for file in (self.ca.crt, key, crt)))
+        ticket = self.client(node, credentials).Authenticate(name="alice", password=secret).token
+        self.client(node, credentials, token=ticket).Range(key=b"orders/1")
+        failures = 'kvhost_store_requests_total{operation="login",status="unauthenticated"}'
+        self.assertFalse(node.metric(failures))
+
+        with contextlib.closing(Redis(node.host, tls=tls)) as redis:
+            self.assertRegex(redis("GET", "orders/1"), "^NOAUTH")
+        self.audit(node, event="login", ok=False, user="machine", transport="resp")
+        self.assertEqual(node.metric(failures), 1)
+        node.stop()
+        self.assertEqual(len(self.audit(node, event="login", ok=False)), 1)
+        self.assertEqual(len(self.audit(node, event="login", ok=True, user="alice")), 5)
