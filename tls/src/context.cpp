@@ -48,6 +48,20 @@ Status load_key(SSL_CTX* context, const Files& files) {
                                "password is missing or wrong");
 }
 
+// A client with several certificates chooses by these names. A list that clients would refuse for
+// its size is left out, which means that any authority may do.
+void name_authorities(SSL_CTX* context, const std::string& path) {
+  constexpr int kMostNameBytes = 30'000;
+  STACK_OF(X509_NAME)* const names = SSL_load_client_CA_file(path.c_str());
+  ERR_clear_error();
+  SSL_CTX_set_client_CA_list(context, names);
+  int bytes = 0;
+  for (int i = 0; i < sk_X509_NAME_num(names); ++i) {
+    bytes += 2 + i2d_X509_NAME(sk_X509_NAME_value(names, i), nullptr);
+  }
+  if (bytes > kMostNameBytes) SSL_CTX_set_client_CA_list(context, nullptr);
+}
+
 }  // namespace
 
 Result<Context> Context::load(const Files& files) {
@@ -85,6 +99,7 @@ Result<Context> Context::for_server(const Files& files, bool requires_client_cer
   if (!files.authorities.path.empty()) {
     const int required = requires_client_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
     SSL_CTX_set_verify(made.get(), SSL_VERIFY_PEER | required, nullptr);
+    name_authorities(made.get(), files.authorities.path);
   }
   return made;
 }

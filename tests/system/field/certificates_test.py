@@ -1,12 +1,14 @@
 """Certificates as companies issue them, and checks that are as strict as a handshake."""
 import json
+import re
 import shutil
 import ssl
+import subprocess
 import time
 
 from nodes import PATIENCE_S, kvctl, wait_until
-from secure import (METRICS, OK, ROLES, USERS, Authority, Http, Redis, Tcp, openssl, token,
-                    users_text)
+from secure import (HTTP, METRICS, OK, RESP, ROLES, TCP, USERS, Authority, Http, Redis, Tcp,
+                    openssl, token, users_text)
 from tls_test import TlsFieldTest
 
 PAST = "20200101000000Z", "20210101000000Z"
@@ -189,6 +191,22 @@ class PeerCertificates:
                         "replication.options.tls_key": str(key),
                         "replication.options.tls_ca": str(self.peers.crt)}
         return crt, key
+
+    def test_every_listener_names_its_authorities(self):
+        node = self.encrypt(self.members(1, {"metrics.options.tls": True})[0])
+        self.issue_peer(node)
+        self.await_ready(node.start())
+
+        def authorities(address, version="-tls1_3"):
+            text = subprocess.run(["openssl", "s_client", version, "-connect", address], input="",
+                                  capture_output=True, errors="replace", timeout=PATIENCE_S).stdout
+            return re.findall(r"(?m)^CN ?= ?(\w+)$", text)
+        for port in (HTTP, TCP, RESP, METRICS):
+            self.assertEqual(authorities(f"{node.host}:{port}"), ["clients"])
+        self.assertEqual(authorities(node.peer_address), ["peers"])
+        concatenate(self.ca.crt, self.ca.crt, Authority(self.folder, "next").crt)
+        self.assertTrue(self.reload(node))
+        self.assertEqual(authorities(node.endpoint, "-tls1_2"), ["clients", "next"])
 
     def test_a_company_with_one_root_trusts_its_issuing_authorities(self):
         nodes = [self.encrypt(self.secure(node)) for node in self.members(2)]

@@ -114,6 +114,7 @@ Result<std::shared_ptr<ssl::context>> tls_context(const TlsFiles& files) {
   };
   context->load_verify_file(files.ca, failure);
   if (failure) return wrong("tls_ca", files.ca);
+  SSL_CTX_set_client_CA_list(context->native_handle(), SSL_load_client_CA_file(files.ca.c_str()));
   context->use_certificate_chain_file(files.certificate, failure);
   if (failure) return wrong("tls_cert", files.certificate);
   context->use_private_key_file(files.key, ssl::context::pem, failure);
