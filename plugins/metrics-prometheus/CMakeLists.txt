@@ -2,7 +2,7 @@ find_package(prometheus-cpp CONFIG REQUIRED)
 
 # Everything but the entry, so that tests use the classes themselves.
 add_library(metrics_prometheus STATIC
-  prometheus_exporter.cpp registry_collectable.cpp tls_server.cpp)
+  prometheus_exporter.cpp registry_collectable.cpp scrape_server.cpp)
 kvhost_unity(metrics_prometheus)
 target_include_directories(metrics_prometheus PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(metrics_prometheus

@@ -9,12 +9,12 @@
 namespace kvhost::prometheus_exporter {
 namespace {
 
-// The server does not tell why it cannot listen; so this listens for a moment before it. The answer
-// is in numbers, as the server wants it, and port 0 has become a free one. The server is built
-// without IPv6 by distributions.
-Result<std::string> free_address(const std::string& listen) {
-  KVHOST_TRY_ASSIGN(const ListeningSocket trial, listen_on(listen, AF_INET));
-  return trial.address;
+// The server of prometheus-cpp does not report why it cannot listen, so this listens for a moment
+// before it. A name with addresses of both families gets its IPv4 address.
+Result<ListeningSocket> try_listening(const std::string& listen) {
+  Result<ListeningSocket> trial = listen_on(listen, AF_INET);
+  if (trial || trial.error().code() == StatusCode::ADDRESS_IN_USE) return trial;
+  return listen_on(listen);
 }
 
 // Connects to whoever listens there, and leaves at once.
@@ -43,7 +43,10 @@ Result<std::unique_ptr<PrometheusExporter>> PrometheusExporter::create(Context& 
 
 Status PrometheusExporter::start() {
   if (uses_tls_) return {};
-  KVHOST_TRY_ASSIGN(address_, free_address(listen_));
+  KVHOST_TRY_ASSIGN(ListeningSocket trial, try_listening(listen_));
+  if (trial.is_v6) return {};
+  address_ = trial.address;
+  trial.fd.reset();
   try {
     exposer_ = std::make_unique<prometheus::Exposer>(std::vector<std::string>{
         "listening_ports", address_, "num_threads", "16", "request_timeout_ms", "2000",
@@ -56,10 +59,10 @@ Status PrometheusExporter::start() {
 
 Status PrometheusExporter::attach(Registry registry) {
   collectable_ = std::make_shared<RegistryCollectable>(registry, context_.log());
-  if (uses_tls_) {
-    tls_server_ = std::make_unique<TlsServer>(context_, listen_, collectable_);
-    KVHOST_TRY(tls_server_->start());
-    address_ = tls_server_->addresses().front();
+  if (exposer_ == nullptr) {
+    scrape_server_ = std::make_unique<ScrapeServer>(context_, listen_, collectable_);
+    KVHOST_TRY(scrape_server_->start());
+    address_ = scrape_server_->addresses().front();
     return {};
   }
   exposer_->RegisterCollectable(collectable_);
@@ -69,7 +72,7 @@ Status PrometheusExporter::attach(Registry registry) {
 // The server's end joins its threads, and with them the last collection. The thread that accepts
 // looks every two seconds whether it shall end, and after each client: so one knocks.
 void PrometheusExporter::stop(Deadline) {
-  tls_server_.reset();
+  scrape_server_.reset();
   if (exposer_ == nullptr) return;
   const auto ended = std::async(std::launch::async, [this] { exposer_.reset(); });
   while (ended.wait_for(std::chrono::milliseconds(10)) != std::future_status::ready) {

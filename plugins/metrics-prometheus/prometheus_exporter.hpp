@@ -14,7 +14,7 @@
 #include "kvhost/exporter.hpp"
 #include "kvhost/options.hpp"
 #include "registry_collectable.hpp"
-#include "tls_server.hpp"
+#include "scrape_server.hpp"
 
 namespace kvhost::prometheus_exporter {
 
@@ -22,7 +22,7 @@ class PrometheusExporter final : public Exporter {
  public:
   static constexpr auto kOptions = kvhost::options(
       kvhost::address("listen", "127.0.0.1:2112")
-          .doc("the IPv4 address to serve /metrics on; \":2112\" listens on all "
+          .doc("the address to serve /metrics on; \":2112\" listens on all IPv4 "
                "interfaces, and port 0 picks a free port"),
       kvhost::boolean("tls", false)
           .doc("serve HTTPS, with the certificate and the client authorities of [security.tls]"));
@@ -45,7 +45,7 @@ class PrometheusExporter final : public Exporter {
   std::shared_ptr<RegistryCollectable> collectable_;
   // One of these two serves.
   std::unique_ptr<prometheus::Exposer> exposer_;
-  std::unique_ptr<TlsServer> tls_server_;
+  std::unique_ptr<ScrapeServer> scrape_server_;
 };
 
 }  // namespace kvhost::prometheus_exporter

@@ -68,7 +68,10 @@ std::vector<std::string> Part::addresses() const {
 ServiceOffer PartFactory::offer_for(Part& part, std::size_t transport_count) {
   ServiceOffer offer;
   if (part.is(KVH_KIND_REPLICATION)) offer.journal = journal_;
-  if (part.is(KVH_KIND_EXPORTER)) offer.uses_tls = settings_.security.has_tls();
+  const OptionValue* const tls = part.plan.values.find("tls");
+  const bool opts_out = tls != nullptr && tls->type == OptionType::kBoolean && tls->integer == 0;
+  offer.is_exporter = part.is(KVH_KIND_EXPORTER);
+  if (offer.is_exporter) offer.uses_tls = settings_.security.has_tls() && !opts_out;
   offer.is_service = part.is(KVH_KIND_SERVICE);
   if (!offer.is_service && !part.is(KVH_KIND_TRANSPORT)) return offer;
   part.store = &store_.add_table();
@@ -78,8 +81,6 @@ ServiceOffer PartFactory::offer_for(Part& part, std::size_t transport_count) {
     return offer;
   }
   part.store->is_exposed = part.plan.exposed_option() != nullptr;
-  const OptionValue* const tls = part.plan.values.find("tls");
-  const bool opts_out = tls != nullptr && tls->type == OptionType::kBoolean && tls->integer == 0;
   offer.uses_tls = settings_.security.has_tls() && !opts_out;
   offer.io_threads = settings_.io_threads / std::max<std::size_t>(1, transport_count);
   part.needs_tls = offer.uses_tls && part.plan.has_host_tls_option;

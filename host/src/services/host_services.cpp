@@ -107,7 +107,7 @@ const kvh_host& HostServices::host_for(std::string name, const ServiceOffer& off
                    if (id == nullptr) return nullptr;
                    return static_cast<const ComponentTables*>(self)->service(id);
                  }};
-  if ((offer.store != nullptr && !offer.is_service) || offer.uses_tls) {
+  if ((offer.store != nullptr && !offer.is_service) || offer.is_exporter) {
     tables.net = net_.table_for(tables.name, Context(&tables.host));
   }
   return tables.host;

@@ -45,8 +45,9 @@ struct ServiceOffer {
   uint32_t io_threads = 1;               // its share of [node] io_threads
   const kvh_store* store = nullptr;      // for transports and services
   const kvh_journal* journal = nullptr;  // for replication strategies
-  bool uses_tls = false;                 // it gets the network, with [security.tls]
+  bool uses_tls = false;                 // its listeners use [security.tls]
   bool is_service = false;               // it gets the store without the network
+  bool is_exporter = false;              // it gets the network without the store
 };
 
 class HostServices {

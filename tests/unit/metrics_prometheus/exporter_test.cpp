@@ -125,13 +125,6 @@ TEST_CASE("a taken port is ADDRESS_IN_USE, a wrong address says what is expected
   second->stop(Deadline::max());
 }
 
-TEST_CASE("an address of IPv6 is refused as one that the server cannot have") {
-  FakeHost host;
-  const Status refused = make(host, "[::1]:0")->start();
-  CHECK(refused.code() == StatusCode::INVALID_ARGUMENT);
-  CHECK_THAT(refused.message(), Catch::Contains("cannot listen on [::1]:0"));
-}
-
 TEST_CASE("clients that say nothing do not hold up a scrape for long") {
   FakeHost host;
   FakeRegistry registry;

@@ -1,4 +1,4 @@
-#include "tls_server.hpp"
+#include "scrape_server.hpp"
 
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
@@ -41,8 +41,8 @@ class Scrape final : public NetConnection {
 
 }  // namespace
 
-TlsServer::TlsServer(const Context& context, std::string listen,
-                     std::shared_ptr<const prometheus::Collectable> collectable)
+ScrapeServer::ScrapeServer(const Context& context, std::string listen,
+                           std::shared_ptr<const prometheus::Collectable> collectable)
     : NetTransport(context, std::move(listen),
                    {.max_connections = 64,
                     .max_input_bytes = 32 << 10,
@@ -51,8 +51,8 @@ TlsServer::TlsServer(const Context& context, std::string listen,
                    1),
       collectable_(std::move(collectable)) {}
 
-std::shared_ptr<NetConnection> TlsServer::make_connection(NetLoop& /*loop*/,
-                                                          const NetPeer& /*peer*/) {
+std::shared_ptr<NetConnection> ScrapeServer::make_connection(NetLoop& /*loop*/,
+                                                             const NetPeer& /*peer*/) {
   return std::make_shared<Scrape>(*collectable_);
 }
 

@@ -1,5 +1,5 @@
-// Serves /metrics over TLS, on the host's network service and with the node's certificate. The
-// server of prometheus-cpp cannot do that: it reads its certificate only once.
+// Serves /metrics on the host's network service, for TLS and for IPv6. The server of prometheus-cpp
+// reads its certificate only once, and distributions build it without IPv6.
 //
 // Threads:   as NetTransport.
 #pragma once
@@ -13,11 +13,11 @@
 
 namespace kvhost::prometheus_exporter {
 
-class TlsServer final : public NetTransport {
+class ScrapeServer final : public NetTransport {
  public:
-  TlsServer(const Context& context, std::string listen,
-            std::shared_ptr<const prometheus::Collectable> collectable);
-  ~TlsServer() override { stop(Deadline::max()); }
+  ScrapeServer(const Context& context, std::string listen,
+               std::shared_ptr<const prometheus::Collectable> collectable);
+  ~ScrapeServer() override { stop(Deadline::max()); }
 
  private:
   std::shared_ptr<NetConnection> make_connection(NetLoop& loop, const NetPeer& peer) override;
