@@ -20,6 +20,8 @@ constexpr std::size_t kKeptBytes = std::size_t{1} << 20;
 
 // Input up to this counts for nothing: max_connections bounds it.
 constexpr std::size_t kSmallInput = 128 << 10;
+// A pipeline keeps its large input buffer only while the other connections hold less than this.
+constexpr uint64_t kKeptInputOfOthers = 4 << 20;
 
 constexpr uint64_t kLoginFrameBytes = 32 << 10;
 
@@ -204,7 +206,10 @@ void Connection::work() {
 // largest request has room. Whoever needs more beyond it fails, and nobody else.
 bool Connection::count_input() {
   // This gives back what a finished request took.
-  if (session_.input_bytes() > kSmallInput) static_cast<void>(session_.input_room());
+  if (session_.input_bytes() > kSmallInput) {
+    static_cast<void>(session_.input_room());
+    if (environment_.large_input > counted_input_ + kKeptInputOfOthers) session_.shrink_input();
+  }
   const uint64_t held = session_.input_bytes() > kSmallInput ? session_.input_bytes() : 0;
   const uint64_t before = std::exchange(counted_input_, held);
   if (held == before) return true;

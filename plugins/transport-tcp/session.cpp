@@ -33,6 +33,12 @@ std::span<char> Session::input_room() {
   return {input_.data() + end_, input_.size() - end_};
 }
 
+void Session::shrink_input() {
+  if (input_.size() <= kUsualInputBytes || end_ >= kUsualInputBytes) return;
+  input_.resize(kUsualInputBytes);
+  input_.shrink_to_fit();
+}
+
 void Session::received(std::size_t bytes) {
   end_ += bytes;
   if (state_ == State::kHandshake) read_hello();

@@ -43,6 +43,8 @@ class Session {
   // ---- input
   // Where to put received bytes; never empty. It stays good until received(), whatever happens.
   std::span<char> input_room();
+  // Frees a large buffer that holds only the beginning of the next request.
+  void shrink_input();
   void received(std::size_t bytes);
   // What the input takes, used or not.
   std::size_t input_bytes() const { return input_.capacity(); }

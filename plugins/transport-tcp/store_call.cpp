@@ -25,6 +25,14 @@ uint64_t byte_limit(uint32_t asked, uint64_t max_frame_bytes) {
   return std::min<uint64_t>(asked == 0 ? kUsualScanBytes : asked, max_frame_bytes / 2);
 }
 
+// A reply counts against no budget while it waits for the store's next page. So a large one ends
+// when another of its rows would not fit, and does not exceed the store's own limit for a page.
+bool is_scan_full(uint64_t bytes, uint64_t rows, uint64_t max_bytes) {
+  constexpr uint64_t kMostJoinedBytes = 4 << 20;
+  if (bytes <= kKeptFrameBytes || rows == 0) return bytes >= max_bytes;
+  return bytes + bytes / rows >= std::min(max_bytes, kMostJoinedBytes);
+}
+
 }  // namespace
 
 uint64_t monotonic_ns() {
@@ -231,7 +239,7 @@ bool StoreCall::scan_on() {
 
 // True when the reply is complete.
 bool StoreCall::scan_advance(int32_t code, const kvh_error* error) {
-  if (frame_.size() >= scan_->max_bytes) scan_->has_more = true;
+  if (is_scan_full(frame_.size(), rows_->rows(), scan_->max_bytes)) scan_->has_more = true;
   const bool is_over = code != KVH_OK || is_too_large_ || !thrown_.is_ok() || scan_->has_more ||
                        rows_->rows() == rows_before_;
   if (!is_over) return false;

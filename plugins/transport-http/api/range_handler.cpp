@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <limits>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "api/admission.hpp"
@@ -18,6 +19,8 @@ constexpr uint64_t kFetchRows = 1000;
 constexpr uint64_t kFetchBytes = 128 << 10;
 // A page ends when its rows come to this, however many were asked for.
 constexpr uint64_t kMaxPageBytes = 64 << 20;
+// A larger page is sent in pieces, as fast as the client reads them.
+constexpr uint64_t kMaxWholePageBytes = 256 << 10;
 
 // Rows of one call to the store, each as JSON text.
 struct Row {
@@ -98,7 +101,7 @@ class Page : public std::enable_shared_from_this<Page> {
     fetch(exchange, *cursor_, query_.keys_only, wanted,
           [self = shared_from_this()](const ExchangePtr& done, const Status& status,
                                       const std::vector<Row>& rows) {
-            if (!status.is_ok()) return done->fail(status);
+            if (!status.is_ok()) return self->fail(done, status);
             self->take(done, rows);
           });
   }
@@ -106,26 +109,45 @@ class Page : public std::enable_shared_from_this<Page> {
  private:
   void take(const ExchangePtr& exchange, const std::vector<Row>& rows) {
     for (const Row& row : rows) {
-      if (count_ == limit_ || body_.size() >= kMaxPageBytes) return finish(exchange, true);
+      if (count_ == limit_ || sent_bytes_ + body_.size() >= kMaxPageBytes)
+        return finish(exchange, true);
       if (count_++ != 0) body_ += ',';
       body_ += row.text;
       last_key_ = row.key;
     }
     if (rows.empty()) return finish(exchange, false);
-    go_on(exchange);
+    if (body_.size() < kMaxWholePageBytes) return go_on(exchange);
+    if (sent_bytes_ == 0) exchange->begin_stream(head());
+    sent_bytes_ += body_.size();
+    exchange->send(std::exchange(body_, {}));
+    exchange->when_writable([self = shared_from_this(), weak = std::weak_ptr(exchange)] {
+      if (const auto strong = weak.lock()) self->go_on(strong);
+    });
+  }
+  Response head() const {
+    Response response;
+    response.add("Kvhost-Version", std::to_string(cursor_->version()));
+    response.add("Vary", "Accept");
+    return response;
   }
   void finish(const ExchangePtr& exchange, bool more) {
     const uint64_t version = cursor_->version();
     const bool is_past = exchange->call().at || query_.at_version;
-    Response response;
-    response.body = "{\"items\":[" + body_ + "],\"version\":" + std::to_string(version);
-    response.add("Kvhost-Version", std::to_string(version));
+    Response response = head();
     cursor_.reset();
+    response.body = std::move(body_) + "],\"version\":" + std::to_string(version);
     if (more) response.body += ",\"next_cursor\":\"" + next_cursor(is_past, version) + '"';
     response.body += '}';
-    response.add("Vary", "Accept");
     exchange->name_shard(response);
-    exchange->respond(std::move(response));
+    if (sent_bytes_ == 0) return exchange->respond(std::move(response));
+    exchange->send(response.body);
+    exchange->finish_stream();
+  }
+  // The object stays open, so that no client can take the rows for a whole page.
+  void fail(const ExchangePtr& exchange, const Status& status) const {
+    if (sent_bytes_ == 0) return exchange->fail(status);
+    exchange->send("],\"error\":" + problem(status).body);
+    exchange->break_off();
   }
   std::string next_cursor(bool is_past, uint64_t version) const {
     RangeCursor next;
@@ -143,7 +165,8 @@ class Page : public std::enable_shared_from_this<Page> {
   const RangeQuery query_;
   const uint64_t limit_;
   std::shared_ptr<OpenCursor> cursor_;
-  std::string body_;
+  std::string body_ = "{\"items\":[";
+  uint64_t sent_bytes_ = 0;
   uint64_t count_ = 0;
   std::string last_key_;
 };

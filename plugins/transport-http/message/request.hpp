@@ -49,7 +49,10 @@ struct Request {
     return static_cast<std::size_t>(std::count_if(message.begin(), message.end(), IsNamed{name}));
   }
   // The body's memory is wanted for others as soon as the store has taken it.
-  void forget_body() { message.body() = {}; }
+  void forget_body() {
+    message.body() = {};
+    message.body().bytes.shrink_to_fit();
+  }
 
  private:
   // Most lookups are for absent headers. Comparing lengths finds that sooner than Beast's tree.

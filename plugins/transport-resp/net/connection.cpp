@@ -17,7 +17,7 @@ constexpr uint64_t kTrimAfterNs = 2'000'000'000;
 // The checks are a second apart. Counting them leaves out the time in which the node was paused.
 constexpr unsigned kPatienceChecks = 10;
 constexpr std::size_t kKeptBytes = 256 << 10;
-// An input buffer above this size is not kept for the next command.
+// Large input buffers are kept for the next commands up to this size, of all connections together.
 constexpr std::size_t kKeptInputBytes = 4 << 20;
 
 }  // namespace
@@ -113,7 +113,7 @@ void Connection::settle() {
   if (is_closed_) return;
   contain([&] {
     send_output();
-    if (held_input_bytes() > kKeptInputBytes) trim();
+    if (held_input_bytes() != 0 && server().buffered_input > kKeptInputBytes) trim();
     tell_buffers(false);
     if (!cut_off_if_stuck()) update_interest();
   });

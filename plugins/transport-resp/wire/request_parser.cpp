@@ -63,7 +63,15 @@ void RequestParser::grow() {
 }
 
 void RequestParser::trim() {
-  if (begin_ != end_ || has_begun_) return;
+  if (begin_ != end_ || has_begun_) {
+    // A pipeline of large commands never leaves the buffer empty.
+    if (input_.size() <= 2 * kUsualInputBytes || end_ - begin_ >= kUsualInputBytes) return;
+    std::memmove(input_.data(), input_.data() + begin_, end_ - begin_);
+    end_ -= std::exchange(begin_, 0);
+    input_.resize(kUsualInputBytes);
+    input_.shrink_to_fit();
+    return;
+  }
   begin_ = end_ = at_ = 0;
   release(input_);
   release(extents_);

@@ -2,14 +2,82 @@
 import base64
 import os
 import socket
+import struct
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from memory_table import VALUE, Pipelining, read_http_reply
 from nodes import PATIENCE_S, SANITIZED, FieldTest, wait_until
 from requirements import denied
+from secure import HTTP, OK, RESP, Client, Tcp, counted
 
 RAW = {"Content-Type": "application/octet-stream", "Request-Timeout": "120"}
+
+
+class TcpTable(Pipelining, FieldTest):
+    least_scan_bytes = 3 << 20  # one page
+
+    def connect(self):
+        return Tcp(self.one.host)
+
+    @staticmethod
+    def encode(number, kind, key=b"", value=b""):
+        one = struct.pack("<I", 1)
+        opcode, payload = {
+            "get": (0x10, one + counted(key)),
+            "put": (0x11, one + b"\1\0" + counted(key) + counted(value) + bytes(4)),
+            "scan": (0x12, Tcp.range("", None) + struct.pack("<II", 0, 64 << 20))}[kind]
+        return struct.pack("<IHBBQ", 12 + len(payload), opcode, 0, 0, number) + payload
+
+    @staticmethod
+    def read_reply(client):
+        code, payload = client.reply()
+        return len(payload) if code == OK else None
+
+
+class RespTable(Pipelining, FieldTest):
+    least_scan_bytes = 8 << 20
+
+    def connect(self):
+        return Client(self.one.host, RESP)
+
+    @staticmethod
+    def encode(_, kind, key=b"", value=b""):
+        words = {"get": [b"GET", key], "put": [b"SET", key, value],
+                 "scan": [b"MGET"] + [b"k%d" % number for number in range(8)]}[kind]
+        return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word)
+                                                  for word in words)
+
+    def read_reply(self, client):
+        line = client.input.readline()
+        if line.startswith(b"*"):
+            return sum(self.read_reply(client) for _ in range(int(line[1:])))
+        if line.startswith(b"$"):
+            return len(client.input.read(int(line[1:]) + 2))
+        return None if line.startswith(b"-") else len(line)
+
+
+class HttpTable(Pipelining, FieldTest):
+    read_reply = staticmethod(read_http_reply)
+
+    def connect(self):
+        return Client(self.one.host, HTTP)
+
+    @staticmethod
+    def encode(_, kind, key=b"", value=b""):
+        line = {"get": b"GET /" + key, "put": b"PUT /" + key, "scan": b"GET /v1/kv"}[kind]
+        return (b"%s HTTP/1.1\r\nHost: x\r\nContent-Type: application/octet-stream\r\n"
+                b"Content-Length: %d\r\n\r\n%s" % (line, len(value), value))
+
+    def test_a_page_in_pieces_is_one_object(self):
+        self.store(3)
+        page = self.one.request("GET", "/v1/kv?limit=2")
+        self.assertEqual(page.headers["Kvhost-Version"], str(page.body["version"]))
+        rest = self.one.request("GET", "/v1/kv?cursor=" + page.body["next_cursor"])
+        self.assertEqual([(row["key"], row["value"] == VALUE.decode())
+                          for row in page.body["items"] + rest.body["items"]],
+                         [("k0", True), ("k1", True), ("k2", True)])
 
 
 @unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")
@@ -31,13 +99,14 @@ class SlowReaders(FieldTest):
 
 @unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")
 class SocketBuffers(FieldTest):
-    """Forty clients each make the node buffer a value of 8 MiB."""
+    """Dozens of clients each make the node buffer a value of 8 MiB."""
 
     VALUE = os.urandom(8 << 20)
 
     def setUp(self):
         super().setUp()
-        self.one = self.node({"engine.memory": "64MiB", "engine.max_value_size": "8MiB"})
+        self.one = self.node({"engine.memory": "64MiB", "engine.max_value_size": "8MiB",
+                              "node.request_timeout": f"{PATIENCE_S}s"})
         self.one.start().wait_ready()
 
     def tearDown(self):
@@ -52,12 +121,20 @@ class SocketBuffers(FieldTest):
 
     def test_replies_that_nobody_reads(self):
         self.one.write("PUT", "/k", self.VALUE, RAW)
-        for _ in range(20):
+        self.one.put("small")
+        # After a restart, the small value needs one of the threads that read the disk.
+        self.one.kvctl("flush")
+        self.one.stop()
+        self.one.start().wait_ready()
+        for _ in range(30):
             self.connect(16380).sendall(b"GET k\r\n")
             self.connect(18080).sendall(
                 b"GET /k HTTP/1.1\r\nHost: x\r\nAccept: application/octet-stream\r\n\r\n")
         wait_until(lambda: "disconnected the slow client" in self.one.log(), "one is closed")
+        self.assertEqual(self.one.redis("GET small"), "$1 v")
         self.assertEqual(self.one.redis("STRLEN k"), f":{8 << 20}")
+        # The node closes a few clients each second. The requests have not waited for all of them.
+        self.assertLess(self.one.log().count("disconnected the slow client"), 45)
 
     def test_concurrent_uploads(self):
         head = f"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n${len(self.VALUE)}\r\n".encode()
