@@ -1,9 +1,9 @@
-// The service KV, and the hash of its data.
+// The service KV except for Range, and the hash of its data.
 #include <algorithm>
 
 #include "api/handlers.hpp"
-#include "api/range_read.hpp"
 #include "api/request_checks.hpp"
+#include "api/state.hpp"
 #include "api/transaction.hpp"
 
 namespace kvhost::etcd {
@@ -30,18 +30,6 @@ class RowHash {
 };
 
 }  // namespace
-
-Task serve_range(Rpc& rpc, const pb::RangeRequest& request, pb::RangeResponse& response) {
-  KVHOST_CO_TRY(check_request(request));
-  State state(rpc);
-  state.select(request.revision(), request.serializable());
-  const Overlay none;
-  uint64_t budget_bytes = rpc.environment().options.max_response_bytes;
-  KVHOST_CO_TRY(co_await read_range(state, none, request, response, budget_bytes));
-  rpc.fill_header(*response.mutable_header(),
-                  request.revision() > 0 ? rpc.tracking().last_revision() : state.revision());
-  co_return {};
-}
 
 Task serve_put(Rpc& rpc, const pb::PutRequest& request, pb::PutResponse& response) {
   if (request.prev_kv() || request.ignore_value() || request.ignore_lease()) {

@@ -162,9 +162,9 @@ Result<bool> poll_request(Rpc& rpc, Message& request, uint64_t until_ns) {
 
 Task serve_unary(Rpc& rpc) {
   const std::unique_ptr<Message> request(rpc.method->make_request());
-  const uint64_t until_ns =
-      rpc.loop().now_ns() + static_cast<uint64_t>(rpc.environment().options.send_timeout.count());
-  for (;;) {
+  const auto timeout_ns = static_cast<uint64_t>(rpc.environment().options.send_timeout.count());
+  for (uint64_t until_ns = rpc.loop().now_ns() + timeout_ns;;) {
+    if (rpc.is_held_back()) until_ns = rpc.loop().now_ns() + timeout_ns;
     const Result<bool> has_arrived = poll_request(rpc, *request, until_ns);
     if (!has_arrived) co_return has_arrived.error();
     if (*has_arrived) break;
@@ -172,7 +172,9 @@ Task serve_unary(Rpc& rpc) {
   }
   const std::unique_ptr<Message> response(rpc.method->make_response());
   for (Retries retries(rpc);; response->Clear()) {
+    rpc.collected_bytes = 0;
     const Status status = co_await rpc.method->unary(rpc, *request, *response);
+    if (rpc.status != 0) co_return status;  // the handler has streamed its response
     if (status.is_ok()) co_return rpc.is_closed ? rpc.check_wanted() : rpc.send(*response);
     if (!retries.allow(status)) co_return status;
     KVHOST_CO_TRY(co_await retries.pause());

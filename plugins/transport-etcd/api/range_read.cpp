@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "kvhost/size_text.hpp"
+
 namespace kvhost::etcd {
 namespace {
 
@@ -45,6 +47,7 @@ class RowCollector {
     if (is_in_order && size() == limit_) return response_.set_more(true);
     set_key_value(*rows_.Add(), row.key, needs_values() ? row.value : std::string_view(),
                   row.facts);
+    ++size_;
     bytes_ += bytes_of(*rows_.rbegin());
     is_sorted_ = is_sorted_ && is_in_order;
     if (size() > limit_ && (is_over_budget() || size() >= std::max(2 * limit_, kLeastRowsToPrune)))
@@ -61,7 +64,7 @@ class RowCollector {
   static uint64_t bytes_of(const KeyValue& row) {
     return kRowOverheadBytes + row.key().size() + row.value().size();
   }
-  uint64_t size() const { return static_cast<uint64_t>(rows_.size()); }
+  uint64_t size() const { return size_; }
 
   std::strong_ordering compare(const KeyValue& a, const KeyValue& b) const {
     switch (request_.sort_target()) {
@@ -87,6 +90,7 @@ class RowCollector {
           });
     }
     while (size() > limit_) {
+      --size_;
       bytes_ -= bytes_of(*rows_.rbegin());
       rows_.DeleteSubrange(rows_.size() - 1, 1);
       response_.set_more(true);
@@ -98,6 +102,8 @@ class RowCollector {
   google::protobuf::RepeatedPtrField<KeyValue>& rows_;
   const uint64_t limit_;
   const uint64_t budget_bytes_;
+  // These include the rows that were taken out of the response.
+  uint64_t size_ = 0;
   uint64_t bytes_ = 0;
   bool is_sorted_ = true;
 };
@@ -105,9 +111,14 @@ class RowCollector {
 }  // namespace
 
 Task read_range(State& state, const Overlay& overlay, const pb::RangeRequest& request,
-                pb::RangeResponse& response, uint64_t& budget_bytes) {
+                pb::RangeResponse& response, uint64_t& budget_bytes, const AfterPage* after_page) {
+  Rpc& rpc = state.rpc();
+  const uint64_t most_whole_bytes = rpc.environment().responses->most_whole_bytes;
   const KeyRange range = KeyRange::of(request);
-  RowCollector rows(request, response, budget_bytes);
+  const bool is_whole = after_page == nullptr && !(range.is_single() && rpc.collected_bytes == 0);
+  const uint64_t free_bytes = most_whole_bytes - std::min(most_whole_bytes, rpc.collected_bytes);
+  const bool is_memory_tighter = is_whole && free_bytes < budget_bytes;
+  RowCollector rows(request, response, is_memory_tighter ? free_bytes : budget_bytes);
   // The store counts faster than a cursor does, but it does not know the overlay.
   const bool may_stop =
       overlay.empty() && !range.is_single() && (rows.is_by_key() || request.count_only());
@@ -116,11 +127,13 @@ Task read_range(State& state, const Overlay& overlay, const pb::RangeRequest& re
     const State::Visit visit = [&](const EntryView& row) {
       if (overlay.hides(row.key)) return true;
       ++count;
+      const uint64_t before = rows.bytes();
       rows.add(row, rows.is_by_key());
+      rpc.collected_bytes += rows.bytes() - before;
       return !rows.is_over_budget() && !(may_stop && response.more());
     };
     const Scan scan{range, rows.is_by_key() && rows.is_descending(), rows.needs_values(),
-                    may_stop ? rows.limit() + 1 : UINT64_MAX};
+                    may_stop ? rows.limit() + 1 : UINT64_MAX, after_page};
     KVHOST_CO_TRY(co_await state.scan(scan, visit));
   }
   const bool is_cut_short = rows.is_over_budget();
@@ -129,10 +142,13 @@ Task read_range(State& state, const Overlay& overlay, const pb::RangeRequest& re
     rows.add(row, false);
   });
   if (is_cut_short || rows.is_over_budget()) {
-    co_return ApiError{
-        GrpcCode::kResourceExhausted,
-        "the response exceeds the transport's max_response_size; read the range in pages"}
-        .status();
+    const std::string text =
+        is_memory_tighter
+            ? "the response of a transaction or a sorted range exceeds " +
+                  exact_size_text(most_whole_bytes) +
+                  "; read the range in pages or in key order, or raise [engine] memory"
+            : "the response exceeds the transport's max_response_size; read the range in pages";
+    co_return ApiError{GrpcCode::kResourceExhausted, text}.status();
   }
   rows.finish();
   if (may_stop && (request.count_only() || response.more())) {

@@ -12,8 +12,10 @@
 
 namespace kvhost::etcd {
 
-// Fills everything but the header, and subtracts the rows' size from `budget_bytes`.
+// Fills everything but the header, and subtracts the rows' size from `budget_bytes`. If the
+// request is in key order, `after_page` may take the rows out of the response.
 Task read_range(State& state, const Overlay& overlay, const pb::RangeRequest& request,
-                pb::RangeResponse& response, uint64_t& budget_bytes);
+                pb::RangeResponse& response, uint64_t& budget_bytes,
+                const AfterPage* after_page = nullptr);
 
 }  // namespace kvhost::etcd

@@ -8,7 +8,9 @@ namespace kvhost::etcd {
 namespace {
 
 constexpr uint64_t kPageRows = 4096;
-constexpr uint64_t kPageBytes = 1 << 20;
+// One row can exceed kFreeRowBytes. So of the calls that cannot drop their rows, only a few of each
+// connection may begin without a claim.
+constexpr std::size_t kFreeCursors = 2;
 
 struct OpenCursor {
   OpenCursor(const Rpc& call, uint64_t cursor) : rpc(call), id(cursor) {}
@@ -56,7 +58,18 @@ void State::release() {
   if (is_pinned()) rpc_.store().close_snapshot(rpc_.session->id(), std::exchange(snapshot_, 0));
 }
 
+Task State::claim_memory() {
+  // A call with a claim must not wait for a cursor, because calls with cursors wait for claims.
+  KVHOST_CO_TRY(co_await rpc_.connection().wait_for_cursor(rpc_));
+  while (!rpc_.response_claim.try_hold(rpc_.collected_bytes + kPageBytes)) {
+    KVHOST_CO_TRY(rpc_.check_wanted());
+    co_await rpc_.change(rpc_.deadline_ns);
+  }
+  co_return {};
+}
+
 Task State::read_one(std::string_view key, const Visit& visit) {
+  if (rpc_.collected_bytes >= kFreeRowBytes) KVHOST_CO_TRY(co_await claim_memory());
   Status status;
   rpc_.store().read(
       apply_to(rpc_.call()), {&key, 1},
@@ -69,15 +82,19 @@ Task State::read_one(std::string_view key, const Visit& visit) {
   co_return status;
 }
 
-Task State::read_pages(uint64_t cursor, uint64_t expected_rows, const Visit& visit) {
+Task State::read_pages(uint64_t cursor, const Scan& scan, const Visit& visit) {
   const OpenCursor open(rpc_, cursor);
   bool wants_more = true;
-  for (uint64_t rows = std::min(expected_rows, kPageRows); wants_more; rows = kPageRows) {
+  for (uint64_t rows = std::min(scan.expected_rows, kPageRows); wants_more; rows = kPageRows) {
+    const bool is_free =
+        rpc_.collected_bytes < kFreeRowBytes &&
+        (scan.after_page != nullptr || rpc_.connection().cursor_count() <= kFreeCursors);
+    if (!is_free) KVHOST_CO_TRY(co_await claim_memory());
     KVHOST_CO_TRY(rpc_.check_wanted());
     Status status;
     bool is_at_end = true;
     rpc_.store().next_rows(
-        apply_to(rpc_.call()), cursor, rows, kPageBytes,
+        apply_to(rpc_.long_call()), cursor, rows, is_free ? kFreeRowBytes : kPageBytes,
         [&](const EntryView& entry) {
           is_at_end = false;
           wants_more = wants_more && visit(entry);
@@ -85,6 +102,7 @@ Task State::read_pages(uint64_t cursor, uint64_t expected_rows, const Visit& vis
         rpc_.completion(status));
     co_await rpc_.join();
     if (!status.is_ok() || is_at_end) co_return status;
+    if (scan.after_page != nullptr) KVHOST_CO_TRY(co_await (*scan.after_page)());
   }
   co_return {};
 }
@@ -100,7 +118,7 @@ Task State::scan(const Scan& scan, const Visit& visit) {
   range.keys_only = !scan.needs_values;
   const Result<uint64_t> cursor = rpc_.store().open_cursor(apply_to(rpc_.call()), range);
   if (!cursor) co_return cursor.error();
-  co_return co_await read_pages(*cursor, scan.expected_rows, visit);
+  co_return co_await read_pages(*cursor, scan, visit);
 }
 
 Task State::count(const KeyRange& range, uint64_t& keys) {
@@ -120,7 +138,8 @@ Task State::count(const KeyRange& range, uint64_t& keys) {
 }
 
 Task State::get(std::string_view key, KeyValue& out) {
-  const Visit keep = [&out](const EntryView& entry) {
+  const Visit keep = [&](const EntryView& entry) {
+    rpc_.collected_bytes += entry.value.size();
     set_key_value(out, entry.key, entry.value, entry.facts);
     return true;
   };

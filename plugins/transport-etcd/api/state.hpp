@@ -13,11 +13,18 @@
 
 namespace kvhost::etcd {
 
+inline constexpr uint64_t kPageBytes = 1 << 20;
+// A call may collect this much without a claim, so that small ranges do not wait for large ones.
+inline constexpr uint64_t kFreeRowBytes = 128 << 10;
+
+using AfterPage = std::function<Task()>;
+
 struct Scan {
   KeyRange range;
   bool is_reversed = false;
   bool needs_values = true;
   uint64_t expected_rows = UINT64_MAX;  // for the size of the first page
+  const AfterPage* after_page = nullptr;
 };
 
 class State {
@@ -30,6 +37,7 @@ class State {
   State(const State&) = delete;
   State& operator=(const State&) = delete;
 
+  Rpc& rpc() const { return rpc_; }
   // Selects the state at `revision`, or the current one if that is not positive.
   void select(int64_t revision, bool is_serializable);
   Task pin();
@@ -48,7 +56,9 @@ class State {
  private:
   Call apply_to(Call call) const;
   Task read_one(std::string_view key, const Visit& visit);
-  Task read_pages(uint64_t cursor, uint64_t expected_rows, const Visit& visit);
+  Task read_pages(uint64_t cursor, const Scan& scan, const Visit& visit);
+  // For the collected rows and one more page.
+  Task claim_memory();
 
   Rpc& rpc_;
   std::optional<Moment> at_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/range_read.hpp"
+#include "server/connection.hpp"
 #include "server/logins.hpp"
 
 namespace kvhost::etcd {
@@ -191,6 +192,10 @@ Task Transaction::answer() {
   const auto last_reader = std::find_if(path_.steps.rbegin(), path_.steps.rend(),
                                         [](const Step& step) { return step.reads_preceding(); });
   const std::ptrdiff_t steps_to_last_reader = path_.steps.rend() - last_reader;
+  // The values of one step stay in memory during the next, so such calls take turns as ranges do.
+  if (std::ranges::count_if(path_.steps, &Step::reads_preceding) > 1) {
+    KVHOST_CO_TRY(co_await rpc_.connection().wait_for_cursor(rpc_));
+  }
   for (const Step& step : path_.steps) {
     if (step.request->has_request_range()) {
       KVHOST_CO_TRY(co_await answer_range(step));

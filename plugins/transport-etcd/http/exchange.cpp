@@ -1,5 +1,7 @@
 #include "http/exchange.hpp"
 
+#include <charconv>
+
 #include "kvhost/assert.hpp"
 
 namespace kvhost::etcd {
@@ -10,7 +12,7 @@ void ByteQueue::consume(std::size_t count) {
   begin_ += count;
   if (begin_ < size()) return;
   bytes_.erase(0, std::exchange(begin_, 0));
-  if (bytes_.empty() && bytes_.capacity() > kKeptBytes) bytes_.shrink_to_fit();
+  if (bytes_.capacity() > 4 * bytes_.size() + kKeptBytes) bytes_.shrink_to_fit();
 }
 
 void RequestHead::add(std::string_view name, std::string_view value) {
@@ -21,6 +23,8 @@ void RequestHead::add(std::string_view name, std::string_view value) {
     path = value.substr(0, value.find('?'));
   } else if (name == "content-type") {
     is_grpc = value == "application/grpc" || value == "application/grpc+proto";
+  } else if (name == "content-length") {
+    std::from_chars(value.data(), value.data() + value.size(), body_bytes);
   } else if (name == "grpc-timeout") {
     timeout = value;
   } else if (name == "token" || name == "authorization" || name == "grpc-metadata-token") {

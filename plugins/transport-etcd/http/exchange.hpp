@@ -19,13 +19,15 @@ namespace kvhost::etcd {
 
 // It leaves space for a JSON Web Token of the largest size.
 inline constexpr std::size_t kMaxHeadBytes = 32 << 10;
+// A client can always send this much of a request.
+inline constexpr std::size_t kFreeInputBytes = 2 << 10;
 
 class ByteQueue {
  public:
   std::string_view view() const { return std::string_view(bytes_).substr(begin_); }
   std::size_t size() const { return bytes_.size() - begin_; }
   bool empty() const { return size() == 0; }
-  // The caller may only append to it.
+  // The caller may only append to it, and change what it has just appended.
   std::string& tail() { return bytes_; }
   void consume(std::size_t count);
 
@@ -44,6 +46,7 @@ struct RequestHead {
   std::string host;  // of HTTP/1.1, because etcd's gRPC clients may name another member
   std::string token;
   std::string timeout;
+  uint64_t body_bytes = 0;  // as announced; 0 if unknown
   bool is_grpc = false;
   bool requires_leader = false;
   bool is_from_web_page = false;
@@ -81,6 +84,8 @@ class Wire {
   // Returns how many bytes it has consumed.
   virtual std::size_t receive(std::string_view bytes) = 0;
   virtual bool wants_input() const = 0;
+  // Reports the size of all requests that are being received or executed.
+  virtual void set_backlog(uint64_t /*bytes*/) {}
   // Requires that the exchange is not closed.
   virtual void update(Exchange& exchange) = 0;
   // Appends output until `out` has about `limit` bytes.

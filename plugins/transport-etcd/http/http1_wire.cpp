@@ -139,7 +139,7 @@ void Http1Wire::end_head() {
   if (request_.head.is_grpc) return refuse(400, "gRPC needs HTTP/2");
   exchange_ = make_exchange_();
   exchange_->head = std::move(request_.head);
-  request_.remaining_bytes = request_.length.value_or(0);
+  exchange_->head.body_bytes = request_.remaining_bytes = request_.length.value_or(0);
   if (!request_.is_chunked && request_.remaining_bytes == 0) return end_request();
   if (request_.expects_continue) notice_ += "HTTP/1.1 100 Continue\r\n\r\n";
   stage_ = request_.is_chunked ? Stage::kChunkSize : Stage::kBody;

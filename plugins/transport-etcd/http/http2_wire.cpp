@@ -2,6 +2,7 @@
 
 #include <nghttp2/nghttp2.h>
 
+#include <algorithm>
 #include <array>
 #include <new>
 
@@ -11,7 +12,9 @@ namespace kvhost::etcd {
 namespace {
 
 constexpr uint32_t kStreamWindowBytes = 256 << 10;
-constexpr int32_t kConnectionWindowBytes = 4 << 20;
+constexpr int32_t kConnectionWindowBytes = 1 << 20;
+constexpr uint64_t kNarrowAboveBytes = 2 << 20;
+constexpr uint64_t kWidenBelowBytes = 256 << 10;
 // The library's default of 33 resets a second is too low, because clients end each watch with one.
 constexpr uint64_t kResetBurst = 10'000;
 constexpr uint64_t kResetsPerSecond = 5'000;
@@ -78,6 +81,11 @@ struct Http2Wire::Callbacks {
         wire.drain_calls_ == 1 && frame->ping.opaque_data[0] == kDrainPing[0]) {
       wire.drain();
     }
+    if (header.type == NGHTTP2_SETTINGS && (header.flags & NGHTTP2_FLAG_ACK) != 0) {
+      --wire.unconfirmed_settings_;
+      wire.reopen_connection_window(0);
+      for (const auto& [id, stream] : wire.streams_) wire.reopen_window(*stream.exchange);
+    }
     if (header.type != NGHTTP2_HEADERS && header.type != NGHTTP2_DATA) return 0;
     if (header.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
       Stream& stream =
@@ -88,18 +96,17 @@ struct Http2Wire::Callbacks {
     if (const Stream* const stream = wire.find(header.stream_id)) {
       stream->exchange->is_input_complete = (header.flags & NGHTTP2_FLAG_END_STREAM) != 0;
       stream->exchange->on_change();
+      wire.reopen_window(*stream->exchange);
     }
     return 0;
   }
 
   static int add_data(Http2Wire& wire, uint8_t /*flags*/, int32_t id, const uint8_t* bytes,
                       std::size_t size) {
-    check_memory(nghttp2_session_consume_connection(wire.session_, size));
+    wire.reopen_connection_window(size);
     Stream* const stream = wire.find(id);
     if (stream == nullptr || stream->exchange->is_output_complete) return 0;
     stream->exchange->input.tail() += text_of(bytes, size);
-    stream->withheld_bytes += size;
-    wire.reopen_window(*stream);
     return 0;
   }
 
@@ -204,18 +211,45 @@ std::size_t Http2Wire::receive(std::string_view bytes) {
   return bytes.size();
 }
 
-void Http2Wire::reopen_window(Stream& stream) {
-  const Exchange& exchange = *stream.exchange;
-  if (stream.withheld_bytes == 0 || exchange.input.size() >= exchange.wanted_input_bytes) return;
-  check_memory(nghttp2_session_consume_stream(session_, exchange.stream_id,
-                                              std::exchange(stream.withheld_bytes, 0)));
+void Http2Wire::set_backlog(uint64_t bytes) {
+  const bool is_narrow = bytes > (is_narrow_ ? kWidenBelowBytes : kNarrowAboveBytes);
+  if (is_broken_ || is_narrow == is_narrow_ || (is_narrow_ && unconfirmed_settings_ != 0)) return;
+  is_narrow_ = is_narrow;
+  const nghttp2_settings_entry window{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
+                                      is_narrow ? uint32_t{kFreeInputBytes} : kStreamWindowBytes};
+  check_memory(nghttp2_submit_settings(session_, 0, &window, 1));
+  ++unconfirmed_settings_;
+}
+
+// The library enforces narrow windows only after the client has confirmed them.
+void Http2Wire::reopen_connection_window(std::size_t bytes) {
+  withheld_bytes_ += bytes;
+  if (is_narrow_ && unconfirmed_settings_ != 0) return;
+  check_memory(nghttp2_session_consume_connection(session_, std::exchange(withheld_bytes_, 0)));
+}
+
+void Http2Wire::reopen_window(const Exchange& exchange) {
+  // A confirmation of the settings changes all windows, and this is called again then.
+  if (unconfirmed_settings_ != 0 || exchange.is_input_complete || exchange.is_output_complete ||
+      exchange.input.size() >= exchange.wanted_input_bytes) {
+    return;
+  }
+  const int32_t id = exchange.stream_id;
+  const auto wanted = static_cast<int32_t>(std::clamp<std::size_t>(
+      exchange.wanted_input_bytes - exchange.input.size(),
+      is_narrow_ ? kFreeInputBytes : kStreamWindowBytes, kStreamWindowBytes));
+  // It is negative if the window was narrowed after the client had used it.
+  const int32_t open = nghttp2_session_get_stream_effective_local_window_size(session_, id) -
+                       nghttp2_session_get_stream_effective_recv_data_length(session_, id);
+  if (open > wanted / 2) return;
+  check_memory(nghttp2_submit_window_update(session_, 0, id, wanted - open));
 }
 
 void Http2Wire::update(Exchange& exchange) {
   Stream* const stream = find(exchange.stream_id);
   KVHOST_ASSERT(stream != nullptr, "a closed exchange is updated");
   if (is_broken_) return;
-  if (!exchange.is_input_complete) reopen_window(*stream);
+  reopen_window(exchange);
   if (exchange.status == 0) return;
   if (!std::exchange(stream->has_response, true)) return submit_response(exchange);
   check_memory(nghttp2_session_resume_data(session_, exchange.stream_id));

@@ -1,6 +1,9 @@
 // HTTP/2 on libnghttp2. A stream's window reopens only while its exchange wants input, and a
 // response leaves its exchange only as the client's windows allow.
 //
+// The connection's window always reopens, because incomplete requests could fill it and none would
+// finish. Instead, a backlog narrows the window with which every stream begins.
+//
 // Threads, lifetime and errors: as Wire.
 #pragma once
 
@@ -23,6 +26,7 @@ class Http2Wire final : public Wire {
 
   std::size_t receive(std::string_view bytes) override;
   bool wants_input() const override { return true; }
+  void set_backlog(uint64_t bytes) override;
   void update(Exchange& exchange) override;
   void produce(std::string& out, std::size_t limit) override;
   void drain() override;
@@ -33,12 +37,12 @@ class Http2Wire final : public Wire {
   struct Callbacks;
   struct Stream {
     std::shared_ptr<Exchange> exchange;  // null until the head is complete
-    std::size_t withheld_bytes = 0;      // of the stream's window
     bool has_response = false;
   };
 
   Stream* find(int32_t id);
-  void reopen_window(Stream& stream);
+  void reopen_connection_window(std::size_t bytes);
+  void reopen_window(const Exchange& exchange);
   void submit_response(Exchange& exchange);
 
   const MakeExchange make_exchange_;
@@ -48,6 +52,9 @@ class Http2Wire final : public Wire {
   RequestHead head_;
   std::size_t head_bytes_ = 0;
   int drain_calls_ = 0;
+  std::size_t withheld_bytes_ = 0;  // of the connection's window
+  int unconfirmed_settings_ = 1;
+  bool is_narrow_ = false;
   bool is_broken_ = false;
 };
 

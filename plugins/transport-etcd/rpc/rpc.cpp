@@ -12,7 +12,7 @@ namespace {
 
 // As in etcd, a message that exceeds the limit by more than this is refused by gRPC itself.
 constexpr std::size_t kGrpcSlackBytes = 512 << 10;
-constexpr uint64_t kMostRequestBytes = 256 << 20;
+constexpr std::size_t kLargeJsonBytes = 32 << 10;
 constexpr uint64_t kLongestCallNs = uint64_t{3600} * 1'000'000'000;
 
 Status too_large(std::size_t limit) {
@@ -24,9 +24,11 @@ Status too_large(std::size_t limit) {
 
 Rpc::Rpc(std::shared_ptr<Connection> connection)
     : Routine(connection->loop()),
+      response_claim(environment().responses->collected, *this),
       connection_(std::move(connection)),
-      started_ns_(loop().now_ns()) {
-  wanted_input_bytes = kMaxHeadBytes;
+      started_ns_(loop().now_ns()),
+      request_claim_(connection_->requests(), *this) {
+  wanted_input_bytes = kFreeInputBytes;
 }
 
 Rpc::~Rpc() {
@@ -62,7 +64,9 @@ void Rpc::on_suspend() {
 void Rpc::on_finish(const Status& result) {
   has_long_call_ = false;
   buffered_bytes_ = request_bytes_ = 0;
-  input = {};
+  input.consume(input.size());
+  request_claim_.release();
+  response_claim.release();
   connection_->remove_call(*this);
   try {
     if (!is_output_complete) end_response(result);
@@ -94,11 +98,21 @@ void Rpc::end_response(const Status& result) {
 Result<bool> Rpc::try_receive(Message& request) {
   const std::size_t before = input.size();
   Result<bool> has_arrived = head.is_grpc ? try_receive_grpc(request) : try_receive_json(request);
-  if (method->is_stream() || input.size() == before) return has_arrived;
-  request_bytes_ = before - input.size();
-  if (connection_->request_bytes() < kMostRequestBytes) return has_arrived;
-  return errors::kTooManyRequests.status("this connection's requests in flight exceed " +
-                                         exact_size_text(kMostRequestBytes));
+  if (input.size() == before) return has_arrived;
+  wanted_input_bytes = kFreeInputBytes;
+  if (method->is_stream()) {
+    request_claim_.release();
+  } else {
+    request_bytes_ = before - input.size();
+  }
+  return has_arrived;
+}
+
+// A call claims memory only once its client is sending, so that an idle stream holds up no other.
+void Rpc::want_input(std::size_t bytes) {
+  const bool is_large = input.size() >= kFreeInputBytes;
+  is_held_back_ = is_large && !request_claim_.try_hold(bytes);
+  wanted_input_bytes = is_large && !is_held_back_ ? bytes : kFreeInputBytes;
 }
 
 Result<bool> Rpc::try_receive_grpc(Message& request) {
@@ -110,8 +124,8 @@ Result<bool> Rpc::try_receive_grpc(Message& request) {
     return ApiError{GrpcCode::kResourceExhausted, text}.status();
   }
   if (length > max_request_bytes) return too_large(max_request_bytes);
-  wanted_input_bytes = kPrefixBytes + length;
-  if (bytes.size() < wanted_input_bytes) {
+  if (bytes.size() < kPrefixBytes + length) {
+    want_input(kPrefixBytes + length);
     if (!is_input_complete || bytes.empty()) return false;
     return Status(StatusCode::INVALID_ARGUMENT, "the request ends in the middle of a message");
   }
@@ -126,9 +140,13 @@ Result<bool> Rpc::try_receive_grpc(Message& request) {
 // Like etcd's gateway, it starts when the whole body has arrived. An empty body is an empty
 // request.
 Result<bool> Rpc::try_receive_json(Message& request) {
-  wanted_input_bytes = 2 * max_request_bytes;
-  if (input.size() >= wanted_input_bytes) return too_large(max_request_bytes);
-  if (!is_input_complete || (std::exchange(has_json_request_, true) && input.empty())) return false;
+  const std::size_t most = 2 * max_request_bytes;
+  if (input.size() >= most || head.body_bytes >= most) return too_large(max_request_bytes);
+  if (!is_input_complete) {
+    want_input(input.size() <= head.body_bytes ? head.body_bytes + 1 : most);
+    return false;
+  }
+  if (std::exchange(has_json_request_, true) && input.empty()) return false;
   const std::size_t length = method->is_stream() ? json_object_length(input.view()) : input.size();
   KVHOST_TRY(
       environment().json.parse(length == 0 ? "{}" : input.view().substr(0, length), request));
@@ -161,6 +179,8 @@ Status Rpc::send(const Message& response) {
       if (method->is_stream()) out += R"({"result":)";
       result = environment().json.append(response, out);
       if (method->is_stream()) out += "}\n";
+      // The converter doubles the buffer and fills it with zeros, which the budget does not count.
+      if (out.size() - whole_bytes > kLargeJsonBytes) out.shrink_to_fit();
     }
   } catch (const std::bad_alloc&) {
     result = {StatusCode::OUTCOME_UNKNOWN, "the node ran out of memory for the response"};

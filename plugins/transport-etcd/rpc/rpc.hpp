@@ -39,6 +39,8 @@ class Rpc final : public Exchange, public Routine {
 
   // Takes the next request if it has arrived completely.
   Result<bool> try_receive(Message& request);
+  // The request cannot arrive yet, because the connection's earlier ones take its memory.
+  bool is_held_back() const { return is_held_back_; }
   bool has_received_all() const { return is_input_complete && input.empty(); }
   Status send(const Message& response);
   // Begins a gRPC response without a message.
@@ -64,6 +66,9 @@ class Rpc final : public Exchange, public Routine {
   std::size_t max_request_bytes = 0;
   // See Connection::wait_for_cursor().
   bool may_open_cursor = false;
+  // The rows in the response that is being built, and their claim on ResponseLimits::collected.
+  uint64_t collected_bytes = 0;
+  Allowance::Claim response_claim;
 
  private:
   void on_change() override;
@@ -73,14 +78,17 @@ class Rpc final : public Exchange, public Routine {
 
   Result<bool> try_receive_grpc(Message& request);
   Result<bool> try_receive_json(Message& request);
+  void want_input(std::size_t bytes);
   void end_response(const Status& result);
   void report_held();
 
   const std::shared_ptr<Connection> connection_;
   const uint64_t started_ns_;
+  Allowance::Claim request_claim_;
   uint64_t buffered_bytes_ = 0;
   uint64_t request_bytes_ = 0;
   HeldBytes reported_;
+  bool is_held_back_ = false;
   bool has_long_call_ = false;
   bool has_json_request_ = false;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
+#include <charconv>
 
 #include "kvhost/status.hpp"
 
@@ -98,6 +99,17 @@ std::vector<std::string> parse_obstacles(std::string_view ready) {
   std::vector<std::string> reasons;
   for (const Field& reason : Field(&document)["reasons"].items()) reasons.push_back(reason.text());
   return reasons;
+}
+
+uint64_t parse_memory_bytes(std::string_view config) {
+  json::error_code failure;
+  const json::value root = json::parse(config, failure);
+  const std::string text = Field(&root)["engine"]["memory"].text();
+  uint64_t count = 0;
+  const char unit = *std::from_chars(text.data(), text.data() + text.size(), count).ptr;
+  if (count == 0) return uint64_t{1} << 30;
+  const std::size_t power = std::string_view("BKMGTP").find(unit);
+  return power == std::string_view::npos ? count : count << (10 * power);
 }
 
 }  // namespace kvhost::etcd

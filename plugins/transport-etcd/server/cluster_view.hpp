@@ -41,4 +41,7 @@ uint64_t id_of(std::string_view name);
 // The reasons in the store's section "ready".
 std::vector<std::string> parse_obstacles(std::string_view ready);
 
+// [engine] memory in the store's section "config", or its default if the section lacks it.
+uint64_t parse_memory_bytes(std::string_view config);
+
 }  // namespace kvhost::etcd

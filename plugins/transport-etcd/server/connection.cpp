@@ -10,13 +10,17 @@ namespace {
 constexpr std::size_t kMostQueuedBytes = 256 << 10;
 constexpr std::size_t kMostCursors = 32;
 constexpr uint64_t kMostUnreadReplyBytes = 16 << 20;
+constexpr uint64_t kMostRequestBytes = 4 << 20;
 // How long a client has to notice that it was asked to leave.
 constexpr uint64_t kFarewellNs = 1'000'000'000;
 
 }  // namespace
 
 Connection::Connection(Loop& loop, const NetPeer& peer)
-    : loop_(loop), local_address_(peer.local_address), logins_(peer) {}
+    : loop_(loop),
+      local_address_(peer.local_address),
+      logins_(peer),
+      requests_(kMostRequestBytes) {}
 
 void Connection::on_open(const NetPeer& peer) {
   if (!peer.is_over_limit) return;
@@ -65,6 +69,12 @@ void Connection::change_held(const HeldBytes& before, const HeldBytes& after) no
   held_.replies += after.replies - before.replies;
   held_.requests += after.requests - before.requests;
   note_change();
+  // The store must see these replies before it answers the other calls of this turn.
+  if (held_.output > reported_.output + kMostQueuedBytes) report_held();
+}
+
+void Connection::report_held() noexcept {
+  if (std::exchange(reported_, held_) != held_) set_held(held_.input, held_.output);
 }
 
 void Connection::remove_call(Rpc& rpc) noexcept {
@@ -95,6 +105,7 @@ void Connection::hand_out_cursors() {
 }
 
 void Connection::write_output() {
+  wire_->set_backlog(held_.input + held_.requests);
   if (const uint64_t queued = queued_bytes(); queued < kMostQueuedBytes) {
     std::string output;
     wire_->produce(output, kMostQueuedBytes - queued);
@@ -111,7 +122,7 @@ void Connection::flush() noexcept {
   contain([&] {
     if (wire_ != nullptr) write_output();
     hand_out_cursors();
-    if (std::exchange(reported_, held_) != held_) set_held(held_.input, held_.output);
+    report_held();
   });
   is_changed_ = false;
 }

@@ -33,7 +33,9 @@ class Connection final : public NetConnection {
   void add_call(Rpc& rpc) { calls_.insert(&rpc); }
   void remove_call(Rpc& rpc) noexcept;
   std::size_t call_count() const { return calls_.size(); }
-  uint64_t request_bytes() const { return held_.requests; }
+  // For the large requests that are being received or executed.
+  Allowance& requests() { return requests_; }
+  std::size_t cursor_count() const { return cursors_; }
   // Waits until the call may keep one cursor open, which it then may until it is done. Calls also
   // wait here while the client leaves many replies unread.
   Task wait_for_cursor(Rpc& rpc);
@@ -56,6 +58,7 @@ class Connection final : public NetConnection {
   void on_close() override;
 
   void note_change() noexcept;
+  void report_held() noexcept;
   void end_streams();
   bool has_free_cursor() const;
   void hand_out_cursors();
@@ -64,6 +67,7 @@ class Connection final : public NetConnection {
   Loop& loop_;
   const std::string local_address_;
   Logins logins_;
+  Allowance requests_;
   std::unique_ptr<Wire> wire_;  // null before the first bytes and after the end
   std::unordered_set<Rpc*> calls_;
   std::deque<Rpc*> cursor_waiters_;

@@ -1,11 +1,12 @@
 // The options of the component `etcd`, and what all its connections share.
 //
-// Threads:   any. Nothing changes after the construction, except `is_stopping`.
+// Threads:   any. Nothing changes after the construction, except the last two members.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "kvhost/config.hpp"
@@ -13,6 +14,7 @@
 #include "kvhost/options.hpp"
 #include "kvhost/tracking.hpp"
 #include "rpc/messages.hpp"
+#include "server/response_limits.hpp"
 
 namespace kvhost::etcd {
 
@@ -121,6 +123,7 @@ struct Environment {
   const Family requests;
   const Family durations;
   const Series watches;
+  std::unique_ptr<ResponseLimits> responses;  // set before the loops start
   std::atomic<bool> is_stopping{false};
 };
 

@@ -45,6 +45,9 @@ Status EtcdTransport::start() {
                   "retention, for example to 1h, and restart the node")
         .with_reason(KVH_REASON_NO_HISTORY);
   }
+  const auto config = environment_->store.session_info(KVH_NO_CLIENT, "config");
+  environment_->responses =
+      std::make_unique<ResponseLimits>(parse_memory_bytes(config ? *config : ""));
   return NetTransport::start();
 }
 
