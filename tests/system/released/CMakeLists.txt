@@ -18,9 +18,15 @@ else()
   list(APPEND tests plugins_test.EveryKind)
 endif()
 
-foreach(test IN LISTS tests)
-  add_test(NAME "released: ${test}" WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
-    COMMAND ${Python3_EXECUTABLE} -m unittest --buffer --verbose ${test})
-  set_tests_properties("released: ${test}" PROPERTIES TIMEOUT 900 LABELS process SKIP_RETURN_CODE 77
-    ENVIRONMENT "${environment}" RESOURCE_LOCK released_addresses)
-endforeach()
+function(kvhost_add_release_tests release)
+  foreach(test IN LISTS ARGN)
+    set(name "released: ${release} ${test}")
+    add_test(NAME ${name} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+      COMMAND ${Python3_EXECUTABLE} -m run ${test})
+    set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS process SKIP_RETURN_CODE 77
+      ENVIRONMENT "${environment};KVHOST_RELEASE=${release}" RESOURCE_LOCK released_addresses)
+  endforeach()
+endfunction()
+
+kvhost_add_release_tests(0.2.0 ${tests})
+kvhost_add_release_tests(0.3.0 ${tests} data_test.History data_test.StoredUsers)

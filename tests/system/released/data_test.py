@@ -1,16 +1,20 @@
-"""The current build opens what release 0.2.0 stored, and finds all its contents."""
+"""The current build opens what the release KVHOST_RELEASE stored, and finds all its contents."""
 import json
+import os
 import shutil
 import subprocess
+import time
 from pathlib import Path
 
 import live
-from fixture_nodes import BACKUP_ROUNDS, PASSWORD, SHARDED_VALUES, VERSION_FLOOR, FixtureTest
+from fixture_nodes import (BACKUP_ROUNDS, PASSWORD, SHARDED_VALUES, VERSION_FLOOR, WRITTEN_AT_S,
+                           FixtureTest)
 from nodes import PATIENCE_S, kvctl, wait_until
 from secure import basic, bearer
 from shards import MOVING, key_in, slot_of
 
-FIXTURES = Path(__file__).parents[2] / "data/released/0.2.0"
+RELEASE = os.environ["KVHOST_RELEASE"]
+FIXTURES = Path(__file__).parents[2] / "data/released" / RELEASE
 
 
 def unpack(name, folder):
@@ -80,12 +84,53 @@ class Standalone(FixtureTest):
                          "billing service +root")
 
 
+class History(FixtureTest):
+    def restored(self, place, *moment):
+        node = self.node()
+        kvctl("backup", "restore", place, node.data, *moment)
+        return node.start().wait_ready().get_all()
+
+    def check_continues(self, fixture, **target):
+        unpack(fixture, self.folder)
+        facts = json.loads((self.folder / "facts.json").read_text())
+        node = self.node_with_history(**target)
+        node.shift_clock(WRITTEN_AT_S + 86400 - time.time())  # within the retention
+        place, = target.values()
+        kvctl("backup", "verify", place)
+        self.assertEqual(self.restored(place, "--at", facts["red"]),
+                         {"apple": "red", "leased": "v"})
+        node.start().wait_ready()
+        for colour in ("green", "red", "brown"):
+            self.assertEqual(node.kvctl("get", "apple", "--at", facts[colour]).stdout.strip(),
+                             colour)
+        self.assertIn("leased", node.kvctl("lease", "show", facts["lease"], "--keys").stdout)
+        node.kvctl("lease", "revoke", facts["lease"])
+        live.ask(node, "backup", "copy-history")
+        self.assertEqual(self.restored(place, "--latest"), {"apple": "brown"})
+
+    def test_an_archive_in_a_directory(self):
+        self.check_continues("history", directory=self.folder / "archive")
+
+    def test_an_archive_on_a_remote(self):
+        self.check_continues("remote", remote="vault:kv")
+
+
+class StoredUsers(FixtureTest):
+    def test_a_stored_user_keeps_its_grants_and_roles(self):
+        unpack("stored-users", self.folder)
+        node = self.require_logins(self.node()).start().wait_ready()
+        login = bearer((self.folder / "shop.token").read_text().strip())
+        self.assertEqual([node.request("GET", f"/v1/kv/{key}", headers=login).status
+                          for key in ("shop/1", "team/1", "other")], [404, 404, 403])
+
+
 class RaftLog(FixtureTest):
     def test_batches_of_all_formats_are_replayed(self):
         unpack(self.strategy, self.folder)
         node, = self.cluster(1)
+        leased = {} if RELEASE == "0.2.0" else {"leased": "format 5"}
         self.assertEqual(node.get_all(), {"plain": "format 1", "counter": "1",
-                                          "expiring": "format 3", "floor": "format 4"})
+                                          "expiring": "format 3", "floor": "format 4"} | leased)
         self.assertGreater(node.request("GET", "/v1/kv/expiring").body["ttl"], 0)
         floor = node.request("GET", "/v1/kv/floor").body["version"]
         self.assertGreater(floor, VERSION_FLOOR)

@@ -2,12 +2,17 @@
 import socket
 
 import nodes
+from backups import with_backups
+from object_store import isolate
+from requirements import program
 from secure import ROLES
 from shards import ShardedFieldTest, many
 
 # Members store their addresses, so these nodes always use the same ones. No other test uses them.
 nodes.SUBNET = "127.255.0"
 
+# The store's clock never goes back, so the fixtures are dated before any machine's present.
+WRITTEN_AT_S = 1_700_000_000
 PASSWORD = "correct horse"
 TTL_S = 50 * 365 * 86400
 VERSION_FLOOR = 1_000_000
@@ -32,3 +37,16 @@ class FixtureTest(ShardedFieldTest):
     def node_with_users(self):
         return self.node({"security.role": ROLES, "security.authenticator": [
             {"plugin": "static", "options.file": str(self.folder / "users.toml")}]})
+
+    def node_with_history(self, **target):
+        """Its backups go to a directory, or to the folder `far` as the remote `vault:`."""
+        if not (self.folder / "rclone.conf").exists():
+            isolate(self, program("rclone"), "")
+            (self.folder / "rclone.conf").write_text(
+                f"[vault]\ntype = alias\nremote = {self.folder / 'far'}\n")
+        return with_backups(self.node({"history.retention": "3650d"}), **target)
+
+    def require_logins(self, node):
+        node.config |= {"security.stored_users": True, "security.authenticator": [
+            {"plugin": "static", "options.file": str(self.folder / "users.toml")}]}
+        return node

@@ -13,13 +13,10 @@ from pathlib import Path
 
 import live
 from fixture_nodes import (BACKUP_ROUNDS, PASSWORD, SHARDED_VALUES, TTL_S, VERSION_FLOOR,
-                           FixtureTest)
+                           WRITTEN_AT_S, FixtureTest)
 from nodes import BUILD, PATIENCE_S, kvctl, wait_until
 from plugin_build import REPOSITORY, build_plugin
 from shards import MOVING
-
-# The store's clock never goes back, so the fixtures are dated before any machine's present.
-WRITTEN_AT_S = 1_700_000_000
 
 
 class Make(FixtureTest):
@@ -71,6 +68,37 @@ class Make(FixtureTest):
         self.write_users()
         self.pack("standalone", "data1", "backups", "changes", "users.toml", "alice.token")
 
+    def write_history(self, name, folder, **target):
+        node = self.node_with_history(**target).start().wait_ready()
+        node.kvctl("track")
+        lease = node.kvctl("lease", "grant", f"{TTL_S}s").stdout.strip()
+        node.kvctl("put", "leased", "v", "--lease", lease)
+        facts = {"lease": lease, "green": node.put("apple", "green")}
+        live.ask(node, "backup", "now")
+        facts |= {colour: node.put("apple", colour) for colour in ("red", "brown")}
+        live.ask(node, "backup", "copy-history")
+        node.stop()
+        (self.folder / "facts.json").write_text(json.dumps(facts))
+        self.pack(name, "data1", folder, "facts.json")
+
+    def test_history_in_a_directory(self):
+        self.write_history("history", "archive", directory=self.folder / "archive")
+
+    def test_history_on_a_remote(self):
+        self.write_history("remote", "far", remote="vault:kv")
+
+    def test_stored_users(self):
+        root = self.folder / "root.token"
+        root.write_text(kvctl("user", "add", "root", "--role", "root", "--file",
+                              self.folder / "users.toml").stdout)
+        node = self.require_logins(self.node()).start().wait_ready()
+        node.kvctl("--token-file", root, "role", "add", "team", "--read", "team/")
+        (self.folder / "shop.token").write_text(node.kvctl(
+            "--token-file", root, "user", "add", "shop", "--stored", "--role", "team",
+            "--write", "shop/").stdout)
+        node.stop()
+        self.pack("stored-users", "data1", "users.toml", "shop.token")
+
     def write_log(self, log_files):
         plugins = self.folder / "plugins"
         build_plugin(REPOSITORY, "tests/system/released/version_floor.cpp", plugins / "floor.so")
@@ -82,11 +110,13 @@ class Make(FixtureTest):
         wait_until(lambda: node.kvctl("expire", "expiring", f"{TTL_S}s",
                                       check=False).returncode == 0, "format 3 is allowed")
         live.ask(node, "version-floor", "put", f"above={VERSION_FLOOR}")
+        lease = node.kvctl("lease", "grant", f"{TTL_S}s").stdout.strip()
+        node.kvctl("put", "leased", "format 5", "--lease", lease)
         node.kill()
         log = b"".join(path.read_bytes() for path in node.data.glob(log_files))
-        for version, key in enumerate([b"plain", b"counter", b"expiring", b"floor"], 1):
+        for version, key in enumerate([b"plain", b"counter", b"expiring", b"floor", b"leased"], 1):
             # A batch begins with its format and its counts of operations and conditions.
-            batch = rb"(?s)%c[\x01\x02]\0\0\0[\0\x01]\0\0\0.{0,80}%s" % (version, key)
+            batch = rb"(?s)%c[\x01\x02]\0\0\0[\0-\x02]\0\0\0.{0,80}%s" % (version, key)
             self.assertTrue(re.search(batch, log), f"the log has no batch of format {version}")
         self.assertEqual(node.tables(), [])
         self.pack(self.strategy, "data1")

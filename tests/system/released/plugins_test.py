@@ -1,4 +1,5 @@
-"""A plugin of each kind, built with the SDK of release 0.2.0, works in the current host."""
+"""A plugin of each kind, built with the SDK of KVHOST_RELEASE, works in the current host."""
+import os
 import socket
 import subprocess
 import sys
@@ -8,7 +9,7 @@ from nodes import PATIENCE_S, FieldTest, wait_until
 from plugin_build import REPOSITORY, build_plugin
 from secure import Redis
 
-COMMIT = "ad6d77a"
+COMMIT = {"0.2.0": "ad6d77a", "0.3.0": "d63dbb82"}[os.environ["KVHOST_RELEASE"]]
 EXAMPLES = {"finger": "examples/transport-finger/finger.cpp",
             "journaled": "examples/replication-journaled/journaled.cpp",
             "statsd": "examples/exporter-statsd/statsd.cpp",
