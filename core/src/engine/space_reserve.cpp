@@ -37,8 +37,8 @@ Status SpaceReserve::alarm() const {
   if (!is_alarmed_.load(std::memory_order_acquire)) return Status::ok();
   return {StatusCode::NO_SPACE,
           "the disk of " + directory_ +
-              " is full, so the node accepts only reads and deletes; delete keys or other files "
-              "until " +
+              " is full, so the node accepts only reads and deletes; delete keys, or files outside "
+              "that directory, until " +
               rounded_size_text(bytes_ + 2 * min_free_bytes_) + " is free"};
 }
 

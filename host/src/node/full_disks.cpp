@@ -5,7 +5,8 @@
 #include <filesystem>
 #include <system_error>
 
-#include "kvhost/engine/clock.hpp"
+#include "request/pending_call.hpp"
+#include "request/request_checks.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -15,6 +16,9 @@ constexpr uint64_t kMinFreeBytes = uint64_t{32} << 20;
 // Two segments of the raft log, or four of a journal.
 constexpr uint64_t kStrategyLogBytes = uint64_t{64} << 20;
 constexpr std::chrono::seconds kHandoverInterval{3};
+// Each step of the expiry makes a small SSTable, so the pause between them doubles.
+constexpr std::chrono::seconds kFirstExpiryPause{3};
+constexpr std::chrono::seconds kLongestExpiryPause{600};
 
 // What a strategy's status says about the members that a write needs.
 struct WriteNeeds {
@@ -44,6 +48,21 @@ WriteNeeds write_needs(const Ordering& ordering) {
       needs.learners.push_back(string_member(peer, "id"));
   }
   return needs;
+}
+
+bool may_have_expired_since_flush(engine::Engine& engine) {
+  const engine::TreeSnapshot tree = engine.tree();
+  const uint64_t now_ms = engine.now_ms();
+  return std::ranges::any_of(tree.runs, [&](const engine::TreeRun& run) {
+    return std::ranges::any_of(run.files, [&](const engine::TreeFile& file) {
+      return file.view.ttl_entries != 0 && file.view.min_expires_at_ms <= now_ms &&
+             file.view.max_expires_at_ms > tree.now_ms;
+    });
+  });
+}
+
+kvh_call call_within(std::chrono::nanoseconds timeout) {
+  return internal_call(monotonic_ns() + static_cast<uint64_t>(timeout.count()));
 }
 
 }  // namespace
@@ -96,6 +115,22 @@ void FullDisks::look(Ordering& ordering, bool is_full) {
   if (is_full && has_quorum && leads_raft) hand_over(ordering, roomy);
 }
 
+void FullDisks::advance_expiry(Ordering& ordering, engine::Engine& engine, bool is_full) {
+  const auto now = std::chrono::steady_clock::now();
+  if (!is_full) {
+    next_expiry_ = now;
+    expiry_pause_ = {};
+  }
+  if (!is_full || now < next_expiry_) return;
+  next_expiry_ = now + kFirstExpiryPause;
+  if (!may_have_expired_since_flush(engine)) return;
+  expiry_pause_ = std::clamp(2 * expiry_pause_, kFirstExpiryPause, kLongestExpiryPause);
+  next_expiry_ = now + expiry_pause_;
+  engine::WriteBatch batch;
+  batch.erase(kRequestIdSpace, "strategy");  // no request has this key
+  ordering.propose(call_within(kFirstExpiryPause), batch.bytes(), [](const WriteOutcome&) {});
+}
+
 void FullDisks::hand_over(Ordering& ordering, const std::vector<std::string>& candidates) {
   const auto now = std::chrono::steady_clock::now();
   if (candidates.empty() || now < next_handover_) return;
@@ -103,11 +138,7 @@ void FullDisks::hand_over(Ordering& ordering, const std::vector<std::string>& ca
   // A candidate may be down or lag, so they take turns.
   const std::string& next = candidates[handovers_++ % candidates.size()];
   log_.warning("the disk is full, so this node transfers the leadership to " + next);
-  kvh_call call{};
-  call.size = sizeof(call);
-  call.deadline_ns =
-      engine::system_clock().monotonic_ns() + std::chrono::nanoseconds(kHandoverInterval).count();
-  ordering.command(call, "transfer-leader",
+  ordering.command(call_within(kHandoverInterval), "transfer-leader",
                    boost::json::serialize(boost::json::object{{"node", next}}),
                    [](const Result<std::string>& /*answer*/) {});
 }

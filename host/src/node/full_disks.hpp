@@ -30,6 +30,9 @@ class FullDisks {
   // Reports this node's state to the members, refuses new data that would use up the reserves of
   // the leader or of a quorum, and hands the leadership of a full node to another one.
   void look(Ordering& ordering, bool is_full);
+  // A replica frees expired records only up to the time of its last flushed batch, and a full disk
+  // refuses most batches. This orders a delete, which the engine then flushes.
+  void advance_expiry(Ordering& ordering, engine::Engine& engine, bool is_full);
 
  private:
   void hand_over(Ordering& ordering, const std::vector<std::string>& candidates);
@@ -39,6 +42,8 @@ class FullDisks {
   ComponentLog& log_;
   std::chrono::steady_clock::time_point next_handover_;
   std::size_t handovers_ = 0;
+  std::chrono::steady_clock::time_point next_expiry_;
+  std::chrono::seconds expiry_pause_{0};
 };
 
 }  // namespace kvhost::host

@@ -61,7 +61,10 @@ void NodeWatch::look() {
 
 void NodeWatch::check_disk() {
   const bool is_full = with_.engine.background_error().code() == StatusCode::NO_SPACE;
-  if (with_.ordering != nullptr) full_disks_.look(*with_.ordering, is_full);
+  if (with_.ordering != nullptr) {
+    full_disks_.look(*with_.ordering, is_full);
+    full_disks_.advance_expiry(*with_.ordering, with_.engine, is_full);
+  }
   std::error_code failure;
   const std::filesystem::space_info disk = std::filesystem::space(with_.data_dir, failure);
   if (failure) return;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kvhost/address.hpp"
+#include "kvhost/log_retention.hpp"
 
 namespace kvhost::raft {
 
@@ -26,6 +27,9 @@ std::string core_config(const Config& config, const NodeInfo& node) {
     }
     peers.push_back(json::object{{"id", id}, {"address", address}});
   }
+  constexpr uint64_t kDefaultRetention = uint64_t{256} << 20;
+  uint64_t retention = config.bytes("log_retention");
+  if (retention == kDefaultRetention) retention = retention_for_disk(retention, node.data_dir);
   return json::serialize(json::object{
       {"node_id", node.node_id},
       {"data_dir", node.data_dir},
@@ -41,7 +45,7 @@ std::string core_config(const Config& config, const NodeInfo& node) {
       {"tls_cert", config.string("tls_cert")},
       {"tls_key", config.string("tls_key")},
       {"known_peers_only", !node.allow_insecure && config.string("tls_cert").empty()},
-      {"log_retention", std::max(config.bytes("log_retention"), uint64_t{1} << 20)},
+      {"log_retention", std::max(retention, uint64_t{1} << 20)},
       {"log_cache", config.bytes("log_cache")},
       {"snapshot_rate", config.bytes("checkpoint_rate")},
   });

@@ -41,6 +41,7 @@ Answer sync(CommandScope scope, std::string_view text) {
 Answer resume(CommandScope scope, std::string_view text) {
   KVHOST_TRY_ASSIGN(const auto arguments, CommandArguments::parse("resume", text, {}));
   KVHOST_TRY(scope.engine.resume());
+  KVHOST_TRY(scope.core.space.refusal(scope.engine).with_context("writes are still refused"));
   return json::object{};
 }
 

@@ -115,6 +115,7 @@ class AnyStrategy(SmallDisks):
                        and node.request("GET", "/v1/ready?for=reads").status == 200,
                        f"{node.id} is ready for reads")
             self.assertFalse(node.is_ready())
+            self.assertIn("no-space", node.kvctl("resume", check=False).stderr)
         delete(nodes[0], {"op": "delete", "key": "b"})
         delete(nodes[-1], {"op": "delete_range", "start": "a", "end": "b"})
         nodes[-1].kill()

@@ -1,7 +1,7 @@
 """Deleting keys frees a full disk, even if no delete covers a whole SSTable."""
 import json
 
-from full_disk_test import MIB, SMALL, SmallDisks, delete, has_alarm, noise, try_put
+from full_disk_test import MIB, SMALL, SmallDisks, delete, fill, has_alarm, noise, try_put
 from nodes import FieldTest, wait_until
 
 VALUE = noise(0)
@@ -53,3 +53,17 @@ class Standalone(Reclaiming, FieldTest):
 
 class Raft(Reclaiming, FieldTest):
     strategy = "raft"
+
+    def test_the_log_does_not_keep_a_small_disk_full(self):
+        node, keys = self.full_node(TRACKED | {"engine.memtable_size": "32MiB"}, 256)
+        delete(node, {"op": "delete_range", "start": "big", "end": "c"})
+        wait_until(lambda: try_put(node, "new") == 200, "the node accepts writes")
+        self.assertEqual(len(node.get_all()), len(keys) + 1)
+
+    def test_expired_keys_leave_although_no_client_writes(self):
+        node, = self.start(self.mount(self.members(1, SMALL)))
+        node.put("expiring", VALUE, ttl=8)
+        node.kvctl("flush")
+        fill(node)
+        wait_until(lambda: sum(table.stat().st_size for table in node.tables()) < len(VALUE) / 4,
+                   "the expired value is gone")

@@ -7,6 +7,7 @@
 #include <random>
 #include <utility>
 
+#include "kvhost/log_retention.hpp"
 #include "node/cluster_node.hpp"
 #include "node/stored_log.hpp"
 
@@ -129,6 +130,10 @@ ReplicaSettings ClusterNode::replica_settings() const {
   settings.resume_delay = options_.resume_delay;
   settings.retain_min_bytes = options_.retain_log;
   settings.retain_max_bytes = options_.retain_log_max;
+  if (options_.retain_log == kDefaultRetention && options_.retain_log_max == kDefaultMaxRetention) {
+    settings.retain_min_bytes = retention_for_disk(kDefaultRetention, node_.data_dir);
+    settings.retain_max_bytes = retention_for_disk(kDefaultMaxRetention, node_.data_dir);
+  }
   const kvh_state_facts facts = machine_.facts();
   settings.is_seed = facts.is_seed != 0;
   const uint64_t budget = facts.memory_bytes / 4;

@@ -15,14 +15,12 @@ Nanos nanoseconds(const Config& config, std::string_view path) {
 
 // A value that was left at its default yields to the other one.
 Status read_retention(const Config& config, LeaderFollowerOptions& options) {
-  constexpr uint64_t kDefaultBytes = uint64_t{256} << 20;
-  constexpr uint64_t kDefaultMaxBytes = uint64_t{1} << 30;
   options.retain_log = config.bytes("log_retention");
   options.retain_log_max = config.bytes("retain_log_max");
   if (options.retain_log <= options.retain_log_max) return {};
-  if (config.line("log_retention") == 0 && options.retain_log == kDefaultBytes) {
+  if (config.line("log_retention") == 0 && options.retain_log == kDefaultRetention) {
     options.retain_log = options.retain_log_max;
-  } else if (config.line("retain_log_max") == 0 && options.retain_log_max == kDefaultMaxBytes) {
+  } else if (config.line("retain_log_max") == 0 && options.retain_log_max == kDefaultMaxRetention) {
     options.retain_log_max = options.retain_log;
   } else {
     return config.fail("log_retention", "must not be larger than retain_log_max");

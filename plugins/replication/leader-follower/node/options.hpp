@@ -15,6 +15,9 @@
 
 namespace kvhost::leader_follower {
 
+inline constexpr uint64_t kDefaultRetention = uint64_t{256} << 20;
+inline constexpr uint64_t kDefaultMaxRetention = uint64_t{1} << 30;
+
 inline constexpr auto kPeerOptions = kvhost::options(
     kvhost::string("id").doc("the peer's [node] id (default: the host part of its address)"),
     kvhost::address("address").required().doc(
