@@ -32,7 +32,7 @@ std::optional<std::string> lag_in(const boost::json::value& status, StoreCore& c
   const auto commit = static_cast<uint64_t>(support::number_at(status, {"leader_commit_index"}));
   const uint64_t applied = core.ordering->facts().applied_index;
   if (core.catch_up.sample(commit, applied, monotonic_ns())) return std::nullopt;
-  if (commit == 0) return "the leader has not confirmed that this node has caught up";
+  if (commit == 0) return "no leader with a quorum has confirmed that this node has caught up";
   return "this node is catching up: it has applied index " + std::to_string(applied) + " of " +
          std::to_string(commit);
 }

@@ -40,6 +40,11 @@ class OnlyCopy:
 class LeaderFollower(OnlyCopy, FieldTest):
     strategy = "leader-follower"
 
+    def test_a_node_with_data_names_its_misplaced_setting(self):
+        holder = self.holder()
+        self.make_member(holder, [holder]).config[BOOTSTRAP] = "existing"
+        wait_for_reason(holder.start(), 'bootstrap = "new"')
+
 
 class Raft(OnlyCopy, FieldTest):
     strategy = "raft"

@@ -43,9 +43,12 @@ class CatchingUp:
         self.assertGreater(self.restart_behind(self.short_log)["snapshots_received"], 0)
 
     def test_a_member_without_a_quorum_is_not_ready_for_reads(self):
-        first, second = self.cluster(2)
+        nodes = self.cluster(4)
+        leader = self.leader(nodes)
+        second, *lost = (node for node in nodes if node is not leader)
         self.assertEqual(second.request("GET", "/v1/ready?for=read").status, 400)
-        first.kill()
+        for node in lost:
+            node.kill()
         wait_until(lambda: second.request("GET", "/v1/ready?for=reads").status == 503,
                    "the probe fails")
         self.assertEqual(second.kvctl("health", "--reads", check=False).returncode, 1)

@@ -126,6 +126,13 @@ void Replicator::send_entries(NodeKey key, Progress& peer, std::vector<Entry> en
   message.prev = {*log_.epoch_at(before), before};
   // Nobody shows what this node cannot show yet: a read here must not fall behind one there.
   message.commit = applier_.applied_index();
+  // Without a quorum, the leader withholds an index that the follower already has. The follower
+  // then cannot confirm that it is current, and stops being ready.
+  if (const Peer* const link = entries.empty() ? peers_.find(key) : nullptr;
+      link != nullptr && link->applied >= message.commit && !link->hello.is_corrupt() &&
+      !peers_.has_write_quorum(now)) {
+    message.commit = 0;
+  }
   message.sent_ns = now;
   if (!entries.empty()) {
     uint64_t bytes = 0;

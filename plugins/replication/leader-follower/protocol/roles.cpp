@@ -19,6 +19,13 @@ std::string Roles::obstacle(Nanos now) const {
     const std::string conflict = formation_.conflict();
     return conflict.empty() ? formation_.awaited() : conflict;
   }
+  if (storage_.is_fresh() && settings_.data_version != 0) {
+    return "this node holds data, which joining a cluster would replace. To form a cluster from "
+           "that data, set `leader` to " +
+           settings_.node_id +
+           " on all nodes, and restart this one with bootstrap = \"new\". To do without that data, "
+           "restart it with its data directory moved aside";
+  }
   if (storage_.is_fresh()) {
     return "this node has not joined a cluster yet: it is waiting for a checkpoint from a leader";
   }

@@ -16,7 +16,7 @@ func (h *hello) joinRefusal() string {
 
 func foreignDataRefusal(node string) string {
 	return node + " holds data from outside this cluster, and joining would replace it. To join without that data, " +
-		"restart " + node + " with its data directory moved aside. To form a cluster from that data, move the other " +
+		"restart " + node + " with its data directory moved aside. Only to give up the cluster's data for it, move the other " +
 		"nodes' directories aside instead, and start " + node + " with bootstrap = \"new\""
 }
 
