@@ -5,6 +5,7 @@
 
 #include "cluster_view.hpp"
 #include "json_path.hpp"
+#include "kvhost/shell_text.hpp"
 #include "kvhost/transport_address.hpp"
 #include "kvhost/utf8.hpp"
 #include "shard_access.hpp"
@@ -109,7 +110,7 @@ Status change_stored(Invocation& call, const boost::json::object& subject,
   call.print(token.empty() ? "OK" : token, result);
   if (!call.streams.out.flush() && !token.empty()) {
     call.streams.err << "kvctl: the change was made, but the token is lost; run `kvctl user rotate "
-                     << call.arguments[0] << " --stored`\n";
+                     << shell_word(call.arguments[0]) << " --stored`\n";
   }
   const auto revision =
       static_cast<uint64_t>(parse_integer(text_at(answer, {"revision"})).value_or(0));
