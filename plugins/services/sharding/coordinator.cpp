@@ -156,6 +156,8 @@ Result<std::string> Coordinator::hand_out_users(const std::string& fingerprint) 
 }
 
 Status Coordinator::gather_users() {
+  KVHOST_TRY_ASSIGN(const Stored<Ownership> own, group_.ownership(ReadLevel::kLocal));
+  if (own.version != 0) KVHOST_TRY(users_.record_change());
   if (!users_.take_difference()) return {};
   KVHOST_TRY_ASSIGN(const OwnState state, OwnState::load(group_));
   std::vector<Attendance> groups = inbox_.recent();
@@ -173,6 +175,19 @@ Status Coordinator::copy_users() {
   // Until the group is a shard, its users are its own.
   if (own.version == 0) return {};
   return users_.follow(membership_.first_shard(map.record), own.record);
+}
+
+Status Coordinator::take_users() const {
+  if (settings_.is_drill) return drill_refusal();
+  if (settings_.is_first()) {
+    return {StatusCode::INVALID_ARGUMENT,
+            "this is the first shard; send the command to the shard whose users have diverged"};
+  }
+  if (!role_.is_leader) return {StatusCode::NOT_LEADER, "send the command to this shard's leader"};
+  KVHOST_TRY_ASSIGN(const Stored<ShardMap> map, group_.map());
+  KVHOST_TRY_ASSIGN(const Stored<Ownership> own, group_.ownership(ReadLevel::kLinearizable));
+  if (own.version == 0) return {StatusCode::CONFLICT, "this group is not a shard yet"};
+  return users_.resolve(membership_.first_shard(map.record), own.record);
 }
 
 Result<ShardMap> Coordinator::execute(const Order& order) const {

@@ -38,6 +38,7 @@ class Coordinator {
   Result<std::string> answer(std::string_view op, std::string_view body);
   Result<ShardMap> execute(const Order& order) const;
   Result<ReplacementPlan> replace(Replacement order) const;
+  Status take_users() const;
 
   std::pair<uint64_t, uint64_t> progress() const { return mover_.progress(); }
   // Only the first shard's leader has any.

@@ -47,6 +47,7 @@ class ShardingService final : public Service {
       ServiceCommand("add", "add an empty group as a shard without slots", kAdd),
       ServiceCommand("remove", "remove a shard that has no slots", kRemove),
       ServiceCommand("replace", "let a restored or empty group take a shard's place", kReplace),
+      ServiceCommand("take-users", "replace this shard's diverged users with the first shard's"),
       ServiceCommand("peer", "used by other shards", kPeer)};
 
   static Result<std::unique_ptr<ShardingService>> create(Context& context, const Config& config) {
@@ -124,6 +125,10 @@ class ShardingService final : public Service {
       return R"({"body":")" + encode_base64(reply) + R"("})";
     }
     if (command == "replace") return replace(arguments);
+    if (command == "take-users") {
+      KVHOST_TRY(coordinator_.take_users());
+      return std::string("{}");
+    }
     Order order{std::string(command), {}, {}, {}};
     if (command == "move") {
       KVHOST_TRY_ASSIGN(order.slots, SlotSet::parse(arguments.string("slots")));

@@ -158,7 +158,8 @@ Result<ReplacementPlan> Replacer::run(const Replacement& order) const {
     return Status(StatusCode::INVALID_ARGUMENT,
                   "the group at " + order.endpoint + " is empty, so the keys of the slots " +
                       plan.empty.to_string() +
-                      " would be lost; restore a backup, or add --accept-data-loss");
+                      " would be lost, and the cluster's stored users would replace the group's "
+                      "own; restore a backup, or add --accept-data-loss");
   }
   if (order.is_dry_run) return plan;
 

@@ -2,10 +2,13 @@
 // raises their revision.
 //
 // 1. The first shard hands its users out only while it serves. Before it serves again after a
-//    restore or a replacement, it takes the highest revision that any shard has.
-// 2. A shard that has joined a cluster takes users only from that cluster's first shard, and never
-//    a lower revision, except when it is admitted again.
+//    restore or a replacement, it takes the newest users that any shard has.
+// 2. A shard that has joined a cluster takes users only from that cluster's first shard.
 // 3. A first shard that has fallen behind without a restore learns that from the shards' requests.
+// 4. A record replaces only one that it derives from. Revisions cannot show that, because a first
+//    shard whose disk was rolled back uses them again, so each record travels with its lineage.
+//    Records that have diverged both stay until the operator discards one.
+// 5. The first shard adds a record to its lineage before it hands the record out.
 //
 // Threads:   follow() on one thread, and the rest on any that may block.
 // Lifetime:  borrows its arguments.
@@ -14,6 +17,8 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,12 +41,16 @@ class UsersCopy {
   // On the other shards.
   Status check_has_none() const;
   Status follow(const Names& first_shard, const Ownership& own);
-  // Succeeds once the first shard's users are in force on this node.
+  // Succeeds once the first shard's users, or newer ones, are in force on this node.
   Status join(const Names& first_shard, const Ownership& own) const;
+  // Takes the first shard's users even if this shard's have diverged from them.
+  Status resolve(const Names& first_shard, const Ownership& own) const;
   Result<std::string> answer_kept(const std::string& fingerprint) const;
 
   // On the first shard. `own` must have been read before the call.
   Result<std::string> answer(const std::string& fingerprint, const Ownership& own);
+  // Extends the lineage while no shard asks, because a backup may hold the current record.
+  Status record_change() const;
   // Whether a shard with other users has asked since the last call.
   bool take_difference() { return has_difference_.exchange(false); }
   // Succeeds once the newest users of `groups` and this group are in force on this node.
@@ -50,14 +59,17 @@ class UsersCopy {
   Status inherit(const std::vector<Attendance>& groups) const;
 
  private:
+  enum class Purpose : uint8_t { kFollow, kJoin, kResolve };
+
   Status copy_from_first(Link& link, const Names& first_shard, const Ownership& own,
-                         bool is_joining) const;
+                         Purpose purpose) const;
   Status copy_newest(const std::vector<Attendance>& groups, bool ignores_own) const;
   Status check_in_force() const;
 
   const Settings& settings_;
   const Group& group_;
   Link link_;
+  mutable std::mutex mutex_;  // a record and its lineage are two writes
   std::atomic<bool> has_difference_{false};
 };
 

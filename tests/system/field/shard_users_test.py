@@ -1,10 +1,11 @@
 """The stored users of a sharded cluster survive the loss and the restore of any one shard."""
 import json
 import os
+import re
 import shutil
 from unittest import mock
 
-from nodes import wait_until
+from nodes import kvctl, wait_until
 from secure import bearer, token
 from shard_replace_test import HIGH, LOW, ReplacingFieldTest
 from stored_users_test import STORED, StoredFieldTest
@@ -104,6 +105,9 @@ class RaftReplacements(UsersFieldTest):
         for number in range(8):
             one.kvctl("role", "add", f"stray{number}", "--read-all")
         two.start()
+        unconfirmed = [word for word in self.advised(one) if word != "--accept-data-loss"]
+        self.assertIn("stored users would replace the group's own",
+                      one.kvctl(*unconfirmed, "--yes", check=False).stderr)
         one.kvctl(*self.advised(one), "--yes")
         self.check_users(one, two)
 
@@ -116,3 +120,71 @@ class RaftReplacements(UsersFieldTest):
         wait_until(lambda: "this group has stored users" in node.log()
                    or self.names(node) != ["own"], "the service has decided")
         self.assertEqual(self.names(node), ["own"])
+
+
+class RaftDivergence(UsersFieldTest):
+    def diverge(self, changes):
+        """Shard 2 has two changes that the first shard has lost, and misses `changes` others."""
+        one, two = self.begin()
+        self.late = self.add(one, "late", "--read-all")
+        one.stop()
+        snapshot = shutil.copytree(one.data, self.folder / "snapshot")
+        one.start().wait_ready().kvctl("user", "remove", "revoked", "--stored")
+        self.added = self.add(one, "added", "--read-all")
+        self.backup = self.back_up(two, "monday")
+        two.stop()
+        snapshot.rename(self.restore_in_place(one).data)
+        one.start().wait_ready().kvctl("user", "remove", "late", "--stored")
+        for number in range(1, changes):
+            one.kvctl("role", "update", "old", "--read", str(number))
+        return one, two
+
+    def check_both_are_kept_until_resolved(self, one, two):
+        def advice():
+            status = one.kvctl("shard", "status", check=False).stdout
+            return re.search(r"have diverged.*`kvctl ([^`]*take-users)`", status)
+
+        two.start()
+        wait_until(lambda: "have diverged" in two.log() or two.request(
+            "GET", "/v1/ready").status == 200 and self.names(one) == self.names(two),
+            "the shards have compared their users")
+        self.assertEqual([self.names(one), self.names(two)],
+                         [["revoked", "old"], ["added", "late", "old"]])
+        self.assertEqual(self.status_for(self.late, one, LOW), 401)
+        self.assertEqual(self.status_for(self.revoked, two, HIGH), 401)
+        command = wait_until(advice, "the status names the way out")[1].split()
+        self.assertEqual(one.kvctl("shard", "status", "--check", check=False).returncode, 1)
+        self.assertIn("is the first shard", one.kvctl(*command[2:], check=False).stderr)
+
+        one.kvctl("--timeout", "2s", "user", "remove", "revoked", "--stored")
+        kvctl(*command)
+        self.wait_until_healthy(one)
+        for revoked in (self.revoked, self.late):
+            wait_until(lambda: self.status_for(revoked, two, HIGH) == 401, "the token is refused")
+        self.assertEqual(one.kvctl("role", "add", "later", "--read-all").stderr, "")
+        self.assertEqual([self.names(one), self.names(two)], [["later", "old"]] * 2)
+
+    def test_the_first_shard_has_a_lower_revision(self):
+        self.check_both_are_kept_until_resolved(*self.diverge(1))
+
+    def test_the_revisions_are_equal(self):
+        self.check_both_are_kept_until_resolved(*self.diverge(2))
+
+    def test_the_first_shard_has_a_higher_revision(self):
+        self.check_both_are_kept_until_resolved(*self.diverge(3))
+
+    def test_the_other_shard_is_restored(self):
+        one, two = self.diverge(2)
+        self.check_both_are_kept_until_resolved(one, self.restore_in_place(two, self.backup))
+
+    def test_a_shard_that_has_only_missed_changes_follows_a_restored_first_shard(self):
+        one, two, three = self.shards(3)
+        backup = self.back_up(one, "monday")
+        one.kvctl("role", "add", "a", "--read-all")
+        three.stop()
+        for name in "bc":
+            one.kvctl("role", "add", name, "--read-all")
+        self.restore_in_place(one, backup).start()
+        three.start().wait_ready()
+        wait_until(lambda: self.names(three) == list("abc"), "it has caught up")
+        self.wait_until_healthy(one)
