@@ -70,6 +70,7 @@ type Log struct {
 	hard     raftpb.HardState
 	snapshot raftpb.Snapshot // the newest mark
 	marks    []mark          // oldest first; the log begins after the first
+	waived   uint64          // see WaiveRetention
 	last     uint64
 	terms    termRuns
 	cache    []raftpb.Entry // the entries up to last
@@ -368,7 +369,7 @@ func (l *Log) Mark(index uint64, conf raftpb.ConfState, data []byte, keepFrom ui
 	l.marks = append(l.marks, mark{index: index, term: term, bytes: l.appended - l.bytesAfter(index)})
 	old := append([]mark(nil), l.marks...)
 	for len(l.marks) > 1 && l.marks[1].index <= keepFrom &&
-		l.appended-l.marks[1].bytes >= l.options.RetainBytes {
+		(l.marks[1].index <= l.waived || l.appended-l.marks[1].bytes >= l.options.RetainBytes) {
 		l.marks = l.marks[1:]
 	}
 	begin := l.marks[0].index
@@ -381,6 +382,13 @@ func (l *Log) Mark(index uint64, conf raftpb.ConfState, data []byte, keepFrom ui
 	l.cache = l.cache[drop:]
 	l.mu.Unlock()
 	return l.removeBefore(old, begin)
+}
+
+// WaiveRetention lets Mark cut the log up to index, regardless of RetainBytes.
+func (l *Log) WaiveRetention(index uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.waived = index
 }
 
 func (l *Log) bytesAfter(index uint64) uint64 {

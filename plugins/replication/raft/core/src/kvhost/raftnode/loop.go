@@ -294,6 +294,9 @@ func (n *Node) mark(r *runningRaft) {
 	if index <= snapshot.Metadata.Index {
 		return
 	}
+	if !n.hasRoom(leastRoomToRetain) {
+		r.log.WaiveRetention(servedIndex(r))
+	}
 	at := r.history.at(index)
 	if err := r.log.Mark(index, at.conf, at.members.encode(), r.snapshots.keepFrom(index)); err != nil {
 		n.host.Fatal(fmt.Sprintf("cannot truncate the raft log: %v", err))

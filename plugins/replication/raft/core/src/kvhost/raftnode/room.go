@@ -15,6 +15,10 @@ import (
 // the log must go on until then to carry deletes.
 const leastRoom = 4 * saveBytes
 
+// With less free space, the log keeps only what a follower is known to need. By default, the host
+// needs up to this much to accept writes again, and no delete would shorten the log.
+const leastRoomToRetain = 256 << 20
+
 // How often the room is looked at, at most.
 const roomLook = 5 * time.Millisecond
 
