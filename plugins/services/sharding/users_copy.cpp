@@ -12,18 +12,6 @@ constexpr std::chrono::milliseconds kUsersTimeout{3'000};
 constexpr std::string_view kLineageKey = "sharding/users-lineage";
 constexpr std::size_t kMostLineageEntries = 1'000;
 
-// The records that a group's users derive from. It is kept beside the users, because the host drops
-// unknown members of their record at each change.
-struct UsersLineage {
-  uint64_t first_revision = 0;  // lower ones were written by a release that keeps no lineage
-  Names fingerprints;           // the oldest first
-
-  template <typename Codec>
-  void fields(Codec& codec) {
-    codec(first_revision, fingerprints);
-  }
-};
-
 // A reply of the store's command "users-copy". It is empty for a group that stores no users.
 using UsersReply = boost::json::object;
 

@@ -29,6 +29,18 @@
 
 namespace kvhost::sharding {
 
+// The records that a group's users derive from. It is kept beside the users, because the host drops
+// unknown members of their record at each change.
+struct UsersLineage {
+  uint64_t first_revision = 0;  // lower ones were written by a release that keeps no lineage
+  Names fingerprints;           // the oldest first
+
+  template <typename Codec>
+  void fields(Codec& codec) {
+    codec(first_revision, fingerprints);
+  }
+};
+
 class UsersCopy {
  public:
   // Both ask for the users unless they have a given fingerprint. The first asks the first shard.

@@ -5,6 +5,7 @@
 #include "kvhost/base64.hpp"
 #include "registry.hpp"
 #include "support/golden_file.hpp"
+#include "users_copy.hpp"
 
 namespace kvhost::sharding {
 namespace {
@@ -23,6 +24,10 @@ void check_fixture(const std::string& name, const Record& record) {
 }
 
 }  // namespace
+
+TEST_CASE("records: the lineage of the users keeps format 1") {
+  check_fixture("users-lineage", UsersLineage{3, {"older", "newer"}});
+}
 
 TEST_CASE("records: admission keeps format 1") {
   const SlotSet slots = SlotSet().add({63, 64}).add({100, 16383});
