@@ -28,10 +28,19 @@ TEST_CASE("a full disk gets back the space of the records that no reader needs")
   }
   story.flush();
   story.compact();
+  story.reopen();  // removes the inputs of the compaction
   story.disk.set_capacity(uint64_t{16} << 20);
-  const uint64_t ballast = *story.disk.free_bytes("/") - (60 << 10);
-  REQUIRE(story.disk.create_preallocated("ballast", ballast).has_value());
-  REQUIRE(eventually(is_full));
+  int ballasts = 0;
+  // The engine may allocate a WAL segment or its reserve meanwhile.
+  REQUIRE(eventually([&] {
+    constexpr uint64_t kLeftFree = 60 << 10;
+    const uint64_t free = *story.disk.free_bytes("/");
+    if (is_full()) return true;
+    if (free <= kLeftFree) return false;
+    const std::string name = "ballast" + std::to_string(++ballasts);
+    static_cast<void>(story.disk.create_preallocated(name, free - kLeftFree));
+    return false;
+  }));
 
   const bool uses_ranges = GENERATE(true, false);
   WriteBatch deletes;
