@@ -70,6 +70,8 @@ void Replicator::feed(NodeKey key, Peer& link, Nanos now, Actions& out) {
     if (!is_heard || !is_wanted || now - peer.last_sent < settings_.heartbeat) return;
     return send_entries(key, peer, {}, now, out);
   }
+  // An empty node has no tables to replace, so it need not wait for the new entry's commit.
+  if (link.is_learner && link.is_newcomer()) join_index_ = 1;
   // A node that counts in a quorum must get entries, or the join index might never be committed.
   const uint64_t least = link.is_learner && !log_.decides(key) ? join_index_ : 0;
   if (!link.is_usable || peer.next <= std::max(least, log_.readable_base())) {
