@@ -64,7 +64,8 @@ class Standalone(Ending, FieldTest):
     sync_ms = 1000
 
     def start_nodes(self):
-        return self.start([self.node()])
+        # Each restart scans a WAL segment, which takes seconds on a busy machine if it is large.
+        return self.start([self.node({"engine.wal_segment_size": "1MiB"})])
 
     @staticmethod
     def interrupt(node):
