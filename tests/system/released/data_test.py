@@ -46,7 +46,7 @@ class Standalone(FixtureTest):
             ("put", "log/new")])
 
     def test_each_incremental_backup_restores_by_itself(self):
-        backups = sorted(self.folder.glob("backups/*-node1"))
+        backups = sorted(self.folder.glob("backups/*Z-node1"))
         self.assertEqual(len(backups), 3)
         self.assertEqual(min(backups[0].glob("tables/*")).stat().st_nlink, 3)
         shutil.rmtree(self.folder / "data1")
@@ -58,7 +58,7 @@ class Standalone(FixtureTest):
             self.assertEqual(node.start().wait_ready().get_all(), backed_up(rounds))
 
     def test_the_backup_service_continues_the_chain(self):
-        old = sorted(self.folder.glob("backups/*-node1"))
+        old = sorted(self.folder.glob("backups/*Z-node1"))
         node = self.node_with_services()
         # A compaction would replace the tables that the backups share.
         node.config["compaction"] = {"plugin": "leveled", "options.level0_trigger": 64}
@@ -97,7 +97,7 @@ class History(FixtureTest):
         node.shift_clock(WRITTEN_AT_S + 86400 - time.time())  # within the retention
         place, = target.values()
         kvctl("backup", "verify", place)
-        self.assertEqual(self.restored(place, "--at", facts["red"]),
+        self.assertEqual(self.restored(place, "--before", facts["brown"]),
                          {"apple": "red", "leased": "v"})
         node.start().wait_ready()
         for colour in ("green", "red", "brown"):
