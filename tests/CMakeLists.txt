@@ -1,3 +1,4 @@
+include(PythonTests.cmake)
 include(Skips.cmake)
 include(TestMain.cmake)
 

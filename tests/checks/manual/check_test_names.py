@@ -11,8 +11,8 @@ from pathlib import Path
 def exists(tests, name):
     module, _, test_class = name.partition(".")
     if module.endswith("_test"):
-        file = tests / f"system/field/{module}.py"
-        return file.exists() and f"\nclass {test_class}{'(' * bool(test_class)}" in file.read_text()
+        return any(f"\nclass {test_class}{'(' * bool(test_class)}" in file.read_text()
+                   for file in tests.glob(f"system/*/{module}.py"))
     folders = (tests / "unit" / name, tests / "system" / name, tests / name)
     return any(any(folder.glob("**/CMakeLists.txt")) for folder in folders)
 

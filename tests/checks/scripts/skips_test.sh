@@ -7,7 +7,7 @@ write_script scripts/lint :
 write_script scripts/install-test-tools :
 write_script scripts/build-releases 'echo "the releases were built"'
 
-cp "$1"/tests/{Skips.cmake,system/field/run.py} .
+cp "$1"/tests/{Skips.cmake,system/harness/run.py} .
 cat >planted.py <<'END'
 import unittest
 class Empty(unittest.TestCase):

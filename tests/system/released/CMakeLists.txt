@@ -6,7 +6,7 @@ foreach(needed kvhost kvctl transport-http transport-resp)
 endforeach()
 find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
-set(environment KVHOST_BUILD=${CMAKE_BINARY_DIR} PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/system/field
+set(environment KVHOST_BUILD=${CMAKE_BINARY_DIR} PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/system/harness
   CC=${CMAKE_C_COMPILER} CXX=${CMAKE_CXX_COMPILER} PYTHONDONTWRITEBYTECODE=1 ${KVHOST_MEMORY_FOLDER})
 set(tests data_test.Standalone data_test.LeaderFollowerJournal)
 if(TARGET replication-raft)

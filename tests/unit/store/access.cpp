@@ -1,5 +1,5 @@
 // Access control in the store, with an authenticator that the test controls. The system tests in
-// tests/system/field cover the transports.
+// tests/system/security cover the transports.
 #include <deque>
 #include <random>
 

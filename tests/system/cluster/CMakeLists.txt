@@ -1,0 +1,2 @@
+# Membership, identity, readiness and clocks.
+kvhost_add_python_tests()

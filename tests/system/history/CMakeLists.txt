@@ -1,0 +1,2 @@
+# Watches, reads of the past and undo.
+kvhost_add_python_tests()

@@ -1,0 +1,2 @@
+# Leases and locks.
+kvhost_add_python_tests()

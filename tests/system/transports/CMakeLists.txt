@@ -1,0 +1,2 @@
+# Replies, errors, addresses and pipelining on the transports.
+kvhost_add_python_tests()

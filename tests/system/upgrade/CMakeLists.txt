@@ -1,0 +1,2 @@
+# Clusters whose members run different releases.
+kvhost_add_python_tests()
