@@ -8,6 +8,15 @@ write_script "$work/mocks/id" 'echo 0'
 write_script "$work/mocks/apt-get" 'echo "apt-get $*" >&2'
 write_script "$work/mocks/dpkg-query" 'case "$*" in *" cmake") echo "ii ";; *) exit 1;; esac'
 
+# apt_lacks PATTERN: apt offers every package that does not match.
+apt_lacks() {
+  write_script "$work/mocks/apt-cache" 'shift 3; for name; do
+    case $name in '"$1"') version="(none)";; *) version=1.0;; esac
+    printf "%s:\n  Installed: (none)\n  Candidate: %s\n" "$name" "$version"
+  done'
+}
+apt_lacks nothing
+
 # On Debian 12 it names the missing packages before it installs them. A node gets no test tools.
 printf 'ID=debian\nVERSION_ID="12"\n' >"$KVHOST_OS_RELEASE"
 succeeds "$install_deps" --node
@@ -27,6 +36,29 @@ prints '^apt-get install .* clang-tidy '
 does_not_print '[ -]redis'
 fails "$install_deps" --nodes
 does_not_print apt-get
+succeeds "$install_deps" --default
+prints '^apt-get install .* libboost-json1.81-dev '
+does_not_print 'golang|protobuf'
+succeeds "$install_deps" --all-plugins
+prints '^apt-get install .* golang-etcd-server-dev .* protobuf-compiler$'
+
+# The packages depend on what apt offers, whatever the release is called.
+printf 'ID=ubuntu\nID_LIKE=debian\n' >"$KVHOST_OS_RELEASE"
+apt_lacks '*1.8[12]-dev | mold'
+succeeds "$install_deps" --node
+prints '^apt-get install .* libboost1.83-dev .* libboost-json1.83-dev '
+prints 'does not offer these packages: mold$'
+does_not_print '^apt-get .*mold'
+apt_lacks 'libboost*'
+write_script "$work/compiler-without-boost" '! grep -q boost'
+fails env CXX="$work/compiler-without-boost" "$install_deps" --node
+prints 'MISSING +Boost'
+
+# A newer Boost that is installed is completed instead of replaced.
+apt_lacks nothing
+write_script "$work/mocks/dpkg-query" 'case libboost1.88-dev in $3) echo "ii ";; *) exit 1;; esac'
+succeeds "$install_deps" --node
+prints '^apt-get install .* pkg-config libboost-filesystem1.88-dev '
 
 write_script "$work/mocks/dpkg-query" 'echo "ii "'
 succeeds "$install_deps"
