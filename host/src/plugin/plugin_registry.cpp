@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <fstream>
 
 #include "config/did_you_mean.hpp"
 #include "kvhost/abi/authenticator.h"
@@ -35,6 +36,14 @@ std::string file_text(const PluginCandidate& candidate) {
 bool names(const PluginManifest& manifest, const ManifestComponent& component,
            std::string_view name) {
   return component.name == name || manifest.id + "/" + component.name == name;
+}
+
+// After a partial build, scripts/build leaves the command that completes it beside the plugins.
+std::string build_advice(const std::vector<SearchedDirectory>& directories) {
+  std::string command;
+  if (directories.empty()) return {};
+  std::getline(std::ifstream(directories.front().path + "/not-built"), command);
+  return command.empty() ? "" : "Some plugins are not built yet. To build them, run " + command;
 }
 
 }  // namespace
@@ -164,7 +173,7 @@ Status PluginRegistry::unknown(std::string_view kind, std::string_view name) con
   if (!meant.empty()) text += " Did you mean \"" + meant + "\"?";
   text += " Available: " + quoted_list(known) + ". Searched: " + searched_text() + "." + unreadable;
   text.pop_back();
-  return load_error(LoadCause::kUnknownName, text);
+  return load_error(LoadCause::kUnknownName, text, build_advice(directories_));
 }
 
 Result<LoadedComponent> PluginRegistry::load(std::string_view kind, std::string_view name) {

@@ -8,20 +8,41 @@ fi
 source "$(dirname "$0")/lib.sh"
 cp "$1/Makefile" "$checkout/"
 write_script "$checkout/scripts/install-deps" 'echo "install-deps $*"'
-write_script "$work/mocks/cmake" "mkdir -p '$checkout/build' && ln -sfn '$2' '$checkout/build/release'"
+# The mock of CMake provides the programs, and the plugins of the target that it is asked for.
+release=$checkout/build/release
+default_plugins=$(sed -n '/^add_dependencies(kvhost_default_node/,/)/p' "$1/plugins/CMakeLists.txt" |
+  tr '\n)' '  ' | cut -d ' ' -f 4-)
+write_script "$work/mocks/cmake" "case \$* in
+  *kvhost_default_node) names='$default_plugins' ;;
+  *kvhost_node) names='*' ;;
+  *) exit ;;
+esac
+mkdir -p '$release/bin' '$release/lib/kvhost/plugins'
+cp -u '$2/bin/kvhost' '$2/bin/kvctl' '$release/bin/'
+cd '$2/lib/kvhost/plugins' && for name in \$names; do
+  ln -sf \"\$PWD/\${name%.so}\"* '$release/lib/kvhost/plugins/'
+done"
 
-# scripts/run builds the transport etcd only for a configuration that lists it.
-mv "$work/mocks/cmake" "$work/linking-cmake"
-write_script "$work/mocks/cmake" "echo \"\$*\" >>'$work/cmake-calls'"
-echo 'transport = [{ plugin = "http" }]' >"$work/plain.toml"
-fails "$checkout/scripts/run" --config "$work/plain.toml"
-prints '^install-deps --node$'
-grep -q 'KVHOST_BUILD_ETCD=OFF' "$work/cmake-calls" || fail "the transport etcd is built unasked"
-echo 'transport = [{ plugin = "etcd" }]' >"$work/plain.toml"
-fails "$checkout/scripts/run" --config "$work/plain.toml"
+# The default build serves the README's configuration, and names the way to the other plugins.
+succeeds "$checkout/scripts/build" --default
+prints '^install-deps --default$'
+prints "not built yet.*$checkout/scripts/build$"
+sed -n '/^```toml/,/^```$/{/^```/!p}' "$1/README.md" >"$work/readme.toml"
+succeeds "$checkout/bin/kvhost" --config "$work/readme.toml" --check-config
+echo 'transport = [{ plugin = "etcd" }]' >"$work/etcd.toml"
+fails "$checkout/bin/kvhost" --config "$work/etcd.toml" --check-config
+prints "To build them, run $checkout/scripts/build .plugin-unknown"
+
+# Arguments build all plugins, and later builds keep them up to date.
+succeeds "$checkout/scripts/run" --config "$work/etcd.toml" --check-config
 prints '^install-deps --etcd$'
-grep -q 'KVHOST_BUILD_ETCD=ON' "$work/cmake-calls" || fail "the transport etcd is not built"
-mv "$work/linking-cmake" "$work/mocks/cmake"
+succeeds "$checkout/scripts/build" --default
+prints '^install-deps --etcd$'
+fails "$checkout/bin/kvhost" --set compaction.plugin=unknown --check-config
+does_not_print 'not built'
+fails "$checkout/scripts/build" --defualt
+prints '^usage'
+rm -r "$release"
 
 # The estimate comes first, and only before the first build.
 succeeds make -s -C "$checkout" build
@@ -46,6 +67,7 @@ if ! unshare --map-root-user --net true 2>/dev/null; then
   echo "SKIPPED: [kernel] the kernel does not allow user and network namespaces"
   exit 77
 fi
+rm -r "$release"
 cat >paste.sh <<'END'
 ip link set lo up
 checkout/scripts/run >node.log 2>&1 &
