@@ -12,6 +12,10 @@ using std::chrono::milliseconds;
 constexpr milliseconds kLongestRetryDelay = std::chrono::minutes(1);
 // A node that has just started needs a moment to find its leader and its shard map.
 constexpr std::chrono::seconds kStartAllowance{20};
+constexpr const char* kOtherCopyProblem =
+    " has backups that another copy of this data directory has made, and this node prunes neither "
+    "them nor their history. If both copies run, give one another target. If only this one is "
+    "left, run `kvctl service backup accept-target`";
 
 }  // namespace
 
@@ -59,10 +63,11 @@ void Schedule::follow_schedule() {
 Result<milliseconds> Schedule::back_up_if_due() {
   KVHOST_TRY_ASSIGN(const ScopedFd lock, state_.lock(*link_));
   KVHOST_TRY_ASSIGN(Survey found, survey());
+  const OwnBackups made_here = state_.own_backups();
   uint64_t newest_ms = 0;
   uint64_t newest_version = 0;
   for (const auto& [name, origin] : found.contents.backups) {
-    if (origin != found.own) continue;
+    if (origin != found.own || !made_here.contains(name)) continue;
     newest_ms = settings_.names.time_of(name).value_or(0);
     newest_version = found.contents.scheduled[name].version;
   }
@@ -116,6 +121,9 @@ Result<Schedule::Survey> Schedule::survey() {
   if (now_ms == 0) {
     return Status(StatusCode::STARTING, "the node does not know the cluster's time yet");
   }
+  const OwnBackups made_here = state_.own_backups();
+  if (!made_here.has_record()) made_here.adopt(contents.backups);
+  if (contents.unreadable.empty()) made_here.keep_only(contents.backups);
   return Survey{{text("database"), text("incarnation")},
                 text("incarnation_without_id"),
                 std::move(contents),
@@ -130,13 +138,20 @@ Result<boost::json::object> Schedule::back_up(Survey found) {
       settings_.names.at(std::max(found.now_ms, settings_.names.time_of(newest).value_or(0) + 1));
   KVHOST_INVARIANT(name > newest,
                    "a new backup sorts before an older one, and would be pruned first");
+  const OwnBackups made_here = state_.own_backups();
+  const bool has_other_copy = std::ranges::any_of(backups, [&](const auto& backup) {
+    return backup.second == found.own && !made_here.contains(backup.first);
+  });
+  std::erase_if(backups, [&](const auto& backup) { return !made_here.contains(backup.first); });
   prune(found);
   if (!state_.is_marked()) KVHOST_TRY(mark());
+  made_here.add(name);
   KVHOST_TRY_ASSIGN(boost::json::object made, target_->write(name));
   settings_.log.info("wrote the backup " + std::string(made.at("path").as_string()));
   if (const Status noted = state_.note_success(); !noted) settings_.log.warning(noted.message());
   settings_.last_success.set(state_.last_success_seconds());
-  set_problem({});
+  set_problem(has_other_copy ? place() + kOtherCopyProblem : std::string());
+  if (has_other_copy) settings_.log.warning(problem());
   backups[name] = found.own;
   prune(found);
   return made;
@@ -159,7 +174,11 @@ void Schedule::prune(Survey& found) {
 
 Status Schedule::accept_target() {
   KVHOST_TRY_ASSIGN(const ScopedFd lock, state_.lock(*link_));
-  return mark();
+  KVHOST_TRY(mark());
+  KVHOST_TRY_ASSIGN(const TargetContents contents, target_->read());
+  state_.own_backups().adopt(contents.backups);
+  if (problem() == place() + kOtherCopyProblem) set_problem({});
+  return {};
 }
 
 Status Schedule::mark() {

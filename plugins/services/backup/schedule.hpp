@@ -55,7 +55,7 @@ class Schedule {
   // Makes a backup due if this node's newest one has a lower version.
   void require_backup(uint64_t version);
   Result<std::vector<std::string>> names() const { return target_->names(); }
-  // Accepts the target as it is, and gives it a marker.
+  // Accepts the target as it is, gives it a marker, and takes over this node id's backups.
   Status accept_target();
   // Why the latest backup or its pruning failed, or an empty string.
   std::string problem() const;

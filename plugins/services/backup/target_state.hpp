@@ -18,6 +18,7 @@
 
 #include "kvhost/listen.hpp"
 #include "node_link.hpp"
+#include "own_backups.hpp"
 #include "remote/listing.hpp"
 #include "remote/restore_note.hpp"
 
@@ -30,6 +31,7 @@ class TargetState {
         restore_note_(restore_note_path(data_dir)) {}
 
   std::string scratch() const { return folder_ + "/scratch"; }
+  OwnBackups own_backups() const { return OwnBackups(folder_); }
   bool is_marked() const { return time_of("marked") != 0; }
   Status set_marked() const { return touch("marked"); }
   bool is_restored() const { return has_restore_note() || time_of("restored") != 0; }

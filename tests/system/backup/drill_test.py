@@ -1,5 +1,6 @@
 """A restored copy that runs beside its original, with the same configuration."""
 import fcntl
+import shutil
 
 import live
 from backups import listed, now, refusal, with_backups
@@ -38,6 +39,19 @@ class Drill:
         self.assertLess(backups, set(listed(self.place)))
         self.assertLess(files, set(files_in(self.far)))
         kvctl("backup", "verify", self.place)
+
+    def test_a_copied_directory_prunes_only_its_own_backups_until_it_takes_over(self):
+        originals = {now(self.one) for _ in range(2)}
+        self.one.stop()
+        copy = self.node(HISTORY | {name: self.one.config[name] for name in ("node.id", "service")})
+        copy.patience_s = self.one.patience_s
+        shutil.copytree(self.one.data, copy.data)
+        copy.start().wait_ready()
+        copies = [now(copy) for _ in range(3)]
+        self.assertEqual(set(listed(self.place)), originals | set(copies[1:]))
+        self.assertIn("accept-target", live.ask(copy, "backup", "status")["problems"][0])
+        live.ask(copy, "backup", "accept-target")
+        self.assertEqual({copies[-1], now(copy)}, set(listed(self.place)))
 
 
 class Remote(Drill, FieldTest):
