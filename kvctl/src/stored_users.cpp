@@ -102,11 +102,23 @@ std::optional<std::string> wait_for_revision(Member& member, uint64_t revision,
   }
 }
 
+// A shard whose users have diverged takes no change, although it may have the same revision.
+bool keeps_other_users(Invocation& first, Invocation& shard) {
+  const auto deadline = std::chrono::steady_clock::now() + shard.timeout;
+  for (;; pause_until(std::chrono::steady_clock::now() + kUsersPoll)) {
+    const auto ours = first.run_on_node("users", {});
+    const auto theirs = shard.run_on_node("users", {});
+    // The change may have removed the very user who runs this command.
+    if (!ours || !theirs || *ours == *theirs) return false;
+    if (std::chrono::steady_clock::now() >= deadline) return true;
+  }
+}
+
 Status change_stored(Invocation& call, const boost::json::object& subject,
                      const boost::json::object& result, const std::string& token) {
   KVHOST_TRY_ASSIGN(const auto groups, groups_of(call));
-  KVHOST_TRY_ASSIGN(const boost::json::value answer,
-                    at_endpoints(call, groups.front()).run_on_node("users", subject));
+  Invocation first = at_endpoints(call, groups.front());
+  KVHOST_TRY_ASSIGN(const boost::json::value answer, first.run_on_node("users", subject));
   call.print(token.empty() ? "OK" : token, result);
   if (!call.streams.out.flush() && !token.empty()) {
     call.streams.err << "kvctl: the change was made, but the token is lost; run `kvctl user rotate "
@@ -118,12 +130,18 @@ Status change_stored(Invocation& call, const boost::json::object& subject,
     Invocation group = at_endpoints(call, endpoints);
     std::vector<Member> members = look_at_cluster(group, call.timeout);
     const auto deadline = std::chrono::steady_clock::now() + call.timeout;
+    bool has_revision = false;
     for (Member& member : members) {
       const std::optional<std::string> cause = wait_for_revision(member, revision, deadline);
+      has_revision = has_revision || !cause;
       if (!cause) continue;
       call.streams.err << "Warning: the change is not in force on "
                        << (member.endpoint == "-" ? member.expected_node : member.endpoint) << "; "
                        << *cause << '\n';
+    }
+    if (has_revision && endpoints != groups.front() && keeps_other_users(first, group)) {
+      call.streams.err << "Warning: the change is not in force on " << endpoints.front()
+                       << "; that shard keeps other users, so see `kvctl shard status`\n";
     }
   }
   return {};

@@ -78,6 +78,9 @@ Status edit_user(Invocation& call, bool is_new,
   // The file is replaced by a rename, so concurrent edits lock its directory.
   const ScopedFd lock(::open(path.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (lock.is_open()) ::flock(lock.get(), LOCK_EX);
+  if (!is_new && !call.has("file") && !std::filesystem::exists(path, failure)) {
+    call.streams.err << "For a user that the cluster stores, pass --stored.\n";
+  }
   std::string text(users::kEmptyFile);
   if (!is_new || (std::filesystem::exists(path, failure) && file_size(path, failure) != 0)) {
     KVHOST_TRY_ASSIGN(text, read_file(users_path(call), users::kMaxFileBytes));

@@ -156,7 +156,8 @@ class RaftDivergence(UsersFieldTest):
         self.assertEqual(one.kvctl("shard", "status", "--check", check=False).returncode, 1)
         self.assertIn("is the first shard", one.kvctl(*command[2:], check=False).stderr)
 
-        one.kvctl("--timeout", "2s", "user", "remove", "revoked", "--stored")
+        self.assertIn("is not in force",
+                      one.kvctl("--timeout", "2s", "user", "remove", "revoked", "--stored").stderr)
         kvctl(*command)
         self.wait_until_healthy(one)
         for revoked in (self.revoked, self.late):
