@@ -99,8 +99,9 @@ std::string joining_steps(const NewNode& joiner) {
   const bool is_sharded = !joiner.shard.empty();
   return "\nThen either replace a dead member with it, or add it:\n  kvctl cluster replace NODE "
          "--with " +
-         joiner.id + address + (is_sharded ? " --shard " + joiner.shard : "") +
-         "\n  kvctl cluster add " + joiner.id + address +
+         shell_word(joiner.id) + address +
+         (is_sharded ? " --shard " + shell_word(joiner.shard) : "") + "\n  kvctl cluster add " +
+         shell_word(joiner.id) + address +
          (is_sharded ? "    # with an --endpoint of " + joiner.shard : "") + "\n\nAdd " +
          joiner.address(Port::kTcp) +
          " to your clients' endpoints, and this line to the other members' `peers`:\n" +

@@ -6,6 +6,7 @@
 #include "json_path.hpp"
 #include "kvhost/address.hpp"
 #include "kvhost/assert.hpp"
+#include "kvhost/shell_text.hpp"
 
 namespace kvhost::kvctl {
 namespace {
@@ -168,8 +169,8 @@ Status check_address(const Roster& roster, const Replacement& state) {
               "the members know " + seat.id + " at " + seat.address + ", not at " + state.address +
                   (state.old_id == state.new_id
                        ? ". A node at another address needs an unused id: pass it with --with"
-                       : ". If their address is wrong, run `kvctl cluster remove " + seat.id +
-                             "` and repeat this command")};
+                       : ". If their address is wrong, run `kvctl cluster remove " +
+                             shell_word(seat.id) + "` and repeat this command")};
     }
     if (seat.id != state.new_id && seat.id != state.old_id && seat.address == state.address) {
       return {StatusCode::INVALID_ARGUMENT, state.address + " is the address of " + seat.id};
@@ -182,7 +183,7 @@ Status check_is_replaceable(const Roster& roster, const Seat& old, const Replace
   if (old.stays_learner) {
     return {StatusCode::NOT_SUPPORTED,
             old.id + " is a learner, which counts in no quorum. Run `kvctl cluster remove " +
-                old.id + "`, and then `kvctl cluster add` with --learner"};
+                shell_word(old.id) + "`, and then `kvctl cluster add` with --learner"};
   }
   if (old.is_healthy()) {
     return {StatusCode::CONFLICT,

@@ -3,6 +3,7 @@
 
 #include "command_table.hpp"
 #include "json_path.hpp"
+#include "kvhost/shell_text.hpp"
 #include "kvhost/size_text.hpp"
 #include "shard_access.hpp"
 #include "support/shard_json.hpp"
@@ -65,7 +66,7 @@ boost::json::object shard_facts(const Invocation& call, const Shard& shard) {
   facts["problem"] = asked.message() +
                      ". Start its nodes. If its data is lost, restore its backup or start an empty "
                      "group, and run `kvctl shard replace " +
-                     shard.id + " --with HOST:PORT`";
+                     shell_word(shard.id) + " --with HOST:PORT`";
   return facts;
 }
 

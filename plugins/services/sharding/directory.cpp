@@ -4,6 +4,7 @@
 #include <set>
 
 #include "inquiry.hpp"
+#include "kvhost/shell_text.hpp"
 #include "kvhost/size_text.hpp"
 #include "link.hpp"
 #include "own_state.hpp"
@@ -171,7 +172,8 @@ Status Directory::remove(Topology& topology, const std::string& id, bool is_susp
   }
   if (const uint32_t slots = map.find(id)->slots.count(); slots != 0) {
     return conflict(id + " owns " + count_text(slots, "slot") +
-                    "; move them away with `kvctl shard rebalance --without " + id + "`");
+                    "; move them away with `kvctl shard rebalance --without " + shell_word(id) +
+                    "`");
   }
   if (!is_suspended) KVHOST_TRY(check_no_move(map));
   if (map.find(id)->is_ahead && describe(map.find(id)->addresses("tcp"))) {

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "kvhost/assert.hpp"
+#include "kvhost/shell_text.hpp"
 #include "own_state.hpp"
 
 namespace kvhost::sharding {
@@ -89,12 +90,13 @@ class Settler {
   static Advice advice_for_silence(const Shard& shard) {
     if (shard.group.empty())
       return {shard.id, "it has not joined the cluster yet; start its nodes"};
-    return {shard.id,
-            "it does not report to the first shard; start its nodes, and check their option "
-            "first_shard. If its data is lost, restore its backup or start an empty group, and run "
-            "`kvctl shard replace " +
-                shard.id + " --with HOST:PORT`" +
-                (shard.slots.empty() ? ", or `kvctl shard remove " + shard.id + "`" : "")};
+    return {
+        shard.id,
+        "it does not report to the first shard; start its nodes, and check their option "
+        "first_shard. If its data is lost, restore its backup or start an empty group, and run "
+        "`kvctl shard replace " +
+            shell_word(shard.id) + " --with HOST:PORT`" +
+            (shard.slots.empty() ? ", or `kvctl shard remove " + shell_word(shard.id) + "`" : "")};
   }
 
   // Of two groups that both have a slot, the one with the higher epoch has had it later. Within one
@@ -288,7 +290,7 @@ class Settler {
 
 std::string Advice::command() const {
   if (successor.empty()) return {};
-  return "kvctl shard replace " + shard + " --with " + successor +
+  return "kvctl shard replace " + shell_word(shard) + " --with " + shell_word(successor) +
          (loses_data ? " --accept-data-loss" : "");
 }
 

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "kvhost/shell_text.hpp"
+
 namespace kvhost::sharding {
 namespace {
 
@@ -97,7 +99,7 @@ Status divergence_error(const Group& group) {
           "removed on one may still work on the other; compare `kvctl user list --stored` and "
           "`kvctl role list` on both, repeat the changes that the first shard lacks, and then "
           "discard this shard's users with `kvctl --endpoint " +
-              node.address("tcp") + " service sharding take-users`"};
+              shell_word(node.address("tcp")) + " service sharding take-users`"};
 }
 
 // The lineage is written last, so that a crash cannot make it claim changes that the record lacks.

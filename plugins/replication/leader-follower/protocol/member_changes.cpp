@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "kvhost/shell_text.hpp"
+
 namespace kvhost::leader_follower {
 namespace {
 
@@ -15,7 +17,8 @@ std::string MemberChanges::change_under_way() const {
   std::string words = "another membership change is in progress";
   if (!change_ || change_->index != 0) return words;
   return words + ": " + change_->member.id + " at " + change_->member.address +
-         " is joining; to cancel, run `kvctl cluster remove " + change_->member.id + "`";
+         " is joining; to cancel, run `kvctl cluster remove " + shell_word(change_->member.id) +
+         "`";
 }
 
 void MemberChanges::add(Origin origin, Member member, Nanos now, Actions& out) {

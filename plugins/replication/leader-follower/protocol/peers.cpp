@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kvhost/shell_text.hpp"
+
 namespace kvhost::leader_follower {
 namespace {
 
@@ -119,7 +121,7 @@ Status Peers::admit(const PeerHello& hello, NodeKey leader) const {
             "\"" + hello.id +
                 "\" has a different data directory than before: either it lost its data, or two "
                 "nodes share its id. To replace a lost node, run `kvctl cluster replace " +
-                hello.id + " --address HOST:PORT`"};
+                shell_word(hello.id) + " --address HOST:PORT`"};
   }
   if (peer != peers_.end() && peer->second.is_up && peer->second.hello.identity != hello.identity) {
     return {StatusCode::CONFLICT, "two nodes have the id \"" + hello.id + "\""};
