@@ -5,6 +5,7 @@
 // Source:    prometheus.io, "Exposition formats".
 #pragma once
 
+#include <charconv>
 #include <cmath>
 #include <cstdio>
 #include <string>
@@ -22,8 +23,9 @@ inline std::string exposition_number(double value) {
   if (std::isnan(value)) return "NaN";
   if (std::isinf(value)) return value > 0 ? "+Inf" : "-Inf";
   char text[32];
-  std::snprintf(text, sizeof(text), "%.17g", value);
-  return text;
+  // printf would follow the locale, which another plugin may have set.
+  return {text,
+          std::to_chars(text, text + sizeof(text), value, std::chars_format::general, 17).ptr};
 }
 
 inline std::string exposition_escaped(std::string_view bytes, bool is_label) {
