@@ -11,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "logging/journal_stream.hpp"
 #include "support/line_text.hpp"
 
 namespace kvhost::host {
@@ -30,6 +31,13 @@ spdlog::level::level_enum to_spdlog(LogLevel level) {
   return spdlog::level::err;
 }
 
+// The priorities are those of syslog(3).
+std::string_view journal_prefix(spdlog::level::level_enum level) {
+  if (level == spdlog::level::debug) return "<7>";
+  if (level == spdlog::level::info) return "<6>";
+  return level == spdlog::level::warn ? "<4>" : "<3>";
+}
+
 constexpr const char* kTextPattern = "%Y-%m-%dT%H:%M:%S.%eZ %-7l %v";
 constexpr const char* kJsonPattern = R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":"%l",%v})";
 
@@ -40,6 +48,7 @@ constexpr std::size_t kLongestText = 16 << 10;
 class StderrSink final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   void sink_it_(const spdlog::details::log_msg& message) override {
     spdlog::memory_buf_t line;
+    if (is_journal_) line.append(journal_prefix(message.level));
     formatter_->format(message, line);
     for (std::size_t at = 0; at < line.size();) {
       const ssize_t written = ::write(STDERR_FILENO, line.data() + at, line.size() - at);
@@ -48,6 +57,8 @@ class StderrSink final : public spdlog::sinks::base_sink<spdlog::details::null_m
     }
   }
   void flush_() override {}
+
+  const bool is_journal_ = is_stderr_the_journal();
 };
 
 class StderrLog final : public Log {

@@ -3,11 +3,13 @@
 #include <filesystem>
 
 #include "admin/backup_sources.hpp"
+#include "config/cgroup_limit.hpp"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
+#include "kvhost/size_text.hpp"
 #include "kvhost/version.h"
 #include "node/backup_stamp.hpp"
 #include "node/node.hpp"
@@ -61,6 +63,14 @@ StoreSettings store_settings(const NodeSettings& settings, SharedMemory request_
   store.max_held_key_bytes = memory / 8;
   store.max_watch_overdraft_bytes = memory / 16;
   return store;
+}
+
+void log_lowered_budget(const NodeSettings& settings, ComponentLog& log) {
+  const uint64_t usual = engine::Options().memory;
+  if (settings.sections.at("engine").at("memory").given || settings.engine.memory >= usual) return;
+  log.info("[engine] memory is " + exact_size_text(settings.engine.memory) + " instead of " +
+           exact_size_text(usual) + ", because the memory limit of the control group is " +
+           rounded_size_text(cgroup_memory_limit()));
 }
 
 }  // namespace
@@ -186,6 +196,7 @@ Status Node::start_security() {
 
 Status Node::open_engine() {
   engine::Options options = settings_.engine;
+  log_lowered_budget(settings_, node_log_);
   if (replication_ != nullptr) {
     const auto* table = replication_->instance->table<kvh_replication>();
     const uint64_t traits = table->traits(replication_->instance->self());

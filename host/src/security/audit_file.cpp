@@ -74,6 +74,14 @@ bool AuditFile::is_deleted() const {
   return is_regular_ && had_name_ && ::fstat(descriptor_.get(), &facts) == 0 && facts.st_nlink == 0;
 }
 
+bool AuditFile::is_renamed() const {
+  struct stat opened {};
+  struct stat named {};
+  if (!is_regular_ || ::fstat(descriptor_.get(), &opened) != 0) return false;
+  if (::stat(path_.c_str(), &named) != 0) return errno == ENOENT;
+  return opened.st_dev != named.st_dev || opened.st_ino != named.st_ino;
+}
+
 int AuditFile::write_some(std::string_view bytes, std::size_t& count) const {
   for (;;) {
     const ssize_t written = ::write(descriptor_.get(), bytes.data(), bytes.size());
@@ -101,6 +109,8 @@ int AuditFile::end_torn_line() {
 int AuditFile::write(std::string_view& lines) {
   KVHOST_INVARIANT(lines.ends_with('\n') && sent_bytes_ < lines.size(),
                    "the audit file was given an incomplete line");
+  // If no new file can be created, the renamed one keeps receiving the lines.
+  if (is_renamed()) static_cast<void>(open_descriptor());
   int error = is_deleted() ? open_descriptor() : 0;
   if (error == 0) error = end_torn_line();
   while (error == 0 && !lines.empty()) {

@@ -31,6 +31,7 @@ class AuditFile {
  private:
   int open_descriptor();
   bool is_deleted() const;
+  bool is_renamed() const;
   int end_torn_line();
   int write_some(std::string_view bytes, std::size_t& count) const;
 

@@ -4,7 +4,7 @@ import subprocess
 from pathlib import Path
 
 from backups import now, refused_now, with_backups
-from nodes import BUILD, PATIENCE_S
+from nodes import BUILD, PATIENCE_S, wait_until
 from object_store import HOST, isolate
 from requirements import denied, program
 from secure import USERS, SecureFieldTest, bearer, token, users_text
@@ -38,6 +38,37 @@ class Reload(SecureFieldTest):
         done = systemctl_reload(node)
         self.assertEqual((done.returncode, login()), (0, 401))
         self.assertIn("only after a restart: [engine] memory", done.stdout)
+
+
+class Logs(SecureFieldTest):
+    def log_with(self, stream):
+        node = self.node({"node.log_level": "info"})
+        node.wrapper = ["sh", "-c", f'JOURNAL_STREAM={stream} exec "$@"', "sh"]
+        node.start().wait_ready().config["engine.memory"] = "256MiB"
+        systemctl_reload(node)
+        node.config["engine.memory"] = "much"
+        systemctl_reload(node)
+        node.stop()
+        return set(re.findall(r"^(<\d>)?[-\d]+T\S+Z (\w+)", node.log(), re.MULTILINE))
+
+    def test_lines_have_priorities_only_in_the_journal(self):
+        self.assertEqual(self.log_with("$(stat -Lc %d:%i /dev/stderr)"),
+                         {("<6>", "info"), ("<4>", "warning"), ("<3>", "error")})
+        self.assertEqual(self.log_with("1:1"), {("", "info"), ("", "warning"), ("", "error")})
+
+    def test_logrotate_loses_no_line_of_the_audit_log(self):
+        (logs := self.folder / "logs").mkdir(0o750)
+        rule = UNIT.with_name("logrotate").read_text().replace("/var/log/kvhost", str(logs))
+        (rules := self.folder / "rules").write_text(rule.replace("su kvhost kvhost", ""))
+        rules.chmod(0o644)
+        node = self.secure_node({"security.audit.file": str(audit := logs / "audit.jsonl")})
+        for _ in range(2):
+            node.request("GET", "/v1/status", headers=bearer("wrong"))
+            wait_until(lambda: audit.exists() and "login" in audit.read_text(), "it is logged")
+            subprocess.run([program("logrotate"), "--force", "--state", self.folder / "state",
+                            rules], check=True, timeout=PATIENCE_S)
+        self.assertLessEqual({"audit.jsonl.1", "audit.jsonl.2.gz"},
+                             {file.name for file in logs.iterdir()})
 
 
 class RaftReload(SecureFieldTest):

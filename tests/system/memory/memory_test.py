@@ -166,6 +166,8 @@ class Cgroup(FieldTest):
         node.wrapper = ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', group]
         stats = node.start().wait_ready().request("GET", "/v1/stats").body
         self.assertTrue(50 << 20 < stats["engine"]["block_cache_capacity_bytes"] <= 100 << 20)
+        wait_until(lambda: "is 100 MiB instead of 1 GiB, because the memory limit" in node.log(),
+                   "the log explains the budget")
 
 
 @unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")
