@@ -139,8 +139,7 @@ Result<SharedCredentials> create_credentials(NewFiles& files, const Layout& layo
   return shared;
 }
 
-Result<SharedCredentials> read_credentials(const std::filesystem::path& directory,
-                                           const NewNode& model) {
+Result<SharedCredentials> read_authorities(const std::filesystem::path& directory) {
   SharedCredentials shared;
   for (const auto& [name, content] : {std::pair("ca.crt", &shared.ca.certificate),
                                       {"ca.key", &shared.ca.key},
@@ -148,6 +147,12 @@ Result<SharedCredentials> read_credentials(const std::filesystem::path& director
                                       {"peer-ca.key", &shared.peer_ca.key}}) {
     KVHOST_TRY_ASSIGN(*content, read_init_file(directory / name));
   }
+  return shared;
+}
+
+Result<SharedCredentials> read_credentials(const std::filesystem::path& directory,
+                                           const NewNode& model) {
+  KVHOST_TRY_ASSIGN(SharedCredentials shared, read_authorities(directory));
   KVHOST_TRY_ASSIGN(shared.users, read_init_file(directory / model.id / "users.toml"));
   if (!model.shard.empty()) {
     KVHOST_TRY_ASSIGN(shared.shard_token, read_init_file(directory / model.id / "shard.token"));
@@ -312,10 +317,14 @@ Result<std::string> joiner_file(Invocation& call, const std::filesystem::path& d
 
 Status init_kubernetes(Invocation& call, const std::filesystem::path& directory) {
   KVHOST_TRY_ASSIGN(const Layout layout, plan_pods(call));
+  const std::string space = *call.option("kubernetes");
+  if (call.has("add-node")) {
+    KVHOST_TRY_ASSIGN(const SharedCredentials old, read_authorities(directory));
+    return add_pod(call, directory, space, old.ca, old.peer_ca, kCertificateDays);
+  }
   KVHOST_TRY(check_is_new(call, directory));
   NewFiles files;
   KVHOST_TRY_ASSIGN(const SharedCredentials shared, create_credentials(files, layout));
-  const std::string space = *call.option("kubernetes");
   KVHOST_TRY_ASSIGN(files["secret.yaml"], pod_secret(layout, space, shared.ca, shared.peer_ca,
                                                      shared.users, kCertificateDays));
   KVHOST_TRY(write_new_files(directory, files));

@@ -1,6 +1,7 @@
 #include "init_kubernetes.hpp"
 
 #include "kvhost/base64.hpp"
+#include "private_file.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -24,11 +25,38 @@ std::vector<std::string> server_names(const NewNode& pod, const std::string& spa
   return names;
 }
 
+NewNode pod_at(int ordinal) {
+  const std::string id = "kvhost-" + std::to_string(ordinal);
+  return {id, "", id + ".kvhost-peers", {}};
+}
+
+std::string secret_head(const std::string& space) {
+  return "apiVersion: v1\nkind: Secret\nmetadata:\n  name: kvhost\n  namespace: \"" + space +
+         "\"\ndata:\n";
+}
+
+std::string secret_entry(const std::string& name, const std::string& content) {
+  return "  " + name + ": " + encode_base64(content) + "\n";
+}
+
+Result<std::string> pod_entries(const NewNode& pod, const std::string& space,
+                                const tls::KeyPair& ca, const tls::KeyPair& peer_ca, int days) {
+  KVHOST_TRY_ASSIGN(const auto server,
+                    tls::issue_certificate(ca, "server:" + pod.id, server_names(pod, space), days));
+  KVHOST_TRY_ASSIGN(
+      const auto peer,
+      tls::issue_certificate(peer_ca, pod.id, {pod.id, pod.host + "." + space + ".svc"}, days));
+  return secret_entry(pod.id + "-server.crt", server.certificate) +
+         secret_entry(pod.id + "-server.key", server.key) +
+         secret_entry(pod.id + "-peer.crt", peer.certificate) +
+         secret_entry(pod.id + "-peer.key", peer.key);
+}
+
 }  // namespace
 
 Result<Layout> plan_pods(Invocation& call) {
-  for (const char* const other : {"nodes", "shards", "add-shard", "add-node", "shard", "hosts",
-                                  "base-port", "no-security", "package"}) {
+  for (const char* const other :
+       {"nodes", "shards", "add-shard", "shard", "hosts", "base-port", "no-security", "package"}) {
     if (call.has(other)) {
       return call.usage(std::string("--kubernetes cannot be combined with --") + other);
     }
@@ -39,36 +67,53 @@ Result<Layout> plan_pods(Invocation& call) {
   }
   Layout layout;
   layout.cluster_id = "kvhost";
-  for (int i = 0; i < kPods; ++i) {
-    const std::string id = "kvhost-" + std::to_string(i);
-    layout.nodes.push_back({id, "", id + ".kvhost-peers", {}});
-  }
+  for (int i = 0; i < kPods; ++i) layout.nodes.push_back(pod_at(i));
   return layout;
 }
 
 Result<std::string> pod_secret(const Layout& layout, const std::string& space,
                                const tls::KeyPair& ca, const tls::KeyPair& peer_ca,
                                const std::string& users, int days) {
-  std::string text = "apiVersion: v1\nkind: Secret\nmetadata:\n  name: kvhost\n  namespace: \"" +
-                     space + "\"\ndata:\n";
-  const auto add = [&](const std::string& name, const std::string& content) {
-    text += "  " + name + ": " + encode_base64(content) + "\n";
-  };
-  add("ca.crt", ca.certificate);
-  add("peer-ca.crt", peer_ca.certificate);
-  add("users.toml", users);
+  std::string text = secret_head(space) + secret_entry("ca.crt", ca.certificate) +
+                     secret_entry("peer-ca.crt", peer_ca.certificate) +
+                     secret_entry("users.toml", users);
   for (const NewNode& pod : layout.nodes) {
-    KVHOST_TRY_ASSIGN(const auto server, tls::issue_certificate(ca, "server:" + pod.id,
-                                                                server_names(pod, space), days));
-    KVHOST_TRY_ASSIGN(
-        const auto peer,
-        tls::issue_certificate(peer_ca, pod.id, {pod.id, pod.host + "." + space + ".svc"}, days));
-    add(pod.id + "-server.crt", server.certificate);
-    add(pod.id + "-server.key", server.key);
-    add(pod.id + "-peer.crt", peer.certificate);
-    add(pod.id + "-peer.key", peer.key);
+    KVHOST_TRY_ASSIGN(const std::string entries, pod_entries(pod, space, ca, peer_ca, days));
+    text += entries;
   }
   return text;
+}
+
+Status add_pod(Invocation& call, const std::filesystem::path& directory, const std::string& space,
+               const tls::KeyPair& ca, const tls::KeyPair& peer_ca, int days) {
+  const std::string path = directory / "secret.yaml";
+  KVHOST_TRY_ASSIGN(std::string text, read_init_file(path));
+  std::erase(text, '\r');
+  const std::size_t head = text.find(secret_head(space));
+  if (head == std::string::npos) {
+    return {StatusCode::CONFLICT, path +
+                                      " does not begin as `kvctl init` writes it for the "
+                                      "namespace \"" +
+                                      space + "\"; nothing was written"};
+  }
+  int ordinal = kPods;
+  while (text.find(" " + pod_at(ordinal).id + "-peer.key:") != std::string::npos) ++ordinal;
+  const NewNode pod = pod_at(ordinal);
+  KVHOST_TRY_ASSIGN(const std::string entries, pod_entries(pod, space, ca, peer_ca, days));
+  KVHOST_TRY(write_private_file(path, text.insert(head + secret_head(space).size(), entries)));
+  const std::string address = pod.host + "." + space + ".svc:10001";
+  call.print("Added the certificates of " + pod.id + " to " + path +
+                 ".\n\nIn kvhost.yaml, set "
+                 "bootstrap=existing, set replicas to " +
+                 std::to_string(ordinal + 1) + ", and add " + pod.id +
+                 " to the peers. Then start the pod:\n  kubectl "
+                 "--namespace " +
+                 space + " apply -f " + shell_word(path) +
+                 " -f kvhost.yaml\n\n"
+                 "When it runs, add it:\n  kvctl cluster add " +
+                 pod.id + " --address " + address,
+             {{"secret", path}, {"id", pod.id}, {"address", address}});
+  return {};
 }
 
 void print_pod_steps(Invocation& call, const std::filesystem::path& directory,

@@ -20,6 +20,10 @@ Result<std::string> pod_secret(const Layout& layout, const std::string& space,
                                const tls::KeyPair& ca, const tls::KeyPair& peer_ca,
                                const std::string& users, int days);
 
+// Adds the certificates of the next pod to the directory's Secret, and prints the next steps.
+Status add_pod(Invocation& call, const std::filesystem::path& directory, const std::string& space,
+               const tls::KeyPair& ca, const tls::KeyPair& peer_ca, int days);
+
 void print_pod_steps(Invocation& call, const std::filesystem::path& directory,
                      const std::string& space);
 
