@@ -1,4 +1,4 @@
-# Three raft nodes with TLS and logins; see docs/INSTALL.md. `kvctl init DIR --kubernetes NAMESPACE`
+# Three raft nodes with TLS and logins; see docs/CONTAINERS.md. `kvctl init DIR --kubernetes NAMESPACE`
 # writes their Secret. These manifests have not been tested with a kubelet.
 apiVersion: v1
 kind: ConfigMap
@@ -98,7 +98,7 @@ kind: StatefulSet
 metadata:
   name: kvhost
 spec:
-  # The peers and the Secret name three pods, so changing this number does not resize the cluster.
+  # This number alone does not resize the cluster; see "Add members" in docs/CONTAINERS.md.
   replicas: 3
   serviceName: kvhost-peers
   # A new cluster forms only when all its members are running.
@@ -140,6 +140,10 @@ spec:
             - name: NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
+            - {name: KVCTL_CACERT, value: /etc/kvhost-secret/ca.crt}
+          # The AWS_… or RCLONE_… variables for remote backups.
+          envFrom:
+            - secretRef: {name: kvhost-backup, optional: true}
           ports:
             - {name: http, containerPort: 8080}
             - {name: tcp, containerPort: 9090}
@@ -174,12 +178,15 @@ spec:
             - {name: config, mountPath: /etc/kvhost, readOnly: true}
             - {name: secret, mountPath: /etc/kvhost-secret, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            - {name: transfers, mountPath: /var/tmp}
       volumes:
         - name: config
           configMap: {name: kvhost}
         - name: secret
           secret: {secretName: kvhost, defaultMode: 0440}
         - name: tmp
+          emptyDir: {}
+        - name: transfers
           emptyDir: {}
   volumeClaimTemplates:
     - metadata:
