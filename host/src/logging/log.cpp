@@ -1,7 +1,6 @@
 #include "logging/log.hpp"
 
 #include <spdlog/async.h>
-#include <spdlog/details/null_mutex.h>
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 #include <unistd.h>
