@@ -1,4 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
+# Boost is found through its own package files, because CMake 3.30 deprecates FindBoost.
+if(POLICY CMP0167)
+  cmake_policy(SET CMP0167 NEW)
+endif()
 set(outer_version "${CMAKE_PROJECT_VERSION}")
 project(kvhost VERSION 0.4.0 LANGUAGES C CXX
   DESCRIPTION "A plugin-based storage node around an LSM-tree engine")
