@@ -6,7 +6,7 @@ endif()
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(KVHOST_ETCD_LIBRARIES QUIET IMPORTED_TARGET GLOBAL libnghttp2 protobuf)
 find_program(KVHOST_PROTOC protoc)
-find_path(KVHOST_ETCD_SOURCES etcdserver/etcdserverpb/rpc.proto
+find_path(KVHOST_ETCD_SOURCES NAMES api/etcdserverpb/rpc.proto etcdserver/etcdserverpb/rpc.proto
   PATHS /usr/share/gocode/src/go.etcd.io/etcd NO_DEFAULT_PATH)
 if(NOT KVHOST_ETCD_LIBRARIES_FOUND OR NOT KVHOST_PROTOC OR NOT KVHOST_ETCD_SOURCES)
   message(STATUS "transport etcd: left out, because nghttp2, protobuf or etcd's sources are missing "
