@@ -438,3 +438,15 @@ class Files(InitFieldTest):
             self.assertEqual(openssl(*facts, stdin=new), openssl(*facts, stdin=old))
             authority = secret.with_name("peer-ca.crt" if "peer" in name else "ca.crt")
             self.assertIn(b"OK", openssl("verify", "-CAfile", authority, stdin=new))
+
+    def test_further_pods_get_certificates_and_the_others_keep_theirs(self):
+        command = ("init", self.folder / "pods", "--kubernetes")
+        kvctl(*command, "shop")
+        secret = self.folder / "pods/secret.yaml"
+        before = set(secret.read_text().splitlines())
+        self.assertIn("nothing was written",
+                      kvctl(*command, "other", "--add-node", check=False).stderr)
+        for pod in ("kvhost-3", "kvhost-4"):
+            self.assertIn(f"cluster add {pod} ", kvctl(*command, "shop", "--add-node").stdout)
+        self.assertLess(before, set(secret.read_text().splitlines()))
+        self.assertIn("Renewed 10 ", kvctl("cert", "renew", secret.parent).stdout)

@@ -1,6 +1,8 @@
 """deploy/kubernetes: a real API server accepts the manifests, and their pods form a cluster."""
 import json
 import os
+import shutil
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from api_server import ApiServer
@@ -10,6 +12,7 @@ from programs import Program
 from requirements import denied, program
 
 MANIFESTS = Path(__file__).resolve().parents[3] / "deploy/kubernetes/kvhost.yaml"
+REMOTE = ":local:/var/lib/kvhost/far"
 
 
 class RaftOnKubernetes(FieldTest):  # release check
@@ -27,6 +30,8 @@ class RaftOnKubernetes(FieldTest):  # release check
         api.kubectl("create", "namespace", "shop")
         api.kubectl("label", "namespace", "shop", "pod-security.kubernetes.io/warn=restricted")
         kvctl("init", self.folder / "init", "--kubernetes", "shop")
+        for _ in range(2):
+            kvctl("init", self.folder / "init", "--kubernetes", "shop", "--add-node")
         files = ("-f", self.folder / "init/secret.yaml", "-f", MANIFESTS)
         api.kubectl("apply", "--validate=strict", *files)
         for right, wrong in (("livenessProbe", "lifenessProbe"),
@@ -39,7 +44,7 @@ class RaftOnKubernetes(FieldTest):  # release check
         etcd.kill()
         return {(item["kind"], item["metadata"]["name"]): item for item in items}
 
-    def test_the_stored_pods_form_a_cluster_and_survive_a_rolling_update(self):
+    def test_the_stored_pods_form_a_cluster_and_follow_the_procedures_of_the_manual(self):
         objects = self.apply()
         labels = objects["StatefulSet", "kvhost"]["spec"]["template"]["metadata"]["labels"]
         self.assertEqual([objects["Service", "kvhost"]["spec"]["selector"],
@@ -54,6 +59,13 @@ class RaftOnKubernetes(FieldTest):  # release check
                 for number in range(objects["StatefulSet", "kvhost"]["spec"]["replicas"])]
         try:
             self.run_pods(pods)
+            self.in_pod(pods[0], "backup", "create", REMOTE, "--name", "monday")
+            self.in_pod(pods[0], "put", "k", "later")
+            self.replace_a_lost_volume(pods)
+            self.restore_a_backup(pods)
+            for number in (3, 4):
+                pods.append(Pod(self, bridge, number, objects))
+                self.add_the_last_pod(pods)
         finally:
             for pod in pods:
                 pod.kill()
@@ -97,3 +109,59 @@ class RaftOnKubernetes(FieldTest):  # release check
                             and not one["remedy"]} >= {"peers", "kvhost-1", "kvhost-2"},
                    "doctor has examined all members")
         self.assertEqual([one for one in findings() if one["remedy"]], [])
+
+    def in_pod(self, pod, *arguments):
+        done = pod.run("kvctl", "--token-file", "/dev/stdin", *arguments,
+                       stdin=(self.folder / "init/root.token").read_text())
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout.strip()
+
+    def check_all_have(self, pods, value):
+        for pod in pods:
+            wait_until(lambda: pod.passes("readinessProbe"), f"{pod.name} is ready")
+            self.assertEqual(self.in_pod(pod, "get", "k"), value)
+        self.in_pod(pods[0], "cluster", "check")
+
+    @staticmethod
+    def edit_config(pods, old, new):
+        text = (pods[0].root / "etc/kvhost/node.toml").read_text().replace(old, new)
+        for pod in pods:
+            (pod.root / "etc/kvhost/node.toml").write_text(text)
+
+    def replace_a_lost_volume(self, pods):
+        lost = pods[2]
+        lost.stop()
+        shutil.rmtree(lost.root / "var/lib/kvhost/data")
+        lost.start()
+        with ThreadPoolExecutor() as pool:
+            command = pool.submit(self.in_pod, pods[0], "cluster", "replace", lost.name,
+                                  "--address", f"{lost.dns_name}:10001")
+
+            def restart_until_replaced():
+                if lost.process.poll() is not None:
+                    lost.start()
+                return command.done()
+            wait_until(restart_until_replaced, "the command has ended")
+            command.result()
+        self.check_all_have(pods, "later")
+
+    def restore_a_backup(self, pods):
+        self.in_pod(pods[0], "cluster", "restore", f"{REMOTE}/monday", "/var/lib/kvhost/restored")
+        self.edit_config(pods, "/var/lib/kvhost/data", "/var/lib/kvhost/restored")
+        for pod in pods:
+            pod.stop()
+        for pod in pods:
+            pod.start()
+        self.check_all_have(pods, "kept")
+
+    def add_the_last_pod(self, pods):
+        new = pods[-1]
+        address = f"{new.dns_name}:10001"
+        self.edit_config(pods, "peers = [",
+                         f'peers = [{{ id = "{new.name}", address = "{address}" }},')
+        for pod in pods:
+            pod.publish([f"{one.address} {one.dns_name}" for one in pods])
+        new.start()
+        wait_until(lambda: new.passes("startupProbe"), "the new pod runs")
+        self.in_pod(pods[0], "cluster", "add", new.name, "--address", address)
+        self.check_all_have(pods, "kept")

@@ -94,7 +94,8 @@ class Pod:
     def inside(self, *command):
         """The command line that runs `command` in the container, whose root belongs to root."""
         fields = {"metadata.namespace": self.namespace}
-        variables = [f"{one['name']}={fields[one['valueFrom']['fieldRef']['fieldPath']]}"
+        variables = [one["name"] + "=" + (one.get("value")
+                                          or fields[one["valueFrom"]["fieldRef"]["fieldPath"]])
                      for one in self.container["env"]]
         user = "{runAsUser}:{runAsGroup}".format(**self.spec["securityContext"])
         return [*self.network.enter, "env", f"ROOT={self.root}", f"BUILD={BUILD}",
@@ -117,9 +118,10 @@ class Pod:
             self.process.kill()
             self.process.wait(PATIENCE_S)
 
-    def run(self, *command):
-        return subprocess.run(self.inside(*command), capture_output=True, text=True,
-                              timeout=2 * PATIENCE_S)
+    def run(self, *command, stdin=""):
+        # As in a container, the pipe belongs to the pod's user, who can thus open /dev/stdin.
+        return subprocess.run(self.inside("sh", "-c", 'cat | "$@"', "sh", *command), input=stdin,
+                              capture_output=True, text=True, timeout=2 * PATIENCE_S)
 
     def passes(self, probe):
         """Like a kubelet, it does not verify the certificate."""

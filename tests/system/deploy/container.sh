@@ -1,0 +1,73 @@
+#!/usr/bin/env bash
+# Builds the image on a base from debootstrap, and runs the compose file under Podman. It needs root,
+# a Debian mirror and Docker Compose 2.24 or newer, so only scripts/check-release runs it.
+set -euo pipefail
+if [[ $EUID -ne 0 ]] || ! command -v docker-compose >/dev/null; then
+  echo "SKIPPED: the containers need root privileges, and docker-compose on the PATH"
+  exit 77
+fi
+source "$(dirname "${BASH_SOURCE[0]}")/../package/debian_root.sh"
+"$root/scripts/install-deps" --node podman buildah runc netavark aardvark-dns iptables
+"$root/scripts/package" "$work/packages" >/dev/null
+
+# This engine has its own storage and socket. Unlike crun, runc works with both versions of cgroups.
+export CONTAINERS_CONF=$work/containers.conf CONTAINERS_STORAGE_CONF=$work/storage.conf
+export DOCKER_HOST=unix://$work/podman.sock
+cat >"$CONTAINERS_CONF" <<END
+[containers]
+default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
+log_driver = "k8s-file"
+[engine]
+runtime = "runc"
+END
+cat >"$CONTAINERS_STORAGE_CONF" <<END
+[storage]
+driver = "overlay"
+graphroot = "$work/storage"
+runroot = "$work/run"
+END
+# The containers reach only each other.
+cat >"$work/isolated.yaml" <<'END'
+networks: {default: {internal: true}}
+services: {node1: {ports: !reset []}, node2: {ports: !reset []}, node3: {ports: !reset []}}
+END
+compose() {
+  timeout 300 docker-compose --progress quiet --project-name kvhost-test \
+    --file "$root/deploy/container/compose.yaml" --file "$work/isolated.yaml" "$@"
+}
+kvctl() { compose run --rm --no-TTY kvctl --timeout 60s "$@"; }
+
+tar --create --directory "$work/root" . | podman import --quiet - localhost/base
+podman build --quiet --network host --pull=never --build-arg BASE=localhost/base --tag kvhost \
+  --file "$root/deploy/container/Containerfile" "$work/packages"
+podman system service --time 0 "$DOCKER_HOST" &
+engine=$!
+clean_up() {
+  if [[ $1 -ne 0 ]]; then compose logs --tail 20 || true; fi
+  compose down --volumes --timeout 5 || true
+  kill "$engine" && wait "$engine" || true
+  umount --quiet "$work/storage/overlay" || true
+  rm -rf --one-file-system "$work"
+}
+trap 'clean_up $?' EXIT
+timeout 30 sh -c "until test -S '$work/podman.sock'; do sleep 0.1; done"
+
+compose up --detach --no-build
+kvctl put apple red
+# shellcheck disable=SC2016 # The container's shell expands this.
+compose exec --no-TTY node1 sh -ec '
+  test "$(id -un)" = kvhost
+  grep -E "^\S+ / \S+ ro," /proc/mounts >/dev/null
+  test "$(find /var/lib/kvhost -name "*.key" -o -name "*.token" | sort | xargs -n 1 basename | xargs)" \
+    = "peer.key server.key"'
+kvctl backup create :local:/var/lib/kvhost/far --name monday
+kvctl backup verify :local:/var/lib/kvhost/far/monday
+for node in node1 node2 node3; do
+  compose stop "$node"
+  kvctl put "without-$node" written
+  compose start "$node"
+done
+compose down
+compose up --detach --no-build
+test "$(kvctl get apple)/$(kvctl get without-node3)" = red/written
+echo "the containers served through a remote backup, three failures and a restart"
