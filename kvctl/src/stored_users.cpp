@@ -109,7 +109,12 @@ bool keeps_other_users(Invocation& first, Invocation& shard) {
     const auto ours = first.run_on_node("users", {});
     const auto theirs = shard.run_on_node("users", {});
     // The change may have removed the very user who runs this command.
-    if (!ours || !theirs || *ours == *theirs) return false;
+    if (!ours || !theirs) return false;
+    if (text_at(*ours, {"revision"}) == text_at(*theirs, {"revision"}) &&
+        array_at(*ours, {"users"}) == array_at(*theirs, {"users"}) &&
+        array_at(*ours, {"roles"}) == array_at(*theirs, {"roles"})) {
+      return false;
+    }
     if (std::chrono::steady_clock::now() >= deadline) return true;
   }
 }
