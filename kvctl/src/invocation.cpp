@@ -4,7 +4,10 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/trim.hpp>
 #include <charconv>
+#include <filesystem>
 #include <iterator>
+#include <map>
+#include <mutex>
 #include <thread>
 
 #include "json_path.hpp"
@@ -16,6 +19,25 @@
 #include "text.hpp"
 
 namespace kvhost::kvctl {
+namespace {
+
+// A command can open many connections, but a pipe or a terminal yields its content only once.
+// Regular files are read each time, so that a long command picks up renewed credentials.
+template <typename Load>
+auto load_credential(const std::vector<std::string>& paths, Load load) {
+  const auto is_stream = [](const std::string& path) {
+    std::error_code ignored;  // load() reports it
+    return std::filesystem::is_other(path, ignored);
+  };
+  if (std::ranges::none_of(paths, is_stream)) return load();
+  static std::mutex mutex;
+  static std::map<std::vector<std::string>, decltype(load())> loaded;
+  const std::lock_guard lock(mutex);
+  if (!loaded.contains(paths)) loaded.emplace(paths, load());
+  return loaded.at(paths);
+}
+
+}  // namespace
 
 std::optional<int64_t> parse_integer(std::string_view text) {
   int64_t number = 0;
@@ -54,7 +76,8 @@ Result<client::ClientOptions> Invocation::client_options() const {
   made.name = "kvctl";
   made.user = setting("user", "KVCTL_USER");
   if (const auto file = option("token-file")) {
-    KVHOST_TRY_ASSIGN(made.secret, read_secret_file(*file));
+    const auto load = [&] { return read_secret_file(*file); };
+    KVHOST_TRY_ASSIGN(made.secret, load_credential({*file}, load));
   } else {
     made.secret = bare_secret(streams.variable("KVCTL_TOKEN"), {}).value_or("");
   }
@@ -68,7 +91,8 @@ Result<client::ClientOptions> Invocation::client_options() const {
   // An empty value, such as that of an unset shell variable, must not turn TLS off.
   if (has("tls") || has("cacert") || has("cert") ||
       !(tls.ca_file + tls.cert_file + tls.key_file).empty()) {
-    KVHOST_TRY_ASSIGN(made.tls, client::load_tls(tls));
+    const std::vector<std::string> files = {tls.ca_file, tls.cert_file, tls.key_file};
+    KVHOST_TRY_ASSIGN(made.tls, load_credential(files, [&] { return client::load_tls(tls); }));
   }
   return made;
 }
