@@ -7,7 +7,6 @@ Run it with scripts/bench --watch. docs/BENCHMARKS.md describes the method.
 import argparse
 import contextlib
 import json
-import os
 import resource
 import socket
 import statistics
@@ -58,9 +57,8 @@ def measure_cost(build: Path, work: Path, rounds: int, sync: str) -> None:
 
 
 def build_load(name: str, work: Path) -> None:
-    subprocess.run(["go", "build", "-o", work / name, name], check=True, timeout=600,
-                   env=os.environ | {"GO111MODULE": "off", "GOPATH": os.pathsep.join(
-                       [str(Path(__file__).resolve().parent / "cluster"), "/usr/share/gocode"])})
+    with_go = Path(__file__).resolve().parents[1] / "scripts/with-go"
+    subprocess.run([with_go, "go", "build", "-o", work / name, name], check=True, timeout=600)
 
 
 def measure_delivery(build: Path, work: Path, rounds: int) -> None:

@@ -4,8 +4,7 @@
 load=
 build_load() {
   load=$work/clusterload
-  GO111MODULE=off GOPROXY=off GOPATH=$here:/usr/share/gocode GOCACHE=${GOCACHE:-$work/go-cache} \
-    go build -o "$load" clusterload
+  GOCACHE=${GOCACHE:-$work/go-cache} "$here/../../scripts/with-go" go build -o "$load" clusterload
 }
 
 declare -A pids=()

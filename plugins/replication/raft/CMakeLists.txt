@@ -1,9 +1,9 @@
 # The core is Go on etcd's packages, built offline from what the distribution installs. Where that is
 # missing, this plugin is left out; under TSan too, which knows nothing of Go's threads.
 find_program(KVHOST_GO go)
-find_path(KVHOST_GO_ETCD go.etcd.io/etcd/raft/rawnode.go PATHS /usr/share/gocode/src NO_DEFAULT_PATH)
+find_path(KVHOST_GO_ETCD go.etcd.io/etcd/raft/tracker/tracker.go PATHS /usr/share/gocode/src NO_DEFAULT_PATH)
 if(NOT KVHOST_GO OR NOT KVHOST_GO_ETCD)
-  message(STATUS "replication strategy raft: left out, because go or etcd's packages are missing "
+  message(STATUS "replication strategy raft: left out, because Go or the sources of etcd 3.4 or 3.5 are missing "
     "(apt-get install golang-go golang-etcd-server-dev)")
   return()
 endif()
@@ -16,9 +16,8 @@ find_package(Boost 1.81 REQUIRED COMPONENTS json)
 file(GLOB_RECURSE go_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/core/src/*.go)
 cmake_path(GET KVHOST_GO_ETCD PARENT_PATH go_path)
 set(KVHOST_GO_ENVIRONMENT
-  ${CMAKE_COMMAND} -E env GO111MODULE=off GOFLAGS= GOPROXY=off CGO_ENABLED=1
-  CC=${CMAKE_C_COMPILER} GOPATH=${CMAKE_CURRENT_SOURCE_DIR}/core:${go_path}
-  GOCACHE=${CMAKE_BINARY_DIR}/go-cache)
+  ${CMAKE_COMMAND} -E env CGO_ENABLED=1 CC=${CMAKE_C_COMPILER} KVHOST_GOCODE=${go_path}
+  GOCACHE=${CMAKE_BINARY_DIR}/go-cache ${PROJECT_SOURCE_DIR}/scripts/with-go)
 set(KVHOST_GO_ENVIRONMENT ${KVHOST_GO_ENVIRONMENT} CACHE INTERNAL "how go is run")
 
 # Not *.so: the host takes every such file in a plugin directory for a plugin.

@@ -184,6 +184,33 @@ TEST_CASE("layering: the libraries that one file alone may know") {
   }
 }
 
+TEST_CASE("layering: only one layer imports etcd's Go packages") {
+  for (const auto& file : sources()) {
+    if (!file.path.ends_with(".go")) continue;
+    if (file.is_under("plugins/replication/raft/core/src/kvhost/etcd")) continue;
+    for (const char* prefix : {"\"go.etcd.io/", "\"github.com/coreos/"}) {
+      INFO(file.path << " imports " << prefix << "; use kvhost/etcd");
+      CHECK(file.text.find(prefix) == std::string::npos);
+    }
+  }
+}
+
+TEST_CASE("layering: only the public headers of libraries are included") {
+  for (const auto& file : sources()) {
+    for (const auto& line : file.lines) {
+      const std::string target = "/" + included(line);
+      if (target == "/" || starts_with(target, "/kvhost/")) continue;
+      // Asio's manual prescribes these two for separate compilation.
+      if (target == "/boost/asio/impl/src.hpp" || target == "/boost/asio/ssl/impl/src.hpp")
+        continue;
+      INFO(file.path << ": " << line);
+      for (const char* folder : {"/impl/", "/detail/", "/details/", "/internal/", "/bits/"}) {
+        CHECK(target.find(folder) == std::string::npos);
+      }
+    }
+  }
+}
+
 TEST_CASE("layering: plugins have no relative includes") {
   for (const auto& file : sources()) {
     if (!file.is_under("plugins")) continue;

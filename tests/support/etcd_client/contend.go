@@ -12,9 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/etcd/clientv3"
-	"go.etcd.io/etcd/clientv3/concurrency"
-	"go.etcd.io/etcd/etcdserver/api/v3rpc/rpctypes"
+	"kvhost/etcd/clientv3"
 )
 
 // No lease expires during a test, so two holders are always a violation.
@@ -25,15 +23,15 @@ type claim struct {
 	key              func() string
 }
 
-type recipe func(session *concurrency.Session, name string) claim
+type recipe func(session *clientv3.Session, name string) claim
 
 var recipes = map[string]recipe{
-	"mutex": func(session *concurrency.Session, name string) claim {
-		mutex := concurrency.NewMutex(session, name)
+	"mutex": func(session *clientv3.Session, name string) claim {
+		mutex := clientv3.NewMutex(session, name)
 		return claim{mutex.Lock, mutex.Unlock, mutex.Key}
 	},
-	"election": func(session *concurrency.Session, name string) claim {
-		election := concurrency.NewElection(session, name)
+	"election": func(session *clientv3.Session, name string) claim {
+		election := clientv3.NewElection(session, name)
 		campaign := func(ctx context.Context) error { return election.Campaign(ctx, "candidate") }
 		return claim{campaign, election.Resign, election.Key}
 	},
@@ -61,7 +59,7 @@ func (c *caller) grant() (lease clientv3.LeaseID) {
 
 func (c *caller) revoke(lease clientv3.LeaseID) {
 	c.insist(func(ctx context.Context, client *clientv3.Client) error {
-		if _, err := client.Revoke(ctx, lease); err != rpctypes.ErrLeaseNotFound {
+		if _, err := client.Revoke(ctx, lease); err != clientv3.ErrLeaseNotFound {
 			return err
 		}
 		return nil
@@ -73,9 +71,9 @@ func (c *contest) takeTurn(caller *caller) {
 	lease := caller.grant()
 	defer caller.revoke(lease)
 	var claim claim
-	var session *concurrency.Session
+	var session *clientv3.Session
 	err := caller.try(5*time.Second, func(ctx context.Context, client *clientv3.Client) (err error) {
-		session, err = concurrency.NewSession(client, concurrency.WithLease(lease))
+		session, err = clientv3.NewSession(client, clientv3.WithSessionLease(lease))
 		if err != nil {
 			log.Fatal(err)
 		}
@@ -139,7 +137,7 @@ func (c *contest) count(caller *caller, key string) {
 func holdThroughout(caller *caller, client *clientv3.Client, name string, recipe recipe) func() {
 	var isHeld atomic.Bool
 	acquire := func(lease clientv3.LeaseID) {
-		session, err := concurrency.NewSession(client, concurrency.WithLease(lease))
+		session, err := clientv3.NewSession(client, clientv3.WithSessionLease(lease))
 		if err == nil {
 			err = recipe(session, name).acquire(context.Background())
 		}

@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"time"
 
-	"go.etcd.io/etcd/clientv3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+	"kvhost/etcd/clientv3"
 )
 
 func connect(endpoints ...string) *clientv3.Client {

@@ -19,10 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/etcd/clientv3"
-	"go.etcd.io/etcd/etcdserver/api/v3rpc/rpctypes"
-	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
-	"go.etcd.io/etcd/mvcc/mvccpb"
+	"kvhost/etcd/clientv3"
 )
 
 const (
@@ -43,7 +40,7 @@ type recorder struct {
 
 func (r *recorder) now() int64 { return int64(time.Since(r.begun)) + 1 }
 
-func valueOf(rows ...*mvccpb.KeyValue) string {
+func valueOf(rows ...*clientv3.KeyValue) string {
 	if len(rows) == 0 || rows[0] == nil || len(rows[0].Value) == 0 {
 		return absent
 	}
@@ -74,7 +71,7 @@ func (r *recorder) write(ctx context.Context, client *clientv3.Client, key strin
 	}
 	begin := r.now()
 	reply, err := client.Do(ctx, op)
-	if err == rpctypes.ErrNoLeader || err == rpctypes.ErrTooManyRequests {
+	if err == clientv3.ErrNoLeader || err == clientv3.ErrTooManyRequests {
 		return err
 	}
 	if err != nil {
@@ -135,17 +132,17 @@ func (r *recorder) newWatch(from int64) watch {
 func (w *watch) follow(client *clientv3.Client, end *atomic.Int64) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	stream, err := pb.NewWatchClient(client.ActiveConnection()).Watch(ctx)
+	stream, err := clientv3.NewWatchClient(client.ActiveConnection()).Watch(ctx)
 	if err != nil {
 		return err
 	}
 	go func() {
-		request := pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
-			CreateRequest: &pb.WatchCreateRequest{Key: []byte(prefix), StartRevision: w.seen + 1,
+		request := clientv3.WatchRequest{RequestUnion: &clientv3.WatchRequest_CreateRequest{
+			CreateRequest: &clientv3.WatchCreateRequest{Key: []byte(prefix), StartRevision: w.seen + 1,
 				RangeEnd: []byte(clientv3.GetPrefixRangeEnd(prefix))}}}
 		for ; stream.Send(&request) == nil; time.Sleep(100 * time.Millisecond) {
-			request.RequestUnion = &pb.WatchRequest_ProgressRequest{
-				ProgressRequest: &pb.WatchProgressRequest{}}
+			request.RequestUnion = &clientv3.WatchRequest_ProgressRequest{
+				ProgressRequest: &clientv3.WatchProgressRequest{}}
 		}
 	}()
 	for end.Load() == 0 || w.seen < end.Load() {
@@ -154,7 +151,7 @@ func (w *watch) follow(client *clientv3.Client, end *atomic.Int64) error {
 		case err != nil:
 			return err
 		case reply.CompactRevision != 0:
-			return rpctypes.ErrCompacted
+			return clientv3.ErrCompacted
 		case reply.Canceled:
 			log.Fatalf("watch %d was cancelled: %s", w.id, reply.CancelReason)
 		case !reply.Created && len(reply.Events) == 0:
@@ -176,7 +173,7 @@ func (r *recorder) watchAt(members []*clientv3.Client, home, stride int, from in
 		if err == nil {
 			return
 		}
-		if home += stride; err == rpctypes.ErrCompacted {
+		if home += stride; err == clientv3.ErrCompacted {
 			watch = r.newWatch((&caller{members, home}).revision())
 		}
 	}

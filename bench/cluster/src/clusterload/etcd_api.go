@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/etcd/clientv3"
+	"kvhost/etcd/clientv3"
 )
 
 // guardedUpdate writes a key if it still has the last known revision, as Kubernetes does.

@@ -21,7 +21,7 @@ import (
 	"sync"
 	"time"
 
-	"go.etcd.io/etcd/clientv3"
+	"kvhost/etcd/clientv3"
 )
 
 type operation func(ctx context.Context, client int, key string) error

@@ -7,9 +7,8 @@ import (
 	"strings"
 	"sync"
 
+	"kvhost/etcd"
 	"kvhost/raftnode"
-
-	"github.com/coreos/pkg/capnslog"
 )
 
 // What the Go runtime holds apart from batches: the ballast, its own structures, and for each peer the
@@ -36,7 +35,7 @@ type libraryLog struct {
 var libraryLines libraryLog
 
 func init() {
-	capnslog.SetFormatter(capnslog.NewLogFormatter(&libraryLines, "", 0))
+	etcd.RedirectLog(&libraryLines)
 	log.SetOutput(&libraryLines)
 	log.SetFlags(0)
 }

@@ -22,16 +22,14 @@ import (
 	"sort"
 	"sync"
 
-	"go.etcd.io/etcd/etcdserver/api/snap"
-	"go.etcd.io/etcd/pkg/fileutil"
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/wal"
-	"go.etcd.io/etcd/wal/walpb"
 	"go.uber.org/zap"
+	"kvhost/etcd/fileutil"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/raftpb"
+	"kvhost/etcd/wal"
 )
 
-func init() { wal.SegmentSizeBytes = 32 << 20 }
+func init() { *wal.SegmentSizeBytes = 32 << 20 }
 
 // However small they are: with many more, each growth and each trim of the cache copied so much memory that
 // every write of the cluster waited for tens of milliseconds.
@@ -60,7 +58,7 @@ type Log struct {
 	wal         *wal.WAL // nil: reopen failed
 	unseen      int64    // about how many bytes were written since the next segment was seen
 	prewritten  int64    // about how many bytes after the last record lie in blocks that were written
-	snapshotter *snap.Snapshotter
+	snapshotter *wal.Snapshotter
 	metadata    []byte
 	syncPoint   *os.File // nil: the log is read-only
 
@@ -107,7 +105,7 @@ func Create(dir string, metadata []byte, snapshot raftpb.Snapshot, options Optio
 	if err != nil {
 		return fmt.Errorf("cannot create the raft log in %s: %w", dir, err)
 	}
-	l := &Log{dir: dir, options: options, wal: w, snapshotter: snap.New(options.Logger, snapDir(dir))}
+	l := &Log{dir: dir, options: options, wal: w, snapshotter: wal.NewSnapshotter(options.Logger, snapDir(dir))}
 	if !raft.IsEmptySnap(snapshot) {
 		m := snapshot.Metadata
 		if err = l.writeMark(snapshot); err == nil {
@@ -124,7 +122,7 @@ func Create(dir string, metadata []byte, snapshot raftpb.Snapshot, options Optio
 }
 
 func scanLog(dir string, options Options) (*scan, error) {
-	s := &scan{Log: &Log{dir: dir, options: options, snapshotter: snap.New(options.Logger, snapDir(dir)),
+	s := &scan{Log: &Log{dir: dir, options: options, snapshotter: wal.NewSnapshotter(options.Logger, snapDir(dir)),
 		readers: readers{dir: walDir(dir)}, givenUp: make(chan struct{})}}
 	if err := s.run(); err != nil {
 		s.marks = []mark{{index: s.first - 1}}
@@ -204,7 +202,7 @@ func (l *Log) writeMarkFile(snapshot raftpb.Snapshot) error {
 }
 
 func (l *Log) writeMarkRecord(snapshot raftpb.Snapshot) error {
-	return l.wal.SaveSnapshot(walpb.Snapshot{Index: snapshot.Metadata.Index, Term: snapshot.Metadata.Term})
+	return wal.SaveMark(l.wal, snapshot.Metadata)
 }
 
 func syncDirectory(path string) error {

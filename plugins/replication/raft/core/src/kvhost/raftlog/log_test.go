@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/wal"
 	"go.uber.org/zap"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/raftpb"
+	"kvhost/etcd/wal"
 )
 
 func options(cache, retain uint64) Options {
@@ -160,9 +160,9 @@ func TestEntriesOnTheirWayStayWhatTheyAre(t *testing.T) {
 }
 
 func TestReadingBackGoesAcrossSegments(t *testing.T) {
-	segment := wal.SegmentSizeBytes
-	wal.SegmentSizeBytes = 4096
-	defer func() { wal.SegmentSizeBytes = segment }()
+	segment := *wal.SegmentSizeBytes
+	*wal.SegmentSizeBytes = 4096
+	defer func() { *wal.SegmentSizeBytes = segment }()
 	dir, l := made(t, options(1000, 1<<30))
 	defer l.Close()
 	for i := uint64(0); i < 60; i++ {
@@ -197,9 +197,9 @@ func TestReaderFollowsTheTailBeingWritten(t *testing.T) {
 }
 
 func TestMarksCutTheLog(t *testing.T) {
-	segment := wal.SegmentSizeBytes
-	wal.SegmentSizeBytes = 4096
-	defer func() { wal.SegmentSizeBytes = segment }()
+	segment := *wal.SegmentSizeBytes
+	*wal.SegmentSizeBytes = 4096
+	defer func() { *wal.SegmentSizeBytes = segment }()
 	o := options(1<<20, 2000)
 	dir, l := made(t, o)
 	conf := raftpb.ConfState{Voters: []uint64{7, 8}}

@@ -9,10 +9,9 @@ import (
 	"syscall"
 	"time"
 
-	"go.etcd.io/etcd/pkg/fileutil"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/wal"
-	"go.etcd.io/etcd/wal/walpb"
+	"kvhost/etcd/fileutil"
+	"kvhost/etcd/raftpb"
+	"kvhost/etcd/wal"
 )
 
 // etcd's wal allocates its next segment ahead, as N.tmp. When that fails, be it for a moment, the write
@@ -46,7 +45,7 @@ func isPassing(err error) bool {
 func (l *Log) Provide() error {
 	// The allocation that a cut begins is needed a whole segment later: to look twice before is enough.
 	if l.wal != nil {
-		if l.unseen < wal.SegmentSizeBytes/4 {
+		if l.unseen < *wal.SegmentSizeBytes/4 {
 			return nil
 		}
 		if l.hasNextSegment() {
@@ -54,7 +53,7 @@ func (l *Log) Provide() error {
 			l.noteNewestSegment()
 			return nil
 		}
-		if l.unseen < wal.SegmentSizeBytes/2 || !l.lacksNextSegment() {
+		if l.unseen < *wal.SegmentSizeBytes/2 || !l.lacksNextSegment() {
 			return nil
 		}
 	}
@@ -76,7 +75,7 @@ func nextSegments(dir string) []string {
 
 func (l *Log) hasNextSegment() bool {
 	for _, path := range nextSegments(l.dir) {
-		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() >= wal.SegmentSizeBytes {
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() >= *wal.SegmentSizeBytes {
 			return true
 		}
 	}
@@ -134,7 +133,7 @@ func (l *Log) openWAL() error {
 			return err
 		}
 	}
-	end := walpb.Snapshot{Index: l.last, Term: l.terms.at(l.last)}
+	end := wal.Snapshot{Index: l.last, Term: l.terms.at(l.last)}
 	w, err := wal.Open(l.options.Logger, walDir(l.dir), end)
 	if err != nil {
 		return err
@@ -145,7 +144,7 @@ func (l *Log) openWAL() error {
 	// The wal names its next segment after the last index that it has seen, and begins it with the
 	// last state that it has saved. ReadAll restores neither from a mark or a state record.
 	if err == nil && l.last > 0 && l.last == l.snapshot.Metadata.Index {
-		err = w.SaveSnapshot(end)
+		err = wal.SaveMark(w, l.snapshot.Metadata)
 	}
 	if err == nil {
 		err = w.Save(l.hard, nil)
@@ -154,7 +153,7 @@ func (l *Log) openWAL() error {
 		w.Close()
 		return err
 	}
-	l.wal, l.unseen = w, wal.SegmentSizeBytes/2 // the last segment may be full
+	l.wal, l.unseen = w, *wal.SegmentSizeBytes/2 // the last segment may be full
 	l.noteNewestSegment()
 	return nil
 }

@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/wal"
+	"kvhost/etcd/raftpb"
+	"kvhost/etcd/wal"
 )
 
 func smallSegments(t *testing.T, bytes int64) {
-	before := wal.SegmentSizeBytes
-	wal.SegmentSizeBytes = bytes
-	t.Cleanup(func() { wal.SegmentSizeBytes = before })
+	before := *wal.SegmentSizeBytes
+	*wal.SegmentSizeBytes = bytes
+	t.Cleanup(func() { *wal.SegmentSizeBytes = before })
 }
 
 // withoutDescriptors runs something while this process may open no file.
@@ -81,7 +81,7 @@ func TestASlowAllocationIsWaitedFor(t *testing.T) {
 	if err := os.Truncate(nextSegments(dir)[0], 100); err != nil { // as if it had just begun
 		t.Fatal(err)
 	}
-	l.unseen = wal.SegmentSizeBytes
+	l.unseen = *wal.SegmentSizeBytes
 	if err := l.Provide(); err != nil || l.wal != before {
 		t.Fatalf("the log was opened anew, or says %v", err)
 	}
@@ -97,7 +97,7 @@ func TestNothingIsSavedWhileNoSegmentCanBeMade(t *testing.T) {
 		t.Fatal(err)
 	}
 	withoutDescriptors(t, func() {
-		l.unseen = wal.SegmentSizeBytes
+		l.unseen = *wal.SegmentSizeBytes
 		for i := 0; i < 2; i++ {
 			if err := l.Provide(); !errors.Is(err, ErrNoSegment) {
 				t.Errorf("without descriptors it says %v", err)

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"go.etcd.io/etcd/raft/raftpb"
 	"go.uber.org/zap"
+	"kvhost/etcd/raftpb"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 	"io"
 
-	"go.etcd.io/etcd/wal/walpb"
+	"kvhost/etcd/wal"
 )
 
 // The types of the records that etcd's wal writes.
@@ -40,7 +40,7 @@ func frameSize(field []byte) (record, frame int64) {
 
 // readRecord returns the next record and the size of its frame, without verifying the checksum.
 // It returns io.EOF at the end of the file and at a length of zero.
-func readRecord(in io.Reader) (rec walpb.Record, frame int64, err error) {
+func readRecord(in io.Reader) (rec wal.Record, frame int64, err error) {
 	var field [lengthBytes]byte
 	if _, err := io.ReadFull(in, field[:]); err != nil {
 		return rec, 0, err
@@ -62,7 +62,7 @@ func readRecord(in io.Reader) (rec walpb.Record, frame int64, err error) {
 }
 
 // checkRecord verifies a record, given the checksum of the record before it.
-func checkRecord(rec *walpb.Record, previous uint32) error {
+func checkRecord(rec *wal.Record, previous uint32) error {
 	if crc := crc32.Update(previous, crcTable, rec.Data); crc != rec.Crc {
 		return fmt.Errorf("checksum mismatch: computed %08x, but the record has %08x", crc, rec.Crc)
 	}

@@ -9,9 +9,8 @@ import (
 	"os"
 	"syscall"
 
-	"go.etcd.io/etcd/etcdserver/api/snap"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/wal/walpb"
+	"kvhost/etcd/raftpb"
+	"kvhost/etcd/wal"
 )
 
 // scan rebuilds a Log from its files, one record at a time and without changing them. etcd's ReadAll
@@ -117,7 +116,7 @@ func (s *scan) checkTail(file *os.File, cause error) error {
 	return nil
 }
 
-func (s *scan) add(rec *walpb.Record) error {
+func (s *scan) add(rec *wal.Record) error {
 	switch rec.Type {
 	case walEntryType:
 		var e raftpb.Entry
@@ -129,7 +128,7 @@ func (s *scan) add(rec *walpb.Record) error {
 		s.hard.Reset()
 		return s.hard.Unmarshal(rec.Data)
 	case walMarkType:
-		var m walpb.Snapshot
+		var m wal.Snapshot
 		if err := m.Unmarshal(rec.Data); err != nil {
 			return err
 		}
@@ -209,7 +208,7 @@ func (s *scan) chooseMarks() error {
 	if newest := usable[len(usable)-1]; newest.index > 0 {
 		// The snapshotter would rename a file that it cannot open right now.
 		path := s.markPath(newest.index, newest.term)
-		loaded, err := snap.Read(s.options.Logger, path)
+		loaded, err := wal.ReadSnapshot(s.options.Logger, path)
 		if err != nil {
 			return fmt.Errorf("cannot read the latest snapshot marker %s: %w", path, err)
 		}

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raftpb"
 )
 
 func lastSegment(t *testing.T, dir string) (path string, content []byte, end int) {

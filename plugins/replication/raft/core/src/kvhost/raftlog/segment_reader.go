@@ -9,8 +9,8 @@ import (
 	"sort"
 	"strings"
 
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/wal/walpb"
+	"kvhost/etcd/raftpb"
+	"kvhost/etcd/wal"
 )
 
 // segmentReader reads old entries back from the segments of etcd's wal, which itself reads a log
@@ -169,7 +169,7 @@ func (r *segmentReader) close() {
 }
 
 // record reads one record; io.EOF at the end of what was written.
-func (r *segmentReader) record() (walpb.Record, error) {
+func (r *segmentReader) record() (wal.Record, error) {
 	rec, _, err := readRecord(r.in)
 	if err == nil && rec.Type != walCrcType {
 		err = checkRecord(&rec, r.crc)

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raftpb"
 )
 
 // syncPoint is a lower bound on what the log holds durably. It reveals a loss that leaves no later

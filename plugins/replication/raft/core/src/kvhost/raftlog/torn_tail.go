@@ -6,9 +6,9 @@ import (
 	"io"
 	"os"
 
-	"go.etcd.io/etcd/pkg/fileutil"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/wal/walpb"
+	"kvhost/etcd/fileutil"
+	"kvhost/etcd/raftpb"
+	"kvhost/etcd/wal"
 )
 
 // A power cut can persist any subset of the sectors that were written since the last sync, and the
@@ -78,7 +78,7 @@ func (t tail) isIncomplete() bool {
 }
 
 // recordAt decodes the record at a position of the tail; frame is 0 if there is none.
-func (t tail) recordAt(at int64) (rec walpb.Record, frame int64) {
+func (t tail) recordAt(at int64) (rec wal.Record, frame int64) {
 	rest := t.bytes[at:]
 	// Every record begins with the tag of its type, the type, and the tag of its checksum.
 	if len(rest) < 2*lengthBytes || rest[lengthBytes] != 0x08 || rest[lengthBytes+2] != 0x10 {
@@ -92,7 +92,7 @@ func (t tail) recordAt(at int64) (rec walpb.Record, frame int64) {
 }
 
 // chainAt returns the records from a position on whose checksums continue each other, and their end.
-func (t tail) chainAt(at int64) (chain []walpb.Record, end int64) {
+func (t tail) chainAt(at int64) (chain []wal.Record, end int64) {
 	for {
 		rec, frame := t.recordAt(at)
 		if frame == 0 || len(chain) > 0 && checkRecord(&rec, chain[len(chain)-1].Crc) != nil {

@@ -9,9 +9,8 @@ import (
 	"net/http"
 	"time"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/raft/tracker"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/raftpb"
 )
 
 // A learner this near to the leader becomes a voter.
@@ -260,7 +259,7 @@ func (r *runningRaft) mayChange() bool {
 // quorumWithout warns of a removal that would leave fewer living voters than a majority.
 func (n *Node) quorumWithout(r *runningRaft, gone uint64) string {
 	voters, alive, isVoter := 0, 0, false
-	r.node.WithProgress(func(id uint64, kind raft.ProgressType, pr tracker.Progress) {
+	r.node.WithProgress(func(id uint64, kind raft.ProgressType, pr raft.Progress) {
 		if kind != raft.ProgressTypePeer {
 			return
 		}
@@ -376,10 +375,10 @@ func (n *Node) promoteLearners(r *runningRaft) {
 		return
 	}
 	last, _ := r.log.LastIndex()
-	r.node.WithProgress(func(id uint64, kind raft.ProgressType, pr tracker.Progress) {
+	r.node.WithProgress(func(id uint64, kind raft.ProgressType, pr raft.Progress) {
 		member, known := r.history.newest().members.Members[id]
 		if kind != raft.ProgressTypeLearner || !known || member.StaysLearner || !pr.RecentActive ||
-			pr.State != tracker.StateReplicate || pr.Match+promotionLag < last {
+			pr.State != raft.StateReplicate || pr.Match+promotionLag < last {
 			return
 		}
 		if r.promotion != 0 {
@@ -420,7 +419,7 @@ func (n *Node) transferLeader(ctx context.Context, id string) ([]byte, bool, err
 		if target == 0 {
 			first, _ := r.log.FirstIndex()
 			best := first - 1 // a voter that needs a snapshot cannot take over in time
-			r.node.WithProgress(func(id uint64, kind raft.ProgressType, pr tracker.Progress) {
+			r.node.WithProgress(func(id uint64, kind raft.ProgressType, pr raft.Progress) {
 				if kind == raft.ProgressTypePeer && id != n.raftID && pr.RecentActive && pr.Match >= best && n.isSound(id) {
 					best, target = pr.Match, id
 				}

@@ -3,9 +3,8 @@ package raftnode
 import (
 	"time"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/raft/tracker"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/raftpb"
 )
 
 // How long a follower may be left without word of a commit that nobody there waits for.
@@ -68,8 +67,8 @@ func mayHearLate(node *raft.RawNode, follower uint64, committed []raftpb.Entry) 
 		}
 	}
 	keepsUp := false
-	node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
-		keepsUp = keepsUp || id == follower && progress.State == tracker.StateReplicate
+	node.WithProgress(func(id uint64, _ raft.ProgressType, progress raft.Progress) {
+		keepsUp = keepsUp || id == follower && progress.State == raft.StateReplicate
 	})
 	return keepsUp
 }

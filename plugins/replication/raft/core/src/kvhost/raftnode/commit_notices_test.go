@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"testing"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/raftpb"
 )
 
 func TestANoticeWaitsForTheNextMessageOrItsTime(t *testing.T) {

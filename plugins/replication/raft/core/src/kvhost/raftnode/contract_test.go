@@ -9,7 +9,7 @@ import (
 
 	"kvhost/raftlog"
 
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raftpb"
 )
 
 func (c *fakeCluster) command(on, name, node string) error {

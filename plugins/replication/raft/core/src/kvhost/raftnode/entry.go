@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raftpb"
 )
 
 // An entry's data begins with a header, all little-endian:

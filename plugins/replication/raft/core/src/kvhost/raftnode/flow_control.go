@@ -3,7 +3,7 @@ package raftnode
 import (
 	"time"
 
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raftpb"
 )
 
 // etcd limits its queues by the number of messages, and a leader sends one more message for each

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"go.etcd.io/etcd/wal"
+	"kvhost/etcd/wal"
 )
 
 // How often peers are asked who they are.
@@ -208,7 +208,7 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 			return "refused", &Error{CodeConfigError, "this node was removed from the cluster: empty its data directory and add it again"}
 		}
 		return fmt.Sprintf("cluster %q exists, but this node is not a member; on one of its nodes, run: kvctl cluster add %s --address %s", mine.ClusterID,
-			mine.NodeID, mine.Address), nil
+			shellWord(mine.NodeID), shellWord(mine.Address)), nil
 	}
 	if mine.Bootstrap != "new" && mine.HasData {
 		return waitingHolderAdvice(mine.NodeID), nil
@@ -251,7 +251,16 @@ func lostData(mine *hello, known string) error {
 		"Run `kvctl cluster replace %s --address HOST:PORT` on a running node, and start this node again when "+
 		"that command waits for it. If a majority "+
 		"of the nodes has lost its data, run `kvctl cluster recover` on a remaining node instead",
-		mine.NodeID, mine.ClusterID, known, mine.RaftID, mine.NodeID)}
+		mine.NodeID, mine.ClusterID, known, mine.RaftID, shellWord(mine.NodeID))}
+}
+
+// shellWord quotes an argument of a suggested command, unless a shell would leave it unchanged.
+func shellWord(text string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+:,"
+	if text != "" && strings.Trim(text, plain) == "" {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 // refuseSecondCluster ends what a node has begun that lost its data, had nobody to ask and formed a cluster
@@ -374,7 +383,7 @@ func (n *Node) serveAdopt(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	// A new log takes two segments at once.
-	if !n.hasRoom(leastRoom + 2*uint64(wal.SegmentSizeBytes)) {
+	if !n.hasRoom(leastRoom + 2*uint64(*wal.SegmentSizeBytes)) {
 		http.Error(w, "the disk of "+mine.NodeID+" has too little free space for a raft log", http.StatusInsufficientStorage)
 		return
 	}

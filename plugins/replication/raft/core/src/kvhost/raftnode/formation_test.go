@@ -1,6 +1,26 @@
 package raftnode
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
+
+func TestSuggestedCommandsCanBePasted(t *testing.T) {
+	for _, c := range []struct{ id, address, quotedID, quotedAddress string }{
+		{"node2", "db-2.example:1", "node2", "db-2.example:1"},
+		{"it's $me", "[::1]:1", `'it'\''s $me'`, "'[::1]:1'"},
+	} {
+		mine := hello{ClusterID: "c", NodeID: c.id, RaftID: "new", Address: c.address}
+		member := hello{NodeID: "node1", Formation: "f", Members: []Member{{ID: "node1", RaftID: "1"}}}
+		advice, _ := new(Node).judge(mine, []hello{member}, nil)
+		if !strings.HasSuffix(advice, "cluster add "+c.quotedID+" --address "+c.quotedAddress) {
+			t.Error(advice)
+		}
+		if err := lostData(&mine, "old"); !strings.Contains(err.Error(), "replace "+c.quotedID+" --address") {
+			t.Error(err)
+		}
+	}
+}
 
 // A node that was removed and emptied comes back before all others know of the removal.
 func TestWhoLagsBehindDoesNotKeepAReplacedNodeOut(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 
 	"kvhost/raftlog"
 
-	"go.etcd.io/etcd/pkg/fileutil"
+	"kvhost/etcd/fileutil"
 )
 
 // identity is who this data directory is, in DIR/member.json: written before the node says its name

@@ -3,7 +3,7 @@ package raftnode
 import (
 	"sync"
 
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raftpb"
 )
 
 // The host does not count a smaller queue, which saves a call for each ordinary message.

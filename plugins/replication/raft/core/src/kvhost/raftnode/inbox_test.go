@@ -3,7 +3,7 @@ package raftnode
 import (
 	"testing"
 
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raftpb"
 )
 
 // budgetHost has a memory budget of 64 MiB, and remembers what the inbox reports.

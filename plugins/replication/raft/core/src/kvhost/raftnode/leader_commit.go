@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"go.etcd.io/etcd/raft"
+	"kvhost/etcd/raft"
 )
 
 // The host numbers its reads from 1.

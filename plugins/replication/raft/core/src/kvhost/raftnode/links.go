@@ -9,11 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"go.etcd.io/etcd/etcdserver/api/rafthttp"
-	stats "go.etcd.io/etcd/etcdserver/api/v2stats"
-	"go.etcd.io/etcd/pkg/transport"
-	"go.etcd.io/etcd/pkg/types"
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/rafthttp"
+	"kvhost/etcd/raftpb"
 )
 
 // links carry raft's messages between this node and the other members.
@@ -24,7 +21,7 @@ import (
 type links struct {
 	n     *Node
 	r     *runningRaft
-	stats *stats.LeaderStats
+	stats *rafthttp.LeaderStats
 
 	mu  sync.RWMutex
 	all map[uint64]*link // by member; without TLS the only one is at 0
@@ -36,7 +33,7 @@ type link struct {
 }
 
 func newLinks(n *Node, r *runningRaft) (*links, error) {
-	l := &links{n: n, r: r, stats: stats.NewLeaderStats(raftIDText(n.raftID)), all: map[uint64]*link{}}
+	l := &links{n: n, r: r, stats: rafthttp.NewLeaderStats(raftIDText(n.raftID)), all: map[uint64]*link{}}
 	if n.config.tls() {
 		return l, nil
 	}
@@ -59,10 +56,10 @@ func (l *links) open(key uint64, name string) (*link, error) {
 		return there, nil
 	}
 	n := l.n
-	t := &rafthttp.Transport{Logger: n.zap, DialTimeout: time.Second, ID: types.ID(n.raftID),
-		URLs:      types.MustNewURLs([]string{n.config.url(n.peerAddress())}),
-		ClusterID: types.ID(n.identity.transportCluster()), Raft: &raftPort{n, l.r, key},
-		ServerStats: stats.NewServerStats("", ""), LeaderStats: l.stats, ErrorC: l.r.errorc}
+	t := &rafthttp.Transport{Logger: n.zap, DialTimeout: time.Second, ID: rafthttp.ID(n.raftID),
+		URLs:      rafthttp.MustNewURLs([]string{n.config.url(n.peerAddress())}),
+		ClusterID: rafthttp.ID(n.identity.transportCluster()), Raft: &raftPort{n, l.r, key},
+		ServerStats: rafthttp.NewServerStats("", ""), LeaderStats: l.stats, ErrorC: l.r.errorc}
 	if err := t.Start(); err != nil {
 		return nil, &Error{CodeInternal, "cannot set up the connection to a peer: " + err.Error()}
 	}
@@ -81,6 +78,8 @@ func (l *links) open(key uint64, name string) (*link, error) {
 
 func (n *Node) configureClient(client *http.Transport, node string) {
 	client.Proxy = nil // peers are reached directly, whatever HTTP_PROXY says
+	// etcd puts its timeouts into Dial. 3.5 also sets DialContext, which would take precedence.
+	client.DialContext = nil
 	if n.config.tls() {
 		n.peerTLS.secure(client, node)
 	}
@@ -102,17 +101,17 @@ func (l *links) keep(member uint64, name, address string) error {
 		return err
 	}
 	urls := []string{l.n.config.url(address)}
-	to.transport.AddPeer(types.ID(member), urls)
-	to.transport.UpdatePeer(types.ID(member), urls)
+	to.transport.AddPeer(rafthttp.ID(member), urls)
+	to.transport.UpdatePeer(rafthttp.ID(member), urls)
 	return nil
 }
 
 func (l *links) remove(member uint64) {
 	to := l.find(member)
-	if to == nil || to.transport.Get(types.ID(member)) == nil {
+	if to == nil || to.transport.Get(rafthttp.ID(member)) == nil {
 		return
 	}
-	to.transport.RemovePeer(types.ID(member))
+	to.transport.RemovePeer(rafthttp.ID(member))
 	if key := l.key(member); key != 0 {
 		l.mu.Lock()
 		delete(l.all, key)
@@ -172,12 +171,12 @@ func (l *links) stop() {
 
 // sender is the member that a request of raft's transport says to be from.
 func sender(r *http.Request) (uint64, error) {
-	from, err := types.IDFromString(r.Header.Get("X-Server-From"))
+	from, err := rafthttp.IDFromString(r.Header.Get("X-Server-From"))
 	if err != nil {
 		return 0, fmt.Errorf("X-Server-From is not a valid member id: %v", err)
 	}
 	if strings.HasPrefix(r.URL.Path, rafthttp.RaftStreamPrefix+"/") {
-		if reader, err := types.IDFromString(path.Base(r.URL.Path)); err != nil || reader != from {
+		if reader, err := rafthttp.IDFromString(path.Base(r.URL.Path)); err != nil || reader != from {
 			return 0, fmt.Errorf("member %s requested messages that are addressed to %s", from, path.Base(r.URL.Path))
 		}
 	}
@@ -201,7 +200,7 @@ func (c *clients) to(node string) (*http.Client, error) {
 	if there := c.all[node]; there != nil {
 		return there, nil
 	}
-	trip, err := rafthttp.NewRoundTripper(transport.TLSInfo{}, time.Second)
+	trip, err := rafthttp.NewRoundTripper(rafthttp.TLSInfo{}, time.Second)
 	if err != nil {
 		return nil, &Error{CodeInternal, "cannot set up the connection to a peer: " + err.Error()}
 	}

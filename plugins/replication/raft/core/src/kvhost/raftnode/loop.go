@@ -7,10 +7,9 @@ import (
 	"runtime"
 	"time"
 
-	"go.etcd.io/etcd/etcdserver/api/rafthttp"
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/raft/tracker"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/rafthttp"
+	"kvhost/etcd/raftpb"
 )
 
 // loop owns the raft state machine: it takes ticks, messages, proposals and reads, and does what raft
@@ -84,7 +83,7 @@ func (n *Node) tick(r *runningRaft) {
 func servedIndex(r *runningRaft) uint64 {
 	served := r.applier.appliedIndex()
 	if r.node.BasicStatus().RaftState == raft.StateLeader {
-		r.node.WithProgress(func(_ uint64, _ raft.ProgressType, progress tracker.Progress) {
+		r.node.WithProgress(func(_ uint64, _ raft.ProgressType, progress raft.Progress) {
 			if progress.Match < served {
 				served = progress.Match
 			}

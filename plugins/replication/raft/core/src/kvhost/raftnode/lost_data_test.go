@@ -10,7 +10,7 @@ import (
 
 	"kvhost/raftlog"
 
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raftpb"
 )
 
 // wipe ends a node and gives it an empty data directory.

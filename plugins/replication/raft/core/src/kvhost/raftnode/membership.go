@@ -6,7 +6,7 @@ import (
 	"hash/fnv"
 	"sort"
 
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raftpb"
 )
 
 // Member is a node of the cluster. Its raft id is a hash of its name and its birth, a random number

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/raftpb"
 )
 
 const (

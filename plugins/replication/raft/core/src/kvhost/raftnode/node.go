@@ -14,10 +14,10 @@ import (
 
 	"kvhost/raftlog"
 
-	"go.etcd.io/etcd/pkg/fileutil"
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
 	"go.uber.org/zap"
+	"kvhost/etcd/fileutil"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/raftpb"
 )
 
 // What a message, a commit and a round of the loop take at most.

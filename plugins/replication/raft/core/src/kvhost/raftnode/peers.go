@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"go.etcd.io/etcd/etcdserver/api/rafthttp"
 	"golang.org/x/sys/unix"
+	"kvhost/etcd/rafthttp"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raftpb"
 )
 
 // A replica with corrupt tables asks its peers in turn for a checkpoint that is at least as new as

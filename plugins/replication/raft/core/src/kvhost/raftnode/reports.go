@@ -1,6 +1,6 @@
 package raftnode
 
-import "go.etcd.io/etcd/raft/raftpb"
+import "kvhost/etcd/raftpb"
 
 // The hosts of the members compare their clocks, feature levels and limits through reports. A report
 // travels with every hello, in both directions, and with every vote, so that a new leader has those

@@ -3,9 +3,8 @@ package raftnode
 import (
 	"time"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/raft/tracker"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/raftpb"
 )
 
 // What is written to the log and synced at once, about. A larger write of a client comes in pieces, or the
@@ -75,7 +74,7 @@ func (n *Node) beat(r *runningRaft) {
 	}
 	r.beatAt = time.Now()
 	var beats []raftpb.Message
-	r.node.WithProgress(func(id uint64, _ raft.ProgressType, _ tracker.Progress) {
+	r.node.WithProgress(func(id uint64, _ raft.ProgressType, _ raft.Progress) {
 		if id != n.raftID {
 			beats = append(beats, raftpb.Message{Type: raftpb.MsgHeartbeat, To: id, From: n.raftID, Term: status.Term})
 		}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raftpb"
 )
 
 func TestALargeWriteIsSavedInPiecesThatACrashMayPart(t *testing.T) {

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/etcd/wal"
+	"kvhost/etcd/wal"
 )
 
 func TestAnAllocationThatFailedOnceDoesNotEndTheNodeLater(t *testing.T) {
-	before := wal.SegmentSizeBytes
-	wal.SegmentSizeBytes = 64 << 10
-	t.Cleanup(func() { wal.SegmentSizeBytes = before })
+	before := *wal.SegmentSizeBytes
+	*wal.SegmentSizeBytes = 64 << 10
+	t.Cleanup(func() { *wal.SegmentSizeBytes = before })
 	c := newFakeCluster(t, "node1")
 	c.start("node1")
 	c.put("node1", "first")

@@ -13,8 +13,8 @@ import (
 	"net/url"
 	"time"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/raftpb"
 )
 
 // incoming is the snapshot that this node receives.

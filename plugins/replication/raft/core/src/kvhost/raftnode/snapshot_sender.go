@@ -9,9 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/raft/tracker"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/raftpb"
 )
 
 // transfer is a checkpoint that a receiver is fetching.
@@ -175,8 +174,8 @@ func (s *snapshots) isWanted(to uint64) (wanted bool) {
 		if r.node.BasicStatus().RaftState != raft.StateLeader {
 			return
 		}
-		r.node.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
-			wanted = wanted || id == to && pr.State == tracker.StateSnapshot
+		r.node.WithProgress(func(id uint64, _ raft.ProgressType, pr raft.Progress) {
+			wanted = wanted || id == to && pr.State == raft.StateSnapshot
 		})
 	})
 	return wanted
@@ -211,7 +210,7 @@ func (s *snapshots) watchCatching() {
 		return
 	}
 	last, _ := s.r.log.LastIndex()
-	s.r.node.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
+	s.r.node.WithProgress(func(id uint64, _ raft.ProgressType, pr raft.Progress) {
 		if f := s.catching[id]; f != nil && pr.Match > f.match {
 			f.match, f.moved = pr.Match, time.Now()
 		}

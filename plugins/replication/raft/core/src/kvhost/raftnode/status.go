@@ -6,9 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/raft/tracker"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/raftpb"
 
 	"kvhost/raftlog"
 )
@@ -105,16 +104,16 @@ func (n *Node) Status() []byte {
 
 // askLoop asks for the commit index and, of a leader, for its members' progress. The loop may be waiting
 // for the disk: whoever asks is not to wait as long, and is told the last commit that was handed on.
-func (n *Node) askLoop(r *runningRaft, patience time.Duration) (uint64, map[uint64]tracker.Progress) {
+func (n *Node) askLoop(r *runningRaft, patience time.Duration) (uint64, map[uint64]raft.Progress) {
 	type answer struct {
 		commit   uint64
-		progress map[uint64]tracker.Progress
+		progress map[uint64]raft.Progress
 	}
 	answers := make(chan answer, 1)
 	ask := func() {
-		a := answer{r.node.BasicStatus().Commit, map[uint64]tracker.Progress{}}
+		a := answer{r.node.BasicStatus().Commit, map[uint64]raft.Progress{}}
 		if r.node.BasicStatus().RaftState == raft.StateLeader {
-			r.node.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) { a.progress[id] = pr })
+			r.node.WithProgress(func(id uint64, _ raft.ProgressType, pr raft.Progress) { a.progress[id] = pr })
 		}
 		answers <- a
 	}

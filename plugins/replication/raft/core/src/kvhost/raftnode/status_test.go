@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/etcd/raft/raftpb"
 	"go.uber.org/zap"
+	"kvhost/etcd/raftpb"
 
 	"kvhost/raftlog"
 )

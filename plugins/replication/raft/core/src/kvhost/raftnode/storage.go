@@ -6,8 +6,8 @@ import (
 
 	"kvhost/raftlog"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
+	"kvhost/etcd/raft"
+	"kvhost/etcd/raftpb"
 )
 
 // storage is the log as raft sees it. Raft panics on a read error, so old entries that have become

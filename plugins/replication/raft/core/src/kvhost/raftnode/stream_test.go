@@ -2,10 +2,41 @@ package raftnode
 
 import (
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
+	"time"
+
+	"kvhost/etcd/rafthttp"
 )
+
+// A peer that loses power closes no connection, so only a timeout makes the node connect again.
+func TestASilentStreamIsClosed(t *testing.T) {
+	c := newFakeCluster(t, "node1", "node2")
+	c.start(c.names...)
+	c.ready(c.names...)
+	c.crash("node2")
+	listener, err := net.Listen("tcp", c.configs["node2"].Listen)
+	if err != nil {
+		t.Fatal(err)
+	}
+	closed := make(chan struct{}, 100)
+	silent := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, rafthttp.RaftStreamPrefix) {
+			<-r.Context().Done()
+			closed <- struct{}{}
+		}
+	})}
+	defer silent.Close()
+	go silent.Serve(listener)
+	select {
+	case <-closed:
+	case <-time.After(30 * time.Second):
+		t.Fatal("the node still waits on the stream")
+	}
+}
 
 func TestAMessageStreamCarriesWhatIsFlushedAndEnds(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -1,0 +1,31 @@
+//go:build !etcd35
+
+// Package rafthttp is etcd's transport for raft's messages.
+package rafthttp
+
+import (
+	"go.etcd.io/etcd/etcdserver/api/rafthttp"
+	"go.etcd.io/etcd/etcdserver/api/v2stats"
+	"go.etcd.io/etcd/pkg/transport"
+	"go.etcd.io/etcd/pkg/types"
+)
+
+type (
+	Raft        = rafthttp.Raft
+	Transport   = rafthttp.Transport
+	TLSInfo     = transport.TLSInfo
+	ID          = types.ID
+	LeaderStats = v2stats.LeaderStats
+)
+
+var (
+	ConnWriteTimeout   = rafthttp.ConnWriteTimeout
+	NewRoundTripper    = rafthttp.NewRoundTripper
+	ProbingPrefix      = rafthttp.ProbingPrefix
+	RaftSnapshotPrefix = rafthttp.RaftSnapshotPrefix
+	RaftStreamPrefix   = rafthttp.RaftStreamPrefix
+	IDFromString       = types.IDFromString
+	MustNewURLs        = types.MustNewURLs
+	NewServerStats     = v2stats.NewServerStats
+	NewLeaderStats     = v2stats.NewLeaderStats
+)
