@@ -64,9 +64,9 @@ function(kvhost_add_test name)
   if(TEST_IN_MEMORY AND KVHOST_MEMORY_FOLDER)
     list(APPEND properties ENVIRONMENT ${KVHOST_MEMORY_FOLDER})
   endif()
-  # Without NoTests, a name that Catch2 cannot match would run nothing and pass.
+  # Without --warn, a name that Catch2 cannot match would run nothing and pass.
   catch_discover_tests(${name} TEST_PREFIX "${name}: " PROPERTIES ${properties}
-    DISCOVERY_MODE PRE_TEST EXTRA_ARGS --warn NoTests)
+    DISCOVERY_MODE PRE_TEST EXTRA_ARGS --warn ${KVHOST_CATCH_NO_MATCH})
 endfunction()
 
 # Each area lists its programs in its own file.

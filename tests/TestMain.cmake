@@ -1,5 +1,11 @@
 # Every test program links Catch2's main, compiled once.
-find_package(Catch2 2 REQUIRED)
+find_package(Catch2 REQUIRED)
+if(Catch2_VERSION VERSION_LESS 3)
+  set(KVHOST_CATCH_NO_MATCH NoTests)
+else()
+  set(KVHOST_CATCH_NO_MATCH UnmatchedTestSpec)
+  target_include_directories(Catch2::Catch2 INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/support/catch2_v3)
+endif()
 include(Catch)
 add_library(kvhost_test_main OBJECT support/catch_main.cpp support/places.cpp)
 kvhost_optimize(kvhost_test_main RELEASE -Og DEV -Og)
