@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # scripts/install-deps against a mock package manager.   install_deps_test.sh SOURCE_DIR
+# shellcheck disable=SC2016 # The mocks expand their own variables.
 source "$(dirname "$0")/lib.sh"
 install_deps=$checkout/scripts/install-deps
 export KVHOST_OS_RELEASE=$work/os-release

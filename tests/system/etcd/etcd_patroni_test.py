@@ -20,7 +20,7 @@ class Database:
 
     def __init__(self, test, number, nodes):
         self.name, self.host = f"pg{number}", f"{SUBNET}.{100 + number}"
-        self.bin = unpacked("usr/lib/postgresql/15/bin")
+        self.bin = max(unpacked("usr/lib/postgresql").glob("*/bin"))
         self.data, config = test.folder / self.name, test.folder / f"{self.name}.yaml"
         config.write_text(json.dumps({
             "scope": "shop", "name": self.name, "watchdog": {"mode": "off"},
