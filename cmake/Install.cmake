@@ -2,6 +2,7 @@
 include(CMakePackageConfigHelpers)
 
 add_custom_target(kvhost_node)
+add_dependencies(kvhost_node kvhost_left_out)
 # Where the host looks, seen from its own place. Not CMAKE_INSTALL_LIBDIR, which under /usr may be
 # lib64 or name the machine.
 set(plugin_dir lib/kvhost/plugins)
@@ -20,6 +21,10 @@ foreach(program kvhost kvctl)
     install(TARGETS ${program} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
   endif()
 endforeach()
+
+install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
+configure_file(${PROJECT_SOURCE_DIR}/cmake/install-licenses.cmake.in install-licenses.cmake @ONLY)
+install(SCRIPT ${PROJECT_BINARY_DIR}/install-licenses.cmake)
 
 # The SDK: find_package(kvhost) gives kvhost::sdk and kvhost_add_plugin().
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/kvhost)

@@ -1,6 +1,7 @@
 # The messages are generated from the .proto files that the distribution installs.
 option(KVHOST_BUILD_ETCD "Build the transport etcd, which scripts/run builds only on demand" ON)
 if(NOT KVHOST_BUILD_ETCD)
+  kvhost_leave_out(transport-etcd "KVHOST_BUILD_ETCD is off")
   return()
 endif()
 find_package(PkgConfig REQUIRED)
@@ -9,8 +10,8 @@ find_program(KVHOST_PROTOC protoc)
 find_path(KVHOST_ETCD_SOURCES NAMES api/etcdserverpb/rpc.proto etcdserver/etcdserverpb/rpc.proto
   PATHS /usr/share/gocode/src/go.etcd.io/etcd NO_DEFAULT_PATH)
 if(NOT KVHOST_ETCD_LIBRARIES_FOUND OR NOT KVHOST_PROTOC OR NOT KVHOST_ETCD_SOURCES)
-  message(STATUS "transport etcd: left out, because nghttp2, protobuf or etcd's sources are missing "
-    "(apt-get install libnghttp2-dev libprotobuf-dev protobuf-compiler golang-etcd-server-dev)")
+  kvhost_leave_out(transport-etcd "nghttp2, protobuf or etcd's sources are missing \
+(apt-get install libnghttp2-dev libprotobuf-dev protobuf-compiler golang-etcd-server-dev)")
   return()
 endif()
 find_package(Boost 1.81 REQUIRED COMPONENTS json)

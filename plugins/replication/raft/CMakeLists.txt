@@ -3,12 +3,12 @@
 find_program(KVHOST_GO go)
 find_path(KVHOST_GO_ETCD go.etcd.io/etcd/raft/tracker/tracker.go PATHS /usr/share/gocode/src NO_DEFAULT_PATH)
 if(NOT KVHOST_GO OR NOT KVHOST_GO_ETCD)
-  message(STATUS "replication strategy raft: left out, because Go or the sources of etcd 3.4 or 3.5 are missing "
-    "(apt-get install golang-go golang-etcd-server-dev)")
+  kvhost_leave_out(replication-raft "Go or the sources of etcd 3.4 or 3.5 are missing \
+(apt-get install golang-go golang-etcd-server-dev)")
   return()
 endif()
 if(KVHOST_SANITIZE MATCHES "thread")
-  message(STATUS "replication strategy raft: left out of builds with the thread sanitizer")
+  kvhost_leave_out(replication-raft "the thread sanitizer does not support Go")
   return()
 endif()
 find_package(Boost 1.81 REQUIRED COMPONENTS json)

@@ -9,17 +9,17 @@ if ! command -v lintian >/dev/null; then
 fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-KVHOST_PACKAGE_BUILD=$1 "$here/../../../scripts/package" "$work"
+KVHOST_PACKAGE_BUILD=$1 "$here/../../../scripts/package" --debian "$work"
 lintian --allow-root --fail-on error,warning "$work"/*.deb
 
 dpkg-deb --extract "$work"/kvhost_*.deb "$work/root"
 manual=$work/root/usr/share/doc/kvhost
 python3 "$here/../../checks/manual/check_links.py" "$manual"
-licenses=(libboost1.81-dev:BSL libtomlplusplus-dev:MIT)
+licenses=('libboost1.[0-9]*-dev:BSL' libtomlplusplus-dev:MIT)
 if [[ -e $work/root/usr/lib/kvhost/plugins/replication-raft.so ]]; then
-  licenses+=(golang-etcd-server-dev:Apache golang-go.uber-zap-dev:Uber golang-1.19-src:'Go Authors')
+  licenses+=(golang-etcd-server-dev:Apache golang-go.uber-zap-dev:Uber 'golang-1.[0-9]*-src:Go Authors')
 fi
 for license in "${licenses[@]}"; do
-  grep "^  ${license%:*} " "$manual/copyright"
-  zgrep --count "${license#*:}" "$manual/third-party/${license%:*}.gz"
+  package=$(grep -oP "^  \K${license%:*}(?= )" "$manual/copyright")
+  zgrep --count "${license#*:}" "$manual/third-party/$package.gz"
 done
