@@ -1,24 +1,29 @@
 #!/usr/bin/env bash
-# Runs one of the README's two commands on a clone of HEAD in a new minimal Debian 12 root.
-#   fresh_debian.sh run     ./scripts/run, and a put and a get on the node that it starts
-#   fresh_debian.sh test    ./scripts/test
+# Runs the README's commands on a clone of HEAD in a new minimal Debian root, and prints their CPU
+# times. A warning from CMake or the compiler is a failure.
+#   fresh_debian.sh run [12|13]     ./scripts/run, and a put and a get on the node that it starts
+#   fresh_debian.sh test [12|13]    ./scripts/test
+#   fresh_debian.sh both [12|13]    one after the other
+# KVHOST_ROOT_CCACHE names a compiler cache to start with. The times are then not those of a new user.
 set -euo pipefail
 
-if [[ ${1:-} != run && ${1:-} != test ]]; then
-  echo "usage: fresh_debian.sh run|test" >&2
+commands=${1:-} release=${2:-12}
+if [[ ! $commands =~ ^(run|test|both)$ || ! $release =~ ^1[23]$ ]]; then
+  echo "usage: fresh_debian.sh run|test|both [12|13]" >&2
   exit 2
 fi
-if [[ $EUID -ne 0 ]]; then
-  echo "SKIPPED: a new Debian root needs root privileges"
-  exit 77
-fi
 source "$(dirname "${BASH_SOURCE[0]}")/../../system/package/debian_root.sh"
-cp --parents -r /etc/hosts /usr/local/share/ca-certificates "$work/root/" 2>/dev/null || true
-git clone --quiet --no-hardlinks "$root" "$work/root/kvhost"
+new_checkout "$release" "$work/root"
+summary="Debian $release"
+if [[ -n ${KVHOST_ROOT_CCACHE:-} ]]; then
+  mkdir -p "$work/root/root/.cache"
+  cp -a "$KVHOST_ROOT_CCACHE" "$work/root/root/.cache/ccache"
+  summary+=" with a warm compiler cache"
+fi
 
 cat >"$work/root/run.sh" <<'STEPS'
-./scripts/run &
-until bin/kvctl health 2>/dev/null; do kill -0 $!; sleep 1; done
+./scripts/run >/node.log &
+until grep -qs '^ready' /node.log; do kill -0 $!; sleep 1; done
 bin/kvctl put greeting hello
 test "$(bin/kvctl get greeting)" = hello
 kill $!
@@ -27,12 +32,16 @@ echo "./scripts/run served a put and a get after $SECONDS s"
 STEPS
 echo ./scripts/test >"$work/root/test.sh"
 
-# The root replaces / instead of being a chroot, because some tests create namespaces. Of the
-# environment, only the proxies remain.
-mapfile -t proxies < <(env | grep -iE '^(https?|no)_proxy=')
-# shellcheck disable=SC2016 # The inner shell expands this.
-unshare --mount --pid --fork --kill-child sh -ec '
-  mount --bind "$1" "$1" && cd "$1" && shift
-  mount -t proc proc proc && mount --rbind /dev dev && mount --rbind /sys sys
-  pivot_root . mnt && umount --lazy /mnt && cd /kvhost && exec env -i "$@"' sh "$work/root" \
-  "${proxies[@]}" HOME=/root PATH=/usr/sbin:/usr/bin bash -e "/$1.sh"
+TIMEFORMAT='%0U %0S'
+for command in ${commands/both/run test}; do
+  { time in_root "$work/root" env -C /kvhost bash -e "/$command.sh" 2>&1 | tee -a "$work/log"; } 2>"$work/time"
+  summary+=$(awk -v name="$command" '{ printf "; ./scripts/%s took %.1f CPU minutes", name, ($1 + $2) / 60 }' "$work/time")
+done
+
+# The scripts hide what CMake prints while it configures.
+in_root "$work/root" cmake /kvhost/build/release >>"$work/log" 2>&1
+if grep -E '^CMake .*Warning|:[0-9]+: warning: ' "$work/log"; then
+  echo "$summary; the build has warnings"
+  exit 1
+fi
+echo "$summary"

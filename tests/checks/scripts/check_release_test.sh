@@ -10,6 +10,8 @@ write_script scripts/soak "trap 'sleep 1; touch $work/cleaned' TERM; sleep 600 &
 write_script scripts/test 'echo "0 passed, 0 failed, 3 skipped"'
 write_script tests/checks/release/programs.sh 'echo "SKIPPED: no programs"; exit 77'
 write_script tests/checks/release/redis_suite.sh 'exit 77'
+write_script tests/checks/release/fresh_debian.sh 'echo "$*"; exit 1'
+write_script tests/checks/release/distributions.sh 'echo "$*"; exit 1'
 commit() { git add -A && git -c user.name=test -c user.email=test@example.org commit -qm test; }
 calls_are() { [[ $(xargs <"$work/calls") == "$*" ]] || fail "the calls were $(xargs <"$work/calls")"; }
 child_has_ended() { ! grep -qs '^State:.[^Z]' "/proc/$(cat "$work/child")/status"; }
@@ -44,6 +46,11 @@ prints '^packages +not run'
 fails scripts/check-release mutants
 fails scripts/check-release fuz
 prints 'unknown part fuz'
+
+# Both releases of Debian are checked.
+fails scripts/check-release readme distributions
+prints '^readme +failed .*debian-12: both 12; debian-13: both 13'
+prints '^distributions +failed .*archive: archive; mixed: mixed'
 
 # A result holds for one commit.
 touch change

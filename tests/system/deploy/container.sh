@@ -7,8 +7,9 @@ if [[ $EUID -ne 0 ]] || ! command -v docker-compose >/dev/null; then
   exit 77
 fi
 source "$(dirname "${BASH_SOURCE[0]}")/../package/debian_root.sh"
+new_root 12 "$work/root"
 "$root/scripts/install-deps" --node podman buildah runc netavark aardvark-dns iptables
-"$root/scripts/package" "$work/packages" >/dev/null
+"$root/scripts/package" --debian "$work/packages" >/dev/null
 
 # This engine has its own storage and socket. Unlike crun, runc works with both versions of cgroups.
 export CONTAINERS_CONF=$work/containers.conf CONTAINERS_STORAGE_CONF=$work/storage.conf

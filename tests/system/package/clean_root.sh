@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Installs, uses, upgrades and removes the Debian packages in a new Debian 12 root without build
-# tools. It needs root and a Debian mirror, and takes a few minutes, so ctest does not run it.
+# Installs, uses, upgrades and removes the Debian packages in a new root of this machine's release,
+# without build tools. It needs root and a Debian mirror, and takes minutes, so ctest does not run it.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/debian_root.sh"
+new_root "$(cut -d . -f 1 /etc/debian_version)" "$work/root"
 
-KVHOST_PACKAGE_REVISION=1 "$root/scripts/package" "$work/root/old" 2>/dev/null
-KVHOST_PACKAGE_REVISION=2 "$root/scripts/package" "$work/root/new" 2>/dev/null
+KVHOST_PACKAGE_REVISION=1 "$root/scripts/package" --debian "$work/root/old" 2>/dev/null
+KVHOST_PACKAGE_REVISION=2 "$root/scripts/package" --debian "$work/root/new" 2>/dev/null
 
 export DEBIAN_FRONTEND=noninteractive
 chroot "$work/root" apt-get update -qq
