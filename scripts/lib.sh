@@ -20,6 +20,19 @@ configure() {
 build() {
   local preset=$1
   shift
-  configure "$preset"
+  configure "$preset" || return
   cmake --build "$root/build/$preset" -j "$jobs" ${@:+--target "$@"}
+}
+
+# stage NAME COMMAND…: runs the command, prints its times, and adds that line to KVHOST_STAGE_TIMES.
+stage() {
+  local TIMEFORMAT='%0R %0U %0S' file wall user system line code=0
+  file=$(mktemp)
+  { time "${@:2}" 2>&3 3>&-; } 3>&2 2>"$file" || code=$?
+  read -r wall user system < <(tail -n 1 "$file")
+  rm "$file"
+  printf -v line 'stage %-8s %5d s, %5d s of CPU time\n' "$1" "$wall" "$((user + system))"
+  printf %s "$line" >&2
+  export KVHOST_STAGE_TIMES+=$line
+  return "$code"
 }

@@ -15,6 +15,19 @@ if(KVHOST_SANITIZED)
   set(KVHOST_SLOWDOWN 8)
 endif()
 
+# A release build compiles its tests once, with an empty compiler cache, so the helpers are barely
+# optimized too, and the programs share precompiled standard headers.
+add_compile_options($<$<CONFIG:Release>:-Og>)
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT KVHOST_SANITIZED)
+  # It is a program because a library is compiled with other flags.
+  file(CONFIGURE OUTPUT test_headers.cpp CONTENT "int main() {}\n")
+  add_executable(kvhost_test_headers ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cpp)
+  set_target_properties(kvhost_test_headers PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  target_precompile_headers(kvhost_test_headers PRIVATE <algorithm> <atomic> <chrono> <condition_variable>
+    <deque> <filesystem> <fstream> <functional> <future> <map> <mutex> <optional> <random> <set> <span>
+    <sstream> <thread> <unordered_map> <variant>)
+endif()
+
 # kvhost_add_test(NAME folder… [LIBRARIES target…] [LABELS label…] [APART file…] [SERIAL] [IN_MEMORY]
 #                 [CPU_BOUND])
 # One program from every *.cpp of the folders; each TEST_CASE is one test of ctest. APART is as in
@@ -44,6 +57,9 @@ function(kvhost_add_test name)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(${name} PRIVATE Catch2::Catch2 kvhost_warnings ${TEST_LIBRARIES})
   kvhost_unity(${name} APART ${TEST_APART})
+  if(TARGET kvhost_test_headers)
+    target_precompile_headers(${name} REUSE_FROM kvhost_test_headers)
+  endif()
   if(KVHOST_SANITIZED AND TEST_CPU_BOUND)
     kvhost_optimize(${name} RELEASE -O1 DEV -O1)
   elseif(KVHOST_SANITIZED)
@@ -70,11 +86,12 @@ function(kvhost_add_test name)
 endfunction()
 
 # Each area lists its programs in its own file.
-file(GLOB areas CONFIGURE_DEPENDS */CMakeLists.txt support/*/CMakeLists.txt unit/*/CMakeLists.txt
-  checks/*/CMakeLists.txt system/*/CMakeLists.txt system/crash/*/CMakeLists.txt
-  system/cluster/*/CMakeLists.txt system/node/*/CMakeLists.txt)
-foreach(area IN LISTS areas)
-  cmake_path(GET area PARENT_PATH folder)
+file(GLOB folders RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS */CMakeLists.txt
+  support/*/CMakeLists.txt unit/*/CMakeLists.txt checks/*/CMakeLists.txt system/*/CMakeLists.txt
+  system/crash/*/CMakeLists.txt system/cluster/*/CMakeLists.txt system/node/*/CMakeLists.txt)
+list(TRANSFORM folders REPLACE /CMakeLists.txt "")
+foreach(folder IN LISTS folders)
   add_subdirectory(${folder})
-  kvhost_skip_if_empty(${folder})
+  kvhost_skip_if_empty(${CMAKE_CURRENT_SOURCE_DIR}/${folder})
 endforeach()
+include(Quick.cmake)

@@ -6,6 +6,7 @@ file(GLOB KVHOST_TEST_SUPPORT_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_D
   ${CMAKE_CURRENT_SOURCE_DIR}/memory_tree.cpp ${CMAKE_CURRENT_SOURCE_DIR}/temporary_directory.cpp)
 add_library(kvhost_test_support STATIC ${KVHOST_TEST_SUPPORT_SOURCES})
 kvhost_unity(kvhost_test_support)
+kvhost_optimize(kvhost_test_support RELEASE -O1)
 target_include_directories(kvhost_test_support
   PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/core/src)
 target_link_libraries(kvhost_test_support PUBLIC kvhost::core PRIVATE kvhost_warnings)

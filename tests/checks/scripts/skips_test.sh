@@ -3,8 +3,11 @@
 source "$(dirname "$0")/lib.sh"
 cp -R "$1"/{.ci,CMakePresets.json} "$checkout/"
 cd "$checkout"
+unset KVHOST_STAGE_TIMES
 write_script scripts/lint :
-write_script scripts/install-test-tools :
+write_script scripts/install-deps :
+write_script scripts/build 'echo "the node was built"'
+write_script scripts/install-test-tools 'echo "all tools were installed"'
 write_script scripts/build-releases 'echo "the releases were built"'
 
 cp "$1"/tests/{Skips.cmake,system/harness/run.py} .
@@ -39,6 +42,9 @@ plant(slow true)
 kvhost_add_skipped_test(conda "a program is missing")
 set_tests_properties(slow conda PROPERTIES LABELS "process;release")
 set_tests_properties(passes PROPERTIES LABELS released)
+add_custom_target(kvhost_quick_tests COMMAND echo "built the selection")
+add_custom_target(others ALL COMMAND echo "built everything")
+file(WRITE ${PROJECT_BINARY_DIR}/tests/quick.regex "$ENV{QUICK}")
 add_test(NAME absent COMMAND /nonexistent)
 foreach(class Empty Skips Fails)
   plant(${class} "python3 run.py planted.${class}")
@@ -46,6 +52,19 @@ endforeach()
 END
 
 ends_with() { [[ $(tail -n 1 "$work/out") == "$1" ]] || fail "the last line is not '$1'"; }
+
+# Without arguments, only the selection is built and run, in the release build.
+QUICK='^passes$' succeeds scripts/test
+prints 'the node was built'
+prints '^built the selection'
+does_not_print 'built everything|all tools'
+prints '^1 passed, 0 failed, 0 skipped$'
+prints 'scripts/test --all adds'
+[[ $(ls build) == release ]] || fail "there is another build than the release build"
+QUICK='^fails$' fails scripts/test
+fails scripts/test --all
+prints '^built everything'
+ends_with '1 passed, 5 failed, 6 skipped'
 
 succeeds scripts/test -R '^(passes|tool|Skips)$'
 prints '^Skipped \(1\): a tool is missing$'
@@ -56,6 +75,7 @@ ends_with '1 passed, 0 failed, 2 skipped'
 # CI accepts a skip only if each of its reasons has the marker.
 succeeds .ci/run -R '^(passes|kernel)$'
 prints 'the releases were built'
+for stage in lint tools releases build tests; do prints "^stage $stage +[0-9]+ s, +[0-9]+ s of CPU"; done
 ends_with '1 passed, 0 failed, 1 skipped'
 for test in tool prose both buried Skips; do
   fails .ci/run -R "^(passes|$test)$"

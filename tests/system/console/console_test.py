@@ -27,7 +27,7 @@ def show(browser, view):
     wait_until(lambda: browser.text(f"#view-{view}"), f"the view {view} is shown")
 
 
-class Standalone(FieldTest):
+class Serving(FieldTest):
     def test_only_browsers_are_redirected_and_the_policy_is_strict(self):
         node = self.node().start().wait_ready()
         self.assertEqual(node.request("GET", "/").status, 404)
@@ -37,6 +37,8 @@ class Standalone(FieldTest):
         self.assertIn("default-src 'none'", policy)
         self.assertNotIn("unsafe", policy)
 
+
+class Standalone(FieldTest):
     def test_an_earlier_value_and_a_deleted_key_are_restored(self):
         node = self.node({"history.retention": "1h"}).start().wait_ready()
         node.put("color", "red", ttl=3600)
