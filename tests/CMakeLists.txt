@@ -22,6 +22,7 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT KVHOST_SANITIZED)
   # It is a program because a library is compiled with other flags.
   file(CONFIGURE OUTPUT test_headers.cpp CONTENT "int main() {}\n")
   add_executable(kvhost_test_headers ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cpp)
+  target_link_libraries(kvhost_test_headers PRIVATE kvhost_warnings)
   set_target_properties(kvhost_test_headers PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   target_precompile_headers(kvhost_test_headers PRIVATE <algorithm> <atomic> <chrono> <condition_variable>
     <deque> <filesystem> <fstream> <functional> <future> <map> <mutex> <optional> <random> <set> <span>
