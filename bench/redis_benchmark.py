@@ -149,7 +149,7 @@ def main():
                 servers.reverse()  # neither is always the first
         finally:
             redis.stop()
-            node.stop()
+            node.terminate()
             if null:
                 null.stop()
     table = summary(results)

@@ -16,8 +16,7 @@ from resp_pair import Node, RedisServer, WorkFolder, free_port  # noqa: E402
 
 
 def transport(plugin, port):
-    return ['[[transport]]', 'plugin = "%s"' % plugin, "[transport.options]",
-            'listen = "127.0.0.1:%d"' % port]
+    return {"plugin": plugin, "options.listen": "127.0.0.1:%d" % port}
 
 
 def main():
@@ -26,7 +25,7 @@ def main():
     with WorkFolder() as redis_work, WorkFolder() as node_work:
         redis = RedisServer(redis_work, ("--appendonly", "yes", "--appendfsync", "everysec"))
         try:
-            node = Node(build, node_work, transport("tcp", tcp) + transport("http", http))
+            node = Node(build, node_work, transports=[transport("tcp", tcp), transport("http", http)])
             try:
                 endpoints = ["resp://127.0.0.1:%d" % node.port, "resp://127.0.0.1:%d" % redis.port,
                              "tcp://127.0.0.1:%d" % tcp, "frames://127.0.0.1:%d" % tcp, "http://127.0.0.1:%d" % http]
@@ -34,7 +33,7 @@ def main():
                 return subprocess.run([os.path.join(build, "bin", "kvbench"), "server",
                                        "--endpoint", ",".join(endpoints), *options]).returncode
             finally:
-                node.stop()
+                node.terminate()
         finally:
             redis.stop()
 

@@ -45,6 +45,16 @@ ProcessCluster::ProcessCluster(Strategy strategy, int nodes, std::string options
   for (const auto& name : names_) write_config(name);
 }
 
+ProcessCluster::ProcessCluster(Strategy strategy, const std::vector<NodeMachine>& machines,
+                               std::string options)
+    : strategy_(strategy), options_(std::move(options)) {
+  for (const auto& machine : machines) {
+    names_.push_back("node" + std::to_string(names_.size() + 1));
+    machines_[names_.back()] = machine;
+  }
+  for (const auto& name : names_) write_config(name);
+}
+
 ProcessCluster::~ProcessCluster() { processes_.clear(); }
 
 std::string ProcessCluster::add_node(const std::string& more) {
@@ -57,13 +67,17 @@ std::string ProcessCluster::directory_of(const std::string& name) const {
   return directory_.path() + "/" + name;
 }
 std::string ProcessCluster::data_dir(const std::string& name) const {
-  return directory_of(name) + "/data";
+  return std::filesystem::path(directory_of(name)) / machine_of(name).data_dir;
 }
 std::string ProcessCluster::config_path(const std::string& name) const {
   return directory_of(name) + "/node.toml";
 }
 std::string ProcessCluster::address(const std::string& name) const {
-  return network_ + std::to_string(first_host_ + std::stoi(name.substr(4)));
+  return machine_of(name).address;
+}
+NodeMachine ProcessCluster::machine_of(const std::string& name) const {
+  if (!machines_.empty()) return machines_.at(name);
+  return {network_ + std::to_string(first_host_ + std::stoi(name.substr(4))), "data"};
 }
 
 void ProcessCluster::write_config(const std::string& name, const std::string& more,
@@ -76,25 +90,39 @@ void ProcessCluster::write_config(const std::string& name, const std::string& mo
              peer_address(other) + "\" }";
   }
   const bool is_raft = strategy_ == Strategy::kRaft;
-  std::ofstream(config_path(name))
-      << "[node]\nid = \"" << (node_id.empty() ? name : node_id) << "\"\ndata_dir = \"./data\"\n"
-      << (is_raft ? "log_level = \"debug\"\n" : "")
-      << "[engine]\nmemory = \"32MiB\"\nmemtable_size = \"1MiB\"\n[replication]\nplugin = \""
-      << (is_raft ? "raft" : "leader-follower") << "\"\n[replication.options]\ncluster_id = \""
-      << cluster_id << "\"\nlisten = \"" << peer_address(name) << "\"\nadvertise = \"http://"
-      << name << ".example\"\npeers = [ " << peers << " ]\n"
-      << (is_raft ? "" : "leader = \"node1\"\n") << options_ << more
-      << "[[transport]]\nplugin = \"tcp\"\n[transport.options]\nlisten = \"" << tcp_address(name)
-      << "\"\n[metrics]\nplugin = \"none\"\n";
+  const NodeMachine machine = machine_of(name);
+  std::ofstream file(config_path(name));
+  file << "[node]\nid = \"" << (node_id.empty() ? name : node_id) << "\"\ndata_dir = \""
+       << machine.data_dir << "\"\n"
+       << (is_raft && machines_.empty() ? "log_level = \"debug\"\n" : "")
+       << "[engine]\nmemory = \"32MiB\"\nmemtable_size = \"1MiB\"\n[replication]\nplugin = \""
+       << (is_raft ? "raft" : "leader-follower") << "\"\n[replication.options]\ncluster_id = \""
+       << cluster_id << "\"\npeers = [ " << peers << " ]\n";
+  if (machines_.empty()) {
+    file << "listen = \"" << peer_address(name) << "\"\nadvertise = \"http://" << name
+         << ".example\"\n"
+         << (is_raft ? "" : "leader = \"node1\"\n");
+  } else {
+    // As in a container, the address on which a node listens is of no use to its peers.
+    file << "listen = \"0.0.0.0:7400\"\n";
+  }
+  file << options_ << more << "[[transport]]\nplugin = \"tcp\"\n[transport.options]\nlisten = \""
+       << tcp_address(name) << "\"\n[metrics]\nplugin = \"none\"\n"
+       << machine.sections;
 }
 
 void ProcessCluster::start(const std::string& name) {
+  if (const auto ended = try_start(name)) FAIL(name << ": " << ended->err);
+}
+
+std::optional<host::testing::Finished> ProcessCluster::try_start(const std::string& name) {
   auto process = std::make_unique<host::testing::NodeProcess>(
-      directory_of(name), std::vector<std::string>{"--config", "node.toml"});
+      directory_of(name), std::vector<std::string>{"--config", "node.toml"},
+      machine_of(name).wrapper);
   const bool is_ready = process->prints("ready\n") || process->prints("ready\n");
-  INFO(process->err());
-  REQUIRE(is_ready);
+  if (!is_ready) return process->wait();
   processes_[name] = std::move(process);
+  return std::nullopt;
 }
 
 void ProcessCluster::start_all() {
@@ -102,10 +130,9 @@ void ProcessCluster::start_all() {
   for (const auto& name : names_) REQUIRE(takes_writes(name));
 }
 
-void ProcessCluster::kill(const std::string& name) {
-  signal(name, SIGKILL);
-  (void)processes_.at(name)->wait();
-  processes_.erase(name);
+host::testing::Finished ProcessCluster::kill(const std::string& name, int signal_number) {
+  signal(name, signal_number);
+  return processes_.extract(name).mapped()->wait();
 }
 
 void ProcessCluster::signal(const std::string& name, int number) {
@@ -113,9 +140,7 @@ void ProcessCluster::signal(const std::string& name, int number) {
 }
 
 int ProcessCluster::stop(const std::string& name) {
-  signal(name, SIGTERM);
-  const auto finished = processes_.at(name)->wait();
-  processes_.erase(name);
+  const auto finished = kill(name, SIGTERM);
   UNSCOPED_INFO(
       finished.err.substr(finished.err.size() - std::min<std::size_t>(finished.err.size(), 3000)));
   return finished.exit_code;

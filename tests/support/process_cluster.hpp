@@ -1,11 +1,12 @@
 // Nodes of kvhost under either strategy, as processes on loopback addresses of their own, so that
-// several tests can run concurrently.
+// several tests can run concurrently, or on machines that the test provides.
 //
 // Threads:   one; clients may be used by others.
 // Lifetime:  the destructor kills what still runs and removes the data.
 #pragma once
 
 #include <chrono>
+#include <csignal>
 #include <functional>
 #include <map>
 #include <memory>
@@ -24,10 +25,20 @@ bool eventually(const std::function<bool()>& is);
 
 enum class Strategy { kRaft, kLeaderFollower };
 
+// Where a node runs, such as a network namespace with a disk of its own.
+struct NodeMachine {
+  std::string address;
+  std::string data_dir;
+  std::vector<std::string> wrapper;  // a command that executes its arguments there
+  std::string sections;              // further sections of the node's configuration
+};
+
 class ProcessCluster {
  public:
   // node1 … nodeN, written but not started. `options` are lines of [replication.options].
   ProcessCluster(Strategy strategy, int nodes, std::string options = "");
+  // One node on each machine.
+  ProcessCluster(Strategy strategy, const std::vector<NodeMachine>& machines, std::string options);
   ~ProcessCluster();
   ProcessCluster(const ProcessCluster&) = delete;
   ProcessCluster& operator=(const ProcessCluster&) = delete;
@@ -37,12 +48,15 @@ class ProcessCluster {
   void write_config(const std::string& name, const std::string& more = "",
                     const std::string& cluster_id = "test", const std::string& node_id = "");
   void start(const std::string& name);
+  // Returns how the node ended, if it did not become ready.
+  std::optional<host::testing::Finished> try_start(const std::string& name);
   void start_all();
-  void kill(const std::string& name);
+  host::testing::Finished kill(const std::string& name, int signal_number = SIGKILL);
   void signal(const std::string& name, int number);
   // SIGTERM; the exit code.
   int stop(const std::string& name);
   bool runs(const std::string& name) const { return processes_.contains(name); }
+  pid_t process_id(const std::string& name) const { return processes_.at(name)->id(); }
   // Starts a node that is expected to end by itself.
   host::testing::Finished run(const std::string& name);
   void wipe(const std::string& name);
@@ -76,12 +90,15 @@ class ProcessCluster {
   bool digests_agree();
 
  private:
+  NodeMachine machine_of(const std::string& name) const;
+
   engine::testing::TemporaryDirectory directory_;
   const Strategy strategy_;
   const std::string options_;
   std::string network_;
   int first_host_ = 0;
   std::vector<std::string> names_;
+  std::map<std::string, NodeMachine> machines_;
   std::map<std::string, std::unique_ptr<host::testing::NodeProcess>> processes_;
 };
 

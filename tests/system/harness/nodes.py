@@ -103,9 +103,13 @@ class Node:
         return self.config_file
 
     def start(self, *arguments, stderr=None):
-        command = [self.build / "bin/kvhost", "--config", self.write_config(), *arguments]
+        return self.launch("--config", self.write_config(), *arguments, stderr=stderr)
+
+    def launch(self, *arguments, stderr=None, cwd=None):
+        """Starts the node with these arguments instead of `config`."""
+        command = [self.build / "bin/kvhost", *arguments]
         with open(self.log_file, "ab") as log:
-            self.process = subprocess.Popen(self.wrapper + command, stdout=log,
+            self.process = subprocess.Popen(self.wrapper + command, cwd=cwd, stdout=log,
                                             stderr=stderr or log, env=os.environ | self.environment)
         return self
 
@@ -115,9 +119,12 @@ class Node:
     def exit_code(self):
         return self.process.wait(timeout=PATIENCE_S)
 
+    def terminate(self):
+        self.process.terminate()
+        return self.exit_code()
+
     def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        assert self.exit_code() == 0, f"{self.id} exited with {self.process.returncode}"
+        assert self.terminate() == 0, f"{self.id} exited with {self.process.returncode}"
 
     def kill(self):
         self.process.kill()

@@ -20,73 +20,39 @@ std::string tail(const std::string& text) {
 }  // namespace
 
 Nodes::Nodes(Network& network, int count, std::string strategy, const std::string& options,
-             std::string sections)
+             const std::string& sections)
     : network_(network),
       count_(count),
       strategy_(std::move(strategy)),
-      options_(options),
-      sections_(std::move(sections)),
-      disks_(static_cast<std::size_t>(count)) {
-  for (int node = 0; node < count; ++node) {
-    std::filesystem::create_directories(directory_of(node));
+      disks_(static_cast<std::size_t>(count)),
+      cluster_(strategy_ == "raft" ? Strategy::kRaft : Strategy::kLeaderFollower,
+               make_machines(sections), options) {}
+
+std::vector<NodeMachine> Nodes::make_machines(const std::string& sections) {
+  std::vector<NodeMachine> machines;
+  for (int node = 0; node < count_; ++node) {
     REQUIRE(disks_[static_cast<std::size_t>(node)].mount_tmpfs("size=400m"));
     (void)shift_clock(node, milliseconds(0));
-    configure(node, "");
-  }
-}
-
-void Nodes::configure(int node, const std::string& more) {
-  std::string peers;
-  for (int other = 0; other < count_; ++other) {
-    if (other == node) continue;
-    peers += (peers.empty() ? "" : ", ") + ("{ id = \"" + name(other)) + "\", address = \"" +
-             network_.address(other) + ":7400\" }";
-  }
-  // They listen on all interfaces, as those in containers do: nobody's own address is of use to
-  // others.
-  std::ofstream(directory_of(node) + "/node.toml")
-      << "[node]\nid = \"" << name(node) << "\"\ndata_dir = \"" << data_of(node) << "/data\"\n"
-      << "[security]\nallow_insecure = true\n"
-      << "[engine]\nmemory = \"32MiB\"\nmemtable_size = \"1MiB\"\n"
-      << "[replication]\nplugin = \"" << strategy_ << "\"\n[replication.options]\n"
-      << "cluster_id = \"test\"\nlisten = \"0.0.0.0:7400\"\npeers = [ " << peers << " ]\n"
-      << options_ << more << "[[transport]]\nplugin = \"tcp\"\n[transport.options]\nlisten = \""
-      << network_.address(node) << ":9090\"\n"
-      << "[[transport]]\nplugin = \"http\"\n[transport.options]\nlisten = \""
-      << network_.address(node) << ":" << kHttpPort << "\"\n[metrics]\nplugin = \"none\"\n"
-      << sections_;
-}
-
-void Nodes::start(int node) {
-  if (const auto ended = try_start(node)) FAIL(name(node) << ": " << ended->err);
-}
-
-std::optional<host::testing::Finished> Nodes::try_start(int node) {
-  auto before = network_.inside(node);
+    auto wrapper = network_.inside(node);
 #ifdef KVHOST_SHIFTED_CLOCK
-  before.insert(before.end(), {"env", "LD_PRELOAD=" KVHOST_SHIFTED_CLOCK,
-                               "KVHOST_CLOCK_SHIFT=" + clock_file(node)});
+    wrapper.insert(wrapper.end(), {"env", "LD_PRELOAD=" KVHOST_SHIFTED_CLOCK,
+                                   "KVHOST_CLOCK_SHIFT=" + clock_file(node)});
 #endif
-  auto process = std::make_unique<host::testing::NodeProcess>(
-      directory_of(node), std::vector<std::string>{"--config", "node.toml"}, before);
-  const bool is_ready = process->prints("ready\n") || process->prints("ready\n");
-  if (!is_ready) return process->wait();
-  processes_[node] = std::move(process);
-  return std::nullopt;
+    const std::string http = "[[transport]]\nplugin = \"http\"\n[transport.options]\nlisten = \"" +
+                             http_host(node) + ":" + std::to_string(kHttpPort) + "\"\n";
+    machines.push_back({network_.address(node), data_of(node) + "/data", wrapper,
+                        "[security]\nallow_insecure = true\n" + http + sections});
+  }
+  return machines;
 }
 
 void Nodes::kill(int node, int signal_number) {
-  signal(node, signal_number);
-  (void)processes_.at(node)->wait();
-  earlier_logs_[node] = tail(processes_.at(node)->err());
-  processes_.erase(node);
+  earlier_logs_[node] = tail(cluster_.kill(name(node), signal_number).err);
 }
-
-void Nodes::signal(int node, int number) { processes_.at(node)->send(number); }
 
 bool Nodes::slow_disk(int node, milliseconds by) {
   if (!SlowDisk::is_to_be_had() || !runs(node)) return false;
-  slow_disks_.push_back(std::make_unique<SlowDisk>(processes_.at(node)->id(), by));
+  slow_disks_.push_back(std::make_unique<SlowDisk>(cluster_.process_id(name(node)), by));
   return true;
 }
 
@@ -103,7 +69,7 @@ void Nodes::empty_disks() {
 }
 
 std::string Nodes::replace(int node) {
-  std::filesystem::remove_all(data_of(node) + "/data");
+  cluster_.wipe(name(node));
   const int asked = (node + 1) % count_;
   const std::string id = "{\"id\":\"" + name(node) + "\"";
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(30);
@@ -128,9 +94,9 @@ std::string Nodes::replace(int node) {
   std::string problem =
       insist("remove", id + "}", {"{", "the node is not a member", "is not a member"});
   if (!problem.empty()) return problem;
-  if (strategy_ == "raft") configure(node, "bootstrap = \"existing\"\n");
+  if (strategy_ == "raft") cluster_.write_config(name(node), "bootstrap = \"existing\"\n");
   start(node);
-  problem = insist("add", id + ",\"address\":\"" + network_.address(node) + ":7400\"}",
+  problem = insist("add", id + ",\"address\":\"" + cluster_.peer_address(name(node)) + "\"}",
                    {"{", "is already a member"});
   // Until it votes, another disk that is lost would take the majority with it, for good.
   while (problem.empty() && strategy_ == "raft" && !votes(node)) {
@@ -212,7 +178,7 @@ std::string Nodes::logs() const {
     if (const auto earlier = earlier_logs_.find(node); earlier != earlier_logs_.end()) {
       all += earlier->second + "--- killed\n";
     }
-    if (runs(node)) all += tail(processes_.at(node)->err());
+    all += tail(cluster_.log(name(node)));
   }
   return all;
 }

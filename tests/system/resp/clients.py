@@ -252,7 +252,7 @@ def main():
                     print("SKIPPED: %s" % reason)
                     outcome = 77
         finally:
-            code = node.stop()
+            code = node.terminate()
         check("the node's exit code", code, 0)
     return outcome
 

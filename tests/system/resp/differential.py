@@ -292,7 +292,7 @@ def main():
                 done += 1
         finally:
             redis.stop()
-            code = node.stop()
+            code = node.terminate()
     if code != 0:
         print("the node ended with exit code %d" % code)
         return 1

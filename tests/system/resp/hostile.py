@@ -220,7 +220,7 @@ def wrong(node):
 def small_limit(build):
     """A pipeline whose replies are many times what may wait for the client is answered to its end."""
     with WorkFolder() as work:
-        node = Node(build, work, ('output_limit = "64KiB"',))
+        node = Node(build, work, {"output_limit": "64KiB"})
         try:
             peer = Peer(node.port)
             peer.socket.settimeout(PATIENCE_S)
@@ -231,7 +231,7 @@ def small_limit(build):
                     check("a large pipeline is answered", len(peer.reply()) > 10000)
             peer.close()
         finally:
-            check("the node's exit code is 0", node.stop() == 0)
+            check("the node's exit code is 0", node.terminate() == 0)
 
 
 def main():
@@ -244,7 +244,7 @@ def main():
     small_limit(arguments.build)
     with WorkFolder() as work:
         # On a busy machine a write of 60 MiB takes longer than the default request_timeout.
-        node = Node(arguments.build, work, ('input_limit = "256MiB"',), ("--set", "node.request_timeout=60s"))
+        node = Node(arguments.build, work, {"input_limit": "256MiB"}, ("--set", "node.request_timeout=60s"))
         node.memory_factor = memory_factor(arguments.build)
         try:
             with Bystander(node):
@@ -253,7 +253,7 @@ def main():
                     part(node)
                     print("hostile: %s done" % part.__name__, flush=True)
         finally:
-            code = node.stop()
+            code = node.terminate()
         check("the node's exit code is 0", code == 0, code)
     return 0
 

@@ -112,7 +112,7 @@ def main():
                 print("%-24s ok %4d  differ %3d  not for such servers %3d  FAILED %d"
                       % (unit, counts["ok"], counts["skip"], counts["ignore"], len(wrong)), flush=True)
         finally:
-            code = node.stop()
+            code = node.terminate()
     print("together: ok %d, known to differ %d, not for such servers %d, failed %d"
           % (total["ok"], total["skip"], total["ignore"], len(failed)))
     for name in failed:

@@ -8,6 +8,10 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "harness"))
+import nodes  # noqa: E402
 
 PATIENCE_S = 60
 
@@ -157,34 +161,19 @@ class RedisServer:
         self.process.wait()
 
 
-class Node:
-    """A kvhost node that serves RESP alone."""
+class Node(nodes.Node):
+    """A running node with the default memory that serves RESP, with `options`, and `transports`."""
 
-    def __init__(self, build, work, options=(), arguments=()):
-        self.work = work
-        self.log = os.path.join(work, "node.log")
+    def __init__(self, build, work, options=None, arguments=(), transports=()):
+        super().__init__(Path(work), 1)
+        self.build = Path(build)
         self.port = free_port()
-        config = os.path.join(work, "node.toml")
-        with open(config, "w") as text:
-            text.write('[node]\ndata_dir = "data"\n[compaction]\nplugin = "leveled"\n'
-                       '[replication]\nplugin = "none"\n[engine]\nwal_sync = "interval"\n'
-                       '[metrics]\nplugin = "prometheus"\n[metrics.options]\n'
-                       'listen = "127.0.0.1:0"\n[[transport]]\nplugin = "resp"\n'
-                       "[transport.options]\n"
-                       'listen = "127.0.0.1:%d"\nenable_debug_command = true\n' % self.port)
-            text.write("".join(line + "\n" for line in options))
-        self.command = [os.path.join(build, "bin", "kvhost"), "--config", config, *arguments]
-        self.start()
-
-    def start(self):
-        self.process = subprocess.Popen(self.command, cwd=self.work, stdout=open(self.log, "a"),
-                                        stderr=subprocess.STDOUT)
-        wait_for(self.port, self.process, self.log)
-
-    def stop(self):
-        """The exit code."""
-        self.process.terminate()
-        return self.process.wait(timeout=PATIENCE_S)
+        resp = {"listen": "127.0.0.1:%d" % self.port, "enable_debug_command": True} | (options or {})
+        self.config = {"node.data_dir": str(self.data), "engine.wal_sync": "interval",
+                       "metrics.options.listen": "127.0.0.1:0",
+                       "transport": [{"plugin": "resp", "options": resp}, *transports]}
+        self.start(*arguments)
+        wait_for(self.port, self.process, self.log_file)
 
 
 class WorkFolder:

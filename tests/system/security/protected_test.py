@@ -59,10 +59,7 @@ class Transports(MachinesFieldTest):
         node = self.node()
         directory = self.folder / node.id
         directory.mkdir()
-        with open(node.log_file, "ab") as log:
-            node.process = subprocess.Popen([*node.wrapper, BUILD / "bin/kvhost", *line.split()],
-                                            cwd=directory, stdout=log, stderr=log)
-        return node
+        return node.launch(*line.split(), cwd=directory)
 
     def test_the_start_line_of_a_single_node(self):
         node = self.start_line("-data-dir ./data -http-addr :8080 -tcp-addr :9090")

@@ -5,7 +5,7 @@ import signal
 import struct
 import subprocess
 
-from nodes import BUILD, PATIENCE_S, kvctl, wait_until
+from nodes import PATIENCE_S, kvctl, wait_until
 from secure import Redis, Tcp
 from shards import ShardedFieldTest, key_in, slot_of
 
@@ -280,10 +280,7 @@ class RaftInPlace(ShardedFieldTest):
 class RaftInit(ShardedFieldTest):
     def run_nodes(self, described):
         for one in described:
-            node = self.node()
-            with open(node.log_file, "ab") as log:
-                node.process = subprocess.Popen([BUILD / "bin/kvhost", "--config", one["config"]],
-                                                stdout=log, stderr=log)
+            self.node().launch("--config", one["config"])
 
     def test_a_secure_cluster_forms_grows_and_shrinks(self):
         folder = self.folder / "cluster"

@@ -1,27 +1,10 @@
 // What a leader-follower cluster promises while it is whole, loses nodes and gets them back.
-#include <signal.h>
-
 #include <catch2/catch.hpp>
 
 #include "support/process_cluster.hpp"
 
 using namespace kvhost::testing;
 using Catch::Matchers::Contains;
-
-TEST_CASE("cluster: any node takes writes, any node reads them") {
-  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
-  cluster.start_all();
-  int number = 0;
-  for (const auto& writer : cluster.names()) {
-    const std::string key = "key" + std::to_string(++number);
-    cluster.put(writer, key, "by " + writer);
-    for (const auto& reader : cluster.names()) CHECK(cluster.get(reader, key) == "by " + writer);
-  }
-  CHECK(member_of(cluster.status("node1"), "role") == "leader");
-  CHECK(member_of(cluster.status("node2"), "leader") == "node1");
-  CHECK(cluster.digests_agree());
-  for (const auto& name : cluster.names()) CHECK(cluster.stop(name) == 0);
-}
 
 TEST_CASE("cluster: a killed follower comes back and catches up") {
   ProcessCluster cluster(Strategy::kLeaderFollower, 3);
@@ -70,25 +53,6 @@ TEST_CASE("cluster: the first node alone keeps what it acknowledged, however oft
     cluster.put("node1", "life" + std::to_string(life), "v");
     cluster.kill("node1");
   }
-}
-
-TEST_CASE("cluster: without a quorum writes are refused and reads are not served stale") {
-  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
-  cluster.start_all();
-  cluster.put("node1", "k", "v");
-  cluster.kill("node2");
-  cluster.kill("node3");
-  CHECK(eventually([&] {
-    auto client = cluster.connect("node1");
-    if (!client) return false;
-    const auto written = client->put("k", "w");
-    return !written && written.error().code() == kvhost::StatusCode::NO_QUORUM;
-  }));
-  auto client = cluster.connect("node1");
-  REQUIRE(client);
-  CHECK_FALSE(client->get("k"));
-  cluster.start("node2");
-  CHECK(cluster.takes_writes("node1"));
 }
 
 TEST_CASE("cluster: a node that lost its data is refused until it is replaced") {
@@ -162,20 +126,6 @@ TEST_CASE("cluster: the last one is promoted by force") {
   // A node of the old life is told so.
   cluster.start("node1");
   CHECK(cluster.logs("node1", "different clusters with the same cluster_id"));
-}
-
-TEST_CASE("cluster: a paused leader serves nothing stale after a promotion") {
-  ProcessCluster cluster(Strategy::kLeaderFollower, 3);
-  cluster.start_all();
-  cluster.put("node1", "k", "old");
-  cluster.signal("node1", SIGSTOP);
-  CHECK(eventually([&] {
-    return cluster.command("node2", "promote", R"({"node":"node2"})").find("node2") !=
-           std::string::npos;
-  }));
-  cluster.put("node2", "k", "new");
-  cluster.signal("node1", SIGCONT);
-  CHECK(cluster.get("node1", "k") == "new");
 }
 
 TEST_CASE("cluster: the first two-node example, by a quorum of both") {

@@ -16,16 +16,6 @@ TEST_CASE("cluster: a learner is refused, not made a member that counts") {
   CHECK(member_of(cluster.status("node1"), "write_quorum") == "1");
 }
 
-TEST_CASE("cluster: a follower that does not forward says that it is not the leader") {
-  ProcessCluster cluster(Strategy::kLeaderFollower, 2, "forward = false\n");
-  for (const auto& name : cluster.names()) cluster.start(name);
-  cluster.put("node1", "k", "by the leader");
-  auto client = cluster.connect("node2");
-  REQUIRE(client);
-  CHECK(client->put("k", "by the follower").status().code() == kvhost::StatusCode::NOT_LEADER);
-  CHECK(cluster.get("node1", "k") == "by the leader");
-}
-
 TEST_CASE("cluster: an unreachable peer is named, and failed quorums are counted") {
   ProcessCluster cluster(Strategy::kLeaderFollower, 2);
   cluster.start_all();

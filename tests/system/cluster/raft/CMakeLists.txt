@@ -1,7 +1,8 @@
 # Nodes as processes, replicated by raft. KVHOST_RAFT_SECONDS makes the linearizability run longer.
 if(TARGET replication-raft AND TARGET kvhost AND TARGET kvhost_client)
-  kvhost_add_test(test_raft FOLDERS . LIBRARIES kvhost_client kvhost_test_support LABELS process
-    IN_MEMORY)
+  kvhost_add_test(test_raft FOLDERS . ../both LIBRARIES kvhost_client kvhost_test_support
+    LABELS process IN_MEMORY)
+  target_compile_definitions(test_raft PRIVATE KVHOST_STRATEGY=kRaft)
   target_link_libraries(test_raft PRIVATE kvhost_test_nodes)
   add_dependencies(test_raft kvhost replication-raft transport-tcp leveled)
   if(TARGET leader-follower)

@@ -83,33 +83,6 @@ bool holds_all(ProcessCluster& cluster, const std::string& node,
 
 }  // namespace
 
-TEST_CASE("raft: any node takes writes, any node reads them") {
-  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
-  cluster.start_all();
-  int number = 0;
-  for (const auto& writer : cluster.names()) {
-    for (const auto& reader : cluster.names()) {
-      const std::string value = "value " + std::to_string(++number);
-      cluster.put(writer, "key", value);
-      CHECK(cluster.get(reader, "key") == value);
-    }
-  }
-  auto client = cluster.connect(cluster.follower());
-  REQUIRE(client);
-  for (int i = 1; i <= 20; ++i) {
-    const auto sum = client->increment("sum", 2);
-    REQUIRE(sum);
-    CHECK(sum->value == 2 * i);
-  }
-  client::WriteBatch batch;
-  batch.require_absent("key").put("other", "no");
-  const auto refused = client->write(batch);
-  REQUIRE(refused);
-  CHECK_FALSE(refused->applied);
-  CHECK(cluster.get("node1", "other") == "(absent)");
-  CHECK(cluster.digests_agree());
-}
-
 TEST_CASE("raft: the leader is killed, nothing acknowledged is lost") {
   ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
@@ -186,33 +159,6 @@ TEST_CASE("raft: signals reach the host beside the Go runtime") {
   CHECK(cluster.stop("node1") == 0);
 }
 
-TEST_CASE("raft: without a majority writes are refused, local reads are served") {
-  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
-  cluster.start_all();
-  cluster.put("node1", "key", "value");
-  const std::string left = cluster.leader();
-  CHECK(cluster.get(left, "key") == "value");
-  for (const auto& name : cluster.names()) {
-    if (name != left) cluster.kill(name);
-  }
-  auto client = cluster.connect(left, seconds(2));
-  REQUIRE(client);
-  // The first may have been on its way already; then a leader without a majority steps down.
-  CHECK(eventually([&] {
-    const auto refused = client->put("key", "other");
-    return !refused && refused.error().code() == StatusCode::NO_QUORUM;
-  }));
-  client::CallOptions options;
-  options.read_level = ReadLevel::kLinearizable;
-  const auto linearizable = client->get("key", options);
-  CHECK_FALSE(linearizable);
-  options.read_level = ReadLevel::kLocal;
-  const auto local = client->get("key", options);
-  REQUIRE(local);
-  REQUIRE(*local);
-  CHECK((*local)->value == "value");
-}
-
 TEST_CASE("raft: the status tells what the metrics are made of") {
   ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();
@@ -237,31 +183,6 @@ TEST_CASE("raft: the status tells what the metrics are made of") {
     CHECK_FALSE(client->put("key", "value"));
     return member_of(cluster.status(leader), "quorum_failures") > "0";
   }));
-}
-
-TEST_CASE("raft: a paused leader neither serves nor orders when it wakes") {
-  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
-  cluster.start_all();
-  cluster.put("node1", "key", "old");
-  const std::string old = cluster.leader();
-  auto client = cluster.connect(old, seconds(20));
-  REQUIRE(client);
-  cluster.signal(old, SIGSTOP);
-  std::string other;
-  for (const auto& name : cluster.names()) {
-    if (name != old) other = name;
-  }
-  cluster.put(other, "key", "new");
-  cluster.signal(old, SIGCONT);
-  client::CallOptions options;
-  options.read_level = ReadLevel::kLinearizable;
-  const auto entry = client->get("key", options);
-  if (entry) {
-    REQUIRE(*entry);
-    CHECK((*entry)->value == "new");
-  }
-  CHECK(cluster.get(old, "key") == "new");
-  CHECK(cluster.digests_agree());
 }
 
 }  // namespace kvhost::testing

@@ -89,25 +89,6 @@ TEST_CASE("raft: the leadership moves on request") {
   CHECK(cluster.get("node3", "key") == "node2");
 }
 
-TEST_CASE("raft: without forwarding a follower names the leader") {
-  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3, "forward = false\n");
-  for (const auto& name : cluster.names()) cluster.start(name);
-  const std::string leader = cluster.leader();
-  REQUIRE(cluster.takes_writes(leader));
-  const std::string follower = cluster.follower();
-  std::string words;
-  CHECK(eventually([&] {
-    auto client = cluster.connect(follower);
-    if (!client) return false;
-    const auto refused = client->put("key", "value");
-    if (refused) return false;
-    words = refused.error().to_string();
-    return refused.error().code() == StatusCode::NOT_LEADER &&
-           says(words, "http://" + leader + ".example");
-  }));
-  INFO(words);
-}
-
 TEST_CASE("raft: a wiped node under its old id is refused") {
   ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start_all();

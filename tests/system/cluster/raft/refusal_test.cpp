@@ -46,12 +46,6 @@ std::string hello(int protocol, const std::string& cluster, const std::string& n
                                    "\",\"raft_id\":\"1\",\"birth\":\"1\",\"address\":\"x\"}");
 }
 
-bool logs(ProcessCluster& cluster, const std::string& node, const std::string& words) {
-  const bool does = eventually([&] { return cluster.log(node).find(words) != std::string::npos; });
-  if (!does) UNSCOPED_INFO(node << " does not say \"" << words << "\":\n" << cluster.log(node));
-  return does;
-}
-
 }  // namespace
 
 TEST_CASE("raft refusal: what is no peer gets an answer in words and harms nobody") {
@@ -84,14 +78,14 @@ TEST_CASE("raft refusal: two nodes with one id") {
   text.replace(text.find("id = \"node3\""), 12, "id = \"node9\"");
   std::ofstream(cluster.config_path("node3")) << text;
   cluster.start("node3");
-  CHECK(logs(cluster, "node1", "has the id \"node9\", but the peers option lists it as \"node3\""));
+  CHECK(cluster.logs("node1", "has the id \"node9\", but the peers option lists it as \"node3\""));
 }
 
 TEST_CASE("raft refusal: a peer that is not there is named with what was tried") {
   ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
   cluster.start("node1");
-  CHECK(logs(cluster, "node1",
-             "peer node2 at " + cluster.peer_address("node2") + " cannot be reached"));
+  CHECK(cluster.logs("node1",
+                     "peer node2 at " + cluster.peer_address("node2") + " cannot be reached"));
   auto client = cluster.connect("node1");
   REQUIRE(client);
   const auto put = client->put("k", "v");
@@ -109,9 +103,9 @@ TEST_CASE("raft refusal: nodes of another strategy are told apart, on both sides
   text.insert(text.find("cluster_id = "), "leader = \"node1\"\n");
   std::ofstream(cluster.config_path("node3")) << text;
   for (const auto& name : cluster.names()) cluster.start(name);
-  CHECK(logs(cluster, "node1",
-             "does not speak the raft peer protocol; check that it uses the raft strategy"));
-  CHECK(logs(cluster, "node3", "the peer speaks HTTP, so it may be using raft"));
+  CHECK(cluster.logs("node1",
+                     "does not speak the raft peer protocol; check that it uses the raft strategy"));
+  CHECK(cluster.logs("node3", "the peer speaks HTTP, so it may be using raft"));
 }
 #endif
 
