@@ -5,6 +5,7 @@ set(debian ${PROJECT_SOURCE_DIR}/deploy/debian)
 set(only_in_package COMPONENT system EXCLUDE_FROM_ALL)
 install(FILES ${debian}/node.toml DESTINATION /etc/kvhost ${only_in_package})
 install(FILES ${debian}/kvhost.service DESTINATION /lib/systemd/system ${only_in_package})
+install(FILES ${debian}/logrotate DESTINATION /etc/logrotate.d RENAME kvhost ${only_in_package})
 install(FILES ${debian}/lintian-overrides DESTINATION share/lintian/overrides RENAME kvhost
   ${only_in_package})
 configure_file(${debian}/generate.cmake.in ${CMAKE_BINARY_DIR}/generate-help.cmake @ONLY)
@@ -35,7 +36,7 @@ set(CPACK_DEBIAN_SERVER_DESCRIPTION
   "kvhost stores ordered keys with TTLs, replicates them, and serves them over\nHTTP, the Redis protocol and a binary protocol. This package has the server,\nits plugins, the tool kvctl and the manual.")
 set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS adduser)
-set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS rclone)
+set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS "logrotate, rclone")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
   ${debian}/conffiles ${debian}/postinst ${debian}/prerm ${debian}/postrm)
 
