@@ -1,3 +1,7 @@
+# The system's Python starts and runs faster than one behind the shim of a version manager.
+if(NOT DEFINED Python3_ROOT_DIR)
+  set(Python3_ROOT_DIR /usr)
+endif()
 find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
 # kvhost_add_python_tests([DEBIAN_PYTHON] [BUSY regex] [ALONE regex] [LARGE regex])
@@ -44,7 +48,8 @@ function(kvhost_add_python_tests)
         set_property(TEST ${name} APPEND PROPERTY LABELS release)
       endif()
       if(ARG_BUSY AND test MATCHES "${ARG_BUSY}")
-        set_tests_properties(${name} PROPERTIES PROCESSORS 3)
+        # Without a cost they would start last, because smaller tests take each slot that is free.
+        set_tests_properties(${name} PROPERTIES PROCESSORS 3 COST 1000)
       endif()
       if(ARG_ALONE AND test MATCHES "${ARG_ALONE}")
         set_tests_properties(${name} PROPERTIES RUN_SERIAL TRUE)

@@ -17,7 +17,8 @@ foreach(folder IN LISTS folders)
   if(folder MATCHES "^(unit/|model$|system/node/e2e$)")
     get_directory_property(programs DIRECTORY ${folder} BUILDSYSTEM_TARGETS)
     foreach(program IN LISTS programs)
-      kvhost_quick(${program}: ${program})
+      # Catch2 registers the second name as a failing test if the program is missing.
+      kvhost_quick("${program}:|^${program}_NOT_BUILT" ${program})
     endforeach()
     # The last name is that of the skip which stands for an empty folder.
     get_directory_property(tests DIRECTORY ${folder} TESTS)

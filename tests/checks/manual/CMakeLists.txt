@@ -1,5 +1,4 @@
 # Runs the commands that the manual shows; see README.md.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 set(runner ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_page.py ${CMAKE_BINARY_DIR})
 
 add_test(NAME "manual: links"

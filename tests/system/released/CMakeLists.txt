@@ -4,7 +4,6 @@ foreach(needed kvhost kvctl transport-http transport-resp)
     return()
   endif()
 endforeach()
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
 set(environment KVHOST_BUILD=${CMAKE_BINARY_DIR} PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/system/harness
   CC=${CMAKE_C_COMPILER} CXX=${CMAKE_CXX_COMPILER} PYTHONDONTWRITEBYTECODE=1 ${KVHOST_MEMORY_FOLDER})

@@ -16,7 +16,7 @@ if(TARGET replication-raft AND TARGET kvhost AND TARGET kvhost_client)
       ${KVHOST_GO_ENVIRONMENT} go test -v -trimpath -buildmode=pie -count=1 -timeout 1200s
       kvhost/raftlog kvhost/raftnode)
   set_tests_properties("raft core: go test" PROPERTIES TIMEOUT 1500 SKIP_RETURN_CODE 77
-    PROCESSORS 3 ENVIRONMENT "${KVHOST_MEMORY_FOLDER}")
+    PROCESSORS 3 COST 2000 ENVIRONMENT "${KVHOST_MEMORY_FOLDER}")
 else()
   kvhost_add_skipped_test("test_raft, and raft core: go test" "this build has no raft plugin")
 endif()
