@@ -51,8 +51,9 @@ Task serve_status(Rpc& rpc, const pb::StatusRequest& /*request*/, pb::StatusResp
 // Patroni asks before it logs in. Such a client learns only of the member that it has reached.
 Task serve_members(Rpc& rpc, const pb::MemberListRequest& /*request*/,
                    pb::MemberListResponse& response) {
+  const bool has_token = !rpc.head.token.empty();
   const Status login = co_await rpc.connection().logins().attach(rpc);
-  if (!rpc.environment().node.requires_login || !rpc.head.token.empty()) KVHOST_CO_TRY(login);
+  if (!rpc.environment().node.requires_login || has_token) KVHOST_CO_TRY(login);
   const ClusterView& cluster = rpc.loop().refresh_cluster();
   // The certificate may lack the IP address, and a forwarded port has another number.
   const std::string& own =

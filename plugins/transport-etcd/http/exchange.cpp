@@ -17,22 +17,24 @@ void ByteQueue::consume(std::size_t count) {
 
 void RequestHead::add(std::string_view name, std::string_view value) {
   constexpr std::string_view kBearer = "Bearer ";
+  // An open stream keeps its head, and only a token is ever valid with more bytes than this.
+  const std::string_view kept = value.substr(0, 512);
   if (name == ":method") {
-    method = value;
+    method = kept;
   } else if (name == ":path") {
-    path = value.substr(0, value.find('?'));
+    path = kept.substr(0, kept.find('?'));
   } else if (name == "content-type") {
     is_grpc = value == "application/grpc" || value == "application/grpc+proto";
   } else if (name == "content-length") {
     std::from_chars(value.data(), value.data() + value.size(), body_bytes);
   } else if (name == "grpc-timeout") {
-    timeout = value;
+    timeout = kept;
   } else if (name == "token" || name == "authorization" || name == "grpc-metadata-token") {
     token = value.substr(value.starts_with(kBearer) ? kBearer.size() : 0);
   } else if (name == "hasleader" || name == "grpc-metadata-hasleader") {
     requires_leader = value == "true";
   } else if (name == "host") {
-    host = value;
+    host = kept;
   } else if (name == "origin") {
     is_from_web_page = true;
   }

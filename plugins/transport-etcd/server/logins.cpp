@@ -26,10 +26,13 @@ Status Logins::open(Rpc& rpc) const {
 
 Task Logins::attach(Rpc& rpc) {
   const bool requires_login = rpc.environment().node.requires_login;
-  if (!requires_login) rpc.head.token.clear();
+  // Thousands of streams can stay open, so only their shared session keeps the token.
+  std::string token = std::move(rpc.head.token);
+  if (!requires_login) token.clear();
   const auto known = std::ranges::find_if(
-      recent_, [&](const auto& session) { return equal_secrets(session->token_, rpc.head.token); });
+      recent_, [&](const auto& session) { return equal_secrets(session->token_, token); });
   if (known != recent_.end()) {
+    std::string().swap(token);
     rpc.session = *known;
     StoreSession& session = *rpc.session;
     if (session.is_logging_in_) {
@@ -41,10 +44,10 @@ Task Logins::attach(Rpc& rpc) {
     recent_.erase(known);
   }
   KVHOST_CO_TRY(open(rpc));
-  rpc.session->token_ = rpc.head.token;
+  rpc.session->token_ = std::move(token);
   if (recent_.size() == kRecentSessions) recent_.erase(recent_.begin());
   recent_.push_back(rpc.session);
-  if (!rpc.head.token.empty()) co_return co_await log_in(rpc);
+  if (!rpc.session->token_.empty()) co_return co_await log_in(rpc);
   if (!requires_login || rpc.store().is_logged_in(rpc.session->id_)) co_return {};
   co_return errors::kNoUser.status("log in with a user and a password, a token or a certificate");
 }

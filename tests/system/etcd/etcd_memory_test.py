@@ -37,6 +37,19 @@ class Grpc(MemoryTable, EtcdFieldTest):
     def test_flow_control_refuses_no_put(self):
         self.assert_sizes(self.exchange([("put", b"k", VALUE), ("put", b"k", b"v")] * 60), 1)
 
+    def test_open_streams_do_not_keep_their_large_headers(self):
+        # These fit HPACK's table, so the client encodes each only once.
+        request = framed(message("WatchRequest")(create_request={"key": b"k"}).SerializeToString())
+        growth = []
+        for name in ("ignored", "token"):
+            before = self.one.memory_mib()
+            connection = Http2(self, self.one)
+            for _ in range(2000):
+                connection.call("Watch", request, [(name, "x" * 3600)], ends=False)
+                connection.next(h2.events.ResponseReceived)
+            growth.append(self.one.memory_mib() - before)
+        self.assertLess(growth[1], growth[0] + 3)
+
     def test_a_range_larger_than_the_memory(self):
         self.store(80)
         client = self.client(self.one)
