@@ -76,7 +76,7 @@ class FolderTarget final : public Target {
     return found;
   }
 
-  Result<boost::json::object> write(const std::string& name) override {
+  Result<boost::json::object> write(const std::string& name, bool /*is_shared*/) override {
     return link_.command("backup", {{"directory", directory_}, {"name", name}});
   }
 

@@ -31,6 +31,7 @@ class OwnBackups {
   void adopt(const Origins& backups) const {
     std::error_code ignored;
     std::filesystem::remove_all(records_, ignored);
+    std::filesystem::create_directories(folder_, ignored);
     for (const auto& [name, origin] : backups) add(name);
   }
   void add(const std::string& name) const {
@@ -38,9 +39,8 @@ class OwnBackups {
     std::filesystem::create_directories(folder_, ignored);
     std::ofstream(folder_ / name).close();
   }
-  // A directory without any record is new to the target, or comes from a release that keeps none.
   bool has_record() const { return exists(records_); }
-  bool contains(const std::string& name) const { return !has_record() || exists(folder_ / name); }
+  bool contains(const std::string& name) const { return exists(folder_ / name); }
 
   // Forgets the backups that have been removed, or were never completed.
   void keep_only(const Origins& backups) const {

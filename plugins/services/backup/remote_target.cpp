@@ -52,9 +52,9 @@ class RemoteTarget final : public Target {
     return own;
   }
 
-  Result<boost::json::object> write(const std::string& name) override {
+  Result<boost::json::object> write(const std::string& name, bool is_shared) override {
     KVHOST_TRY_ASSIGN(const auto source, link_.command("backup-open", {{"name", name}}));
-    Result<boost::json::object> made = upload(source);
+    Result<boost::json::object> made = upload(source, is_shared);
     // The end of the session would close the source too.
     static_cast<void>(link_.command("backup-close"));
     // The backup is good even if the time cannot be recorded.
@@ -80,14 +80,14 @@ class RemoteTarget final : public Target {
  private:
   std::string marker() const { return kMarkerPrefix + names_.node(); }
 
-  Result<boost::json::object> upload(const boost::json::object& source) {
+  Result<boost::json::object> upload(const boost::json::object& source, bool is_shared) {
     if (const auto* const why = source.if_contains("outdated")) {
       return Status(StatusCode::CONFLICT, std::string(why->as_string()));
     }
     KVHOST_TRY_ASSIGN(Listing listing, listing_from_json(source, "the node's answer"));
     // A restored copy of this node may run at the same time, and must not sweep the same pool.
     listing.pool = "node-" + names_.node() + "-" + listing.incarnation;
-    const Status swept = remote_.sweep(listing);
+    const Status swept = is_shared ? Status() : remote_.sweep(listing);
     if (!swept && swept.code() != StatusCode::CANCELLED) log_.warning(swept.message());
     KVHOST_TRY_ASSIGN(const uint64_t copied,
                       remote_.upload(listing, files_in(source.at("path").as_string().c_str())));

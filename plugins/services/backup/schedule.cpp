@@ -122,7 +122,10 @@ Result<Schedule::Survey> Schedule::survey() {
     return Status(StatusCode::STARTING, "the node does not know the cluster's time yet");
   }
   const OwnBackups made_here = state_.own_backups();
-  if (!made_here.has_record()) made_here.adopt(contents.backups);
+  // Releases up to 0.3.0 keep no record. A marker that this directory does not remember is
+  // another's.
+  const bool is_heir = state_.is_marked() || !contents.has_marker;
+  if (!made_here.has_record()) made_here.adopt(is_heir ? contents.backups : Origins());
   if (contents.unreadable.empty()) made_here.keep_only(contents.backups);
   return Survey{{text("database"), text("incarnation")},
                 text("incarnation_without_id"),
@@ -146,7 +149,7 @@ Result<boost::json::object> Schedule::back_up(Survey found) {
   prune(found);
   if (!state_.is_marked()) KVHOST_TRY(mark());
   made_here.add(name);
-  KVHOST_TRY_ASSIGN(boost::json::object made, target_->write(name));
+  KVHOST_TRY_ASSIGN(boost::json::object made, target_->write(name, has_other_copy));
   settings_.log.info("wrote the backup " + std::string(made.at("path").as_string()));
   if (const Status noted = state_.note_success(); !noted) settings_.log.warning(noted.message());
   settings_.last_success.set(state_.last_success_seconds());

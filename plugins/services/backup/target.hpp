@@ -40,8 +40,9 @@ class Target {
   virtual Status write_marker() = 0;
   // The names of this node's complete backups, oldest first.
   virtual Result<std::vector<std::string>> names() const = 0;
-  // Returns the members `path`, `version`, `bytes` and `copied_bytes`.
-  virtual Result<boost::json::object> write(const std::string& name) = 0;
+  // Returns the members `path`, `version`, `bytes` and `copied_bytes`. If `is_shared`, a copy of
+  // this data directory may be writing too, so the files of unfinished backups must stay.
+  virtual Result<boost::json::object> write(const std::string& name, bool is_shared) = 0;
   virtual Status remove(const std::vector<std::string>& names) = 0;
   // These paths are relative to the place. A missing folder is empty.
   virtual Result<FileSizes> files_below(const std::string& folder) = 0;

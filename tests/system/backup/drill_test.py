@@ -41,13 +41,21 @@ class Drill:
         kvctl("backup", "verify", self.place)
 
     def test_a_copied_directory_prunes_only_its_own_backups_until_it_takes_over(self):
+        self.check_copied_directory()
+
+    def check_copied_directory(self, *ignored):
         originals = {now(self.one) for _ in range(2)}
         self.one.stop()
         copy = self.node(HISTORY | {name: self.one.config[name] for name in ("node.id", "service")})
         copy.patience_s = self.one.patience_s
-        shutil.copytree(self.one.data, copy.data)
+        shutil.copytree(self.one.data, copy.data, ignore=shutil.ignore_patterns(*ignored))
+        uploading = [pool / "in-flight" for pool in self.far.rglob("node-node1-*")]
+        self.assertEqual(len(uploading), isinstance(self, Remote))
+        for file in uploading:
+            file.write_text("no backup lists this yet")
         copy.start().wait_ready()
         copies = [now(copy) for _ in range(3)]
+        self.assertTrue(all(file.exists() for file in uploading))
         self.assertEqual(set(listed(self.place)), originals | set(copies[1:]))
         self.assertIn("accept-target", live.ask(copy, "backup", "status")["problems"][0])
         live.ask(copy, "backup", "accept-target")
@@ -65,6 +73,9 @@ class Directory(Drill, FieldTest):
     def configure(self, node):
         self.place = self.far
         return with_backups(node, directory=self.place, keep=2)
+
+    def test_a_copy_without_the_hidden_files_prunes_only_its_own_backups(self):
+        self.check_copied_directory(".*")
 
     def test_a_backup_that_the_other_is_writing_stays(self):
         stem = ".20200101T000000.000Z-node1"
