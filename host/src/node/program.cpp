@@ -1,6 +1,7 @@
 #include "node/program.hpp"
 
 #include <atomic>
+#include <csignal>
 #include <cstdlib>
 #include <ostream>
 
@@ -180,6 +181,12 @@ int run_program(const std::vector<std::string>& arguments, std::ostream& out, st
   const Console console{out, err};
   const auto command = parse_command_line(arguments);
   if (!command) return report(console, command.error());
+  if (command->mode != CommandMode::kRun) {
+    // main() has blocked the signals for a thread that only a running node has.
+    sigset_t none;
+    sigemptyset(&none);
+    pthread_sigmask(SIG_SETMASK, &none, nullptr);
+  }
   switch (command->mode) {
     case CommandMode::kHelp:
       console.out << help_text();

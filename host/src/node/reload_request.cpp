@@ -10,6 +10,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstddef>
+#include <fstream>
 #include <random>
 #include <system_error>
 
@@ -19,6 +20,7 @@ namespace kvhost::host {
 namespace {
 
 constexpr std::chrono::minutes kReloadPatience{2};
+constexpr std::chrono::seconds kReloadRepetition{15};
 constexpr std::size_t kMaxReloadAnswerBytes = 32 << 10;
 
 // `attach` is bind() or connect(). The result is closed if that has failed.
@@ -41,10 +43,26 @@ bool is_connected_to(const ScopedFd& connection, pid_t process) {
          peer.pid == process;
 }
 
-Result<std::string> await_reload_answer(const ScopedFd& listener, pid_t node) {
+// A node blocks SIGHUP from its start. The signal would end most other programs.
+bool may_be_a_node(pid_t process) {
+  std::ifstream status("/proc/" + std::to_string(process) + "/status");
+  std::string field;
+  while (status >> field && field != "SigBlk:") {
+  }
+  uint64_t blocked = 0;
+  return !(status >> std::hex >> blocked) || (blocked >> (SIGHUP - 1) & 1) != 0;
+}
+
+Result<std::string> await_reload_answer(const ScopedFd& listener, pid_t node, sigval request) {
+  auto repeat_at = std::chrono::steady_clock::now() + kReloadRepetition;
   const auto deadline = std::chrono::steady_clock::now() + kReloadPatience;
   ScopedFd connection;
   while (std::chrono::steady_clock::now() < deadline && ::kill(node, 0) == 0) {
+    // The kernel drops a SIGHUP while another one is pending.
+    if (!connection.is_open() && std::chrono::steady_clock::now() >= repeat_at) {
+      ::sigqueue(node, SIGHUP, request);
+      repeat_at += kReloadRepetition;
+    }
     pollfd wanted{(connection.is_open() ? connection : listener).get(), POLLIN, 0};
     if (::poll(&wanted, 1, 100) <= 0) continue;
     if (!connection.is_open()) {
@@ -68,6 +86,10 @@ Result<std::string> await_reload_answer(const ScopedFd& listener, pid_t node) {
 }  // namespace
 
 Result<std::string> request_reload(pid_t node) {
+  if (!may_be_a_node(node)) {
+    return Status(StatusCode::IO_ERROR, "process " + std::to_string(node) +
+                                            " is not a kvhost node; it was sent no signal");
+  }
   sigval value{};
   value.sival_int = static_cast<int>(std::random_device()() >> 1);
   const ScopedFd listener = reload_socket(value.sival_int, &::bind);
@@ -77,7 +99,7 @@ Result<std::string> request_reload(pid_t node) {
     return Status(StatusCode::IO_ERROR,
                   "cannot ask process " + std::to_string(node) + " to reload: " + cause);
   }
-  return await_reload_answer(listener, node);
+  return await_reload_answer(listener, node, value);
 }
 
 void answer_reload(ReloadRequester requester, const Result<std::string>& outcome) {

@@ -1,5 +1,6 @@
 """What the package's systemd unit does to a node, reproduced without systemd."""
 import re
+import signal
 import subprocess
 from pathlib import Path
 
@@ -38,6 +39,25 @@ class Reload(SecureFieldTest):
         done = systemctl_reload(node)
         self.assertEqual((done.returncode, login()), (0, 401))
         self.assertIn("only after a restart: [engine] memory", done.stdout)
+
+    def test_another_program_gets_no_signal(self):
+        with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as other:
+            done = subprocess.run([BUILD / "bin/kvhost", "--reload", str(other.pid)], text=True,
+                                  capture_output=True, timeout=PATIENCE_S)
+        self.assertEqual((done.returncode, other.returncode), (74, 0))
+        self.assertIn("is not a kvhost node", done.stderr)
+
+    def test_a_signal_ends_the_wait(self):
+        node = self.node().start().wait_ready().process
+        node.send_signal(signal.SIGSTOP)
+        waiting = subprocess.Popen([BUILD / "bin/kvhost", "--reload", str(node.pid)])
+        try:
+            wait_until(lambda: re.search(r"ShdPnd:\s0*1\n",
+                                         Path(f"/proc/{node.pid}/status").read_text()), "it asks")
+            waiting.terminate()
+            self.assertEqual(waiting.wait(PATIENCE_S), -signal.SIGTERM)
+        finally:
+            node.send_signal(signal.SIGCONT)
 
 
 class Logs(SecureFieldTest):
