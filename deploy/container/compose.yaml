@@ -23,6 +23,7 @@ services:
   # Writes the cluster's files on the first start, and copies each node's into its volume.
   init:
     image: kvhost
+    pull_policy: never
     build:
       context: ../../build/packages
       dockerfile: ../../deploy/container/Containerfile

@@ -89,18 +89,19 @@ Status add_pod(Invocation& call, const std::filesystem::path& directory, const s
   const std::string path = directory / "secret.yaml";
   KVHOST_TRY_ASSIGN(std::string text, read_init_file(path));
   std::erase(text, '\r');
-  const std::size_t head = text.find(secret_head(space));
-  if (head == std::string::npos) {
-    return {StatusCode::CONFLICT, path +
-                                      " does not begin as `kvctl init` writes it for the "
-                                      "namespace \"" +
-                                      space + "\"; nothing was written"};
+  const std::size_t authority = text.find("\n  ca.crt: " + encode_base64(ca.certificate));
+  if (authority == std::string::npos ||
+      text.find("namespace: \"" + space + '"') == std::string::npos) {
+    return {StatusCode::CONFLICT,
+            path + " lacks this directory's ca.crt or the namespace \"" + space +
+                "\", so nothing was written. Pass the namespace and the files of the first "
+                "`kvctl init`"};
   }
   int ordinal = kPods;
   while (text.find(" " + pod_at(ordinal).id + "-peer.key:") != std::string::npos) ++ordinal;
   const NewNode pod = pod_at(ordinal);
   KVHOST_TRY_ASSIGN(const std::string entries, pod_entries(pod, space, ca, peer_ca, days));
-  KVHOST_TRY(write_private_file(path, text.insert(head + secret_head(space).size(), entries)));
+  KVHOST_TRY(write_private_file(path, text.insert(authority + 1, entries)));
   const std::string address = pod.host + "." + space + ".svc:10001";
   call.print("Added the certificates of " + pod.id + " to " + path +
                  ".\n\nIn kvhost.yaml, set "
