@@ -15,6 +15,10 @@ add_library(kvhost_resp_server STATIC ${sources})
 kvhost_unity(kvhost_resp_server APART command/connection_rows.cpp command/key_rows.cpp
   command/server_rows.cpp session/client_commands.cpp session/watch_flight.cpp)
 kvhost_optimize(kvhost_resp_server RELEASE -O3)
+# At -O3, GCC 12 reports impossible overlaps inside std::string. Its other levels keep the warning.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+  target_compile_options(kvhost_resp_server PRIVATE $<$<CONFIG:Release>:-Wno-restrict>)
+endif()
 target_include_directories(kvhost_resp_server PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 # One library's unique symbols must not tie it to another's (see kvhost_add_plugin).
 target_compile_options(kvhost_resp_server PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)

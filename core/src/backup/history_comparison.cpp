@@ -157,7 +157,9 @@ Result<SequenceNumber> difference_in_leg(FileSystem& files, const Archive& archi
                                          const RecoveryPlan::Leg& leg,
                                          const BackupRecords& records) {
   ArchivedWrites writes(leg.after);
-  const Status read = read_planned_batches(files, archive, {{}, {}, {leg}}, UINT64_MAX,
+  RecoveryPlan plan;
+  plan.legs.push_back(leg);
+  const Status read = read_planned_batches(files, archive, plan, UINT64_MAX,
                                            [&](auto batch) { return writes.add(batch); });
   if (read) return writes.difference_from(files, records);
   if (read.code() != StatusCode::CORRUPTION) return read;
