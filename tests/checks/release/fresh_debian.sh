@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the README's commands on a clone of HEAD in a new minimal Debian root, and prints their CPU
-# times. A warning from CMake or the compiler is a failure.
+# times. A warning from CMake, the compiler or the linker is a failure.
 #   fresh_debian.sh run [12|13]     ./scripts/run, and a put and a get on the node that it starts
 #   fresh_debian.sh test [12|13]    ./scripts/test
 #   fresh_debian.sh both [12|13]    one after the other
@@ -40,7 +40,7 @@ done
 
 # The scripts hide what CMake prints while it configures.
 in_root "$work/root" cmake /kvhost/build/release >>"$work/log" 2>&1
-if grep -E '^CMake .*Warning|:[0-9]+: warning: ' "$work/log"; then
+if grep -E '^CMake .*Warning|(:[0-9]+|ld): warning: ' "$work/log"; then
   echo "$summary; the build has warnings"
   exit 1
 fi

@@ -26,6 +26,8 @@ foreach(fault SILENT MALFORMED_SCHEMA LIAR NO_TABLE NO_ENTRY STRANGE_STATUS MADE
   string(TOLOWER ${fault} folder)
   add_test_plugin(${folder} SOURCES faulty.c DEFINITIONS FAULT_${fault})
 endforeach()
+# Newer linkers warn that the version script names the missing function.
+target_link_options(test-plugin-no_entry PRIVATE -Wl,--undefined-version)
 add_test_plugin(newer-major SOURCES faulty.c DEFINITIONS FAULT_NEWER_MAJOR)
 add_test_plugin(newer-minor SOURCES faulty.c DEFINITIONS FAULT_NEWER_MINOR)
 add_test_plugin(no-manifest SOURCES faulty.c DEFINITIONS FAULT_NO_MANIFEST)
