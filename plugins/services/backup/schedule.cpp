@@ -17,6 +17,16 @@ constexpr const char* kOtherCopyProblem =
     "them nor their history. If both copies run, give one another target. If only this one is "
     "left, run `kvctl service backup accept-target`";
 
+// Releases up to 0.3.0 keep no record of their backups. A marker that this directory does not
+// remember is another's, and so are all backups except those that predate markers and ids.
+Origins inherited_backups(const TargetContents& contents, const TargetState& state) {
+  Origins backups = contents.backups;
+  if (contents.has_marker && !state.is_marked()) {
+    std::erase_if(backups, [](const auto& backup) { return !backup.second.database.empty(); });
+  }
+  return backups;
+}
+
 }  // namespace
 
 struct Schedule::Survey {
@@ -122,10 +132,7 @@ Result<Schedule::Survey> Schedule::survey() {
     return Status(StatusCode::STARTING, "the node does not know the cluster's time yet");
   }
   const OwnBackups made_here = state_.own_backups();
-  // Releases up to 0.3.0 keep no record. A marker that this directory does not remember is
-  // another's.
-  const bool is_heir = state_.is_marked() || !contents.has_marker;
-  if (!made_here.has_record()) made_here.adopt(is_heir ? contents.backups : Origins());
+  if (!made_here.has_record()) made_here.adopt(inherited_backups(contents, state_));
   if (contents.unreadable.empty()) made_here.keep_only(contents.backups);
   return Survey{{text("database"), text("incarnation")},
                 text("incarnation_without_id"),
