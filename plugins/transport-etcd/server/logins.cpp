@@ -32,10 +32,10 @@ Task Logins::attach(Rpc& rpc) {
   const auto known = std::ranges::find_if(
       recent_, [&](const auto& session) { return equal_secrets(session->token_, token); });
   if (known != recent_.end()) {
-    std::string().swap(token);
     rpc.session = *known;
     StoreSession& session = *rpc.session;
     if (session.is_logging_in_) {
+      std::string().swap(token);
       session.waiters_.push_back(&rpc);
       while (session.is_logging_in_) co_await rpc.change();
       co_return session.login_;
