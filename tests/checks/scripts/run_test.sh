@@ -27,6 +27,7 @@ done"
 succeeds "$checkout/scripts/build" --default
 prints '^install-deps --default$'
 prints "not built yet.*$checkout/scripts/build$"
+# shellcheck disable=SC2016 # The backticks are those of Markdown.
 sed -n '/^```toml/,/^```$/{/^```/!p}' "$1/README.md" >"$work/readme.toml"
 succeeds "$checkout/bin/kvhost" --config "$work/readme.toml" --check-config
 echo 'transport = [{ plugin = "etcd" }]' >"$work/etcd.toml"

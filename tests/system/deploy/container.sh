@@ -46,7 +46,7 @@ engine=$!
 clean_up() {
   if [[ $1 -ne 0 ]]; then compose logs --tail 20 || true; fi
   compose down --volumes --timeout 5 || true
-  kill "$engine" && wait "$engine" || true
+  if kill "$engine"; then wait "$engine" || true; fi
   umount --quiet "$work/storage/overlay" || true
   rm -rf --one-file-system "$work"
 }
