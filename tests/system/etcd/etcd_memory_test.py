@@ -2,11 +2,14 @@
 import base64
 import functools
 import json
+import struct
 
 from etcd_api import ETCD, EVERYTHING, EtcdFieldTest, as_dict, message
 from etcd_limits_test import Http2, framed, h2
 from memory_table import VALUE, MemoryTable, Pipelining, read_http_reply
 from secure import Client
+
+HEADERS, PING, END_HEADERS = 1, 6, 4
 
 
 def call_of(kind, key=b"", value=b""):
@@ -38,17 +41,23 @@ class Grpc(MemoryTable, EtcdFieldTest):
         self.assert_sizes(self.exchange([("put", b"k", VALUE), ("put", b"k", b"v")] * 60), 1)
 
     def test_open_streams_do_not_keep_their_large_headers(self):
-        # These fit HPACK's table, so the client encodes each only once.
-        request = framed(message("WatchRequest")(create_request={"key": b"k"}).SerializeToString())
-        growth = []
-        for name in ("ignored", "token"):
-            before = self.one.memory_mib()
+        # The frames are built here, because h2 takes minutes for so many streams.
+        def frame(kind, flags, stream, payload):
+            return struct.pack(">IBBI", len(payload), kind, flags, stream)[1:] + payload
+        for _ in range(5):
             connection = Http2(self, self.one)
-            for _ in range(2000):
-                connection.call("Watch", request, [(name, "x" * 3600)], ends=False)
-                connection.next(h2.events.ResponseReceived)
-            growth.append(self.one.memory_mib() - before)
-        self.assertLess(growth[1], growth[0] + 3)
+            head = connection.state.encoder.encode([
+                (":method", "POST"), (":scheme", "http"), (":path", "/etcdserverpb.Watch/Watch"),
+                ("content-type", "application/grpc"), ("token", "x" * 16_000)], huffman=False)
+            connection.socket.sendall(connection.state.data_to_send())
+            for stream in range(1, 4000, 2):
+                connection.socket.sendall(frame(HEADERS, END_HEADERS, stream, head))
+            connection.socket.sendall(frame(PING, 0, 0, b"all open"))
+            received = b""
+            while b"all open" not in received:
+                received += (piece := connection.socket.recv(1 << 16))
+                self.assertTrue(piece)
+        self.assertLess(self.one.memory_mib(), 128)
 
     def test_a_range_larger_than_the_memory(self):
         self.store(80)
