@@ -267,11 +267,6 @@ def main():
         redis = RedisServer(work, program=arguments.valkey or "redis-server")
         node = Node(arguments.build, work)
         try:
-            peer = Peer(redis.port)
-            if int(re.search(rb"redis_version:(\d+)", peer.ask("INFO", "server"))[1]) >= 8:
-                print("Redis 8 has departed from 7.2 like Valkey, so valkey_differences.py applies")
-                comparison.is_valkey = True
-            peer.close()
             wrong = check_ends(comparison, node, redis)
             if wrong:
                 print("DIFFERENCE where keys end: " + wrong)
