@@ -75,3 +75,14 @@ func (all sendWindows) answered(m raftpb.Message) {
 	}
 	w.sent = kept
 }
+
+// stepHeartbeatReplies gives raft one reply of each follower in a round. Raft answers every reply
+// of a lagging follower with entries, which it may have to read from the disk. More replies would
+// queue up during those reads, and the loop would never catch up. The newest reply suffices, because
+// it also confirms the earlier ReadIndex requests.
+func (n *Node) stepHeartbeatReplies(r *runningRaft) {
+	for from, reply := range r.heartbeatReplies {
+		delete(r.heartbeatReplies, from)
+		n.step(r, reply)
+	}
+}

@@ -50,6 +50,7 @@ func (n *Node) loop(r *runningRaft) {
 
 // drainQueues takes what else has come, so that one write to the log serves many.
 func (n *Node) drainQueues(r *runningRaft) {
+	defer n.stepHeartbeatReplies(r)
 	for i := 0; i < maxMessagesARound; i++ {
 		select {
 		case m := <-r.recvc:
@@ -98,6 +99,9 @@ func (n *Node) receive(r *runningRaft, m raftpb.Message) {
 	switch m.Type {
 	case raftpb.MsgAppResp:
 		r.windows.answered(m)
+	case raftpb.MsgHeartbeatResp:
+		r.heartbeatReplies[m.From] = m
+		return
 	case raftpb.MsgVote, raftpb.MsgPreVote, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp:
 		if !n.admitsElection(m) {
 			return

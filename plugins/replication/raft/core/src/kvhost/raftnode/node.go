@@ -105,16 +105,18 @@ type runningRaft struct {
 	snapshots *snapshots  // its own locks
 	notices   *commitNotices
 	windows   sendWindows
-	openedAt  uint64 // the last index when the log was opened
-	history   confHistory
-	commit    uint64 // the configuration is known up to here
-	maxStamp  uint64
-	errorc    chan error
-	waiters   map[uint64]func(error) // by id of a change of the configuration
-	roomSeen  time.Time              // on the log's disk
-	beatAt    time.Time              // the last heartbeats beside raft's own
-	promotion uint64                 // id of the change that makes a learner a voter; 0: none is under way
-	installed *raftpb.Message        // a snapshot whose state is in place, to be shown to raft
+
+	heartbeatReplies map[uint64]raftpb.Message // the newest of each follower in this round
+	openedAt         uint64                    // the last index when the log was opened
+	history          confHistory
+	commit           uint64 // the configuration is known up to here
+	maxStamp         uint64
+	errorc           chan error
+	waiters          map[uint64]func(error) // by id of a change of the configuration
+	roomSeen         time.Time              // on the log's disk
+	beatAt           time.Time              // the last heartbeats beside raft's own
+	promotion        uint64                 // id of the change that makes a learner a voter; 0: none is under way
+	installed        *raftpb.Message        // a snapshot whose state is in place, to be shown to raft
 }
 
 // New checks the configuration and reads the identity; it starts nothing.
@@ -364,7 +366,8 @@ func failedLog(err error) error {
 
 func (n *Node) newRaft(log *raftlog.Log, founded membership) (*runningRaft, error) {
 	r := &runningRaft{log: log, recvc: make(chan raftpb.Message, receiveQueue), callc: make(chan func(), 64),
-		errorc: make(chan error, 1), waiters: map[uint64]func(error){}, notices: newCommitNotices(), windows: sendWindows{}}
+		errorc: make(chan error, 1), waiters: map[uint64]func(error){}, notices: newCommitNotices(), windows: sendWindows{},
+		heartbeatReplies: map[uint64]raftpb.Message{}}
 	r.openedAt, _ = log.LastIndex()
 	hard, conf, _ := log.InitialState()
 	snapshot, _ := log.Snapshot()
