@@ -15,6 +15,7 @@ import shlex
 import sys
 import time
 
+import redis8_differences
 import valkey_differences
 from command_draw import KEYS, Draw
 from resp_pair import Node, Peer, RedisServer, WorkFolder, decode
@@ -52,6 +53,7 @@ def read_differences():
 class Comparison:
     def __init__(self, is_valkey):
         self.is_valkey = is_valkey
+        self.departures = valkey_differences if is_valkey else None
         self.differences = read_differences()
         self.met = collections.Counter()
         self.replies = 0
@@ -63,8 +65,8 @@ class Comparison:
         self.by_command[words[0].lower().decode("latin-1")] += 1
         if ours == theirs:
             return None
-        if self.is_valkey and valkey_differences.is_same(words, ours, theirs):
-            self.met["valkey"] += 1
+        if self.departures and self.departures.is_same(words, ours, theirs):
+            self.met[self.departures.__name__] += 1
             return None
         text = b" ".join(words).lower().decode("latin-1")
         for difference in self.differences:
@@ -116,8 +118,8 @@ class Sequence:
             self.both([b"FLUSHALL"])
             self.both([b"HELLO", self.random.choice([b"2", b"3"])])
             commands = [self.next_command() for _ in range(self.random.randint(10, LENGTH))]
-            if self.comparison.is_valkey:
-                commands = valkey_differences.comparable(commands)
+            if self.comparison.departures:
+                commands = self.comparison.departures.comparable(commands)
             if self.random.random() < 0.4:
                 return self.pipeline(commands) or self.state()
             for words in commands:
@@ -267,6 +269,10 @@ def main():
         redis = RedisServer(work, program=arguments.valkey or "redis-server")
         node = Node(arguments.build, work)
         try:
+            peer = Peer(redis.port)
+            if b"redis_version:8." in peer.ask("INFO", "server"):
+                comparison.departures = redis8_differences
+            peer.close()
             wrong = check_ends(comparison, node, redis)
             if wrong:
                 print("DIFFERENCE where keys end: " + wrong)
