@@ -118,7 +118,7 @@ int32_t start_ticket_issue(StoreCore& core, const kvh_call* call, kvh_bytes_sink
   if (const Status admitted = core.admit(call, time); !admitted) {
     return core.answer(RequestKind::kLogin, time, admitted, error);
   }
-  return StepCall::start(core, RequestKind::kLogin, *call, time, done, error,
+  return StepCall::start({core, RequestKind::kLogin, *call, time, done, error},
                          [sink](StepCall& step) { return issue(step, sink); });
 }
 
@@ -129,7 +129,7 @@ int32_t start_ticket_login(StoreCore& core, const kvh_call* call, std::string_vi
     return core.answer(RequestKind::kLogin, time, admitted, error);
   }
   return StepCall::start(
-      core, RequestKind::kLogin, *call, time, done, error,
+      {core, RequestKind::kLogin, *call, time, done, error},
       [ticket](StepCall& step) { return redeem(step, std::string(ticket), false); });
 }
 

@@ -19,11 +19,9 @@ Status pass_read_barrier(CommandScope scope, std::chrono::nanoseconds patience) 
   call.read_level = level;
   call.session = scope.call.facts().session;
   const auto passed = std::make_shared<std::promise<Status>>();
-  core.work.enter();
-  core.ordering->read_barrier(call, [passed, &core](const Result<ReadBarrier>& barrier) {
+  core.ordering->read_barrier(call, core.work.counted([passed](const Result<ReadBarrier>& barrier) {
     passed->set_value(barrier.status());
-    core.work.leave();
-  });
+  }));
   return passed->get_future().get();
 }
 

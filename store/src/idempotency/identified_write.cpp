@@ -71,7 +71,7 @@ Status IdentifiedWrite::start(StoreCore& core, const kvh_call& call, const Write
 
 bool IdentifiedWrite::begin_turn() {
   if (is_taken()) return false;
-  core_.work.enter();
+  turn_ = core_.work.hold();
   const engine::WriteBatch batch = std::move(batch_);
   KVHOST_ASSERT(batch.op_count() == ops_ + 1 && batch.condition_count() == conditions_ + 1,
                 "a request id is not written in the same batch as its request");
@@ -80,9 +80,8 @@ bool IdentifiedWrite::begin_turn() {
 }
 
 void IdentifiedWrite::end_turn() {
-  StoreCore& core = core_;
-  core.ids->pass_on(id_);
-  core.work.leave();
+  const ActivityCount::Guard turn = std::move(turn_);
+  core_.ids->pass_on(id_);
 }
 
 void IdentifiedWrite::on_outcome(WriteOutcome outcome) noexcept {
@@ -159,18 +158,10 @@ void IdentifiedWrite::answer_from_record(bool memory_only) noexcept {
     const auto got =
         core_.engine.load(std::memory_order_acquire)->get(options, kRequestIdSpace, id_);
     if (got && got->outcome == engine::Lookup::kNeedsDisk) {
-      ref();
-      const Status posted = core_.post(
-          KVH_LANE_READ, core_.work,
-          [](void* ctx) noexcept {
-            const auto self = CallRef<IdentifiedWrite>::adopt(static_cast<IdentifiedWrite*>(ctx));
-            StoreCore& core = self->core_;
-            self->answer_from_record(false);
-            core.work.leave();
-          },
-          this);
+      const Status posted = core_.executor.post(
+          KVH_LANE_READ,
+          [self = CallRef<IdentifiedWrite>::share(this)] { self->answer_from_record(false); });
       if (posted.is_ok()) return;
-      unref();
       answer = unknown("a request with this id was already executed; " + posted.message());
     } else {
       answer = got ? recorded(*got) : WriteOutcome::of(got.error());

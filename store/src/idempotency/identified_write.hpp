@@ -37,6 +37,7 @@ class IdentifiedWrite final : public PendingWrite {
   WriteOutcome recorded(const engine::GetResult& got) const;
 
   StoreCore& core_;
+  ActivityCount::Guard turn_;
   kvh_call call_;
   const std::string id_;
   const uint32_t ops_;

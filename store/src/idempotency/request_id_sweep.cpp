@@ -86,18 +86,16 @@ void RequestIdSweep::start_if_due(StoreCore& core) {
   const uint64_t interval = std::max<uint64_t>(core.settings.max_request_ids / 8, 1);
   if (since_sweep_.load() < interval || running_.exchange(true)) return;
   since_sweep_.store(0);
-  const Status posted = core.post(
-      KVH_LANE_BACKGROUND, core.work,
-      [](void* ctx) noexcept {
-        auto& mine = *static_cast<StoreCore*>(ctx);
-        // A failure shows where it came from (the engine's own errors); the next sweep tries again.
-        detail::swallowed([&] { (void)sweep(mine); });
-        mine.id_sweep.running_.store(false);
-        // Ids stored while it ran may be the last ones for long: nobody else would ask again.
-        mine.id_sweep.start_if_due(mine);
-        mine.work.leave();
-      },
-      &core);
+  const auto run = [this, &core] {
+    // A failure shows where it came from (the engine's own errors); the next sweep tries again.
+    detail::swallowed([&] { (void)sweep(core); });
+    running_.store(false);
+    // Ids stored while it ran may be the last ones for long: nobody else would ask again.
+    start_if_due(core);
+  };
+  Status posted(StatusCode::OUT_OF_MEMORY, {});
+  detail::swallowed(
+      [&] { posted = core.executor.post(KVH_LANE_BACKGROUND, core.work.counted(run)); });
   if (!posted.is_ok()) running_.store(false);
 }
 

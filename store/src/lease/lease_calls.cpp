@@ -234,7 +234,7 @@ int32_t start_lease_call(StoreCore& core, const kvh_call* call, const kvh_lease_
   if (const Status status = admitted(); !status) {
     return core.answer(RequestKind::kLease, time, status, error);
   }
-  return StepCall::start(core, RequestKind::kLease, own, time, done, error, [&](StepCall& first) {
+  return StepCall::start({core, RequestKind::kLease, own, time, done, error}, [&](StepCall& first) {
     return run_lease_task(first, {*request, sink, moment_of(*call)});
   });
 }

@@ -10,6 +10,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <mutex>
+#include <utility>
 
 #include "kvhost/assert.hpp"
 
@@ -17,6 +18,39 @@ namespace kvhost::host {
 
 class ActivityCount {
  public:
+  // Counts as one activity while it lives, and so does each copy.
+  class Guard {
+   public:
+    Guard() = default;
+    explicit Guard(ActivityCount* count) : count_(count) {
+      if (count_ != nullptr) count_->enter();
+    }
+    Guard(const Guard& other) : Guard(other.count_) {}
+    Guard(Guard&& other) noexcept : count_(std::exchange(other.count_, nullptr)) {}
+    Guard& operator=(Guard other) noexcept {
+      std::swap(count_, other.count_);
+      return *this;
+    }
+    ~Guard() {
+      if (count_ != nullptr) count_->leave();
+    }
+    explicit operator bool() const { return count_ != nullptr; }
+
+   private:
+    ActivityCount* count_ = nullptr;
+  };
+
+  [[nodiscard]] Guard hold() { return Guard(this); }
+  // Wraps a callback that runs at most once. It counts until it has run and released its captures.
+  template <typename Callback>
+  auto counted(Callback callback) {
+    return [guard = hold(), callback = std::move(callback)](const auto&... arguments) mutable {
+      const Guard running = std::move(guard);
+      Callback once = std::move(callback);
+      once(arguments...);
+    };
+  }
+
   // The count before.
   uint64_t enter() { return count_.fetch_add(1, std::memory_order_acq_rel); }
   void leave() {

@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <string>
 #include <utility>
 
 #include "kvhost/abi/types.h"
@@ -19,6 +20,12 @@ namespace kvhost::host {
 class PendingTable;
 
 enum class Abandon : uint8_t { kDeadline, kCancelled, kStopped };
+
+inline std::string cause_of(Abandon why) {
+  return why == Abandon::kDeadline    ? "the deadline passed"
+         : why == Abandon::kCancelled ? "the caller cancelled"
+                                      : "the node stopped";
+}
 
 uint64_t monotonic_ns();
 

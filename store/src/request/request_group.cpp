@@ -110,7 +110,7 @@ bool RequestGroup::add_write(const kvh_call& call, const WriteInput& input, cons
   writes_->members.push_back(
       {facts, sink, first.by, static_cast<uint32_t>(input.op_count), route.slot});
   if (writes_->members.size() == 1) {
-    core_->work.enter();
+    waiting_ = core_->work.hold();
     writes_->deadline_ns = call.deadline_ns;
     writes_->admitted_by = route.admitted_by;
   }
@@ -130,14 +130,13 @@ bool RequestGroup::add_write(const kvh_call& call, const WriteInput& input, cons
 
 void RequestGroup::submit_writes() noexcept {
   if (!has_writes()) return;
-  StoreCore& core = *core_;
+  const ActivityCount::Guard submitting = std::move(waiting_);
   std::unique_ptr<SharedBatch> writes = std::move(writes_);
   written_keys_.reset();
-  submit_shared(core, *writes);
+  submit_shared(*core_, *writes);
   writes->batch.clear();
   writes->admitted_by.reset();
   if (writes_ == nullptr) writes_ = std::move(writes);
-  core.work.leave();
 }
 
 void RequestGroup::submit_writes_to(std::span<const kvh_bytes> keys) noexcept {
@@ -147,19 +146,19 @@ void RequestGroup::submit_writes_to(std::span<const kvh_bytes> keys) noexcept {
 
 bool RequestGroup::defer_start(const kvh_call& call, uint64_t batch_bytes) {
   if (batch_bytes > kSharedBatchBytes || !may_share(call, monotonic_ns())) return false;
-  if (!std::exchange(has_deferred_, true)) core_->work.enter();
+  if (!deferred_) deferred_ = core_->work.hold();
   return true;
 }
 
 void RequestGroup::start_deferred() noexcept {
-  if (!std::exchange(has_deferred_, false)) return;
+  const ActivityCount::Guard starting = std::move(deferred_);
+  if (!starting) return;
   StoreCore& core = *core_;
   if (core.ordering != nullptr) {
     detail::swallowed([&] { core.ordering->start_proposals(); });
   } else if (engine::Engine* const engine = core.engine.load(std::memory_order_acquire)) {
     engine->start_writes();
   }
-  core.work.leave();
 }
 
 void RequestGroup::add_barrier(const kvh_call& call, Ordering::BarrierDone done) {

@@ -18,6 +18,7 @@
 #include <span>
 #include <vector>
 
+#include "request/activity_count.hpp"
 #include "request/ordering.hpp"
 #include "request/request_checks.hpp"
 #include "request/shared_write.hpp"
@@ -63,7 +64,8 @@ class RequestGroup {
   std::bitset<kKeyBits> written_keys_;  // by hash
   uint64_t timed_writes_ = 0;
   uint64_t start_time_ns_ = 0;
-  bool has_deferred_ = false;
+  ActivityCount::Guard waiting_;   // while there are writes
+  ActivityCount::Guard deferred_;  // while a batch waits for its start
   kvh_call barrier_call_{};
   std::shared_ptr<std::vector<Ordering::BarrierDone>> readers_;
 };

@@ -13,9 +13,7 @@ namespace {
 class AppliedWrite final : public OutcomeHandler {
  public:
   AppliedWrite(StoreCore& core, std::function<void(const WriteOutcome&)> then)
-      : core_(core), then_(std::move(then)) {
-    core_.work.enter();
-  }
+      : core_(core), then_(std::move(then)) {}
 
   void on_outcome(WriteOutcome outcome) noexcept override {
     outcome_ = std::move(outcome);
@@ -30,13 +28,12 @@ class AppliedWrite final : public OutcomeHandler {
 
  private:
   void end() noexcept {
-    StoreCore& core = core_;
     detail::swallowed([&] { then_(outcome_); });
     delete this;
-    core.work.leave();
   }
 
   StoreCore& core_;
+  const ActivityCount::Guard work_ = core_.work.hold();
   const std::function<void(const WriteOutcome&)> then_;
   WriteOutcome outcome_;
 };
@@ -48,81 +45,84 @@ void submit_and_apply(StoreCore& core, const engine::WriteBatch& batch, uint64_t
   if (const Status refusal = core.check_space(batch); !refusal) {
     return then(WriteOutcome::of(refusal));
   }
-  kvh_call call{};
-  call.size = sizeof(call);
-  call.deadline_ns = deadline_ns;
   auto* const handler = new AppliedWrite(core, std::move(then));
   try {
-    core.submit(call, batch, *handler);
+    core.submit(internal_call(deadline_ns), batch, *handler);
   } catch (const std::bad_alloc&) {
     handler->on_outcome(WriteOutcome::of(Status(StatusCode::OUT_OF_MEMORY, {})));
   }
 }
 
-StepCall::StepCall(StoreCore& core, const PendingFacts& facts, const kvh_call& call)
-    : PendingCall(core.pending, facts), core_(core), call_(call) {
-  call_.deadline_ns = facts.deadline_ns;
+StepCall::StepCall(const AdmittedCall& admitted)
+    : PendingCall(admitted.core.pending,
+                  {admitted.kind, admitted.call.session, admitted.call.token,
+                   admitted.time.deadline_ns, admitted.time.started_ns, admitted.done}),
+      core_(admitted.core),
+      call_(admitted.call),
+      trace_(admitted.call.trace) {
+  call_.deadline_ns = admitted.time.deadline_ns;
   call_.request_id = call_.trace = {};
 }
 
-int32_t StepCall::start(StoreCore& core, RequestKind kind, const kvh_call& call,
-                        const CallTime& time, kvh_done done, kvh_error* error, const Step& first) {
-  const PendingFacts facts{kind, call.session, call.token, time.deadline_ns, time.started_ns, done};
-  const auto self = CallRef<StepCall>::adopt(new StepCall(core, facts, call));
-  if (const Status added = core.pending.add(*self); !added) {
-    return core.answer(kind, time, added, error);
+int32_t StepCall::launch(const AdmittedCall& admitted, const Step& first) {
+  const auto self = CallRef<StepCall>::adopt(this);
+  if (const Status added = core_.pending.add(*this); !added) {
+    return core_.answer(admitted.kind, admitted.time, added, admitted.error);
   }
-  self->run(first);
+  run([&] { return first(*this); });
   return KVH_PENDING;
-}
-
-void StepCall::run(const Step& step) noexcept {
-  if (is_taken()) return;
-  Status failure(has_written_ ? StatusCode::OUTCOME_UNKNOWN : StatusCode::OUT_OF_MEMORY, {});
-  detail::swallowed([&] { failure = step(*this); });
-  if (!failure.is_ok() && take()) finish(failure);
 }
 
 Status StepCall::after_barrier(Step next) {
   KVHOST_TRY_ASSIGN(call_.read_level, core_.resolve_level(call_.read_level));
   if (!core_.needs_barrier(call_.read_level)) return next(*this);
-  Ordering::BarrierDone then = [self = CallRef<StepCall>::share(this),
-                                next = std::move(next)](const Result<ReadBarrier>& barrier) {
-    self->run([&](StepCall& call) { return barrier ? next(call) : barrier.error(); });
-    self->core_.work.leave();
-  };
-  core_.work.enter();
+  kvh_call traced = call_;
+  traced.trace = trace_;
+  Ordering::BarrierDone then =
+      core_.work.counted(resume([this, next = std::move(next)](const Result<ReadBarrier>& barrier) {
+        if (!barrier) return barrier.error();
+        barrier_ms_ = barrier->now_ms;
+        return next(*this);
+      }));
   if (RequestGroup* const group = RequestGroup::of(core_)) {
-    group->add_barrier(call_, std::move(then));
+    group->add_barrier(traced, std::move(then));
   } else {
-    core_.ordering->read_barrier(call_, std::move(then));
+    core_.ordering->read_barrier(traced, std::move(then));
   }
   return {};
 }
 
-Status StepCall::on_lane(Step next) {
+// The call itself is the task's context, which saves two allocations for each read from the disk.
+Status StepCall::on_lane(Step next, uint32_t lane, ActivityCount& count) {
+  KVHOST_INVARIANT(!lane_work_, "two steps of one call are in flight");
+  trace_ = {};
   on_lane_ = std::move(next);
-  ref();
-  Status posted = core_.post(
-      KVH_LANE_READ, core_.work,
-      [](void* ctx) noexcept {
-        const auto self = CallRef<StepCall>::adopt(static_cast<StepCall*>(ctx));
-        self->run(std::exchange(self->on_lane_, nullptr));
-        self->core_.work.leave();
-      },
-      this);
-  if (posted.is_ok()) return {};
-  unref();
-  return has_written_ ? Status(StatusCode::OUTCOME_UNKNOWN, posted.message()) : posted;
+  lane_work_ = count.hold();
+  auto shared = CallRef<StepCall>::share(this);
+  const auto task = [](void* ctx) noexcept {
+    auto* const call = static_cast<StepCall*>(ctx);
+    const ActivityCount::Guard work = std::move(call->lane_work_);
+    const auto self = CallRef<StepCall>::adopt(call);
+    const Step step = std::exchange(call->on_lane_, nullptr);
+    call->run([&] { return step(*call); });
+  };
+  const auto code = static_cast<StatusCode>(core_.executor.post(lane, task, this));
+  if (code == StatusCode::OK) {
+    shared.release();
+    return {};
+  }
+  lane_work_ = {};
+  return {
+      has_written_ ? StatusCode::OUTCOME_UNKNOWN : code,
+      lane == KVH_LANE_READ ? "the disk read queue is full" : "the admin command queue is full"};
 }
 
 Status StepCall::after_write(const engine::WriteBatch& batch, WriteStep next) {
   has_written_ = true;
-  submit_and_apply(
-      core_, batch, call_.deadline_ns,
-      [self = CallRef<StepCall>::share(this), next = std::move(next)](const WriteOutcome& outcome) {
-        self->run([&](StepCall& call) { return next(call, outcome); });
-      });
+  submit_and_apply(core_, batch, call_.deadline_ns,
+                   resume([this, next = std::move(next)](const WriteOutcome& outcome) {
+                     return next(*this, outcome);
+                   }));
   return {};
 }
 
@@ -135,16 +135,11 @@ Status StepCall::complete(const std::function<Status()>& deliver) {
 }
 
 Status StepCall::abandoned(Abandon why) const {
-  const bool is_late = why == Abandon::kDeadline;
-  const bool is_cancelled = why == Abandon::kCancelled;
-  const StatusCode unwritten = is_late        ? StatusCode::DEADLINE_EXCEEDED
-                               : is_cancelled ? StatusCode::CANCELLED
-                                              : StatusCode::DRAINING;
-  const std::string cause = is_late        ? "the deadline passed"
-                            : is_cancelled ? "the caller cancelled"
-                                           : "the node stopped";
+  const StatusCode unwritten = why == Abandon::kDeadline    ? StatusCode::DEADLINE_EXCEEDED
+                               : why == Abandon::kCancelled ? StatusCode::CANCELLED
+                                                            : StatusCode::DRAINING;
   return {has_written_ ? StatusCode::OUTCOME_UNKNOWN : unwritten,
-          cause + " before the request finished"};
+          cause_of(why) + " before the request finished"};
 }
 
 }  // namespace kvhost::host

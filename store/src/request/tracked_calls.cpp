@@ -48,8 +48,6 @@ class PrecededWrite final : public PendingWrite {
       outcome_.tell(sink_);
       finish(outcome_.status);
     }
-    floor_.reset();
-    core_.work.leave();
   }
   void pin_preceding() {
     const uint64_t first =
@@ -60,6 +58,7 @@ class PrecededWrite final : public PendingWrite {
   }
 
   StoreCore& core_;
+  const ActivityCount::Guard work_ = core_.work.hold();
   const kvh_result_sink sink_;
   std::unique_ptr<engine::Snapshot> floor_;
   WriteOutcome outcome_;
@@ -124,7 +123,7 @@ int32_t start_pin(StoreCore& core, const kvh_call* call, kvh_snapshot_sink sink,
     return core.answer(RequestKind::kSnapshot, time, status, error);
   }
   return StepCall::start(
-      core, RequestKind::kSnapshot, *call, time, done, error, [sink](StepCall& first) {
+      {core, RequestKind::kSnapshot, *call, time, done, error}, [sink](StepCall& first) {
         return first.after_barrier([sink](StepCall& step) { return pin_state(step, sink); });
       });
 }
@@ -152,11 +151,12 @@ int32_t start_track(StoreCore& core, const kvh_call* call, uint64_t from, kvh_do
     return step.complete(
         [&] { return is_future ? outcome.status.with_reason(KVH_REASON_FUTURE) : outcome.status; });
   };
-  return StepCall::start(core, RequestKind::kCommand, own, time, done, error, [&](StepCall& step) {
-    engine::WriteBatch batch;
-    batch.track(own.space, std::min(from, engine::kUntrack - 1));
-    return step.after_write(batch, answer);
-  });
+  return StepCall::start({core, RequestKind::kCommand, own, time, done, error},
+                         [&](StepCall& step) {
+                           engine::WriteBatch batch;
+                           batch.track(own.space, std::min(from, engine::kUntrack - 1));
+                           return step.after_write(batch, answer);
+                         });
 }
 
 Status start_tracked_write(StoreCore& core, const kvh_call& call, const WriteInput& input,
@@ -174,9 +174,8 @@ Status start_tracked_write(StoreCore& core, const kvh_call& call, const WriteInp
   if (keeps_preceding) {
     KVHOST_TRY_ASSIGN(floor, core.engine.load()->hold_floor());
   }
-  const bool waits = keeps_preceding || core.ordering != nullptr;
   CallRef<PendingWrite> write;
-  if (waits) {
+  if (keeps_preceding || core.ordering != nullptr) {
     write = CallRef<PendingWrite>::adopt(
         new PrecededWrite(core, facts, std::move(reservation), sink, std::move(floor)));
   } else {
@@ -184,7 +183,6 @@ Status start_tracked_write(StoreCore& core, const kvh_call& call, const WriteInp
         new PendingWrite(core, facts, std::move(reservation), sink, {}));
   }
   KVHOST_TRY(core.pending.add(*write));
-  if (waits) core.work.enter();
   write->submit(core, call, *batch);
   return {};
 }

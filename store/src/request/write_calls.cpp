@@ -98,14 +98,7 @@ support::RequestMemory::Charge PendingWrite::charge_copies(const StoreSettings& 
 }
 
 Status PendingWrite::abandoned(Abandon why) const {
-  switch (why) {
-    case Abandon::kDeadline:
-      return {StatusCode::OUTCOME_UNKNOWN, "the deadline passed while the write was in flight"};
-    case Abandon::kCancelled:
-      return {StatusCode::OUTCOME_UNKNOWN, "the caller cancelled the write while it was in flight"};
-    default:
-      return {StatusCode::OUTCOME_UNKNOWN, "the node stopped while the write was in flight"};
-  }
+  return {StatusCode::OUTCOME_UNKNOWN, cause_of(why) + " while the write was in flight"};
 }
 
 void PendingWrite::submit(StoreCore& core, const kvh_call& call, const engine::WriteBatch& batch) {

@@ -169,8 +169,8 @@ void ShardGate::hold_read(uint64_t version, std::function<void()> retry) {
 }
 
 void ShardGate::schedule_poll() {
-  if (std::exchange(is_polling_, true)) return;
-  core_.work.enter();
+  if (polling_) return;
+  polling_ = core_.work.hold();
   const auto on_timer = [](void* ctx) noexcept {
     const auto run = [](void* gate) noexcept { static_cast<ShardGate*>(gate)->poll(); };
     // If the lane is full, the waiting requests matter more than the other timers.
@@ -178,9 +178,7 @@ void ShardGate::schedule_poll() {
       run(ctx);
     }
   };
-  if (timer_.after(kGatePollNs, on_timer, this) != 0) return;
-  is_polling_ = false;
-  core_.work.leave();
+  if (timer_.after(kGatePollNs, on_timer, this) == 0) polling_ = {};
 }
 
 void ShardGate::poll() noexcept {
@@ -191,13 +189,11 @@ void ShardGate::poll() noexcept {
     release_reads(newest->version, is_stopping);
     release_writes(newest, is_stopping);
   });
-  StoreCore& core = core_;
-  {
-    const std::lock_guard lock(mutex_);
-    is_polling_ = is_releasing_ = false;
-    if (!held_.empty() || !reads_.empty()) schedule_poll();
-  }
-  core.work.leave();
+  ActivityCount::Guard polled;  // outlives the lock, because the store may end with it
+  const std::lock_guard lock(mutex_);
+  polled = std::move(polling_);
+  is_releasing_ = false;
+  if (!held_.empty() || !reads_.empty()) schedule_poll();
 }
 
 void ShardGate::release_reads(uint64_t version, bool is_stopping) {

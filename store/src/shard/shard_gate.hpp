@@ -20,6 +20,7 @@
 #include <mutex>
 #include <vector>
 
+#include "request/activity_count.hpp"
 #include "runtime/timer_service.hpp"
 #include "shard/write_route.hpp"
 
@@ -64,7 +65,7 @@ class ShardGate {
   uint64_t in_flight_ = 0;
   uint64_t last_number_ = 0;
   bool is_releasing_ = false;
-  bool is_polling_ = false;
+  ActivityCount::Guard polling_;
 
   std::map<uint64_t, WritePtr> held_;  // by order of arrival
   SlotSet held_slots_;

@@ -161,13 +161,11 @@ Status commit_unrouted(StoreCore& core, const WriteInput& input, uint64_t versio
 template <typename Body>
 int32_t as_store_work(void* self, kvh_error* error, Body body) noexcept {
   StoreCore& core = *static_cast<StoreCore*>(self);
-  core.work.enter();
-  const int32_t code = shielded(error, [&] {
+  const ActivityCount::Guard work = core.work.hold();
+  return shielded(error, [&] {
     const Status serving = core.check_calls_go_on();
     return detail::write_status(error, serving.is_ok() ? body(core) : serving);
   });
-  core.work.leave();
-  return code;
 }
 
 int32_t enable_routing(void* self, kvh_bytes shard, uint32_t serves_all,
