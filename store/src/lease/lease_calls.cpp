@@ -164,11 +164,12 @@ Status describe_lease(StepCall& lane, const LeaseTask& task) {
 Status list_past_leases(StepCall& lane, const LeaseTask& task, Moment at) {
   StoreCore& core = lane.core();
   KVHOST_TRY_ASSIGN(const auto principal, core.authorizer.principal(lane.call().session));
-  KVHOST_TRY_ASSIGN(const auto state, pin_past(lane.engine(), core.router, at, 0, false));
+  ReadState past{0, false, at, nullptr};
+  KVHOST_TRY(resolve_state(lane.engine(), core.router, past).status());
   std::deque<std::string> names;
   std::map<int64_t, std::vector<kvh_lease_key>> keys;
   uint64_t bytes = 0;
-  KVHOST_TRY(visit_all_members(lane.engine(), *state, [&](int64_t id, engine::Member member) {
+  const auto collect = [&](int64_t id, engine::Member member) {
     if (principal && !principal->permissions.readable(member.space).contains(member.key)) {
       return Status();
     }
@@ -177,7 +178,8 @@ Status list_past_leases(StepCall& lane, const LeaseTask& task, Moment at) {
     if (bytes <= core.settings.max_answer_bytes) return Status();
     return Status(StatusCode::TOO_LARGE, "the keys that had leases exceed " +
                                              exact_size_text(core.settings.max_answer_bytes));
-  }));
+  };
+  KVHOST_TRY(visit_all_members(lane.engine(), *past.snapshot, collect));
   std::vector<kvh_lease> leases;
   leases.reserve(keys.size());
   for (const auto& [id, own] : keys) {

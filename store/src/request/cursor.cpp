@@ -29,9 +29,8 @@ void CursorPage::seal() {
   }
 }
 
-void Cursor::open(engine::Engine& engine, std::shared_ptr<const engine::Snapshot> snapshot,
-                  uint64_t now_ms) {
-  snapshot_ = snapshot != nullptr ? std::move(snapshot) : engine.snapshot();
+void Cursor::open(engine::Engine& engine, uint64_t now_ms) {
+  if (!is_open() && !state_.moment) state_.snapshot = engine.snapshot();
   opened_ms_ = now_ms != 0 ? now_ms : engine.now_ms();
 }
 
@@ -39,14 +38,14 @@ Result<CursorPage> Cursor::read_page(engine::Engine& engine, uint64_t max_rows, 
                                      const SlotSet* visible) {
   CursorPage page;
   engine::ReadOptions options;
-  options.snapshot = snapshot_.get();
+  options.snapshot = state_.snapshot.get();
   options.now_ms = opened_ms_;
   const uint64_t now_ms = engine.now_ms();
   Position at = next_;
   for (; at.finished_ranges < ranges_.size(); at = {at.finished_ranges + 1, std::nullopt}) {
     const KeyInterval& range =
         ranges_[reverse_ ? ranges_.size() - 1 - at.finished_ranges : at.finished_ranges];
-    KVHOST_TRY_ASSIGN(const auto rows, engine.iterator(options, {space_, range.start, range.end}));
+    KVHOST_TRY_ASSIGN(const auto rows, engine.iterator(options, {space(), range.start, range.end}));
     if (at.key) {
       reverse_ ? rows->seek_for_prev(*at.key) : rows->seek(*at.key);
     } else {
@@ -61,8 +60,8 @@ Result<CursorPage> Cursor::read_page(engine::Engine& engine, uint64_t max_rows, 
       const std::string_view value = keys_only_ ? std::string_view() : rows->value();
       if (!page.rows().empty() && page.bytes() + key.size() + value.size() > max_bytes) break;
       page.add(key, value, rows->version(), rows->expires_at_ms(), now_ms);
-      if (is_tracked_)
-        KVHOST_TRY(add_facts(engine, options, space_, key, page.last_row()).status());
+      if (state_.is_tracked)
+        KVHOST_TRY(add_facts(engine, options, space(), key, page.last_row()).status());
       reverse_ ? rows->prev() : rows->next();
     }
     KVHOST_TRY(rows->status());

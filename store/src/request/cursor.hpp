@@ -20,6 +20,7 @@
 #include "kvhost/result.hpp"
 #include "kvhost/slots.hpp"
 #include "request/byte_reservation.hpp"
+#include "request/read_state.hpp"
 
 namespace kvhost::host {
 
@@ -43,26 +44,21 @@ class CursorPage {
 class Cursor {
  public:
   // `ranges` are disjoint and in ascending order.
-  Cursor(uint32_t space, std::vector<KeyInterval> ranges, bool reverse, bool keys_only,
-         bool is_tracked, ByteReservation key_bytes)
-      : space_(space),
+  Cursor(ReadState state, std::vector<KeyInterval> ranges, bool reverse, bool keys_only,
+         ByteReservation key_bytes)
+      : state_(std::move(state)),
         ranges_(std::move(ranges)),
         reverse_(reverse),
         keys_only_(keys_only),
-        is_tracked_(is_tracked),
         key_bytes_(std::move(key_bytes)) {}
 
-  // Fixes what the pages show: `snapshot`, or else the newest state, at `now_ms`, or else now.
-  void open(engine::Engine& engine, std::shared_ptr<const engine::Snapshot> snapshot = nullptr,
-            uint64_t now_ms = 0);
-  // The past state that the owner of the first page has to open.
-  void set_moment(Moment moment) { moment_ = moment; }
-  std::optional<Moment> moment() const { return moment_; }
-  bool is_open() const { return snapshot_ != nullptr; }
-  uint64_t version() const { return is_open() ? snapshot_->sequence() : 0; }
-  const engine::Snapshot* snapshot() const { return snapshot_.get(); }
-  bool is_tracked() const { return is_tracked_; }
-  uint32_t space() const { return space_; }
+  // Fixes the time of the pages: `now_ms`, or else now. Pins the newest state if none was named.
+  // The owner of the first page resolves a moment.
+  void open(engine::Engine& engine, uint64_t now_ms = 0);
+  ReadState& state() { return state_; }
+  bool is_open() const { return state_.snapshot != nullptr; }
+  uint64_t version() const { return is_open() ? state_.snapshot->sequence() : 0; }
+  uint32_t space() const { return state_.space; }
   const std::vector<KeyInterval>& ranges() const { return ranges_; }
 
   // False while another page is being read.
@@ -77,15 +73,12 @@ class Cursor {
   void unread() { next_ = previous_; }
 
  private:
-  const uint32_t space_;
+  ReadState state_;
   const std::vector<KeyInterval> ranges_;
   const bool reverse_;
   const bool keys_only_;
-  const bool is_tracked_;
   const ByteReservation key_bytes_;
   std::atomic<bool> busy_{false};
-  std::shared_ptr<const engine::Snapshot> snapshot_;
-  std::optional<Moment> moment_;
   uint64_t opened_ms_ = 0;
   struct Position {
     std::size_t finished_ranges = 0;

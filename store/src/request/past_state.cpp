@@ -28,17 +28,6 @@ Result<std::shared_ptr<const engine::Snapshot>> client_state_at(engine::Engine& 
   return past;
 }
 
-}  // namespace
-
-Status check_not_compacted(engine::Engine& engine, uint32_t space, uint64_t revision) {
-  const uint64_t from = engine.tracked_from(space);
-  if (revision >= from) return {};
-  return Status(StatusCode::COMPACTED, "revision " + std::to_string(revision) +
-                                           " has been compacted; the oldest one is " +
-                                           std::to_string(from))
-      .with(KVH_DETAIL_FLOOR_VERSION, std::to_string(from));
-}
-
 Result<std::shared_ptr<const engine::Snapshot>> pin_past(engine::Engine& engine, Router& router,
                                                          Moment moment, uint32_t space,
                                                          bool is_tracked,
@@ -66,6 +55,29 @@ Result<std::shared_ptr<const engine::Snapshot>> pin_past(engine::Engine& engine,
                                            std::to_string(now->version) + " or later")
       .with_reason(KVH_REASON_SLOTS_MOVED)
       .with(KVH_DETAIL_FLOOR_VERSION, std::to_string(now->version));
+}
+
+}  // namespace
+
+Status check_not_compacted(engine::Engine& engine, uint32_t space, uint64_t revision) {
+  const uint64_t from = engine.tracked_from(space);
+  if (revision >= from) return {};
+  return Status(StatusCode::COMPACTED, "revision " + std::to_string(revision) +
+                                           " has been compacted; the oldest one is " +
+                                           std::to_string(from))
+      .with(KVH_DETAIL_FLOOR_VERSION, std::to_string(from));
+}
+
+Result<OwnershipRef> resolve_state(engine::Engine& engine, Router& router, ReadState& state,
+                                   std::span<const engine::KeyRef> keys) {
+  if (state.moment) {
+    KVHOST_TRY_ASSIGN(state.snapshot,
+                      pin_past(engine, router, *state.moment, state.space, state.is_tracked, keys));
+    state.moment.reset();
+  }
+  if (!router.is_enabled() || state.space != 0 || !keys.empty()) return OwnershipRef();
+  KVHOST_TRY(router.check_not_held());
+  return router.load(engine, state.snapshot.get(), false);
 }
 
 }  // namespace kvhost::host

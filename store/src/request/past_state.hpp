@@ -1,35 +1,36 @@
-// Pins the past state that a call with KVH_CALL_AT_VERSION or KVH_CALL_AT_TIME reads.
+// Resolves the state that a call reads: its snapshot or moment, its tracking, and the slots that
+// the shard owns in it.
 //
-// Threads:   any, but pin_past() reads from the disk.
+// Threads:   any, but resolve_state() reads from the disk.
 // Errors:    those of Engine::snapshot_at(). On a sharded node, COMPACTED with the reason
 //            `slots-moved` if the state is not the past of the keys that the shard has now.
 #pragma once
 
-#include <memory>
-#include <optional>
 #include <span>
 
-#include "kvhost/abi/types.h"
-#include "kvhost/engine/engine.hpp"
-#include "kvhost/moment.hpp"
 #include "request/key_facts.hpp"
+#include "request/read_state.hpp"
+#include "request/session_table.hpp"
 #include "shard/router.hpp"
 
 namespace kvhost::host {
 
-inline std::optional<Moment> moment_of(const kvh_call& call) {
-  if ((call.flags & KVH_CALL_AT_TIME) != 0) return Moment::of_time(call.snapshot);
-  if ((call.flags & KVH_CALL_AT_VERSION) != 0) return Moment::of_version(call.snapshot);
-  return std::nullopt;
+// Sets `state` to what the call names. It does not block.
+inline Status name_state(const SessionTable& sessions, const kvh_call& call, ReadState& state) {
+  state.space = call.space;
+  state.is_tracked = is_tracked(call);
+  state.moment = moment_of(call);
+  if (call.snapshot == 0 || state.moment) return {};
+  KVHOST_TRY_ASSIGN(state.snapshot, sessions.snapshot(call.session, call.snapshot));
+  return {};
 }
 
 // COMPACTED if tracked calls may not name `revision`.
 Status check_not_compacted(engine::Engine& engine, uint32_t space, uint64_t revision);
 
-// Without `keys`, the caller reads a range of `space`, which needs all of the shard's slots.
-Result<std::shared_ptr<const engine::Snapshot>> pin_past(engine::Engine& engine, Router& router,
-                                                         Moment moment, uint32_t space,
-                                                         bool is_tracked,
-                                                         std::span<const engine::KeyRef> keys = {});
+// Replaces a moment by its snapshot. Without `keys`, the caller reads a range, and gets the
+// ownership record that limits it, or null if there is none. Single keys pass a ReadFence instead.
+Result<OwnershipRef> resolve_state(engine::Engine& engine, Router& router, ReadState& state,
+                                   std::span<const engine::KeyRef> keys = {});
 
 }  // namespace kvhost::host

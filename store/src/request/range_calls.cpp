@@ -1,9 +1,9 @@
 // kvh_store.watch_open and estimate_keys.
-#include <new>
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
 #include "request/past_state.hpp"
+#include "request/step_call.hpp"
 #include "request/store_core.hpp"
 
 namespace kvhost::host {
@@ -49,85 +49,50 @@ Result<engine::KeyEstimate> count_exactly(engine::Engine& engine, const engine::
   return all;
 }
 
-class PendingEstimate final : public PendingCall {
+class KeyCount final : public StepCall {
  public:
-  PendingEstimate(StoreCore& core, const PendingFacts& facts, const kvh_call& call,
-                  std::vector<KeyInterval> ranges, ByteReservation key_bytes,
-                  SessionTable::SnapshotRef state, kvh_key_count_sink sink)
-      : PendingCall(core.pending, facts),
-        core_(core),
-        space_(call.space),
-        at_(moment_of(call)),
-        is_tracked_(is_tracked(call)),
+  KeyCount(const AdmittedCall& admitted, std::vector<KeyInterval> ranges, ByteReservation key_bytes,
+           ReadState state, kvh_key_count_sink sink)
+      : StepCall(admitted),
         state_(std::move(state)),
         ranges_(std::move(ranges)),
         key_bytes_(std::move(key_bytes)),
         sink_(sink) {}
 
-  Status abandoned(Abandon why) const override {
-    if (why == Abandon::kDeadline) {
-      return {StatusCode::DEADLINE_EXCEEDED, "the deadline passed before the keys were counted"};
-    }
-    if (why == Abandon::kCancelled)
-      return {StatusCode::CANCELLED, "the caller cancelled the count"};
-    return {StatusCode::DRAINING, "the node stopped before the keys were counted"};
-  }
   // An estimate does not use the read lane, where it would delay reads of single keys. An exact
   // count is part of a client's scan, and must not wait behind an administrator's command.
-  void start() {
-    ref();
-    const Status posted =
-        core_.post(is_tracked_ ? KVH_LANE_READ : KVH_LANE_BACKGROUND, core_.work, &run, this);
-    if (posted.is_ok()) return;
-    if (take()) finish(posted);
-    unref();
+  Status begin() {
+    return on_lane([this](StepCall& /*lane*/) { return count(); },
+                   state_.is_tracked ? KVH_LANE_READ : KVH_LANE_BACKGROUND);
   }
 
  private:
-  static void run(void* ctx) noexcept {
-    const auto self = CallRef<PendingEstimate>::adopt(static_cast<PendingEstimate*>(ctx));
+  Status count() {
+    KVHOST_TRY_ASSIGN(const OwnershipRef owned, resolve_state(engine(), core().router, state_));
+    const engine::Snapshot* const pinned = state_.snapshot.get();
     kvh_key_count total{sizeof(total), 1, 0, 0};
-    Status status(StatusCode::OUT_OF_MEMORY, {});
-    detail::swallowed([&] { status = self->count(total); });
-    if (self->take()) {
-      if (status.is_ok()) self->sink_.fn(self->sink_.ctx, &total);
-      self->finish(status);
-    }
-    self->core_.work.leave();
-  }
-  Status count(kvh_key_count& total) {
-    engine::Engine& engine = *core_.engine.load();
-    SessionTable::SnapshotRef past = std::move(state_);
-    if (at_) {
-      KVHOST_TRY_ASSIGN(past, pin_past(engine, core_.router, *at_, space_, is_tracked_));
-    }
     for (const KeyInterval& range : ranges_) {
       if (is_taken()) break;
-      const engine::Range keys{space_, range.start, range.end};
+      const engine::Range keys{state_.space, range.start, range.end};
       KVHOST_TRY_ASSIGN(engine::KeyEstimate part,
-                        is_tracked_ ? count_exactly(engine, past.get(), keys, *this)
-                        : past      ? engine.estimate_keys_in(*past, keys)
-                                    : engine.estimate_keys(keys));
-      if (core_.router.is_enabled() && space_ == 0) {
-        KVHOST_TRY(core_.router.check_not_held());
-        KVHOST_TRY_ASSIGN(const OwnershipRef state, core_.router.load(engine, past.get(), false));
-        if (state->record.has_hidden_keys()) {
-          KVHOST_TRY_ASSIGN(part,
-                            visible_part(engine, past.get(), keys, state->record.served(), part));
-        }
+                        state_.is_tracked   ? count_exactly(engine(), pinned, keys, *this)
+                        : pinned != nullptr ? engine().estimate_keys_in(*pinned, keys)
+                                            : engine().estimate_keys(keys));
+      if (owned && owned->record.has_hidden_keys()) {
+        KVHOST_TRY_ASSIGN(part, visible_part(engine(), pinned, keys, owned->record.served(), part));
       }
       total.keys += part.keys;
       total.keys_with_ttl += part.keys_with_ttl;
       if (!part.is_exact) total.is_exact = 0;
     }
-    return {};
+    state_.snapshot.reset();
+    return complete([&] {
+      sink_.fn(sink_.ctx, &total);
+      return Status();
+    });
   }
 
-  StoreCore& core_;
-  const uint32_t space_;
-  const std::optional<Moment> at_;
-  const bool is_tracked_;
-  SessionTable::SnapshotRef state_;
+  ReadState state_;
   const std::vector<KeyInterval> ranges_;
   const ByteReservation key_bytes_;
   const kvh_key_count_sink sink_;
@@ -176,25 +141,21 @@ int32_t open_watch(StoreCore& core, const kvh_call* call, const kvh_range* range
 int32_t start_estimate(StoreCore& core, const kvh_call* call, const kvh_range* range,
                        kvh_key_count_sink sink, kvh_done done, kvh_error* error) {
   CallTime time;
-  const auto started = [&]() -> Status {
+  const auto started = [&]() -> Result<int32_t> {
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY(check_range(core.settings, range));
     KVHOST_TRY_ASSIGN(auto ranges, permitted_ranges(core, *call, *range));
     KVHOST_TRY_ASSIGN(auto key_bytes, core.reserve_keys(range->start.size + range->end.size));
-    SessionTable::SnapshotRef state;
-    if (is_tracked(*call) && call->snapshot != 0 && !moment_of(*call)) {
-      KVHOST_TRY_ASSIGN(state, core.sessions.snapshot(call->session, call->snapshot));
-    }
-    const PendingFacts facts{RequestKind::kCount, call->session,   call->token,
-                             time.deadline_ns,    time.started_ns, done};
-    const auto estimate = CallRef<PendingEstimate>::adopt(new PendingEstimate(
-        core, facts, *call, std::move(ranges), std::move(key_bytes), std::move(state), sink));
-    KVHOST_TRY(core.pending.add(*estimate));
-    estimate->start();
-    return {};
-  };
-  const Status status = started();
-  return status.is_ok() ? KVH_PENDING : core.answer(RequestKind::kCount, time, status, error);
+    kvh_call own = *call;
+    // By the ABI, only a tracked count takes a snapshot.
+    if (!is_tracked(own) && !moment_of(own)) own.snapshot = 0;
+    ReadState state;
+    KVHOST_TRY(name_state(core.sessions, own, state));
+    return StepCall::start<KeyCount>({core, RequestKind::kCount, own, time, done, error},
+                                     std::move(ranges), std::move(key_bytes), std::move(state),
+                                     sink);
+  }();
+  return started ? *started : core.answer(RequestKind::kCount, time, started.error(), error);
 }
 
 }  // namespace kvhost::host

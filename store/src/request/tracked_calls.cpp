@@ -78,9 +78,9 @@ Status pin_state(StepCall& step, kvh_snapshot_sink sink) {
   const std::optional<Moment> at = moment_of(step.call());
   if (!at) return deliver_pin(step, step.engine().snapshot(), sink);
   return step.on_lane([at = *at, sink](StepCall& lane) -> Status {
-    KVHOST_TRY_ASSIGN(auto past, pin_past(lane.engine(), lane.core().router, at, lane.call().space,
-                                          is_tracked(lane.call())));
-    return deliver_pin(lane, std::move(past), sink);
+    ReadState past{lane.call().space, is_tracked(lane.call()), at, nullptr};
+    KVHOST_TRY(resolve_state(lane.engine(), lane.core().router, past).status());
+    return deliver_pin(lane, std::move(past.snapshot), sink);
   });
 }
 

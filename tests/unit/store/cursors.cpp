@@ -115,7 +115,7 @@ TEST_CASE("a page that was unread comes again") {
   StoreFixture node;
   for (const char* key : {"a", "b", "c", "d", "e"}) node.put(key, "v");
   for (const bool reverse : {false, true}) {
-    Cursor cursor(0, {{"", std::nullopt}}, reverse, false, false,
+    Cursor cursor({}, {{"", std::nullopt}}, reverse, false,
                   *ByteReservation::take(std::make_shared<StoreCounters>(),
                                          &StoreCounters::held_key_bytes, 0, 0, ""));
     cursor.open(*node.engine);

@@ -274,6 +274,23 @@ TEST_CASE("request group: reads share a barrier that is requested after all of t
   CHECK_FALSE(with.node.finished(absent).found.at(0));
 }
 
+TEST_CASE("request group: the first page of a scan shares the barrier of the reads") {
+  SteppedNode with;
+  with.apply_until_answered(with.start_put("a", "1"));
+  Call call = with.node.call();
+  call.deadline_ns = UINT64_MAX;
+  const auto cursor = with.node.store().open_cursor(call, {});
+  REQUIRE(cursor.has_value());
+  with.node.store().begin_group();
+  const auto page = with.node.start_page(call, *cursor, 10);
+  const auto found = with.node.start_read(call, {"a"});
+  CHECK(with.ordering.barriers.empty());
+  with.node.store().submit_group();
+  CHECK(with.ordering.barriers.size() == 1);
+  for (const auto& barrier : std::exchange(with.ordering.barriers, {})) barrier(ReadBarrier{});
+  CHECK(with.node.finished(page).rows == with.node.finished(found).rows);
+}
+
 TEST_CASE("request group: writes that a move overtakes keep their order and have their own fates") {
   SteppedNode with;
   Ownership own = with.become_shard();

@@ -1,0 +1,43 @@
+// A call that returns values. It reads again after each wait, for the disk or for the memory of its
+// reply.
+//
+// Threads:   as a StepCall.
+#pragma once
+
+#include "request/reply_reservation.hpp"
+#include "request/step_call.hpp"
+
+namespace kvhost::host {
+
+class ReadCall : public StepCall {
+ public:
+  Status abandoned(Abandon why) const final {
+    const bool lacks_memory = why == Abandon::kDeadline && reply_.is_waiting();
+    return lacks_memory ? ReplyReservation::timeout() : StepCall::abandoned(why);
+  }
+
+ protected:
+  explicit ReadCall(const AdmittedCall& admitted)
+      : StepCall(admitted), reply_(admitted.core, admitted.call.session, true) {}
+  ~ReadCall() override = default;
+
+  // The step that may block.
+  virtual Status read() = 0;
+
+  ReplyReservation& reply() { return reply_; }
+  Status read_on_lane() {
+    return on_lane([this](StepCall& /*lane*/) -> Status {
+      KVHOST_TRY(reply_.check());
+      return read();
+    });
+  }
+  Status wait_for_memory() {
+    reply_.wait(call().deadline_ns, resume([this] { return read_on_lane(); }));
+    return {};
+  }
+
+ private:
+  ReplyReservation reply_;
+};
+
+}  // namespace kvhost::host
