@@ -1,12 +1,11 @@
 // kvh_store.log_in: asks the authenticators in order until one accepts the credentials.
 #include <algorithm>
-#include <new>
 #include <utility>
 
 #include "access/tickets.hpp"
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/size_text.hpp"
-#include "request/store_core.hpp"
+#include "request/step_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -35,81 +34,75 @@ Status check_identity(const Identity& identity, const std::string& authenticator
   return {};
 }
 
-class PendingLogin final : public PendingCall {
+class Login final : public StepCall {
  public:
-  PendingLogin(StoreCore& core, const PendingFacts& facts, const Credentials& credentials,
-               bool is_delayed, bool is_implicit)
-      : PendingCall(core.pending, facts),
-        core_(core),
-        user_(credentials.user),
-        secret_(credentials.secret),
+  Login(const AdmittedCall& admitted, const Credentials& credentials, bool is_delayed,
+        bool is_implicit)
+      : StepCall(admitted),
+        fits_(credentials.user.size() <= KVH_MAX_USER_BYTES &&
+              credentials.secret.size() <= KVH_MAX_SECRET_BYTES),
+        user_(fits_ ? credentials.user : ""),
+        secret_(fits_ ? credentials.secret : ""),
         certificate_name_(credentials.certificate_name),
         is_delayed_(is_delayed),
         is_implicit_(is_implicit) {}
 
-  Status abandoned(Abandon why) const override {
-    if (why == Abandon::kDeadline) {
-      return {StatusCode::DEADLINE_EXCEEDED, "timed out while checking the credentials"};
+  Status begin() {
+    if (!fits_) {
+      return refuse({StatusCode::UNAUTHENTICATED,
+                     "the credentials are too long; the limits are " +
+                         exact_size_text(KVH_MAX_USER_BYTES) + " for a user name and " +
+                         exact_size_text(KVH_MAX_SECRET_BYTES) + " for a token or password"});
     }
-    if (why == Abandon::kCancelled) return {StatusCode::CANCELLED, "the login was cancelled"};
-    return {StatusCode::DRAINING, "the node stopped while checking the credentials"};
-  }
-
-  void start() {
-    policy_ = core_.logins.policy();
+    policy_ = core().logins.policy();
     next_ = 0;
     refusal_ = {};
-    ask_next();
-  }
-  void refuse(const Status& why) {
-    if (!take()) return;
-    if (is_implicit_) {
-      detail::swallowed([&] {
-        core_.sessions.with_client(
-            facts().session, [&](SessionClient& client) { client.certificate_refusal = why; });
-      });
-      return withdraw();
-    }
-    Status delayed(StatusCode::OUT_OF_MEMORY, {});
-    detail::swallowed([&] { delayed = delay(why); });
-    delayed.is_ok() ? withdraw() : finish(why);
+    return ask_next();
   }
 
  private:
-  void ask_next() {
+  Status ask_next() {
     if (next_ == policy_->authenticators.size()) {
       return refuse(refusal_.is_ok() ? unknown_credentials() : refusal_);
     }
     const auto authenticator = policy_->authenticators[next_++];
-    authenticator->authenticate(
-        {user_, secret_, certificate_name_},
-        [self = CallRef<PendingLogin>::share(this)](const Status& status, const Identity& who) {
-          try {
-            if (!self->is_taken()) self->on_answer(status, who);
-          } catch (const std::bad_alloc&) {
-            if (self->take()) self->finish({StatusCode::OUT_OF_MEMORY, {}});
-          }
-        });
+    authenticator->authenticate({user_, secret_, certificate_name_},
+                                resume([this](const Status& status, const Identity& who) {
+                                  return on_answer(status, who);
+                                }));
+    return {};
   }
 
-  void on_answer(const Status& answer, const Identity& identity) {
+  Status on_answer(const Status& answer, const Identity& identity) {
     const std::string& authenticator = policy_->authenticators[next_ - 1]->name();
     const Status status = answer.is_ok() ? check_identity(identity, authenticator) : answer;
     if (status.is_ok()) {
-      if (!core_.logins.accept(facts().session, policy_, authenticator, identity,
-                               !secret_.empty())) {
-        return start();
-      }
-      if (take()) finish({});
-      return;
+      const bool is_accepted =
+          core().logins.accept(facts().session, policy_, authenticator, identity, !secret_.empty());
+      return is_accepted ? complete([] { return Status(); }) : begin();
     }
     // A reload stops the old authenticators, which then fail what they have not checked.
-    if (policy_ != core_.logins.policy()) return start();
+    if (policy_ != core().logins.policy()) return begin();
     if (status.code() != StatusCode::NOT_SUPPORTED && refusal_.is_ok()) {
       refusal_ = status;
       account_ = identity.user;
     }
-    ask_next();
+    return ask_next();
+  }
+
+  Status refuse(const Status& why) {
+    if (!take()) return {};
+    bool is_deferred = is_implicit_;
+    detail::swallowed([&] {
+      if (is_implicit_) {
+        core().sessions.with_client(
+            facts().session, [&](SessionClient& client) { client.certificate_refusal = why; });
+      } else {
+        is_deferred = delay(why).is_ok();
+      }
+    });
+    is_deferred ? withdraw() : finish(why);
+    return {};
   }
 
   Status unknown_credentials() {
@@ -123,19 +116,19 @@ class PendingLogin final : public PendingCall {
 
   // Hands the answer over to a DelayedRefusal, unless it fails.
   Status delay(const Status& why) {
-    const std::chrono::nanoseconds pause = core_.logins.refuse(facts().session, account_, why);
+    const std::chrono::nanoseconds pause = core().logins.refuse(facts().session, account_, why);
     if (!is_delayed_) return why;
     PendingFacts later = facts();
     later.deadline_ns = monotonic_ns() + static_cast<uint64_t>(pause.count());
     const auto refusal =
-        CallRef<DelayedRefusal>::adopt(new DelayedRefusal(core_.pending, later, why));
-    KVHOST_TRY(core_.pending.add(*refusal));
+        CallRef<DelayedRefusal>::adopt(new DelayedRefusal(core().pending, later, why));
+    KVHOST_TRY(core().pending.add(*refusal));
     // A store that has stopped no longer watches deadlines.
-    if (!core_.check_calls_go_on().is_ok() && refusal->take()) refusal->finish(why);
+    if (!core().check_calls_go_on().is_ok() && refusal->take()) refusal->finish(why);
     return {};
   }
 
-  StoreCore& core_;
+  const bool fits_;
   const std::string user_;
   const std::string secret_;
   const std::string certificate_name_;
@@ -150,40 +143,21 @@ class PendingLogin final : public PendingCall {
 int32_t ask_authenticators(StoreCore& core, const kvh_call* call, Credentials credentials,
                            bool is_delayed, bool is_implicit, kvh_done done, kvh_error* error) {
   CallTime time;
-  const auto started = [&]() -> Status {
-    KVHOST_TRY(core.admit(call, time));
-    if (!core.settings.requires_login) {
-      return {StatusCode::NOT_SUPPORTED, "this node has no authenticator and needs no credentials"};
-    }
-    std::string certificate_name;
-    core.sessions.with_client(call->session, [&](const SessionClient& client) {
-      certificate_name = client.certificate_name;
-    });
-    const bool fits = credentials.user.size() <= KVH_MAX_USER_BYTES &&
-                      credentials.secret.size() <= KVH_MAX_SECRET_BYTES;
-    if (!fits) credentials = {};
-    credentials.certificate_name = certificate_name;
-    // Without a token it cannot be cancelled, which would end a failure without its delay.
-    const PendingFacts facts{RequestKind::kLogin, call->session,   0,
-                             time.deadline_ns,    time.started_ns, done};
-    const auto login = CallRef<PendingLogin>::adopt(
-        new PendingLogin(core, facts, credentials, is_delayed, is_implicit));
-    const Status too_long =
-        fits ? Status()
-             : Status(StatusCode::UNAUTHENTICATED,
-                      "the credentials are too long; the limits are " +
-                          exact_size_text(KVH_MAX_USER_BYTES) + " for a user name and " +
-                          exact_size_text(KVH_MAX_SECRET_BYTES) + " for a token or password");
-    KVHOST_TRY(core.pending.add(*login));
-    try {
-      fits ? login->start() : login->refuse(too_long);
-    } catch (const std::bad_alloc&) {
-      if (login->take()) login->finish({StatusCode::OUT_OF_MEMORY, {}});
-    }
-    return {};
-  };
-  const Status status = started();
-  return status.is_ok() ? KVH_PENDING : core.answer(RequestKind::kLogin, time, status, error);
+  Status status = core.admit(call, time);
+  if (status && !core.settings.requires_login) {
+    status = {StatusCode::NOT_SUPPORTED, "this node has no authenticator and needs no credentials"};
+  }
+  if (!status) return core.answer(RequestKind::kLogin, time, status, error);
+  std::string certificate_name;
+  core.sessions.with_client(call->session, [&](const SessionClient& client) {
+    certificate_name = client.certificate_name;
+  });
+  credentials.certificate_name = certificate_name;
+  // Without a token it cannot be cancelled, which would end a failure without its delay.
+  kvh_call own = *call;
+  own.token = 0;
+  return StepCall::start<Login>({core, RequestKind::kLogin, own, time, done, error}, credentials,
+                                is_delayed, is_implicit);
 }
 
 }  // namespace

@@ -1,6 +1,5 @@
 // kvh_store.command: runs on the background lane; what begins with kClusterPrefix at the strategy,
 // whose thread it is then.
-#include <new>
 #include <optional>
 #include <utility>
 
@@ -14,6 +13,7 @@
 #include "admin/backup_source_commands.hpp"
 #include "admin/digest_command.hpp"
 #include "admin/users_commands.hpp"
+#include "request/step_call.hpp"
 #include "request/store_core.hpp"
 
 namespace kvhost::host {
@@ -37,94 +37,57 @@ bool is_for_cluster(const StoreCore& core, std::string_view name) {
 
 bool can_end_logins(std::string_view name) { return name == "users" || name == "plugin-reload"; }
 
-class PendingCommand final : public PendingCall {
+class CommandCall final : public StepCall {
  public:
-  PendingCommand(StoreCore& core, const PendingFacts& facts, const kvh_call& call,
-                 std::string_view name, std::string_view arguments, kvh_bytes_sink sink)
-      : PendingCall(core.pending, facts),
-        core_(core),
-        call_(call),
-        name_(name),
-        arguments_(arguments),
-        sink_(sink) {
-    if (call_.deadline_ns == 0) call_.deadline_ns = monotonic_ns() + kClusterPatienceNs;
-    call_.request_id = {};
-    call_.trace = {};
-  }
+  CommandCall(const AdmittedCall& admitted, std::string_view name, std::string_view arguments,
+              kvh_bytes_sink sink)
+      : StepCall(admitted), name_(name), arguments_(arguments), sink_(sink) {}
 
-  Status abandoned(Abandon why) const override {
-    const char* reason = why == Abandon::kDeadline    ? "the deadline passed"
-                         : why == Abandon::kCancelled ? "the caller cancelled the request"
-                                                      : "the node stopped";
-    return {StatusCode::OUTCOME_UNKNOWN,
-            name_ + ": " + reason + "; the operation continues in the background"};
+  Status begin() {
+    return on_lane([this](StepCall&) { return execute(); }, lane_of_command(name_),
+                   core().commands);
   }
-  Status go_to_lane() {
-    ref();
-    const Status posted = core_.post(
-        lane_of_command(name_), core_.commands,
-        [](void* ctx) noexcept {
-          const auto self = CallRef<PendingCommand>::adopt(static_cast<PendingCommand*>(ctx));
-          StoreCore& core = self->core_;
-          if (!self->is_taken()) self->run();
-          core.commands.leave();
-        },
-        this);
-    if (!posted.is_ok()) unref();
-    return posted;
+  Status abandoned(Abandon why) const override {
+    return {StatusCode::OUTCOME_UNKNOWN,
+            name_ + ": " + cause_of(why) + "; the operation continues in the background"};
   }
 
  private:
-  void complete(const Result<std::string>& answer) {
-    if (!take()) return;
-    if (answer) detail::send(sink_, *answer);
-    finish(answer.status());
+  Status deliver(const Result<std::string>& answer) {
+    return complete([&] {
+      if (answer) detail::send(sink_, *answer);
+      return answer.status();
+    });
   }
-  void run() noexcept {
+  Status execute() {
     std::optional<OwedReply> owed;
-    if (can_end_logins(name_)) owed.emplace(core_.sessions, core_.logins.hooks(), facts().session);
+    if (can_end_logins(name_))
+      owed.emplace(core().sessions, core().logins.hooks(), facts().session);
     try {
-      if (is_for_cluster(core_, name_)) return run_cluster_command();
-      engine::Engine* const engine = core_.engine.load(std::memory_order_acquire);
-      complete(engine == nullptr ? Result<std::string>(core_.check_serving())
-                                 : run_admin_command({*engine, core_, *this}, name_, arguments_));
+      if (is_for_cluster(core(), name_)) return run_cluster_command();
+      engine::Engine* const engine = core().engine.load(std::memory_order_acquire);
+      if (engine == nullptr) return core().check_serving();
+      return deliver(run_admin_command({*engine, core(), *this}, name_, arguments_));
     } catch (const std::exception& thrown) {
-      if (take()) finish(Status(StatusCode::INTERNAL, name_ + ": " + thrown.what()));
+      return deliver(Status(StatusCode::INTERNAL, name_ + ": " + thrown.what()));
     }
   }
 
-  void run_cluster_command() {
+  Status run_cluster_command() {
     const std::string_view name = std::string_view(name_).substr(kClusterPrefix.size());
-    if (name == kDigestCommand) return complete(run_digest_command(*core_.ordering, arguments_));
-    ref();
-    core_.work.enter();
-    core_.ordering->command(call_, name, arguments_, [this](const Result<std::string>& answer) {
-      const auto self = CallRef<PendingCommand>::adopt(this);
-      StoreCore& core = core_;
-      complete(answer);
-      core.work.leave();
-    });
+    if (name == kDigestCommand) return deliver(run_digest_command(*core().ordering, arguments_));
+    kvh_call timed = call();
+    if (timed.deadline_ns == UINT64_MAX)
+      timed.deadline_ns = facts().started_ns + kClusterPatienceNs;
+    const auto answered = [this](const Result<std::string>& answer) { return deliver(answer); };
+    core().ordering->command(timed, name, arguments_, core().work.counted(resume(answered)));
+    return {};
   }
 
-  StoreCore& core_;
-  kvh_call call_;
   const std::string name_;
   const std::string arguments_;
   const kvh_bytes_sink sink_;
 };
-
-Status go(StoreCore& core, const CallRef<PendingCommand>& command) {
-  KVHOST_TRY(core.pending.add(*command));
-  Status failure;
-  try {
-    failure = command->go_to_lane();
-  } catch (const std::bad_alloc&) {
-    failure = Status(StatusCode::OUT_OF_MEMORY, {});
-  }
-  if (failure.is_ok() || !command->take()) return {};
-  command->withdraw();
-  return failure;
-}
 
 }  // namespace
 
@@ -156,18 +119,13 @@ int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh
                                        " bytes; the limit is " +
                                        exact_size_text(kMaxArgumentBytes)};
   };
-  Status status = admitted();
-  if (status.is_ok()) {
-    // A command takes as long as it takes, unless the caller says otherwise.
-    const uint64_t deadline = call->deadline_ns == 0 ? UINT64_MAX : call->deadline_ns;
-    const PendingFacts facts{RequestKind::kCommand, call->session, call->token, deadline,
-                             time.started_ns,       done};
-    const auto command = CallRef<PendingCommand>::adopt(
-        new PendingCommand(core, facts, *call, to_view(name), to_view(arguments), sink));
-    status = go(core, command);
-    if (status.is_ok()) return KVH_PENDING;
+  if (const Status status = admitted(); !status) {
+    return core.answer(RequestKind::kCommand, time, status, error);
   }
-  return core.answer(RequestKind::kCommand, time, status, error);
+  // A command takes as long as it takes, unless the caller says otherwise.
+  if (call->deadline_ns == 0) time.deadline_ns = UINT64_MAX;
+  return StepCall::start<CommandCall>({core, RequestKind::kCommand, *call, time, done, error},
+                                      to_view(name), to_view(arguments), sink);
 }
 
 }  // namespace kvhost::host

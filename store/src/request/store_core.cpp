@@ -81,15 +81,6 @@ Result<uint32_t> StoreCore::resolve_level(uint32_t asked) const {
   return asked;
 }
 
-Status StoreCore::post(uint32_t lane, ActivityCount& count, ExecutorService::Task task, void* ctx) {
-  count.enter();
-  const int32_t code = executor.post(lane, task, ctx);
-  if (code == KVH_OK) return {};
-  count.leave();
-  return {static_cast<StatusCode>(code), lane == KVH_LANE_READ ? "the disk read queue is full"
-                                                               : "the admin command queue is full"};
-}
-
 void StoreCore::submit(const kvh_call& call, const engine::WriteBatch& batch,
                        OutcomeHandler& handler) {
   // One captured pointer: std::function keeps it without an allocation.

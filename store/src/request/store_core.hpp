@@ -94,8 +94,6 @@ class StoreCore {
                                  settings.max_held_key_bytes,
                                  "keys are in use by waiting reads and open cursors");
   }
-  // Runs `task` on a lane, counted by `count`; the task calls its leave() as its last step.
-  Status post(uint32_t lane, ActivityCount& count, ExecutorService::Task task, void* ctx);
   // NO_SPACE if the batch adds data to a full disk. Ask before batches are merged or submitted.
   Status check_space(const engine::WriteBatch& batch) const {
     return space.admit(*engine.load(std::memory_order_acquire), batch);
