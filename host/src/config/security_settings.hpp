@@ -8,10 +8,10 @@
 #include <map>
 #include <string>
 
-#include "access/permissions.hpp"
 #include "config/option_values.hpp"
 #include "kvhost/options.hpp"
 #include "kvhost/tls/context.hpp"
+#include "request/permissions.hpp"
 
 namespace kvhost::host {
 

@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
+#include "entry/store_facade.hpp"
 #include "kvhost/engine/options.hpp"
 #include "logging/log.hpp"
 #include "replica/members.hpp"
 #include "request/ordering.hpp"
-#include "request/store_facade.hpp"
 
 namespace kvhost::host {
 

@@ -29,7 +29,7 @@
 #include "node/node_watch.hpp"
 #include "node/part_changes.hpp"
 #include "request/node_view.hpp"
-#include "request/store_facade.hpp"
+#include "entry/store_facade.hpp"
 #include "security/node_security.hpp"
 #include "services/host_services.hpp"
 #include "services/journal_service.hpp"

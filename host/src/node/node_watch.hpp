@@ -15,11 +15,11 @@
 #include <thread>
 
 #include "adapters/replication_adapter.hpp"
+#include "entry/store_facade.hpp"
 #include "kvhost/engine/path_watch.hpp"
 #include "logging/log.hpp"
 #include "node/full_disks.hpp"
 #include "replica/members.hpp"
-#include "request/store_facade.hpp"
 
 namespace kvhost::host {
 

@@ -16,10 +16,10 @@
 #include <vector>
 
 #include "adapters/compaction_adapter.hpp"
+#include "entry/store_facade.hpp"
 #include "logging/log.hpp"
 #include "node/node_plan.hpp"
 #include "plugin/component_instance.hpp"
-#include "request/store_facade.hpp"
 #include "services/host_services.hpp"
 
 namespace kvhost::host {

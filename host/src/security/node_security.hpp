@@ -11,9 +11,9 @@
 
 #include "adapters/authenticator_adapter.hpp"
 #include "config/security_settings.hpp"
+#include "entry/store_facade.hpp"
 #include "node/node_plan.hpp"
 #include "replica/members.hpp"
-#include "request/store_facade.hpp"
 #include "security/audit_log.hpp"
 #include "security/node_certificates.hpp"
 #include "security/stored_logins.hpp"

@@ -14,8 +14,8 @@
 #include <string_view>
 #include <vector>
 
-#include "access/permissions.hpp"
 #include "request/node_view.hpp"
+#include "request/permissions.hpp"
 #include "users_file.hpp"
 
 namespace kvhost::host {

@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "access/permissions.hpp"
 #include "kvhost/authenticator.hpp"
+#include "request/permissions.hpp"
 
 namespace kvhost::host {
 

@@ -1,4 +1,6 @@
 // kvh_store.log_in: asks the authenticators in order until one accepts the credentials.
+#include "access/login_calls.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -36,9 +38,10 @@ Status check_identity(const Identity& identity, const std::string& authenticator
 
 class Login final : public StepCall {
  public:
-  Login(const AdmittedCall& admitted, const Credentials& credentials, bool is_delayed,
-        bool is_implicit)
+  Login(const AdmittedCall& admitted, Logins& logins, const Credentials& credentials,
+        bool is_delayed, bool is_implicit)
       : StepCall(admitted),
+        logins_(logins),
         fits_(credentials.user.size() <= KVH_MAX_USER_BYTES &&
               credentials.secret.size() <= KVH_MAX_SECRET_BYTES),
         user_(fits_ ? credentials.user : ""),
@@ -54,7 +57,7 @@ class Login final : public StepCall {
                          exact_size_text(KVH_MAX_USER_BYTES) + " for a user name and " +
                          exact_size_text(KVH_MAX_SECRET_BYTES) + " for a token or password"});
     }
-    policy_ = core().logins.policy();
+    policy_ = logins_.policy();
     next_ = 0;
     refusal_ = {};
     return ask_next();
@@ -78,11 +81,11 @@ class Login final : public StepCall {
     const Status status = answer.is_ok() ? check_identity(identity, authenticator) : answer;
     if (status.is_ok()) {
       const bool is_accepted =
-          core().logins.accept(facts().session, policy_, authenticator, identity, !secret_.empty());
+          logins_.accept(facts().session, policy_, authenticator, identity, !secret_.empty());
       return is_accepted ? complete([] { return Status(); }) : begin();
     }
     // A reload stops the old authenticators, which then fail what they have not checked.
-    if (policy_ != core().logins.policy()) return begin();
+    if (policy_ != logins_.policy()) return begin();
     if (status.code() != StatusCode::NOT_SUPPORTED && refusal_.is_ok()) {
       refusal_ = status;
       account_ = identity.user;
@@ -116,7 +119,7 @@ class Login final : public StepCall {
 
   // Hands the answer over to a DelayedRefusal, unless it fails.
   Status delay(const Status& why) {
-    const std::chrono::nanoseconds pause = core().logins.refuse(facts().session, account_, why);
+    const std::chrono::nanoseconds pause = logins_.refuse(facts().session, account_, why);
     if (!is_delayed_) return why;
     PendingFacts later = facts();
     later.deadline_ns = monotonic_ns() + static_cast<uint64_t>(pause.count());
@@ -128,6 +131,7 @@ class Login final : public StepCall {
     return {};
   }
 
+  Logins& logins_;
   const bool fits_;
   const std::string user_;
   const std::string secret_;
@@ -140,8 +144,9 @@ class Login final : public StepCall {
   std::string account_;
 };
 
-int32_t ask_authenticators(StoreCore& core, const kvh_call* call, Credentials credentials,
-                           bool is_delayed, bool is_implicit, kvh_done done, kvh_error* error) {
+int32_t ask_authenticators(StoreCore& core, Logins& logins, const kvh_call* call,
+                           Credentials credentials, bool is_delayed, bool is_implicit,
+                           kvh_done done, kvh_error* error) {
   CallTime time;
   Status status = core.admit(call, time);
   if (status && !core.settings.requires_login) {
@@ -156,32 +161,32 @@ int32_t ask_authenticators(StoreCore& core, const kvh_call* call, Credentials cr
   // Without a token it cannot be cancelled, which would end a failure without its delay.
   kvh_call own = *call;
   own.token = 0;
-  return StepCall::start<Login>({core, RequestKind::kLogin, own, time, done, error}, credentials,
-                                is_delayed, is_implicit);
+  return StepCall::start<Login>({core, RequestKind::kLogin, own, time, done, error}, logins,
+                                credentials, is_delayed, is_implicit);
 }
 
 }  // namespace
 
-int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentials, bool is_delayed,
-                    kvh_done done, kvh_error* error) {
+int32_t start_login(StoreCore& core, Logins& logins, const kvh_call* call, Credentials credentials,
+                    bool is_delayed, kvh_done done, kvh_error* error) {
   if (check_call(call).is_ok()) {
     core.sessions.with_client(call->session,
                               [](SessionClient& client) { client.has_sent_credentials = true; });
   }
   if (core.settings.requires_login && credentials.user.empty() && is_ticket(credentials.secret)) {
-    return start_ticket_login(core, call, credentials.secret, done, error);
+    return start_ticket_login(core, logins, call, credentials.secret, done, error);
   }
-  return ask_authenticators(core, call, credentials, is_delayed, false, done, error);
+  return ask_authenticators(core, logins, call, credentials, is_delayed, false, done, error);
 }
 
-void log_in_by_certificate(StoreCore& core, uint64_t session) {
+void log_in_by_certificate(StoreCore& core, Logins& logins, uint64_t session) {
   kvh_call call = internal_call(0);
   call.session = session;
   const kvh_done ignore{[](void*, int32_t, const kvh_error*) noexcept {}, nullptr};
-  ask_authenticators(core, &call, {}, false, true, ignore, nullptr);
+  ask_authenticators(core, logins, &call, {}, false, true, ignore, nullptr);
 }
 
-void report_refused_certificate(StoreCore& core, uint64_t session) {
+void report_refused_certificate(StoreCore& core, Logins& logins, uint64_t session) {
   Status refusal;
   std::string name;
   core.sessions.with_client(session, [&](const SessionClient& client) {
@@ -192,7 +197,7 @@ void report_refused_certificate(StoreCore& core, uint64_t session) {
   if (refusal.is_ok()) return;
   core.counters->request_done(session, RequestKind::kLogin, static_cast<int32_t>(refusal.code()),
                               0);
-  core.logins.refuse(session, name, refusal);
+  logins.refuse(session, name, refusal);
 }
 
 }  // namespace kvhost::host

@@ -15,7 +15,7 @@
 #include <unordered_map>
 
 #include "access/access_policy.hpp"
-#include "access/session_client.hpp"
+#include "request/session_client.hpp"
 #include "request/session_table.hpp"
 
 namespace kvhost::host {

@@ -59,8 +59,8 @@ Result<TicketRecord> decode_ticket(std::string_view bytes) {
   return record;
 }
 
-Status issue(StepCall& first, kvh_bytes_sink sink) {
-  KVHOST_TRY_ASSIGN(const auto principal, first.core().logins.for_ticket(first.call().session));
+Status issue(StepCall& first, Logins& logins, kvh_bytes_sink sink) {
+  KVHOST_TRY_ASSIGN(const auto principal, logins.for_ticket(first.call().session));
   std::array<char, kTicketRandomBytes> random{};
   if (::getentropy(random.data(), random.size()) != 0) {
     return {StatusCode::IO_ERROR, "the kernel provides no random bytes for a ticket"};
@@ -80,14 +80,14 @@ Status issue(StepCall& first, kvh_bytes_sink sink) {
 }
 
 // This node's own data is tried first, so that a known ticket works without a quorum.
-Status redeem(StepCall& first, const std::string& ticket, bool is_current) {
-  return first.on_lane([ticket, is_current](StepCall& lane) -> Status {
+Status redeem(StepCall& first, Logins& logins, const std::string& ticket, bool is_current) {
+  return first.on_lane([&logins, ticket, is_current](StepCall& lane) -> Status {
     KVHOST_TRY_ASSIGN(const engine::GetResult found,
                       lane.engine().get({}, KVH_SERVICE_SPACE, ticket_key(ticket)));
     if (!found.found() && !is_current) {
-      return lane.after_barrier([ticket](StepCall& step) { return redeem(step, ticket, true); });
+      return lane.after_barrier(
+          [&logins, ticket](StepCall& step) { return redeem(step, logins, ticket, true); });
     }
-    Logins& logins = lane.core().logins;
     TicketRecord record;
     if (found.found()) {
       KVHOST_TRY_ASSIGN(record, decode_ticket(found.value.view()));
@@ -112,25 +112,26 @@ bool is_ticket(std::string_view secret) {
   return secret.size() == kTicketSize && secret.starts_with(kTicketPrefix);
 }
 
-int32_t start_ticket_issue(StoreCore& core, const kvh_call* call, kvh_bytes_sink sink,
-                           kvh_done done, kvh_error* error) {
+int32_t start_ticket_issue(StoreCore& core, Logins& logins, const kvh_call* call,
+                           kvh_bytes_sink sink, kvh_done done, kvh_error* error) {
   CallTime time;
   if (const Status admitted = core.admit(call, time); !admitted) {
     return core.answer(RequestKind::kLogin, time, admitted, error);
   }
   return StepCall::start({core, RequestKind::kLogin, *call, time, done, error},
-                         [sink](StepCall& step) { return issue(step, sink); });
+                         [&logins, sink](StepCall& step) { return issue(step, logins, sink); });
 }
 
-int32_t start_ticket_login(StoreCore& core, const kvh_call* call, std::string_view ticket,
-                           kvh_done done, kvh_error* error) {
+int32_t start_ticket_login(StoreCore& core, Logins& logins, const kvh_call* call,
+                           std::string_view ticket, kvh_done done, kvh_error* error) {
   CallTime time;
   if (const Status admitted = core.admit(call, time); !admitted) {
     return core.answer(RequestKind::kLogin, time, admitted, error);
   }
-  return StepCall::start(
-      {core, RequestKind::kLogin, *call, time, done, error},
-      [ticket](StepCall& step) { return redeem(step, std::string(ticket), false); });
+  return StepCall::start({core, RequestKind::kLogin, *call, time, done, error},
+                         [&logins, ticket](StepCall& step) {
+                           return redeem(step, logins, std::string(ticket), false);
+                         });
 }
 
 }  // namespace kvhost::host

@@ -8,16 +8,17 @@
 
 #include <string_view>
 
+#include "access/logins.hpp"
 #include "request/store_core.hpp"
 
 namespace kvhost::host {
 
 bool is_ticket(std::string_view secret);
 
-int32_t start_ticket_issue(StoreCore& core, const kvh_call* call, kvh_bytes_sink sink,
-                           kvh_done done, kvh_error* error);
+int32_t start_ticket_issue(StoreCore& core, Logins& logins, const kvh_call* call,
+                           kvh_bytes_sink sink, kvh_done done, kvh_error* error);
 // Requires is_ticket(). A failure is not delayed, because a ticket cannot be guessed.
-int32_t start_ticket_login(StoreCore& core, const kvh_call* call, std::string_view ticket,
-                           kvh_done done, kvh_error* error);
+int32_t start_ticket_login(StoreCore& core, Logins& logins, const kvh_call* call,
+                           std::string_view ticket, kvh_done done, kvh_error* error);
 
 }  // namespace kvhost::host

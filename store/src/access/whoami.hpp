@@ -5,7 +5,7 @@
 
 #include <boost/json/object.hpp>
 
-#include "access/session_client.hpp"
+#include "request/session_client.hpp"
 
 namespace kvhost::host {
 

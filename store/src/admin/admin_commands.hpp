@@ -14,12 +14,14 @@ namespace kvhost::host {
 
 class PendingCall;
 class StoreCore;
+struct AdminParts;
 
 // What a command works on. The engine is kept from the begin on: the store may let go of it
 // meanwhile.
 struct CommandScope {
   engine::Engine& engine;
   StoreCore& core;
+  AdminParts& admin;
   const PendingCall& call;
 };
 

@@ -3,10 +3,10 @@
 #include <filesystem>
 #include <mutex>
 
+#include "admin/admin_parts.hpp"
 #include "admin/command_arguments.hpp"
 #include "admin/current_data.hpp"
 #include "kvhost/engine/backup.hpp"
-#include "request/store_core.hpp"
 #include "support/backup_paths.hpp"
 
 namespace kvhost::host {
@@ -43,9 +43,9 @@ Result<boost::json::object> run_backup_command(CommandScope scope, std::string_v
   KVHOST_TRY_ASSIGN(const std::string directory, backup_directory_of(arguments));
   KVHOST_TRY_ASSIGN(const std::string name, arguments.required_text("name"));
   KVHOST_TRY(engine::check_backup_name(name));
-  const std::lock_guard one_at_a_time(scope.core.backup_mutex);
+  const std::lock_guard one_at_a_time(scope.admin.backup_mutex);
   KVHOST_TRY(check_is_current(scope));
-  const std::shared_ptr<BackupSource> source = scope.core.backup_sources.make();
+  const std::shared_ptr<BackupSource> source = scope.admin.backup_sources.make();
   KVHOST_TRY(scope.engine.checkpoint(source->directory));
   const auto made = engine::create_incremental_backup(
       engine::posix_file_system(), source->directory, directory, name,

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
+#include "admin/admin_parts.hpp"
 #include "admin/backup_command.hpp"
 #include "admin/command_arguments.hpp"
 #include "admin/current_data.hpp"
 #include "kvhost/engine/archive.hpp"
-#include "request/store_core.hpp"
 
 namespace kvhost::host {
 
@@ -37,8 +37,8 @@ Result<boost::json::object> run_backup_history(CommandScope scope, std::string_v
   } else {
     answer["outdated"] = current.message();
   }
-  if (scope.core.router.is_enabled()) {
-    KVHOST_TRY_ASSIGN(const ShardView view, scope.core.router.view(scope.engine));
+  if (scope.admin.router.is_enabled()) {
+    KVHOST_TRY_ASSIGN(const ShardView view, scope.admin.router.view(scope.engine));
     answer["shard"] = view.ownership.shard;
   }
   return answer;

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <chrono>
 
+#include "admin/admin_parts.hpp"
 #include "admin/backup_command.hpp"
 #include "admin/command_arguments.hpp"
 #include "admin/current_data.hpp"
 #include "kvhost/base64.hpp"
 #include "kvhost/engine/backup.hpp"
-#include "request/store_core.hpp"
 
 namespace kvhost::host {
 
@@ -22,7 +22,7 @@ Result<boost::json::object> run_backup_open(CommandScope scope, std::string_view
   KVHOST_TRY_ASSIGN(const uint64_t wait_ms, arguments.number("wait_ms", INT64_MAX, INT64_MAX));
   const Status current =
       check_is_current(scope, std::min(longest, std::chrono::milliseconds(wait_ms)));
-  const std::shared_ptr<BackupSource> source = scope.core.backup_sources.make();
+  const std::shared_ptr<BackupSource> source = scope.admin.backup_sources.make();
   KVHOST_TRY(scope.engine.checkpoint(source->directory));
   auto& files = engine::posix_file_system();
   KVHOST_TRY_ASSIGN(
@@ -44,9 +44,9 @@ Result<boost::json::object> run_backup_open(CommandScope scope, std::string_view
   answer["files"] = std::move(list);
 
   const uint64_t session = scope.call.facts().session;
-  scope.core.backup_sources.exchange(session, source);
+  scope.admin.backup_sources.exchange(session, source);
   // Nothing else would remove the source of a session that has ended meanwhile.
-  if (!scope.core.sessions.check(session)) scope.core.backup_sources.exchange(session, nullptr);
+  if (!scope.core.sessions.check(session)) scope.admin.backup_sources.exchange(session, nullptr);
   return answer;
 }
 
@@ -56,7 +56,7 @@ Result<boost::json::object> run_backup_read(CommandScope scope, std::string_view
                     CommandArguments::parse(kBackupReadCommand, text, {"file", "offset"}));
   KVHOST_TRY_ASSIGN(const std::string name, arguments.required_text("file"));
   KVHOST_TRY_ASSIGN(const uint64_t offset, arguments.number("offset", 0, INT64_MAX - kPieceBytes));
-  const BackupSources::Ref source = scope.core.backup_sources.find(scope.call.facts().session);
+  const BackupSources::Ref source = scope.admin.backup_sources.find(scope.call.facts().session);
   if (source == nullptr) {
     return Status(StatusCode::CONFLICT,
                   "backup-read: no backup is open on this connection; if the connection was lost, "
@@ -75,7 +75,7 @@ Result<boost::json::object> run_backup_read(CommandScope scope, std::string_view
 
 Result<boost::json::object> run_backup_close(CommandScope scope, std::string_view text) {
   KVHOST_TRY(CommandArguments::parse("backup-close", text, {}).status());
-  scope.core.backup_sources.exchange(scope.call.facts().session, nullptr);
+  scope.admin.backup_sources.exchange(scope.call.facts().session, nullptr);
   return boost::json::object{};
 }
 

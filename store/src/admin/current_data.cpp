@@ -3,7 +3,7 @@
 #include <future>
 #include <memory>
 
-#include "request/store_core.hpp"
+#include "admin/admin_parts.hpp"
 #include "shard/shard_info.hpp"
 
 namespace kvhost::host {
@@ -28,7 +28,7 @@ Status pass_read_barrier(CommandScope scope, std::chrono::nanoseconds patience) 
 Status check_is_current(CommandScope scope, std::chrono::nanoseconds patience) {
   Status status = pass_read_barrier(scope, patience);
   if (status.is_ok()) {
-    const auto obstacle = shard_obstacle(scope.core.router, scope.engine);
+    const auto obstacle = shard_obstacle(scope.admin.router, scope.engine);
     if (obstacle) status = {StatusCode::CONFLICT, *obstacle};
   }
   return status.with_context("this node's data may be outdated");

@@ -1,4 +1,6 @@
 // kvh_store.info: what the node knows, section by section.
+#include "admin/info_sections.hpp"
+
 #include <array>
 #include <boost/json.hpp>
 #include <string>
@@ -11,7 +13,6 @@
 #include "admin/readiness.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/utf8.hpp"
-#include "request/store_core.hpp"
 #include "shard/shard_info.hpp"
 #include "support/line_text.hpp"
 
@@ -44,16 +45,17 @@ json::value embedded(std::string_view text) {
   return failure ? foreign_text(text) : value;
 }
 
-Result<json::value> health(StoreCore& core, engine::Engine*) {
-  return json::value(json::object{{"status", "ok"}, {"state", state_name(core.state.load())}});
+Result<json::value> health(AdminParts& admin, engine::Engine*) {
+  return json::value(
+      json::object{{"status", "ok"}, {"state", state_name(admin.core.state.load())}});
 }
 
-Result<json::value> ready(StoreCore& core, engine::Engine*) {
-  const auto [reasons, serves_reads] = readiness_of(core);
+Result<json::value> ready(AdminParts& admin, engine::Engine*) {
+  const auto [reasons, serves_reads] = readiness_of(admin);
   json::array list;
   for (const auto& reason : reasons) list.emplace_back(reason);
   return json::value(json::object{{"ready", reasons.empty()},
-                                  {"state", state_name(core.state.load())},
+                                  {"state", state_name(admin.core.state.load())},
                                   {"reasons", std::move(list)},
                                   {"ready_for_reads", serves_reads}});
 }
@@ -152,8 +154,8 @@ json::value database_json(const engine::DatabaseIdentity& identity) {
                       {"predates_ids", identity.predates_ids}};
 }
 
-Result<json::value> status(StoreCore& core, engine::Engine* engine) {
-  json::object out{{"node", node_json(core)}};
+Result<json::value> status(AdminParts& admin, engine::Engine* engine) {
+  json::object out{{"node", node_json(admin.core)}};
   out["engine"] = engine == nullptr ? json::value(nullptr) : engine_summary(*engine);
   out["database"] = engine == nullptr ? json::value(nullptr) : database_json(engine->identity());
   if (const auto history =
@@ -165,12 +167,12 @@ Result<json::value> status(StoreCore& core, engine::Engine* engine) {
                                   {"bytes", history.bytes},
                                   {"gaps", history.gaps}};
   }
-  out["replication"] = replication_json(core);
-  if (core.router.is_enabled()) out["shard"] = core.router.cached()->record.shard;
-  out["transports"] = transports_json(core);
-  out["security"] = security_json(core);
-  out["sessions"] = core.counters->sessions.load();
-  out["pending_calls"] = core.pending.size();
+  out["replication"] = replication_json(admin.core);
+  if (admin.router.is_enabled()) out["shard"] = admin.router.cached()->record.shard;
+  out["transports"] = transports_json(admin.core);
+  out["security"] = security_json(admin.core);
+  out["sessions"] = admin.core.counters->sessions.load();
+  out["pending_calls"] = admin.core.pending.size();
   return json::value(std::move(out));
 }
 
@@ -180,55 +182,57 @@ Status no_engine(StoreCore& core) {
                          : serving;
 }
 
-Result<json::value> stats(StoreCore& core, engine::Engine* engine) {
-  if (engine == nullptr) return no_engine(core);
+Result<json::value> stats(AdminParts& admin, engine::Engine* engine) {
+  if (engine == nullptr) return no_engine(admin.core);
   return json::value(json::object{{"engine", statistics_json(engine->statistics())},
-                                  {"store", counters_json(*core.counters)},
-                                  {"pending_calls", core.pending.size()}});
+                                  {"store", counters_json(*admin.core.counters)},
+                                  {"pending_calls", admin.core.pending.size()}});
 }
 
-Result<json::value> lsm(StoreCore& core, engine::Engine* engine) {
-  if (engine == nullptr) return no_engine(core);
+Result<json::value> lsm(AdminParts& admin, engine::Engine* engine) {
+  if (engine == nullptr) return no_engine(admin.core);
   json::object out = tree_json(engine->tree());
   out["memtable_bytes"] = engine->statistics().memtable_bytes;
   return json::value(std::move(out));
 }
 
-Result<json::value> shards(StoreCore& core, engine::Engine* engine) {
-  if (engine == nullptr) return no_engine(core);
-  return shards_json(core.router, *engine);
+Result<json::value> shards(AdminParts& admin, engine::Engine* engine) {
+  if (engine == nullptr) return no_engine(admin.core);
+  return shards_json(admin.router, *engine);
 }
 
-Result<json::value> plugins(StoreCore& core, engine::Engine*) {
-  return core.node == nullptr ? json::value(json::array()) : embedded(core.node->plugins_json());
+Result<json::value> plugins(AdminParts& admin, engine::Engine*) {
+  return admin.core.node == nullptr ? json::value(json::array())
+                                    : embedded(admin.core.node->plugins_json());
 }
 
-Result<json::value> config(StoreCore& core, engine::Engine*) {
-  return core.node == nullptr ? json::value(json::object()) : embedded(core.node->config_json());
+Result<json::value> config(AdminParts& admin, engine::Engine*) {
+  return admin.core.node == nullptr ? json::value(json::object())
+                                    : embedded(admin.core.node->config_json());
 }
 
-Result<json::value> findings(StoreCore& core, engine::Engine* engine) {
+Result<json::value> findings(AdminParts& admin, engine::Engine* engine) {
   support::NodeSections sections;
-  KVHOST_TRY_ASSIGN(sections.ready, ready(core, engine));
-  KVHOST_TRY_ASSIGN(sections.status, status(core, engine));
-  KVHOST_TRY_ASSIGN(sections.stats, stats(core, engine));
-  KVHOST_TRY_ASSIGN(sections.plugins, plugins(core, engine));
-  KVHOST_TRY_ASSIGN(sections.shards, shards(core, engine));
+  KVHOST_TRY_ASSIGN(sections.ready, ready(admin, engine));
+  KVHOST_TRY_ASSIGN(sections.status, status(admin, engine));
+  KVHOST_TRY_ASSIGN(sections.stats, stats(admin, engine));
+  KVHOST_TRY_ASSIGN(sections.plugins, plugins(admin, engine));
+  KVHOST_TRY_ASSIGN(sections.shards, shards(admin, engine));
   return json::value(own_findings(sections));
 }
 
-Result<json::value> rates(StoreCore& core, engine::Engine*) {
-  return json::value(core.rates.to_json(monotonic_ns()));
+Result<json::value> rates(AdminParts& admin, engine::Engine*) {
+  return json::value(admin.rates.to_json(monotonic_ns()));
 }
 
 // For a caller without a session. tell_whoami() answers a session.
-Result<json::value> whoami(StoreCore&, engine::Engine*) {
+Result<json::value> whoami(AdminParts&, engine::Engine*) {
   return json::value(whoami_json(nullptr));
 }
 
 struct Section {
   std::string_view name;
-  Result<json::value> (*tell)(StoreCore& core, engine::Engine* engine);
+  Result<json::value> (*tell)(AdminParts& admin, engine::Engine* engine);
   uint32_t rights;
 };
 // "lsm" shows keys, and "config" shows the grants of all roles.
@@ -244,9 +248,9 @@ constexpr std::array<Section, 11> kSections = {{{"config", &config, KVH_RIGHT_AD
                                                 {"status", &status, KVH_RIGHT_MONITOR},
                                                 {"whoami", &whoami, KVH_RIGHT_MONITOR}}};
 
-Result<json::value> tell(StoreCore& core, std::string_view name) {
+Result<json::value> tell(AdminParts& admin, std::string_view name) {
   for (const auto& section : kSections) {
-    if (section.name == name) return section.tell(core, core.engine.load());
+    if (section.name == name) return section.tell(admin, admin.core.engine.load());
   }
   std::string message =
       "unknown section \"" + std::string(name.substr(0, 100)) + "\"; the sections are";
@@ -263,18 +267,18 @@ uint32_t rights_for_section(std::string_view name) {
   return KVH_RIGHT_MONITOR;
 }
 
-int32_t tell_whoami(StoreCore& core, uint64_t session, kvh_bytes_sink sink, kvh_error* error) {
-  if (const Status open = core.sessions.check(session); !open) {
+int32_t tell_whoami(AdminParts& admin, uint64_t session, kvh_bytes_sink sink, kvh_error* error) {
+  if (const Status open = admin.core.sessions.check(session); !open) {
     return detail::write_status(error, open);
   }
-  const auto principal = core.authorizer.principal(session);
+  const auto principal = admin.authorizer.principal(session);
   if (!principal) return detail::write_status(error, principal.error());
   detail::send(sink, json::serialize(whoami_json(principal->get())));
   return KVH_OK;
 }
 
-int32_t tell_info(StoreCore& core, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error) {
-  const Result<json::value> told = tell(core, to_view(section));
+int32_t tell_info(AdminParts& admin, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error) {
+  const Result<json::value> told = tell(admin, to_view(section));
   if (!told) return detail::write_status(error, told.error());
   detail::send(sink, json::serialize(*told));
   return KVH_OK;

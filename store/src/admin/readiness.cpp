@@ -27,11 +27,11 @@ std::optional<std::string> obstacle_in(const boost::json::value& status) {
   return std::nullopt;
 }
 
-std::optional<std::string> lag_in(const boost::json::value& status, StoreCore& core) {
+std::optional<std::string> lag_in(const boost::json::value& status, AdminParts& admin) {
   if (support::member_of(status, {"leader_commit_index"}) == nullptr) return std::nullopt;
   const auto commit = static_cast<uint64_t>(support::number_at(status, {"leader_commit_index"}));
-  const uint64_t applied = core.ordering->facts().applied_index;
-  if (core.catch_up.sample(commit, applied, monotonic_ns())) return std::nullopt;
+  const uint64_t applied = admin.core.ordering->facts().applied_index;
+  if (admin.catch_up.sample(commit, applied, monotonic_ns())) return std::nullopt;
   if (commit == 0) return "no leader with a quorum has confirmed that this node has caught up";
   return "this node is catching up: it has applied index " + std::to_string(applied) + " of " +
          std::to_string(commit);
@@ -39,30 +39,30 @@ std::optional<std::string> lag_in(const boost::json::value& status, StoreCore& c
 
 }  // namespace
 
-Readiness readiness_of(StoreCore& core) {
+Readiness readiness_of(AdminParts& admin) {
   Readiness found;
   const auto add = [&found](std::string reason, bool spares_reads = false) {
     found.reasons.push_back(std::move(reason));
     found.serves_reads = found.serves_reads && spares_reads;
   };
-  if (const Status serving = core.check_serving(); !serving) add(serving.message());
-  if (engine::Engine* const engine = core.engine.load()) {
-    if (const Status fault = core.space.refusal(*engine); !fault) {
+  if (const Status serving = admin.core.check_serving(); !serving) add(serving.message());
+  if (engine::Engine* const engine = admin.core.engine.load()) {
+    if (const Status fault = admin.core.space.refusal(*engine); !fault) {
       add("writes are refused: " + fault.to_string(), /*spares_reads=*/true);
     }
-    if (const auto obstacle = shard_obstacle(core.router, *engine)) add(*obstacle);
+    if (const auto obstacle = shard_obstacle(admin.router, *engine)) add(*obstacle);
   }
-  if (core.ordering != nullptr) {
-    const boost::json::value status = strategy_status(*core.ordering);
+  if (admin.core.ordering != nullptr) {
+    const boost::json::value status = strategy_status(*admin.core.ordering);
     if (const auto obstacle = obstacle_in(status)) {
-      add("replication strategy " + core.ordering->name() + ": " + *obstacle,
+      add("replication strategy " + admin.core.ordering->name() + ": " + *obstacle,
           support::text_at(status, {"serves_reads"}) == "true");
     }
     // Without a leader, the lag is only a consequence.
-    if (const auto lag = lag_in(status, core); lag && found.serves_reads) add(*lag);
+    if (const auto lag = lag_in(status, admin); lag && found.serves_reads) add(*lag);
   }
-  if (core.node != nullptr) {
-    for (std::string& reason : core.node->not_ready_reasons()) add(std::move(reason));
+  if (admin.core.node != nullptr) {
+    for (std::string& reason : admin.core.node->not_ready_reasons()) add(std::move(reason));
   }
   return found;
 }

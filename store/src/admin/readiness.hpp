@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "request/store_core.hpp"
+#include "admin/admin_parts.hpp"
 
 namespace kvhost::host {
 
@@ -18,7 +18,7 @@ struct Readiness {
   bool serves_reads = true;
 };
 
-Readiness readiness_of(StoreCore& core);
+Readiness readiness_of(AdminParts& admin);
 
 // Why the strategy executes no writes, according to its status.
 std::optional<std::string> obstacle_of(const Ordering& ordering);

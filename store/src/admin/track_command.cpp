@@ -1,7 +1,7 @@
 #include "admin/track_command.hpp"
 
+#include "admin/admin_parts.hpp"
 #include "admin/command_arguments.hpp"
-#include "request/tracked_calls.hpp"
 #include "request/waiting_write.hpp"
 
 namespace kvhost::host {
@@ -15,7 +15,7 @@ Result<boost::json::object> run_track_command(CommandScope scope, std::string_vi
   if (!is_on && action != "off") {
     return Status(StatusCode::INVALID_ARGUMENT, R"(track: "action" must be "on" or "off")");
   }
-  if (is_on) KVHOST_TRY(check_unsharded(scope.core, "tracked key spaces"));
+  if (is_on) KVHOST_TRY(scope.admin.router.check_unsharded("tracked key spaces"));
   engine::WriteBatch batch;
   batch.track(static_cast<uint32_t>(space), is_on ? 0 : engine::kUntrack);
   KVHOST_TRY(WaitingWrite().run(scope.core, batch).status);

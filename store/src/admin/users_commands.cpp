@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 #include <string>
 
+#include "admin/admin_parts.hpp"
 #include "admin/command_arguments.hpp"
 #include "admin/current_data.hpp"
 #include "idempotency/request_record.hpp"
@@ -29,16 +30,16 @@ Result<uint64_t> users_in_force(const StoreCore& core) {
 }
 
 Status check_may_change_users(CommandScope scope) {
-  KVHOST_TRY_ASSIGN(const auto who, scope.core.authorizer.principal(scope.call.facts().session));
+  KVHOST_TRY_ASSIGN(const auto who, scope.admin.authorizer.principal(scope.call.facts().session));
   if (who != nullptr && std::ranges::count(who->identity.roles, kRootRole) == 0) {
     return {StatusCode::FORBIDDEN, "user \"" + who->identity.user +
                                        "\" does not have the role root, which changing users "
                                        "and roles requires"};
   }
-  if (!scope.core.router.is_enabled()) return {};
+  if (!scope.admin.router.is_enabled()) return {};
   // A restored group is held until it has suspended itself.
-  const bool is_held = !scope.core.router.check_not_held().is_ok();
-  KVHOST_TRY_ASSIGN(const ShardView view, scope.core.router.view(scope.engine));
+  const bool is_held = !scope.admin.router.check_not_held().is_ok();
+  KVHOST_TRY_ASSIGN(const ShardView view, scope.admin.router.view(scope.engine));
   if (view.map.shards.empty() || view.map.shards.front().id != view.ownership.shard) {
     return {StatusCode::CONFLICT, "only the first shard changes users; send the command there"};
   }

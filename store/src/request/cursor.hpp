@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "access/permissions.hpp"
+#include "request/permissions.hpp"
 #include "kvhost/abi/store.h"
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/result.hpp"

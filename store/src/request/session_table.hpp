@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "access/session_client.hpp"
+#include "request/session_client.hpp"
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/result.hpp"
 #include "request/cursor.hpp"

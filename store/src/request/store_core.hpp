@@ -8,17 +8,9 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 
-#include "access/authorizer.hpp"
-#include "admin/backup_sources.hpp"
-#include "admin/recent_rates.hpp"
-#include "idempotency/request_id_sweep.hpp"
-#include "idempotency/request_ids.hpp"
 #include "kvhost/abi/store.h"
 #include "kvhost/engine/engine.hpp"
-#include "lease/expiry_keeper.hpp"
-#include "replica/catch_up.hpp"
 #include "request/activity_count.hpp"
 #include "request/byte_reservation.hpp"
 #include "request/node_view.hpp"
@@ -31,10 +23,6 @@
 #include "request/store_settings.hpp"
 #include "runtime/executor_service.hpp"
 #include "runtime/timer_service.hpp"
-#include "shard/router.hpp"
-#include "shard/shard_gate.hpp"
-#include "shard/shard_table.hpp"
-#include "watch/watch_hub.hpp"
 
 namespace kvhost::host {
 
@@ -68,10 +56,8 @@ class StoreCore {
       : settings(std::move(store_settings)),
         executor(lanes),
         counters(std::make_shared<StoreCounters>()),
-        ids(std::make_shared<RequestIds>()),
         sessions(settings, counters),
-        pending(timer, counters, settings.max_pending_calls),
-        gate(*this, timer) {}
+        pending(timer, counters, settings.max_pending_calls) {}
 
   // OK when the store serves; STARTING or DRAINING otherwise.
   Status check_serving() const;
@@ -104,25 +90,13 @@ class StoreCore {
   const StoreSettings settings;
   ExecutorService& executor;
   const std::shared_ptr<StoreCounters> counters;
-  const std::shared_ptr<RequestIds> ids;
   SessionTable sessions;
-  Logins logins{sessions};
-  const Authorizer authorizer{settings, sessions, logins};
-  WatchHub watches{settings, authorizer, *counters};
   PendingTable pending;
   SpaceGate space;
-  CatchUp catch_up;
-  Router router;
-  ShardGate gate;
-  const kvh_shard shard_table = make_shard_table(*this);
   // Work that touches the engine or this, beside what the engine itself does.
   ActivityCount work;
   // Administrators' commands, which only the end of the engine may end.
   ActivityCount commands;
-  std::mutex backup_mutex;
-  BackupSources backup_sources{settings.data_dir, executor};
-  RequestIdSweep id_sweep;
-  RecentRates rates;
   const uint64_t opened_ns = monotonic_ns();
 
   std::atomic<StoreState> state{StoreState::kStarting};
@@ -131,40 +105,6 @@ class StoreCore {
   Ordering* ordering = nullptr;
   NodeView* node = nullptr;
   bool has_retention = false;  // past states can be read
-  std::optional<ChangeSource> history;
-  ExpiryKeeper keeper{*this};
 };
-
-// The calls of kvh_store, one file each. All follow KVH_PENDING and count themselves.
-int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys, uint64_t count,
-                   kvh_entry_sink sink, kvh_done done, kvh_error* error);
-int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& input,
-                    kvh_result_sink sink, kvh_done done, kvh_error* error);
-int32_t open_snapshot(StoreCore& core, const kvh_call* call, uint64_t* snapshot, kvh_error* error);
-int32_t open_cursor(StoreCore& core, const kvh_call* call, const kvh_range* range, uint64_t* cursor,
-                    kvh_error* error);
-int32_t start_page(StoreCore& core, const kvh_call* call, uint64_t cursor, uint64_t max_rows,
-                   uint64_t max_bytes, kvh_entry_sink sink, kvh_done done, kvh_error* error);
-int32_t open_watch(StoreCore& core, const kvh_call* call, const kvh_range* range, uint64_t from,
-                   uint64_t credit, kvh_watch_sink sink, uint64_t* watch, kvh_error* error);
-int32_t start_estimate(StoreCore& core, const kvh_call* call, const kvh_range* range,
-                       kvh_key_count_sink sink, kvh_done done, kvh_error* error);
-// The parts of `range` that a cursor or an estimate may read in this session.
-Result<std::vector<KeyInterval>> permitted_ranges(const StoreCore& core, const kvh_call& call,
-                                                  const kvh_range& range);
-int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh_bytes arguments,
-                      kvh_bytes_sink sink, kvh_done done, kvh_error* error);
-// With `is_delayed`, a failure is answered after a pause that grows with the client's failures.
-int32_t start_login(StoreCore& core, const kvh_call* call, Credentials credentials, bool is_delayed,
-                    kvh_done done, kvh_error* error);
-// A refusal is kept back, because the client may still log in with other credentials.
-void log_in_by_certificate(StoreCore& core, uint64_t session);
-// For a session that is about to close: records that refusal, unless other credentials followed.
-void report_refused_certificate(StoreCore& core, uint64_t session);
-// The KVH_RIGHT_… that a section needs. 0 means that it needs no login either.
-uint32_t rights_for_section(std::string_view name);
-int32_t tell_info(StoreCore& core, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error);
-// The section "whoami", which needs only a login.
-int32_t tell_whoami(StoreCore& core, uint64_t session, kvh_bytes_sink sink, kvh_error* error);
 
 }  // namespace kvhost::host

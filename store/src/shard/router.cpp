@@ -135,6 +135,12 @@ void Router::set_hold(std::string_view reason) {
   is_held_.store(!reason.empty(), std::memory_order_release);
 }
 
+Status Router::check_unsharded(std::string_view features) const {
+  if (!is_enabled()) return {};
+  return {StatusCode::NOT_SUPPORTED, "a sharded node does not support " + std::string(features) +
+                                         "; use a cluster without the service `sharding`"};
+}
+
 Status Router::check_not_held() const {
   if (!is_held_.load(std::memory_order_acquire)) return {};
   const std::lock_guard lock(mutex_);

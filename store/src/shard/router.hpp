@@ -38,6 +38,8 @@ Status split_error();
 class Router {
  public:
   bool is_enabled() const { return is_enabled_.load(std::memory_order_acquire); }
+  // NOT_SUPPORTED on a sharded node, which has no `features`.
+  Status check_unsharded(std::string_view features) const;
   // See kvh_shard.enable.
   void enable(std::string_view shard, bool serves_all);
   // Refreshes the caches, and enables routing if the data has an ownership record. It may block.

@@ -83,7 +83,8 @@ class ShardGate::Write final : public OutcomeHandler {
   bool has_note_ = false;
 };
 
-ShardGate::ShardGate(StoreCore& core, TimerService& timer) : core_(core), timer_(timer) {}
+ShardGate::ShardGate(StoreCore& core, Router& router, TimerService& timer)
+    : core_(core), router_(router), timer_(timer) {}
 ShardGate::~ShardGate() = default;
 
 void ShardGate::submit(const kvh_call& call, const engine::WriteBatch& batch, WriteRoute route,
@@ -129,7 +130,7 @@ void ShardGate::pass(WritePtr write, const OwnershipRef& fence, const kvh_call& 
   Write& sent = *write.release();
   Status refusal(StatusCode::OUT_OF_MEMORY, {});
   detail::swallowed([&] {
-    Status checked = sent.route.check(core_.router, *core_.engine.load(), *fence);
+    Status checked = sent.route.check(router_, *core_.engine.load(), *fence);
     if (checked.is_ok()) {
       BatchLease fenced;
       KVHOST_ASSERT(!sent.route.is_held_by(*fence), "a write to frozen slots passes the fence");
@@ -185,7 +186,7 @@ void ShardGate::poll() noexcept {
   detail::swallowed([this] {
     const bool is_stopping = !core_.check_calls_go_on().is_ok();
     const OwnershipRef newest =
-        core_.router.load(*core_.engine.load(), nullptr, false).value_or(core_.router.cached());
+        router_.load(*core_.engine.load(), nullptr, false).value_or(router_.cached());
     release_reads(newest->version, is_stopping);
     release_writes(newest, is_stopping);
   });

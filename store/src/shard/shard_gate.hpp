@@ -31,7 +31,7 @@ class StoreCore;
 
 class ShardGate {
  public:
-  ShardGate(StoreCore& core, TimerService& timer);
+  ShardGate(StoreCore& core, Router& router, TimerService& timer);
   ~ShardGate();
   ShardGate(const ShardGate&) = delete;
   ShardGate& operator=(const ShardGate&) = delete;
@@ -58,6 +58,7 @@ class ShardGate {
   void release_reads(uint64_t version, bool is_stopping);
 
   StoreCore& core_;
+  Router& router_;
   TimerService& timer_;
   std::mutex mutex_;
   OwnershipRef fence_;

@@ -10,9 +10,9 @@
 #include <span>
 #include <vector>
 
-#include "access/permissions.hpp"
 #include "kvhost/abi/store.h"
 #include "kvhost/engine/engine.hpp"
+#include "request/permissions.hpp"
 
 namespace kvhost::host {
 

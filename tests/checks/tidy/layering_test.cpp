@@ -107,6 +107,24 @@ std::string include_violation(const std::string& path, const std::string& line) 
   return violation;
 }
 
+// A folder may include itself and the folders whose rank is lower.
+void check_folder_order(const std::string& root, const std::map<std::string, int>& rank) {
+  for (const auto& file : sources()) {
+    if (!file.is_under(root)) continue;
+    const std::string rest = file.path.substr(root.size() + 1);
+    const std::string folder = rest.substr(0, rest.find('/'));
+    INFO(file.path);
+    REQUIRE(rank.count(folder) == 1);
+    for (const auto& line : file.lines) {
+      const std::string target = included(line);
+      const std::string other = target.substr(0, target.find('/'));
+      if (rank.count(other) == 0 || other == folder) continue;
+      INFO("includes " << target);
+      CHECK(rank.at(other) < rank.at(folder));
+    }
+  }
+}
+
 }  // namespace
 
 TEST_CASE("layering: every layer includes only the layers that it may depend on") {
@@ -143,26 +161,19 @@ TEST_CASE("layering: forbidden includes are recognised") {
 }
 
 TEST_CASE("layering: inside core, includes go to the left only") {
-  // A folder may include itself and the folders whose rank is lower.
   const std::map<std::string, int> rank = {
       {"base", 0},    {"file", 1},       {"format", 1},  {"cache", 1},
       {"log", 2},     {"memtable", 2},   {"sstable", 2}, {"journal", 3},
       {"version", 3}, {"compaction", 4}, {"history", 3}, {"verify", 4},
       {"state", 7},   {"backup", 6},     {"repair", 5},  {"engine", 7}};
-  for (const auto& file : sources()) {
-    if (!file.is_under("core/src")) continue;
-    const std::string rest = file.path.substr(std::string("core/src/").size());
-    const std::string folder = rest.substr(0, rest.find('/'));
-    INFO(file.path);
-    REQUIRE(rank.count(folder) == 1);
-    for (const auto& line : file.lines) {
-      const std::string target = included(line);
-      const std::string other = target.substr(0, target.find('/'));
-      if (rank.count(other) == 0 || other == folder) continue;
-      INFO("includes " << target);
-      CHECK(rank.at(other) < rank.at(folder));
-    }
-  }
+  check_folder_order("core/src", rank);
+}
+
+TEST_CASE("layering: inside the store, includes go to the left only") {
+  const std::map<std::string, int> rank = {
+      {"runtime", 0}, {"request", 1}, {"access", 2}, {"idempotency", 2}, {"replica", 2},
+      {"shard", 2},   {"lease", 3},   {"watch", 3},  {"admin", 3},       {"entry", 4}};
+  check_folder_order("store/src", rank);
 }
 
 TEST_CASE("layering: the libraries that one file alone may know") {

@@ -18,7 +18,7 @@
 #include "runtime/executor_service.hpp"
 #include "runtime/timer_service.hpp"
 #include "request/pending_call.hpp"
-#include "request/store_facade.hpp"
+#include "entry/store_facade.hpp"
 #include "support/crash_file_system.hpp"
 #include "unit/store/engine_proxy.hpp"
 

@@ -1,4 +1,4 @@
-#include "request/past_state.hpp"
+#include "entry/past_state.hpp"
 
 #include <algorithm>
 #include <string>

@@ -10,7 +10,7 @@
 #include <memory>
 #include <utility>
 
-#include "request/store_core.hpp"
+#include "entry/store_parts.hpp"
 
 namespace kvhost::host {
 
@@ -20,7 +20,7 @@ inline constexpr uint64_t kWriteGraceNs = 20'000'000;
 
 class PendingWrite : public PendingCall, protected OutcomeHandler {
  public:
-  PendingWrite(StoreCore& core, const PendingFacts& facts, ByteReservation bytes,
+  PendingWrite(StoreParts& core, const PendingFacts& facts, ByteReservation bytes,
                kvh_result_sink sink, WriteRoute route)
       : PendingCall(core.pending, facts),
         bytes_(std::move(bytes)),
@@ -29,17 +29,17 @@ class PendingWrite : public PendingCall, protected OutcomeHandler {
         route_(std::move(route)) {}
 
   // Counts a write towards the limit on writes in flight.
-  static Result<ByteReservation> reserve(StoreCore& core, uint64_t bytes);
+  static Result<ByteReservation> reserve(StoreParts& core, uint64_t bytes);
   // Submits a write. A large one is not copied unless it is admitted, so `encode` is called only
   // then. After a failure, `facts.done` is not called.
   using Encoder = std::function<const engine::WriteBatch&()>;
-  static Status start(StoreCore& core, const kvh_call& call, uint64_t bytes,
+  static Status start(StoreParts& core, const kvh_call& call, uint64_t bytes,
                       const PendingFacts& facts, kvh_result_sink sink, WriteRoute route,
                       const Encoder& encode);
 
   Status abandoned(Abandon why) const override;
   // Hands the batch over; whatever happens, the call completes.
-  void submit(StoreCore& core, const kvh_call& call, const engine::WriteBatch& batch);
+  void submit(StoreParts& core, const kvh_call& call, const engine::WriteBatch& batch);
 
  protected:
   ~PendingWrite() override = default;

@@ -1,4 +1,4 @@
-#include "idempotency/identified_write.hpp"
+#include "entry/identified_write.hpp"
 
 #include <new>
 #include <utility>
@@ -20,7 +20,7 @@ WriteOutcome unknown(std::string text) {
 
 }  // namespace
 
-IdentifiedWrite::IdentifiedWrite(StoreCore& core, const kvh_call& call, const WriteInput& input,
+IdentifiedWrite::IdentifiedWrite(StoreParts& core, const kvh_call& call, const WriteInput& input,
                                  const PendingFacts& facts, ByteReservation bytes,
                                  kvh_result_sink sink, WriteRoute route)
     : PendingWrite(core, facts, std::move(bytes), sink, std::move(route)),
@@ -50,7 +50,7 @@ IdentifiedWrite::IdentifiedWrite(StoreCore& core, const kvh_call& call, const Wr
   call_.request_id = detail::to_bytes(id_);
 }
 
-Status IdentifiedWrite::start(StoreCore& core, const kvh_call& call, const WriteInput& input,
+Status IdentifiedWrite::start(StoreParts& core, const kvh_call& call, const WriteInput& input,
                               const PendingFacts& facts, ByteReservation bytes,
                               kvh_result_sink sink, WriteRoute route) {
   const auto write = CallRef<IdentifiedWrite>::adopt(

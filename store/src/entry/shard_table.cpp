@@ -1,11 +1,10 @@
-#include "shard/shard_table.hpp"
-
+// kvh_shard, whose threads abi/shard.h describes.
+#include "entry/shielded.hpp"
+#include "entry/store_parts.hpp"
 #include "idempotency/request_record.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "lease/lease_records.hpp"
 #include "request/batch_encoder.hpp"
-#include "request/shielded.hpp"
-#include "request/store_core.hpp"
 #include "request/waiting_write.hpp"
 
 namespace kvhost::host {
@@ -129,7 +128,7 @@ Status check_no_side_records(engine::Engine& engine) {
           "node without the service `sharding`"};
 }
 
-Status commit_unrouted(StoreCore& core, const WriteInput& input, uint64_t version_floor,
+Status commit_unrouted(StoreParts& core, const WriteInput& input, uint64_t version_floor,
                        kvh_result_sink sink) {
   KVHOST_TRY(check_no_side_records(*core.engine.load()));
   engine::WriteBatch batch;
@@ -160,7 +159,7 @@ Status commit_unrouted(StoreCore& core, const WriteInput& input, uint64_t versio
 // Runs `body(core)` as work of the store, which keeps the engine open.
 template <typename Body>
 int32_t as_store_work(void* self, kvh_error* error, Body body) noexcept {
-  StoreCore& core = *static_cast<StoreCore*>(self);
+  StoreParts& core = *static_cast<StoreParts*>(self);
   const ActivityCount::Guard work = core.work.hold();
   return shielded(error, [&] {
     const Status serving = core.check_calls_go_on();
@@ -171,7 +170,7 @@ int32_t as_store_work(void* self, kvh_error* error, Body body) noexcept {
 int32_t enable_routing(void* self, kvh_bytes shard, uint32_t serves_all,
                        kvh_error* error) noexcept {
   return shielded(error, [&]() -> int32_t {
-    StoreCore& core = *static_cast<StoreCore*>(self);
+    StoreParts& core = *static_cast<StoreParts*>(self);
     if (!core.router.is_enabled() && core.state != StoreState::kStarting) {
       return detail::write_error(error, KVH_NOT_SUPPORTED,
                                  "a running node cannot become a shard; restart the node");
@@ -183,30 +182,30 @@ int32_t enable_routing(void* self, kvh_bytes shard, uint32_t serves_all,
 
 }  // namespace
 
-kvh_shard make_shard_table(StoreCore& core) {
+kvh_shard make_shard_table(StoreParts& core) {
   kvh_shard table{};
   table.size = sizeof(table);
   table.self = &core;
   table.enable = &enable_routing;
   table.set_note = [](void* self, kvh_bytes json) noexcept {
     detail::swallowed(
-        [&] { static_cast<StoreCore*>(self)->router.set_note(detail::to_view(json)); });
+        [&] { static_cast<StoreParts*>(self)->router.set_note(detail::to_view(json)); });
   };
   table.set_hold = [](void* self, kvh_bytes reason) noexcept {
     detail::swallowed(
-        [&] { static_cast<StoreCore*>(self)->router.set_hold(detail::to_view(reason)); });
+        [&] { static_cast<StoreParts*>(self)->router.set_hold(detail::to_view(reason)); });
   };
   table.read_rows = [](void* self, const kvh_slots* slots, uint32_t space, const kvh_range* range,
                        uint64_t max_bytes, kvh_op_sink sink, kvh_bytes_sink next,
                        uint32_t* has_more, kvh_error* error) noexcept {
-    return as_store_work(self, error, [&](StoreCore& store) {
+    return as_store_work(self, error, [&](StoreParts& store) {
       SlotExport out(*slots, sink, max_bytes);
       return export_rows(*store.engine.load(), space, *range, out, next, *has_more);
     });
   };
   table.read_changes = [](void* self, const kvh_slots* slots, uint64_t* version, uint64_t max_bytes,
                           kvh_op_sink sink, uint64_t* newest, kvh_error* error) noexcept {
-    return as_store_work(self, error, [&](StoreCore& store) {
+    return as_store_work(self, error, [&](StoreParts& store) {
       SlotExport out(*slots, sink, max_bytes);
       Status read = export_changes(store.history, *version, out);
       *newest = store.engine.load()->last_sequence();
@@ -217,7 +216,7 @@ kvh_shard make_shard_table(StoreCore& core) {
                     const kvh_condition* conditions, uint64_t condition_count,
                     uint64_t condition_stride, uint64_t version_floor, kvh_result_sink sink,
                     kvh_error* error) noexcept {
-    return as_store_work(self, error, [&](StoreCore& store) {
+    return as_store_work(self, error, [&](StoreParts& store) {
       return commit_unrouted(
           store, {ops, op_count, op_stride, conditions, condition_count, condition_stride},
           version_floor, sink);

@@ -1,4 +1,4 @@
-#include "access/permissions.hpp"
+#include "request/permissions.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -14,7 +14,7 @@
 #include "admin/digest_command.hpp"
 #include "admin/users_commands.hpp"
 #include "request/step_call.hpp"
-#include "request/store_core.hpp"
+#include "entry/store_parts.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -31,7 +31,7 @@ constexpr uint64_t kMaxShownBytes = 16 << 10;
 // arguments may hold a value of the largest size.
 constexpr std::string_view kShardPeerCommand = "service/sharding/peer";
 
-bool is_for_cluster(const StoreCore& core, std::string_view name) {
+bool is_for_cluster(const StoreParts& core, std::string_view name) {
   return core.ordering != nullptr && name.starts_with(kClusterPrefix);
 }
 
@@ -39,13 +39,13 @@ bool can_end_logins(std::string_view name) { return name == "users" || name == "
 
 class CommandCall final : public StepCall {
  public:
-  CommandCall(const AdmittedCall& admitted, std::string_view name, std::string_view arguments,
-              kvh_bytes_sink sink)
-      : StepCall(admitted), name_(name), arguments_(arguments), sink_(sink) {}
+  CommandCall(const AdmittedCall& admitted, StoreParts& parts, std::string_view name,
+              std::string_view arguments, kvh_bytes_sink sink)
+      : StepCall(admitted), parts_(parts), name_(name), arguments_(arguments), sink_(sink) {}
 
   Status begin() {
     return on_lane([this](StepCall&) { return execute(); }, lane_of_command(name_),
-                   core().commands);
+                   parts_.commands);
   }
   Status abandoned(Abandon why) const override {
     return {StatusCode::OUTCOME_UNKNOWN,
@@ -62,12 +62,12 @@ class CommandCall final : public StepCall {
   Status execute() {
     std::optional<OwedReply> owed;
     if (can_end_logins(name_))
-      owed.emplace(core().sessions, core().logins.hooks(), facts().session);
+      owed.emplace(parts_.sessions, parts_.logins.hooks(), facts().session);
     try {
-      if (is_for_cluster(core(), name_)) return run_cluster_command();
-      engine::Engine* const engine = core().engine.load(std::memory_order_acquire);
-      if (engine == nullptr) return core().check_serving();
-      return deliver(run_admin_command({*engine, core(), *this}, name_, arguments_));
+      if (is_for_cluster(parts_, name_)) return run_cluster_command();
+      engine::Engine* const engine = parts_.engine.load(std::memory_order_acquire);
+      if (engine == nullptr) return parts_.check_serving();
+      return deliver(run_admin_command({*engine, parts_, parts_.admin, *this}, name_, arguments_));
     } catch (const std::exception& thrown) {
       return deliver(Status(StatusCode::INTERNAL, name_ + ": " + thrown.what()));
     }
@@ -75,15 +75,16 @@ class CommandCall final : public StepCall {
 
   Status run_cluster_command() {
     const std::string_view name = std::string_view(name_).substr(kClusterPrefix.size());
-    if (name == kDigestCommand) return deliver(run_digest_command(*core().ordering, arguments_));
+    if (name == kDigestCommand) return deliver(run_digest_command(*parts_.ordering, arguments_));
     kvh_call timed = call();
     if (timed.deadline_ns == UINT64_MAX)
       timed.deadline_ns = facts().started_ns + kClusterPatienceNs;
     const auto answered = [this](const Result<std::string>& answer) { return deliver(answer); };
-    core().ordering->command(timed, name, arguments_, core().work.counted(resume(answered)));
+    parts_.ordering->command(timed, name, arguments_, parts_.work.counted(resume(answered)));
     return {};
   }
 
+  StoreParts& parts_;
   const std::string name_;
   const std::string arguments_;
   const kvh_bytes_sink sink_;
@@ -91,9 +92,10 @@ class CommandCall final : public StepCall {
 
 }  // namespace
 
-int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh_bytes arguments,
+int32_t start_command(StoreParts& core, const kvh_call* call, kvh_bytes name, kvh_bytes arguments,
                       kvh_bytes_sink sink, kvh_done done, kvh_error* error) {
-  if (to_view(name) == kTicketCommand) return start_ticket_issue(core, call, sink, done, error);
+  if (to_view(name) == kTicketCommand)
+    return start_ticket_issue(core, core.logins, call, sink, done, error);
   CallTime time;
   const auto admitted = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
@@ -124,7 +126,7 @@ int32_t start_command(StoreCore& core, const kvh_call* call, kvh_bytes name, kvh
   }
   // A command takes as long as it takes, unless the caller says otherwise.
   if (call->deadline_ns == 0) time.deadline_ns = UINT64_MAX;
-  return StepCall::start<CommandCall>({core, RequestKind::kCommand, *call, time, done, error},
+  return StepCall::start<CommandCall>({core, RequestKind::kCommand, *call, time, done, error}, core,
                                       to_view(name), to_view(arguments), sink);
 }
 

@@ -7,12 +7,12 @@
 
 #include "kvhost/detail/boundary.hpp"
 #include "request/batch_encoder.hpp"
-#include "idempotency/identified_write.hpp"
+#include "entry/identified_write.hpp"
 #include "kvhost/assert.hpp"
 #include "request/key_facts.hpp"
-#include "request/pending_write.hpp"
-#include "request/request_group.hpp"
-#include "request/tracked_calls.hpp"
+#include "entry/pending_write.hpp"
+#include "entry/write_group.hpp"
+#include "entry/store_parts.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -23,7 +23,7 @@ constexpr uint64_t kTriedBytes = uint64_t{1} << 20;
 
 // Executes a write in a batch of its own. Returns nothing if `facts.done` will be called. It is
 // kept out of start_write(), which inlines everything else.
-[[gnu::noinline]] std::optional<Status> write_alone(StoreCore& core, const kvh_call& call,
+[[gnu::noinline]] std::optional<Status> write_alone(StoreParts& core, const kvh_call& call,
                                                     const WriteInput& input, uint64_t bytes,
                                                     const PendingFacts& facts, kvh_result_sink sink,
                                                     WriteRoute route) {
@@ -66,7 +66,7 @@ bool names_private_space(const kvh_call& call, const WriteInput& input) {
 
 }  // namespace
 
-Result<ByteReservation> PendingWrite::reserve(StoreCore& core, uint64_t bytes) {
+Result<ByteReservation> PendingWrite::reserve(StoreParts& core, uint64_t bytes) {
   Result<ByteReservation> reserved = ByteReservation::take(
       core.counters, &StoreCounters::in_flight_write_bytes, bytes + kWriteOverheadBytes,
       core.settings.max_in_flight_write_bytes, "writes are in flight");
@@ -77,7 +77,7 @@ Result<ByteReservation> PendingWrite::reserve(StoreCore& core, uint64_t bytes) {
       "; if this lasts, check with `kvctl cluster status` that the cluster has a quorum");
 }
 
-Status PendingWrite::start(StoreCore& core, const kvh_call& call, uint64_t bytes,
+Status PendingWrite::start(StoreParts& core, const kvh_call& call, uint64_t bytes,
                            const PendingFacts& facts, kvh_result_sink sink, WriteRoute route,
                            const Encoder& encode) {
   KVHOST_TRY_ASSIGN(ByteReservation reserved, reserve(core, bytes));
@@ -101,7 +101,7 @@ Status PendingWrite::abandoned(Abandon why) const {
   return {StatusCode::OUTCOME_UNKNOWN, cause_of(why) + " while the write was in flight"};
 }
 
-void PendingWrite::submit(StoreCore& core, const kvh_call& call, const engine::WriteBatch& batch) {
+void PendingWrite::submit(StoreParts& core, const kvh_call& call, const engine::WriteBatch& batch) {
   KVHOST_INVARIANT(core.counters->in_flight_write_bytes >= bytes_.bytes(),
                    "a submitted write does not count towards the limit on writes in flight");
   ref();
@@ -130,9 +130,10 @@ void PendingWrite::deliver(const WriteOutcome& outcome) {
 }
 
 // Every pipelined write is admitted here. Inlining the checks removes the Status of each.
-[[gnu::flatten]] int32_t start_write(StoreCore& core, const kvh_call* call, const WriteInput& input,
-                                     kvh_result_sink sink, kvh_done done, kvh_error* error) {
-  RequestGroup* const group = RequestGroup::of(core);
+[[gnu::flatten]] int32_t start_write(StoreParts& core, const kvh_call* call,
+                                     const WriteInput& input, kvh_result_sink sink, kvh_done done,
+                                     kvh_error* error) {
+  WriteGroup* const group = WriteGroup::of(core);
   CallTime time{group != nullptr ? group->start_time_ns() : 0};
   uint64_t bytes = 0;
   RequestKind kind = RequestKind::kBatch;

@@ -11,16 +11,16 @@
 
 namespace kvhost::host {
 
-class StoreCore;
+class StoreParts;
 
 struct StoreTable {
-  explicit StoreTable(StoreCore& store_core);
+  explicit StoreTable(StoreParts& store_core);
   StoreTable(const StoreTable&) = delete;
   StoreTable& operator=(const StoreTable&) = delete;
 
   void give_to_service(std::string name);
 
-  StoreCore& core;
+  StoreParts& core;
   // Whether the transport listens beyond loopback, so that protected mode applies to its clients.
   std::atomic<bool> is_exposed{false};
   // The name of the service that gets this table. Empty for a transport.

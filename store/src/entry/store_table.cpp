@@ -1,30 +1,30 @@
-#include "request/store_table.hpp"
+#include "entry/store_table.hpp"
 
 #include <future>
 #include <new>
 #include <string>
 
+#include "access/login_calls.hpp"
+#include "admin/info_sections.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/store.hpp"
-#include "lease/lease_calls.hpp"
+#include "entry/store_parts.hpp"
 #include "request/request_checks.hpp"
-#include "request/request_group.hpp"
-#include "request/shielded.hpp"
-#include "request/store_core.hpp"
-#include "request/tracked_calls.hpp"
+#include "entry/write_group.hpp"
+#include "entry/shielded.hpp"
 
 namespace kvhost::host {
 namespace {
 
-StoreCore& core_of(void* self) { return static_cast<StoreTable*>(self)->core; }
+StoreParts& core_of(void* self) { return static_cast<StoreTable*>(self)->core; }
 // For a call that must not overtake the writes that wait in this thread's group.
-StoreCore& core_after_writes(void* self) {
-  if (RequestGroup* const group = RequestGroup::of(core_of(self))) group->submit_writes();
+StoreParts& core_after_writes(void* self) {
+  if (WriteGroup* const group = WriteGroup::of(core_of(self))) group->submit_writes();
   return core_of(self);
 }
 bool is_exposed(void* self) { return static_cast<StoreTable*>(self)->is_exposed; }
 
-SessionClient client_of(const StoreCore& core, const kvh_session_info& info) {
+SessionClient client_of(const StoreParts& core, const kvh_session_info& info) {
   SessionClient client;
   client.transport = detail::to_view(info.transport);
   client.peer = detail::to_view(info.peer);
@@ -47,7 +47,7 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
         return {StatusCode::INVALID_ARGUMENT,
                 "session_open: the kvh_session_info is missing or too small"};
       }
-      StoreCore& core = core_of(self);
+      StoreParts& core = core_of(self);
       SessionClient client = client_of(core, *info);
       client.service = static_cast<StoreTable*>(self)->service;
       if (!client.service.empty()) {
@@ -67,7 +67,8 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
       }
       const bool has_certificate = !client.certificate_name.empty();
       KVHOST_TRY_ASSIGN(*session, core.sessions.open(std::move(client)));
-      if (has_certificate) detail::swallowed([&] { log_in_by_certificate(core, *session); });
+      if (has_certificate)
+        detail::swallowed([&] { log_in_by_certificate(core, core.logins, *session); });
       return {};
     };
     return detail::write_status(error, opened());
@@ -75,10 +76,11 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
 }
 
 void session_close(void* self, uint64_t session) noexcept {
-  detail::swallowed([&] { report_refused_certificate(core_of(self), session); });
+  detail::swallowed(
+      [&] { report_refused_certificate(core_of(self), core_of(self).logins, session); });
   detail::swallowed([&] { core_of(self).watches.close_session(session); });
   detail::swallowed([&] { core_of(self).sessions.close(session); });
-  detail::swallowed([&] { core_of(self).backup_sources.close_session(session); });
+  detail::swallowed([&] { core_of(self).admin.backup_sources.close_session(session); });
 }
 
 int32_t authenticate(void* self, uint64_t session, kvh_bytes user, kvh_bytes secret,
@@ -94,7 +96,7 @@ int32_t authenticate(void* self, uint64_t session, kvh_bytes user, kvh_bytes sec
     // A delay would block the caller's thread, and with it the transport's other clients.
     detail::start_call(std::unique_ptr<State>(new State{nullptr, std::move(on_done)}),
                        [&](State& state, kvh_error* failure) {
-                         return start_login(core_of(self), &call,
+                         return start_login(core_of(self), core_of(self).logins, &call,
                                             {detail::to_view(user), detail::to_view(secret)}, false,
                                             state.to_done(), failure);
                        });
@@ -105,8 +107,8 @@ int32_t authenticate(void* self, uint64_t session, kvh_bytes user, kvh_bytes sec
 int32_t log_in(void* self, const kvh_call* call, kvh_bytes user, kvh_bytes secret, kvh_done done,
                kvh_error* error) noexcept {
   return shielded(error, [&] {
-    return start_login(core_of(self), call, {detail::to_view(user), detail::to_view(secret)}, true,
-                       done, error);
+    return start_login(core_of(self), core_of(self).logins, call,
+                       {detail::to_view(user), detail::to_view(secret)}, true, done, error);
   });
 }
 
@@ -117,7 +119,7 @@ void log_out(void* self, uint64_t session) noexcept {
       client.principal = nullptr;
       has_certificate = !client.certificate_name.empty();
     });
-    if (has_certificate) log_in_by_certificate(core_of(self), session);
+    if (has_certificate) log_in_by_certificate(core_of(self), core_of(self).logins, session);
   });
 }
 
@@ -190,20 +192,21 @@ int32_t command(void* self, const kvh_call* call, kvh_bytes name, kvh_bytes argu
 }
 int32_t info(void* self, kvh_bytes section, kvh_bytes_sink sink, kvh_error* error) noexcept {
   return shielded(error, [&] {
-    StoreCore& core = core_of(self);
+    StoreParts& core = core_of(self);
     const bool is_public = rights_for_section(detail::to_view(section)) == 0;
     const bool is_service = !static_cast<StoreTable*>(self)->service.empty();
     const Status allowed =
         is_public || is_service ? Status() : core.authorizer.check_anonymous(is_exposed(self));
-    return allowed ? tell_info(core, section, sink, error) : detail::write_status(error, allowed);
+    return allowed ? tell_info(core.admin, section, sink, error)
+                   : detail::write_status(error, allowed);
   });
 }
 int32_t session_info(void* self, uint64_t session, kvh_bytes section, kvh_bytes_sink sink,
                      kvh_error* error) noexcept {
   return shielded(error, [&] {
-    StoreCore& core = core_of(self);
+    StoreParts& core = core_of(self);
     if (session != KVH_NO_CLIENT && detail::to_view(section) == "whoami") {
-      return tell_whoami(core, session, sink, error);
+      return tell_whoami(core.admin, session, sink, error);
     }
     const uint32_t rights = rights_for_section(detail::to_view(section));
     Status allowed;
@@ -212,7 +215,8 @@ int32_t session_info(void* self, uint64_t session, kvh_bytes section, kvh_bytes_
       if (allowed)
         allowed = core.authorizer.check_rights(session, rights, detail::to_view(section));
     }
-    return allowed ? tell_info(core, section, sink, error) : detail::write_status(error, allowed);
+    return allowed ? tell_info(core.admin, section, sink, error)
+                   : detail::write_status(error, allowed);
   });
 }
 void cancel(void* self, uint64_t session, uint64_t token) noexcept {
@@ -285,7 +289,7 @@ void fill_shard_slots(kvh_store& table) {
   };
   table.shard_view = [](void* self, uint64_t session, kvh_bytes_sink sink,
                         kvh_error* error) noexcept {
-    const auto send_view = [&](StoreCore& core) -> Status {
+    const auto send_view = [&](StoreParts& core) -> Status {
       KVHOST_TRY(core.check_calls_go_on());
       KVHOST_TRY(core.sessions.check(session));
       KVHOST_TRY(core.authorizer.check_rights(session, 0, "shard map"));
@@ -304,7 +308,7 @@ void StoreTable::give_to_service(std::string name) {
   table.shard = &core.shard_table;
 }
 
-StoreTable::StoreTable(StoreCore& store_core) : core(store_core) {
+StoreTable::StoreTable(StoreParts& store_core) : core(store_core) {
   table.size = sizeof(kvh_store);
   table.self = this;
   table.session_open = &session_open;
@@ -343,8 +347,8 @@ StoreTable::StoreTable(StoreCore& store_core) : core(store_core) {
       return start_estimate(core_after_writes(self), call, range, sink, done, error);
     });
   };
-  table.group_begin = [](void* self) noexcept { RequestGroup::begin(core_of(self)); };
-  table.group_submit = [](void* self) noexcept { RequestGroup::submit(core_of(self)); };
+  table.group_begin = [](void* self) noexcept { WriteGroup::begin(core_of(self)); };
+  table.group_submit = [](void* self) noexcept { WriteGroup::submit(core_of(self)); };
   fill_watch_slots(table);
   fill_tracking_slots(table);
   fill_shard_slots(table);

@@ -1,20 +1,20 @@
-#include "request/store_facade.hpp"
+#include "entry/store_facade.hpp"
 
 #include <utility>
 
 #include "admin/readiness.hpp"
 #include "kvhost/assert.hpp"
-#include "request/store_core.hpp"
-#include "request/store_table.hpp"
+#include "entry/store_parts.hpp"
+#include "entry/store_table.hpp"
 
 namespace kvhost::host {
 
 StoreFacade::StoreFacade(StoreSettings settings, TimerService& timer, ExecutorService& executor)
-    : core_(std::make_unique<StoreCore>(std::move(settings), timer, executor)) {
+    : core_(std::make_unique<StoreParts>(std::move(settings), timer, executor)) {
   add_table();
 }
 
-bool StoreFacade::is_ready() const { return readiness_of(*core_).reasons.empty(); }
+bool StoreFacade::is_ready() const { return readiness_of(core_->admin).reasons.empty(); }
 
 void StoreFacade::attach_access(AccessHooks& hooks) { core_->logins.attach(hooks); }
 
@@ -46,8 +46,9 @@ Status StoreFacade::refresh_routing() { return core_->router.refresh(*core_->eng
 
 void StoreFacade::sample_rates() {
   const uint64_t now_ns = monotonic_ns();
-  if (!core_->rates.is_due(now_ns)) return;
-  core_->rates.add(RateSample::take(now_ns, *core_->counters, core_->engine.load()->statistics()));
+  if (!core_->admin.rates.is_due(now_ns)) return;
+  core_->admin.rates.add(
+      RateSample::take(now_ns, *core_->counters, core_->engine.load()->statistics()));
 }
 
 void StoreFacade::set_cluster_refusal(Status refusal) {

@@ -7,11 +7,11 @@
 #include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "request/entry_ttl.hpp"
-#include "request/past_state.hpp"
+#include "entry/past_state.hpp"
 #include "request/read_call.hpp"
 #include "request/request_checks.hpp"
-#include "request/request_group.hpp"
-#include "request/store_core.hpp"
+#include "entry/write_group.hpp"
+#include "entry/store_parts.hpp"
 #include "shard/read_fence.hpp"
 
 namespace kvhost::host {
@@ -145,10 +145,11 @@ std::vector<KeyRef> to_refs(uint32_t space, const kvh_bytes* keys, uint64_t coun
 // A read that waits for a barrier or for the disk. Owns copies of its keys.
 class KeyRead final : public ReadCall {
  public:
-  KeyRead(const AdmittedCall& admitted, const kvh_bytes* keys, uint64_t count,
+  KeyRead(const AdmittedCall& admitted, StoreParts& parts, const kvh_bytes* keys, uint64_t count,
           ByteReservation key_bytes, ReadState state, std::optional<ReadFence> fence,
           bool needs_barrier, kvh_entry_sink sink)
       : ReadCall(admitted),
+        parts_(parts),
         key_bytes_(std::move(key_bytes)),
         state_(std::move(state)),
         fence_(std::move(fence)),
@@ -176,14 +177,14 @@ class KeyRead final : public ReadCall {
     }
   }
   Status read() override {
-    KVHOST_TRY(resolve_state(engine(), core().router, state_, keys_).status());
+    KVHOST_TRY(resolve_state(engine(), parts_.router, state_, keys_).status());
     return attempt(false);
   }
   Status attempt(bool memory_only) {
     const ReadView view{&engine(),
                         state_,
                         barrier_ms(),
-                        core().settings.max_answer_bytes,
+                        parts_.settings.max_answer_bytes,
                         fence_ ? &*fence_ : nullptr,
                         &reply()};
     KVHOST_TRY_ASSIGN(const Attempt step,
@@ -193,12 +194,13 @@ class KeyRead final : public ReadCall {
     if (step == Attempt::kNeedsDisk) return read_on_lane();
     if (step == Attempt::kNeedsMemory) return wait_for_memory();
     if (step == Attempt::kHeld) {
-      core().gate.hold_read(fence_->version(), resume([this] { return read(); }));
+      parts_.gate.hold_read(fence_->version(), resume([this] { return read(); }));
     }
     if (step == Attempt::kAnswered) finish({});
     return {};
   }
 
+  StoreParts& parts_;
   const ByteReservation key_bytes_;
   ReadState state_;
   std::optional<ReadFence> fence_;
@@ -210,7 +212,7 @@ class KeyRead final : public ReadCall {
 
 }  // namespace
 
-int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys, uint64_t count,
+int32_t start_read(StoreParts& core, const kvh_call* call, const kvh_bytes* keys, uint64_t count,
                    kvh_entry_sink sink, kvh_done done, kvh_error* error) {
   const RequestKind kind = kind_of_read(count);
   CallTime time;
@@ -234,7 +236,7 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
   KVHOST_INVARIANT(call->space < kClientSpaces || is_service_session(call->session),
                    "a client's read of an internal key space has been admitted");
   core.counters->operations(OperationKind::kGet, count);
-  if (RequestGroup* const group = RequestGroup::of(core)) group->submit_writes_to({keys, count});
+  if (WriteGroup* const group = WriteGroup::of(core)) group->submit_writes_to({keys, count});
   const bool needs_barrier = state.snapshot == nullptr && core.needs_barrier(level);
   if (!needs_barrier && !state.moment) {
     ReplyReservation reply(core, call->session, false);
@@ -256,7 +258,7 @@ int32_t start_read(StoreCore& core, const kvh_call* call, const kvh_bytes* keys,
   for (uint64_t i = 0; i < count; ++i) bytes += keys[i].size;
   auto reserved = core.reserve_keys(bytes);
   if (!reserved) return core.answer(kind, time, reserved.error(), error);
-  return StepCall::start<KeyRead>({core, kind, *call, time, done, error}, keys, count,
+  return StepCall::start<KeyRead>({core, kind, *call, time, done, error}, core, keys, count,
                                   std::move(*reserved), std::move(state), std::move(fence),
                                   needs_barrier, sink);
 }

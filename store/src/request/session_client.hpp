@@ -7,8 +7,8 @@
 #include <memory>
 #include <string>
 
-#include "access/permissions.hpp"
 #include "kvhost/authenticator.hpp"
+#include "request/permissions.hpp"
 #include "support/reply_account.hpp"
 
 namespace kvhost::host {

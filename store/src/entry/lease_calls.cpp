@@ -1,5 +1,4 @@
-#include "lease/lease_calls.hpp"
-
+// kvh_store.lease.
 #include <algorithm>
 #include <deque>
 #include <map>
@@ -8,18 +7,19 @@
 #include <string>
 #include <vector>
 
+#include "entry/past_state.hpp"
+#include "entry/store_parts.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/size_text.hpp"
 #include "lease/lease_records.hpp"
-#include "request/past_state.hpp"
 #include "request/step_call.hpp"
-#include "request/tracked_calls.hpp"
 
 namespace kvhost::host {
 namespace {
 
 // What the steps of one call share.
 struct LeaseTask {
+  StoreParts& parts;
   kvh_lease_request request;
   kvh_lease_sink sink;
   std::optional<Moment> at;
@@ -46,8 +46,8 @@ Status check_lease_request(const kvh_lease_request* request, kvh_lease_sink sink
   return {};
 }
 
-LeaseTime lease_time(const StepCall& lane) {
-  return lane.core().keeper.clock().read(lane.engine(), lane.engine().now_ms());
+LeaseTime lease_time(const StepCall& lane, const LeaseTask& task) {
+  return task.parts.keeper.clock().read(lane.engine(), lane.engine().now_ms());
 }
 
 kvh_lease lease_to_abi(const LeaseTime& time, const LeaseState& lease) {
@@ -125,7 +125,7 @@ Status revoke_lease(StepCall& lane, const LeaseTask& task) {
   const uint64_t session = lane.call().session;
   KVHOST_TRY_ASSIGN(const LeaseState lease, find_lease(lane.engine(), id));
   KVHOST_TRY(visit_members(lane.engine(), id, [&](engine::Member member) {
-    return lane.core().authorizer.check_leased_key(session, member.space, member.key, true);
+    return task.parts.authorizer.check_leased_key(session, member.space, member.key, true);
   }));
   return lane.after_write(
       close_batch(id, std::nullopt),
@@ -137,7 +137,7 @@ Status revoke_lease(StepCall& lane, const LeaseTask& task) {
 
 Status describe_lease(StepCall& lane, const LeaseTask& task) {
   KVHOST_TRY_ASSIGN(const LeaseState state, find_lease(lane.engine(), task.request.id));
-  const StoreCore& core = lane.core();
+  const StoreParts& core = task.parts;
   std::deque<std::string> names;
   std::vector<kvh_lease_key> keys;
   uint64_t bytes = 0;
@@ -154,7 +154,7 @@ Status describe_lease(StepCall& lane, const LeaseTask& task) {
   if (task.request.action == KVH_LEASE_DESCRIBE_KEYS) {
     KVHOST_TRY(visit_members(lane.engine(), state.id, collect));
   }
-  kvh_lease lease = lease_to_abi(lease_time(lane), state);
+  kvh_lease lease = lease_to_abi(lease_time(lane, task), state);
   lease.keys = keys.data();
   lease.key_count = keys.size();
   return deliver_leases(lane, task, {&lease, 1});
@@ -162,7 +162,7 @@ Status describe_lease(StepCall& lane, const LeaseTask& task) {
 
 // An undo needs this, so that it does not bring back the keys of a lease that has ended.
 Status list_past_leases(StepCall& lane, const LeaseTask& task, Moment at) {
-  StoreCore& core = lane.core();
+  StoreParts& core = task.parts;
   KVHOST_TRY_ASSIGN(const auto principal, core.authorizer.principal(lane.call().session));
   ReadState past{0, false, at, nullptr};
   KVHOST_TRY(resolve_state(lane.engine(), core.router, past).status());
@@ -190,7 +190,7 @@ Status list_past_leases(StepCall& lane, const LeaseTask& task, Moment at) {
 
 Status list_leases(StepCall& lane, const LeaseTask& task) {
   if (task.at) return list_past_leases(lane, task, *task.at);
-  const LeaseTime time = lease_time(lane);
+  const LeaseTime time = lease_time(lane, task);
   std::vector<kvh_lease> leases;
   KVHOST_TRY(visit_leases(lane.engine(), [&](const LeaseState& lease) {
     if (lease.is_open) leases.push_back(lease_to_abi(time, lease));
@@ -212,7 +212,7 @@ Status run_lease_task(StepCall& first, const LeaseTask& task) {
 
 }  // namespace
 
-int32_t start_lease_call(StoreCore& core, const kvh_call* call, const kvh_lease_request* request,
+int32_t start_lease_call(StoreParts& core, const kvh_call* call, const kvh_lease_request* request,
                          kvh_lease_sink sink, kvh_done done, kvh_error* error) {
   CallTime time;
   kvh_call own{};
@@ -231,13 +231,13 @@ int32_t start_lease_call(StoreCore& core, const kvh_call* call, const kvh_lease_
     }
     const uint32_t rights = is_list && !moment_of(*call) ? KVH_RIGHT_MONITOR : 0;
     KVHOST_TRY(core.authorizer.check_rights(call->session, rights, "lease"));
-    return check_unsharded(core, "leases");
+    return core.router.check_unsharded("leases");
   };
   if (const Status status = admitted(); !status) {
     return core.answer(RequestKind::kLease, time, status, error);
   }
   return StepCall::start({core, RequestKind::kLease, own, time, done, error}, [&](StepCall& first) {
-    return run_lease_task(first, {*request, sink, moment_of(*call)});
+    return run_lease_task(first, {core, *request, sink, moment_of(*call)});
   });
 }
 

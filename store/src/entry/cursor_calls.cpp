@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
-#include "request/past_state.hpp"
+#include "entry/past_state.hpp"
 #include "request/read_call.hpp"
 #include "request/request_checks.hpp"
-#include "request/store_core.hpp"
+#include "entry/store_parts.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -27,8 +27,8 @@ struct PageRequest {
 // It frees the cursor before it answers, so the caller can ask for the next page from its `done`.
 class PageRead final : public ReadCall {
  public:
-  PageRead(const AdmittedCall& admitted, PageRequest request, kvh_entry_sink sink)
-      : ReadCall(admitted), request_(std::move(request)), sink_(sink) {}
+  PageRead(const AdmittedCall& admitted, Router& router, PageRequest request, kvh_entry_sink sink)
+      : ReadCall(admitted), router_(router), request_(std::move(request)), sink_(sink) {}
 
   Status begin() {
     if (request_.cursor->is_open()) return read_on_lane();
@@ -40,8 +40,7 @@ class PageRead final : public ReadCall {
   Status read() override {
     Cursor& cursor = *request_.cursor;
     if (!cursor.is_open()) cursor.open(engine(), barrier_ms());
-    KVHOST_TRY_ASSIGN(const OwnershipRef owned,
-                      resolve_state(engine(), core().router, cursor.state()));
+    KVHOST_TRY_ASSIGN(const OwnershipRef owned, resolve_state(engine(), router_, cursor.state()));
     if (owned) KVHOST_TRY(owned->check_active());
     const SlotSet* const visible =
         owned && owned->record.has_hidden_keys() ? &owned->record.slots : nullptr;
@@ -63,11 +62,12 @@ class PageRead final : public ReadCall {
     return {};
   }
 
+  Router& router_;
   PageRequest request_;
   const kvh_entry_sink sink_;
 };
 
-Result<PageRequest> check_page(const StoreCore& core, const kvh_call& call, uint64_t cursor,
+Result<PageRequest> check_page(const StoreParts& core, const kvh_call& call, uint64_t cursor,
                                uint64_t max_rows, uint64_t max_bytes) {
   if (max_rows == 0) {
     return Status(StatusCode::INVALID_ARGUMENT, "a page cannot have 0 rows; request 1 to " +
@@ -98,7 +98,8 @@ Result<PageRequest> check_page(const StoreCore& core, const kvh_call& call, uint
 
 }  // namespace
 
-int32_t open_snapshot(StoreCore& core, const kvh_call* call, uint64_t* snapshot, kvh_error* error) {
+int32_t open_snapshot(StoreParts& core, const kvh_call* call, uint64_t* snapshot,
+                      kvh_error* error) {
   CallTime time;
   const auto opened = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
@@ -121,8 +122,8 @@ int32_t open_snapshot(StoreCore& core, const kvh_call* call, uint64_t* snapshot,
   return core.answer(RequestKind::kSnapshot, time, status, error);
 }
 
-int32_t open_cursor(StoreCore& core, const kvh_call* call, const kvh_range* range, uint64_t* cursor,
-                    kvh_error* error) {
+int32_t open_cursor(StoreParts& core, const kvh_call* call, const kvh_range* range,
+                    uint64_t* cursor, kvh_error* error) {
   CallTime time;
   const auto opened = [&]() -> Status {
     KVHOST_TRY(core.admit(call, time));
@@ -146,7 +147,7 @@ int32_t open_cursor(StoreCore& core, const kvh_call* call, const kvh_range* rang
   return core.answer(RequestKind::kScan, time, status, error);
 }
 
-int32_t start_page(StoreCore& core, const kvh_call* call, uint64_t cursor, uint64_t max_rows,
+int32_t start_page(StoreParts& core, const kvh_call* call, uint64_t cursor, uint64_t max_rows,
                    uint64_t max_bytes, kvh_entry_sink sink, kvh_done done, kvh_error* error) {
   CallTime time;
   auto request = [&]() -> Result<PageRequest> {
@@ -156,7 +157,7 @@ int32_t start_page(StoreCore& core, const kvh_call* call, uint64_t cursor, uint6
   }();
   if (!request) return core.answer(RequestKind::kScan, time, request.error(), error);
   return StepCall::start<PageRead>({core, RequestKind::kScan, *call, time, done, error},
-                                   std::move(*request), sink);
+                                   core.router, std::move(*request), sink);
 }
 
 }  // namespace kvhost::host

@@ -1,13 +1,13 @@
-#include "request/shared_write.hpp"
+#include "entry/shared_write.hpp"
 
 #include <atomic>
 #include <span>
 #include <utility>
 
+#include "entry/pending_write.hpp"
 #include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "request/batch_encoder.hpp"
-#include "request/pending_write.hpp"
 #include "support/deferred_wakeups.hpp"
 
 namespace kvhost::host {
@@ -111,7 +111,7 @@ void copy_ops(engine::WriteBatch::Reader& reader, uint32_t count, engine::WriteB
 
 // Makes each member a write of its own. If `route` has a place in the gate's
 // order, the members get that place and the following ones.
-void submit_apart(StoreCore& core, std::span<WriteMember> members, const engine::WriteBatch& batch,
+void submit_apart(StoreParts& core, std::span<WriteMember> members, const engine::WriteBatch& batch,
                   const kvh_call& call, WriteRoute route) noexcept {
   detail::swallowed([&] {
     engine::WriteBatch::Reader reader = batch.reader();
@@ -137,7 +137,7 @@ void submit_apart(StoreCore& core, std::span<WriteMember> members, const engine:
 // The one pending call of all members.
 class SharedWrite final : public PendingWrite {
  public:
-  SharedWrite(StoreCore& core, const SharedBatch& shared, ByteReservation bytes, WriteRoute route)
+  SharedWrite(StoreParts& core, const SharedBatch& shared, ByteReservation bytes, WriteRoute route)
       : PendingWrite(core,
                      {RequestKind::kBatch, kSharedSession, 0, shared.deadline_ns + kWriteGraceNs, 0,
                       kvh_done{&on_abandoned, this}},
@@ -178,14 +178,14 @@ class SharedWrite final : public PendingWrite {
     withdraw();
   }
 
-  StoreCore& core_;
+  StoreParts& core_;
   std::vector<WriteMember> members_;
   const uint64_t deadline_ns_;
   const OwnershipRef admitted_by_;
 };
 
 // Returns false if nothing was written, because the engine would have to wait.
-bool try_shared(StoreCore& core, SharedBatch& shared) {
+bool try_shared(StoreParts& core, SharedBatch& shared) {
   if (core.ordering != nullptr || shared.admitted_by) return false;
   const auto done = core.engine.load(std::memory_order_acquire)->try_write(shared.batch);
   if (done) answer_members(*core.counters, shared.members, WriteOutcome::of_engine(*done));
@@ -193,7 +193,7 @@ bool try_shared(StoreCore& core, SharedBatch& shared) {
 }
 
 // After a failure, nothing has been executed and no member has been answered.
-Status start_shared(StoreCore& core, SharedBatch& shared) {
+Status start_shared(StoreParts& core, SharedBatch& shared) {
   KVHOST_TRY(core.check_calls_go_on());
   const kvh_call call = internal_call(shared.deadline_ns);
   WriteRoute route{.admitted_by = shared.admitted_by};
@@ -217,7 +217,7 @@ Status start_shared(StoreCore& core, SharedBatch& shared) {
 
 }  // namespace
 
-void submit_shared(StoreCore& core, SharedBatch& shared) noexcept {
+void submit_shared(StoreParts& core, SharedBatch& shared) noexcept {
   KVHOST_INVARIANT(shared.batch.condition_count() == 0, "a shared batch has a condition");
   Status status(StatusCode::OUT_OF_MEMORY, {});
   detail::swallowed([&] { status = start_shared(core, shared); });

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "kvhost/engine/write_batch.hpp"
-#include "request/pending_write.hpp"
+#include "entry/pending_write.hpp"
 #include "idempotency/request_record.hpp"
 
 namespace kvhost::host {
@@ -18,12 +18,12 @@ namespace kvhost::host {
 class IdentifiedWrite final : public PendingWrite {
  public:
   // OK: the call is pending. A failure is the caller's to answer.
-  static Status start(StoreCore& core, const kvh_call& call, const WriteInput& input,
+  static Status start(StoreParts& core, const kvh_call& call, const WriteInput& input,
                       const PendingFacts& facts, ByteReservation bytes, kvh_result_sink sink,
                       WriteRoute route);
 
  private:
-  IdentifiedWrite(StoreCore& core, const kvh_call& call, const WriteInput& input,
+  IdentifiedWrite(StoreParts& core, const kvh_call& call, const WriteInput& input,
                   const PendingFacts& facts, ByteReservation bytes, kvh_result_sink sink,
                   WriteRoute route);
   // False when the call was given up before its turn.
@@ -36,7 +36,7 @@ class IdentifiedWrite final : public PendingWrite {
   void answer_from_record(bool memory_only) noexcept;
   WriteOutcome recorded(const engine::GetResult& got) const;
 
-  StoreCore& core_;
+  StoreParts& core_;
   ActivityCount::Guard turn_;
   kvh_call call_;
   const std::string id_;

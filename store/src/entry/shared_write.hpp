@@ -20,7 +20,7 @@
 
 namespace kvhost::host {
 
-class StoreCore;
+class StoreParts;
 
 // One caller's write, which has been admitted.
 struct WriteMember {
@@ -41,6 +41,6 @@ struct SharedBatch {
 };
 
 // Leaves `shared` without members.
-void submit_shared(StoreCore& core, SharedBatch& shared) noexcept;
+void submit_shared(StoreParts& core, SharedBatch& shared) noexcept;
 
 }  // namespace kvhost::host

@@ -1,14 +1,14 @@
-#include "request/tracked_calls.hpp"
-
+// The store's calls on tracked key spaces (KVH_CALL_TRACKED).
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "entry/past_state.hpp"
+#include "entry/pending_write.hpp"
+#include "entry/store_parts.hpp"
 #include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "request/batch_encoder.hpp"
-#include "request/past_state.hpp"
-#include "request/pending_write.hpp"
 #include "request/step_call.hpp"
 
 namespace kvhost::host {
@@ -20,7 +20,7 @@ namespace {
 // pinned.
 class PrecededWrite final : public PendingWrite {
  public:
-  PrecededWrite(StoreCore& core, const PendingFacts& facts, ByteReservation bytes,
+  PrecededWrite(StoreParts& core, const PendingFacts& facts, ByteReservation bytes,
                 kvh_result_sink sink, std::unique_ptr<engine::Snapshot> floor)
       : PendingWrite(core, facts, std::move(bytes), sink, {}),
         core_(core),
@@ -57,7 +57,7 @@ class PrecededWrite final : public PendingWrite {
     outcome_.preceding = core_.sessions.add_pin(facts().session, std::move(*state)).value_or(0);
   }
 
-  StoreCore& core_;
+  StoreParts& core_;
   const ActivityCount::Guard work_ = core_.work.hold();
   const kvh_result_sink sink_;
   std::unique_ptr<engine::Snapshot> floor_;
@@ -74,21 +74,21 @@ Status deliver_pin(StepCall& step, SessionTable::SnapshotRef state, kvh_snapshot
   });
 }
 
-Status pin_state(StepCall& step, kvh_snapshot_sink sink) {
+Status pin_state(StepCall& step, Router& router, kvh_snapshot_sink sink) {
   const std::optional<Moment> at = moment_of(step.call());
   if (!at) return deliver_pin(step, step.engine().snapshot(), sink);
-  return step.on_lane([at = *at, sink](StepCall& lane) -> Status {
+  return step.on_lane([at, &router, sink](StepCall& lane) -> Status {
     ReadState past{lane.call().space, is_tracked(lane.call()), at, nullptr};
-    KVHOST_TRY(resolve_state(lane.engine(), lane.core().router, past).status());
+    KVHOST_TRY(resolve_state(lane.engine(), router, past).status());
     return deliver_pin(lane, std::move(past.snapshot), sink);
   });
 }
 
-Status check_may_track(const StoreCore& core, const kvh_call& call) {
+Status check_may_track(const StoreParts& core, const kvh_call& call) {
   if (call.space >= kClientSpaces) {
     return {StatusCode::INVALID_ARGUMENT, "the key space of services cannot be tracked"};
   }
-  KVHOST_TRY(check_unsharded(core, "tracked key spaces"));
+  KVHOST_TRY(core.router.check_unsharded("tracked key spaces"));
   if (call.session == KVH_NO_CLIENT) return {};
   const kvh_op everything{KVH_OP_DELETE_RANGE, KVH_OP_TO_END, {}, {}, 0, 0, 0};
   std::string user;
@@ -96,7 +96,7 @@ Status check_may_track(const StoreCore& core, const kvh_call& call) {
 }
 
 // KVH_NO_CLIENT is not a session that StoreCore::admit() would know.
-Status admit_own_call(const StoreCore& core, const kvh_call& call, CallTime& time) {
+Status admit_own_call(const StoreParts& core, const kvh_call& call, CallTime& time) {
   time.started_ns = monotonic_ns();
   time.deadline_ns = time.started_ns + static_cast<uint64_t>(core.settings.request_timeout.count());
   KVHOST_TRY(check_call(&call));
@@ -105,13 +105,7 @@ Status admit_own_call(const StoreCore& core, const kvh_call& call, CallTime& tim
 
 }  // namespace
 
-Status check_unsharded(const StoreCore& core, std::string_view features) {
-  if (!core.router.is_enabled()) return {};
-  return {StatusCode::NOT_SUPPORTED, "a sharded node does not support " + std::string(features) +
-                                         "; use a cluster without the service `sharding`"};
-}
-
-int32_t start_pin(StoreCore& core, const kvh_call* call, kvh_snapshot_sink sink, kvh_done done,
+int32_t start_pin(StoreParts& core, const kvh_call* call, kvh_snapshot_sink sink, kvh_done done,
                   kvh_error* error) {
   CallTime time;
   const auto admitted = [&]() -> Status {
@@ -123,12 +117,13 @@ int32_t start_pin(StoreCore& core, const kvh_call* call, kvh_snapshot_sink sink,
     return core.answer(RequestKind::kSnapshot, time, status, error);
   }
   return StepCall::start(
-      {core, RequestKind::kSnapshot, *call, time, done, error}, [sink](StepCall& first) {
-        return first.after_barrier([sink](StepCall& step) { return pin_state(step, sink); });
+      {core, RequestKind::kSnapshot, *call, time, done, error}, [&](StepCall& first) {
+        return first.after_barrier(
+            [&core, sink](StepCall& step) { return pin_state(step, core.router, sink); });
       });
 }
 
-int32_t start_track(StoreCore& core, const kvh_call* call, uint64_t from, kvh_done done,
+int32_t start_track(StoreParts& core, const kvh_call* call, uint64_t from, kvh_done done,
                     kvh_error* error) {
   CallTime time;
   kvh_call own{};
@@ -159,7 +154,7 @@ int32_t start_track(StoreCore& core, const kvh_call* call, uint64_t from, kvh_do
                          });
 }
 
-Status start_tracked_write(StoreCore& core, const kvh_call& call, const WriteInput& input,
+Status start_tracked_write(StoreParts& core, const kvh_call& call, const WriteInput& input,
                            uint64_t bytes, const PendingFacts& facts, kvh_result_sink sink) {
   KVHOST_INVARIANT(!core.router.is_enabled(), "a tracked write would bypass the shard fence");
   if (call.request_id.size != 0) {

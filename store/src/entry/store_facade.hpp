@@ -22,13 +22,13 @@
 #include "request/ordering.hpp"
 #include "request/store_counters.hpp"
 #include "request/store_settings.hpp"
-#include "request/store_table.hpp"
+#include "entry/store_table.hpp"
 #include "runtime/executor_service.hpp"
 #include "runtime/timer_service.hpp"
 
 namespace kvhost::host {
 
-class StoreCore;
+class StoreParts;
 
 class StoreFacade {
  public:
@@ -83,7 +83,7 @@ class StoreFacade {
   bool is_ready() const;
 
  private:
-  std::unique_ptr<StoreCore> core_;
+  std::unique_ptr<StoreParts> core_;
   std::list<StoreTable> tables_;
 };
 

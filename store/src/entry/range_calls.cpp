@@ -1,10 +1,10 @@
 // kvh_store.watch_open and estimate_keys.
 #include <utility>
 
+#include "entry/past_state.hpp"
+#include "entry/store_parts.hpp"
 #include "kvhost/detail/boundary.hpp"
-#include "request/past_state.hpp"
 #include "request/step_call.hpp"
-#include "request/store_core.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -51,9 +51,10 @@ Result<engine::KeyEstimate> count_exactly(engine::Engine& engine, const engine::
 
 class KeyCount final : public StepCall {
  public:
-  KeyCount(const AdmittedCall& admitted, std::vector<KeyInterval> ranges, ByteReservation key_bytes,
-           ReadState state, kvh_key_count_sink sink)
+  KeyCount(const AdmittedCall& admitted, Router& router, std::vector<KeyInterval> ranges,
+           ByteReservation key_bytes, ReadState state, kvh_key_count_sink sink)
       : StepCall(admitted),
+        router_(router),
         state_(std::move(state)),
         ranges_(std::move(ranges)),
         key_bytes_(std::move(key_bytes)),
@@ -68,7 +69,7 @@ class KeyCount final : public StepCall {
 
  private:
   Status count() {
-    KVHOST_TRY_ASSIGN(const OwnershipRef owned, resolve_state(engine(), core().router, state_));
+    KVHOST_TRY_ASSIGN(const OwnershipRef owned, resolve_state(engine(), router_, state_));
     const engine::Snapshot* const pinned = state_.snapshot.get();
     kvh_key_count total{sizeof(total), 1, 0, 0};
     for (const KeyInterval& range : ranges_) {
@@ -92,6 +93,7 @@ class KeyCount final : public StepCall {
     });
   }
 
+  Router& router_;
   ReadState state_;
   const std::vector<KeyInterval> ranges_;
   const ByteReservation key_bytes_;
@@ -100,7 +102,7 @@ class KeyCount final : public StepCall {
 
 }  // namespace
 
-Result<std::vector<KeyInterval>> permitted_ranges(const StoreCore& core, const kvh_call& call,
+Result<std::vector<KeyInterval>> permitted_ranges(const StoreParts& core, const kvh_call& call,
                                                   const kvh_range& range) {
   std::vector<KeyInterval> ranges = {interval_of(range)};
   if ((range.flags & KVH_RANGE_GRANTED_ONLY) != 0) {
@@ -110,7 +112,7 @@ Result<std::vector<KeyInterval>> permitted_ranges(const StoreCore& core, const k
   return ranges;
 }
 
-int32_t open_watch(StoreCore& core, const kvh_call* call, const kvh_range* range, uint64_t from,
+int32_t open_watch(StoreParts& core, const kvh_call* call, const kvh_range* range, uint64_t from,
                    uint64_t credit, kvh_watch_sink sink, uint64_t* watch, kvh_error* error) {
   CallTime time;
   const auto opened = [&]() -> Status {
@@ -138,7 +140,7 @@ int32_t open_watch(StoreCore& core, const kvh_call* call, const kvh_range* range
   return core.answer(RequestKind::kWatch, time, status, error);
 }
 
-int32_t start_estimate(StoreCore& core, const kvh_call* call, const kvh_range* range,
+int32_t start_estimate(StoreParts& core, const kvh_call* call, const kvh_range* range,
                        kvh_key_count_sink sink, kvh_done done, kvh_error* error) {
   CallTime time;
   const auto started = [&]() -> Result<int32_t> {
@@ -152,8 +154,8 @@ int32_t start_estimate(StoreCore& core, const kvh_call* call, const kvh_range* r
     ReadState state;
     KVHOST_TRY(name_state(core.sessions, own, state));
     return StepCall::start<KeyCount>({core, RequestKind::kCount, own, time, done, error},
-                                     std::move(ranges), std::move(key_bytes), std::move(state),
-                                     sink);
+                                     core.router, std::move(ranges), std::move(key_bytes),
+                                     std::move(state), sink);
   }();
   return started ? *started : core.answer(RequestKind::kCount, time, started.error(), error);
 }
