@@ -11,13 +11,13 @@
 #include <string>
 #include <vector>
 
-#include "access/access_policy.hpp"
+#include "kvhost/security/configured_authenticator.hpp"
 #include "plugin/component_instance.hpp"
 #include "request/activity_count.hpp"
 
 namespace kvhost::host {
 
-class AuthenticatorAdapter final : public IdentitySource {
+class AuthenticatorAdapter final : public ConfiguredAuthenticator {
  public:
   explicit AuthenticatorAdapter(std::unique_ptr<ComponentInstance> instance)
       : name_(instance->name()), instance_(std::move(instance)) {}
@@ -25,13 +25,12 @@ class AuthenticatorAdapter final : public IdentitySource {
   const std::string& name() const override { return name_; }
   void authenticate(const Credentials& credentials, Done done) override;
   std::optional<Identity> refresh(const Identity& earlier) override;
-  std::string fingerprint() const;
-  std::vector<Identity> list_users() const;
+  std::string fingerprint() const override;
+  std::vector<Identity> list_users() const override;
 
   // Only before retire().
   ComponentInstance& instance() const { return *instance_; }
-  // Returns after every login has ended.
-  void retire();
+  void retire() override;
 
  private:
   const kvh_authenticator* table() const { return instance_->table<kvh_authenticator>(); }

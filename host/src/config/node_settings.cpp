@@ -182,7 +182,7 @@ class SettingsReader {
     settings_.log_format =
         node.string("log_format") == "json" ? LogFormat::kJson : LogFormat::kText;
     settings_.security =
-        SecuritySettings::from(settings_.sections.find("security")->second, diagnostics_);
+        read_security_settings(settings_.sections.find("security")->second, diagnostics_);
   }
 
   void fill_engine() {

@@ -42,7 +42,7 @@ void check_tls(const OptionValues& values, Diagnostics& diagnostics) {
 
 }  // namespace
 
-SecuritySettings SecuritySettings::from(const OptionValues& values, Diagnostics& diagnostics) {
+SecuritySettings read_security_settings(const OptionValues& values, Diagnostics& diagnostics) {
   SecuritySettings settings;
   settings.allow_insecure = values.boolean("allow_insecure");
   settings.login_timeout = values.duration("login_timeout");

@@ -1,17 +1,11 @@
-// The section [security]: its schema and its typed values.
+// The section [security]: its schema and its reader.
 //
 // Threads:   values.
 #pragma once
 
-#include <chrono>
-#include <cstdint>
-#include <map>
-#include <string>
-
 #include "config/option_values.hpp"
 #include "kvhost/options.hpp"
-#include "kvhost/tls/context.hpp"
-#include "request/permissions.hpp"
+#include "kvhost/security/settings.hpp"
 
 namespace kvhost::host {
 
@@ -71,19 +65,7 @@ inline constexpr auto kSecurityOptions = kvhost::options(
         .doc("the file that records logins, denials, admin commands, range deletes and reloads; "
              "SIGHUP reopens it"));
 
-struct SecuritySettings {
-  bool allow_insecure = false;
-  std::chrono::nanoseconds login_timeout{};
-  uint64_t max_pending_logins = 0;
-  tls::Files tls;
-  bool require_client_cert = false;
-  std::map<std::string, Role, std::less<>> roles;
-  bool stores_users = false;
-  std::string audit_file;
-
-  bool has_tls() const { return !tls.certificate.path.empty(); }
-  // Reports the contradictions that the schema cannot express.
-  static SecuritySettings from(const OptionValues& values, Diagnostics& diagnostics);
-};
+// Reports the contradictions that the schema cannot express.
+SecuritySettings read_security_settings(const OptionValues& values, Diagnostics& diagnostics);
 
 }  // namespace kvhost::host

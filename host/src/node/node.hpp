@@ -28,9 +28,9 @@
 #include "node/node_plan.hpp"
 #include "node/node_watch.hpp"
 #include "node/part_changes.hpp"
+#include "node/security_loader.hpp"
 #include "request/node_view.hpp"
 #include "entry/store_facade.hpp"
-#include "security/node_security.hpp"
 #include "services/host_services.hpp"
 #include "services/journal_service.hpp"
 
@@ -138,7 +138,9 @@ class Node final : public NodeView {
   HostServices services_;
   engine::SharedHistogram journal_syncs_;
   JournalService journals_;
-  NodeSecurity security_;
+  ComponentLog security_log_;
+  NodeSecurity security_{security_log_, services_.net(), members_};
+  SecurityLoader security_loader_{security_log_, services_, security_};
   std::unique_ptr<SecurityState> first_security_;  // until start_security()
   engine::ChangeHistory history_;
   StoreFacade facade_;

@@ -151,11 +151,11 @@ std::unique_ptr<SecurityState> Node::load_security(const NodeSettings& settings,
   // The services' own errors are reported when the services are planned.
   Diagnostics ignored;
   const auto services = plan_components(settings, settings.services, registry_, ignored);
-  auto state = security_.load(settings, authenticators,
-                              replication_ ? &changes.options_of(*replication_) : nullptr, services,
-                              diagnostics);
+  auto state = security_loader_.load(settings, authenticators,
+                                     replication_ ? &changes.options_of(*replication_) : nullptr,
+                                     services, diagnostics);
   if (state == nullptr) return nullptr;
-  if (const Status started = NodeSecurity::start(*state); !started) {
+  if (const Status started = SecurityLoader::start(*state); !started) {
     diagnostics.add({}, started.message());
     return nullptr;
   }
@@ -248,7 +248,7 @@ Result<std::string> Node::replace_changed_plugins(const std::string& name) {
     changes.needs_restart.push_back("the new file of " + replication_->plan.component.name);
   }
   bool has_new_authenticator = false;
-  for (const ComponentInstance* const authenticator : security_.authenticators()) {
+  for (const ComponentInstance* const authenticator : security_loader_.authenticators()) {
     if (!is_wanted(authenticator->component()) ||
         !has_changed_on_disk(authenticator->component())) {
       continue;

@@ -94,7 +94,7 @@ Node::Node(NodeParts parts, Log& log, ControlQueue& control)
       services_(service_settings(settings_, request_memory_), log),
       journals_(engine::posix_file_system(), settings_.data_dir + "/journals", engine_log_,
                 {.syncs = &journal_syncs_}),
-      security_(log, services_, members_),
+      security_log_(log, "security"),
       history_(settings_.history_bytes),
       facade_(store_settings(settings_, request_memory_), services_.timer(), services_.executor()),
       factory_(settings_, services_, facade_, journals_.table(), node_log_),
@@ -113,7 +113,7 @@ Result<std::unique_ptr<Node>> Node::start(NodeParts parts, Log& log, ControlQueu
 Status Node::check(NodeParts parts, Log& log, Diagnostics& diagnostics) {
   ControlQueue control;
   Node node(std::move(parts), log, control);
-  node.security_.be_strict();
+  node.security_loader_.be_strict();
   return node.create_parts(std::move(node.plan_), diagnostics);
 }
 
@@ -155,9 +155,9 @@ Status Node::create_parts(NodePlan plan, Diagnostics& diagnostics) {
     ((*part)->is(KVH_KIND_REPLICATION) ? replication_ : unstarted_.emplace_back()) =
         std::move(*part);
   };
-  first_security_ = security_.load(settings_, plan.authenticators,
-                                   plan.replication ? &plan.replication->values : nullptr,
-                                   plan.services, diagnostics);
+  first_security_ = security_loader_.load(settings_, plan.authenticators,
+                                          plan.replication ? &plan.replication->values : nullptr,
+                                          plan.services, diagnostics);
   if (plan.compaction) create(*plan.compaction);
   if (plan.replication) create(*plan.replication);
   for (auto* const list : {&plan.transports, &plan.exporters, &plan.services}) {
@@ -186,7 +186,7 @@ void Node::look_after_parts() {
 }
 
 Status Node::start_security() {
-  if (const Status started = NodeSecurity::start(*first_security_); !started) {
+  if (const Status started = SecurityLoader::start(*first_security_); !started) {
     return start_failure(started);
   }
   facade_.attach_access(security_);

@@ -123,7 +123,8 @@ void Node::publish_pages() {
   for (const Part* part : running_.of_kind({})) add(part->plan.section, *part->instance);
   for (const auto& part : unstarted_) add(part->plan.section, *part->instance);
   if (replication_ != nullptr) add(replication_->plan.section, *replication_->instance);
-  for (const auto* instance : security_.authenticators()) add(kAuthenticatorSection, *instance);
+  for (const auto* instance : security_loader_.authenticators())
+    add(kAuthenticatorSection, *instance);
   std::string config = config_as_json(settings_, pages);
   const std::lock_guard lock(pages_mutex_);
   shown_registry_ = registry_;

@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "kvhost/read_file.hpp"
-#include "security/audit_log.hpp"
+#include "kvhost/security/audit_log.hpp"
 #include "support/places.hpp"
 
 TEST_CASE("audit: lines have the format of version 1") {

@@ -1,5 +1,5 @@
 // The record of the stored users, and the changes that it refuses.
-#include "security/stored_users.hpp"
+#include "kvhost/security/stored_users.hpp"
 
 #include <catch2/catch.hpp>
 

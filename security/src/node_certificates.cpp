@@ -1,4 +1,4 @@
-#include "security/node_certificates.hpp"
+#include "kvhost/security/node_certificates.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -9,18 +9,6 @@
 
 namespace kvhost::host {
 namespace {
-
-std::string text_option(const OptionValues& options, const std::string& name) {
-  const OptionValue* const value = options.find(name);
-  return value == nullptr ? "" : value->string;
-}
-
-tls::Files tls_files_in(const OptionValues& options, const std::string& section) {
-  const auto file = [&](const std::string& option) {
-    return tls::File{section + " " + option, text_option(options, option)};
-  };
-  return {file("tls_cert"), file("tls_key"), file("tls_ca"), {}};
-}
 
 Status check_authorities_differ(const tls::File& client_ca, const tls::File& peer_ca) {
   if (client_ca.path.empty()) return {};
@@ -39,14 +27,12 @@ Status CertificateFlaw::to_status() const {
       .with(KVH_DETAIL_OPTION, file.option);
 }
 
-Result<NodeCertificates> NodeCertificates::load(const NodeSettings& settings,
+Result<NodeCertificates> NodeCertificates::load(const SecuritySettings& settings,
                                                 const ComponentTlsOptions& components) {
   NodeCertificates made;
-  if (settings.security.has_tls()) KVHOST_TRY(made.load_for_clients(settings.security));
-  if (components.replication != nullptr) {
-    KVHOST_TRY(made.load_for_peers(settings, *components.replication));
-  }
-  if (components.sharding != nullptr) KVHOST_TRY(made.load_for_shards(*components.sharding));
+  if (settings.has_tls()) KVHOST_TRY(made.load_for_clients(settings));
+  KVHOST_TRY(made.load_for_peers(components));
+  KVHOST_TRY(made.load_for_shards(components.shards));
   for (const CertificateFlaw& flaw : made.flaws()) {
     const auto expiry = std::ranges::find(made.expiries_, flaw.file.path, &CertificateExpiry::file);
     if (expiry != made.expiries_.end() && expiry->flaw.empty()) expiry->flaw = flaw.text;
@@ -72,8 +58,8 @@ Status NodeCertificates::load_for_clients(const SecuritySettings& settings) {
 
 // The strategy loads these files itself. Checking them here first keeps a reload from failing
 // halfway.
-Status NodeCertificates::load_for_peers(const NodeSettings& settings, const OptionValues& options) {
-  const tls::Files files = tls_files_in(options, "[replication.options]");
+Status NodeCertificates::load_for_peers(const ComponentTlsOptions& options) {
+  const tls::Files& files = options.peers;
   if (files.certificate.path.empty() || files.key.path.empty() || files.authorities.path.empty()) {
     return {};
   }
@@ -84,12 +70,11 @@ Status NodeCertificates::load_for_peers(const NodeSettings& settings, const Opti
 
   // Go's TLS ignores common names and verifies the dialed host. leader-follower verifies only the
   // node's id, and the rules of other strategies are unknown.
-  is_raft_ = settings.replication.plugin == "raft";
+  is_raft_ = options.strategy == "raft";
   peer_names_.push_back(
-      {settings.id, !is_raft_, is_raft_ || settings.replication.plugin == "leader-follower"});
-  const std::string announced = text_option(options, "address");
-  const auto address =
-      Address::parse(announced.empty() ? text_option(options, "listen") : announced);
+      {options.node_id, !is_raft_, is_raft_ || options.strategy == "leader-follower"});
+  const std::string& announced = options.peer_address;
+  const auto address = Address::parse(announced.empty() ? options.peer_listen : announced);
   if (is_raft_ && address && !address->host.empty() && address->host != "0.0.0.0" &&
       address->host != "::") {
     peer_names_.push_back({address->host, false, !announced.empty()});
@@ -97,8 +82,7 @@ Status NodeCertificates::load_for_peers(const NodeSettings& settings, const Opti
   return check_authorities_differ(client_ca_file_, files.authorities);
 }
 
-Status NodeCertificates::load_for_shards(const OptionValues& options) {
-  tls::Files files = tls_files_in(options, "[service.options]");
+Status NodeCertificates::load_for_shards(tls::Files files) {
   if (files.certificate.path.empty() && files.authorities.path.empty()) return {};
   if (files.key.path.empty()) files.key = files.certificate;
   KVHOST_TRY_ASSIGN(const tls::Context context, tls::Context::for_client(files));

@@ -9,15 +9,13 @@
 #include <mutex>
 #include <vector>
 
-#include "adapters/authenticator_adapter.hpp"
-#include "config/security_settings.hpp"
 #include "entry/store_facade.hpp"
-#include "node/node_plan.hpp"
+#include "kvhost/net/net_service.hpp"
+#include "kvhost/security/audit_log.hpp"
+#include "kvhost/security/configured_authenticator.hpp"
+#include "kvhost/security/node_certificates.hpp"
+#include "kvhost/security/stored_logins.hpp"
 #include "replica/members.hpp"
-#include "security/audit_log.hpp"
-#include "security/node_certificates.hpp"
-#include "security/stored_logins.hpp"
-#include "services/host_services.hpp"
 
 namespace kvhost::host {
 
@@ -30,26 +28,15 @@ struct SecurityState {
 
   SecuritySettings settings;
   NodeCertificates certificates;
-  std::vector<std::shared_ptr<AuthenticatorAdapter>> authenticators;
+  std::vector<std::shared_ptr<ConfiguredAuthenticator>> authenticators;
   std::shared_ptr<AuditFile> audit_file;
+  uint64_t digest = 0;  // of the users and roles, which members compare
 };
 
 class NodeSecurity final : public AccessHooks {
  public:
-  NodeSecurity(Log& log, HostServices& services, Members& members);
+  NodeSecurity(engine::Logger& log, net::NetService& net, Members& members);
 
-  // Makes every certain flaw of a certificate an error. Otherwise only a flaw that a reload would
-  // introduce is one, so that a flaw prevents neither a start nor the revocation of a user.
-  void be_strict() { is_strict_ = true; }
-  // Reads the files and creates the authenticators, but starts and changes nothing. `replication`
-  // holds the strategy's options and may be null. Returns null after adding to `diagnostics`.
-  std::unique_ptr<SecurityState> load(const NodeSettings& settings,
-                                      const std::vector<PlannedComponent>& authenticators,
-                                      const OptionValues* replication,
-                                      const std::vector<PlannedComponent>& services,
-                                      Diagnostics& diagnostics);
-  // Starts the authenticators and opens the audit file.
-  static Status start(SecurityState& state);
   // Puts a started state in force. It cannot fail.
   void apply(std::unique_ptr<SecurityState> state, StoreFacade& store);
   // Puts the stored users in force if they have changed. If they cannot be read, the earlier ones
@@ -62,8 +49,8 @@ class NodeSecurity final : public AccessHooks {
   // Ends the logins in flight.
   void stop();
 
-  // The instances in force.
-  std::vector<const ComponentInstance*> authenticators() const;
+  // The state in force, or null.
+  const SecurityState* state() const { return state_.get(); }
   void add_findings(NodeFindings& findings) const;
 
   void audit(const AuditEvent& event) override { audit_.record(event); }
@@ -73,18 +60,15 @@ class NodeSecurity final : public AccessHooks {
   void disconnect(kvh_net_connection* connection) override;
 
  private:
-  void report(const CertificateFlaw& flaw, const SourcePlace& place, Diagnostics& diagnostics);
-
   // Makes `stored`, which may be null, and the current state the store's policy.
   void publish_policy(std::shared_ptr<StoredLogins> stored, const SecurityState& state,
                       StoreFacade& store);
 
-  ComponentLog log_;
-  HostServices& services_;
+  engine::Logger& log_;
+  net::NetService& net_;
   Members& members_;
   AuditLog audit_;
   std::unique_ptr<SecurityState> state_;
-  bool is_strict_ = false;
   std::shared_ptr<StoredLogins> stored_;    // null without [security] stored_users
   std::optional<uint64_t> stored_version_;  // of the record that was read last
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "access/access_policy.hpp"
-#include "security/stored_users.hpp"
+#include "kvhost/security/stored_users.hpp"
 #include "user_table.hpp"
 
 namespace kvhost::host {

@@ -1,4 +1,4 @@
-#include "security/stored_users.hpp"
+#include "kvhost/security/stored_users.hpp"
 
 #include <algorithm>
 #include <boost/json.hpp>

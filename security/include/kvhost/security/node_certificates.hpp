@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "config/node_settings.hpp"
+#include "kvhost/security/settings.hpp"
 #include "kvhost/tls/context.hpp"
 #include "request/node_view.hpp"
 
@@ -28,15 +28,20 @@ struct CertificateFlaw {
   }
 };
 
-// The options of the components that read certificates themselves. Each may be null.
+// The options of the components that read certificates themselves. Those that are not set are
+// empty.
 struct ComponentTlsOptions {
-  const OptionValues* replication = nullptr;
-  const OptionValues* sharding = nullptr;
+  std::string node_id;
+  std::string strategy;
+  std::string peer_address;
+  std::string peer_listen;
+  tls::Files peers;
+  tls::Files shards;
 };
 
 class NodeCertificates {
  public:
-  static Result<NodeCertificates> load(const NodeSettings& settings,
+  static Result<NodeCertificates> load(const SecuritySettings& settings,
                                        const ComponentTlsOptions& components);
 
   // Null without [security.tls].
@@ -55,8 +60,8 @@ class NodeCertificates {
   };
 
   Status load_for_clients(const SecuritySettings& settings);
-  Status load_for_peers(const NodeSettings& settings, const OptionValues& options);
-  Status load_for_shards(const OptionValues& options);
+  Status load_for_peers(const ComponentTlsOptions& options);
+  Status load_for_shards(tls::Files files);
   Status note_expiry(const char* use, const tls::File& file);
 
   std::optional<tls::Context> for_clients_;

@@ -1,4 +1,4 @@
-#include "security/audit_log.hpp"
+#include "kvhost/security/audit_log.hpp"
 
 #include <pthread.h>
 
@@ -80,8 +80,9 @@ void AuditLog::run() {
   }
   if (dropped_ == reported_drops_) return;
   detail::swallowed([&] {
-    log_.error(std::to_string(dropped_ - reported_drops_) +
-               " audit events were dropped, and the audit file does not record that");
+    log_.log(engine::LogLevel::kError,
+             std::to_string(dropped_ - reported_drops_) +
+                 " audit events were dropped, and the audit file does not record that");
   });
 }
 
@@ -112,8 +113,9 @@ uint64_t AuditLog::write(std::string_view lines) {
     error = written_file_->write(lines);
   }
   if (error != 0 && !is_failing_) {
-    log_.error("cannot write to the audit file, so its events are dropped: " +
-               (error == EAGAIN ? "the pipe is full" : std::generic_category().message(error)));
+    log_.log(engine::LogLevel::kError,
+             "cannot write to the audit file, so its events are dropped: " +
+                 (error == EAGAIN ? "the pipe is full" : std::generic_category().message(error)));
   }
   is_failing_ = error != 0;
   return static_cast<uint64_t>(std::ranges::count(lines, '\n'));

@@ -18,8 +18,8 @@
 #include <thread>
 
 #include "access/access_policy.hpp"
-#include "logging/log.hpp"
-#include "security/audit_file.hpp"
+#include "kvhost/engine/logger.hpp"
+#include "kvhost/security/audit_file.hpp"
 
 namespace kvhost::host {
 
@@ -28,7 +28,7 @@ std::string audit_line(const AuditEvent& event, uint64_t unix_ms);
 
 class AuditLog {
  public:
-  explicit AuditLog(ComponentLog log) : log_(std::move(log)) {}
+  explicit AuditLog(engine::Logger& log) : log_(log) {}
   ~AuditLog();
   AuditLog(const AuditLog&) = delete;
   AuditLog& operator=(const AuditLog&) = delete;
@@ -45,7 +45,7 @@ class AuditLog {
   // Returns the number of lines that could not be written.
   uint64_t write(std::string_view lines);
 
-  ComponentLog log_;
+  engine::Logger& log_;
   std::atomic<bool> is_on_{false};
   std::atomic<uint64_t> dropped_{0};
 

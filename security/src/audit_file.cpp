@@ -1,4 +1,4 @@
-#include "security/audit_file.hpp"
+#include "kvhost/security/audit_file.hpp"
 
 #include <fcntl.h>
 #include <poll.h>
