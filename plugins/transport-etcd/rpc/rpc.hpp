@@ -15,10 +15,10 @@
 #include <optional>
 
 #include "http/exchange.hpp"
+#include "kvhost/task.hpp"
 #include "kvhost/tracking.hpp"
 #include "rpc/errors.hpp"
 #include "rpc/messages.hpp"
-#include "rpc/task.hpp"
 #include "server/loop.hpp"
 
 namespace kvhost::etcd {

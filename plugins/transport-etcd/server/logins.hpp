@@ -12,7 +12,7 @@
 
 #include "kvhost/net_connection.hpp"
 #include "kvhost/store.hpp"
-#include "rpc/task.hpp"
+#include "kvhost/task.hpp"
 
 namespace kvhost::etcd {
 

@@ -16,7 +16,7 @@
 #include <utility>
 
 #include "kvhost/net_connection.hpp"
-#include "rpc/task.hpp"
+#include "kvhost/task.hpp"
 
 namespace kvhost::etcd {
 
