@@ -1,5 +1,7 @@
 #include "raft_strategy.hpp"
 
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -237,10 +239,12 @@ std::string RaftStrategy::status() const {
   kvr_buffer out{};
   core_.status(core_node_, &out);
   std::string text = take(out);
+  boost::system::error_code error;
+  boost::json::value status = boost::json::parse(text, error);
+  if (!status.is_object() || status.get_object().empty()) return text;
   // Requests are counted on this side, all else is the core's.
-  const uint64_t failures = proposals_.quorum_failures() + reads_.quorum_failures();
-  if (text.size() > 2) text.insert(1, "\"quorum_failures\":" + std::to_string(failures) + ",");
-  return text;
+  status.get_object()["quorum_failures"] = proposals_.quorum_failures() + reads_.quorum_failures();
+  return boost::json::serialize(status);
 }
 
 void RaftStrategy::run_command(const kvh_call& call, std::string_view name,

@@ -1,9 +1,9 @@
 // What a client can learn about the node and its cluster.
+#include <boost/json/serialize.hpp>
 #include <vector>
 
 #include "api/handlers.hpp"
 #include "kvhost/address.hpp"
-#include "kvhost/json_text.hpp"
 #include "server/connection.hpp"
 
 namespace kvhost::etcd {
@@ -108,9 +108,9 @@ Task serve_health(Rpc& rpc, const pb::HealthCheckRequest& request,
 bool serve_page(Rpc& rpc) {
   const std::string& path = rpc.head.path;
   if (path == "/version") {
-    rpc.send_page(200, "application/json",
-                  std::string(R"({"etcdserver":")") + kServerVersion + R"(","etcdcluster":")" +
-                      kClusterVersion + R"("})");
+    const boost::json::object body{{"etcdserver", kServerVersion},
+                                   {"etcdcluster", kClusterVersion}};
+    rpc.send_page(200, "application/json", boost::json::serialize(body));
   } else if (path == "/livez") {
     rpc.send_page(200, "text/plain", "ok\n");
   } else if (path == "/readyz" || path == "/health") {
@@ -120,10 +120,9 @@ bool serve_page(Rpc& rpc) {
       rpc.send_page(status, "text/plain", obstacles.empty() ? "ok\n" : obstacles[0] + "\n");
       return true;
     }
-    std::string body =
-        obstacles.empty() ? R"({"health":"true","reason":)" : R"({"health":"false","reason":)";
-    append_json_string(body, obstacles.empty() ? "" : obstacles[0]);
-    rpc.send_page(status, "application/json", body + "}");
+    const boost::json::object body{{"health", obstacles.empty() ? "true" : "false"},
+                                   {"reason", obstacles.empty() ? "" : obstacles[0]}};
+    rpc.send_page(status, "application/json", boost::json::serialize(body));
   } else {
     return false;
   }

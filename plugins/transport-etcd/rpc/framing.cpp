@@ -2,17 +2,18 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/json/serialize.hpp>
 #include <charconv>
 
 #include "http/exchange.hpp"
-#include "kvhost/json_text.hpp"
+#include "kvhost/utf8.hpp"
 
 namespace kvhost::etcd {
 namespace {
 
 // A message may quote a client's bytes.
-void append_text(std::string& out, std::string_view text) {
-  append_json_string(out, is_utf8(text) ? std::string(text) : encode_grpc_message(text));
+std::string as_utf8(std::string_view text) {
+  return is_utf8(text) ? std::string(text) : encode_grpc_message(text);
 }
 
 }  // namespace
@@ -79,21 +80,21 @@ std::size_t json_object_length(std::string_view text) {
 }
 
 std::string json_error(const ApiError& error, std::string_view cause) {
-  std::string out;
-  append_text(out += R"({"error":)", error.text);
-  (out += R"(,"code":)") += std::to_string(static_cast<int>(error.code));
-  append_text(out += R"(,"message":)", error.text);
-  if (cause != error.text) append_text(out += R"(,"kvhost_cause":)", cause);
-  return out + "}";
+  const std::string text = as_utf8(error.text);
+  boost::json::object out{
+      {"error", text}, {"code", static_cast<int>(error.code)}, {"message", text}};
+  if (cause != error.text) out["kvhost_cause"] = as_utf8(cause);
+  return boost::json::serialize(out);
 }
 
 std::string json_stream_error(const ApiError& error) {
   const int status = http_status_of(error.code);
-  std::string out = R"({"error":{"grpc_code":)" + std::to_string(static_cast<int>(error.code));
-  (out += R"(,"http_code":)") += std::to_string(status);
-  append_text(out += R"(,"message":)", error.text);
-  append_text(out += R"(,"http_status":)", reason_phrase(status));
-  return out + "}}\n";
+  boost::json::object out;
+  out["error"] = {{"grpc_code", static_cast<int>(error.code)},
+                  {"http_code", status},
+                  {"message", as_utf8(error.text)},
+                  {"http_status", reason_phrase(status)}};
+  return boost::json::serialize(out) + "\n";
 }
 
 }  // namespace kvhost::etcd

@@ -1,5 +1,7 @@
 #include "server/etcd_transport.hpp"
 
+#include <boost/json/serialize.hpp>
+
 #include "server/connection.hpp"
 #include "server/loop.hpp"
 
@@ -70,10 +72,11 @@ std::shared_ptr<NetConnection> EtcdTransport::make_connection(NetLoop& loop, con
 
 std::string EtcdTransport::info() const {
   const uint32_t space = environment_->options.space;
-  return R"({"listen":")" + addresses().front() + R"(","connections":)" +
-         std::to_string(open_connections()) + R"(,"tracked_space":)" + std::to_string(space) +
-         R"(,"compact_revision":)" + std::to_string(environment_->tracking.tracked_from(space)) +
-         "}";
+  const boost::json::object info{{"listen", addresses().front()},
+                                 {"connections", open_connections()},
+                                 {"tracked_space", space},
+                                 {"compact_revision", environment_->tracking.tracked_from(space)}};
+  return boost::json::serialize(info);
 }
 
 }  // namespace kvhost::etcd

@@ -1,6 +1,7 @@
 #include "net/resp_transport.hpp"
 
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 #include <thread>
 #include <utility>
 
@@ -109,9 +110,11 @@ Status RespTransport::reconfigure(const Config& config) {
 }
 
 std::string RespTransport::info() const {
-  return R"({"listen":")" + addresses().front() + R"(","connections":)" +
-         std::to_string(server_.clients.count()) + R"(,"protocols":[2,3],"commands":)" +
-         std::to_string(server_.counters.commands.load()) + "}";
+  const boost::json::object info{{"listen", addresses().front()},
+                                 {"connections", server_.clients.count()},
+                                 {"protocols", boost::json::array{2, 3}},
+                                 {"commands", server_.counters.commands.load()}};
+  return boost::json::serialize(info);
 }
 
 }  // namespace kvhost::resp

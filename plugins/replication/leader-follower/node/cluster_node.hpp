@@ -14,6 +14,7 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <boost/json/object.hpp>
 #include <deque>
 #include <map>
 #include <memory>
@@ -174,7 +175,7 @@ class ClusterNode {
   std::atomic<uint64_t> last_index_{0};
   std::atomic<uint64_t> commit_index_{0};
   mutable std::mutex view_mutex_;
-  std::string status_ = "{}";               // guarded by view_mutex_
+  boost::json::object status_;              // guarded by view_mutex_
   std::optional<std::string> leader_hint_;  // guarded by view_mutex_
 };
 

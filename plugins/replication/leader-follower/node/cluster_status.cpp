@@ -107,7 +107,7 @@ void ClusterNode::refresh_view() {
   if (hint && hint->empty()) hint.reset();
   {
     const std::lock_guard lock(view_mutex_);
-    status_ = json::serialize(view);
+    status_ = std::move(view);
     leader_hint_ = hint;
   }
   if (role != told_role_ || hint != told_hint_) {
@@ -119,11 +119,13 @@ void ClusterNode::refresh_view() {
 
 std::string ClusterNode::status() const {
   const std::lock_guard lock(view_mutex_);
-  if (status_ == "{}") return status_;
+  if (status_.empty()) return "{}";
   // The rest of the view may be a little old, but these must include every acknowledged write.
-  return "{\"last_batch_index\":" + std::to_string(last_batch_index_) +
-         ",\"commit_index\":" + std::to_string(commit_index_) +
-         ",\"last_index\":" + std::to_string(last_index_) + "," + status_.substr(1);
+  json::object view{{"last_batch_index", last_batch_index_.load()},
+                    {"commit_index", commit_index_.load()},
+                    {"last_index", last_index_.load()}};
+  for (const auto& member : status_) view.emplace(member.key(), member.value());
+  return json::serialize(view);
 }
 
 std::optional<std::string> ClusterNode::leader_hint() const {
