@@ -9,7 +9,6 @@
 
 #include "command/reading.hpp"
 #include "command/table.hpp"
-#include "kvhost/detail/boundary.hpp"
 #include "server/info_text.hpp"
 #include "wire/glob.hpp"
 
@@ -243,83 +242,32 @@ std::optional<ScanRequest> read_scan(Arguments words, ReplyWriter& reply) {
   return request;
 }
 
-// Walks a listing's ranges one after the other.
-class ListingFlight final : public Task {
- public:
-  ListingFlight(Session& session, const Command& command, std::unique_ptr<Listing> listing)
-      : session_(session),
-        listing_(std::move(listing)),
-        walk_(session.loop(), session.store_session()),
-        protocol_(session.protocol()),
-        slot_(session.open_slot(command, {Touch::Kind::kAll, true, 0})) {}
+// Walks a listing's ranges one after the other, and writes its reply unless the client has gone.
+kvhost::Task walk_listing(Session& session, Listing& listing, OwedReply& reply) {
+  Flight flight(session);
+  for (auto range = listing.next_range(); range; range = listing.next_range()) {
+    SpaceWalk walk(flight);
+    KVHOST_CO_TRY(walk.open(*range));
+    do {
+      KVHOST_CO_TRY(co_await walk.next(listing.page_rows()));
+      if (session.is_abandoned()) co_return {};
+    } while (!walk.rows().empty() && listing.on_page(walk.rows()));
+    KeyspaceCount* const count = walk.rows().empty() ? nullptr : listing.wanted_estimate();
+    if (count != nullptr) KVHOST_CO_TRY(co_await walk.estimate(*count));
+  }
+  ReplyWriter writer = reply.rewrite();
+  listing.reply(writer);
+  co_return {};
+}
 
-  void start() {
-    if (advance()) finish();
-  }
-  void run() override {
-    --session_.loop().in_flight;
-    has_page_ = true;
-    if (advance()) finish();
-  }
-
- private:
-  // True at the end; false while a page is being read.
-  bool advance() {
-    bool is_over = true;
-    detail::kept(failure_, [&] { is_over = walk_on(); });
-    return is_over;
-  }
-  bool walk_on() {
-    if (std::exchange(has_page_, false)) take_page();
-    for (;;) {
-      if (!failure_.is_ok() || session_.is_abandoned()) return true;
-      if (!walk_.is_open()) {
-        const auto range = listing_->next_range();
-        if (!range) return true;
-        failure_ = walk_.open(*range);
-        continue;
-      }
-      if (!(estimated_ != nullptr ? walk_.estimate(*this)
-                                  : walk_.next(listing_->page_rows(), *this)))
-        return false;
-      take_page();
-    }
-  }
-  void take_page() {
-    failure_ = walk_.status();
-    if (KeyspaceCount* const count = std::exchange(estimated_, nullptr)) {
-      *count = {walk_.count().keys, walk_.count().keys_with_ttl};
-    } else if (failure_.is_ok() && !walk_.rows().empty()) {
-      if (listing_->on_page(walk_.rows())) return;
-      estimated_ = listing_->wanted_estimate();
-    }
-    if (estimated_ == nullptr) walk_.close();
-  }
-  void finish() {
-    std::unique_ptr<ListingFlight> self(this);
-    std::string text;
-    ReplyWriter reply(text, protocol_);
-    // Whoever left has ended the walk, and what it has seen is a part.
-    if (failure_.is_ok() && !session_.is_abandoned()) {
-      detail::kept(failure_, [&] { listing_->reply(reply); });
-    }
-    if (!failure_.is_ok()) {
-      text.clear();
-      reply.error(session_.server().for_client(failure_));
-    }
-    walk_.close();
-    session_.complete(slot_, ReplyText::movable(text));
-  }
-
-  Session& session_;
-  std::unique_ptr<Listing> listing_;
-  SpaceWalk walk_;
-  const int protocol_;
-  const uint64_t slot_;
-  bool has_page_ = false;  // that was not looked at
-  KeyspaceCount* estimated_ = nullptr;
-  Status failure_;
-};
+Detached answer_listing(Session& session, const Command& command,
+                        std::unique_ptr<Listing> listing) {
+  OwedReply reply(session, command);
+  reply.open_slot();
+  const Status status = co_await walk_listing(session, *listing, reply);
+  if (!status.is_ok()) reply.rewrite().error(session.server().for_client(status));
+  reply.send();
+}
 
 std::vector<SpaceWalk::Row> rows_in(const KeyView& view, const SpaceWalk::Range& range) {
   std::vector<SpaceWalk::Row> rows;
@@ -358,7 +306,7 @@ void start_listing(Session& session, const Command& command, Arguments words) {
   ReplyWriter reply(complaint, session.protocol());
   auto listing = make_listing(session, command, words, session.database(), reply);
   if (!listing) return session.answer(command, complaint);
-  (new ListingFlight(session, command, std::move(listing)))->start();
+  answer_listing(session, command, std::move(listing));
 }
 
 void note_listed_spaces(const Command& command, uint32_t space, std::set<uint32_t>& spaces) {

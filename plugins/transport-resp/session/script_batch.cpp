@@ -78,25 +78,30 @@ bool ScriptBatch::may_run_next() const {
          (session_.is_abandoned() || session_.has_room_for(scripts_[next_].slot));
 }
 
-void ScriptBatch::run_together() {
+// If memory runs out before the flight has started, the scripts run apart.
+Detached ScriptBatch::run_together() {
   std::vector<KeyFlight::Step> steps;
   steps.reserve(scripts_.size());
   for (const Waiting& script : scripts_) {
     steps.push_back({script.command, OwnedWords(script.words.view())});
   }
-  auto flight = KeyFlight::of_scripts(session_, *this, std::move(steps));
+  std::string replies;
+  KeyFlight flight(session_, KeyFlight::Kind::kScriptBatch, steps, replies);
+  const kvhost::Task execution = flight.execute();
   stage_ = Stage::kTogether;
-  KeyFlight::launch(std::move(flight));
+  const Status status = co_await execution;
+  if (status.is_ok() || (flight.has_tried_write() && !may_concern_one_script(status))) {
+    end(status, replies, flight.reply_starts());
+  } else {
+    stage_ = Stage::kApart;
+    session_.loop().touch(session_);
+  }
 }
 
 void ScriptBatch::end(const Status& written, std::string_view replies,
                       std::span<const std::size_t> starts) {
-  KVHOST_ASSERT(stage_ == Stage::kTogether && (starts.empty() || starts.size() == scripts_.size()),
+  KVHOST_ASSERT(stage_ == Stage::kTogether && starts.size() == scripts_.size(),
                 "the replies of a batch of scripts do not match its scripts");
-  if (starts.empty() || may_concern_one_script(written)) {
-    stage_ = Stage::kApart;
-    return session_.loop().touch(session_);
-  }
   std::string failure;
   Status thrown;
   const auto describe = [&] {

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "command/command.hpp"
-#include "kvhost/status.hpp"
+#include "kvhost/task.hpp"
 #include "session/owned_words.hpp"
 
 namespace kvhost::resp {
@@ -40,10 +40,6 @@ class ScriptBatch {
   void advance();
   bool may_run_next() const;
 
-  // The flight's result. The reply of script i begins at starts[i]. `starts` is empty if the
-  // flight gave up before its write, and otherwise `written` is the outcome of that write.
-  void end(const Status& written, std::string_view replies, std::span<const std::size_t> starts);
-
  private:
   enum class Stage : uint8_t { kCollecting, kTogether, kApart };
   struct Waiting {
@@ -52,7 +48,9 @@ class ScriptBatch {
     uint64_t slot = 0;
   };
 
-  void run_together();
+  Detached run_together();
+  // The reply of script i begins at starts[i]. `written` is the outcome of the batch's write.
+  void end(const Status& written, std::string_view replies, std::span<const std::size_t> starts);
   void clear();
 
   Session& session_;
