@@ -5,7 +5,7 @@
 // Threads, lifetime and errors: as Wire.
 #pragma once
 
-#include <optional>
+#include <memory>
 
 #include "http/exchange.hpp"
 
@@ -13,8 +13,8 @@ namespace kvhost::etcd {
 
 class Http1Wire final : public Wire {
  public:
-  explicit Http1Wire(MakeExchange make_exchange) : make_exchange_(std::move(make_exchange)) {}
-  ~Http1Wire() override { close_exchange(); }
+  explicit Http1Wire(MakeExchange make_exchange);
+  ~Http1Wire() override;
   Http1Wire(const Http1Wire&) = delete;
   Http1Wire& operator=(const Http1Wire&) = delete;
 
@@ -23,52 +23,27 @@ class Http1Wire final : public Wire {
   void update(Exchange& /*exchange*/) override {}
   void produce(std::string& out, std::size_t limit) override;
   void drain() override;
-  bool is_finished() const override { return stage_ == Stage::kFinished && notice_.empty(); }
+  bool is_finished() const override { return is_finished_ && notice_.empty(); }
 
  private:
-  enum class Stage : uint8_t {
-    kRequestLine,
-    kHeader,
-    kBody,
-    kChunkSize,
-    kChunkEnd,
-    kTrailer,
-    kAnswering,
-    kFinished,
-  };
-  struct Request {
-    RequestHead head;
-    std::size_t line_bytes = 0;  // of the head and the trailers
-    std::optional<uint64_t> length;
-    uint64_t remaining_bytes = 0;  // of the body or the chunk
-    bool is_chunked = false;
-    bool is_version_1_0 = false;
-    bool expects_continue = false;
-    bool has_response = false;
-    bool is_response_chunked = false;
-  };
+  // Beast's parser of one request. Only the source file includes Beast, which is slow to compile.
+  class Request;
 
-  // These return how many bytes they have consumed.
-  std::size_t read_body(std::string_view bytes);
-  std::size_t read_line(std::string_view bytes);
-
-  void read_request_line(std::string_view line);
-  void read_header(std::string_view line);
-  void read_chunk_size(std::string_view line);
-  void end_head();
-  void end_request();
+  // Parses a head, a chunk's size or a piece of a body. Returns how many bytes it has consumed.
+  std::size_t parse(std::string_view bytes);
+  void begin_exchange();
   void refuse(int status, std::string_view why);
   void write_head(std::string& out);
   void write_body(std::string& out, std::size_t limit);
   void close_exchange();
 
   const MakeExchange make_exchange_;
-  Stage stage_ = Stage::kRequestLine;
-  Request request_;
+  std::unique_ptr<Request> request_;
   std::shared_ptr<Exchange> exchange_;
   std::string notice_;  // output that belongs to no exchange
   bool is_last_request_ = false;
   bool is_draining_ = false;
+  bool is_finished_ = false;
 };
 
 }  // namespace kvhost::etcd

@@ -99,15 +99,15 @@ TEST_CASE("etcd, HTTP/1: a request with an uncertain length or form is refused")
       {"400", kPost + "A: b\rc\r\n"},
       {"400", kPost + "Content-Length : 1\r\n"},
       {"400", kPost + " folded\r\n"},
-      {"400", kPost + "Content-Length: -1\r\n"},
-      {"400", kPost + "Content-Length: 99999999999999999999\r\n"},
-      {"400", kPost + "Content-Length: 1\r\nContent-Length: 1\r\n"},
-      {"400", kPost + "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n"},
+      {"400", kPost + "Content-Length: -1\r\n\r\n"},
+      {"400", kPost + "Content-Length: 99999999999999999999\r\n\r\n"},
+      {"400", kPost + "Content-Length: 1\r\nContent-Length: 1\r\n\r\n"},
+      {"400", kPost + "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n"},
       {"400", kPost + "Content-Type: application/grpc\r\n\r\n"},
       {"400", chunked + "x\r\n"},
-      {"400", chunked + "1\r\nab\r\n"},
+      {"400", chunked + "1\r\nab\r\n0"},
       {"431", kPost + "A: " + std::string(kMaxHeadBytes, 'b')},
-      {"501", kPost + "Transfer-Encoding: gzip\r\n"},
+      {"501", kPost + "Transfer-Encoding: gzip\r\n\r\n"},
   };
   for (const auto& [status, request] : cases) {
     INFO(request.substr(0, 100));
@@ -116,6 +116,46 @@ TEST_CASE("etcd, HTTP/1: a request with an uncertain length or form is refused")
     CHECK(peer.output().starts_with("HTTP/1.1 " + status));
     CHECK(peer.wire.is_finished());
   }
+}
+
+TEST_CASE("etcd, HTTP/1: what Beast tolerates is refused, however it is cut") {
+  const std::size_t piece = GENERATE(1, 7, 100'000);
+  const std::string chunked = kPost + "Transfer-Encoding: chunked\r\n\r\n";
+  std::string headers;
+  std::string empty_lines;
+  while (headers.size() <= kMaxHeadBytes) headers += "A: b\r\n";
+  while (empty_lines.size() <= kMaxHeadBytes) empty_lines += "\r\n";
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {"400", kPost + "Content-Length:\r\n 1\r\n\r\n"},
+      {"400", kPost + "Content-Length: 1, 1\r\n\r\n"},
+      {"400", kPost + "A: b\n\n"},
+      {"400", chunked + "1;a=\"\n\"\r\n"},
+      {"400", chunked + "10000000000000001\r\n"},
+      {"431", kPost + headers + "\r\n"},
+      {"431", empty_lines},
+      {"431", chunked + "1;" + std::string(kMaxHeadBytes, 'a')},
+      {"431", chunked + "0\r\n" + headers + "\r\n"},
+      {"501", kPost + "Transfer-Encoding: gzip, chunked\r\n\r\n"},
+  };
+  for (const auto& [status, request] : cases) {
+    INFO(request.substr(0, 100));
+    Http1Peer peer;
+    peer.send(request, piece);
+    CHECK(peer.output().starts_with("HTTP/1.1 " + status));
+    CHECK(peer.wire.is_finished());
+  }
+}
+
+TEST_CASE("etcd, HTTP/1: an empty or full chunked body ends, and trailers are ignored") {
+  const std::string chunks = GENERATE(std::string(), "64\r\n" + std::string(100, 'x') + "\r\n");
+  Http1Peer peer;
+  peer.send("\r\n" + kPost + "Transfer-Encoding: chunked\r\n\r\n" + chunks +
+                "0\r\nToken: t\r\nConnection: close\r\n\r\n",
+            1);
+  REQUIRE(peer.exchanges.size() == 1);
+  CHECK(peer.exchanges[0]->is_input_complete);
+  CHECK(peer.exchanges[0]->head.token.empty());
+  CHECK(peer.answer("") == kAnswerHead + "Content-Length: 0\r\n\r\n");
 }
 
 TEST_CASE("etcd, HTTP/1: a drain answers the request in flight") {
