@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::leader_follower {
 
 void Applier::emit_applies(Actions& out) {
@@ -38,6 +40,9 @@ void Applier::apply_beginning(Actions& out) {
 }
 
 void Applier::hand_out(Entry entry, Actions& out) {
+  KVHOST_ASSERT(entry.index == handed_out_ + 1, "entries are applied out of order");
+  KVHOST_INVARIANT(entry.index <= log_.commit_index() && entry.index <= storage_.durable_index(),
+                   "an entry is applied before it is committed and durable");
   handed_out_ = entry.index;
   if (entry.kind() == EntryKind::kMembers) peers_.settle_known(entry, out);
   out.applies.push_back(std::move(entry));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/size_text.hpp"
 
 namespace kvhost::leader_follower {
@@ -135,6 +136,8 @@ Candidate::Verdict Candidate::consider_grants(Nanos now, Actions& out) {
 }
 
 void Candidate::fetch(Nanos now, Actions& out) {
+  KVHOST_INVARIANT(is_promised_ && source_ != peers_.self(),
+                   "a candidate copies a log before its promise is durable, or from itself");
   fetched_ = now;
   out.send(source_, FetchAsk{epoch_, asked_from_});
 }

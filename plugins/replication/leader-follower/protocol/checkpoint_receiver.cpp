@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kvhost/assert.hpp"
 #include "wire/checksum.hpp"
 
 namespace kvhost::leader_follower {
@@ -35,6 +36,7 @@ std::vector<CheckpointAsk> CheckpointReceiver::asks(Nanos now) {
     const Piece& piece = pieces_[i];
     list.push_back({transfer_, wanted_[piece.file].name, piece.offset, piece.bytes});
   }
+  KVHOST_INVARIANT(asked_.size() <= kAhead, "too many pieces of a checkpoint are in flight");
   return list;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <span>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::leader_follower {
 
 void Follower::lose_leader(Nanos now, Actions& out) {
@@ -33,6 +35,8 @@ void Follower::follow(NodeKey leader, Epoch epoch, Nanos now, Actions& out) {
 }
 
 Status Follower::on_append(NodeKey from, Append& message, Nanos now, Actions& out) {
+  KVHOST_ASSERT(message.epoch >= state_.promised,
+                "a follower takes entries of an epoch below its promise");
   follow(from, message.epoch, now, out);
   leader_commit_ = message.commit;
   // What came in now would go with the old log.
@@ -102,6 +106,8 @@ void Follower::acknowledge(Actions& out) {
   reply.sent_ns = ack_echo_ns_;
   ack_echo_ns_ = 0;
   peers_.all()[leader_].has_our_ack = true;
+  KVHOST_INVARIANT(reply.match <= storage_.durable_index() && verified_ <= log_.last_index(),
+                   "a follower acknowledges an entry that it has not stored");
   out.send(leader_, reply);
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kvhost/abi/replication.h"
+#include "kvhost/assert.hpp"
 #include "kvhost/size_text.hpp"
 
 namespace kvhost::leader_follower {
@@ -106,6 +107,8 @@ void Leader::order_batches(Held& held, Nanos now, Actions& out) {
                                            " of writes are waiting to be replicated or applied"),
         out);
   }
+  KVHOST_INVARIANT(is_serving() && !applier_.is_stalled(),
+                   "a leader accepts a batch while it cannot serve");
   out.accepted.push_back({held.origin, log_.last_index() + 1, held.batches.size()});
   for (auto& batch : held.batches) log_.order(epoch_, EntryKind::kBatch, std::move(batch));
   last_ordered_ = now;
@@ -128,6 +131,8 @@ bool Leader::advance_commit(Actions& out) {
   if (index <= log_.commit_index() || log_.epoch_at(index) != epoch_) return false;
   const bool was_serving = is_serving();
   const bool was_changing = log_.is_changing();
+  KVHOST_INVARIANT(epoch_ == storage_.state().promised && log_.epoch_at(index) == epoch_,
+                   "a leader counts acknowledgements outside its own epoch");
   log_.commit(index);
   if ((was_changing || !was_serving) && !log_.is_changing()) changes_.on_members_committed(out);
   if (was_serving || !is_serving()) return false;

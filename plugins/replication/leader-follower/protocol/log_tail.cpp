@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::leader_follower {
 namespace {
 
@@ -25,6 +27,7 @@ void LogTail::reset(LogPosition base) {
 }
 
 void LogTail::append(Entry entry) {
+  KVHOST_ASSERT(entry.index == last_index_ + 1, "an entry does not follow the end of the log");
   const Epoch epoch = entry.epoch();
   const uint64_t bytes = entry.payload.bytes.size();
   if (runs_.empty() || runs_.back().epoch != epoch) runs_.push_back({entry.index, epoch});
@@ -38,6 +41,7 @@ void LogTail::append(Entry entry) {
 }
 
 void LogTail::truncate_after(uint64_t index) {
+  KVHOST_INVARIANT(index >= base_.index, "the log is truncated below its base");
   while (!entries_.empty() && entries_.back().index > index) {
     memory_bytes_ -= footprint(entries_.back());
     entries_.pop_back();

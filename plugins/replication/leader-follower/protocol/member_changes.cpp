@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/shell_text.hpp"
 
 namespace kvhost::leader_follower {
@@ -100,6 +101,8 @@ void MemberChanges::cancel_join(NodeKey member, const Status& why, Actions& out)
 }
 
 void MemberChanges::order_members(const Members& members, Actions& out) {
+  KVHOST_INVARIANT(!log_.is_changing() || members == log_.members(),
+                   "two membership changes are in flight");
   log_.order(epoch_, EntryKind::kMembers, draft_payload(members.encode()));
   out.members_changed = true;
 }

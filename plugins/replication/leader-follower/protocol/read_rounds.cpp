@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::leader_follower {
 
 // A write is acknowledged, and shown by other nodes, once it is applied here; those of earlier
@@ -22,6 +24,7 @@ void ReadRounds::ask_positions(Nanos now, Actions& out) {
                                  [](const Reading& reading) { return !reading.awaited; });
     if (!any) return;
     round_ = Round{leadership_.next_round++, 0, acknowledged_index(), {peers_.self()}};
+    KVHOST_INVARIANT(round_->index <= log_.commit_index(), "a read waits for an uncommitted entry");
   }
   if (round_->asked == 0 || now - round_->asked >= settings_.heartbeat) {
     round_->asked = now;

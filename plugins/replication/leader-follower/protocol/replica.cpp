@@ -4,6 +4,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::leader_follower {
 namespace {
 
@@ -73,6 +75,8 @@ void Replica::settle(Nanos now, Actions& out) {
   }
   if (Follower* const follower = roles_.as_follower()) follower->acknowledge(out);
   storage_.flush_appends(out);
+  KVHOST_INVARIANT(durable_index() <= log_.last_index(),
+                   "the durable index is beyond the end of the log");
   log_.forget(std::min(applied_index(), durable_index()));
   // A follower that cannot apply its backlog yet must still be able to take further entries.
   if (own == nullptr && applier_.handed_out_index() == applied_index() && log_.is_backlog_full()) {

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::leader_follower {
 namespace {
 
@@ -36,6 +38,7 @@ void ReplicaLog::restore(Entry entry) {
 // ---- entries
 
 std::vector<Entry> ReplicaLog::slice(uint64_t first) const {
+  KVHOST_INVARIANT(first >= memory_first(), "a slice begins before the entries in memory");
   std::vector<Entry> entries;
   uint64_t bytes = 0;
   for (uint64_t i = first; i <= last_index() && bytes < settings_.max_append_bytes; ++i) {
@@ -66,6 +69,8 @@ void ReplicaLog::append_entry(Entry entry) {
 }
 
 void ReplicaLog::order(Epoch epoch, EntryKind kind, DraftPayload payload) {
+  KVHOST_INVARIANT(epoch == state_.promised && epoch.node == self_,
+                   "a node orders an entry outside its own promised epoch");
   const uint64_t stamp = std::max(last_stamp_ms_, settings_.now_ms ? settings_.now_ms() : 0);
   append_entry(Entry::order(last_index() + 1, epoch, kind, stamp, std::move(payload)));
 }
@@ -95,6 +100,7 @@ Result<uint64_t> ReplicaLog::merge(const std::string& source, uint64_t matched,
 }
 
 void ReplicaLog::discard_after(uint64_t index, Actions& out) {
+  KVHOST_ASSERT(index >= commit_, "a committed entry is truncated");
   storage_.truncate_after(index, out);
   truncate_after(index);
   last_batch_ = std::min(last_batch_, index);
@@ -109,6 +115,8 @@ void ReplicaLog::cut_log(uint64_t limit, uint64_t needed, Actions& out) {
   const uint64_t corrupt = std::min(limit, unreadable_);
   if (target < base().index + kSmallestCut && corrupt <= base().index) return;
   target = std::max(target, corrupt);
+  KVHOST_INVARIANT(target <= commit_ && target <= storage_.durable_index(),
+                   "the log discards an entry that is not committed and durable");
   move_base({{*epoch_at(target), target}, members_at(target), last_stamp_ms_}, out);
 }
 
@@ -123,6 +131,7 @@ void ReplicaLog::move_base(LogBase base, Actions& out) {
 }
 
 void ReplicaLog::begin_cluster(Actions& out) {
+  KVHOST_ASSERT(storage_.is_fresh(), "a member of a cluster forms another one");
   state_.incarnation = settings_.seed == 0 ? 1 : settings_.seed;
   state_.promised = state_.reign = {state_.promised.counter + 1, self_};
   // The state as this node has it is index 1: the others begin with a checkpoint of it.

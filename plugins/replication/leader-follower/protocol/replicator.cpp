@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::leader_follower {
 
 Replicator::Replicator(const ReplicaSettings& settings, Storage& storage, const ReplicaLog& log,
@@ -123,6 +125,7 @@ void Replicator::send_entries(NodeKey key, Progress& peer, std::vector<Entry> en
   uint64_t before = peer.next - 1;
   // While a checkpoint travels there is nothing that the peer could be asked for.
   if (before < log_.base().index) before = log_.base().index;
+  KVHOST_INVARIANT(before <= log_.last_index(), "a follower's stream is ahead of the leader's log");
   Append message;
   message.epoch = epoch_;
   message.prev = {*log_.epoch_at(before), before};
@@ -135,6 +138,8 @@ void Replicator::send_entries(NodeKey key, Progress& peer, std::vector<Entry> en
       !peers_.has_write_quorum(now)) {
     message.commit = 0;
   }
+  KVHOST_INVARIANT(message.commit <= log_.commit_index(),
+                   "a leader announces an uncommitted index");
   message.sent_ns = now;
   if (!entries.empty()) {
     uint64_t bytes = 0;

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/size_text.hpp"
 
 namespace kvhost::leader_follower {
@@ -135,6 +136,11 @@ void Roles::act_on(const Candidate::Verdict& verdict, Nanos now, Actions& out) {
     case Candidate::Verdict::kAwaitsJournal:
       return resume_candidate(storage_.last_sequence(), &Candidate::consider_grants);
     case Candidate::Verdict::kWon:
+      KVHOST_INVARIANT(
+          storage_.is_promise_durable() && storage_.durable_index() == log_.last_index(),
+          "a candidate wins before its promise and its log are durable");
+      KVHOST_INVARIANT(as_candidate()->epoch() == state_.promised,
+                       "a candidate wins after it has promised another epoch");
       lead(now, out);
       return;
     case Candidate::Verdict::kOutbid: {
@@ -223,6 +229,8 @@ void Roles::maybe_form(Nanos now, Actions& out) {
 }
 
 Leader& Roles::lead(Nanos now, Actions& out) {
+  KVHOST_INVARIANT(!storage_.is_fresh() && !state_.installing,
+                   "a node leads without the cluster's data");
   leadership_.epoch = state_.promised;
   return role_.emplace<Leader>(settings_, storage_, log_, peers_, applier_, retention_, leadership_,
                                now, out);

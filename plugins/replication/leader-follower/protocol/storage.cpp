@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::leader_follower {
 namespace {
 
@@ -35,6 +37,8 @@ void Storage::flush_appends(Actions& out) {
       bytes += next->payload.bytes.size();
       op.entries.push_back(std::move(*next++));
     } while (next != unsent_appends_.end() && bytes + next->payload.bytes.size() <= kAppendBytes);
+    KVHOST_INVARIANT(op.entries.front().index > durable_,
+                     "an entry counts as durable before it is written");
     unsynced_.emplace_back(op.sequence, op.entries.back().index);
     out.journal.push_back(std::move(op));
   }
@@ -75,6 +79,7 @@ void Storage::when_promised(const Then& then, Nanos now, Actions& out) {
 }
 
 bool Storage::done(uint64_t sequence) {
+  KVHOST_INVARIANT(sequence <= last_sequence(), "a write completes before it was queued");
   bool has_entries = false;
   while (!unsynced_.empty() && unsynced_.front().first <= sequence) {
     durable_ = std::max(durable_, unsynced_.front().second);
@@ -87,6 +92,8 @@ bool Storage::done(uint64_t sequence) {
 
 void Storage::run_continuations(uint64_t sequence, Nanos now, Actions& out) {
   while (!continuations_.empty() && continuations_.begin()->first <= sequence) {
+    KVHOST_INVARIANT(continuations_.begin()->first <= done_sequence_,
+                     "a reply is released before the state that it depends on is durable");
     const Then then = std::move(continuations_.begin()->second);
     continuations_.erase(continuations_.begin());
     then(now, out);

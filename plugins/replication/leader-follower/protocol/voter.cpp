@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::leader_follower {
 
 void Voter::reject(NodeKey to, const Append& message, uint64_t hint, Actions& out) const {
@@ -49,6 +51,8 @@ bool Voter::refuses_grant(NodeKey from, const GrantAsk& message, NodeKey leader,
 }
 
 void Voter::grant(NodeKey to, Epoch epoch, Nanos now, Actions& out) {
+  KVHOST_INVARIANT(epoch == state_.promised && !state_.installing,
+                   "a node grants an epoch without promising it, or during an install");
   // What was appended under earlier epochs is durable before the promise is.
   storage_.when_promised(
       [this, to, epoch](Nanos, Actions& then) {
