@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "format/entry_hash.hpp"
 #include "format/key_head.hpp"
 
@@ -15,7 +16,10 @@ constexpr uint64_t kBorderBytes = uint64_t{256} << 10;
 
 }  // namespace
 
-CompactionIterator::CompactionIterator(Inputs inputs) : inputs_(std::move(inputs)) {}
+CompactionIterator::CompactionIterator(Inputs inputs) : inputs_(std::move(inputs)) {
+  KVHOST_ASSERT(std::ranges::is_sorted(inputs_.snapshots),
+                "a compaction's snapshots are not sorted");
+}
 
 void CompactionCounts::add(const CompactionCounts& other) {
   entries_in += other.entries_in;
@@ -111,6 +115,8 @@ CompactionIterator::Verdict CompactionIterator::judge(const Record& record) {
   record_ = record;
   if (record.type == RecordType::kPut && !has_expired) return Verdict::kKeep;
   if (is_in_oldest_stripe(record.sequence) && !inputs_.older.may_hold(record.key)) {
+    KVHOST_INVARIANT(inputs_.snapshots.empty() || inputs_.snapshots.front() >= record.sequence,
+                     "a tombstone or an expired put is dropped although a snapshot predates it");
     return has_expired ? Verdict::kExpired : Verdict::kDeleted;
   }
   if (has_expired) {

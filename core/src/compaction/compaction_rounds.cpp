@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "base/thread_name.hpp"
 #include "compaction/compaction_driver_impl.hpp"
 #include "kvhost/size_text.hpp"
@@ -243,6 +244,10 @@ Status CompactionDriver::Impl::admit(const Version& version, const AdmissionRule
     running.push_back(std::move(*other));
   }
   KVHOST_TRY(check_conflicts(placement, running));
+  for (const JobPlacement& other : running) {
+    KVHOST_INVARIANT(std::ranges::find_first_of(other.files, placement.files) == other.files.end(),
+                     "two jobs have the same input");
+  }
   auto active = std::make_shared<ActiveJob>();
   active->job = std::move(job);
   active->runner = round.runner;

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "compaction/cache_warmth.hpp"
 #include "compaction/input_merge.hpp"
 #include "compaction/merge_part.hpp"
@@ -122,6 +123,8 @@ class SpaceReservation {
 // The edit that replaces a placed job's inputs.
 VersionEdit edit_of(const Version& base, const Job& job, const JobPlacement& placement,
                     uint64_t new_run, const std::vector<FileMetadata>& outputs) {
+  KVHOST_INVARIANT(outputs.empty() || job.type == JobType::kMerge,
+                   "a job other than a merge has written tables");
   VersionEdit edit;
   for (const TableFilePtr& file : placement.files) edit.removed_files.push_back(file->number());
   std::vector<FileMetadata> added = outputs;

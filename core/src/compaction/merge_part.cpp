@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "base/thread_name.hpp"
 
 namespace kvhost::engine {
@@ -50,6 +51,7 @@ Result<std::vector<std::string>> merge_borders(std::span<const TableFilePtr> fil
 std::vector<KeyStretch> stretches_between(std::vector<std::string> borders) {
   std::vector<KeyStretch> stretches(1);
   for (std::string& border : borders) {
+    KVHOST_ASSERT(stretches.back().start < border, "the parts of a merge overlap");
     stretches.back().end = border;
     stretches.push_back({std::move(border), std::nullopt});
   }
@@ -76,6 +78,8 @@ Status MergePart::run(const std::function<Status()>& may_go_on) {
   records_.seek(stretch_.start, stretch_.end, may_go_on);
   for (; records_.valid(); records_.next()) KVHOST_TRY(outputs_.add(records_.record()));
   KVHOST_TRY(records_.status());
+  KVHOST_INVARIANT(counts().entries_in == counts().entries_out + counts().dropped(),
+                   "a record was neither kept nor dropped");
   return outputs_.finish(may_go_on);
 }
 

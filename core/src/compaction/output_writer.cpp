@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "sstable/table_reader.hpp"
 #include "version/file_names.hpp"
 
@@ -10,7 +11,10 @@ namespace kvhost::engine {
 
 OutputWriter::OutputWriter(const Target& target, OutputSplitter splitter,
                            std::vector<RangeTombstone> tombstones)
-    : target_(target), splitter_(std::move(splitter)), tombstones_(std::move(tombstones)) {}
+    : target_(target), splitter_(std::move(splitter)), tombstones_(std::move(tombstones)) {
+  KVHOST_INVARIANT(std::ranges::is_sorted(tombstones_, {}, &RangeTombstone::start),
+                   "range tombstones must be sorted to be split between outputs");
+}
 
 OutputWriter::~OutputWriter() {
   if (is_kept_) return;
@@ -65,6 +69,8 @@ void OutputWriter::add_tombstones(const std::string* end) {
 }
 
 Status OutputWriter::end_table(const std::string* end) {
+  KVHOST_ASSERT(end == nullptr || *end != last_key_,
+                "the versions of a key are split between outputs");
   add_tombstones(end);
   Result<TableProperties> properties = builder_->finish();
   builder_.reset();
@@ -81,6 +87,7 @@ Status OutputWriter::finish(const std::function<Status()>& may_go_on) {
     KVHOST_TRY(may_go_on());
     KVHOST_TRY(verify(table));
   }
+  KVHOST_INVARIANT(tables_.size() == numbers_.size(), "an output was not finished and read back");
   if (tables_.empty()) return {};
   return target_.files.sync_directory(tables_path(target_.versions.directory()));
 }

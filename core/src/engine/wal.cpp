@@ -12,6 +12,7 @@ Result<LogPosition> Wal::append_or_run_out(std::span<const std::string_view> pay
       end || end.error().code() != StatusCode::OUT_OF_MEMORY || writer_->end_position() == end_,
       "out of memory while applying a write that is already in the WAL; it will be applied at the "
       "next start");
+  KVHOST_INVARIANT(!end || end_ <= *end, "an append moves the end of the WAL backwards");
   if (end) end_ = *end;
   return end;
 }

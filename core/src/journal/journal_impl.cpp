@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "base/thread_name.hpp"
 #include "file/passing_error.hpp"
 #include "journal/journal_reader.hpp"
@@ -285,6 +286,8 @@ void JournalImpl::commit(Changes& changes) {
   {
     MutexLock lock(mutex_);
     if (synced.is_ok()) {
+      KVHOST_INVARIANT(log_->durable_position() == log_->end_position(),
+                       "the journal acknowledges entries that are not synced");
       durable_ = written_last_;
       tail_.trim(options_.tail_bytes, durable_);
       // META also learns of each segment that has entries.
@@ -330,6 +333,8 @@ Status JournalImpl::append_group(std::span<Change> group) {
   for (const std::string_view record : records) bytes += record_size(record.size());
   const Result<LogPosition> end = log_->append_group(records);
   if (!end) return end.error();
+  KVHOST_ASSERT(end->offset >= kSegmentHeaderSize + bytes,
+                "a group of the journal is split over segments");
   note_written(group, {end->segment, end->offset - bytes}, owed_start_ != 0);
   owed_start_ = 0;
   return Status::ok();
@@ -337,6 +342,7 @@ Status JournalImpl::append_group(std::span<Change> group) {
 
 void JournalImpl::note_written(std::span<const Change> group, LogPosition at, bool has_owed_start) {
   MutexLock lock(mutex_);
+  KVHOST_INVARIANT(failure_.is_ok(), "the journal has written after a failure");
   const auto pass = [&](std::size_t record) { at.offset += record_size(record); };
   if (has_owed_start) {
     note_start(owed_start_, at);
@@ -377,6 +383,7 @@ void JournalImpl::note_cut(uint64_t index) {
 }
 
 void JournalImpl::refuse_rest(const Status& cause, Changes& changes, std::size_t written) {
+  KVHOST_ASSERT(!cause.is_ok(), "the journal acknowledges entries that it has not written");
   Changes refused(std::make_move_iterator(changes.begin() + static_cast<std::ptrdiff_t>(written)),
                   std::make_move_iterator(changes.end()));
   {
@@ -389,6 +396,8 @@ void JournalImpl::refuse_rest(const Status& cause, Changes& changes, std::size_t
       if (change.type == JournalRecordType::kStart) owed_start_ = change.index;
     }
     last_ = std::max(written_last_, first_ - 1);
+    KVHOST_INVARIANT(!failure_.is_ok() || last_ >= durable_,
+                     "a full disk takes back acknowledged entries");
     tail_.drop_above(written_last_);
   }
   finish(refused, cause);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/assert.hpp"
+
 namespace kvhost::engine {
 namespace {
 
@@ -15,6 +17,8 @@ auto after(const Points& points, uint64_t index) {
 }  // namespace
 
 void JournalIndex::note(uint64_t index, LogPosition position) {
+  KVHOST_INVARIANT(points_.empty() || points_.back().position < position,
+                   "the journal's index is not in the order of the log");
   const bool is_far = points_.empty() || is_interrupted_ ||
                       points_.back().position.segment != position.segment ||
                       position.offset - points_.back().position.offset >= kSpacing;

@@ -1,6 +1,7 @@
 // The journal's values beside the log, and what its keeper does: whole segments go, spares come.
 #include <utility>
 
+#include "base/assert.hpp"
 #include "file/anchored_path.hpp"
 #include "file/passing_error.hpp"
 #include "file/whole_file.hpp"
@@ -44,6 +45,7 @@ Result<std::unique_ptr<Journal>> Journal::open(FileSystem& files, const std::str
 }
 
 Status JournalImpl::store_meta(const JournalMeta& meta) {
+  KVHOST_INVARIANT(meta_failure_.is_ok(), "META is written again after an I/O error");
   const Status stored = write_file_atomically(files_, directory_, std::string(kJournalMetaName),
                                               encode_journal_meta(meta));
   is_meta_doubtful_ = !stored.is_ok();
@@ -137,6 +139,8 @@ void JournalImpl::release_segments() {
   if (released.is_ok()) {
     {
       MutexLock lock(mutex_);
+      KVHOST_ASSERT(!is_meta_doubtful_ && meta_.start == meta.start,
+                    "the journal removes segments that META may still name");
       released_segment_ = meta.start.segment;
     }
     released = log_->release_before(meta.start);

@@ -148,6 +148,7 @@ Result<PwriteLogWriter::SegmentPointer> PwriteLogWriter::make_segment(const LogP
     header.number = next_number_;
     header.incarnation = incarnations_.next();
     header.previous_incarnation = incarnation_of(previous.segment);
+    KVHOST_ASSERT(durable_ <= previous, "a new segment would cut off durable records");
     header.durable = durable_;
   }
   auto segment = SegmentWriter::begin(files_, directory_, pool_, bytes, header,
@@ -157,6 +158,7 @@ Result<PwriteLogWriter::SegmentPointer> PwriteLogWriter::make_segment(const LogP
     return segment.error();
   }
   MutexLock lock(mutex_);
+  KVHOST_ASSERT(header.number == next_number_, "a segment number is used twice");
   ++next_number_;
   live_[header.number] = {(*segment)->size(), header.incarnation, false};
   return segment;
@@ -164,6 +166,10 @@ Result<PwriteLogWriter::SegmentPointer> PwriteLogWriter::make_segment(const LogP
 
 void PwriteLogWriter::enter(SegmentPointer segment) {
   MutexLock lock(mutex_);
+  KVHOST_INVARIANT(current_ == nullptr || segment->number() > current_->number(),
+                   "the log goes back to an earlier segment");
+  KVHOST_INVARIANT(next_.empty() || (segment == next_.front() && end().offset >= current_->size()),
+                   "a prepared segment is entered out of turn, or before the previous one is full");
   if (current_ != nullptr && durable_ < end()) unsynced_.push_back(std::move(current_));
   if (!next_.empty()) next_.pop_front();
   current_ = std::move(segment);
@@ -278,6 +284,8 @@ Result<PwriteLogWriter::Tip> PwriteLogWriter::tip() {
   MutexLock lock(mutex_);
   if (!append_failure_.is_ok()) return refused(append_failure_);
   must_look_.store(false, std::memory_order_relaxed);
+  KVHOST_INVARIANT(!live_.at(end_segment_).is_tainted && sync_failure_.is_ok(),
+                   "the log appends to a segment after an I/O error");
   tip_.durable = durable_;
   return tip_;
 }
@@ -309,6 +317,9 @@ Result<LogPosition> PwriteLogWriter::append_group(std::span<const std::string_vi
 Result<LogPosition> PwriteLogWriter::write_records(RecordKind kind,
                                                    std::span<const std::string_view> payloads,
                                                    const Tip& start) {
+  KVHOST_INVARIANT(start.end == tip_.end && start.end.segment == current_->number(),
+                   "a record is not written at the end of the log");
+  KVHOST_INVARIANT(start.durable <= start.end, "a record declares unwritten bytes durable");
   LogPosition at = start.end;
   buffer_.clear();
   // Growing the buffer would hold a large group twice.
@@ -385,6 +396,7 @@ Status PwriteLogWriter::sync() {
   if (!sync_failure_.is_ok()) return refused(sync_failure_);
   const LogPosition target = end();
   if (durable_ == target) return Status::ok();
+  KVHOST_ASSERT(durable_ < target, "the durable position is beyond the end of the log");
   std::vector<SegmentPointer> segments = unsynced_;
   if (target.offset > kSegmentHeaderSize) segments.push_back(current_);
   is_syncing_ = true;
@@ -428,6 +440,8 @@ Status PwriteLogWriter::rotate_now() {
   MutexLock lock(mutex_);
   // A sync under way decides how far the log reached.
   while (is_syncing_) sync_finished_.wait(mutex_);
+  KVHOST_INVARIANT(is_making_ && next_.empty(),
+                   "the log rotates although another segment may claim to follow");
   const bool is_lossy = !sync_failure_.is_ok();
   const bool is_fresh = append_failure_.is_ok() && end().offset == kSegmentHeaderSize;
   if (is_fresh) return Status::ok();
