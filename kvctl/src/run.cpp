@@ -7,11 +7,11 @@
 #include <sstream>
 
 #include "backup/local_path.hpp"
-#include "command_table.hpp"
 #include "kvhost/version.h"
 #include "support/commit.hpp"
 #include "support/user_path.hpp"
 #include "terminal.hpp"
+#include "tools/commands.hpp"
 
 namespace kvhost::kvctl {
 

@@ -8,8 +8,8 @@
 #include "backup/pruning.hpp"
 #include "kvhost/engine/identity.hpp"
 #include "kvhost/time_text.hpp"
+#include "offline/verify_report.hpp"
 #include "text.hpp"
-#include "verify_report.hpp"
 
 namespace kvhost::kvctl {
 namespace {

@@ -2,7 +2,7 @@
 // first and the last, and the set's record, which is written last, states that.
 #include "backup/place.hpp"
 #include "kvhost/shell_text.hpp"
-#include "shard_access.hpp"
+#include "shard/shard_access.hpp"
 
 namespace kvhost::kvctl {
 namespace {

@@ -1,5 +1,5 @@
 // delete with --prefix, or --start and --end: says what it removes, and how to get it back.
-#include "command_table.hpp"
+#include "history/commands.hpp"
 #include "history/interval.hpp"
 #include "kvhost/size_text.hpp"
 #include "text.hpp"

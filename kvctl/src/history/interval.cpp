@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "moment_option.hpp"
-#include "shard_access.hpp"
+#include "shard/shard_access.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {

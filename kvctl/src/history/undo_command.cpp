@@ -1,7 +1,7 @@
 // undo: compares the states at --since, at --until and now, and writes the differences back.
 #include <array>
 
-#include "command_table.hpp"
+#include "history/commands.hpp"
 #include "history/earlier_leases.hpp"
 #include "history/interval.hpp"
 #include "history/later_removals.hpp"

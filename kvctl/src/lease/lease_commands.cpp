@@ -1,5 +1,5 @@
 // lease grant, renew, revoke, show and list; track; and their rows of the command table.
-#include "cluster_view.hpp"
+#include "cluster/cluster_view.hpp"
 #include "command_table.hpp"
 #include "json_path.hpp"
 #include "kvhost/client/lock.hpp"

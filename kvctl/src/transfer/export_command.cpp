@@ -8,12 +8,12 @@
 #include <fstream>
 #include <system_error>
 
-#include "command_table.hpp"
 #include "kvhost/engine/file_system.hpp"
 #include "kvhost/size_text.hpp"
 #include "progress_bar.hpp"
 #include "real_path.hpp"
 #include "text.hpp"
+#include "transfer/commands.hpp"
 #include "transfer/csv.hpp"
 
 namespace kvhost::kvctl {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>
 
-#include "command_table.hpp"
 #include "text.hpp"
+#include "tools/commands.hpp"
 
 namespace kvhost::kvctl {
 namespace {

@@ -100,7 +100,7 @@ TEST_CASE("bans: nothing reads an error's message without a listed reason") {
          "released plugins and nodes send no details"},
         {"host/src/plugin/private_library.cpp",
          "it removes Boost.DLL's frame from dlerror()'s text for display, and decides nothing"},
-        {"kvctl/src/repair_command.cpp",
+        {"kvctl/src/offline/repair_command.cpp",
          "it shows only the first sentence of a strategy's message, and decides nothing"},
         {"plugins/services/changelog/plugin.cpp", "it does not log the same line twice"},
         {"plugins/services/sharding/worker.hpp", "it does not log the same line twice"},

@@ -9,7 +9,7 @@
 #include <sstream>
 
 #include "kvhost/engine/engine.hpp"
-#include "plugin_template.hpp"
+#include "plugin/plugin_template.hpp"
 #include "run.hpp"
 #include "support/temporary_directory.hpp"
 #include "unit/transport_tcp/tcp_server.hpp"

@@ -5,9 +5,9 @@
 #include <set>
 #include <sstream>
 
-#include "command_table.hpp"
 #include "support/golden_file.hpp"
 #include "support/places.hpp"
+#include "tools/commands.hpp"
 #include "unit/kvctl/kvctl_script.hpp"
 
 using namespace kvhost;

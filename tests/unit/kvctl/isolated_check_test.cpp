@@ -1,5 +1,5 @@
 // What comes back from a check in a process of its own.
-#include "isolated_check.hpp"
+#include "plugin/isolated_check.hpp"
 
 #include <catch2/catch.hpp>
 

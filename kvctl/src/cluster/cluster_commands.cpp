@@ -1,0 +1,277 @@
+// cluster status, promote, transfer-leader, add, remove.
+#include "backup/commands.hpp"
+#include "cluster/cluster_view.hpp"
+#include "cluster/commands.hpp"
+#include "cluster/one_cluster.hpp"
+#include "json_path.hpp"
+#include "kvhost/detail/released_errors.hpp"
+#include "offline/commands.hpp"
+#include "text.hpp"
+
+namespace kvhost::kvctl {
+
+namespace json = boost::json;
+
+namespace {
+
+std::vector<std::string> row_of(const Member& member) {
+  if (!member.reached()) {
+    return {member.endpoint,
+            member.node().empty() ? "-" : member.node(),
+            "-",
+            "-",
+            "-",
+            "-",
+            "-",
+            member.failure.message()};
+  }
+  const std::string term = member.told("term");
+  return {member.endpoint,
+          member.node(),
+          member.role().empty() ? "-" : member.role(),
+          term == "-" ? member.told("epoch") : term,
+          member.told("commit_index"),
+          std::to_string(member.applied_index()),
+          member.told("last_index"),
+          member.leader().empty() ? "-" : member.leader()};
+}
+
+// Peers as the leader sees them; empty when it does not tell.
+std::vector<std::vector<std::string>> peer_rows(const Member& member) {
+  std::vector<std::vector<std::string>> rows;
+  for (const json::value* const peer : member.peers()) {
+    std::vector<std::string>& row = rows.emplace_back();
+    for (const char* const name : {"id", "address", "connected", "lag"}) {
+      const std::string text = text_at(*peer, {name});
+      row.push_back(text.empty() ? "-" : text);
+    }
+    if (text_at(*peer, {"connected"}) == "false") row.back() = "-";
+  }
+  return rows;
+}
+
+json::array all_as_json(const std::vector<Member>& members) {
+  json::array list;
+  for (const Member& member : members) {
+    json::object one{{"endpoint", member.endpoint}, {"node", member.node()}};
+    if (member.reached()) {
+      one["status"] = member.status;
+    } else {
+      one["error"] = member.failure.message();
+    }
+    list.push_back(std::move(one));
+  }
+  return list;
+}
+
+void show_status(Invocation& call, const std::vector<Member>& members) {
+  std::vector<std::vector<std::string>> rows{
+      {"ENDPOINT", "NODE", "ROLE", "TERM", "COMMIT", "APPLIED", "LAST", "LEADER"}};
+  for (const Member& member : members) rows.push_back(row_of(member));
+  call.print_table(rows);
+  for (const Member& member : members) {
+    auto peers = peer_rows(member);
+    if (member.role() != "leader" || peers.empty()) continue;
+    peers.insert(peers.begin(), {"PEER", "ADDRESS", "CONNECTED", "LAG"});
+    call.streams.out << "\npeers as seen by " << member.node() << "\n";
+    call.print_table(peers);
+  }
+  for (const Member& member : members) {
+    if (member.told("obstacle") == "-") continue;
+    call.streams.out << "\nwarning: " << member.node()
+                     << " refuses writes: " << member.told("obstacle") << "\n";
+  }
+  for (const Member& member : members) {
+    const std::string others = member.members_with_other_access();
+    if (others.empty()) continue;
+    call.streams.out << "\nwarning: the users or roles of " << member.node()
+                     << " differ from those of " << others << "\n";
+    break;
+  }
+}
+
+// Sends a command of the strategy's to where it can be carried out, and prints its answer.
+Status order_cluster(Invocation& call, const std::string& name, json::object arguments,
+                     const std::string& preferred_node) {
+  const auto deadline = std::chrono::steady_clock::now() + call.timeout;
+  auto members = look_at_cluster(call, call.timeout / 2);
+  KVHOST_TRY(check_one_cluster(members));
+  Member* const member = best_member(members, preferred_node);
+  if (member == nullptr) return nobody_answers(members);
+  if (member->strategy() == "none") return nobody_replicates();
+  client::CallOptions options;
+  // A member may need long to catch up, but waiting does not bring a lost quorum back.
+  const bool is_led = member->role() == "leader" && member->told("lacks_quorum") != "true";
+  const auto usual = is_led || name == "promote" ? std::chrono::seconds(60) : call.timeout;
+  options.timeout = call.has("timeout") ? time_until(deadline) : usual;
+  const auto text = member->client->command("cluster-" + name, json::serialize(arguments), options);
+  if (!text) {
+    // A change that waits for a quorum fails with a timeout, which does not name the cause.
+    const std::string obstacle = member->told("obstacle");
+    if (text.error().code() != StatusCode::OUTCOME_UNKNOWN || obstacle == "-") return text.error();
+    return {StatusCode::OUTCOME_UNKNOWN,
+            text.error().message() + ". The node was not ready: " + obstacle};
+  }
+  boost::system::error_code failure;
+  json::value answer = json::parse(*text, failure);
+  if (failure || !answer.is_object()) answer = json::object();
+  if (call.format == Format::kJson) {
+    call.streams.out << json::serialize(answer) << '\n';
+    return {};
+  }
+  call.streams.out << "OK\n";
+  if (!answer.get_object().empty()) call.streams.out << flat_text(answer);
+  return {};
+}
+
+Status run_cluster_status(Invocation& call) {
+  const auto members = look_at_cluster(call, call.timeout);
+  bool is_led = false;
+  bool is_replicated = false;
+  bool is_anyone_there = false;
+  for (const Member& member : members) {
+    is_anyone_there = is_anyone_there || member.reached();
+    is_led = is_led || !member.leader().empty();
+    is_replicated = is_replicated || (!member.strategy().empty() && member.strategy() != "none");
+  }
+  if (!is_anyone_there) return nobody_answers(members);
+  if (const Status mixed = check_one_cluster(members); !mixed.is_ok())
+    call.streams.err << "Warning: " << mixed.message() << '\n';
+  if (call.format == Format::kJson) {
+    call.streams.out << json::serialize(all_as_json(members)) << '\n';
+  } else {
+    show_status(call, members);
+  }
+  if (!is_replicated) return nobody_replicates();
+  if (!is_led) return {StatusCode::NO_QUORUM, "none of the reachable nodes knows of a leader"};
+  // A leader that has lost its quorum may keep its role.
+  Status quorum;
+  for (const Member& member : members) {
+    if (member.role() != "leader") continue;
+    const std::string obstacle = member.told("obstacle");
+    const json::value* const field =
+        member_of(member.status, {"replication", "status", "lacks_quorum"});
+    if (field != nullptr ? *field != true : !detail::released_obstacle_is_quorum(obstacle))
+      return {};
+    quorum = {StatusCode::NO_QUORUM, member.node() + ": " + obstacle};
+  }
+  return quorum;
+}
+
+Status run_cluster_promote(Invocation& call) {
+  json::object arguments{{"node", call.arguments[0]}};
+  if (call.has("force")) arguments["force"] = true;
+  // The node that shall lead gathers the others' consent itself.
+  return order_cluster(call, "promote", std::move(arguments), call.arguments[0]);
+}
+
+Status run_cluster_transfer_leader(Invocation& call) {
+  return order_cluster(call, "transfer-leader", {{"node", call.arguments[0]}}, {});
+}
+
+Status run_cluster_add(Invocation& call) {
+  json::object arguments{{"node", call.arguments[0]}};
+  if (const auto address = call.option("address")) arguments["address"] = *address;
+  if (call.has("learner")) arguments["learner"] = true;
+  return order_cluster(call, "add", std::move(arguments), {});
+}
+
+Status run_cluster_remove(Invocation& call) {
+  return order_cluster(call, "remove", {{"node", call.arguments[0]}}, {});
+}
+
+}  // namespace
+
+std::vector<CommandSpec> cluster_commands() {
+  constexpr std::string_view kGroup = "cluster";
+  return {
+      {kGroup,
+       "cluster status",
+       "",
+       "show the role and log position of each member",
+       0,
+       0,
+       {},
+       &run_cluster_status,
+       "Finds all members from any one endpoint. Exits with code 7 if the cluster has no leader or "
+       "no quorum."},
+      {kGroup,
+       "cluster check",
+       "",
+       "compare the data of all members at the same log index",
+       0,
+       0,
+       {},
+       &run_cluster_check,
+       "Reads all data on every node. Exits with code 5 if replicas differ, or 7 if a node does "
+       "not respond."},
+      {kGroup,
+       "cluster promote",
+       "NODE",
+       "make a node the leader",
+       1,
+       1,
+       {{"force", "",
+         "promote without a quorum when the other nodes are permanently lost; reports which writes "
+         "may be lost"}},
+       &run_cluster_promote,
+       "For strategies without elections (leader-follower)."},
+      {kGroup,
+       "cluster transfer-leader",
+       "NODE",
+       "transfer leadership to another node",
+       1,
+       1,
+       {},
+       &run_cluster_transfer_leader},
+      {kGroup,
+       "cluster add",
+       "NODE",
+       "add a node to the cluster",
+       1,
+       1,
+       {{"address", "HOST:PORT", "the address on which the new node listens for replication"},
+        {"learner", "", "add the node as a non-voting member (raft only)"}},
+       &run_cluster_add},
+      {kGroup,
+       "cluster remove",
+       "NODE",
+       "remove a node from the cluster",
+       1,
+       1,
+       {},
+       &run_cluster_remove},
+      {kGroup,
+       "cluster replace",
+       "NODE",
+       "replace a dead or corrupt member with an empty node",
+       1,
+       1,
+       {{"address", "HOST:PORT",
+         "the address on which the new node listens for replication (required)"},
+        {"with", "ID", "the new node's id (default: NODE)"},
+        {"shard", "SHARD", "the member's shard (default: that of the endpoint)"},
+        {"wait", "DURATION", "how long to wait for the new node (default: 1h)"}},
+       &run_cluster_replace,
+       "Removes NODE and adds the new node, in the order that keeps the write quorum, and waits "
+       "until the new node has caught up. Refuses if NODE is healthy, or if the other members have "
+       "no quorum. After an interruption or exit code 4, repeat the command to continue."},
+      {kGroup,
+       "cluster recover",
+       "DATA_DIR",
+       "start a new cluster from one stopped node after the majority is lost",
+       1,
+       1,
+       {kConfigForPlugin},
+       &run_cluster_recover,
+       "Applies the node's whole replication log, deletes the log, and makes the node the seed "
+       "(first node) of a new cluster. Writes that this node did not receive are lost. Start the "
+       "other nodes with empty data directories."},
+      {kGroup, "cluster restore", "BACKUP DATA_DIR",
+       "restore a backup as the seed (first node) of a new cluster", 2, 2, restore_options(),
+       &run_cluster_restore,
+       "Run this for one node only, and start the others with empty data directories."},
+  };
+}
+
+}  // namespace kvhost::kvctl

@@ -1,0 +1,218 @@
+#include "cluster/cluster_view.hpp"
+
+#include <algorithm>
+#include <future>
+#include <set>
+#include <utility>
+
+#include "cluster/one_cluster.hpp"
+#include "json_path.hpp"
+#include "kvhost/address.hpp"
+#include "kvhost/transport_address.hpp"
+#include "support/findings.hpp"
+
+namespace kvhost::kvctl {
+
+namespace json = boost::json;
+
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+Member look_at(Result<client::ClientOptions> options, Member member, Clock::time_point deadline) {
+  if (!member.failure.is_ok()) return member;
+  if (options) {
+    options->endpoints = {member.endpoint};
+    options->connect_timeout =
+        std::min(client::ClientOptions().connect_timeout, time_until(deadline));
+  }
+  auto connected = options ? client::Client::connect(std::move(*options)) : options.error();
+  if (!connected) {
+    member.failure = connected.error();
+    return member;
+  }
+  member.client = std::make_unique<client::Client>(std::move(*connected));
+  auto status = ask_section(*member.client, "status", time_until(deadline));
+  const std::string id = status ? text_at(*status, {"node", "id"}) : "";
+  if (!status) {
+    member.failure = status.error();
+  } else if (!status->is_object()) {
+    member.failure = Status(StatusCode::PROTOCOL_ERROR, "the node's status is not a JSON object");
+  } else if (!member.expected_node.empty() && id != member.expected_node) {
+    member.failure =
+        Status(StatusCode::CONNECTION_FAILED, "another node, " + id + ", answers at this address");
+  } else {
+    member.status = std::move(*status);
+  }
+  return member;
+}
+
+// Works out where the tcp transport of one of `source`'s peers can be reached from here.
+Member peer_to_ask(const Member& source, const json::value& peer, bool uses_tls) {
+  Member member;
+  member.expected_node = text_at(peer, {"id"});
+  member.endpoint = "-";
+  const auto listed = [&](const std::string& name) {
+    return Address::parse(text_at(source.status, {"replication", "member_endpoints",
+                                                  member.expected_node.c_str(), name.c_str()}));
+  };
+  auto address = listed(alternate_name("tcp", uses_tls));
+  if (!address) address = listed("tcp");
+  if (!address) {
+    member.failure = {StatusCode::CONNECTION_FAILED,
+                      text_at(peer, {"connected"}) == "false"
+                          ? "its address is unknown, because it is not connected to the cluster"
+                          : "its address is unknown; add its tcp transport to --endpoint"};
+    return member;
+  }
+  const auto peer_host = Address::parse(text_at(peer, {"address"}));
+  const auto source_host = Address::parse(source.endpoint);
+  if (address->host.empty() || address->host == "0.0.0.0" || address->host == "::") {
+    // Peers that reach each other through loopback share the machine of the source.
+    const bool is_beside_source = !peer_host || peer_host->is_loopback();
+    const auto& host =
+        is_beside_source && source_host && !source_host->is_loopback() ? source_host : peer_host;
+    if (host) address->host = host->host;
+  }
+  member.endpoint = address->to_string();
+  return member;
+}
+
+// Drops the second entry for a node, such as that of an endpoint that has two names.
+void drop_duplicates(std::vector<Member>& members) {
+  std::set<std::string> reached;
+  for (const Member& member : members) {
+    if (member.reached()) reached.insert(member.node());
+  }
+  std::set<std::string> seen;
+  std::erase_if(members, [&](const Member& member) {
+    if (!member.reached()) return reached.contains(member.expected_node);
+    const std::string instance = text_at(member.status, {"node", "instance"});
+    return !seen.insert(instance.empty() ? member.endpoint : member.node() + " " + instance).second;
+  });
+}
+
+// The endpoints of a sharded cluster may belong to several groups. The first that answers decides.
+void drop_other_shards(std::vector<Member>& members) {
+  const auto first = std::ranges::find_if(members, &Member::reached);
+  if (first == members.end()) return;
+  const std::string shard = text_at(first->status, {"shard"});
+  const auto is_other = [&](const Member& member) {
+    return member.reached() && text_at(member.status, {"shard"}) != shard;
+  };
+  if (shard.empty() || std::ranges::none_of(members, is_other)) return;
+  std::set<std::string> ids = {first->node()};
+  for (const json::value* const peer : first->peers()) ids.insert(text_at(*peer, {"id"}));
+  std::erase_if(members,
+                [&](const Member& one) { return is_other(one) || !ids.contains(one.node()); });
+}
+
+uint64_t count_at(const json::value& from, JsonPath path) {
+  const json::value* const value = member_of(from, path);
+  boost::system::error_code failure;
+  return value == nullptr ? 0 : value->to_number<uint64_t>(failure);
+}
+
+}  // namespace
+
+std::string Member::node() const {
+  return reached() ? text_at(status, {"node", "id"}) : expected_node;
+}
+std::string Member::strategy() const { return text_at(status, {"replication", "strategy"}); }
+std::string Member::role() const { return text_at(status, {"replication", "role"}); }
+std::string Member::members_with_other_access() const {
+  return text_at(status, {"replication", "members_with_other_access"});
+}
+uint64_t Member::applied_index() const {
+  return count_at(status, {"replication", "applied_index"});
+}
+uint64_t Member::now_ms() const { return count_at(status, {"engine", "now_ms"}); }
+
+std::string Member::leader() const { return support::leader_of(status); }
+std::vector<const json::value*> Member::peers() const { return support::peers_of(status); }
+
+std::string Member::told(const char* name) const {
+  const std::string text = text_at(status, {"replication", "status", name});
+  return text.empty() ? "-" : text;
+}
+
+std::chrono::milliseconds time_until(Clock::time_point deadline) {
+  return std::max(std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now()),
+                  std::chrono::milliseconds(1));
+}
+
+std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds timeout) {
+  const Clock::time_point deadline = Clock::now() + timeout;
+  const Result<client::ClientOptions> options = call.client_options();
+  std::vector<Member> members;
+  std::vector<std::future<Member>> answers;
+  std::vector<std::size_t> named_by;  // for a given endpoint, its own index
+  const auto ask = [&](Member member, std::size_t source) {
+    named_by.push_back(source);
+    Member& waiting = members.emplace_back();
+    waiting.endpoint = member.endpoint;
+    waiting.expected_node = member.expected_node;
+    answers.push_back(
+        std::async(std::launch::async, &look_at, options, std::move(member), deadline));
+  };
+  // A peer is asked as soon as any node has named it, so a node that hangs delays no other.
+  const auto ask_peer = [&](Member peer, std::size_t source) {
+    for (Member& known : members) {
+      if (known.endpoint == peer.endpoint && known.endpoint != "-") {
+        if (known.expected_node.empty()) known.expected_node = peer.expected_node;
+        if (!known.reached() || known.node() == peer.expected_node) return;
+      }
+      if (known.node() == peer.expected_node && (known.endpoint != "-" || peer.endpoint == "-"))
+        return;
+    }
+    ask(std::move(peer), source);
+  };
+  for (const std::string& endpoint : call.endpoints)
+    ask({endpoint, {}, nullptr, {}, {}}, members.size());
+  for (std::size_t done = 0, i = 0; done < answers.size(); i = (i + 1) % answers.size()) {
+    if (!answers[i].valid() ||
+        answers[i].wait_for(std::chrono::milliseconds(1)) != std::future_status::ready)
+      continue;
+    ++done;
+    const std::string expected_node = members[i].expected_node;
+    members[i] = answers[i].get();
+    members[i].expected_node = expected_node;
+    if (are_in_different_clusters(members[i], members[named_by[i]])) {
+      members[i].failure = {StatusCode::CONNECTION_FAILED,
+                            "a node of another cluster answers at this address"};
+      members[i].status = nullptr;
+    }
+    std::vector<Member> peers;
+    for (const json::value* const peer : members[i].peers())
+      peers.push_back(peer_to_ask(members[i], *peer, options && options->tls != nullptr));
+    for (Member& peer : peers) ask_peer(std::move(peer), i);
+  }
+  drop_duplicates(members);
+  drop_other_shards(members);
+  return members;
+}
+
+Member* best_member(std::vector<Member>& members, const std::string& node) {
+  Member* leader = nullptr;
+  Member* any = nullptr;
+  for (Member& member : members) {
+    if (!member.reached()) continue;
+    if (!node.empty() && member.node() == node) return &member;
+    if (member.role() == "leader") leader = &member;
+    if (any == nullptr) any = &member;
+  }
+  return leader != nullptr ? leader : any;
+}
+
+Status nobody_answers(const std::vector<Member>& members) {
+  return members.empty() ? Status(StatusCode::CONNECTION_FAILED, "no endpoint was given")
+                         : members.front().failure;
+}
+
+Status nobody_replicates() {
+  return {StatusCode::NOT_SUPPORTED,
+          "none of the reachable nodes uses replication; see [replication] in their configuration "
+          "files"};
+}
+
+}  // namespace kvhost::kvctl

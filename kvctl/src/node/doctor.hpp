@@ -1,0 +1,23 @@
+// What `kvctl doctor` reports, and its checks that span more than one node.
+//
+// Threads:   one.
+// Errors:    none. What cannot be examined is a finding.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/cluster_view.hpp"
+#include "support/findings.hpp"
+
+namespace kvhost::kvctl {
+
+using support::Finding;
+
+// Compares the members of one group with each other.
+void look_at_group(const std::vector<Member>& members, std::vector<Finding>& findings);
+
+// Asks every shard of the sharded cluster that the endpoint belongs to.
+void look_at_all_shards(Invocation& call, std::vector<Finding>& findings);
+
+}  // namespace kvhost::kvctl

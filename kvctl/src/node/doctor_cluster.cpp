@@ -1,0 +1,85 @@
+#include <algorithm>
+#include <set>
+
+#include "cluster/one_cluster.hpp"
+#include "json_path.hpp"
+#include "node/doctor.hpp"
+#include "shard/shard_access.hpp"
+
+namespace kvhost::kvctl {
+namespace {
+
+bool has_joined(const Member& member) { return member.reached() && member.applied_index() != 0; }
+
+void look_at_bootstrap(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  std::vector<std::string> ids;
+  for (const Member& member : members) {
+    if (has_joined(member) && text_at(member.status, {"replication", "may_bootstrap"}) == "true") {
+      ids.push_back(member.node());
+    }
+  }
+  if (ids.empty()) return;
+  std::ranges::sort(ids);
+  std::string names;
+  for (const std::string& id : ids) names += (names.empty() ? "" : ", ") + id;
+  findings.push_back(support::bootstrap_warning(names));
+}
+
+void look_at_identities(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  std::set<std::string> identities;
+  std::string found;
+  for (const Member& member : members) {
+    const std::string id = text_at(member.status, {"database", "id"});
+    if (!has_joined(member) || id.empty()) continue;
+    const std::string identity = id + "/" + text_at(member.status, {"database", "incarnation"});
+    identities.insert(identity);
+    found += (found.empty() ? "" : ", ") + member.node() + " has " + identity;
+  }
+  if (identities.size() < 2) return;
+  findings.push_back({"database", "the ids or incarnations differ: " + found,
+                      "replace the members that differ from the majority"});
+}
+
+// An interrupted replacement leaves a cluster of three in this state.
+void look_at_size(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  const auto leads_a_pair = [](const Member& member) {
+    return member.reached() && member.strategy() == "raft" && member.role() == "leader" &&
+           member.peers().size() == 1 && text_at(*member.peers()[0], {"role"}) != "learner";
+  };
+  if (std::ranges::none_of(members, leads_a_pair)) return;
+  Finding& pair = findings.emplace_back(Finding{"members", "two voters tolerate no failure",
+                                                "add a third member with `kvctl cluster add`"});
+  pair.is_warning = true;
+}
+
+void look_at_endpoints(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  const Status mixed = check_one_cluster(members);
+  if (mixed.is_ok()) return;
+  findings.push_back({.check = "endpoints",
+                      .found = mixed.message(),
+                      .remedy = "compare [replication] in the files of the two nodes",
+                      .is_warning = true});
+}
+
+}  // namespace
+
+void look_at_group(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  look_at_endpoints(members, findings);
+  look_at_size(members, findings);
+  look_at_identities(members, findings);
+  look_at_bootstrap(members, findings);
+}
+
+void look_at_all_shards(Invocation& call, std::vector<Finding>& findings) {
+  const Result<std::vector<std::string>> problems = problems_of_shards(call);
+  if (!problems) {
+    findings.push_back({"shards", problems.error().message(), "run `kvctl shard status`"});
+  } else if (problems->empty()) {
+    findings.push_back({"shards", "all serve their slots", {}});
+  }
+  for (const std::string& problem : problems.value_or(std::vector<std::string>())) {
+    findings.push_back({"shards", problem, "run `kvctl shard status`"});
+  }
+}
+
+}  // namespace kvhost::kvctl

@@ -1,0 +1,115 @@
+// doctor: what is wrong with a node, in the order in which one would look, and what to do about it.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "cluster/cluster_view.hpp"
+#include "json_path.hpp"
+#include "node/commands.hpp"
+#include "node/doctor.hpp"
+
+namespace kvhost::kvctl {
+
+namespace json = boost::json;
+
+namespace {
+
+using Deadline = std::chrono::steady_clock::time_point;
+
+void look_at_backups(const Member& member, Deadline deadline, std::vector<Finding>& findings) {
+  client::CallOptions options;
+  options.timeout = time_until(deadline);
+  const auto answer = member.client->command("service/backup/status", "{}", options);
+  if (!answer && answer.error().code() == StatusCode::UNKNOWN_ROUTE) return;
+  if (!answer) {
+    findings.push_back({"backups", "not examined: " + answer.error().message(), {}, false});
+    return;
+  }
+  boost::system::error_code ignored;  // the member is then missing
+  const std::string problems = text_at(json::parse(*answer, ignored), {"problems"});
+  findings.push_back(
+      {"backups", problems.empty() ? "none is failing" : problems,
+       problems.empty() ? "" : "fix the cause, then run `kvctl service backup now`"});
+}
+
+Result<std::vector<Finding>> examine_member(const Member& member, Deadline deadline) {
+  if (!member.reached()) return member.failure;
+  // A section that this node does not have is an empty one.
+  const auto ask = [&](std::string_view section) -> Result<json::value> {
+    auto value = ask_section(*member.client, section, time_until(deadline));
+    if (!value && value.error().code() == StatusCode::UNKNOWN_ROUTE) return json::value();
+    return value;
+  };
+  support::NodeSections sections;
+  sections.status = member.status;
+  KVHOST_TRY_ASSIGN(sections.ready, ask("ready"));
+  KVHOST_TRY_ASSIGN(sections.stats, ask("stats"));
+  KVHOST_TRY_ASSIGN(sections.plugins, ask("plugins"));
+  if (member_of(member.status, {"shard"}) != nullptr) {
+    KVHOST_TRY_ASSIGN(sections.shards, ask("shards"));
+  }
+  std::vector<Finding> findings = support::examine_node(sections);
+  if (support::has_backup_service(sections)) look_at_backups(member, deadline, findings);
+  return findings;
+}
+
+// Returns the problems of a member other than the one that was asked first, or one line if it has
+// none.
+std::vector<Finding> findings_of_other(const Member& member,
+                                       std::chrono::steady_clock::time_point deadline) {
+  const std::string name = member.node().empty() ? member.endpoint : member.node();
+  const auto findings = examine_member(member, deadline);
+  const Status examined = findings.status();
+  if (examined.reason() == KVH_REASON_CERTIFICATE_REJECTED ||
+      examined.reason() == KVH_REASON_CERTIFICATE_REQUIRED) {
+    return {{name, examined.message(), "check the member's server certificate"}};
+  }
+  // A member in protected mode refuses kvctl although it is healthy. A dead one shows under
+  // "peers".
+  if (!examined.is_ok()) return {{name, "not examined: " + examined.message(), {}, false}};
+  std::vector<Finding> problems;
+  for (const Finding& finding : *findings) {
+    if (!finding.remedy.empty())
+      problems.push_back({name + " " + finding.check, finding.found, finding.remedy});
+  }
+  if (problems.empty()) problems.push_back({name, "the same checks found no problem", {}});
+  return problems;
+}
+
+}  // namespace
+
+Status run_doctor(Invocation& call) {
+  const auto deadline = std::chrono::steady_clock::now() + call.timeout;
+  // A member that hangs must leave time to examine the others.
+  const std::vector<Member> members = look_at_cluster(call, call.timeout * 2 / 3);
+  const auto first = std::ranges::find_if(members, &Member::reached);
+  if (first == members.end()) return nobody_answers(members);
+  KVHOST_TRY_ASSIGN(std::vector<Finding> findings, examine_member(*first, deadline));
+  for (const Member& member : members) {
+    if (&member != &*first)
+      std::ranges::move(findings_of_other(member, deadline), std::back_inserter(findings));
+  }
+  look_at_group(members, findings);
+  if (member_of(first->status, {"shard"}) != nullptr) {
+    call.endpoints = {first->endpoint};
+    call.timeout = std::max(time_until(deadline), call.timeout / 3);
+    look_at_all_shards(call, findings);
+  }
+  const json::object report = support::findings_json(findings);
+  std::vector<std::vector<std::string>> rows = {{"", "CHECK", "FOUND"}};
+  for (const auto& [check, found, remedy, is_examined, is_warning] : findings) {
+    const char* const sign = remedy.empty() ? "ok" : "!!";
+    rows.push_back({is_warning ? "??" : is_examined ? sign : "--", check, found});
+    // On its own line, so that one long finding does not widen every row.
+    if (!remedy.empty()) rows.push_back({"", "", "what to do: " + remedy});
+  }
+  if (call.format == Format::kJson) {
+    call.streams.out << json::serialize(report) << '\n';
+  } else {
+    call.print_table(rows);
+  }
+  call.special_exit = report.at("healthy").get_bool() ? 0 : 1;
+  return {};
+}
+
+}  // namespace kvhost::kvctl

@@ -1,0 +1,26 @@
+#include "offline/offline_node.hpp"
+
+#include "kvhost/engine/state_directory.hpp"
+
+namespace kvhost::kvctl {
+
+Result<OfflineNode> OfflineNode::open(const Invocation& call, const std::string& data_dir) {
+  auto& files = engine::posix_file_system();
+  OfflineNode node;
+  KVHOST_TRY_ASSIGN(node.database, engine::likely_state_directory(files, data_dir));
+  if (node.database != data_dir) {
+    KVHOST_TRY_ASSIGN(node.lock, files.lock(data_dir + "/LOCK"));
+  }
+  const auto marked = engine::active_state_directory(files, data_dir);
+  node.marker_failure = marked.status();
+  if (marked && *marked != node.database) {
+    node.marker_failure = {
+        StatusCode::CORRUPTION,
+        data_dir + "/STATE is missing, or names a directory that does not exist"};
+  }
+  KVHOST_TRY_ASSIGN(node.log,
+                    host::ReplicaLog::find(data_dir, node.database, call.option("config")));
+  return node;
+}
+
+}  // namespace kvhost::kvctl
