@@ -2,10 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdio>
 
-#include "kvhost/base64.hpp"
 #include "kvhost/utf8.hpp"
 #include "support/strict_base64.hpp"
 
@@ -80,14 +78,6 @@ std::string human_duration(uint64_t ms) {
   return {buffer.data(), static_cast<std::size_t>(length)};
 }
 
-void put_bytes(json::object& object, const std::string& name, std::string_view bytes) {
-  if (is_utf8(bytes)) {
-    object[name] = json::string(bytes);
-  } else {
-    object[name + "_base64"] = encode_base64(bytes);
-  }
-}
-
 std::optional<std::string> take_bytes(const json::object& object, const std::string& name) {
   if (const auto* text = object.if_contains(name); text != nullptr && text->is_string()) {
     return std::string(text->get_string());
@@ -119,23 +109,6 @@ json::object entry_json(const client::Entry& entry, bool with_value) {
     object["ttl"] = entry.ttl_ms / 1000;
   }
   return object;
-}
-
-std::string plain_json(const json::object& object) {
-  std::string text = "{";
-  for (const auto& member : object) {
-    if (text.size() > 1) text += ',';
-    text += json::serialize(member.key()) + ':';
-    if (member.value().is_double()) {
-      std::array<char, 400> digits;  // enough for any double in fixed notation
-      const auto written = std::to_chars(digits.data(), digits.data() + digits.size(),
-                                         member.value().get_double(), std::chars_format::fixed);
-      text.append(digits.data(), written.ptr);
-    } else {
-      text += json::serialize(member.value());
-    }
-  }
-  return text + '}';
 }
 
 std::string table(const std::vector<std::vector<std::string>>& rows) {

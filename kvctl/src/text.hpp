@@ -9,10 +9,16 @@
 #include <string_view>
 #include <vector>
 
+#include "document/replies.hpp"
 #include "kvhost/client/types.hpp"
 #include "kvhost/shell_text.hpp"
 
 namespace kvhost::kvctl {
+
+// NOLINTBEGIN(misc-unused-using-decls): the files that include this one use them.
+using http::plain_json;
+using http::put_bytes;
+// NOLINTEND(misc-unused-using-decls)
 
 // On one line: control bytes, backslashes and what is no UTF-8 as \xNN.
 std::string printable(std::string_view bytes);
@@ -22,15 +28,11 @@ std::string one_line(std::string_view words);
 std::size_t display_width(std::string_view text);
 std::string human_duration(uint64_t ms);
 
-// `name` or, where the bytes are no UTF-8, `name_base64`; as HTTP does.
-void put_bytes(boost::json::object& object, const std::string& name, std::string_view bytes);
 // The bytes of `name` or `name_base64`; nothing when neither is there or it is no text.
 std::optional<std::string> take_bytes(const boost::json::object& object, const std::string& name);
 // All that `in` gives. IO_ERROR, with `place`, where reading fails, as it does from a directory.
 Result<std::string> read_all(std::istream& in, const std::string& place);
 boost::json::object entry_json(const client::Entry& entry, bool with_value = true);
-// Like json::serialize(), but fractional members are plain decimals: 1.5 instead of 1.5E0.
-std::string plain_json(const boost::json::object& object);
 
 // Columns as wide as their longest cell, two blanks apart; the first row is the head.
 std::string table(const std::vector<std::vector<std::string>>& rows);

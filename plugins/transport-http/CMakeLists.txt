@@ -10,17 +10,25 @@ endforeach()
 set(console_source ${CMAKE_CURRENT_BINARY_DIR}/console_files.cpp)
 configure_file(api/console_files.cpp.in ${console_source} @ONLY)
 
+# The JSON documents that kvctl shares.
+add_library(kvhost_http_documents STATIC document/batch.cpp document/json_body.cpp document/replies.cpp)
+kvhost_unity(kvhost_http_documents APART document/json_body.cpp)
+kvhost_optimize(kvhost_http_documents RELEASE -O3)
+target_include_directories(kvhost_http_documents PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(kvhost_http_documents PUBLIC kvhost::sdk Boost::json PRIVATE kvhost_warnings)
+target_compile_options(kvhost_http_documents PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)
+
 # Everything but the entry, so that tests use the classes themselves.
 file(GLOB sources CONFIGURE_DEPENDS text/*.cpp message/*.cpp api/*.cpp session/*.cpp net/*.cpp)
 add_library(transport_http STATIC ${sources} ${console_source})
-kvhost_unity(transport_http APART api/json_body.cpp api/range_query.cpp session/leader_redirect.cpp
+kvhost_unity(transport_http APART api/range_query.cpp session/leader_redirect.cpp
   ${console_source})
 kvhost_optimize(transport_http RELEASE -O3)
 target_include_directories(transport_http PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(transport_http PUBLIC
   BOOST_BEAST_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
 target_link_libraries(transport_http
-  PUBLIC kvhost::sdk Boost::headers Boost::json Threads::Threads PRIVATE kvhost_warnings)
+  PUBLIC kvhost_http_documents kvhost::sdk Boost::headers Boost::json Threads::Threads PRIVATE kvhost_warnings)
 target_compile_options(transport_http PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)
 
 kvhost_add_plugin(transport-http SOURCES plugin.cpp LIBRARIES transport_http)

@@ -1,12 +1,11 @@
 // batch: the JSON of POST /v1/batch, carried out over TCP.
-#include <algorithm>
 #include <cerrno>
-#include <cmath>
 #include <fstream>
-#include <iterator>
 #include <system_error>
 
 #include "data/commands.hpp"
+#include "document/batch.hpp"
+#include "kvhost/assert.hpp"
 #include "kvhost/size_text.hpp"
 #include "text.hpp"
 #include "transfer/text_input.hpp"
@@ -16,10 +15,6 @@ namespace kvhost::kvctl {
 namespace json = boost::json;
 
 namespace {
-
-Status wrong(const std::string& place, const std::string& why) {
-  return {StatusCode::INVALID_ARGUMENT, place + ": " + why};
-}
 
 Result<std::string> read_text(Invocation& call) {
   const std::string& path = call.arguments[0];
@@ -32,139 +27,58 @@ Result<std::string> read_text(Invocation& call) {
   return read_all(file, path);
 }
 
-// A misspelt "if" or "end" would make a careful batch a rash one: no member is overlooked.
-Status check_members(const json::object& object, const std::string& place,
-                     std::initializer_list<std::string_view> known) {
-  for (const auto& member : object) {
-    if (std::find(known.begin(), known.end(), std::string_view(member.key())) != known.end()) {
-      continue;
-    }
-    std::string text =
-        "unknown member \"" + std::string(member.key()) + "\"; the valid members are";
-    for (const auto name : known) text += (name == *known.begin() ? " " : ", ") + std::string(name);
-    return wrong(place, text);
+void add_condition(client::WriteBatch& batch, const kvh_condition& condition) {
+  const std::string_view key = detail::to_view(condition.key);
+  switch (condition.type) {
+    case KVH_IF_ABSENT:
+      batch.require_absent(key);
+      break;
+    case KVH_IF_PRESENT:
+      batch.require_present(key);
+      break;
+    case KVH_IF_VERSION:
+      batch.require_version(key, condition.version);
+      break;
+    default:
+      KVHOST_ASSERT(condition.type == KVH_IF_VALUE, "kvctl knows every condition of a batch");
+      batch.require_value(key, detail::to_view(condition.value));
   }
-  return {};
 }
 
-// `name` or `name_base64`; nothing when neither is there.
-Result<std::optional<std::string>> given_bytes(const json::object& object, const std::string& name,
-                                               const std::string& place) {
-  const int count = object.contains(name) + object.contains(name + "_base64");
-  if (count == 0) return std::optional<std::string>();
-  auto bytes = take_bytes(object, name);
-  if (count == 1 && bytes) return bytes;
-  return wrong(place, "expected either \"" + name + "\" (a string) or \"" + name +
-                          "_base64\" (a base64 string), but not both");
-}
-
-Result<std::string> needed(const json::object& object, const std::string& name,
-                           const std::string& place) {
-  KVHOST_TRY_ASSIGN(auto bytes, given_bytes(object, name, place));
-  if (bytes) return std::move(*bytes);
-  return wrong(place, "needs \"" + name + "\" (a string) or \"" + name + "_base64\"");
-}
-
-Status add_condition(client::WriteBatch& batch, const json::object& object,
-                     const std::string& place) {
-  KVHOST_TRY(check_members(object, place,
-                           {"key", "key_base64", "version", "absent", "value", "value_base64"}));
-  KVHOST_TRY_ASSIGN(const auto key, needed(object, "key", place));
-  KVHOST_TRY_ASSIGN(const auto value, given_bytes(object, "value", place));
-  if (object.contains("version") + object.contains("absent") + (value ? 1 : 0) != 1) {
-    return wrong(place, "must have exactly one of version, absent and value");
+void add_op(client::WriteBatch& batch, const kvh_op& op) {
+  const std::string_view key = detail::to_view(op.key);
+  const std::string_view value = detail::to_view(op.value);
+  const std::chrono::milliseconds ttl(op.ttl_ms);
+  switch (op.type) {
+    case KVH_OP_PUT:
+      (op.flags & KVH_OP_LEASED) != 0 ? batch.put_leased(key, value, op.by)
+                                      : batch.put(key, value, ttl);
+      break;
+    case KVH_OP_DELETE:
+      batch.erase(key, (op.flags & KVH_OP_WANT_EXISTED) != 0);
+      break;
+    case KVH_OP_DELETE_RANGE:
+      batch.erase_range(key, (op.flags & KVH_OP_TO_END) != 0 ? std::nullopt : std::optional(value));
+      break;
+    case KVH_OP_INCREMENT:
+      batch.increment(key, op.by);
+      break;
+    default:
+      KVHOST_ASSERT(op.type == KVH_OP_EXPIRE, "kvctl knows every operation of a batch");
+      batch.expire(key, ttl);
   }
-  if (const auto* version = object.if_contains("version")) {
-    boost::system::error_code failure;
-    const auto number = version->to_number<uint64_t>(failure);
-    if (failure) return wrong(place, "\"version\" must be an integer");
-    batch.require_version(key, number);
-  } else if (const auto* absent = object.if_contains("absent")) {
-    if (!absent->is_bool()) return wrong(place, "\"absent\" must be true or false");
-    absent->get_bool() ? batch.require_absent(key) : batch.require_present(key);
-  } else {
-    batch.require_value(key, *value);
-  }
-  return {};
-}
-
-Result<std::chrono::milliseconds> ttl_of(const json::object& object, const std::string& place) {
-  const auto* ttl = object.if_contains("ttl");
-  if (ttl == nullptr) return std::chrono::milliseconds(0);
-  boost::system::error_code failure;
-  const auto seconds = ttl->to_number<double>(failure);
-  if (failure || !(seconds > 0) || seconds > 1e12) {
-    return wrong(place, "\"ttl\" must be a number of seconds above 0");
-  }
-  return std::chrono::milliseconds(std::max<int64_t>(1, std::llround(seconds * 1000)));
-}
-
-Status add_op(client::WriteBatch& batch, const json::object& object, const std::string& place) {
-  const auto* op = object.if_contains("op");
-  const std::string name = op != nullptr && op->is_string() ? std::string(op->get_string()) : "";
-  if (name == "delete_range") {
-    KVHOST_TRY(check_members(object, place, {"op", "start", "start_base64", "end", "end_base64"}));
-    KVHOST_TRY_ASSIGN(const auto start, needed(object, "start", place));
-    KVHOST_TRY_ASSIGN(const auto end, given_bytes(object, "end", place));
-    batch.erase_range(start, end ? std::optional<std::string_view>(*end) : std::nullopt);
-    return {};
-  }
-  if (name != "put" && name != "delete" && name != "incr" && name != "expire") {
-    return wrong(place, "\"op\" must be put, delete, delete_range, incr or expire");
-  }
-  KVHOST_TRY_ASSIGN(const auto key, needed(object, "key", place));
-  if (name == "put") {
-    KVHOST_TRY(
-        check_members(object, place, {"op", "key", "key_base64", "value", "value_base64", "ttl"}));
-    KVHOST_TRY_ASSIGN(const auto value, needed(object, "value", place));
-    KVHOST_TRY_ASSIGN(const auto ttl, ttl_of(object, place));
-    batch.put(key, value, ttl);
-  } else if (name == "expire") {
-    KVHOST_TRY(check_members(object, place, {"op", "key", "key_base64", "ttl"}));
-    KVHOST_TRY_ASSIGN(const auto ttl, ttl_of(object, place));
-    batch.expire(key, ttl);
-  } else if (name == "delete") {
-    KVHOST_TRY(check_members(object, place, {"op", "key", "key_base64"}));
-    batch.erase(key, true);
-  } else {
-    KVHOST_TRY(check_members(object, place, {"op", "key", "key_base64", "by"}));
-    int64_t by = 1;
-    if (const auto* given = object.if_contains("by")) {
-      boost::system::error_code failure;
-      by = given->to_number<int64_t>(failure);
-      if (failure) return wrong(place, "\"by\" must be a 64-bit integer");
-    }
-    batch.increment(key, by);
-  }
-  return {};
-}
-
-Status add_all(client::WriteBatch& batch, const json::object& root, const std::string& member,
-               Status (*add)(client::WriteBatch&, const json::object&, const std::string&)) {
-  const auto* list = root.if_contains(member);
-  if (list == nullptr) return {};
-  if (!list->is_array()) return wrong("\"" + member + "\"", "must be an array");
-  for (std::size_t i = 0; i < list->get_array().size(); ++i) {
-    const std::string place = member + "[" + std::to_string(i) + "]";
-    const auto& item = list->get_array()[i];
-    if (!item.is_object()) return wrong(place, "must be an object");
-    KVHOST_TRY(add(batch, item.get_object(), place));
-  }
-  return {};
 }
 
 Result<client::WriteBatch> parse_batch(const std::string& text) {
-  boost::system::error_code failure;
-  const json::value root = json::parse(text, failure);
-  if (failure || !root.is_object()) {
-    return wrong("the batch",
-                 "expected a JSON object" + (failure ? ": " + failure.message() : std::string()));
-  }
-  KVHOST_TRY(check_members(root.get_object(), "the batch", {"if", "ops"}));
+  // The limit on JSON values protects a node's memory, and the node never sees this text.
+  KVHOST_TRY_ASSIGN(auto body, http::JsonBody::parse(text, SIZE_MAX));
+  KVHOST_TRY_ASSIGN(const WriteRequest write, http::read_batch(body));
+  // The client routes a batch by its first operation.
+  if (write.ops().empty())
+    return Status(StatusCode::INVALID_ARGUMENT, "\"ops\": has no operations");
   client::WriteBatch batch;
-  KVHOST_TRY(add_all(batch, root.get_object(), "if", &add_condition));
-  KVHOST_TRY(add_all(batch, root.get_object(), "ops", &add_op));
-  if (batch.empty()) return wrong("\"ops\"", "has no operations");
+  for (const kvh_condition& condition : write.conditions()) add_condition(batch, condition);
+  for (const kvh_op& op : write.ops()) add_op(batch, op);
   return batch;
 }
 

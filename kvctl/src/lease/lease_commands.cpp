@@ -15,12 +15,6 @@ Result<int64_t> lease_argument(Invocation& call) {
                     printable(call.arguments[0]) + "\"");
 }
 
-boost::json::object lease_json(const LeaseInfo& lease) {
-  return {{"id", lease.id},
-          {"ttl", static_cast<double>(lease.ttl_ms) / 1000},
-          {"remaining", static_cast<double>(lease.remaining_ms) / 1000}};
-}
-
 void print_leases(Invocation& call, const std::vector<LeaseInfo>& leases) {
   std::vector<std::vector<std::string>> rows = {{"ID", "TTL", "REMAINING"}};
   for (const LeaseInfo& lease : leases) {
@@ -35,7 +29,7 @@ Status run_lease_grant(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto id, call.integer_option("id"));
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   KVHOST_TRY_ASSIGN(const LeaseInfo lease, client->grant_lease(ttl, id.value_or(0)));
-  call.print(std::to_string(lease.id), lease_json(lease));
+  call.print(std::to_string(lease.id), http::lease_json(lease));
   return {};
 }
 
@@ -57,7 +51,7 @@ Status run_lease_renew(Invocation& call) {
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   if (call.has("keep-alive")) return keep_alive(call, *client, id);
   KVHOST_TRY_ASSIGN(const LeaseInfo lease, client->renew_lease(id));
-  call.print("OK", lease_json(lease));
+  call.print("OK", http::lease_json(lease));
   return {};
 }
 
@@ -81,15 +75,7 @@ Status run_lease_show(Invocation& call) {
     }
     return {};
   }
-  boost::json::object members = lease_json(lease);
-  boost::json::array keys;
-  for (const LeaseKey& one : lease.keys) {
-    boost::json::object& key = keys.emplace_back(boost::json::object()).get_object();
-    put_bytes(key, "key", one.key);
-    if (one.space != 0) key["space"] = one.space;
-  }
-  if (call.has("keys")) members["keys"] = std::move(keys);
-  call.print("", members);
+  call.print("", http::lease_json(lease, call.has("keys")));
   return {};
 }
 
@@ -100,11 +86,7 @@ Status run_lease_list(Invocation& call) {
     print_leases(call, leases);
     return {};
   }
-  std::string items;
-  for (const LeaseInfo& lease : leases) {
-    (items += items.empty() ? "" : ",") += plain_json(lease_json(lease));
-  }
-  call.streams.out << R"({"leases":[)" << items << "]}\n";
+  call.print("", http::lease_list_json(leases));
   return {};
 }
 

@@ -25,9 +25,6 @@ void describe_lease(const ExchangePtr& exchange);
 void renew_lease(const ExchangePtr& exchange);
 void revoke_lease(const ExchangePtr& exchange);
 Result<int64_t> parse_lease_id(std::string_view text);
-// Fails if both a TTL and a lease are given.
-Status add_put(WriteRequest& write, std::string_view key, std::string_view value, uint64_t ttl_ms,
-               std::optional<int64_t> lease);
 // range_handler.cpp
 void read_range(const ExchangePtr& exchange);
 void count_range(const ExchangePtr& exchange);

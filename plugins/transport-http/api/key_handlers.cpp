@@ -4,8 +4,9 @@
 #include "api/admission.hpp"
 #include "api/conditional_write.hpp"
 #include "api/handlers.hpp"
-#include "api/json_body.hpp"
 #include "api/preconditions.hpp"
+#include "document/batch.hpp"
+#include "document/json_body.hpp"
 #include "session/store_call.hpp"
 #include "text/json_text.hpp"
 
@@ -139,7 +140,7 @@ void respond_with_entry(Exchange& exchange, OwnedEntry entry) {
   if (!is_required_version(exchange.request(), version)) {
     return exchange.fail(
         {StatusCode::CONDITION_FAILED, "the key's version does not match If-Match"},
-        {0, ",\"version\":" + std::to_string(version)});
+        {0, boost::json::object{{"version", version}}});
   }
   Response response;
   if (is_known_version(exchange.request(), version)) {

@@ -6,42 +6,27 @@
 #include <vector>
 
 #include "api/handlers.hpp"
-#include "api/json_body.hpp"
 #include "api/range_query.hpp"
+#include "document/json_body.hpp"
+#include "document/replies.hpp"
 #include "kvhost/lease.hpp"
 #include "session/store_call.hpp"
-#include "text/json_text.hpp"
 
 namespace kvhost::http {
 namespace {
 
 using Leases = std::vector<LeaseInfo>;
 
-void append_lease_json(std::string& out, const LeaseInfo& lease, LeaseAction action) {
-  out += R"({"id":)" + std::to_string(lease.id);
-  append_seconds(out += R"(,"ttl":)", lease.ttl_ms);
-  append_seconds(out += R"(,"remaining":)", lease.remaining_ms);
-  if (action == LeaseAction::kDescribeKeys) {
-    out += R"(,"keys":[)";
-    for (const LeaseKey& one : lease.keys) {
-      append_bytes_member(out += out.back() == '[' ? "{" : ",{", "key", one.key);
-      out += one.space == 0 ? "}" : R"(,"space":)" + std::to_string(one.space) + '}';
-    }
-    out += ']';
-  }
-  out += '}';
-}
-
 void answer_lease_call(const ExchangePtr& exchange, const LeaseRequest& request) {
   const auto then = [action = request.action](const ExchangePtr& done, const Status& status,
                                               const Leases& leases) {
     if (!status.is_ok()) return done->fail(status);
     Response response;
-    std::string& body = response.body;
-    for (const LeaseInfo& lease : leases) {
-      append_lease_json(body += body.empty() ? "" : ",", lease, action);
+    if (action == LeaseAction::kList) {
+      response.body = plain_json(lease_list_json(leases));
+    } else if (!leases.empty()) {
+      response.body = plain_json(lease_json(leases.front(), action == LeaseAction::kDescribeKeys));
     }
-    if (action == LeaseAction::kList) body = R"({"leases":[)" + body + "]}";
     done->respond(std::move(response));
   };
   const auto start = [&](Leases& leases, auto done) {
@@ -77,15 +62,6 @@ Result<int64_t> parse_lease_id(std::string_view text) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
   if (error == std::errc() && end == text.data() + text.size()) return id;
   return Status(StatusCode::INVALID_ARGUMENT, "the id of a lease must be a decimal integer");
-}
-
-Status add_put(WriteRequest& write, std::string_view key, std::string_view value, uint64_t ttl_ms,
-               std::optional<int64_t> lease) {
-  if (lease && ttl_ms != 0) {
-    return {StatusCode::INVALID_ARGUMENT, R"(a put can have a "ttl" or a "lease", but not both)"};
-  }
-  lease ? write.put_leased(key, value, *lease) : write.put(key, value, ttl_ms);
-  return {};
 }
 
 void grant_lease(const ExchangePtr& exchange) {

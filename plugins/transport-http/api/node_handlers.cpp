@@ -3,9 +3,9 @@
 #include <string_view>
 
 #include "api/handlers.hpp"
-#include "api/json_body.hpp"
 #include "api/openapi.hpp"
 #include "api/routes.hpp"
+#include "document/json_body.hpp"
 #include "session/store_call.hpp"
 
 namespace kvhost::http {

@@ -27,7 +27,7 @@ std::string entity_tag(uint64_t version) { return '"' + std::to_string(version) 
 ProblemExtras write_problem_extras(const Status& status, const WriteReply& reply) {
   ProblemExtras extras;
   if (status.code() == StatusCode::CONDITION_FAILED && !reply.failed.empty()) {
-    extras.members = ",\"version\":" + std::to_string(reply.failed.front().current_version);
+    extras.members["version"] = reply.failed.front().current_version;
   }
   return extras;
 }

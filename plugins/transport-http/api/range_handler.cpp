@@ -248,9 +248,10 @@ void count_range(const ExchangePtr& exchange) {
               [](const ExchangePtr& done, const Status& status, KeyCount count) {
                 if (!status.is_ok()) return done->fail(status);
                 Response response;
-                response.body = "{\"keys\":" + std::to_string(count.keys) +
-                                ",\"keys_with_ttl\":" + std::to_string(count.keys_with_ttl) +
-                                ",\"exact\":" + (count.is_exact ? "true}" : "false}");
+                response.body = boost::json::serialize(
+                    boost::json::object{{"keys", count.keys},
+                                        {"keys_with_ttl", count.keys_with_ttl},
+                                        {"exact", count.is_exact}});
                 done->name_shard(response);
                 done->respond(std::move(response));
               });

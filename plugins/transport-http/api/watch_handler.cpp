@@ -44,7 +44,7 @@ class EventStream final : public Waiter {
     const BufferedWatch::Taken taken = watch_.take();
     ProblemExtras extras;
     if (taken.end.code() == StatusCode::COMPACTED) {
-      extras.members = ",\"oldest_version\":" + std::to_string(taken.version);
+      extras.members["oldest_version"] = taken.version;
     }
     if (!taken.has_begun) return exchange->fail(taken.end, extras);
     if (!std::exchange(has_head_, true)) exchange->begin_stream(head());

@@ -3,7 +3,6 @@
 #include <boost/beast/http/status.hpp>
 
 #include "kvhost/utf8.hpp"
-#include "text/json_text.hpp"
 
 namespace kvhost::http {
 namespace {
@@ -17,23 +16,8 @@ void append_header(std::string& out, std::string_view name, std::string_view val
   out += "\r\n";
 }
 
-void append_text_member(std::string& out, std::string_view name, std::string_view text) {
-  out += ",\"";
-  out += name;
-  out += "\":";
-  append_json_string(out, is_utf8(text) ? text : "(invalid UTF-8)");
-}
-
-void append_details(std::string& out, const Status& status) {
-  std::string members;
-  for (const auto& [name, value] : status.details()) {
-    if (!is_utf8(name) || !is_utf8(value)) continue;
-    if (!members.empty()) members += ',';
-    append_json_string(members, name);
-    members += ':';
-    append_json_string(members, value);
-  }
-  if (!members.empty()) out += ",\"details\":{" + members + '}';
+std::string_view valid_text(std::string_view text) {
+  return is_utf8(text) ? text : "(invalid UTF-8)";
 }
 
 }  // namespace
@@ -77,15 +61,19 @@ Response problem(const Status& status, const ProblemExtras& extras) {
   Response response;
   response.status = extras.http_status != 0 ? extras.http_status : info.http_status;
   response.content_type = kProblemJson;
-  response.body = "{\"type\":\"about:blank\"";
-  append_text_member(response.body, "title", info.meaning);
-  response.body += ",\"status\":" + std::to_string(response.status);
-  append_text_member(response.body, "code", info.name);
-  append_text_member(response.body, "detail", status.message());
-  append_text_member(response.body, "remedy", status.remedy());
-  append_details(response.body, status);
-  response.body += extras.members;
-  response.body += '}';
+  boost::json::object body{{"type", "about:blank"},
+                           {"title", info.meaning},
+                           {"status", response.status},
+                           {"code", info.name},
+                           {"detail", valid_text(status.message())},
+                           {"remedy", valid_text(status.remedy())}};
+  boost::json::object details;
+  for (const auto& [name, value] : status.details()) {
+    if (is_utf8(name) && is_utf8(value)) details[name] = value;
+  }
+  if (!details.empty()) body["details"] = std::move(details);
+  body.insert(extras.members.begin(), extras.members.end());
+  response.body = boost::json::serialize(body);
   if (response.status == 503 || response.status == 429) {
     response.add("Retry-After", std::string(kRetryAfterSeconds));
   }

@@ -3,6 +3,7 @@
 // Threads:   a value; pure functions.
 #pragma once
 
+#include <boost/json.hpp>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -43,7 +44,7 @@ std::string head_text(const Response& response, const Framing& framing);
 // An application/problem+json answer for a failed status; 429 and 503 get a Retry-After.
 struct ProblemExtras {
   int http_status = 0;  // 0 = the status table's
-  std::string members;  // more members, as ",\"name\":value"
+  boost::json::object members;
 };
 Response problem(const Status& status, const ProblemExtras& extras = {});
 

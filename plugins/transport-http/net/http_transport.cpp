@@ -1,8 +1,9 @@
 #include "net/http_transport.hpp"
 
+#include <boost/json.hpp>
+
 #include "kvhost/address.hpp"
 #include "net/http_connection.hpp"
-#include "text/json_text.hpp"
 
 namespace kvhost::http {
 
@@ -66,12 +67,10 @@ std::shared_ptr<NetConnection> HttpTransport::make_connection(NetLoop& loop,
 }
 
 std::string HttpTransport::info() const {
-  std::string text = "{\"listen\":";
-  append_json_string(text, addresses().front());
-  text += ",\"connections\":" + std::to_string(open_connections());
-  text += ",\"max_connections\":" + std::to_string(settings_.max_connections);
-  text += ",\"body_bytes\":" + std::to_string(bodies_.used()) + '}';
-  return text;
+  return boost::json::serialize(boost::json::object{{"listen", addresses().front()},
+                                                    {"connections", open_connections()},
+                                                    {"max_connections", settings_.max_connections},
+                                                    {"body_bytes", bodies_.used()}});
 }
 
 }  // namespace kvhost::http

@@ -41,7 +41,7 @@ const std::vector<Layer>& layers() {
       {"kvctl/templates", {sdk}, {}},
       {"kvctl",
        {sdk, "sdk/conformance", support, core, "host/include", "net/include", "client/include", tls,
-        "plugins/auth/static", "plugins/services/backup/remote"},
+        "plugins/auth/static", "plugins/services/backup/remote", "plugins/transport-http/document"},
        {"openssl/"}},
       // The microbenchmarks measure private classes.
       {"bench/micro", {sdk, support, "core", "bench", "plugins/transport-resp"}, {}},

@@ -1,7 +1,7 @@
 // POST /v1/batch: conditions and operations, all or nothing.
 #include <catch2/catch.hpp>
 
-#include "api/json_body.hpp"
+#include "document/json_body.hpp"
 #include "session_harness.hpp"
 
 using namespace kvhost;

@@ -16,11 +16,20 @@
 
 namespace kvhost::http {
 
+struct TtlLimit {
+  double seconds = 1e10;  // about 317 years
+  const char* text = "1e10";
+};
+
 class JsonBody {
  public:
   using Object = boost::json::object;
 
-  static Result<JsonBody> parse(std::string_view text);
+  // Of a body; a put of a batch has four. A value takes two bytes of text and many times that in
+  // memory, so that the limit on bytes alone would not protect the node.
+  static constexpr std::size_t kMaxValues = 2'000'000;
+
+  static Result<JsonBody> parse(std::string_view text, std::size_t max_values = kMaxValues);
   const Object& root() const { return root_.get_object(); }
 
   // `place` is put before the member's name in errors: "" or "ops[3].".
@@ -32,7 +41,7 @@ class JsonBody {
   Result<std::string_view> required_bytes(const Object& object, std::string_view place,
                                           std::string_view name);
   // Milliseconds; 0 when there is no ttl.
-  static Result<uint64_t> ttl_ms(const Object& object, std::string_view place);
+  static Result<uint64_t> ttl_ms(const Object& object, std::string_view place, TtlLimit limit = {});
   // A 64-bit integer; none when it is not there.
   static Result<std::optional<int64_t>> integer(const Object& object, std::string_view place,
                                                 std::string_view name);
@@ -43,6 +52,6 @@ class JsonBody {
 };
 
 // Seconds, as given in JSON or a query, to milliseconds, rounded up. Errors name `what`.
-Result<uint64_t> ttl_from_seconds(double seconds, std::string_view what);
+Result<uint64_t> ttl_from_seconds(double seconds, std::string_view what, TtlLimit limit = {});
 
 }  // namespace kvhost::http

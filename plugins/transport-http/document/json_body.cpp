@@ -1,4 +1,4 @@
-#include "api/json_body.hpp"
+#include "document/json_body.hpp"
 
 #include <algorithm>
 #include <cmath>
@@ -8,13 +8,6 @@
 
 namespace kvhost::http {
 namespace {
-
-// About 317 years; what is meant to live longer needs no ttl.
-constexpr double kMaxTtlSeconds = 1e10;
-
-// Of a body; a put of a batch has four. A value takes two bytes of text and many times that in
-// memory, so that the limit on bytes alone would not protect the node.
-constexpr std::size_t kMaxValues = 2'000'000;
 
 // Of text that is JSON, not below the number of its values.
 std::size_t count_values(std::string_view text) {
@@ -47,22 +40,21 @@ const boost::json::value* find(const JsonBody::Object& object, std::string_view 
 
 }  // namespace
 
-Result<uint64_t> ttl_from_seconds(double seconds, std::string_view what) {
-  if (!std::isfinite(seconds) || seconds <= 0 || seconds > kMaxTtlSeconds) {
-    return invalid(std::string(what) +
-                   " must be a number of seconds above 0 and at most 1e10; omit it for a key that "
-                   "does not expire");
+Result<uint64_t> ttl_from_seconds(double seconds, std::string_view what, TtlLimit limit) {
+  if (!std::isfinite(seconds) || seconds <= 0 || seconds > limit.seconds) {
+    return invalid(std::string(what) + " must be a number of seconds above 0 and at most " +
+                   limit.text + "; omit it for a key that does not expire");
   }
   return static_cast<uint64_t>(std::max(1.0, std::ceil(seconds * 1000 - 1e-6)));
 }
 
-Result<JsonBody> JsonBody::parse(std::string_view text) {
+Result<JsonBody> JsonBody::parse(std::string_view text, std::size_t max_values) {
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // a byte-order mark
   if (text.empty()) {
     return invalid("the body is empty; expected a JSON object such as {\"value\": \"text\"}");
   }
-  if (text.size() > kMaxValues && count_values(text) > kMaxValues) {
-    return Status(StatusCode::TOO_LARGE, "the body has more than " + std::to_string(kMaxValues) +
+  if (text.size() > max_values && count_values(text) > max_values) {
+    return Status(StatusCode::TOO_LARGE, "the body has more than " + std::to_string(max_values) +
                                              " JSON values; split the request");
   }
   boost::json::stream_parser parser;
@@ -126,12 +118,12 @@ Result<std::string_view> JsonBody::required_bytes(const Object& object, std::str
   return *found;
 }
 
-Result<uint64_t> JsonBody::ttl_ms(const Object& object, std::string_view place) {
+Result<uint64_t> JsonBody::ttl_ms(const Object& object, std::string_view place, TtlLimit limit) {
   const auto* found = find(object, "ttl");
   if (found == nullptr) return uint64_t{0};
   double seconds = std::numeric_limits<double>::quiet_NaN();
   if (found->is_number()) seconds = found->to_number<double>();
-  return ttl_from_seconds(seconds, member(place, "ttl"));
+  return ttl_from_seconds(seconds, member(place, "ttl"), limit);
 }
 
 Result<std::optional<int64_t>> JsonBody::integer(const Object& object, std::string_view place,
