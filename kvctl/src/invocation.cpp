@@ -178,7 +178,8 @@ Result<boost::json::value> Invocation::section(std::string_view name) {
 std::string Invocation::reasons_for_not_ready() {
   constexpr std::chrono::milliseconds kPromptly{300};
   if (!client_) return {};
-  return text_at(ask_section(*client_, "ready", kPromptly).value_or(nullptr), {"reasons"});
+  const auto ready = ask_section(*client_, "ready", kPromptly);
+  return ready ? prose_of(from_json<NodeReadiness>(*ready).reasons) : "";
 }
 
 void Invocation::print_table(const std::vector<std::vector<std::string>>& rows) {

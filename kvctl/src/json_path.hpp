@@ -9,14 +9,18 @@
 
 #include "kvhost/client/client.hpp"
 #include "support/json_path.hpp"
+#include "support/node_stats.hpp"
 
 namespace kvhost::kvctl {
 
 // NOLINTBEGIN(misc-unused-using-decls): the files that include this one use them.
 using support::array_at;
-using support::JsonPath;
-using support::member_of;
+using support::from_json;
+using support::NodeReadiness;
+using support::NodeStats;
+using support::NodeStatus;
 using support::number_at;
+using support::prose_of;
 using support::text_at;
 // NOLINTEND(misc-unused-using-decls)
 

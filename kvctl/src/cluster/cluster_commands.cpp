@@ -14,38 +14,31 @@ namespace json = boost::json;
 
 namespace {
 
+std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
+
 std::vector<std::string> row_of(const Member& member) {
   if (!member.reached()) {
-    return {member.endpoint,
-            member.node().empty() ? "-" : member.node(),
-            "-",
-            "-",
-            "-",
-            "-",
-            "-",
+    return {member.endpoint,         or_dash(member.node()), "-", "-", "-", "-", "-",
             member.failure.message()};
   }
-  const std::string term = member.told("term");
+  const support::StrategyStatus& own = member.strategy_status();
   return {member.endpoint,
           member.node(),
-          member.role().empty() ? "-" : member.role(),
-          term == "-" ? member.told("epoch") : term,
-          member.told("commit_index"),
+          or_dash(member.role()),
+          or_dash(prose_of(own.term.is_null() ? own.epoch : own.term)),
+          or_dash(prose_of(own.commit_index)),
           std::to_string(member.applied_index()),
-          member.told("last_index"),
-          member.leader().empty() ? "-" : member.leader()};
+          or_dash(prose_of(own.last_index)),
+          or_dash(member.leader())};
 }
 
 // Peers as the leader sees them; empty when it does not tell.
 std::vector<std::vector<std::string>> peer_rows(const Member& member) {
   std::vector<std::vector<std::string>> rows;
-  for (const json::value* const peer : member.peers()) {
-    std::vector<std::string>& row = rows.emplace_back();
-    for (const char* const name : {"id", "address", "connected", "lag"}) {
-      const std::string text = text_at(*peer, {name});
-      row.push_back(text.empty() ? "-" : text);
-    }
-    if (text_at(*peer, {"connected"}) == "false") row.back() = "-";
+  for (const auto* const peer : member.peers()) {
+    const char* const connected = !peer->connected ? "-" : *peer->connected ? "true" : "false";
+    rows.push_back({or_dash(peer->id), or_dash(peer->address), connected,
+                    peer->connected == false ? "-" : or_dash(prose_of(peer->lag))});
   }
   return rows;
 }
@@ -55,7 +48,7 @@ json::array all_as_json(const std::vector<Member>& members) {
   for (const Member& member : members) {
     json::object one{{"endpoint", member.endpoint}, {"node", member.node()}};
     if (member.reached()) {
-      one["status"] = member.status;
+      one["status"] = member.status_json;
     } else {
       one["error"] = member.failure.message();
     }
@@ -77,9 +70,9 @@ void show_status(Invocation& call, const std::vector<Member>& members) {
     call.print_table(peers);
   }
   for (const Member& member : members) {
-    if (member.told("obstacle") == "-") continue;
+    if (member.strategy_status().obstacle.empty()) continue;
     call.streams.out << "\nwarning: " << member.node()
-                     << " refuses writes: " << member.told("obstacle") << "\n";
+                     << " refuses writes: " << member.strategy_status().obstacle << "\n";
   }
   for (const Member& member : members) {
     const std::string others = member.members_with_other_access();
@@ -101,14 +94,14 @@ Status order_cluster(Invocation& call, const std::string& name, json::object arg
   if (member->strategy() == "none") return nobody_replicates();
   client::CallOptions options;
   // A member may need long to catch up, but waiting does not bring a lost quorum back.
-  const bool is_led = member->role() == "leader" && member->told("lacks_quorum") != "true";
+  const bool is_led = member->role() == "leader" && member->strategy_status().lacks_quorum != true;
   const auto usual = is_led || name == "promote" ? std::chrono::seconds(60) : call.timeout;
   options.timeout = call.has("timeout") ? time_until(deadline) : usual;
   const auto text = member->client->command("cluster-" + name, json::serialize(arguments), options);
   if (!text) {
     // A change that waits for a quorum fails with a timeout, which does not name the cause.
-    const std::string obstacle = member->told("obstacle");
-    if (text.error().code() != StatusCode::OUTCOME_UNKNOWN || obstacle == "-") return text.error();
+    const std::string& obstacle = member->strategy_status().obstacle;
+    if (text.error().code() != StatusCode::OUTCOME_UNKNOWN || obstacle.empty()) return text.error();
     return {StatusCode::OUTCOME_UNKNOWN,
             text.error().message() + ". The node was not ready: " + obstacle};
   }
@@ -148,12 +141,11 @@ Status run_cluster_status(Invocation& call) {
   Status quorum;
   for (const Member& member : members) {
     if (member.role() != "leader") continue;
-    const std::string obstacle = member.told("obstacle");
-    const json::value* const field =
-        member_of(member.status, {"replication", "status", "lacks_quorum"});
-    if (field != nullptr ? *field != true : !detail::released_obstacle_is_quorum(obstacle))
+    const std::string& obstacle = member.strategy_status().obstacle;
+    if (!member.strategy_status().lacks_quorum.value_or(
+            detail::released_obstacle_is_quorum(obstacle)))
       return {};
-    quorum = {StatusCode::NO_QUORUM, member.node() + ": " + obstacle};
+    quorum = {StatusCode::NO_QUORUM, member.node() + ": " + or_dash(obstacle)};
   }
   return quorum;
 }

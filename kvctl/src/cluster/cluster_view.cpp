@@ -33,7 +33,7 @@ Member look_at(Result<client::ClientOptions> options, Member member, Clock::time
   }
   member.client = std::make_unique<client::Client>(std::move(*connected));
   auto status = ask_section(*member.client, "status", time_until(deadline));
-  const std::string id = status ? text_at(*status, {"node", "id"}) : "";
+  const std::string id = status ? from_json<NodeStatus>(*status).node.id : "";
   if (!status) {
     member.failure = status.error();
   } else if (!status->is_object()) {
@@ -42,30 +42,30 @@ Member look_at(Result<client::ClientOptions> options, Member member, Clock::time
     member.failure =
         Status(StatusCode::CONNECTION_FAILED, "another node, " + id + ", answers at this address");
   } else {
-    member.status = std::move(*status);
+    member.set_status(std::move(*status));
   }
   return member;
 }
 
 // Works out where the tcp transport of one of `source`'s peers can be reached from here.
-Member peer_to_ask(const Member& source, const json::value& peer, bool uses_tls) {
+Member peer_to_ask(const Member& source, const support::PeerStatus& peer, bool uses_tls) {
   Member member;
-  member.expected_node = text_at(peer, {"id"});
+  member.expected_node = peer.id;
   member.endpoint = "-";
   const auto listed = [&](const std::string& name) {
-    return Address::parse(text_at(source.status, {"replication", "member_endpoints",
-                                                  member.expected_node.c_str(), name.c_str()}));
+    return Address::parse(text_at(source.status.replication.member_endpoints.value_or(nullptr),
+                                  {member.expected_node.c_str(), name.c_str()}));
   };
   auto address = listed(alternate_name("tcp", uses_tls));
   if (!address) address = listed("tcp");
   if (!address) {
     member.failure = {StatusCode::CONNECTION_FAILED,
-                      text_at(peer, {"connected"}) == "false"
+                      peer.connected == false
                           ? "its address is unknown, because it is not connected to the cluster"
                           : "its address is unknown; add its tcp transport to --endpoint"};
     return member;
   }
-  const auto peer_host = Address::parse(text_at(peer, {"address"}));
+  const auto peer_host = Address::parse(peer.address);
   const auto source_host = Address::parse(source.endpoint);
   if (address->host.empty() || address->host == "0.0.0.0" || address->host == "::") {
     // Peers that reach each other through loopback share the machine of the source.
@@ -87,7 +87,7 @@ void drop_duplicates(std::vector<Member>& members) {
   std::set<std::string> seen;
   std::erase_if(members, [&](const Member& member) {
     if (!member.reached()) return reached.contains(member.expected_node);
-    const std::string instance = text_at(member.status, {"node", "instance"});
+    const std::string instance = member.status.node.instance;
     return !seen.insert(instance.empty() ? member.endpoint : member.node() + " " + instance).second;
   });
 }
@@ -96,45 +96,35 @@ void drop_duplicates(std::vector<Member>& members) {
 void drop_other_shards(std::vector<Member>& members) {
   const auto first = std::ranges::find_if(members, &Member::reached);
   if (first == members.end()) return;
-  const std::string shard = text_at(first->status, {"shard"});
+  const std::string shard = first->status.shard.value_or("");
   const auto is_other = [&](const Member& member) {
-    return member.reached() && text_at(member.status, {"shard"}) != shard;
+    return member.reached() && member.status.shard.value_or("") != shard;
   };
   if (shard.empty() || std::ranges::none_of(members, is_other)) return;
   std::set<std::string> ids = {first->node()};
-  for (const json::value* const peer : first->peers()) ids.insert(text_at(*peer, {"id"}));
+  for (const auto* const peer : first->peers()) ids.insert(peer->id);
   std::erase_if(members,
                 [&](const Member& one) { return is_other(one) || !ids.contains(one.node()); });
 }
 
-uint64_t count_at(const json::value& from, JsonPath path) {
-  const json::value* const value = member_of(from, path);
-  boost::system::error_code failure;
-  return value == nullptr ? 0 : value->to_number<uint64_t>(failure);
-}
-
 }  // namespace
 
-std::string Member::node() const {
-  return reached() ? text_at(status, {"node", "id"}) : expected_node;
+void Member::set_status(json::value section) {
+  status = from_json<NodeStatus>(section);
+  status_json = std::move(section);
 }
-std::string Member::strategy() const { return text_at(status, {"replication", "strategy"}); }
-std::string Member::role() const { return text_at(status, {"replication", "role"}); }
+
+std::string Member::node() const { return reached() ? status.node.id : expected_node; }
+std::string Member::strategy() const { return status.replication.strategy; }
+std::string Member::role() const { return status.replication.role.value_or(""); }
 std::string Member::members_with_other_access() const {
-  return text_at(status, {"replication", "members_with_other_access"});
+  return status.replication.members_with_other_access.value_or("");
 }
-uint64_t Member::applied_index() const {
-  return count_at(status, {"replication", "applied_index"});
-}
-uint64_t Member::now_ms() const { return count_at(status, {"engine", "now_ms"}); }
+uint64_t Member::applied_index() const { return status.replication.applied_index.value_or(0); }
+uint64_t Member::now_ms() const { return status.engine ? status.engine->now_ms : 0; }
 
 std::string Member::leader() const { return support::leader_of(status); }
-std::vector<const json::value*> Member::peers() const { return support::peers_of(status); }
-
-std::string Member::told(const char* name) const {
-  const std::string text = text_at(status, {"replication", "status", name});
-  return text.empty() ? "-" : text;
-}
+std::vector<const support::PeerStatus*> Member::peers() const { return support::peers_of(status); }
 
 std::chrono::milliseconds time_until(Clock::time_point deadline) {
   return std::max(std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now()),
@@ -168,7 +158,7 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
     ask(std::move(peer), source);
   };
   for (const std::string& endpoint : call.endpoints)
-    ask({endpoint, {}, nullptr, {}, {}}, members.size());
+    ask({endpoint, {}, nullptr, {}, {}, {}}, members.size());
   for (std::size_t done = 0, i = 0; done < answers.size(); i = (i + 1) % answers.size()) {
     if (!answers[i].valid() ||
         answers[i].wait_for(std::chrono::milliseconds(1)) != std::future_status::ready)
@@ -180,10 +170,10 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
     if (are_in_different_clusters(members[i], members[named_by[i]])) {
       members[i].failure = {StatusCode::CONNECTION_FAILED,
                             "a node of another cluster answers at this address"};
-      members[i].status = nullptr;
+      members[i].set_status(nullptr);
     }
     std::vector<Member> peers;
-    for (const json::value* const peer : members[i].peers())
+    for (const auto* const peer : members[i].peers())
       peers.push_back(peer_to_ask(members[i], *peer, options && options->tls != nullptr));
     for (Member& peer : peers) ask_peer(std::move(peer), i);
   }

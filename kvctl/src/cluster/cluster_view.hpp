@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "invocation.hpp"
+#include "support/node_status.hpp"
 
 namespace kvhost::kvctl {
 
@@ -19,7 +20,10 @@ struct Member {
   std::string expected_node;               // the id under which another member has named it
   std::unique_ptr<client::Client> client;  // null when it cannot be reached
   Status failure;
-  boost::json::value status;  // the node's section "status"
+  boost::json::value status_json;  // with the members that this release does not know
+  support::NodeStatus status;
+
+  void set_status(boost::json::value section);
 
   bool reached() const { return client != nullptr && failure.is_ok(); }
   std::string node() const;
@@ -29,11 +33,10 @@ struct Member {
   // The leader's id, or else its address. Empty unless this node is the leader or connected to it.
   std::string leader() const;
   // The other members, as the strategy lists them.
-  std::vector<const boost::json::value*> peers() const;
+  std::vector<const support::PeerStatus*> peers() const;
   uint64_t applied_index() const;
   uint64_t now_ms() const;
-  // A member of the strategy's own status, as text; "-" when it is not there.
-  std::string told(const char* name) const;
+  const support::StrategyStatus& strategy_status() const { return status.replication.status; }
 };
 
 std::chrono::milliseconds time_until(std::chrono::steady_clock::time_point deadline);

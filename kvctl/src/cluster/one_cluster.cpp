@@ -2,19 +2,15 @@
 
 #include <string>
 
-#include "json_path.hpp"
-
 namespace kvhost::kvctl {
 
 bool are_in_different_clusters(const Member& one, const Member& other) {
   if (one.strategy() == "none" || other.strategy() == "none") return false;
-  const auto differ_in = [&](JsonPath path) {
-    const std::string first = text_at(one.status, path);
-    const std::string second = text_at(other.status, path);
+  const auto differ = [](const std::string& first, const std::string& second) {
     return !first.empty() && !second.empty() && first != second;
   };
-  return differ_in({"replication", "strategy"}) ||
-         differ_in({"replication", "status", "cluster_id"});
+  return differ(one.strategy(), other.strategy()) ||
+         differ(one.strategy_status().cluster_id, other.strategy_status().cluster_id);
 }
 
 Status check_one_cluster(const std::vector<Member>& members) {

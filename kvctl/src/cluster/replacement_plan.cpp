@@ -29,37 +29,37 @@ struct Seat {
   bool is_healthy() const { return !is_corrupt && (is_connected || is_seen || node != nullptr); }
 };
 
-uint64_t strategy_number(const Member& member, const char* name) {
-  return static_cast<uint64_t>(number_at(member.status, {"replication", "status", name}));
+uint64_t term_of(const Member& member) {
+  return from_json<uint64_t>(member.strategy_status().term);
 }
 
-Seat seat_of(const boost::json::value& peer, const Member& leader,
+Seat seat_of(const support::PeerStatus& peer, const Member& leader,
              const std::vector<Member>& members) {
-  Seat seat{
-      .id = text_at(peer, {"id"}),
-      .address = text_at(peer, {"address"}),
-      .problem = text_at(peer, {"problem"}),
-      .is_voter = text_at(peer, {"role"}) != "learner" && text_at(peer, {"state"}) != "joining",
-      .stays_learner = text_at(peer, {"stays_learner"}) == "true",
-      .is_connected = text_at(peer, {"connected"}) != "false",
-      .match_index = static_cast<uint64_t>(number_at(peer, {"match_index"}))};
-  const std::string raft_id = text_at(peer, {"raft_id"});
+  Seat seat{.id = peer.id,
+            .address = peer.address,
+            .problem = peer.problem,
+            .is_voter = peer.role != "learner" && peer.state != "joining",
+            .stays_learner = peer.stays_learner,
+            .is_connected = peer.connected != false,
+            .match_index = peer.match_index};
+  const std::string& raft_id = peer.raft_id;
   for (const Member& member : members) {
     if (!member.reached()) continue;
-    for (const boost::json::value* const view : member.peers()) {
+    for (const auto* const view : member.peers()) {
       // A follower that never met the member accepts a wiped node under its id.
-      if (seat.is_voter && text_at(*view, {"state"}) == "joining") continue;
-      seat.is_seen = seat.is_seen ||
-                     (text_at(*view, {"id"}) == seat.id &&
-                      text_at(*view, {"connected"}) == "true" && member.told("obstacle") == "-");
+      if (seat.is_voter && view->state == "joining") continue;
+      seat.is_seen = seat.is_seen || (view->id == seat.id && view->connected == true &&
+                                      member.strategy_status().obstacle.empty());
     }
     if (member.node() != seat.id) continue;
     // A wiped node answers under the member's id, but has another identity.
-    const bool is_same = raft_id.empty() ? member.told("incarnation") == leader.told("incarnation")
-                                         : member.told("raft_id") == raft_id;
+    const bool is_same = raft_id.empty() ? member.strategy_status().incarnation ==
+                                               leader.strategy_status().incarnation
+                                         : member.strategy_status().raft_id == raft_id;
     if (!is_same) continue;
     seat.node = &member;
-    seat.is_corrupt = member.told("corruption") != "-" || member.told("role") == "failed";
+    seat.is_corrupt =
+        !member.strategy_status().corruption.empty() || member.strategy_status().role == "failed";
   }
   return seat;
 }
@@ -67,21 +67,20 @@ Seat seat_of(const boost::json::value& peer, const Member& leader,
 // A leader that listens on all interfaces may not know the address at which its peers reach it.
 std::string address_of_leader(const Member& leader, const std::vector<Member>& members) {
   for (const Member& member : members) {
-    for (const boost::json::value& peer :
-         array_at(member.status, {"replication", "status", "peers"})) {
-      if (text_at(peer, {"id"}) == leader.node()) return text_at(peer, {"address"});
+    for (const support::PeerStatus& peer : member.strategy_status().peers) {
+      if (peer.id == leader.node()) return peer.address;
     }
   }
-  return leader.told("listen");
+  return leader.strategy_status().listen;
 }
 
 struct Roster {
   Roster(const Member& source, const std::vector<Member>& members) : leader(&source) {
     seats.push_back({.id = source.node(),
                      .address = address_of_leader(source, members),
-                     .is_corrupt = source.told("corruption") != "-",
+                     .is_corrupt = !source.strategy_status().corruption.empty(),
                      .node = &source});
-    for (const boost::json::value* const peer : source.peers()) {
+    for (const auto* const peer : source.peers()) {
       seats.push_back(seat_of(*peer, source, members));
     }
   }
@@ -102,16 +101,16 @@ struct Roster {
     return ids([](const Seat& seat) { return !seat.is_connected || seat.is_corrupt; });
   }
   int64_t voters() const { return std::ranges::count_if(seats, &Seat::is_voter); }
-  bool is_quorum_fixed() const { return leader->told("is_write_quorum_fixed") == "true"; }
+  bool is_quorum_fixed() const { return leader->strategy_status().is_write_quorum_fixed; }
   int64_t quorum() const {
-    return is_quorum_fixed() ? static_cast<int64_t>(strategy_number(*leader, "write_quorum"))
+    return is_quorum_fixed() ? static_cast<int64_t>(leader->strategy_status().write_quorum)
                              : voters() / 2 + 1;
   }
   bool is_lowered_without(const Seat& seat) const {
     return seat.is_voter && !is_quorum_fixed() && voters() % 2 == 0;
   }
   bool has_quorum_without(const Seat* leaving) const {
-    return leader->told("lacks_quorum") != "true" &&
+    return leader->strategy_status().lacks_quorum != true &&
            std::ranges::count_if(seats, [&](const Seat& seat) {
              return &seat != leaving && seat.is_voter && seat.is_connected && !seat.is_corrupt;
            }) >= quorum();
@@ -126,7 +125,7 @@ const Member* newest_leader(const std::vector<Member>& members) {
   const Member* found = nullptr;
   for (const Member& member : members) {
     if (!member.reached() || member.role() != "leader") continue;
-    if (found == nullptr || strategy_number(member, "term") > strategy_number(*found, "term")) {
+    if (found == nullptr || term_of(member) > term_of(*found)) {
       found = &member;
     }
   }
@@ -207,7 +206,7 @@ Status check_is_replaceable(const Roster& roster, const Seat& old, const Replace
 // the id is mistyped, or it belongs to another shard.
 Status check_has_vacancy(const Roster& roster, const Replacement& state) {
   if (roster.is_quorum_fixed() ? roster.faulty_ids().empty() : roster.voters() % 2 == 0) return {};
-  const std::string shard = text_at(roster.leader->status, {"shard"});
+  const std::string shard = roster.leader->status.shard.value_or("");
   return {StatusCode::INVALID_ARGUMENT,
           state.old_id + " is not a member; the members" + (shard.empty() ? "" : " of " + shard) +
               " are " + roster.ids([](const Seat&) { return true; }) +
@@ -217,9 +216,11 @@ Status check_has_vacancy(const Roster& roster, const Replacement& state) {
 
 bool has_caught_up(const Roster& roster, const Seat& seat, Replacement& state) {
   if (!seat.is_voter || !seat.is_connected || seat.is_corrupt) return false;
-  if (!state.goal_index) state.goal_index = strategy_number(*roster.leader, "commit_index");
+  if (!state.goal_index)
+    state.goal_index = from_json<uint64_t>(roster.leader->strategy_status().commit_index);
   if (seat.node == nullptr) return seat.match_index >= *state.goal_index;
-  return seat.node->applied_index() >= *state.goal_index && seat.node->told("obstacle") == "-";
+  return seat.node->applied_index() >= *state.goal_index &&
+         seat.node->strategy_status().obstacle.empty();
 }
 
 // Returns null if the old member has left.

@@ -94,9 +94,9 @@ Status run_lease_list(Invocation& call) {
 Status check_no_transport_tracks(Invocation& call, int64_t space) {
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   KVHOST_TRY_ASSIGN(const auto status, ask_section(*client, "status", call.timeout));
-  for (const boost::json::value& transport : array_at(status, {"transports"})) {
-    if (text_at(transport, {"info", "tracked_space"}) != std::to_string(space)) continue;
-    return {StatusCode::CONFLICT, "the transport " + text_at(transport, {"name"}) +
+  for (const auto& transport : from_json<NodeStatus>(status).transports) {
+    if (transport.info.tracked_space != space) continue;
+    return {StatusCode::CONFLICT, "the transport " + transport.name +
                                       " needs this space to be tracked; remove it from the "
                                       "configuration of every member first"};
   }

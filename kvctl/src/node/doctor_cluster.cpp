@@ -2,7 +2,6 @@
 #include <set>
 
 #include "cluster/one_cluster.hpp"
-#include "json_path.hpp"
 #include "node/doctor.hpp"
 #include "shard/shard_access.hpp"
 
@@ -14,7 +13,7 @@ bool has_joined(const Member& member) { return member.reached() && member.applie
 void look_at_bootstrap(const std::vector<Member>& members, std::vector<Finding>& findings) {
   std::vector<std::string> ids;
   for (const Member& member : members) {
-    if (has_joined(member) && text_at(member.status, {"replication", "may_bootstrap"}) == "true") {
+    if (has_joined(member) && member.status.replication.may_bootstrap == true) {
       ids.push_back(member.node());
     }
   }
@@ -29,9 +28,9 @@ void look_at_identities(const std::vector<Member>& members, std::vector<Finding>
   std::set<std::string> identities;
   std::string found;
   for (const Member& member : members) {
-    const std::string id = text_at(member.status, {"database", "id"});
-    if (!has_joined(member) || id.empty()) continue;
-    const std::string identity = id + "/" + text_at(member.status, {"database", "incarnation"});
+    const auto& database = member.status.database;
+    if (!has_joined(member) || !database) continue;
+    const std::string identity = database->id + "/" + database->incarnation;
     identities.insert(identity);
     found += (found.empty() ? "" : ", ") + member.node() + " has " + identity;
   }
@@ -44,7 +43,7 @@ void look_at_identities(const std::vector<Member>& members, std::vector<Finding>
 void look_at_size(const std::vector<Member>& members, std::vector<Finding>& findings) {
   const auto leads_a_pair = [](const Member& member) {
     return member.reached() && member.strategy() == "raft" && member.role() == "leader" &&
-           member.peers().size() == 1 && text_at(*member.peers()[0], {"role"}) != "learner";
+           member.peers().size() == 1 && member.peers()[0]->role != "learner";
   };
   if (std::ranges::none_of(members, leads_a_pair)) return;
   Finding& pair = findings.emplace_back(Finding{"members", "two voters tolerate no failure",

@@ -42,10 +42,12 @@ Result<std::vector<Finding>> examine_member(const Member& member, Deadline deadl
   };
   support::NodeSections sections;
   sections.status = member.status;
-  KVHOST_TRY_ASSIGN(sections.ready, ask("ready"));
-  KVHOST_TRY_ASSIGN(sections.stats, ask("stats"));
+  KVHOST_TRY_ASSIGN(const json::value ready, ask("ready"));
+  sections.ready = from_json<NodeReadiness>(ready);
+  KVHOST_TRY_ASSIGN(const json::value stats, ask("stats"));
+  sections.stats = from_json<NodeStats>(stats);
   KVHOST_TRY_ASSIGN(sections.plugins, ask("plugins"));
-  if (member_of(member.status, {"shard"}) != nullptr) {
+  if (member.status.shard) {
     KVHOST_TRY_ASSIGN(sections.shards, ask("shards"));
   }
   std::vector<Finding> findings = support::examine_node(sections);
@@ -90,7 +92,7 @@ Status run_doctor(Invocation& call) {
       std::ranges::move(findings_of_other(member, deadline), std::back_inserter(findings));
   }
   look_at_group(members, findings);
-  if (member_of(first->status, {"shard"}) != nullptr) {
+  if (first->status.shard) {
     call.endpoints = {first->endpoint};
     call.timeout = std::max(time_until(deadline), call.timeout / 3);
     look_at_all_shards(call, findings);

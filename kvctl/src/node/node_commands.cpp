@@ -59,28 +59,22 @@ Status watch_stats(Invocation& call) {
 
 Status run_status(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto value, call.section("status"));
-  call.is_read_by_person() ? call.print_table(status_rows(value)) : call.show(value);
+  call.is_read_by_person() ? call.print_table(status_rows(from_json<NodeStatus>(value)))
+                           : call.show(value);
   return {};
 }
 
 Status run_health(Invocation& call) {
   KVHOST_TRY_ASSIGN(const auto ready, call.section("ready"));
-  const bool serves = text_at(ready, {"ready"}) == "true" ||
-                      (call.has("reads") && text_at(ready, {"ready_for_reads"}) == "true");
+  const auto readiness = from_json<NodeReadiness>(ready);
+  const bool serves = readiness.ready || (call.has("reads") && readiness.ready_for_reads);
   if (call.format != Format::kText) {
     call.show(ready);
   } else {
     call.streams.out << (serves ? "ready\n" : "not ready\n");
   }
   if (serves) return {};
-  std::string reasons;
-  if (const auto* list = ready.is_object() ? ready.get_object().if_contains("reasons") : nullptr;
-      list != nullptr && list->is_array()) {
-    for (const auto& reason : list->get_array()) {
-      if (!reason.is_string()) continue;
-      reasons += (reasons.empty() ? "" : "; ") + std::string(reason.get_string());
-    }
-  }
+  const std::string reasons = prose_of(readiness.reasons);
   if (call.format == Format::kText && !reasons.empty()) call.streams.out << reasons << '\n';
   call.special_exit = 1;
   return {};
@@ -96,9 +90,10 @@ Status run_stats(Invocation& call) {
     call.show(value);
     return {};
   }
-  call.print_table(request_rows(value));
+  const auto stats = from_json<NodeStats>(value);
+  call.print_table(request_rows(stats));
   call.streams.out << '\n';
-  call.print_table(engine_rows(value));
+  call.print_table(engine_rows(stats));
   return {};
 }
 

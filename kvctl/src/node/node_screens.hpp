@@ -3,21 +3,22 @@
 // Threads:   pure functions.
 #pragma once
 
-#include <boost/json.hpp>
 #include <string>
 #include <vector>
+
+#include "support/node_stats.hpp"
 
 namespace kvhost::kvctl {
 
 using ScreenRows = std::vector<std::vector<std::string>>;
 
 // Rows of a label and a text.
-ScreenRows status_rows(const boost::json::value& status);
-ScreenRows engine_rows(const boost::json::value& stats);
+ScreenRows status_rows(const support::NodeStatus& status);
+ScreenRows engine_rows(const support::NodeStats& stats);
 // A table of the requests since startup.
-ScreenRows request_rows(const boost::json::value& stats);
+ScreenRows request_rows(const support::NodeStats& stats);
 // Rows of a label and a text, with the rates between two samples that are `seconds` apart.
-ScreenRows rate_rows(const boost::json::value& before, const boost::json::value& stats,
+ScreenRows rate_rows(const support::NodeStats& before, const support::NodeStats& stats,
                      double seconds);
 
 }  // namespace kvhost::kvctl

@@ -1,4 +1,5 @@
 // top: the node's status and its current rates, redrawn until the user interrupts it.
+#include "json_path.hpp"
 #include "node/commands.hpp"
 #include "node/node_screens.hpp"
 #include "terminal.hpp"
@@ -25,10 +26,12 @@ Status run_top(Invocation& call) {
     if (!status && !call.is_read_by_person()) return status.error();
     ScreenRows rows = {{"no answer", status.status().message()}};
     if (status) {
-      rows = status_rows(*status);
+      rows = status_rows(from_json<NodeStatus>(*status));
       rows.emplace_back();
       const std::chrono::duration<double> elapsed = now - std::exchange(sampled, now);
-      for (auto& row : rate_rows(before, *stats, elapsed.count())) rows.push_back(std::move(row));
+      for (auto& row :
+           rate_rows(from_json<NodeStats>(before), from_json<NodeStats>(*stats), elapsed.count()))
+        rows.push_back(std::move(row));
       before = std::move(*stats);
     }
     if (call.is_read_by_person()) TerminalFilter::control(call.streams.out, "\033[H\033[J");

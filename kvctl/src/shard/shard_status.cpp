@@ -31,10 +31,11 @@ Status ask_shard(const Invocation& call, const Shard& shard, boost::json::object
   KVHOST_TRY_ASSIGN(const auto status, ask_section(client, "status", call.timeout));
   KVHOST_TRY_ASSIGN(const auto ready, ask_section(client, "ready", call.timeout));
   std::string problem = text_at(own, {"problem"});
-  if (problem.empty()) problem = text_at(ready, {"reasons"});
+  if (problem.empty()) problem = prose_of(from_json<NodeReadiness>(ready).reasons);
   facts["problem"] = problem.empty() ? problems_of_followers(call, shard) : problem;
   facts["stage"] = text_at(own, {"stage"});
-  facts["table_bytes"] = static_cast<uint64_t>(number_at(status, {"engine", "table_bytes"}));
+  const auto engine = from_json<NodeStatus>(status).engine;
+  facts["table_bytes"] = engine ? engine->table_bytes : 0;
   // A suspended shard hides its keys.
   if (client.shards().value_or(ShardView()).ownership.is_suspended) return {};
   // A user who may only monitor cannot count keys.

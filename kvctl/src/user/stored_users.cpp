@@ -90,14 +90,14 @@ std::optional<std::string> wait_for_revision(Member& member, uint64_t revision,
     // The change has removed the very user who runs this command.
     if (failure.code() == StatusCode::UNAUTHENTICATED) return std::nullopt;
     if (!failure.is_ok()) return "it will apply the change when it returns: " + failure.message();
-    const auto used = parse_integer(text_at(member.status, {"security", "stored_users_revision"}));
+    const auto used = member.status.security.stored_users_revision;
     if (!used) return "it ignores stored users; set [security] stored_users = true there";
-    if (static_cast<uint64_t>(*used) >= revision) return std::nullopt;
+    if (*used >= revision) return std::nullopt;
     if (std::chrono::steady_clock::now() >= deadline) return "it is behind its cluster";
     pause_until(std::chrono::steady_clock::now() + kUsersPoll);
     Result<boost::json::value> status =
         ask_section(*member.client, "status", std::chrono::seconds(5));
-    if (status) member.status = std::move(*status);
+    if (status) member.set_status(std::move(*status));
     failure = status.status();
   }
 }

@@ -35,13 +35,15 @@ std::string_view state_name(StoreState state) {
 }
 
 // Words of others: bytes that are no UTF-8 would spoil the whole answer.
-json::value foreign_text(std::string_view text) { return json::parse(support::json_string(text)); }
+std::string foreign_text(std::string_view text) {
+  return std::string(json::parse(support::json_string(text)).as_string());
+}
 
 // Text of others as JSON; what does not parse comes as a string.
 json::value embedded(std::string_view text) {
   boost::system::error_code failure;
   json::value value = json::parse({text.data(), text.size()}, failure);
-  return failure ? foreign_text(text) : value;
+  return failure ? json::value(foreign_text(text)) : value;
 }
 
 Result<json::value> health(StoreCore& core, engine::Engine*) {
@@ -50,128 +52,128 @@ Result<json::value> health(StoreCore& core, engine::Engine*) {
 
 Result<json::value> ready(StoreCore& core, engine::Engine*) {
   const auto [reasons, serves_reads] = readiness_of(core);
-  json::array list;
-  for (const auto& reason : reasons) list.emplace_back(reason);
-  return json::value(json::object{{"ready", reasons.empty()},
-                                  {"state", state_name(core.state.load())},
-                                  {"reasons", std::move(list)},
-                                  {"ready_for_reads", serves_reads}});
+  return support::to_json(
+      support::NodeReadiness{.ready = reasons.empty(),
+                             .state = std::string(state_name(core.state.load())),
+                             .reasons = reasons,
+                             .ready_for_reads = serves_reads});
 }
 
-json::object node_json(StoreCore& core) {
-  json::object out;
+support::NodeSummary node_summary(StoreCore& core) {
+  support::NodeSummary out;
   if (core.node != nullptr) {
-    out["id"] = core.node->node_id();
-    out["version"] = core.node->host_version();
+    out.id = core.node->node_id();
+    out.version = core.node->host_version();
     const NodeFindings found = core.node->findings();
-    out["clock_skew_ms"] = found.clock_skew_ms;
-    out["max_clock_leap_ms"] = found.max_clock_leap_ms;
-    out["last_reload_failed"] = found.has_last_reload_failed;
-    out["disk_free_bytes"] = found.disk_free_bytes;
-    out["disk_size_bytes"] = found.disk_size_bytes;
-    out["last_backup_ms"] = found.last_backup_ms;
+    out.clock_skew_ms = found.clock_skew_ms;
+    out.max_clock_leap_ms = found.max_clock_leap_ms;
+    out.last_reload_failed = found.has_last_reload_failed;
+    out.disk_free_bytes = found.disk_free_bytes;
+    out.disk_size_bytes = found.disk_size_bytes;
+    out.last_backup_ms = found.last_backup_ms;
   }
-  out["state"] = state_name(core.state.load());
-  // Distinguishes two nodes with the same id from one node with two addresses.
-  out["instance"] = std::to_string(core.opened_ns);
-  out["uptime_seconds"] = (monotonic_ns() - core.opened_ns) / 1'000'000'000;
+  out.state = state_name(core.state.load());
+  out.instance = std::to_string(core.opened_ns);
+  out.uptime_seconds = (monotonic_ns() - core.opened_ns) / 1'000'000'000;
   return out;
 }
 
-json::object replication_json(StoreCore& core) {
-  if (core.ordering == nullptr) return {{"strategy", "none"}};
-  json::object out{{"strategy", core.ordering->name()}};
+support::ReplicationSummary replication_summary(StoreCore& core) {
+  support::ReplicationSummary out;
+  out.strategy = core.ordering == nullptr ? "none" : core.ordering->name();
+  if (core.ordering == nullptr) return out;
   const ReplicaFacts facts = core.ordering->facts();
   constexpr std::array<std::string_view, 5> kRoles = {"none", "leader", "follower", "candidate",
                                                       "learner"};
-  if (facts.role < kRoles.size()) out["role"] = kRoles[facts.role];
-  if (const auto leader = core.ordering->leader_hint()) out["leader"] = foreign_text(*leader);
-  out["own_log"] = (core.ordering->traits() & KVH_TRAIT_OWN_LOG) != 0;
-  out["applied_index"] = facts.applied_index;
-  out["durable_index"] = facts.durable_index;
+  if (facts.role < kRoles.size()) out.role = kRoles[facts.role];
+  if (const auto leader = core.ordering->leader_hint()) out.leader = foreign_text(*leader);
+  out.own_log = (core.ordering->traits() & KVH_TRAIT_OWN_LOG) != 0;
+  out.applied_index = facts.applied_index;
+  out.durable_index = facts.durable_index;
   if (core.node != nullptr) {
     const NodeFindings found = core.node->findings();
-    out["may_bootstrap"] = found.may_bootstrap;
-    out["feature_level"] = found.feature_level;
-    out["members_with_other_limits"] = foreign_text(found.members_with_other_limits);
-    out["members_with_other_access"] = foreign_text(found.members_with_other_access);
-    json::object& endpoints = out["member_endpoints"].emplace_object();
+    out.may_bootstrap = found.may_bootstrap;
+    out.feature_level = found.feature_level;
+    out.members_with_other_limits = foreign_text(found.members_with_other_limits);
+    out.members_with_other_access = foreign_text(found.members_with_other_access);
+    json::object& endpoints = out.member_endpoints.emplace().emplace_object();
     for (const auto& [id, text] : core.node->member_endpoints()) {
       if (is_utf8(id)) endpoints[id] = embedded(text);
     }
   }
-  json::value& status = out["status"] = embedded(core.ordering->status());
+  json::value& status = out.status.verbatim.emplace(embedded(core.ordering->status()));
   // Raw buckets are of no use to a reader, and the metrics show them.
   if (status.is_object()) status.get_object().stable_erase("log_syncs");
   return out;
 }
 
-json::object security_json(StoreCore& core) {
+support::SecuritySummary security_summary(StoreCore& core) {
   const NodeFindings found = core.node == nullptr ? NodeFindings() : core.node->findings();
   const auto now_s = static_cast<int64_t>(engine::system_clock().wall_ms() / 1000);
-  json::array certificates;
+  std::vector<support::CertificateSummary> certificates;
   for (const CertificateExpiry& certificate : found.certificates) {
-    certificates.push_back(json::object{{"use", certificate.use},
-                                        {"file", foreign_text(certificate.file)},
-                                        {"flaw", foreign_text(certificate.flaw)},
-                                        {"expires_in_seconds", certificate.expires_at_s - now_s}});
+    certificates.push_back({.use = certificate.use,
+                            .file = foreign_text(certificate.file),
+                            .flaw = foreign_text(certificate.flaw),
+                            .expires_in_seconds = certificate.expires_at_s - now_s});
   }
-  json::object out{{"mode", core.settings.requires_login    ? "authenticated"
-                            : core.settings.allows_insecure ? "insecure"
-                                                            : "protected"},
-                   {"certificates", std::move(certificates)},
-                   {"dropped_audit_events", found.dropped_audit_events}};
-  if (found.stored_users_revision) out["stored_users_revision"] = *found.stored_users_revision;
-  return out;
+  return {.mode = core.settings.requires_login    ? "authenticated"
+                  : core.settings.allows_insecure ? "insecure"
+                                                  : "protected",
+          .certificates = std::move(certificates),
+          .dropped_audit_events = found.dropped_audit_events,
+          .stored_users_revision = found.stored_users_revision};
 }
 
-json::array transports_json(StoreCore& core) {
-  json::array out;
+std::vector<support::TransportSummary> transport_summaries(StoreCore& core) {
+  std::vector<support::TransportSummary> out;
   if (core.node == nullptr) return out;
   for (const auto& transport : core.node->transports()) {
-    json::array addresses;
-    for (const auto& address : transport.addresses) addresses.push_back(foreign_text(address));
-    json::object one{
-        {"name", transport.name}, {"addresses", std::move(addresses)}, {"tls", transport.uses_tls}};
-    if (!transport.info_json.empty()) one["info"] = embedded(transport.info_json);
-    out.push_back(std::move(one));
+    support::TransportSummary& one = out.emplace_back();
+    one.name = transport.name;
+    for (const auto& address : transport.addresses) one.addresses.push_back(foreign_text(address));
+    one.tls = transport.uses_tls;
+    if (!transport.info_json.empty()) one.info.verbatim = embedded(transport.info_json);
   }
   return out;
 }
 
-json::value database_json(const engine::DatabaseIdentity& identity) {
-  if (identity.id == 0) return nullptr;
-  json::array ancestors;
+support::DatabaseSummary database_summary(const engine::DatabaseIdentity& identity) {
+  std::vector<std::string> ancestors;
   for (std::size_t i = 0; i + 1 < identity.incarnations.size(); ++i) {
     ancestors.emplace_back(engine::identity_text(identity.incarnations[i]));
   }
-  return json::object{{"id", engine::identity_text(identity.id)},
-                      {"incarnation", engine::identity_text(identity.incarnation())},
-                      {"ancestors", std::move(ancestors)},
-                      {"first_version", identity.first_sequence},
-                      {"predates_ids", identity.predates_ids}};
+  return {.id = engine::identity_text(identity.id),
+          .incarnation = engine::identity_text(identity.incarnation()),
+          .ancestors = std::move(ancestors),
+          .first_version = identity.first_sequence,
+          .predates_ids = identity.predates_ids};
 }
 
 Result<json::value> status(StoreCore& core, engine::Engine* engine) {
-  json::object out{{"node", node_json(core)}};
-  out["engine"] = engine == nullptr ? json::value(nullptr) : engine_summary(*engine);
-  out["database"] = engine == nullptr ? json::value(nullptr) : database_json(engine->identity());
+  support::NodeStatus out;
+  out.node = node_summary(core);
+  if (engine != nullptr) {
+    out.engine.emplace(engine_summary(*engine));
+    const engine::DatabaseIdentity identity = engine->identity();
+    if (identity.id != 0) out.database.emplace(database_summary(identity));
+  }
   if (const auto history =
           engine == nullptr ? engine::HistoryStatistics() : engine->history_statistics();
       history.is_enabled) {
-    out["history"] = json::object{{"floor_version", history.floor_version},
-                                  {"floor_ms", history.floor_ms},
-                                  {"files", history.files},
-                                  {"bytes", history.bytes},
-                                  {"gaps", history.gaps}};
+    out.history = support::HistorySummary{.floor_version = history.floor_version,
+                                          .floor_ms = history.floor_ms,
+                                          .files = history.files,
+                                          .bytes = history.bytes,
+                                          .gaps = history.gaps};
   }
-  out["replication"] = replication_json(core);
-  if (core.router.is_enabled()) out["shard"] = core.router.cached()->record.shard;
-  out["transports"] = transports_json(core);
-  out["security"] = security_json(core);
-  out["sessions"] = core.counters->sessions.load();
-  out["pending_calls"] = core.pending.size();
-  return json::value(std::move(out));
+  out.replication = replication_summary(core);
+  if (core.router.is_enabled()) out.shard = core.router.cached()->record.shard;
+  out.transports = transport_summaries(core);
+  out.security = security_summary(core);
+  out.sessions = core.counters->sessions.load();
+  out.pending_calls = core.pending.size();
+  return support::to_json(out);
 }
 
 Status no_engine(StoreCore& core) {
@@ -182,16 +184,14 @@ Status no_engine(StoreCore& core) {
 
 Result<json::value> stats(StoreCore& core, engine::Engine* engine) {
   if (engine == nullptr) return no_engine(core);
-  return json::value(json::object{{"engine", statistics_json(engine->statistics())},
-                                  {"store", counters_json(*core.counters)},
-                                  {"pending_calls", core.pending.size()}});
+  return support::to_json(support::NodeStats{.engine = engine_stats(engine->statistics()),
+                                             .store = store_stats(*core.counters),
+                                             .pending_calls = core.pending.size()});
 }
 
 Result<json::value> lsm(StoreCore& core, engine::Engine* engine) {
   if (engine == nullptr) return no_engine(core);
-  json::object out = tree_json(engine->tree());
-  out["memtable_bytes"] = engine->statistics().memtable_bytes;
-  return json::value(std::move(out));
+  return support::to_json(lsm_tree(*engine));
 }
 
 Result<json::value> shards(StoreCore& core, engine::Engine* engine) {
@@ -209,9 +209,12 @@ Result<json::value> config(StoreCore& core, engine::Engine*) {
 
 Result<json::value> findings(StoreCore& core, engine::Engine* engine) {
   support::NodeSections sections;
-  KVHOST_TRY_ASSIGN(sections.ready, ready(core, engine));
-  KVHOST_TRY_ASSIGN(sections.status, status(core, engine));
-  KVHOST_TRY_ASSIGN(sections.stats, stats(core, engine));
+  KVHOST_TRY_ASSIGN(const json::value ready_section, ready(core, engine));
+  sections.ready = support::from_json<support::NodeReadiness>(ready_section);
+  KVHOST_TRY_ASSIGN(const json::value status_section, status(core, engine));
+  sections.status = support::from_json<support::NodeStatus>(status_section);
+  KVHOST_TRY_ASSIGN(const json::value stats_section, stats(core, engine));
+  sections.stats = support::from_json<support::NodeStats>(stats_section);
   KVHOST_TRY_ASSIGN(sections.plugins, plugins(core, engine));
   KVHOST_TRY_ASSIGN(sections.shards, shards(core, engine));
   return json::value(own_findings(sections));

@@ -12,14 +12,14 @@ boost::json::object own_findings(const support::NodeSections& sections) {
   if (support::has_backup_service(sections)) {
     findings.push_back({"backups", "not examined: run `kvctl service backup status`", {}, false});
   }
-  const boost::json::value& status = sections.status;
-  if (text_at(status, {"replication", "may_bootstrap"}) == "true" &&
-      support::number_at(status, {"replication", "applied_index"}) != 0) {
-    findings.push_back(support::bootstrap_warning(text_at(status, {"node", "id"})));
+  const support::NodeStatus& status = sections.status;
+  if (status.replication.may_bootstrap == true &&
+      status.replication.applied_index.value_or(0) != 0) {
+    findings.push_back(support::bootstrap_warning(status.node.id));
   }
   for (const boost::json::value& shard : array_at(sections.shards, {"shards"})) {
     const std::string id = text_at(shard, {"id"});
-    if (id == text_at(status, {"shard"})) continue;
+    if (id == status.shard) continue;
     for (const boost::json::value& node : array_at(shard, {"nodes"})) {
       if (text_at(node, {"up"}) != "false") continue;
       findings.push_back(

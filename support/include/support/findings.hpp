@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "support/node_stats.hpp"
+
 namespace kvhost::support {
 
 struct Finding {
@@ -20,11 +22,11 @@ struct Finding {
   bool is_warning = false;
 };
 
-// A section that the node does not have is null.
+// A section that the node does not have is empty.
 struct NodeSections {
-  boost::json::value ready;
-  boost::json::value status;
-  boost::json::value stats;
+  NodeReadiness ready;
+  NodeStatus status;
+  NodeStats stats;
   boost::json::value plugins;
   boost::json::value shards;
 };
@@ -39,8 +41,8 @@ Finding bootstrap_warning(const std::string& names);
 boost::json::object findings_json(const std::vector<Finding>& findings);
 
 // The other members, as the strategy lists them in the section "status".
-std::vector<const boost::json::value*> peers_of(const boost::json::value& status);
+std::vector<const PeerStatus*> peers_of(const NodeStatus& status);
 // The leader's id, or else its address. Empty unless the node is the leader or connected to it.
-std::string leader_of(const boost::json::value& status);
+std::string leader_of(const NodeStatus& status);
 
 }  // namespace kvhost::support

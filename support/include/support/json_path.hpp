@@ -7,6 +7,7 @@
 #include <boost/json.hpp>
 #include <initializer_list>
 #include <string>
+#include <vector>
 
 namespace kvhost::support {
 
@@ -16,7 +17,10 @@ using JsonPath = std::initializer_list<const char*>;
 const boost::json::value* member_of(const boost::json::value& from, JsonPath path);
 double number_at(const boost::json::value& from, JsonPath path);
 const boost::json::array& array_at(const boost::json::value& from, JsonPath path);
-// The member as prose: array elements are joined, and an error object is reduced to its message.
-std::string text_at(const boost::json::value& from, JsonPath path);
+std::string text_at(const boost::json::value& from, JsonPath path);  // as prose
+
+// Joins the elements of an array, and reduces an error object to its message. Null is empty.
+std::string prose_of(const boost::json::value& value);
+std::string prose_of(const std::vector<std::string>& texts);
 
 }  // namespace kvhost::support

@@ -39,7 +39,7 @@ class Examination {
     look_at_history(status);
     look_at_compaction(status, stats);
     look_at_replication(status);
-    if (member_of(status, {"shard"}) != nullptr) look_at_shard(shards);
+    if (status.shard) look_at_shard(shards);
     look_at_security(status);
     look_at_plugins(plugins);
     return std::move(findings_);
@@ -50,24 +50,21 @@ class Examination {
     findings_.push_back({std::move(check), std::move(found), std::move(remedy)});
   }
   // `count` of something that should not be there.
-  void add_count(std::string check, double count, std::string_view noun, std::string_view rest,
+  void add_count(std::string check, uint64_t count, std::string_view noun, std::string_view rest,
                  std::string remedy) {
-    add(std::move(check), count_text(static_cast<uint64_t>(count), noun) + " " + std::string(rest),
+    add(std::move(check), count_text(count, noun) + " " + std::string(rest),
         count > 0 ? std::move(remedy) : std::string());
   }
 
-  void look_at_readiness(const json::value& ready) {
-    const json::value* const is_ready = member_of(ready, {"ready"});
-    if (is_ready != nullptr && is_ready->is_bool() && is_ready->get_bool()) {
-      return add("readiness", "ready", {});
-    }
-    add("readiness", "not ready: " + text_at(ready, {"reasons"}),
+  void look_at_readiness(const NodeReadiness& ready) {
+    if (ready.ready) return add("readiness", "ready", {});
+    add("readiness", "not ready: " + prose_of(ready.reasons),
         "wait if the node is starting; otherwise see its log");
   }
-  void look_at_writes(const json::value& status, const json::value& stats) {
-    const std::string error = text_at(status, {"engine", "background_error"});
+  void look_at_writes(const NodeStatus& status, const NodeStats& stats) {
+    const std::string error = status.engine ? prose_of(status.engine->background_error) : "";
     // Why the strategy carries nothing out: the disk of its log may be full, too.
-    const std::string obstacle = text_at(status, {"replication", "status", "obstacle"});
+    const std::string& obstacle = status.replication.status.obstacle;
     if (!error.empty()) {
       add("writes", "refused: " + error, "fix the cause, then run `kvctl resume`");
     } else if (!obstacle.empty()) {
@@ -75,18 +72,18 @@ class Examination {
     } else {
       add("writes", "accepted", {});
     }
-    const double stalled = number_at(stats, {"engine", "stall_memtables_seconds"}) +
-                           number_at(stats, {"engine", "stall_no_space_seconds"});
-    const double uptime = number_at(status, {"node", "uptime_seconds"});
+    const double stalled =
+        stats.engine.stall_memtables_seconds + stats.engine.stall_no_space_seconds;
+    const auto uptime = static_cast<double>(status.node.uptime_seconds);
     add("stalls", count_text(static_cast<uint64_t>(stalled), "second") + " since startup",
         stalled > kUsualStalls * uptime
             ? "compaction or the disk cannot keep up; see `kvctl stats --watch` and `kvctl lsm`"
             : "");
   }
-  void look_at_clock(const json::value& status) {
-    if (member_of(status, {"node", "clock_skew_ms"}) == nullptr) return;
-    const double skew_ms = number_at(status, {"node", "clock_skew_ms"});
-    if (std::abs(skew_ms) <= number_at(status, {"node", "max_clock_leap_ms"})) {
+  void look_at_clock(const NodeStatus& status) {
+    if (!status.node.clock_skew_ms) return;
+    const int64_t skew_ms = *status.node.clock_skew_ms;
+    if (std::abs(skew_ms) <= status.node.max_clock_leap_ms) {
       return add("clock", "agrees with the store's clock", {});
     }
     const std::string by = seconds_text(static_cast<uint64_t>(std::abs(skew_ms)));
@@ -98,41 +95,40 @@ class Examination {
     add("clock", by + " ahead of the store's clock",
         "correct the system clock; if it is already correct, see `kvctl help clock accept`");
   }
-  void look_at_disk(const json::value& status) {
-    const double size = number_at(status, {"node", "disk_size_bytes"});
-    const double free = number_at(status, {"node", "disk_free_bytes"});
+  void look_at_disk(const NodeStatus& status) {
+    const auto size = static_cast<double>(status.node.disk_size_bytes);
+    const auto free = static_cast<double>(status.node.disk_free_bytes);
     if (size == 0) return;
-    add("disk", rounded_size_text(static_cast<uint64_t>(free)) + " free",
+    add("disk", rounded_size_text(status.node.disk_free_bytes) + " free",
         free < std::min(kLeastFreeShare * size, kLeastFreeBytes)
             ? "free some space on the disk of the data directory"
             : "");
   }
-  void look_at_data(const json::value& stats) {
-    const double damaged = number_at(stats, {"engine", "scrub_damaged_tables"});
-    if (damaged == 0 && number_at(stats, {"engine", "scrub_runs"}) == 0) {
+  void look_at_data(const NodeStats& stats) {
+    const uint64_t damaged = stats.engine.scrub_damaged_tables;
+    if (damaged == 0 && stats.engine.scrub_runs == 0) {
       findings_.push_back(
           {"damage", "not examined: `kvctl scrub` has not run since startup", {}, false});
     } else {
       add_count("damage", damaged, "corrupt table", "found by scrubbing",
                 "restore from a backup or another node, or stop the node and run `kvctl repair`");
     }
-    double corrupt_requests = 0;
-    if (const auto* requests = member_of(stats, {"store", "requests"});
-        requests != nullptr && requests->is_object()) {
-      for (const auto& kind : requests->get_object()) {
-        corrupt_requests += number_at(kind.value(), {"by_status", "corruption"});
+    uint64_t corrupt_requests = 0;
+    for (const auto& [kind, requests] : stats.store.requests) {
+      for (const auto& [code, count] : requests.by_status) {
+        if (code == "corruption") corrupt_requests += count;
       }
     }
     add_count("requests", corrupt_requests, "request", "failed on corrupt data",
               "run `kvctl scrub` to find the corrupt tables");
-    add_count("tables", number_at(stats, {"engine", "compaction_excluded_tables"}), "table",
+    add_count("tables", stats.engine.compaction_excluded_tables, "table",
               "excluded from compaction", "see the node's log for what is wrong with them");
-    add_count("jobs", number_at(stats, {"engine", "compactions_failed"}), "compaction", "failed",
+    add_count("jobs", stats.engine.compactions_failed, "compaction", "failed",
               "see the node's log for the cause");
   }
-  void look_at_history(const json::value& status) {
-    if (member_of(status, {"history"}) == nullptr) return;
-    const auto gaps = static_cast<uint64_t>(number_at(status, {"history", "gaps"}));
+  void look_at_history(const NodeStatus& status) {
+    if (!status.history) return;
+    const uint64_t gaps = status.history->gaps;
     // It is only a warning, because the data is intact.
     findings_.push_back({"history", count_text(gaps, "gap") + " since startup",
                          gaps == 0 ? ""
@@ -140,33 +136,32 @@ class Examination {
                                      "far back the history reaches",
                          true, gaps != 0});
   }
-  void look_at_compaction(const json::value& status, const json::value& stats) {
-    const std::string policy = text_at(status, {"engine", "quarantined_policy"});
+  void look_at_compaction(const NodeStatus& status, const NodeStats& stats) {
+    const std::string policy = status.engine ? prose_of(status.engine->quarantined_policy) : "";
     add("policy",
         policy.empty() ? "active" : policy + " is quarantined; the built-in policy is in use",
         policy.empty() ? ""
                        : "see the node's log for the error, then run `kvctl compaction use NAME`");
-    add_count("plans", number_at(stats, {"engine", "jobs_refused"}), "compaction job",
-              "rejected by the engine",
+    add_count("plans", stats.engine.jobs_refused, "compaction job", "rejected by the engine",
               "the policy has a bug; run `kvctl plugin validate` on its file");
   }
-  void look_at_replication(const json::value& status) {
-    const std::string strategy = text_at(status, {"replication", "strategy"});
+  void look_at_replication(const NodeStatus& status) {
+    const std::string& strategy = status.replication.strategy;
     if (strategy.empty() || strategy == "none") return;
-    const std::string corruption = text_at(status, {"replication", "status", "corruption"});
+    const std::string& corruption = status.replication.status.corruption;
     if (!corruption.empty()) {
       add("replica", "corrupt: " + corruption,
           "wait until it is rebuilt from a peer; if no peer is healthy, stop the node and run "
           "`kvctl repair`");
     }
-    const std::string others = text_at(status, {"replication", "members_with_other_limits"});
+    const std::string others = status.replication.members_with_other_limits.value_or("");
     if (!others.empty()) {
       add("limits", "size limits differ on " + others,
           "give all members the same [engine] max_key_size and max_value_size");
     }
     if (!leader_of(status).empty()) {
       add("leader", leader_of(status), {});
-    } else if (member_of(status, {"replication", "status", "leader"}) != nullptr) {
+    } else if (status.replication.status.leader) {
       add("leader", "none is known",
           strategy == "leader-follower"
               ? "start the leader, or run `kvctl cluster promote NODE` for a running member"
@@ -176,13 +171,12 @@ class Examination {
     }
     look_at_peers(status);
   }
-  void look_at_peers(const json::value& status) {
+  void look_at_peers(const NodeStatus& status) {
     std::string away;
     bool is_complete = true;
-    for (const json::value* const peer : peers_of(status)) {
-      const std::string connected = text_at(*peer, {"connected"});
-      is_complete = is_complete && !connected.empty();
-      if (connected == "false") away += (away.empty() ? "" : ", ") + text_at(*peer, {"id"});
+    for (const auto* const peer : peers_of(status)) {
+      is_complete = is_complete && peer->connected.has_value();
+      if (peer->connected == false) away += (away.empty() ? "" : ", ") + peer->id;
     }
     if (!away.empty()) {
       add("peers", "not connected: " + away,
@@ -200,30 +194,27 @@ class Examination {
         problem.empty() ? ""
                         : "run `kvctl shard status`, and see KvhostShardProblem in the runbook");
   }
-  void look_at_security(const json::value& status) {
-    if (text_at(status, {"node", "last_reload_failed"}) == "true") {
+  void look_at_security(const NodeStatus& status) {
+    if (status.node.last_reload_failed) {
       add("reload", "the last reload failed, so the node still uses its earlier files",
           "see the node's log for the error, correct it, and send SIGHUP again");
     }
-    const std::string others = text_at(status, {"replication", "members_with_other_access"});
+    const std::string others = status.replication.members_with_other_access.value_or("");
     if (!others.empty()) {
       add("access", "the users or roles differ on " + others,
           "give all members the same users and roles, and send them SIGHUP");
     }
-    if (const double dropped = number_at(status, {"security", "dropped_audit_events"});
-        dropped > 0) {
+    if (const uint64_t dropped = status.security.dropped_audit_events; dropped > 0) {
       add_count("audit", dropped, "event", "dropped", "check the disk of the audit file");
     }
-    const json::value* const certificates = member_of(status, {"security", "certificates"});
-    if (certificates == nullptr || !certificates->is_array()) return;
-    for (const json::value& certificate : certificates->get_array()) {
-      if (const std::string flaw = text_at(certificate, {"flaw"}); !flaw.empty()) {
-        add("certificate", text_at(certificate, {"file"}) + " " + flaw,
+    for (const CertificateSummary& certificate : status.security.certificates) {
+      if (!certificate.flaw.empty()) {
+        add("certificate", certificate.file + " " + certificate.flaw,
             "issue the certificate again, and send the node SIGHUP");
       }
-      const double days = number_at(certificate, {"expires_in_seconds"}) / 86'400;
+      const double days = static_cast<double>(certificate.expires_in_seconds) / 86'400;
       add("certificate",
-          text_at(certificate, {"file"}) +
+          certificate.file +
               (days <= 0
                    ? " has expired"
                    : " expires in " + count_text(static_cast<uint64_t>(std::ceil(days)), "day")),
@@ -287,21 +278,21 @@ json::object findings_json(const std::vector<Finding>& findings) {
   return {{"healthy", is_healthy}, {"findings", std::move(list)}};
 }
 
-std::vector<const json::value*> peers_of(const json::value& status) {
-  std::vector<const json::value*> others;
-  for (const json::value& peer : array_at(status, {"replication", "status", "peers"})) {
-    if (text_at(peer, {"id"}) != text_at(status, {"node", "id"})) others.push_back(&peer);
+std::vector<const PeerStatus*> peers_of(const NodeStatus& status) {
+  std::vector<const PeerStatus*> others;
+  for (const PeerStatus& peer : status.replication.status.peers) {
+    if (peer.id != status.node.id) others.push_back(&peer);
   }
   return others;
 }
 
-std::string leader_of(const json::value& status) {
-  if (text_at(status, {"replication", "role"}) == "leader") return text_at(status, {"node", "id"});
-  const std::string id = text_at(status, {"replication", "status", "leader"});
-  for (const json::value* const peer : peers_of(status)) {
-    if (text_at(*peer, {"id"}) == id && text_at(*peer, {"connected"}) == "false") return {};
+std::string leader_of(const NodeStatus& status) {
+  if (status.replication.role == "leader") return status.node.id;
+  const std::string id = status.replication.status.leader.value_or("");
+  for (const auto* const peer : peers_of(status)) {
+    if (peer->id == id && peer->connected == false) return {};
   }
-  return id.empty() ? text_at(status, {"replication", "leader"}) : id;
+  return id.empty() ? status.replication.leader.value_or("") : id;
 }
 
 }  // namespace kvhost::support

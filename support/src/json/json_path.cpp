@@ -4,9 +4,8 @@ namespace kvhost::support {
 
 namespace json = boost::json;
 
-namespace {
-
 std::string prose_of(const json::value& value) {
+  if (value.is_null()) return {};
   if (value.is_string()) return std::string(value.get_string());
   if (!value.is_structured()) return json::serialize(value);
   if (const auto* message = member_of(value, {"message"})) return prose_of(*message);
@@ -22,7 +21,9 @@ std::string prose_of(const json::value& value) {
   return text;
 }
 
-}  // namespace
+std::string prose_of(const std::vector<std::string>& texts) {
+  return prose_of(json::array(texts.begin(), texts.end()));
+}
 
 const json::value* member_of(const json::value& from, JsonPath path) {
   const json::value* at = &from;
@@ -48,7 +49,7 @@ const json::array& array_at(const json::value& from, JsonPath path) {
 
 std::string text_at(const json::value& from, JsonPath path) {
   const json::value* const value = member_of(from, path);
-  return value == nullptr || value->is_null() ? std::string() : prose_of(*value);
+  return value == nullptr ? std::string() : prose_of(*value);
 }
 
 }  // namespace kvhost::support

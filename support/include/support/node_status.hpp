@@ -1,0 +1,197 @@
+// The sections "status" and "ready", which the store writes and kvctl reads.
+//
+// Threads:   values.
+#pragma once
+
+#include "support/json_struct.hpp"
+
+namespace kvhost::support {
+
+struct NodeSummary {
+  std::string id;
+  std::string version;
+  std::optional<int64_t> clock_skew_ms;
+  int64_t max_clock_leap_ms = 0;
+  bool last_reload_failed = false;
+  uint64_t disk_free_bytes = 0;
+  uint64_t disk_size_bytes = 0;
+  uint64_t last_backup_ms = 0;
+  std::string state;
+  std::string instance;  // distinguishes two nodes with one id from one with two addresses
+  uint64_t uptime_seconds = 0;
+};
+BOOST_DESCRIBE_STRUCT(NodeSummary, (),
+                      (id, version, clock_skew_ms, max_clock_leap_ms, last_reload_failed,
+                       disk_free_bytes, disk_size_bytes, last_backup_ms, state, instance,
+                       uptime_seconds))
+
+struct LevelSummary {
+  uint64_t level = 0;
+  uint64_t runs = 0;
+  uint64_t files = 0;
+  uint64_t bytes = 0;
+};
+BOOST_DESCRIBE_STRUCT(LevelSummary, (), (level, runs, files, bytes))
+
+struct Quarantine {
+  std::string policy;
+  std::string reason;
+};
+BOOST_DESCRIBE_STRUCT(Quarantine, (), (policy, reason))
+
+struct EngineSummary {
+  boost::json::value background_error;  // null, or an error for prose_of()
+  uint64_t version = 0;
+  uint64_t now_ms = 0;
+  uint64_t memtable_bytes = 0;
+  uint64_t immutable_memtables = 0;
+  uint64_t wal_segments = 0;
+  uint64_t block_cache_bytes = 0;
+  uint64_t tables = 0;
+  uint64_t table_bytes = 0;
+  std::vector<LevelSummary> levels;
+  std::string compaction_policy;
+  boost::json::value quarantined_policy;  // null, or a Quarantine
+  uint64_t pending_compaction_bytes = 0;
+  double write_amplification = 0;
+};
+BOOST_DESCRIBE_STRUCT(EngineSummary, (),
+                      (background_error, version, now_ms, memtable_bytes, immutable_memtables,
+                       wal_segments, block_cache_bytes, tables, table_bytes, levels,
+                       compaction_policy, quarantined_policy, pending_compaction_bytes,
+                       write_amplification))
+
+struct DatabaseSummary {
+  std::string id;
+  std::string incarnation;
+  std::vector<std::string> ancestors;
+  uint64_t first_version = 0;
+  bool predates_ids = false;
+};
+BOOST_DESCRIBE_STRUCT(DatabaseSummary, (),
+                      (id, incarnation, ancestors, first_version, predates_ids))
+
+struct HistorySummary {
+  uint64_t floor_version = 0;
+  uint64_t floor_ms = 0;
+  uint64_t files = 0;
+  uint64_t bytes = 0;
+  uint64_t gaps = 0;
+};
+BOOST_DESCRIBE_STRUCT(HistorySummary, (), (floor_version, floor_ms, files, bytes, gaps))
+
+struct PeerStatus {
+  std::string id;
+  std::string address;
+  std::optional<bool> connected;
+  boost::json::value lag;
+  uint64_t match_index = 0;
+  std::string role;
+  std::string state;
+  std::string problem;
+  std::string raft_id;
+  bool stays_learner = false;
+};
+BOOST_DESCRIBE_STRUCT(PeerStatus, (),
+                      (id, address, connected, lag, match_index, role, state, problem, raft_id,
+                       stays_learner))
+
+// Terms, indexes and lags stay JSON, because kvctl shows them in whatever form a strategy chooses.
+struct StrategyStatus {
+  std::string role;
+  std::optional<std::string> leader;
+  boost::json::value term;
+  boost::json::value epoch;
+  boost::json::value commit_index;
+  boost::json::value last_index;
+  std::string cluster_id;
+  std::string incarnation;
+  std::string raft_id;
+  std::string listen;
+  std::string obstacle;
+  std::string corruption;
+  std::optional<bool> lacks_quorum;
+  uint64_t write_quorum = 0;
+  bool is_write_quorum_fixed = false;
+  std::vector<PeerStatus> peers;  // may include the node itself
+};
+BOOST_DESCRIBE_STRUCT(StrategyStatus, (),
+                      (role, leader, term, epoch, commit_index, last_index, cluster_id, incarnation,
+                       raft_id, listen, obstacle, corruption, lacks_quorum, write_quorum,
+                       is_write_quorum_fixed, peers))
+
+// The strategy "none" has no other member.
+struct ReplicationSummary {
+  std::string strategy;
+  std::optional<std::string> role;
+  std::optional<std::string> leader;
+  std::optional<bool> own_log;
+  std::optional<uint64_t> applied_index;
+  std::optional<uint64_t> durable_index;
+  std::optional<bool> may_bootstrap;
+  std::optional<uint64_t> feature_level;
+  std::optional<std::string> members_with_other_limits;
+  std::optional<std::string> members_with_other_access;
+  std::optional<boost::json::value> member_endpoints;  // addresses by node id and transport
+  FromPlugin<StrategyStatus> status;
+};
+BOOST_DESCRIBE_STRUCT(ReplicationSummary, (),
+                      (strategy, role, leader, own_log, applied_index, durable_index, may_bootstrap,
+                       feature_level, members_with_other_limits, members_with_other_access,
+                       member_endpoints, status))
+
+struct TransportDetails {
+  std::optional<int64_t> tracked_space;
+};
+BOOST_DESCRIBE_STRUCT(TransportDetails, (), (tracked_space))
+
+struct TransportSummary {
+  std::string name;
+  std::vector<std::string> addresses;
+  bool tls = false;
+  FromPlugin<TransportDetails> info;
+};
+BOOST_DESCRIBE_STRUCT(TransportSummary, (), (name, addresses, tls, info))
+
+struct CertificateSummary {
+  std::string use;
+  std::string file;
+  std::string flaw;
+  int64_t expires_in_seconds = 0;
+};
+BOOST_DESCRIBE_STRUCT(CertificateSummary, (), (use, file, flaw, expires_in_seconds))
+
+struct SecuritySummary {
+  std::string mode;
+  std::vector<CertificateSummary> certificates;
+  uint64_t dropped_audit_events = 0;
+  std::optional<uint64_t> stored_users_revision;
+};
+BOOST_DESCRIBE_STRUCT(SecuritySummary, (),
+                      (mode, certificates, dropped_audit_events, stored_users_revision))
+
+struct NodeStatus {
+  NodeSummary node;
+  Nullable<EngineSummary> engine;
+  Nullable<DatabaseSummary> database;
+  std::optional<HistorySummary> history;
+  ReplicationSummary replication;
+  std::optional<std::string> shard;
+  std::vector<TransportSummary> transports;
+  SecuritySummary security;
+  uint64_t sessions = 0;
+  uint64_t pending_calls = 0;
+};
+BOOST_DESCRIBE_STRUCT(NodeStatus, (),
+                      (node, engine, database, history, replication, shard, transports, security,
+                       sessions, pending_calls))
+
+struct NodeReadiness {
+  bool ready = false;
+  std::string state;
+  std::vector<std::string> reasons;
+  bool ready_for_reads = false;
+};
+BOOST_DESCRIBE_STRUCT(NodeReadiness, (), (ready, state, reasons, ready_for_reads))
+
+}  // namespace kvhost::support
