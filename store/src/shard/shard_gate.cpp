@@ -83,7 +83,8 @@ class ShardGate::Write final : public OutcomeHandler {
   bool has_note_ = false;
 };
 
-ShardGate::ShardGate(StoreCore& core, TimerService& timer) : core_(core), timer_(timer) {}
+ShardGate::ShardGate(StoreCore& core, Router& router, TimerService& timer)
+    : core_(core), router_(router), timer_(timer) {}
 ShardGate::~ShardGate() = default;
 
 void ShardGate::submit(const kvh_call& call, const engine::WriteBatch& batch, WriteRoute route,
@@ -129,7 +130,7 @@ void ShardGate::pass(WritePtr write, const OwnershipRef& fence, const kvh_call& 
   Write& sent = *write.release();
   Status refusal(StatusCode::OUT_OF_MEMORY, {});
   detail::swallowed([&] {
-    Status checked = sent.route.check(core_.router, *core_.engine.load(), *fence);
+    Status checked = sent.route.check(router_, *core_.engine.load(), *fence);
     if (checked.is_ok()) {
       BatchLease fenced;
       KVHOST_ASSERT(!sent.route.is_held_by(*fence), "a write to frozen slots passes the fence");
@@ -169,8 +170,8 @@ void ShardGate::hold_read(uint64_t version, std::function<void()> retry) {
 }
 
 void ShardGate::schedule_poll() {
-  if (std::exchange(is_polling_, true)) return;
-  core_.work.enter();
+  if (polling_) return;
+  polling_ = core_.work.hold();
   const auto on_timer = [](void* ctx) noexcept {
     const auto run = [](void* gate) noexcept { static_cast<ShardGate*>(gate)->poll(); };
     // If the lane is full, the waiting requests matter more than the other timers.
@@ -178,26 +179,22 @@ void ShardGate::schedule_poll() {
       run(ctx);
     }
   };
-  if (timer_.after(kGatePollNs, on_timer, this) != 0) return;
-  is_polling_ = false;
-  core_.work.leave();
+  if (timer_.after(kGatePollNs, on_timer, this) == 0) polling_ = {};
 }
 
 void ShardGate::poll() noexcept {
   detail::swallowed([this] {
     const bool is_stopping = !core_.check_calls_go_on().is_ok();
     const OwnershipRef newest =
-        core_.router.load(*core_.engine.load(), nullptr, false).value_or(core_.router.cached());
+        router_.load(*core_.engine.load(), nullptr, false).value_or(router_.cached());
     release_reads(newest->version, is_stopping);
     release_writes(newest, is_stopping);
   });
-  StoreCore& core = core_;
-  {
-    const std::lock_guard lock(mutex_);
-    is_polling_ = is_releasing_ = false;
-    if (!held_.empty() || !reads_.empty()) schedule_poll();
-  }
-  core.work.leave();
+  ActivityCount::Guard polled;  // outlives the lock, because the store may end with it
+  const std::lock_guard lock(mutex_);
+  polled = std::move(polling_);
+  is_releasing_ = false;
+  if (!held_.empty() || !reads_.empty()) schedule_poll();
 }
 
 void ShardGate::release_reads(uint64_t version, bool is_stopping) {

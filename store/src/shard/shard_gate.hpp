@@ -20,6 +20,7 @@
 #include <mutex>
 #include <vector>
 
+#include "request/activity_count.hpp"
 #include "runtime/timer_service.hpp"
 #include "shard/write_route.hpp"
 
@@ -30,7 +31,7 @@ class StoreCore;
 
 class ShardGate {
  public:
-  ShardGate(StoreCore& core, TimerService& timer);
+  ShardGate(StoreCore& core, Router& router, TimerService& timer);
   ~ShardGate();
   ShardGate(const ShardGate&) = delete;
   ShardGate& operator=(const ShardGate&) = delete;
@@ -57,6 +58,7 @@ class ShardGate {
   void release_reads(uint64_t version, bool is_stopping);
 
   StoreCore& core_;
+  Router& router_;
   TimerService& timer_;
   std::mutex mutex_;
   OwnershipRef fence_;
@@ -64,7 +66,7 @@ class ShardGate {
   uint64_t in_flight_ = 0;
   uint64_t last_number_ = 0;
   bool is_releasing_ = false;
-  bool is_polling_ = false;
+  ActivityCount::Guard polling_;
 
   std::map<uint64_t, WritePtr> held_;  // by order of arrival
   SlotSet held_slots_;

@@ -1,0 +1,94 @@
+#include "entry/store_facade.hpp"
+
+#include <utility>
+
+#include "admin/readiness.hpp"
+#include "kvhost/assert.hpp"
+#include "entry/store_parts.hpp"
+#include "entry/store_table.hpp"
+
+namespace kvhost::host {
+
+StoreFacade::StoreFacade(StoreSettings settings, TimerService& timer, ExecutorService& executor)
+    : core_(std::make_unique<StoreParts>(std::move(settings), timer, executor)) {
+  add_table();
+}
+
+bool StoreFacade::is_ready() const { return readiness_of(core_->admin).reasons.empty(); }
+
+void StoreFacade::attach_access(AccessHooks& hooks) { core_->logins.attach(hooks); }
+
+void StoreFacade::set_policy(std::shared_ptr<const AccessPolicy> policy) {
+  core_->logins.set_policy(std::move(policy));
+}
+
+void StoreFacade::end_expired_logins() { core_->logins.end_expired(); }
+
+StoreFacade::~StoreFacade() {
+  stop();
+  core_->commands.wait();
+}
+
+void StoreFacade::attach(engine::Engine& engine, Ordering* ordering, NodeView* node) {
+  core_->ordering = ordering;
+  core_->node = node;
+  core_->has_retention = engine.history_statistics().is_enabled;
+  core_->engine.store(&engine, std::memory_order_release);
+}
+
+void StoreFacade::attach_history(engine::ChangeHistory& history) {
+  WatchHub::Obstacle obstacle;
+  if (core_->ordering != nullptr) obstacle = [this] { return obstacle_of(*core_->ordering); };
+  core_->watches.start(core_->history.emplace(history, *core_->engine.load()), std::move(obstacle));
+}
+
+Status StoreFacade::refresh_routing() { return core_->router.refresh(*core_->engine.load()); }
+
+void StoreFacade::sample_rates() {
+  const uint64_t now_ns = monotonic_ns();
+  if (!core_->admin.rates.is_due(now_ns)) return;
+  core_->admin.rates.add(
+      RateSample::take(now_ns, *core_->counters, core_->engine.load()->statistics()));
+}
+
+void StoreFacade::set_cluster_refusal(Status refusal) {
+  core_->space.set_cluster_refusal(std::move(refusal));
+}
+
+void StoreFacade::serve() { core_->state.store(StoreState::kReady, std::memory_order_release); }
+
+void StoreFacade::start_expiry() { core_->keeper.start(); }
+
+bool StoreFacade::run_expiry_round(uint64_t monotonic_ms) {
+  return core_->keeper.run_round(monotonic_ms);
+}
+
+void StoreFacade::begin_drain() {
+  // Clients cannot renew their leases here from now on.
+  core_->keeper.stop();
+  core_->state.store(StoreState::kDraining, std::memory_order_release);
+}
+
+void StoreFacade::finish_drain(TimePoint deadline) {
+  core_->state.store(StoreState::kStopped, std::memory_order_release);
+  core_->keeper.stop();
+  core_->watches.stop();
+  core_->pending.drain(deadline);
+}
+
+void StoreFacade::stop() {
+  core_->state.store(StoreState::kStopped, std::memory_order_release);
+  core_->keeper.stop();
+  core_->watches.stop();
+  core_->pending.stop();
+  core_->work.wait();
+  core_->sessions.clear_resources();
+  KVHOST_INVARIANT(core_->pending.size() == 0, "a call is still pending after the store stopped");
+  KVHOST_INVARIANT(core_->counters->snapshots == 0 && core_->counters->cursors == 0,
+                   "a snapshot or cursor is still open after the store stopped");
+  core_->engine.store(nullptr, std::memory_order_release);
+}
+
+StoreCounters& StoreFacade::counters() { return *core_->counters; }
+
+}  // namespace kvhost::host
