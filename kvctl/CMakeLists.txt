@@ -12,7 +12,7 @@ function(kvctl_embed_template folder function output)
     string(APPEND KVCTL_TEMPLATE_ENTRIES
       "    {\"${file}\", R\"~~~~(${text})~~~~\"},\n")
   endforeach()
-  file(READ ${CMAKE_CURRENT_SOURCE_DIR}/src/template_text.cpp.in frame)
+  file(READ ${CMAKE_CURRENT_SOURCE_DIR}/src/plugin/template_text.cpp.in frame)
   string(REPLACE "@KVCTL_TEMPLATE_FUNCTION@" "${function}" frame "${frame}")
   string(REPLACE "@KVCTL_TEMPLATE_ENTRIES@" "${KVCTL_TEMPLATE_ENTRIES}" frame "${frame}")
   file(WRITE ${output}.new "${frame}")
@@ -29,11 +29,11 @@ endforeach()
 find_library(HIREDIS_LIBRARY hiredis REQUIRED)
 file(GLOB_RECURSE KVCTL_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)
 add_library(kvhost_kvctl STATIC ${KVCTL_SOURCES} ${templates})
-kvhost_unity(kvhost_kvctl BY_FOLDER APART src/cluster_view.cpp src/repair_command.cpp ${templates})
+kvhost_unity(kvhost_kvctl BY_FOLDER APART ${templates})
 kvhost_optimize(kvhost_kvctl RELEASE -O1 DEV -Og)
 target_include_directories(kvhost_kvctl PUBLIC src)
 target_link_libraries(kvhost_kvctl
-  PUBLIC kvhost::client kvhost::sdk kvhost_findings Boost::json
+  PUBLIC kvhost::client kvhost::sdk kvhost_findings kvhost_http_documents Boost::json
   PRIVATE kvhost_warnings kvhost::conformance kvhost::core kvhost::host kvhost::support
     kvhost::tls kvhost_commit kvhost_users_file kvhost_backup_remote Boost::program_options ${HIREDIS_LIBRARY})
 

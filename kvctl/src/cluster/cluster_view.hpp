@@ -1,0 +1,53 @@
+// Asks every member of a cluster for its status: the given endpoints, and the members that they
+// name.
+//
+// Threads:   one. The members are asked concurrently.
+#pragma once
+
+#include <boost/json.hpp>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "invocation.hpp"
+#include "support/node_status.hpp"
+
+namespace kvhost::kvctl {
+
+struct Member {
+  std::string endpoint;                    // "-" if it is not known
+  std::string expected_node;               // the id under which another member has named it
+  std::unique_ptr<client::Client> client;  // null when it cannot be reached
+  Status failure;
+  boost::json::value status_json;  // with the members that this release does not know
+  support::NodeStatus status;
+
+  void set_status(boost::json::value section);
+
+  bool reached() const { return client != nullptr && failure.is_ok(); }
+  std::string node() const;
+  std::string strategy() const;
+  std::string role() const;
+  std::string members_with_other_access() const;
+  // The leader's id, or else its address. Empty unless this node is the leader or connected to it.
+  std::string leader() const;
+  // The other members, as the strategy lists them.
+  std::vector<const support::PeerStatus*> peers() const;
+  uint64_t applied_index() const;
+  uint64_t now_ms() const;
+  const support::StrategyStatus& strategy_status() const { return status.replication.status; }
+};
+
+std::chrono::milliseconds time_until(std::chrono::steady_clock::time_point deadline);
+
+// Returns each node once, with the given endpoints first.
+std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds timeout);
+// The endpoint whose node has this id, else the leader, else the first that answers; null: none
+// does.
+Member* best_member(std::vector<Member>& members, const std::string& node);
+Status nobody_answers(const std::vector<Member>& members);
+// What a command for clusters answers where there is none.
+Status nobody_replicates();
+
+}  // namespace kvhost::kvctl
