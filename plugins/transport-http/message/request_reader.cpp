@@ -184,6 +184,10 @@ RequestReader::Progress RequestReader::read_body(InputBuffer& input) {
   while (!parser_->is_done()) {
     const std::string_view bytes = input.view();
     if (bytes.empty()) return Progress::kNeedMore;
+    // Beast 1.81 fails an assertion if it gets the five bytes of an empty chunked body in pieces.
+    if (parser_->chunked() && body_bytes() == 0 && bytes.starts_with('0') && bytes.size() < 5) {
+      return Progress::kNeedMore;
+    }
     boost::beast::error_code ec;
     const auto used = parser_->put({bytes.data(), bytes.size()}, ec);
     input.consume(used);

@@ -111,6 +111,17 @@ TEST_CASE("malformed requests are answered, and the connection ends") {
   }
 }
 
+TEST_CASE("http: an empty chunked body may arrive byte by byte") {
+  SessionHarness http;
+  http.session->receive(
+      "PUT /k HTTP/1.1\r\nHost: x\r\nContent-Type: application/octet-stream\r\n"
+      "Transfer-Encoding: chunked\r\n\r\n");
+  for (const char* const byte : {"0", "\r", "\n", "\r"}) http.session->receive(byte);
+  const auto answers = http.send_all("\n");
+  REQUIRE(answers.size() == 1);
+  CHECK(answers[0].status == 200);
+}
+
 TEST_CASE("what follows a malformed request is never taken for one") {
   SessionHarness http;
   const auto answers = http.send_all(
