@@ -1,5 +1,7 @@
 #include "tcp_transport.hpp"
 
+#include <boost/json.hpp>
+
 namespace kvhost::tcp {
 
 namespace {
@@ -45,9 +47,9 @@ Status TcpTransport::reconfigure(const Config& config) {
 }
 
 std::string TcpTransport::info() const {
-  return R"({"listen":")" + addresses().front() + R"(","connections":)" +
-         std::to_string(open_connections()) + R"(,"protocol_version":)" +
-         std::to_string(kProtocolVersion) + "}";
+  return boost::json::serialize(boost::json::object{{"listen", addresses().front()},
+                                                    {"connections", open_connections()},
+                                                    {"protocol_version", kProtocolVersion}});
 }
 
 }  // namespace kvhost::tcp

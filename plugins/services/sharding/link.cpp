@@ -28,9 +28,8 @@ Status without_command_name(const Status& failure) {
 
 Result<std::string> Link::call_any(std::vector<std::string> endpoints, std::string_view op,
                                    std::string_view body, std::chrono::milliseconds timeout) {
-  std::string arguments = R"({"op":")" + std::string(op) + R"(","body":")";
-  append_base64(arguments, body);
-  arguments += R"("})";
+  const std::string arguments =
+      boost::json::serialize(boost::json::object{{"op", op}, {"body", encode_base64(body)}});
   const auto known = std::ranges::find(endpoints, current_);
   if (known == endpoints.end()) client_.reset();
   std::rotate(endpoints.begin(), known, endpoints.end());

@@ -122,7 +122,7 @@ class ShardingService final : public Service {
     if (command == "peer") {
       const std::string body = decode_base64(arguments.string("body")).value_or("");
       KVHOST_TRY_ASSIGN(const std::string reply, coordinator_.answer(arguments.string("op"), body));
-      return R"({"body":")" + encode_base64(reply) + R"("})";
+      return boost::json::serialize(boost::json::object{{"body", encode_base64(reply)}});
     }
     if (command == "replace") return replace(arguments);
     if (command == "take-users") {
