@@ -8,12 +8,13 @@
 // Errors:    CONFIG_ERROR, which begins with SOURCE:LINE:COLUMN.
 #pragma once
 
-#include <cctype>
+#include <algorithm>
 #include <cstdint>
 #include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "kvhost/result.hpp"
 
@@ -57,24 +58,42 @@ constexpr bool is_unicode_space(char32_t c) {
 namespace kvhost {
 namespace detail {
 
-// The first line with more than 1000 dotted words, or 0. It does not distinguish keys from strings.
+// The length of the string or comment with which `text` begins, or 1 for any other byte.
+inline std::size_t toml_token_size(std::string_view text) {
+  const char first = text.front();
+  if (first == '#') return std::min(text.find('\n'), text.size());
+  if (first != '"' && first != '\'') return 1;
+  const std::string quotes(text.starts_with(std::string(3, first)) ? 3 : 1, first);
+  for (std::size_t at = quotes.size(); at < text.size(); ++at) {
+    if (text.substr(at).starts_with(quotes)) {
+      // A multi-line string may end in quotes of its own.
+      return quotes.size() == 1 ? at + 1 : std::min(text.find_first_not_of(first, at), text.size());
+    }
+    if (first == '"' && text[at] == '\\') ++at;
+  }
+  return text.size();
+}
+
+// The first line with a key of more than 1000 parts, or 0. The keys of the enclosing inline tables
+// count too.
 inline uint32_t too_deep_line(std::string_view text) {
   constexpr int kMostParts = 1000;
-  uint32_t line = 1;
+  std::vector<int> enclosing = {0};
   int parts = 0;
-  bool in_part = false;
-  for (const char c : text) {
-    if (c == '\n') ++line;
-    if (c == '.') {
-      if (in_part && ++parts > kMostParts) return line;
-      in_part = false;
-    } else if (std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_' || c == '-' ||
-               c == '"' || c == '\'') {
-      in_part = true;
-    } else if (c != ' ' && c != '\t') {
-      parts = 0;
-      in_part = false;
+  int key_depth = 0;
+  for (std::size_t at = 0; at < text.size(); at += toml_token_size(text.substr(at))) {
+    const char c = text[at];
+    if (c == '.' && enclosing.back() + ++parts > kMostParts) {
+      const std::string_view before = text.substr(0, at);
+      return 1 + static_cast<uint32_t>(std::count(before.begin(), before.end(), '\n'));
     }
+    if (c == '=') key_depth = enclosing.back() + parts;
+    if (c == '{') enclosing.push_back(key_depth);
+    if (c == '}' && enclosing.size() > 1) {
+      key_depth = enclosing.back();
+      enclosing.pop_back();
+    }
+    if (c == '=' || c == ',' || c == '\n') parts = 0;
   }
   return 0;
 }

@@ -79,6 +79,25 @@ TEST_CASE("damaged configurations never fault") {
   }
 }
 
+TEST_CASE("neither quotes nor inline tables hide the depth of a key") {
+  const auto repeated = [](const std::string& part, int count) {
+    std::string text;
+    while (count-- > 0) text += part;
+    return text;
+  };
+  const std::string quoted = repeated(R"("a/\"#".'\'.)", 150'000) + "a = 1";
+  const std::string table = repeated("a.", 900) + "a = [{}, {";
+  for (const std::string& text :
+       {quoted, "# \"\n" + quoted, "x = {y = \"\"\"\n'\"\"\"\", " + quoted + "}",
+        repeated(table, 120) + repeated("}]", 120)}) {
+    const auto root = parse_config_text(text, "node.toml");
+    REQUIRE_FALSE(root.has_value());
+    CHECK_THAT(root.error().message(), Catch::Contains("more than 1000 parts"));
+  }
+  CHECK(parse_config_text("a.b = [" + repeated("{c.d = 1.5}, ", 5000) + "]", "node.toml")
+            .has_value());
+}
+
 TEST_CASE("deep nesting is refused, not followed") {
   std::string dotted = "a";
   for (int i = 0; i < 300'000; ++i) dotted += ".a";
