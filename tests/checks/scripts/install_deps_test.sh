@@ -61,6 +61,10 @@ write_script "$work/mocks/dpkg-query" 'case libboost1.88-dev in $3) echo "ii ";;
 succeeds "$install_deps" --node
 prints '^apt-get install .* pkg-config libboost-filesystem1.88-dev '
 
+write_script "$work/mocks/apt-get" 'echo "Removing libboost1.74-dev (1.74.0) ..."'
+succeeds "$install_deps" --node
+prints 'removed the conflicting package libboost1.74-dev$'
+
 write_script "$work/mocks/dpkg-query" 'echo "ii "'
 succeeds "$install_deps"
 does_not_print .
