@@ -33,6 +33,12 @@ std::string file_text(const PluginCandidate& candidate) {
                             : candidate.path;
 }
 
+constexpr std::string_view kPackageDirectory = "/usr/lib/kvhost/plugins";
+
+bool is_in(const PluginCandidate& candidate, std::string_view directory) {
+  return fs::path(candidate.path).parent_path() == directory;
+}
+
 bool names(const PluginManifest& manifest, const ManifestComponent& component,
            std::string_view name) {
   return component.name == name || manifest.id + "/" + component.name == name;
@@ -194,6 +200,14 @@ Result<LoadedComponent> PluginRegistry::load(std::string_view kind, std::string_
     return match.candidate->state != CandidateState::kFailed;
   });
   if (usable != matches.begin()) matches.erase(usable, matches.end());
+  // A program from an archive or a checkout prefers its own copy to that of the Debian package.
+  if (const PluginCandidate* const first = matches.front().candidate;
+      is_in(*first, directories_.front().path) && !is_in(*first, kPackageDirectory)) {
+    std::erase_if(matches, [first](const Match& match) {
+      return is_in(*match.candidate, kPackageDirectory) &&
+             match.candidate->manifest->id == first->manifest->id;
+    });
+  }
   if (matches.size() > 1) {
     const std::string& id = matches[0].candidate->manifest->id;
     std::string next(load_error_info(LoadCause::kAmbiguous).next);

@@ -4,7 +4,12 @@
 source "$(dirname "$0")/lib.sh"
 command -v patchelf >/dev/null || skip "patchelf is not installed; run scripts/install-test-tools"
 
-archive=$(KVHOST_PACKAGE_BUILD=$3 "$(dirname "$0")/../../../scripts/package" --archive "$work")
+package=$(dirname "$0")/../../../scripts/package
+export KVHOST_PACKAGE_BUILD=$3
+touch "$work/kvhost-0.0.1-linux-other.tar.gz"
+archive=$("$package" --archive "$work")
+[[ -e $work/kvhost-0.0.1-linux-other.tar.gz ]] || fail "an earlier archive was deleted"
+if "$package" "$work" --archive; then fail "a misplaced flag was ignored"; fi
 moved="$work/root/any place"
 mkdir -p "$moved" "$work"/root/{proc,tmp,dev}
 tar -xf "$archive" --strip-components=1 -C "$moved"
@@ -20,10 +25,10 @@ for package in $packages; do
   [[ -s $moved/share/doc/kvhost/third-party/$package.gz ]] || fail "the license of $package is missing"
 done
 
-# Plugins that were built on a newer system need its C++ runtime and OpenSSL.
+# Plugins that were built on a newer system need its C++ runtime and C libraries.
 ldd "$moved/bin/kvhost" >"$work/libraries"
 grep 'libboost_json.*/bundled/' "$work/libraries"
-if grep /fallback/ "$work/libraries"; then fail "the archive hides a library of the system"; fi
+if grep -E '/fallback/|/bundled/lib(lz4|zstd)' "$work/libraries"; then fail "the archive hides a library of the system"; fi
 
 [[ $EUID -eq 0 ]] || skip "a root with only glibc needs root privileges"
 unshare --mount true || skip "[kernel] mount namespaces are not allowed"
@@ -43,6 +48,9 @@ PATH=$work/bin:$PATH
 for plugin in "$moved"/lib/kvhost/plugins/*.so; do
   kvctl plugin schema "${plugin#"$work/root"}" >/dev/null || fail "$plugin does not load"
 done
+# The Debian package is installed too.
+mkdir -p "$work/root/usr/lib/kvhost"
+cp -r "$prefix/lib/kvhost/plugins" "$work/root/usr/lib/kvhost/"
 kvctl init /secure >/dev/null
 sed -i -E 's/127.0.0.1:[0-9]+/127.0.0.1:0/' "$work/root/secure/node1/node.toml"
 start_background_node /secure/node1/node.toml
