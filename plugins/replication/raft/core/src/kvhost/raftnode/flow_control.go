@@ -78,8 +78,8 @@ func (all sendWindows) answered(m raftpb.Message) {
 
 // stepHeartbeatReplies gives raft one reply of each follower in a round. Raft answers every reply
 // of a lagging follower with entries, which it may have to read from the disk. More replies would
-// queue up during those reads, and the loop would never catch up. The newest reply suffices, because
-// it also confirms the earlier ReadIndex requests.
+// queue up during those reads, and the loop would never catch up. A read whose reply is dropped is
+// confirmed as soon as a quorum has answered a later one.
 func (n *Node) stepHeartbeatReplies(r *runningRaft) {
 	for from, reply := range r.heartbeatReplies {
 		delete(r.heartbeatReplies, from)

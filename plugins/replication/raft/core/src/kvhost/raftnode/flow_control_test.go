@@ -36,3 +36,17 @@ func TestQueuedHeartbeatRepliesCauseOneProbe(t *testing.T) {
 		t.Fatalf("the leader read and sent the same entries %d times", count)
 	}
 }
+
+func TestAHeartbeatReplyWithoutAContextDisplacesNoRead(t *testing.T) {
+	r := &runningRaft{heartbeatReplies: map[uint64]raftpb.Message{}}
+	for _, step := range []struct {
+		term          uint64
+		context, kept string
+	}{{1, "first", "first"}, {1, "", "first"}, {1, "second", "second"}, {2, "", ""}} {
+		new(Node).receive(r, raftpb.Message{Type: raftpb.MsgHeartbeatResp, From: 2, Term: step.term,
+			Context: []byte(step.context)})
+		if kept := string(r.heartbeatReplies[2].Context); kept != step.kept {
+			t.Fatalf("after %+v the context is %q", step, kept)
+		}
+	}
+}

@@ -100,7 +100,10 @@ func (n *Node) receive(r *runningRaft, m raftpb.Message) {
 	case raftpb.MsgAppResp:
 		r.windows.answered(m)
 	case raftpb.MsgHeartbeatResp:
-		r.heartbeatReplies[m.From] = m
+		// The heartbeats during a long save have no context, so their replies confirm no read.
+		if len(m.Context) != 0 || m.Term > r.heartbeatReplies[m.From].Term {
+			r.heartbeatReplies[m.From] = m
+		}
 		return
 	case raftpb.MsgVote, raftpb.MsgPreVote, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp:
 		if !n.admitsElection(m) {
