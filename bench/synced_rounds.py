@@ -27,10 +27,26 @@ def compare(title: str, pair: list[Server], rate: Callable[[Server], float], rou
           flush=True)
 
 
+def start_redis(stack: contextlib.ExitStack, name: str, work: Path) -> Server:
+    port = free_port()
+    return stack.enter_context(running(
+        name, port, [], name, "--bind", "127.0.0.1", "--port", str(port), "--dir", work,
+        "--save", "", "--appendonly", "yes", "--appendfsync", "always", "--appenddirname", name))
+
+
+def append_rate(server: Server) -> float:
+    """APPEND represents the commands that read a value before they write it."""
+    report = output_of("redis-benchmark", "-p", str(server.port), "--csv", "-r", "100000", "-P",
+                       "16", "-n", "100000", "append", "log:__rand_int__", "x")
+    return float(report.splitlines()[-1].split('","')[1])
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path)
     parser.add_argument("--rounds", type=int, default=9)
+    parser.add_argument("--beside", type=Path, metavar="BUILD",
+                        help="compare with another build of kvhost instead")
     arguments = parser.parse_args()
     print("| test | peer | per second, kvhost/peer | ratio (quartiles) |\n|---|---|--:|---|")
     with (tempfile.TemporaryDirectory(dir=arguments.build) as folder,
@@ -38,17 +54,23 @@ def main() -> None:
         work = Path(folder)
         build_load("lockload", work)
         node, ports = start_node(stack, arguments.build, work / "kvhost", "")
-        for name in filter(shutil.which, ("redis-server", "valkey-server")):
-            port = free_port()
-            pair = [node, stack.enter_context(running(
-                name, port, [], name, "--bind", "127.0.0.1", "--port", str(port), "--dir", work,
-                "--save", "", "--appendonly", "yes", "--appendfsync", "always",
-                "--appenddirname", name))]
+        all_ports = [ports]
+        if arguments.beside:
+            other, other_ports = start_node(stack, arguments.beside, work / "beside", "")
+            peers = [other]
+            all_ports.append(other_ports)
+        else:
+            peers = [start_redis(stack, name, work)
+                     for name in filter(shutil.which, ("redis-server", "valkey-server"))]
+        for peer in peers:
+            pair = [node, peer]
             compare("SET", pair, lambda server: measure(server, "set", 1, 60_000)[0],
                     arguments.rounds)
             compare("lock and unlock", pair, lambda server: float(output_of(
                 work / "lockload", "-endpoint", f"127.0.0.1:{server.port}")), arguments.rounds)
-        endpoints = ",".join(f"{name}://127.0.0.1:{ports[name]}" for name in ("tcp", "resp"))
+            compare("APPEND, pipelined", pair, append_rate, arguments.rounds)
+        endpoints = ",".join(f"{name}://127.0.0.1:{each[name]}"
+                             for name in ("tcp", "resp") for each in all_ports)
         for workload in ("put", "get"):
             print(output_of(arguments.build / "bin/kvbench", "server", "--endpoint", endpoints,
                             "--workload", workload, "--connections", "50", "--seconds", "1",
