@@ -21,10 +21,18 @@
 #include "kvhost/detail/options_probe.hpp"
 #include "kvhost/result.hpp"
 #include "kvhost/store.hpp"
+#include "kvhost/strategy_view.hpp"
 
 namespace kvhost {
 
 using Position = kvh_position;
+
+// What the members of a cluster that changes its strategy agree on; see KVH_TRAIT_COMMON_BASE.
+struct CommonBase {
+  uint64_t incarnation = 0;
+  std::string leader;
+  std::vector<std::string> members;  // sorted, and including this node
+};
 
 // The host's side: carries out what was ordered.
 class StateMachine {
@@ -152,7 +160,7 @@ class StateMachine {
   // The next five calls came with ABI 1.1; abi/replication.h describes them. An older host reports
   // level 1, no seed and the default memory budget, accepts every peer and cannot advance versions.
   kvh_state_facts facts() const {
-    kvh_state_facts out{sizeof(kvh_state_facts), 0, 1, uint64_t{1} << 30};
+    kvh_state_facts out{sizeof(kvh_state_facts), 0, 1, uint64_t{1} << 30, 0, {}, nullptr, 0};
     if (KVH_HAS(table_, kvh_state_machine, facts)) table_->facts(table_->self, &out);
     return out;
   }
@@ -184,6 +192,16 @@ class StateMachine {
   // Since ABI 1.2. An older host ignores it.
   void set_held(uint64_t bytes) const {
     if (KVH_HAS(table_, kvh_state_machine, set_held)) table_->set_held(table_->self, bytes);
+  }
+  // Since ABI 1.3. An older host never offers one.
+  std::optional<CommonBase> common_base() const {
+    const kvh_state_facts all = facts();
+    if (all.base_incarnation == 0) return std::nullopt;
+    CommonBase base{all.base_incarnation, std::string(detail::to_view(all.base_leader)), {}};
+    for (uint64_t i = 0; i < all.base_member_count; ++i) {
+      base.members.emplace_back(detail::to_view(all.base_members[i]));
+    }
+    return base;
   }
   const kvh_state_machine* table() const { return table_; }
 
@@ -258,7 +276,7 @@ class CommandDone {
   kvh_done done_;
 };
 
-// A strategy with a log of its own can let kvctl verify and recover it; see kvh_replication:
+// A strategy with a log of its own lets kvctl verify and recover it; see kvh_replication:
 //   static Status replay_log(const std::string& data_dir, const kvh_journal*, StateMachine);
 class Replication {
  public:
@@ -279,6 +297,9 @@ class Replication {
   virtual std::optional<std::string> leader_hint() const { return std::nullopt; }
   // One JSON object; its members are listed at kvh_replication.status.
   virtual std::string status() const { return "{}"; }
+  // The slot kvh_replication.view, which may also be called before attach() and after stop().
+  // Without it, the host derives a view from status().
+  virtual std::optional<StrategyView> strategy_view() const { return std::nullopt; }
   // An administrator's command; arguments and answer are JSON. May block: the host calls it on a
   // thread of its own.
   virtual Result<std::string> command(std::string_view name, std::string_view /*arguments*/) {

@@ -87,7 +87,7 @@ TEST_CASE("the table's own ABI counts, whatever its manifest says") {
   CHECK(says(policy.table.refusal(), "needs plugin ABI 0.0, but this host has 1.2"));
   policy.table.plugin.abi_major = KVH_ABI_MAJOR;
   policy.table.plugin.abi_minor_required = KVH_ABI_MINOR + 1;
-  CHECK(says(policy.table.refusal(), "needs plugin ABI 1.3, but this host has 1.2"));
+  CHECK(says(policy.table.refusal(), "needs plugin ABI 1.4, but this host has 1.3"));
 }
 
 TEST_CASE("structs that are too short for their first version are refused") {

@@ -24,7 +24,7 @@
 extern "C" {
 #endif
 
-#define KVH_SERVICE_NET "kvhost.net/1" /* transports, and exporters if TLS is set up */
+#define KVH_SERVICE_NET "kvhost.net/1" /* transports and exporters */
 
 typedef struct kvh_net_listener kvh_net_listener;
 typedef struct kvh_net_loop kvh_net_loop;

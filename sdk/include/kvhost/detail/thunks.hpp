@@ -357,6 +357,17 @@ struct ReplicationThunks {
       return KVH_OK;
     });
   }
+  static int32_t view(void* self, kvh_view_sink sink) noexcept {
+    return guarded(nullptr, "view", [&]() -> int32_t {
+      if constexpr (requires { &T::strategy_view; }) {
+        if (const std::optional<StrategyView> known = Instance<T>::of(self).strategy_view()) {
+          send_view(sink, *known);
+          return KVH_OK;
+        }
+      }
+      return KVH_NOT_SUPPORTED;
+    });
+  }
   static constexpr decltype(kvh_replication::replay_log) replay_log() {
     if constexpr (requires { &T::replay_log; }) {
       return [](kvh_bytes data_dir, const kvh_journal* journal, const kvh_state_machine* state,
@@ -378,7 +389,8 @@ struct ReplicationThunks {
                                              &leader_hint,
                                              &status,
                                              &command,
-                                             replay_log()};
+                                             replay_log(),
+                                             &view};
 };
 
 }  // namespace kvhost::detail

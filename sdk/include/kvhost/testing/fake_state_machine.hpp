@@ -11,12 +11,15 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "kvhost/abi/replication.h"
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/replication.hpp"
 #include "kvhost/testing/fake_checkpoints.hpp"
 
 namespace kvhost::testing {
@@ -34,7 +37,28 @@ class FakeStateMachine {
   uint32_t role() const { return locked(role_); }  // KVH_ROLE_…, 0 before the first change
   // What went against the order of the log; empty when all is well.
   std::vector<std::string> faults() const { return locked(faults_); }
+  // The ids from the last set_members, if there was one.
+  std::optional<std::vector<std::string>> members() const { return locked(members_); }
+  // The last report of each peer, by node id.
+  std::map<std::string, std::string> peer_reports() const { return locked(peer_reports_); }
+  uint64_t installs() const { return locked(installs_); }
 
+  // The report for the peers, which is empty by default.
+  void set_report(std::string report) {
+    const std::lock_guard lock(mutex_);
+    report_ = std::move(report);
+  }
+  // The state then counts as written to. Call it before the strategy is attached.
+  void set_common_base(CommonBase base) {
+    base_ = std::move(base);
+    base_ids_.clear();
+    for (const std::string& id : base_.members) base_ids_.push_back(detail::to_bytes(id));
+  }
+  // It is 1 by default.
+  void set_feature_level(uint64_t level) {
+    const std::lock_guard lock(mutex_);
+    feature_level_ = level;
+  }
   void set_now_ms(uint64_t now_ms) {
     const std::lock_guard lock(mutex_);
     now_ms_ = now_ms;
@@ -57,6 +81,7 @@ class FakeStateMachine {
   int32_t apply(const kvh_position& first, const kvh_ordered_batch* batches, uint64_t count,
                 uint64_t stride, kvh_results_sink sink, kvh_error* error);
   Status take(uint64_t index, const kvh_ordered_batch& batch);
+  void fill_member_slots();
   void fill_checkpoint_slots();
   void fill_install_slots();
   // The state as the bytes of a checkpoint, and back.
@@ -82,6 +107,13 @@ class FakeStateMachine {
   uint32_t role_ = 0;
   int32_t apply_failure_ = KVH_OK;
   FakeCheckpoints checkpoints_;
+  uint64_t installs_ = 0;
+  uint64_t feature_level_ = 1;
+  std::optional<std::vector<std::string>> members_;
+  std::string report_;
+  std::map<std::string, std::string> peer_reports_;
+  CommonBase base_;
+  std::vector<kvh_bytes> base_ids_;
   void (*on_durable_)(void* ctx, const kvh_position* position) KVH_NOEXCEPT = nullptr;
   void* durable_ctx_ = nullptr;
   kvh_state_machine table_{};
@@ -172,9 +204,43 @@ inline FakeStateMachine::FakeStateMachine() {
     const std::lock_guard lock(of(self).mutex_);
     return std::max(of(self).now_ms_, of(self).last_now_ms_);
   };
-  table_.last_version = [](void* self) noexcept { return of(self).applied().index; };
+  table_.last_version = [](void* self) noexcept {
+    return std::max<uint64_t>(of(self).applied().index, of(self).base_.incarnation != 0 ? 1 : 0);
+  };
+  fill_member_slots();
   fill_checkpoint_slots();
   fill_install_slots();
+}
+
+inline void FakeStateMachine::fill_member_slots() {
+  table_.facts = [](void* self, kvh_state_facts* out) noexcept {
+    const FakeStateMachine& mine = of(self);
+    out->is_seed = 0;
+    out->feature_level = mine.locked(mine.feature_level_);
+    out->memory_bytes = uint64_t{1} << 30;
+    if (!KVH_COVERS(out, kvh_state_facts, base_member_count)) return;
+    out->base_incarnation = mine.base_.incarnation;
+    out->base_leader = detail::to_bytes(mine.base_.leader);
+    out->base_members = mine.base_ids_.data();
+    out->base_member_count = mine.base_ids_.size();
+  };
+  table_.report = [](void* self, kvh_bytes_sink sink) noexcept {
+    detail::swallowed([&] { detail::send(sink, of(self).locked(of(self).report_)); });
+  };
+  table_.peer_report = [](void* self, kvh_bytes id, kvh_bytes report,
+                          kvh_error* error) noexcept -> int32_t {
+    return answered(self, error, "peer_report", [&](FakeStateMachine& mine) {
+      mine.peer_reports_[std::string(detail::to_view(id))] = detail::to_view(report);
+      return Status();
+    });
+  };
+  table_.set_members = [](void* self, const kvh_bytes* ids, uint64_t count) noexcept {
+    answered(self, nullptr, "set_members", [&](FakeStateMachine& mine) {
+      std::vector<std::string>& others = mine.members_.emplace();
+      for (uint64_t i = 0; i < count; ++i) others.emplace_back(detail::to_view(ids[i]));
+      return Status();
+    });
+  };
 }
 
 // The newest stamp, then each batch with its length before it.
@@ -205,6 +271,7 @@ inline void FakeStateMachine::decode(const std::string& state) {
 inline Status FakeStateMachine::commit(uint64_t install) {
   KVHOST_TRY_ASSIGN(const std::string state, checkpoints_.commit(install));
   decode(state);
+  ++installs_;
   applied_ = checkpoints_.position();
   durable_ = applied_;
   return {};

@@ -114,6 +114,13 @@ class ReplicationUnderTest {
     const auto texts = collect_pieces(table->status, component_.self());
     return texts.empty() ? std::string() : texts.front();
   }
+  // Fails with NOT_SUPPORTED if the strategy has no view.
+  Result<StrategyView> view() const {
+    return detail::ask_for_view(component_.table<kvh_replication>(), component_.self());
+  }
+  // The arguments and the answer are JSON.
+  Result<std::string> command(std::string_view name, std::string_view arguments,
+                              std::chrono::milliseconds limit = std::chrono::seconds(10));
 
  private:
   // A faulty strategy may call back late: what it calls lives until the component is gone.
@@ -227,6 +234,33 @@ inline Result<kvh_barrier> ReplicationUnderTest::read_barrier(uint32_t level,
   }
   if (!waiting->status().is_ok()) return waiting->status();
   return waiting->barrier;
+}
+
+inline Result<std::string> ReplicationUnderTest::command(std::string_view name,
+                                                         std::string_view arguments,
+                                                         std::chrono::milliseconds limit) {
+  const auto* const table = component_.table<kvh_replication>();
+  if (!KVH_HAS(table, kvh_replication, command)) {
+    return Status(StatusCode::NOT_SUPPORTED, "the strategy has no commands");
+  }
+  struct Waiting : CallEnd {
+    std::string answer;
+  };
+  const auto waiting = std::make_shared<Waiting>();
+  keep(waiting);
+  kvh_call call{};
+  call.size = sizeof(call);
+  call.deadline_ns = Component::deadline_ns(limit);
+  kvh_error error = detail::make_error();
+  const int32_t code =
+      table->command(component_.self(), &call, detail::to_bytes(name), detail::to_bytes(arguments),
+                     detail::string_sink(waiting->answer), waiting->done(), &error);
+  if (code != KVH_PENDING) waiting->finish(code, &error);
+  if (!waiting->wait(limit + std::chrono::seconds(5))) {
+    return Status(StatusCode::DEADLINE_EXCEEDED, "the strategy did not complete a command in time");
+  }
+  if (!waiting->status().is_ok()) return waiting->status();
+  return waiting->answer;
 }
 
 }  // namespace kvhost::testing
