@@ -9,6 +9,7 @@
 
 #include "kvhost/client/client.hpp"
 #include "support/json_path.hpp"
+#include "support/node_parts.hpp"
 #include "support/node_stats.hpp"
 
 namespace kvhost::kvctl {
@@ -16,7 +17,9 @@ namespace kvhost::kvctl {
 // NOLINTBEGIN(misc-unused-using-decls): the files that include this one use them.
 using support::array_at;
 using support::from_json;
+using support::NodePlugins;
 using support::NodeReadiness;
+using support::NodeShards;
 using support::NodeStats;
 using support::NodeStatus;
 using support::number_at;

@@ -1,6 +1,6 @@
 #include "plugin/plugin_report.hpp"
 
-#include <boost/json.hpp>
+#include "support/node_parts.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -37,31 +37,25 @@ std::string plugins_as_text(const PluginRegistry& registry) {
 }
 
 std::string plugins_as_json(const PluginRegistry& registry) {
-  json::array directories;
+  support::NodePlugins list{abi_text(KVH_ABI_MAJOR, KVH_ABI_MINOR), {}, {}};
   for (const auto& directory : registry.directories()) {
-    directories.push_back(json::object{{"path", directory.path}, {"note", directory.note}});
+    list.directories.push_back({directory.path, directory.note});
   }
-  json::array plugins;
   for (const auto& candidate : registry.candidates()) {
-    json::object plugin{{"file", candidate.path},
-                        {"state", to_string(candidate.state)},
-                        {"reason", candidate.reason}};
-    if (candidate.manifest) {
-      plugin["id"] = candidate.manifest->id;
-      plugin["version"] = candidate.manifest->version;
-      plugin["abi"] =
-          abi_text(candidate.manifest->abi_major, candidate.manifest->abi_minor_required);
-      json::array components;
-      for (const auto& component : candidate.manifest->components) {
-        components.push_back(json::object{{"kind", component.kind}, {"name", component.name}});
-      }
-      plugin["components"] = std::move(components);
+    support::ListedPlugin& plugin = list.plugins.emplace_back();
+    plugin.file = candidate.path;
+    plugin.state = to_string(candidate.state);
+    plugin.reason = candidate.reason;
+    if (!candidate.manifest) continue;
+    plugin.id = candidate.manifest->id;
+    plugin.version = candidate.manifest->version;
+    plugin.abi = abi_text(candidate.manifest->abi_major, candidate.manifest->abi_minor_required);
+    plugin.components.emplace();
+    for (const auto& component : candidate.manifest->components) {
+      plugin.components->push_back({component.kind, component.name});
     }
-    plugins.push_back(std::move(plugin));
   }
-  return json::serialize(json::object{{"abi", abi_text(KVH_ABI_MAJOR, KVH_ABI_MINOR)},
-                                      {"directories", std::move(directories)},
-                                      {"plugins", std::move(plugins)}});
+  return json::serialize(support::to_json(list));
 }
 
 }  // namespace kvhost::host

@@ -46,9 +46,11 @@ Result<std::vector<Finding>> examine_member(const Member& member, Deadline deadl
   sections.ready = from_json<NodeReadiness>(ready);
   KVHOST_TRY_ASSIGN(const json::value stats, ask("stats"));
   sections.stats = from_json<NodeStats>(stats);
-  KVHOST_TRY_ASSIGN(sections.plugins, ask("plugins"));
+  KVHOST_TRY_ASSIGN(const json::value plugins, ask("plugins"));
+  sections.plugins = from_json<NodePlugins>(plugins);
   if (member.status.shard) {
-    KVHOST_TRY_ASSIGN(sections.shards, ask("shards"));
+    KVHOST_TRY_ASSIGN(const json::value shards, ask("shards"));
+    sections.shards = from_json<NodeShards>(shards);
   }
   std::vector<Finding> findings = support::examine_node(sections);
   if (support::has_backup_service(sections)) look_at_backups(member, deadline, findings);

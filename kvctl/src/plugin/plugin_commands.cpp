@@ -16,31 +16,14 @@ namespace json = boost::json;
 
 namespace {
 
-std::string text_of(const json::object& object, std::string_view name) {
-  const auto* const value = object.if_contains(name);
-  return value != nullptr && value->is_string() ? std::string(value->get_string()) : "";
-}
-
-// The node's list as rows; the answer is an object with "plugins", or the array itself.
 std::vector<std::vector<std::string>> plugin_rows(const json::value& answer) {
   std::vector<std::vector<std::string>> rows = {{"COMPONENT", "KIND", "PLUGIN", "STATE", "FILE"}};
-  const json::value* list = &answer;
-  if (answer.is_object()) list = answer.get_object().if_contains("plugins");
-  if (list == nullptr || !list->is_array()) return rows;
-  for (const auto& item : list->get_array()) {
-    if (!item.is_object()) continue;
-    const json::object& plugin = item.get_object();
-    const std::string id = text_of(plugin, "id") + " " + text_of(plugin, "version");
-    const auto* const components = plugin.if_contains("components");
-    if (components == nullptr || !components->is_array() || components->get_array().empty()) {
-      rows.push_back({"", "", id, text_of(plugin, "state"), text_of(plugin, "file")});
-      continue;
-    }
-    for (const auto& component : components->get_array()) {
-      if (!component.is_object()) continue;
-      rows.push_back({text_of(component.get_object(), "name"),
-                      text_of(component.get_object(), "kind"), id, text_of(plugin, "state"),
-                      text_of(plugin, "file")});
+  for (support::ListedPlugin& plugin : from_json<NodePlugins>(answer).plugins) {
+    const std::string id = plugin.id.value_or("") + " " + plugin.version.value_or("");
+    // A file without components gets a row too.
+    if (!plugin.components || plugin.components->empty()) plugin.components.emplace(1);
+    for (const auto& [kind, name] : *plugin.components) {
+      rows.push_back({name, kind, id, plugin.state, plugin.file});
     }
   }
   return rows;

@@ -38,10 +38,10 @@ Result<boost::json::value> order_shards(Invocation& call, const std::string& com
   return answer.error().with_message(std::string(answer.error().cause()));
 }
 
-boost::json::array advice_of(const Invocation& call, const Shard& first) {
+std::vector<support::ShardAdvice> advice_of(const Invocation& call, const Shard& first) {
   Result<client::Client> client = connect_to_shard(call, first);
   const auto own = client ? ask_section(*client, "shards", call.timeout) : client.error();
-  return own ? array_at(*own, {"advice"}) : boost::json::array();
+  return from_json<NodeShards>(own.value_or(boost::json::value())).advice;
 }
 
 }  // namespace kvhost::kvctl

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "invocation.hpp"
+#include "support/node_parts.hpp"
 
 namespace kvhost::kvctl {
 
@@ -17,9 +18,8 @@ Result<ShardMap> current_map(Invocation& call);
 Result<boost::json::value> order_shards(Invocation& call, const std::string& command,
                                         const boost::json::object& arguments);
 
-// What the first shard's leader knows about shards that do not serve: objects with `shard`,
-// `problem` and `command`. Empty if it does not answer.
-boost::json::array advice_of(const Invocation& call, const Shard& first);
+// What the first shard's leader knows about shards that do not serve. Empty if it does not answer.
+std::vector<support::ShardAdvice> advice_of(const Invocation& call, const Shard& first);
 
 // What `shard status` shows below its table: one line for each shard that has a problem.
 Result<std::vector<std::string>> problems_of_shards(Invocation& call);

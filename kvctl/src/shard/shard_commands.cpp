@@ -73,18 +73,16 @@ void follow_move(Invocation& call, ShardClients& clients, ShardMap& map, const S
       return ask_section(client, "shards", call.timeout);
     });
     const std::string problem = !first ? first.error().message()
-                                : own  ? text_at(*own, {"problem"})
+                                : own  ? from_json<NodeShards>(*own).problem
                                        : own.error().message();
     if (std::exchange(shown_problem, problem) != problem && !problem.empty()) {
       bar.reset();
       call.streams.err << "kvctl: still waiting: " << problem << '\n';
     }
-    const auto number = [&](const char* name) {
-      return static_cast<uint64_t>(number_at(*own, {name}));
-    };
-    if (!own || number("epoch") != move.epoch || number("copied_keys") == 0) continue;
-    if (!bar) bar.emplace(call.streams, move.from + " to " + move.to, number("total_keys"));
-    bar->at(std::min(number("copied_keys"), number("total_keys")), number("copied_keys"));
+    const NodeShards copy = own ? from_json<NodeShards>(*own) : NodeShards();
+    if (copy.epoch != move.epoch || copy.copied_keys == 0) continue;
+    if (!bar) bar.emplace(call.streams, move.from + " to " + move.to, copy.total_keys);
+    bar->at(std::min(copy.copied_keys, copy.total_keys), copy.copied_keys);
   }
 }
 
@@ -184,7 +182,7 @@ Status check_has_joined(const Invocation& call, ShardClients& clients, const Sha
   if (!view || !view->ownership.first_group.empty()) return {};
   const auto own = clients.ask(
       shard, [&](client::Client& client) { return ask_section(client, "shards", call.timeout); });
-  const std::string problem = own ? text_at(*own, {"problem"}) : own.error().message();
+  const std::string problem = own ? from_json<NodeShards>(*own).problem : own.error().message();
   return {StatusCode::STARTING, shard.id + " was added, but has not joined yet" +
                                     (problem.empty() ? "" : ": " + problem)};
 }

@@ -55,10 +55,9 @@ Result<std::string> await_admission(Invocation& call, const Shard& successor, ui
     if (view && now > start + kReportsSettle) {
       const bool is_first = view->ownership.group == view->ownership.first_group;
       const ShardMap map = current_map(call).value_or(ShardMap());
-      for (const boost::json::value& advice :
+      for (const support::ShardAdvice& advice :
            advice_of(call, is_first || map.shards.empty() ? successor : map.shards.front())) {
-        const std::string other = text_at(advice, {"shard"});
-        if (other != successor.id) return other + ": " + text_at(advice, {"problem"});
+        if (advice.shard != successor.id) return advice.shard + ": " + advice.problem;
       }
     }
     pause_until(now + std::chrono::milliseconds(100));

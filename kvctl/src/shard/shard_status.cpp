@@ -18,7 +18,7 @@ std::string problems_of_followers(const Invocation& call, const Shard& shard) {
     if (!shard.nodes[i].is_up) continue;
     auto client = connect_to_shard(call, {shard.id, {}, {}, {shard.nodes[i]}});
     const auto own = client ? ask_section(*client, "shards", call.timeout) : client.error();
-    const std::string problem = own ? text_at(*own, {"problem"}) : own.error().message();
+    const std::string problem = own ? from_json<NodeShards>(*own).problem : own.error().message();
     if (problem.empty()) continue;
     all.append(all.empty() ? "" : "; ").append(shard.nodes[i].id).append(": ").append(problem);
   }
@@ -27,13 +27,14 @@ std::string problems_of_followers(const Invocation& call, const Shard& shard) {
 
 Status ask_shard(const Invocation& call, const Shard& shard, boost::json::object& facts) {
   KVHOST_TRY_ASSIGN(client::Client client, connect_to_shard(call, shard));
-  KVHOST_TRY_ASSIGN(const auto own, ask_section(client, "shards", call.timeout));
+  KVHOST_TRY_ASSIGN(const auto section, ask_section(client, "shards", call.timeout));
+  const auto own = from_json<NodeShards>(section);
   KVHOST_TRY_ASSIGN(const auto status, ask_section(client, "status", call.timeout));
   KVHOST_TRY_ASSIGN(const auto ready, ask_section(client, "ready", call.timeout));
-  std::string problem = text_at(own, {"problem"});
+  std::string problem = own.problem;
   if (problem.empty()) problem = prose_of(from_json<NodeReadiness>(ready).reasons);
   facts["problem"] = problem.empty() ? problems_of_followers(call, shard) : problem;
-  facts["stage"] = text_at(own, {"stage"});
+  facts["stage"] = own.stage;
   const auto engine = from_json<NodeStatus>(status).engine;
   facts["table_bytes"] = engine ? engine->table_bytes : 0;
   // A suspended shard hides its keys.
@@ -93,9 +94,9 @@ struct ClusterStatus {
 
 // The endpoint may be a group that the map does not name, such as a restored copy.
 std::string problem_outside_map(Invocation& call, const ShardMap& map) {
-  const auto own = call.section("shards").value_or(boost::json::value());
-  const std::string id = text_at(own, {"shard"});
-  const std::string problem = text_at(own, {"problem"});
+  const auto own = from_json<NodeShards>(call.section("shards").value_or(boost::json::value()));
+  const std::string& id = own.shard;
+  const std::string& problem = own.problem;
   if (map.find(id) == nullptr) {
     return id + ": " + (problem.empty() ? "this shard has not joined its cluster yet" : problem);
   }
@@ -114,18 +115,17 @@ Result<ClusterStatus> read_cluster_status(Invocation& call) {
   for (const Shard& shard : map.shards) {
     answers.push_back(std::async(std::launch::async, [&] { return shard_facts(call, shard); }));
   }
-  const boost::json::array advice =
-      map.shards.empty() ? boost::json::array() : advice_of(call, map.shards.front());
+  const auto advice = map.shards.empty() ? std::vector<support::ShardAdvice>()
+                                         : advice_of(call, map.shards.front());
   status.all = support::shard_map_json(map);
   for (std::size_t i = 0; i < answers.size(); ++i) {
     boost::json::value& facts = status.all["shards"].as_array()[i] = answers[i].get();
     facts.as_object()["command"] = "";
-    for (const boost::json::value& one : advice) {
+    for (const support::ShardAdvice& one : advice) {
       // The first shard takes a shard with a bad certificate for a stopped one.
-      if (text_at(one, {"shard"}) != map.shards[i].id || facts.as_object().contains("reason"))
-        continue;
-      facts.as_object()["problem"] = text_at(one, {"problem"});
-      facts.as_object()["command"] = text_at(one, {"command"});
+      if (one.shard != map.shards[i].id || facts.as_object().contains("reason")) continue;
+      facts.as_object()["problem"] = one.problem;
+      facts.as_object()["command"] = one.command;
     }
     if (const std::string problem = text_at(facts, {"problem"}); !problem.empty()) {
       status.problems.push_back(map.shards[i].id + ": " + problem);

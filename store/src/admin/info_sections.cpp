@@ -217,8 +217,10 @@ Result<json::value> findings(AdminParts& admin, engine::Engine* engine) {
   sections.status = support::from_json<support::NodeStatus>(status_section);
   KVHOST_TRY_ASSIGN(const json::value stats_section, stats(admin, engine));
   sections.stats = support::from_json<support::NodeStats>(stats_section);
-  KVHOST_TRY_ASSIGN(sections.plugins, plugins(admin, engine));
-  KVHOST_TRY_ASSIGN(sections.shards, shards(admin, engine));
+  KVHOST_TRY_ASSIGN(const json::value own_plugins, plugins(admin, engine));
+  sections.plugins = support::from_json<support::NodePlugins>(own_plugins);
+  KVHOST_TRY_ASSIGN(const json::value own_shards, shards(admin, engine));
+  sections.shards = support::from_json<support::NodeShards>(own_shards);
   return json::value(own_findings(sections));
 }
 

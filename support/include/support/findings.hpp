@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "support/node_parts.hpp"
 #include "support/node_stats.hpp"
 
 namespace kvhost::support {
@@ -27,8 +28,8 @@ struct NodeSections {
   NodeReadiness ready;
   NodeStatus status;
   NodeStats stats;
-  boost::json::value plugins;
-  boost::json::value shards;
+  NodePlugins plugins;
+  NodeShards shards;
 };
 
 // Returns the findings in the order in which an operator would look.

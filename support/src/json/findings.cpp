@@ -188,9 +188,9 @@ class Examination {
       add("peers", "all connected", {});
     }
   }
-  void look_at_shard(const json::value& shards) {
-    const std::string problem = text_at(shards, {"problem"});
-    add("shard", problem.empty() ? "part of " + text_at(shards, {"shard"}) : problem,
+  void look_at_shard(const NodeShards& shards) {
+    const std::string& problem = shards.problem;
+    add("shard", problem.empty() ? "part of " + shards.shard : problem,
         problem.empty() ? ""
                         : "run `kvctl shard status`, and see KvhostShardProblem in the runbook");
   }
@@ -221,18 +221,14 @@ class Examination {
           days < kRenewalDays ? "replace the file, and send the node SIGHUP" : "");
     }
   }
-  void look_at_plugins(const json::value& plugins) {
-    const json::value* const list = member_of(plugins, {"plugins"});
+  void look_at_plugins(const NodePlugins& list) {
     std::string failed;
-    if (list != nullptr && list->is_array()) {
-      for (const auto& plugin : list->get_array()) {
-        if (text_at(plugin, {"state"}) == "changed") {
-          add("plugin file", text_at(plugin, {"file"}) + " differs from the code that runs",
-              "run `kvctl plugin reload`; a replication strategy needs a restart of the node");
-        }
-        if (text_at(plugin, {"state"}) != "failed") continue;
-        failed += (failed.empty() ? "" : ", ") + text_at(plugin, {"file"});
+    for (const ListedPlugin& plugin : list.plugins) {
+      if (plugin.state == "changed") {
+        add("plugin file", plugin.file + " differs from the code that runs",
+            "run `kvctl plugin reload`; a replication strategy needs a restart of the node");
       }
+      if (plugin.state == "failed") failed += (failed.empty() ? "" : ", ") + plugin.file;
     }
     add("plugins", failed.empty() ? "none failed" : "failed: " + failed,
         failed.empty() ? "" : "run `kvctl plugin inspect` on each file");
@@ -248,10 +244,8 @@ std::vector<Finding> examine_node(const NodeSections& sections) {
 }
 
 bool has_backup_service(const NodeSections& sections) {
-  return std::ranges::any_of(array_at(sections.plugins, {"plugins"}), [](const auto& one) {
-    const std::string state = text_at(one, {"state"});
-    return text_at(one, {"id"}) == "org.kvhost.service-backup" &&
-           (state == "loaded" || state == "changed");
+  return std::ranges::any_of(sections.plugins.plugins, [](const ListedPlugin& one) {
+    return one.id == "org.kvhost.service-backup" && one.is_running();
   });
 }
 

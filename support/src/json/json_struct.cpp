@@ -5,6 +5,7 @@
 #include <type_traits>
 
 #include "support/json_path.hpp"
+#include "support/node_parts.hpp"
 #include "support/node_stats.hpp"
 
 namespace kvhost::support {
@@ -137,6 +138,9 @@ template json::value to_json(const NodeReadiness&);
 template NodeReadiness from_json(const json::value&);
 template json::value to_json(const NodeStats&);
 template NodeStats from_json(const json::value&);
+template json::value to_json(const NodePlugins&);
+template NodePlugins from_json(const json::value&);
+template NodeShards from_json(const json::value&);
 template json::value to_json(const LsmTree&);
 template LsmTree from_json(const json::value&);
 template json::value to_json(const Quarantine&);
