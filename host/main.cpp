@@ -13,6 +13,7 @@
 #include "kvhost/status.hpp"
 #include "node/program.hpp"
 #include "node/signals.hpp"
+#include "crash/crash_report.hpp"
 
 namespace {
 
@@ -32,6 +33,7 @@ int main(int argc, char** argv) {
   raise_descriptor_limit();
   // Before any library can make a thread.
   kvhost::host::Signals::block();
+  kvhost::host::install_crash_report();
   kvhost::engine::tune_allocator();
   kvhost::engine::enable_mapped_writes();
   try {

@@ -9,6 +9,7 @@
 
 #include "connection.hpp"
 #include "support/deferred_wakeups.hpp"
+#include "support/signal_stack.hpp"
 
 namespace kvhost::net {
 
@@ -41,6 +42,7 @@ void Loop::start(std::size_t number) {
   begin_turn();
   thread_ = std::thread([this, name] {
     ::pthread_setname_np(::pthread_self(), name.c_str());
+    support::ensure_signal_stack();
     const auto work = boost::asio::make_work_guard(context_);
     while (!context_.stopped()) {
       try {

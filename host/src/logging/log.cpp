@@ -13,6 +13,7 @@
 
 #include "logging/journal_stream.hpp"
 #include "support/line_text.hpp"
+#include "crash/signal_line.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -128,6 +129,7 @@ class StderrLog final : public Log {
 }  // namespace
 
 std::unique_ptr<Log> Log::to_stderr(LogLevel level, LogFormat format) {
+  SignalLine::set_format(format == LogFormat::kJson);
   return std::make_unique<StderrLog>(level, format);
 }
 

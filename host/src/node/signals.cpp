@@ -7,6 +7,8 @@
 #include <cerrno>
 #include <utility>
 
+#include "crash/crash_report.hpp"
+
 namespace kvhost::host {
 namespace {
 
@@ -69,6 +71,7 @@ void Signals::run() {
       if (!stopping || Clock::now() < limit) continue;
       callbacks_.last_words(70,
                             "shutdown timed out: a plugin or the startup sequence did not finish");
+      report_hung_plugins();
       _exit(70);
     } else if (stopping) {
       callbacks_.last_words(0, "received a second signal; stopping immediately");

@@ -7,6 +7,7 @@
 #include "plugin/component_config.hpp"
 #include "plugin/open_calls.hpp"
 #include "plugin/plugin_words.hpp"
+#include "crash/code_map.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -42,6 +43,7 @@ Result<std::unique_ptr<ComponentInstance>> ComponentInstance::create(
     const ValueContext& context, Diagnostics& diagnostics) {
   std::unique_ptr<ComponentInstance> instance(new ComponentInstance(component, std::move(values)));
   instance->calls_ = CallOwner::make(Context(&host).log());
+  const PluginCall call(component.describe());
   ComponentConfig config(instance->values_, context, diagnostics);
   kvh_error error = detail::make_error();
   const int32_t code =
@@ -67,16 +69,19 @@ Result<std::unique_ptr<ComponentInstance>> ComponentInstance::create(
 ComponentInstance::~ComponentInstance() {
   if (self_ == nullptr) return;
   stop(std::chrono::steady_clock::now());
+  const PluginCall call(component_.describe());
   component_.descriptor->destroy(self_);
 }
 
 Status ComponentInstance::start() {
   const auto* descriptor = component_.descriptor;
+  const PluginCall call(component_.describe());
   if (KVH_HAS(descriptor, kvh_component, start)) {
     kvh_error error = detail::make_error();
     const int32_t code = descriptor->start(self_, &error);
     if (code != KVH_OK) return plugin_failure(component_, "start", code, error);
   }
+  note_loaded_code();  // The plugin may have loaded libraries.
   started_ = true;
   return {};
 }
@@ -99,6 +104,7 @@ Status ComponentInstance::begin_drain(TimePoint deadline) {
                         end.changed.notify_all();
                       },
                       held};
+  const PluginCall call(component_.describe());
   const int32_t code = descriptor->drain(self_, to_ns(deadline), done);
   if (code == KVH_PENDING) return {};
   if (OpenCalls<DrainCall>::instance().take(held) == nullptr) CallOwner::tell_late_end(held);
@@ -130,6 +136,7 @@ void ComponentInstance::stop(TimePoint deadline) {
   if (!started_) return;
   started_ = false;
   const auto* descriptor = component_.descriptor;
+  const PluginCall call(component_.describe());
   if (KVH_HAS(descriptor, kvh_component, stop)) descriptor->stop(self_, to_ns(deadline));
 }
 
@@ -143,6 +150,7 @@ Status ComponentInstance::reconfigure(OptionValues values, const ValueContext& c
   }
   ComponentConfig config(values, context, diagnostics);
   kvh_error error = detail::make_error();
+  const PluginCall call(component_.describe());
   const int32_t code = descriptor->reconfigure(self_, config.table(), &error);
   if (config.failures() != 0) {
     return {StatusCode::CONFIG_ERROR, component_.describe() + ": the options were rejected"};

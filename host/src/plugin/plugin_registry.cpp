@@ -15,6 +15,7 @@
 #include "plugin/load_error.hpp"
 #include "plugin/plugin_descriptor.hpp"
 #include "plugin/plugin_library.hpp"
+#include "crash/code_map.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -227,7 +228,10 @@ Result<LoadedComponent> PluginRegistry::load(std::string_view kind, std::string_
   if (candidate.state == CandidateState::kFailed) {
     return Status(StatusCode::PLUGIN_INCOMPATIBLE, file + ": " + candidate.reason);
   }
+  const std::string shown = candidate.manifest->name_and_version() + " (" + candidate.path + ")";
+  const PluginCall call(shown);
   const auto plugin = load_plugin_library(candidate.path);
+  note_loaded_code(candidate.path, shown);
   auto component = plugin ? read_component(*plugin->plugin, *candidate.manifest, candidate.path,
                                            *matches.front().component)
                           : Result<LoadedComponent>(plugin.error());

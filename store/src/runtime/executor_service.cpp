@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
+#include "support/signal_stack.hpp"
 
 namespace kvhost::host {
 
@@ -88,6 +89,7 @@ void ExecutorService::stop() {
 
 void ExecutorService::run(Lane& lane, const std::string& name) {
   pthread_setname_np(pthread_self(), name.c_str());
+  support::ensure_signal_stack();
   std::unique_lock lock(lane.mutex);
   while (true) {
     lane.wake.wait(lock, [&] { return lane.stopped || !lane.queue.empty(); });

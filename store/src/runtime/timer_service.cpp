@@ -5,6 +5,8 @@
 #include <chrono>
 #include <new>
 
+#include "support/signal_stack.hpp"
+
 namespace kvhost::host {
 namespace {
 
@@ -80,6 +82,7 @@ void TimerService::stop() {
 
 void TimerService::run() {
   pthread_setname_np(pthread_self(), "kvhost-timer");
+  support::ensure_signal_stack();
   std::unique_lock lock(mutex_);
   while (!stopped_) {
     if (due_.empty()) {

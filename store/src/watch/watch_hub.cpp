@@ -7,6 +7,7 @@
 #include <new>
 
 #include "kvhost/detail/boundary.hpp"
+#include "support/signal_stack.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -141,6 +142,7 @@ void WatchHub::check_cluster(WatchDispatcher& dispatcher) {
 
 void WatchHub::run() {
   ::pthread_setname_np(::pthread_self(), "kvhost-events");
+  support::ensure_signal_stack();
   WatchDispatcher dispatcher(*source_, authorizer_, counters_, settings_);
   auto next_tick = std::chrono::steady_clock::now() + kWatchTick;
   for (bool goes_on = true; goes_on;) {

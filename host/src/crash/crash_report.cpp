@@ -1,0 +1,157 @@
+#include "crash/crash_report.hpp"
+
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <array>
+#include <atomic>
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <exception>
+#include <filesystem>
+
+#include "crash/code_map.hpp"
+#include "crash/signal_line.hpp"
+#include "crash/stack_walk.hpp"
+#include "support/signal_stack.hpp"
+
+namespace kvhost::host {
+namespace {
+
+constexpr unsigned kReportLimitSeconds = 10;
+
+std::array<struct sigaction, NSIG> earlier_actions;
+std::atomic<pid_t> reporting_thread{0};
+std::atomic<pid_t> terminating_thread{0};
+std::atomic<pid_t> sampled_thread{0};
+
+struct sigaction set_handler(int signal, void (*handler)(int, siginfo_t*, void*)) {
+  struct sigaction action {};
+  action.sa_sigaction = handler;
+  action.sa_flags = SA_SIGINFO | SA_ONSTACK | SA_RESTART;
+  struct sigaction earlier {};
+  ::sigaction(signal, &action, &earlier);
+  return earlier;
+}
+
+// The signal is blocked in its handler, so it arrives when the interrupted code would continue.
+void resend(siginfo_t* info) {
+  if (::syscall(SYS_rt_tgsigqueueinfo, ::getpid(), ::gettid(), info->si_signo, info) == 0) return;
+  static_cast<void>(::raise(info->si_signo));
+}
+
+void log_signal(const siginfo_t& info) {
+  std::array<char, 16> thread{};
+  ::prctl(PR_GET_NAME, thread.data());
+  SignalLine line;
+  line << "fatal signal SIG" << ::sigabbrev_np(info.si_signo);
+  if (info.si_code > 0) {
+    line << " at address " << SignalLine::Hex{reinterpret_cast<uintptr_t>(info.si_addr)};
+  }
+  line << " on the thread " << thread.data();
+  if (!PluginCall::current().empty()) line << ", in a call of " << PluginCall::current();
+}
+
+// After a call through an invalid pointer, the unwinder has no code to start from. The caller's
+// address is on top of the stack.
+void skip_invalid_call([[maybe_unused]] const siginfo_t& info, [[maybe_unused]] mcontext_t& state) {
+#if defined(__x86_64__)
+  if (info.si_signo != SIGSEGV || state.gregs[REG_RIP] != reinterpret_cast<greg_t>(info.si_addr)) {
+    return;
+  }
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): the register holds an address.
+  state.gregs[REG_RIP] = *reinterpret_cast<const greg_t*>(state.gregs[REG_RSP]);
+  state.gregs[REG_RSP] += greg_t{sizeof(greg_t)};
+#endif
+}
+
+void log_crash(const siginfo_t& info, mcontext_t& state) {
+  log_signal(info);
+  const mcontext_t original = state;
+  skip_invalid_call(info, state);
+  const StackFacts stack = walk_stack(/*logs_frames=*/true);
+  state = original;
+  if (info.si_code <= 0 && info.si_pid != ::getpid()) {
+    SignalLine() << "another process has sent the signal";
+  } else if (stack.plugin.empty()) {
+    SignalLine() << "the node crashed, and no plugin is in the backtrace";
+  } else if (stack.is_in_host && terminating_thread != ::gettid()) {
+    SignalLine() << "the node crashed in kvhost, which the plugin " << stack.plugin
+                 << " had called";
+  } else {
+    SignalLine() << "the node crashed in the plugin " << stack.plugin;
+  }
+}
+
+void report_crash(int signal, siginfo_t* info, void* context) {
+  pid_t first = 0;
+  if (reporting_thread.compare_exchange_strong(first, ::gettid())) {
+    ::alarm(kReportLimitSeconds);
+    log_crash(*info, static_cast<ucontext_t*>(context)->uc_mcontext);
+    ::alarm(0);
+  } else if (first != ::gettid()) {
+    ::sleep(kReportLimitSeconds);  // The first thread ends the process after its report.
+  }
+  ::sigaction(signal, &earlier_actions[static_cast<std::size_t>(signal)], nullptr);
+  resend(info);
+}
+
+// The Go runtime may have forwarded the signal, and the unwinder cannot pass Go's frames. The
+// signal is therefore delivered again, directly.
+void take_over_signal(int signal, siginfo_t* info, void* /*context*/) {
+  set_handler(signal, &report_crash);
+  resend(info);
+}
+
+// The stack is not unwound yet, so the report of SIGABRT shows where the exception came from.
+void report_exception() {
+  terminating_thread = ::gettid();
+  try {
+    if (const auto thrown = std::current_exception()) std::rethrow_exception(thrown);
+    SignalLine() << "std::terminate was called without an exception";
+  } catch (const std::exception& thrown) {
+    SignalLine() << "uncaught exception: " << thrown.what();
+  } catch (...) {
+    SignalLine() << "uncaught exception of an unknown type";
+  }
+  std::abort();
+}
+
+// A plugin's own threads are left out, because they also wait while the plugin is healthy.
+void report_open_call(int /*signal*/, siginfo_t* /*info*/, void* /*context*/) {
+  if (const StackFacts stack = walk_stack(/*logs_frames=*/false); stack.is_called_by_host) {
+    SignalLine() << "a call has not returned from the plugin " << stack.plugin;
+    walk_stack(/*logs_frames=*/true);
+  }
+  sampled_thread = ::gettid();
+}
+
+}  // namespace
+
+void install_crash_report() {
+  note_loaded_code();
+  support::ensure_signal_stack();
+  // The unwinder initializes itself on its first use, which must not be in a handler.
+  walk_stack(/*logs_frames=*/false);
+  for (const int signal : {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGTRAP}) {
+    earlier_actions[static_cast<std::size_t>(signal)] = set_handler(signal, &take_over_signal);
+  }
+  std::set_terminate(&report_exception);
+}
+
+void report_hung_plugins() {
+  // The SDK's threads leave this signal unblocked, and Go does not use it.
+  set_handler(SIGSYS, &report_open_call);
+  std::error_code ignored;
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task", ignored)) {
+    const pid_t thread = std::stoi(task.path().filename());
+    if (::tgkill(::getpid(), thread, SIGSYS) != 0) continue;
+    // One thread writes at a time. A thread that blocks the signal never answers.
+    for (int ms = 0; ms < 500 && sampled_thread != thread; ++ms) ::poll(nullptr, 0, 1);
+  }
+}
+
+}  // namespace kvhost::host

@@ -1,0 +1,94 @@
+"""The log names the plugin that crashes or hangs a node."""
+import json
+import os
+import signal
+import socket
+
+from nodes import BUILD, FieldTest, wait_until
+
+PLUGIN = r"the plugin org\.example\.crashing 1\.0\.0"
+FRAME = r"  at /\S+/crashing\.so\+0x[0-9a-f]+"
+
+
+class CrashTest(FieldTest):
+    def faulty_node(self, config):
+        node = self.node({"node.plugin_path": [str(BUILD / "tests/plugins/crashing")],
+                          "node.drain_timeout": "1s"} | config)
+        node.wrapper = ["prlimit", "--core=0"]
+        for name in ("ASAN_OPTIONS", "TSAN_OPTIONS"):
+            node.environment[name] = os.environ.get(name, "") + ":handle_segv=0"
+        return self.make_member(node, [node]) if self.strategy else node
+
+    def node_with_policy(self, fault, config=None):
+        return self.faulty_node({"compaction.plugin": "crashing",
+                                 "compaction.options.fault": fault} | (config or {}))
+
+    @staticmethod
+    def let_plan(node, **more):
+        node.start(**more).wait_ready().put("key")
+        node.kvctl("flush", check=False)
+        return node
+
+    def check_crashes(self):
+        for fault, number in {"null": signal.SIGSEGV, "call": signal.SIGSEGV,
+                              "overflow": signal.SIGSEGV, "abort": signal.SIGABRT,
+                              "throw": signal.SIGABRT}.items():
+            with self.subTest(fault):
+                node = self.let_plan(self.node_with_policy(fault))
+                self.assertEqual(node.exit_code(), -number)
+                self.assertRegex(node.log(), rf"(?s)Z error   node: fatal signal {number.name}.*"
+                                             rf"{FRAME}.*the node crashed in {PLUGIN}")
+
+
+class Crashes(CrashTest):
+    def test_each_kind_of_crash(self):
+        self.check_crashes()
+
+    def test_an_exception_in_a_log_of_json(self):
+        node = self.let_plan(self.node_with_policy("throw", {"node.log_format": "json"}))
+        node.exit_code()
+        lines = [json.loads(line) for line in node.log().splitlines() if line.startswith("{")]
+        self.assertIn('uncaught exception: a "bad"?day', [line["text"] for line in lines])
+        self.assertLessEqual(lines[0]["time"], lines[-1]["time"])
+        self.assertEqual(list(lines[0]), list(lines[-1]))
+
+    def test_a_crash_while_the_file_is_loaded(self):
+        node = self.node_with_policy("none")
+        node.environment["CRASH_AT_LOAD"] = "1"
+        self.assertEqual(node.start().exit_code(), -signal.SIGSEGV)
+        self.assertRegex(node.log(), f"the node crashed in {PLUGIN}")
+
+    def test_a_signal_from_outside_blames_no_plugin(self):
+        node = self.node_with_policy("none").start().wait_ready()
+        node.process.send_signal(signal.SIGABRT)
+        self.assertEqual(node.exit_code(), -signal.SIGABRT)
+        self.assertIn("another process has sent the signal", node.log())
+
+    def test_a_blocked_log_does_not_keep_the_node_alive(self):
+        reading, writing = os.pipe()
+        with open(reading, "rb"), open(writing, "wb") as full:
+            os.write(writing, bytes(65536))
+            node = self.let_plan(self.node_with_policy("null"), stderr=full)
+            self.assertEqual(node.exit_code(), -signal.SIGSEGV)
+
+
+class RaftCrashes(CrashTest):
+    """The Go runtime has its own handlers, and threads that are not the host's."""
+    strategy = "raft"
+
+    def test_each_kind_of_crash(self):
+        self.check_crashes()
+
+    def test_a_hung_shutdown(self):
+        # One node hangs on the control thread, and the other on a thread that it waits for.
+        _, busy = self.start([
+            self.faulty_node({"service": [{"plugin": "crashing-service", "options.fault": fault}]})
+            for fault in ("hang", "none")])
+        with socket.create_connection((busy.host, 18080)) as client:
+            client.sendall(b"POST /v1/admin/service/crashing-service/hang HTTP/1.0\r\n\r\n")
+            wait_until(lambda: "causing the fault" in busy.log(), "the command hangs")
+        for node in self.nodes:
+            node.process.terminate()
+        for node in self.nodes:
+            self.assertEqual(node.exit_code(), 70)
+            self.assertRegex(node.log(), f"(?s)has not returned from {PLUGIN}.*{FRAME}")
