@@ -69,6 +69,7 @@ class Node final : public NodeView {
   std::string plugins_json() const override;
   std::string config_json() const override;
   Status use_compaction(std::string_view name, std::string_view options) override;
+  bool is_policy_configured() override;
   Result<std::string> reload_plugins(std::string_view name) override;
   Result<std::string> call_service(std::string_view path, std::string_view arguments) override;
   Result<UsersEdit> edit_users(std::string_view record, std::string_view arguments) const override {

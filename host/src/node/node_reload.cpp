@@ -276,13 +276,35 @@ Result<std::string> Node::replace_changed_plugins(const std::string& name) {
   if (!changes.applied.empty()) node_log_.info("reloaded: " + joined(changes.applied));
   return boost::json::serialize(
       boost::json::object{{"changes", boost::json::value_from(changes.applied)},
-                          {"needs_restart", boost::json::value_from(changes.needs_restart)}});
+                          {"needs_restart", boost::json::value_from(changes.needs_restart)},
+                          {"node", node_id_}});
 }
 
 Status Node::use_compaction(std::string_view name, std::string_view options) {
   return control_.call([this, name = std::string(name), options = std::string(options)] {
     return switch_compaction(name, options);
   });
+}
+
+// The operator may have edited the file without a reload, so it is read again.
+bool Node::is_policy_configured() {
+  bool is_same = false;
+  static_cast<void>(control_.call([&] {
+    Diagnostics diagnostics;
+    const std::optional<NodeSettings> file = read_node_settings(request_, diagnostics);
+    for (const Part* const policy : running_.of_kind(KVH_KIND_COMPACTION)) {
+      const PlannedComponent& plan = policy->plan;
+      if (!file || !is_named(plan.component.manifest, plan.component.name, file->compaction.plugin))
+        continue;
+      const auto& options = file->compaction.options;
+      is_same = validate_options(plan.component.options, options ? &*options : nullptr,
+                                 plan.context, file->compaction.place, diagnostics)
+                    .same_as(policy->instance->values()) &&
+                diagnostics.empty();
+    }
+    return Status();
+  }));
+  return is_same;
 }
 
 Status Node::switch_compaction(const std::string& name, const std::string& options) {

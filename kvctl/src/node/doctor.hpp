@@ -17,6 +17,10 @@ using support::Finding;
 // Compares the members of one group with each other.
 void look_at_group(const std::vector<Member>& members, std::vector<Finding>& findings);
 
+// Compares the plugins of all nodes, including other shards. One of `group` must have answered.
+void look_at_differences(Invocation& call, const std::vector<Member>& group,
+                         std::vector<Finding>& findings);
+
 // Asks every shard of the sharded cluster that the endpoint belongs to.
 void look_at_all_shards(Invocation& call, std::vector<Finding>& findings);
 

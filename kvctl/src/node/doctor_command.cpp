@@ -94,9 +94,11 @@ Status run_doctor(Invocation& call) {
       std::ranges::move(findings_of_other(member, deadline), std::back_inserter(findings));
   }
   look_at_group(members, findings);
+  call.timeout /= 3;
+  look_at_differences(call, members, findings);
   if (first->status.shard) {
     call.endpoints = {first->endpoint};
-    call.timeout = std::max(time_until(deadline), call.timeout / 3);
+    call.timeout = std::max(time_until(deadline), call.timeout);
     look_at_all_shards(call, findings);
   }
   const json::object report = support::findings_json(findings);

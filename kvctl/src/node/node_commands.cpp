@@ -1,6 +1,8 @@
 // status, health, stats and the administrator's commands.
+#include <algorithm>
 #include <map>
 
+#include "cluster/all_nodes.hpp"
 #include "json_path.hpp"
 #include "node/commands.hpp"
 #include "node/lsm_picture.hpp"
@@ -107,6 +109,21 @@ Status run_lsm(Invocation& call) {
   return {};
 }
 
+void print_order_answer(Invocation& call, json::value answer) {
+  if (call.format == Format::kText) {
+    const std::string note = text_at(answer, {"note"});
+    call.streams.out << (note.empty() ? "OK" : note) << '\n';
+    auto& members = answer.get_object();
+    members.stable_erase("note");
+    members.stable_erase("jobs");
+    members.stable_erase("command");
+    members.stable_erase("done");
+    if (!members.empty()) call.streams.out << flat_text(answer);
+  } else {
+    call.show(answer);
+  }
+}
+
 Status run_flush(Invocation& call) { return order_node(call, "flush", {}); }
 
 Status run_compact(Invocation& call) {
@@ -124,10 +141,33 @@ Status run_compact(Invocation& call) {
   return order_node(call, "compact", arguments);
 }
 
+// A node before 0.4.0 does not compare the policy with its file.
+bool survives_restart(const json::value& answer) {
+  return text_at(answer, {"survives_restart"}) == "true";
+}
+
+std::string policy_text(const json::value& answer) {
+  return "uses " + text_at(answer, {"policy"}) +
+         (survives_restart(answer) ? "" : " until it restarts");
+}
+
 Status run_compaction_use(Invocation& call) {
   json::object arguments{{"name", call.arguments[0]}};
   if (const auto options = call.option("options")) arguments["options"] = *options;
-  return order_node(call, "compaction-use", arguments);
+  json::array answers;
+  if (call.has("all")) {
+    KVHOST_TRY_ASSIGN(answers, run_on_all_nodes(call, "compaction-use", arguments, &policy_text));
+  } else {
+    KVHOST_TRY_ASSIGN(const json::value answer, call.run_on_node("compaction-use", arguments));
+    answers.push_back(answer);
+    print_order_answer(call, answer);
+    mention_other_nodes(call);
+  }
+  if (call.format == Format::kText && !std::ranges::all_of(answers, survives_restart)) {
+    call.streams.out << "To keep this choice after a restart, set it in [compaction] of the "
+                        "configuration file.\n";
+  }
+  return {};
 }
 
 Status run_resume(Invocation& call) { return order_node(call, "resume", {}); }
@@ -138,18 +178,7 @@ Status run_clock_accept(Invocation& call) { return order_node(call, "clock-accep
 
 Status order_node(Invocation& call, std::string_view name, const json::object& arguments) {
   KVHOST_TRY_ASSIGN(json::value answer, call.run_on_node(name, arguments));
-  if (call.format == Format::kText) {
-    const std::string note = text_at(answer, {"note"});
-    call.streams.out << (note.empty() ? "OK" : note) << '\n';
-    auto& members = answer.get_object();
-    members.stable_erase("note");
-    members.stable_erase("jobs");
-    members.stable_erase("command");
-    members.stable_erase("done");
-    if (!members.empty()) call.streams.out << flat_text(answer);
-  } else {
-    call.show(answer);
-  }
+  print_order_answer(call, std::move(answer));
   return {};
 }
 
@@ -213,7 +242,8 @@ std::vector<CommandSpec> node_commands() {
        1,
        1,
        {{"options", "TOML",
-         "the policy's options, as \"{ fanout = 8, max_runs = 9 }\" or as TOML lines"}},
+         "the policy's options, as \"{ fanout = 8, max_runs = 9 }\" or as TOML lines"},
+        {"all", "", "switch every member of every shard"}},
        &run_compaction_use,
        "The change lasts until the node restarts. Edit the configuration file to make it "
        "permanent."},

@@ -2,6 +2,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "cluster/all_nodes.hpp"
 #include "json_path.hpp"
 #include "kvhost/host/plugin_list.hpp"
 #include "kvhost/shell_text.hpp"
@@ -54,10 +55,7 @@ Status run_plugin_list(Invocation& call) {
   return {};
 }
 
-Status run_plugin_reload(Invocation& call) {
-  json::object arguments;
-  if (!call.arguments.empty()) arguments["name"] = call.arguments[0];
-  KVHOST_TRY_ASSIGN(const json::value answer, call.run_on_node("plugin-reload", arguments));
+std::string reload_text(const json::value& answer) {
   std::string text;
   for (const json::value& change : array_at(answer, {"changes"}))
     (text += text_at(change, {})) += '\n';
@@ -69,7 +67,17 @@ Status run_plugin_reload(Invocation& call) {
         "no file of a running plugin has changed; to start a new plugin, add it to the "
         "configuration and send SIGHUP\n";
   }
-  call.print(text.substr(0, text.size() - 1), answer.get_object());
+  return text.substr(0, text.size() - 1);
+}
+
+Status run_plugin_reload(Invocation& call) {
+  json::object arguments;
+  if (!call.arguments.empty()) arguments["name"] = call.arguments[0];
+  if (call.has("all"))
+    return run_on_all_nodes(call, "plugin-reload", arguments, &reload_text).status();
+  KVHOST_TRY_ASSIGN(const json::value answer, call.run_on_node("plugin-reload", arguments));
+  call.print(reload_text(answer), answer.get_object());
+  mention_other_nodes(call);
   return {};
 }
 
@@ -165,7 +173,7 @@ std::vector<CommandSpec> plugin_commands() {
        "load new and changed plugin files into the running node",
        0,
        1,
-       {},
+       {{"all", "", "reload every member of every shard, and stop at the first that fails"}},
        &run_plugin_reload,
        "NAME limits the reload to one component. If the new code fails to start, the old code "
        "keeps "

@@ -150,7 +150,9 @@ Answer use_compaction(CommandScope scope, std::string_view text) {
   KVHOST_TRY_ASSIGN(const auto options, arguments.text("options"));
   if (scope.core.node == nullptr) return not_attached("compaction-use");
   KVHOST_TRY(scope.core.node->use_compaction(name, options.value_or("")));
-  return json::object{{"policy", scope.engine.statistics().policy_name}};
+  return json::object{{"policy", scope.engine.statistics().policy_name},
+                      {"node", scope.core.node->node_id()},
+                      {"survives_restart", scope.core.node->is_policy_configured()}};
 }
 
 Answer reload_plugins(CommandScope scope, std::string_view text) {

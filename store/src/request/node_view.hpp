@@ -71,6 +71,8 @@ class NodeView {
   // table; empty: those of the file where it names this policy, else the defaults. May block (runs
   // on the background lane).
   virtual Status use_compaction(std::string_view name, std::string_view options) = 0;
+  // Whether a restart would select the running policy with the same options. May block.
+  virtual bool is_policy_configured() { return false; }
   // Replaces the running components whose files have changed, or only the one that `name` names.
   // Returns a JSON object. May block.
   virtual Result<std::string> reload_plugins(std::string_view /*name*/) {
