@@ -32,6 +32,8 @@ class RaftShardUpgrade(ShardedFieldTest):
         # The padding is copied last, and would take minutes. It keeps the move from ending early.
         padding = many(2000, "padding", size=2000)
         values = self.load(many(2000, size=200) | padding)
+        # A new first shard is suspended until the others join, and logs that after two seconds.
+        formed = {node: len(node.log()) for node in self.nodes}
         self.move("0-4095", "shard2", "--rate", "4KiB", "--no-wait")
         # Both groups are mixed for a while, and then only the first shard is.
         for node in (second[0], first[0], second[1], first[1], second[2], first[2]):
@@ -47,7 +49,9 @@ class RaftShardUpgrade(ShardedFieldTest):
         self.wait_for_moves(self.nodes)
         self.assertEqual(self.slots()["shard2"], [[0, 4095], [8192, 16383]])
         self.assertEqual(self.contents(), values)
-        self.assertNotIn("suspended", "".join(node.log() for node in self.nodes))
+        self.assertEqual([line for node in self.nodes
+                          for line in node.log()[formed[node]:].splitlines()
+                          if "suspended" in line], [])
         for group in self.groups:
             self.check_replicas(group)
             self.assertEqual(len({node.status()["database"]["id"] for node in group}), 1)
