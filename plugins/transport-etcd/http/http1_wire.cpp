@@ -17,10 +17,6 @@ std::string lower_case(std::string_view text) {
   return lower;
 }
 
-bool has_folded_line(std::string_view head) {
-  return head.find("\n ") != std::string_view::npos || head.find("\n\t") != std::string_view::npos;
-}
-
 void append_status_line(std::string& out, int status, std::string_view content_type) {
   out.append("HTTP/1.1 ").append(std::to_string(status)).append(" ").append(reason_phrase(status));
   out.append("\r\nContent-Type: ").append(content_type).append("\r\n");
@@ -37,8 +33,13 @@ class Http1Wire::Request final : public beast::http::basic_parser<true> {
     body_limit(boost::none);
   }
 
+  bool is_in_body() const {
+    return is_header_done() && (!chunked() || (has_chunk && !is_between_chunks));
+  }
+
   RequestHead head;
   std::size_t head_bytes = 0;
+  std::size_t offered_bytes = 0;  // whole lines that Beast has seen but not consumed
   bool is_version_1_0 = false;
   bool expects_continue = false;
   bool has_chunk = false;
@@ -69,10 +70,9 @@ class Http1Wire::Request final : public beast::http::basic_parser<true> {
       head.add(lower_case(name), value);
     }
   }
-  void on_chunk_header_impl(uint64_t, Text extensions, Error& error) override {
+  void on_chunk_header_impl(uint64_t, Text, Error&) override {
     has_chunk = true;
     is_between_chunks = false;
-    if (extensions.find('\n') != Text::npos) error = beast::http::error::bad_chunk_extension;
   }
   std::size_t on_body_impl(Text piece, Error&) override {
     Exchange& exchange = *wire_.exchange_;
@@ -106,7 +106,8 @@ bool Http1Wire::wants_input() const {
 std::size_t Http1Wire::receive(std::string_view bytes) {
   std::size_t consumed = 0;
   while (consumed < bytes.size() && wants_input()) {
-    const std::size_t count = parse(bytes.substr(consumed));
+    const std::string_view rest = bytes.substr(consumed);
+    const std::size_t count = request_->is_in_body() ? parse(rest) : parse_lines(rest);
     if (count == 0) break;
     consumed += count;
     if (exchange_ == nullptr) request_->head_bytes += count;
@@ -118,31 +119,46 @@ std::size_t Http1Wire::receive(std::string_view bytes) {
   return consumed;
 }
 
-std::size_t Http1Wire::parse(std::string_view bytes) {
+// When Beast notices an error depends on where its input ends. It therefore gets one more line at a
+// time, so that the reply does not depend on how the request was split into packets.
+std::size_t Http1Wire::parse_lines(std::string_view bytes) {
   const bool is_head = !request_->is_header_done();
   // Beast would wait without a limit for the end of a chunk's size or of the trailers.
   const std::size_t allowed = kMaxHeadBytes - (is_head ? request_->head_bytes : 0);
   bytes = bytes.substr(0, allowed);
-  // Some clients send an empty line between requests (RFC 9112, 2.2).
-  if (!request_->got_some() && bytes.starts_with("\r\n")) return 2;
-  if (!request_->got_some() && bytes == "\r") return 0;
-  // Beast 1.81 fails an assertion if it gets the five bytes of an empty chunked body in pieces.
-  const bool is_first_chunk = !is_head && request_->chunked() && !request_->has_chunk;
-  if (is_first_chunk && bytes.starts_with('0') && bytes.size() < 5) return 0;
+  std::size_t& offered = request_->offered_bytes;
+  std::size_t count = 0;
+  while (count == 0 && !is_finished_) {
+    const std::size_t end = bytes.find('\n', offered);
+    if (end == std::string_view::npos) {
+      if (bytes.size() == allowed) refuse(431, "the request's headers exceed 32 KiB");
+      break;
+    }
+    const std::string_view line = bytes.substr(offered, end + 1 - offered);
+    offered = end + 1;
+    if (!line.ends_with("\r\n")) {
+      refuse(400, "a line of the request does not end with CR LF");
+    } else if (line.starts_with(' ') || line.starts_with('\t')) {
+      refuse(400, "a header is not of the form NAME: VALUE");
+    } else if (request_->is_between_chunks && !bytes.starts_with("\r\n")) {
+      refuse(400, "a chunk is longer than its size says");
+    } else if (!request_->got_some() && line == "\r\n") {
+      count = line.size();  // Some clients send an empty line between requests (RFC 9112, 2.2).
+    } else {
+      count = parse(bytes.substr(0, offered));
+    }
+  }
+  offered -= count;
+  return count;
+}
 
+std::size_t Http1Wire::parse(std::string_view bytes) {
   beast::error_code error;
   const std::size_t count = request_->put({bytes.data(), bytes.size()}, error);
-  const bool needs_more = error == beast::http::error::need_more;
-  if (needs_more && bytes.size() == allowed) {
-    refuse(431, "the request's headers exceed 32 KiB");
-  } else if (needs_more && bytes.ends_with('\n') && !bytes.ends_with("\r\n")) {
-    refuse(400, "a line of the request does not end with CR LF");
-  } else if (error && !needs_more) {
-    refuse(400, is_head && request_->head.method.empty()
-                    ? "this port serves etcd's v3 API over HTTP/1.1 and HTTP/2"
-                    : "the request is malformed: " + error.message());
-  } else if (is_head && has_folded_line(bytes.substr(0, count))) {
-    refuse(400, "a header is not of the form NAME: VALUE");
+  if (!request_->is_header_done() && request_->head.method.empty()) {
+    refuse(400, "this port serves etcd's v3 API over HTTP/1.1 and HTTP/2");
+  } else if (error && error != beast::http::error::need_more) {
+    refuse(400, "the request is malformed: " + error.message());
   }
   return count;
 }

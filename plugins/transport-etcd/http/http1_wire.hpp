@@ -29,7 +29,9 @@ class Http1Wire final : public Wire {
   // Beast's parser of one request. Only the source file includes Beast, which is slow to compile.
   class Request;
 
-  // Parses a head, a chunk's size or a piece of a body. Returns how many bytes it has consumed.
+  // Both return how many bytes they have consumed. The lines are a head, a chunk's size or
+  // trailers.
+  std::size_t parse_lines(std::string_view bytes);
   std::size_t parse(std::string_view bytes);
   void begin_exchange();
   void refuse(int status, std::string_view why);

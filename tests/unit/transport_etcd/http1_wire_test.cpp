@@ -146,6 +146,27 @@ TEST_CASE("etcd, HTTP/1: what Beast tolerates is refused, however it is cut") {
   }
 }
 
+TEST_CASE("etcd, HTTP/1: the reply to a corrupt request does not depend on how it is cut") {
+  const std::string sample =
+      GENERATE(std::string("set apple 0 0 1\r\n1\r\n"), kPost + "A: b\r\nC: d\r\n",
+               kPost + "Transfer-Encoding: chunked\r\n\r\n1\r\nt\r\n0\r\nA: b\r\n\r\n");
+  const auto reply = [](const std::string& request, std::size_t piece) {
+    Http1Peer peer;
+    peer.send(request, piece);
+    return peer.output();
+  };
+  for (std::size_t at = 0; at < sample.size(); ++at) {
+    for (const char other : {' ', '\r', '\n', '\0', 'x'}) {
+      std::string request = sample;
+      request[at] = other;
+      INFO(request);
+      for (const std::size_t piece : {1, 2, 5})
+        REQUIRE(reply(request, piece) == reply(request, 999));
+    }
+  }
+  CHECK(reply("set apple 0\r\n", 1).starts_with("HTTP/1.1 400"));
+}
+
 TEST_CASE("etcd, HTTP/1: an empty or full chunked body ends, and trailers are ignored") {
   const std::string chunks = GENERATE(std::string(), "64\r\n" + std::string(100, 'x') + "\r\n");
   Http1Peer peer;
