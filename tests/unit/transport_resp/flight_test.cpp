@@ -2,10 +2,13 @@
 #include "session/flight.hpp"
 
 #include <catch2/catch.hpp>
+#include <future>
 #include <string>
+#include <thread>
 
 #include "command/table.hpp"
 #include "conversation.hpp"
+#include "resp_sockets.hpp"
 
 namespace kvhost::resp {
 namespace {
@@ -24,6 +27,25 @@ TEST_CASE("resp flights: a command whose client has gone ends and gives up its k
   CHECK(with.loop.in_flight == 0);
   Flight next(with.session);
   CHECK(with.server.keys.acquire(KeyQueue::hash(0, "k"), next, with.loop.mailbox));
+}
+
+TEST_CASE("resp flights: the transport stops while commands wait for the store and for a key") {
+  using std::chrono::milliseconds;
+  using Clock = std::chrono::steady_clock;
+  const std::string command = GENERATE("append k x\r\n", "watch k\r\n", "keys *\r\n");
+  testing::RespServer server("1MiB", testing::Completion::kManual);
+  testing::Peer first(server);
+  testing::Peer second(server);
+  REQUIRE((first.send(command) && second.send(command)));
+  const auto deadline = Clock::now() + milliseconds(testing::kPatienceMs);
+  while (server.store.pending() == 0 && Clock::now() < deadline)
+    std::this_thread::sleep_for(milliseconds(1));
+  REQUIRE(server.store.pending() != 0);
+  const auto stopped = std::async(std::launch::async, [&] { server.transport().stop(deadline); });
+  while (stopped.wait_for(milliseconds(50)) != std::future_status::ready)
+    server.store.complete_all();
+  CHECK(server.store.pending() == 0);
+  CHECK(server.store.open_sessions() == 0);
 }
 
 TEST_CASE("resp flights: a reply that is never sent frees its slot and ends the session") {
