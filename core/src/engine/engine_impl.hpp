@@ -141,7 +141,7 @@ class EngineImpl final : public Engine, private CompactionHost {
   void run_commit_thread();
   Status check_write() const;
   Status check_apply(const ReplicationPosition& first);
-  Status adopt_cluster_identity(const ReplicationPosition& first);
+  Status adopt_cluster_identity(const ReplicationPosition& position, const OrderedBatch& batch);
 
   // In the background (engine_background.cpp).
   void maintain();

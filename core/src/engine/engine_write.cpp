@@ -2,9 +2,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/coding.hpp"
 #include "base/thread_name.hpp"
 #include "engine/engine_impl.hpp"
 #include "engine/memory_guard.hpp"
+#include "kvhost/engine/cluster_number.hpp"
 #include "version/identity_rules.hpp"
 
 namespace kvhost::engine {
@@ -197,13 +199,19 @@ Status EngineImpl::check_apply(const ReplicationPosition& first) {
 
 // An empty database that enters a cluster takes the identity that the other members compute too.
 // A database with data keeps its own, and the others get that one with its checkpoint.
-Status EngineImpl::adopt_cluster_identity(const ReplicationPosition& first) {
-  const bool is_entering =
-      last_sequence() == 0 && !first.strategy.empty() && applied_position().strategy.empty();
-  if (!is_entering) return Status::ok();
-  KVHOST_TRY(errors_.refusal());
+Status EngineImpl::adopt_cluster_identity(const ReplicationPosition& position,
+                                          const OrderedBatch& batch) {
+  if (last_sequence() != 0 || position.strategy.empty()) return Status::ok();
+  std::string first_write;
+  if (!is_random_cluster_number(position.incarnation) && !batch.bytes.empty()) {
+    append_fixed64(first_write, batch.now_ms);
+    first_write += batch.bytes;
+  } else if (position.incarnation <= 1 || !applied_position().strategy.empty()) {
+    // Too many databases share the ids that derive from 0 and 1 to use them even for a while.
+    return Status::ok();
+  }
   VersionEdit edit;
-  edit.identity = cluster_identity(first);
+  edit.identity = cluster_identity(position, first_write);
   edit.identity->predates_ids = versions_->identity().predates_ids;
   const Status recorded = versions_->log_and_apply(edit).status();
   errors_.report("recording the database id", recorded);
@@ -216,7 +224,6 @@ Result<std::vector<WriteResult>> EngineImpl::apply(const ReplicationPosition& fi
   const EngineUse in_use = use();
   if (!in_use) return refuse_closed();
   KVHOST_TRY(check_apply(first));
-  KVHOST_TRY(or_out_of_memory([&] { return adopt_cluster_identity(first); }));
   std::vector<WriteResult> results;
   results.reserve(batches.size());
   ReplicationPosition position = first;
@@ -226,6 +233,9 @@ Result<std::vector<WriteResult>> EngineImpl::apply(const ReplicationPosition& fi
     while (!make_room(nullptr)) {
     }
     if (errors_.any()) failure = errors_.refusal();
+    if (failure.is_ok()) {
+      failure = or_out_of_memory([&] { return adopt_cluster_identity(position, batch); });
+    }
     if (!failure) break;
     Result<WriteResult> applied = or_out_of_memory([&] { return commit_->apply(position, batch); });
     if (!applied) failure = applied.error();

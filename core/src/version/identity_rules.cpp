@@ -23,10 +23,12 @@ DatabaseIdentity random_identity() {
 }
 
 // Members that run different releases must get the same result, so this never changes.
-DatabaseIdentity cluster_identity(const ReplicationPosition& position) {
+DatabaseIdentity cluster_identity(const ReplicationPosition& position,
+                                  std::string_view first_write) {
   KVHOST_INVARIANT(!position.strategy.empty(), "the position belongs to no cluster");
   std::string cluster = position.strategy;
   append_fixed64(cluster, position.incarnation);
+  cluster += first_write;
   DatabaseIdentity identity;
   identity.id = nonzero(checksum64(cluster, 1));
   identity.incarnations = {nonzero(checksum64(cluster, 2))};

@@ -16,7 +16,8 @@ namespace kvhost::engine {
 DatabaseIdentity random_identity();
 
 // The identity that every member of the cluster at `position` computes for itself.
-DatabaseIdentity cluster_identity(const ReplicationPosition& position);
+DatabaseIdentity cluster_identity(const ReplicationPosition& position,
+                                  std::string_view first_write = {});
 
 // The identity of an existing database. If a release without ids wrote `state`, a member gets its
 // cluster's identity and any other database gets a random one.

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "kvhost/engine/cluster_number.hpp"
 #include "request/request_checks.hpp"
 
 namespace kvhost::host {
@@ -33,7 +34,11 @@ Status ForeignDataGuard::admit_offer(const engine::ReplicationPosition& offered)
 
 Status ForeignDataGuard::admit_state(const engine::ReplicationPosition& offered,
                                      const engine::DatabaseIdentity& received) {
-  if (engine_->applied_position().incarnation == offered.incarnation) return {};
+  if (engine_->applied_position().incarnation == offered.incarnation &&
+      (engine::is_random_cluster_number(offered.incarnation) ||
+       received.id == engine_->identity().id)) {
+    return {};
+  }
   // A forced promotion renumbers a cluster, and a member's position shows the old number until it
   // applies an entry. The databases' identities still agree, if the sender's release has one.
   if (received.id == 0 || received.incarnation() == engine_->identity().incarnation()) return {};

@@ -38,14 +38,14 @@ class Node {
     engine.reset();
   }
   kvhost::StateMachine face() const { return kvhost::StateMachine(machine->table()); }
-  void apply(uint64_t first, uint64_t last, uint64_t cluster = 1) const {
+  void apply(uint64_t first, uint64_t last, uint64_t cluster = 1, uint64_t from_ms = 1'000) const {
     std::vector<engine::WriteBatch> batches(last - first + 1);
     std::vector<kvh_ordered_batch> ordered;
     for (uint64_t index = first; index <= last; ++index) {
       auto& batch = batches[index - first];
       batch.put(0, "key" + std::to_string(index % 40),
                 std::string(500, 'v') + std::to_string(index));
-      ordered.push_back({1'000 + index, detail::to_bytes(batch.bytes())});
+      ordered.push_back({from_ms + index, detail::to_bytes(batch.bytes())});
     }
     std::vector<uint64_t> told;
     const Status applied =
@@ -156,6 +156,31 @@ TEST_CASE("a checkpoint never replaces data from outside its cluster") {
   REQUIRE(install.has_value());
   REQUIRE(send(from, later->handle, later->manifest, member, *install).is_ok());
   CHECK(member.face().install_commit(*install).is_ok());
+}
+
+TEST_CASE("clusters with a constant incarnation do not take each other's checkpoints") {
+  const uint64_t constant = GENERATE(0U, 1U, 0xC0FFEEU);
+  const Node from;
+  const Node member;
+  const Node outsider;
+  const kvh_ordered_batch own_entry{};
+  for (const Node* const node : {&from, &member, &outsider}) {
+    REQUIRE(node->face().apply({constant, 2, 1}, {&own_entry, 1}, [](const auto&...) {}).is_ok());
+  }
+  from.apply(2, 50, constant);
+  member.apply(2, 3, constant);
+  outsider.apply(2, 3, constant, /*from_ms=*/1'001);
+  CHECK(member.engine->identity() == from.engine->identity());
+  const auto checkpoint = from.face().checkpoint_open();
+  REQUIRE(checkpoint.has_value());
+  const auto adopt = [&](const Node& node) -> Status {
+    KVHOST_TRY_ASSIGN(const uint64_t install, node.face().install_begin(checkpoint->manifest));
+    KVHOST_TRY(send(from, checkpoint->handle, checkpoint->manifest, node, install));
+    return node.face().install_commit(install);
+  };
+  CHECK(adopt(outsider).code() == StatusCode::CONFLICT);
+  CHECK(outsider.face().applied().index == 3);
+  CHECK(adopt(member).is_ok());
 }
 
 TEST_CASE("manifests that are none, or of another strategy, are refused with words") {
