@@ -1,6 +1,7 @@
 # KVHOST_SANITIZE = "address,undefined" | "thread" instruments everything, plugins included.
 set(KVHOST_SANITIZE "" CACHE STRING "Sanitizers to build with, comma separated")
 set(KVHOST_SHARD_STRATEGY raft)
+set(KVHOST_SHARD_TRAIT elects)
 if(KVHOST_SANITIZE)
   add_compile_options(-fsanitize=${KVHOST_SANITIZE} -fno-omit-frame-pointer
     -fno-sanitize-recover=all)
@@ -12,6 +13,7 @@ if(KVHOST_SANITIZE)
     add_compile_options(-Wno-tsan)
     # TSan cannot run the raft plugin, so this build tests the shard code on the other strategy.
     set(KVHOST_SHARD_STRATEGY leader-follower)
+    set(KVHOST_SHARD_TRAIT peers)
   endif()
 endif()
 

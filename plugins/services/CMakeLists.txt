@@ -27,7 +27,7 @@ list(FILTER sharding_sources EXCLUDE REGEX "/plugin.cpp$")
 add_library(kvhost_sharding STATIC ${sharding_sources})
 kvhost_unity(kvhost_sharding)
 target_include_directories(kvhost_sharding PUBLIC sharding)
-target_compile_definitions(kvhost_sharding PRIVATE KVHOST_SHARD_STRATEGY="${KVHOST_SHARD_STRATEGY}")
+target_compile_definitions(kvhost_sharding PRIVATE KVHOST_SHARD_TRAIT="${KVHOST_SHARD_TRAIT}")
 target_compile_options(kvhost_sharding PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)
 target_link_libraries(kvhost_sharding
   PUBLIC kvhost::sdk kvhost::client Boost::json Threads::Threads PRIVATE kvhost_warnings)

@@ -5,12 +5,31 @@
 #include <optional>
 #include <utility>
 
+#include "adapters/typed_view.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "plugin/open_calls.hpp"
 #include "plugin/plugin_words.hpp"
+#include "request/pending_call.hpp"
+#include "support/released_strategies.hpp"
 
 namespace kvhost::host {
 namespace {
+
+constexpr uint64_t kProbeIntervalNs = 5'000'000'000;
+// A client chooses its deadline, so a call that merely misses it proves no hang.
+constexpr uint64_t kOverdueNs = 5'000'000'000;
+
+uint64_t due_ns_of(const kvh_call& call) {
+  return call.deadline_ns != 0 ? call.deadline_ns : monotonic_ns() + kOverdueNs;
+}
+
+template <typename Call>
+bool has_overdue(const CallOwner* owner) {
+  const uint64_t now_ns = monotonic_ns();
+  return OpenCalls<Call>::instance().any_of(owner, [now_ns](const Call& call) {
+    return now_ns > call.due_ns && now_ns - call.due_ns > kOverdueNs;
+  });
+}
 
 // The words of a failure, with the strategy's name.
 Status words_of(const std::string& strategy, int32_t code, const kvh_error* error) {
@@ -54,6 +73,7 @@ struct Proposal {
   const std::string& strategy;
   const ReplicationAdapter& adapter;
   std::vector<Proposed> writes;  // without their `done` once they have their results
+  uint64_t due_ns;
 
   // The client is told at once: others of the group may have to wait for a quorum yet.
   static void on_result(void* ctx, uint64_t offset, int32_t code, const kvh_result* result,
@@ -107,6 +127,7 @@ struct Barrier {
   const ReplicationAdapter& adapter;
   StateMachine& machine;
   std::optional<kvh_barrier> granted;
+  uint64_t due_ns;
 
   static void on_granted(void* ctx, const kvh_barrier* barrier) noexcept {
     detail::swallowed([&] {
@@ -184,10 +205,13 @@ void* open_call(Call call) {
 
 ReplicationAdapter::ReplicationAdapter(const kvh_replication* table, void* self, std::string name,
                                        engine::Engine& engine, StatePlace place,
-                                       std::shared_ptr<CallOwner> calls, const kvh_timer* timer)
+                                       std::shared_ptr<CallOwner> calls, const kvh_timer* timer,
+                                       std::string node_id)
     : table_(table),
       self_(self),
       name_(std::move(name)),
+      node_id_(std::move(node_id)),
+      released_traits_(support::released_strategy(name_).traits),
       calls_(calls != nullptr ? std::move(calls) : CallOwner::make()),
       state_machine_(std::make_unique<StateMachine>(engine, name_, std::move(place),
                                                     (table->traits(self) & KVH_TRAIT_OWN_LOG) != 0
@@ -202,7 +226,61 @@ ReplicationAdapter::~ReplicationAdapter() { stopped(); }
 Status ReplicationAdapter::attach() {
   kvh_error error = detail::make_error();
   const int32_t code = table_->attach(self_, state_machine_->table(), &error);
+  if (code == KVH_OK) check_is_alone(view());
   return plugin_words(code, &error).with_context("replication strategy " + name_);
+}
+
+// Any sign of peers counts for the rest of the run, because a leader may lose sight of them.
+void ReplicationAdapter::check_is_alone(const support::ClusterView& view) {
+  Members* const members = state_machine_->members();
+  if (members == nullptr) return;
+  const uint32_t role = state_machine_->reported_role();
+  has_shown_peers_ = has_shown_peers_ || (traits() & KVH_TRAIT_PEERS) != 0 ||
+                     members->has_others() || !view.peers.empty() || state_machine_->has_followed();
+  const bool leads = role == KVH_ROLE_LEADER || view.leader.value_or(node_id_) == node_id_;
+  members->assume_alone(leads && !has_shown_peers_);
+}
+
+void ReplicationAdapter::supervise(const support::ClusterView& view) {
+  check_is_alone(view);
+  // A node that is not ready needs no probe, which would only count as a failed request.
+  if (!view.obstacle.empty() || (view.leader && view.leader->empty())) return;
+  if (monotonic_ns() < next_probe_ns_ || is_probing_.exchange(true)) return;
+  next_probe_ns_ = monotonic_ns() + kProbeIntervalNs;
+  kvh_call call = internal_call(next_probe_ns_);
+  call.read_level = (traits() & KVH_TRAIT_LINEARIZABLE) != 0   ? KVH_READ_LINEARIZABLE
+                    : (traits() & KVH_TRAIT_LEADER_READS) != 0 ? KVH_READ_LEADER
+                                                               : KVH_READ_LOCAL;
+  read_barrier(call, [this](const Result<ReadBarrier>& barrier) {
+    if (barrier) has_passed_probe_ = true;
+    is_probing_ = false;
+  });
+}
+
+support::ClusterView ReplicationAdapter::derived_view() const {
+  const std::string text = status();
+  support::ClusterView view = support::view_from_status(text, node_id_);
+  const Members* const members = state_machine_->members();
+  if (members == nullptr || !members->is_assumed_alone()) return view;
+  view.is_alone = true;
+  // It has no status, but a single node that serves reads has replayed its log.
+  if (text == "{}" && has_passed_probe_) view.membership = "member";
+  return view;
+}
+
+support::ClusterView ReplicationAdapter::view() const {
+  const Result<StrategyView> typed = detail::ask_for_view(table_, self_);
+  support::ClusterView view = typed.status().code() == StatusCode::NOT_SUPPORTED
+                                  ? derived_view()
+                                  : from_typed_view(typed, traits(), node_id_);
+  if (!view.obstacle.empty()) return view;
+  const bool has_hung_write = has_overdue<Proposal>(calls_.get());
+  if (has_hung_write || has_overdue<Barrier>(calls_.get())) {
+    view.obstacle = std::string(has_hung_write ? "a write" : "a read") +
+                    " is overdue, so the strategy or its disk may hang";
+    view.serves_reads = false;
+  }
+  return view;
 }
 
 void ReplicationAdapter::stopped() {
@@ -219,7 +297,7 @@ void ReplicationAdapter::stopped() {
   for (auto& call : OpenCalls<Command>::instance().take_all_of(calls_.get())) call->done(lost);
 }
 
-uint64_t ReplicationAdapter::traits() const { return table_->traits(self_); }
+uint64_t ReplicationAdapter::traits() const { return table_->traits(self_) | released_traits_; }
 
 Status ReplicationAdapter::admit(std::string_view batch) const {
   const Members* const members = state_machine_->members();
@@ -242,7 +320,7 @@ void ReplicationAdapter::start_proposals() { gate_->start(); }
 void ReplicationAdapter::send(ProposalGroup& group) {
   const std::size_t count = group.batches.size();
   std::vector<Proposed> writes(count);
-  void* const proposal = open_call(Proposal{calls_.get(), name_, *this, {}});
+  void* const proposal = open_call(Proposal{calls_.get(), name_, *this, {}, due_ns_of(group.call)});
   // From here on nothing throws: the writes change hands. `group` keeps their bytes.
   for (std::size_t i = 0; i < count; ++i) {
     writes[i] = {{}, std::move(group.writes[i].done), group.writes[i].count};
@@ -257,8 +335,8 @@ void ReplicationAdapter::send(ProposalGroup& group) {
 }
 
 void ReplicationAdapter::read_barrier(const kvh_call& call, BarrierDone done) {
-  void* const barrier = open_call(
-      Barrier{calls_.get(), std::move(done), name_, *this, *state_machine_, std::nullopt});
+  void* const barrier = open_call(Barrier{calls_.get(), std::move(done), name_, *this,
+                                          *state_machine_, std::nullopt, due_ns_of(call)});
   kvh_error error = detail::make_error();
   const int32_t code = table_->read_barrier(self_, &call, {&Barrier::on_granted, barrier},
                                             {&Barrier::on_done, barrier}, &error);

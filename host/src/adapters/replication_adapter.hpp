@@ -8,6 +8,7 @@
 //            missing, an empty error).
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -27,12 +28,16 @@ class ReplicationAdapter final : public Ordering {
   // groups, see proposal_gate.hpp.
   ReplicationAdapter(const kvh_replication* table, void* self, std::string name,
                      engine::Engine& engine, StatePlace place = {},
-                     std::shared_ptr<CallOwner> calls = nullptr, const kvh_timer* timer = nullptr);
+                     std::shared_ptr<CallOwner> calls = nullptr, const kvh_timer* timer = nullptr,
+                     std::string node_id = {});
   ~ReplicationAdapter() override;
 
   // Hands the state machine to the strategy, which replays and connects. After the component's
   // start.
   Status attach();
+  // Reconsiders whether the node is alone, and sends the periodic barrier that reveals a hang on an
+  // idle node. Call it regularly, from one thread, between attach() and stopping().
+  void supervise(const support::ClusterView& view);
   // Before the component's stop: no write waits for others any more.
   void stopping() { gate_->close(); }
   // After the component's stop: refuses the reads that still wait for an index, and calls it no
@@ -48,6 +53,8 @@ class ReplicationAdapter final : public Ordering {
   void read_barrier(const kvh_call& call, BarrierDone done) override;
   std::optional<std::string> leader_hint() const override;
   std::string status() const override;
+  // An overdue call counts as an obstacle.
+  support::ClusterView view() const override;
   void command(const kvh_call& call, std::string_view name, std::string_view arguments,
                CommandDone done) override;
   void when_applied(uint64_t index, std::function<void()> then) override {
@@ -64,10 +71,18 @@ class ReplicationAdapter final : public Ordering {
 
  private:
   void send(ProposalGroup& group);
+  void check_is_alone(const support::ClusterView& view);
+  support::ClusterView derived_view() const;
 
   const kvh_replication* table_;
   void* self_;
   std::string name_;
+  const std::string node_id_;
+  const uint64_t released_traits_;
+  bool has_shown_peers_ = false;
+  uint64_t next_probe_ns_ = 0;
+  std::atomic<bool> is_probing_{false};
+  std::atomic<bool> has_passed_probe_{false};
   const std::shared_ptr<CallOwner> calls_;
   std::unique_ptr<StateMachine> state_machine_;
   const std::unique_ptr<ProposalGate> gate_;

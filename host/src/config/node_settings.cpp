@@ -12,6 +12,7 @@
 #include "config/node_schema.hpp"
 #include "config/option_path.hpp"
 #include "support/backup_paths.hpp"
+#include "support/released_strategies.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -35,6 +36,7 @@ class SettingsReader {
     fill_watch();
     fill_history();
     for (const auto& section : component_sections()) read_components(section, *root);
+    check_backup_dir(settings_.sections.find("node")->second.at("backup_dir").place);
     return std::move(settings_);
   }
 
@@ -143,8 +145,11 @@ class SettingsReader {
         std::filesystem::path(settings_.backup_dir).lexically_relative(settings_.data_dir);
     if (settings_.backup_dir.empty() || inside.empty()) return;
     const std::string first = *inside.begin();
-    constexpr std::array<std::string_view, 5> kOwn = {".", "tables", "wal", "journals", "raft"};
-    if (std::find(kOwn.begin(), kOwn.end(), first) == kOwn.end()) return;
+    constexpr std::array<std::string_view, 4> kOwn = {".", "tables", "wal", "journals"};
+    // A change of strategy deletes the folder with the strategy's name.
+    const bool is_log = support::released_strategy(first).has_folder ||
+                        (!settings_.replication.is_none() && first == settings_.replication.plugin);
+    if (!is_log && std::find(kOwn.begin(), kOwn.end(), first) == kOwn.end()) return;
     complain(place, "[node] backup_dir: " + settings_.backup_dir +
                         " is the database's own directory; choose a directory outside data_dir.");
   }
@@ -161,7 +166,6 @@ class SettingsReader {
                "[node] data_dir: expected a directory, found an empty string.");
     }
     settings_.backup_dir = node.string("backup_dir");
-    check_backup_dir(node.at("backup_dir").place);
     OptionValue path = node.at("plugin_path");
     const auto& base =
         path.place.command_line ? settings_.command_line_directory : settings_.base_directory;

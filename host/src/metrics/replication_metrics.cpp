@@ -100,17 +100,24 @@ MetricFamily role_family(const json::object& status, uint32_t told_role) {
   return roles;
 }
 
-// A follower may still name a leader to which it has lost its connection.
-bool has_leader(const json::object& status, const Ordering& ordering) {
+bool has_leader(const support::ClusterView& view, const Ordering& ordering) {
   if (ordering.facts().role == KVH_ROLE_LEADER) return true;
-  const std::string leader = text_of(status, "leader");
-  if (leader.empty()) return !status.contains("leader") && ordering.leader_hint().has_value();
-  const json::value* const peers = status.if_contains("peers");
-  return peers == nullptr || !peers->is_array() ||
-         std::ranges::none_of(peers->get_array(), [&](const json::value& peer) {
-           return peer.is_object() && text_of(peer.get_object(), "id") == leader &&
-                  number_of(peer.get_object(), "connected") == 0;
-         });
+  if (!view.leader) return ordering.leader_hint().has_value();
+  return !view.leader->empty() && !view.is_cut_off_from_leader();
+}
+
+// A strategy's status need not repeat what its view says.
+void complete_from_view(const support::ClusterView& view, json::object& status) {
+  if (view.term) status.emplace("term", *view.term);
+  if (view.commit_index) status.emplace("commit_index", *view.commit_index);
+  if (view.last_index) status.emplace("last_index", *view.last_index);
+  json::array peers;
+  for (const support::ViewPeer& peer : view.peers) {
+    json::object one{{"id", peer.id}, {"connected", peer.connected == true}};
+    if (peer.lag) one["lag"] = *peer.lag;
+    peers.push_back(std::move(one));
+  }
+  status.emplace("peers", std::move(peers));
 }
 
 json::object status_of(const Ordering& ordering) {
@@ -175,10 +182,12 @@ void ReplicationMetrics::add_log_syncs(engine::DurationHistogram& total) const {
 }
 
 void ReplicationMetrics::collect(std::vector<MetricFamily>& out) {
-  const json::object status = status_of(ordering_);
+  const support::ClusterView view = ordering_.view();
+  json::object status = status_of(ordering_);
+  complete_from_view(view, status);
   out.push_back(family("kvhost_replication_has_leader",
                        "1 while this node is the leader or is connected to the leader.", kGauge));
-  out.back().add(has_leader(status, ordering_) ? 1 : 0);
+  out.back().add(has_leader(view, ordering_) ? 1 : 0);
   const ReplicaFacts facts = ordering_.facts();
   out.push_back(role_family(status, facts.role));
   for (const StatusMetric& metric : kStatusMetrics) {

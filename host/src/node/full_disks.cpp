@@ -20,36 +20,6 @@ constexpr std::chrono::seconds kHandoverInterval{3};
 constexpr std::chrono::seconds kFirstExpiryPause{3};
 constexpr std::chrono::seconds kLongestExpiryPause{600};
 
-// What a strategy's status says about the members that a write needs.
-struct WriteNeeds {
-  std::string leader;
-  std::vector<std::string> learners;
-  std::size_t quorum = 0;  // 0: a majority
-};
-
-std::string string_member(const boost::json::value& object, const char* name) {
-  const auto* const found = object.is_object() ? object.get_object().if_contains(name) : nullptr;
-  return found != nullptr && found->is_string() ? std::string(found->get_string()) : std::string();
-}
-
-WriteNeeds write_needs(const Ordering& ordering) {
-  boost::system::error_code failure;
-  const boost::json::value status = boost::json::parse(ordering.status(), failure);
-  WriteNeeds needs;
-  if (!status.is_object()) return needs;
-  needs.leader = string_member(status, "leader");
-  if (const auto* const quorum = status.get_object().if_contains("write_quorum")) {
-    needs.quorum = quorum->to_number<std::size_t>(failure);
-  }
-  const auto* const peers = status.get_object().if_contains("peers");
-  if (peers == nullptr || !peers->is_array()) return needs;
-  for (const boost::json::value& peer : peers->get_array()) {
-    if (string_member(peer, "role") == "learner")
-      needs.learners.push_back(string_member(peer, "id"));
-  }
-  return needs;
-}
-
 bool may_have_expired_since_flush(engine::Engine& engine) {
   const engine::TreeSnapshot tree = engine.tree();
   const uint64_t now_ms = engine.now_ms();
@@ -93,16 +63,17 @@ void FullDisks::look(Ordering& ordering, bool is_full) {
   members_.set_full(is_full);
   auto [full, roomy] = members_.by_free_space();
   if (full.empty() && !is_full) return store_.set_cluster_refusal({});
-  const WriteNeeds needs = write_needs(ordering);
-  for (const std::string& learner : needs.learners) {
-    std::erase(full, learner);
-    std::erase(roomy, learner);
+  const support::ClusterView view = ordering.view();
+  for (const support::ViewPeer& peer : view.peers) {
+    if (peer.is_voter()) continue;
+    std::erase(full, peer.id);
+    std::erase(roomy, peer.id);
   }
   const std::size_t voters = full.size() + roomy.size() + 1;
-  const std::size_t quorum = needs.quorum != 0 ? needs.quorum : voters / 2 + 1;
+  const std::size_t quorum = view.write_quorum != 0 ? view.write_quorum : voters / 2 + 1;
   const bool has_quorum = roomy.size() + (is_full ? 0 : 1) >= quorum;
   Status refusal;
-  if (!full.empty() && (!has_quorum || std::ranges::count(full, needs.leader) != 0)) {
+  if (!full.empty() && (!has_quorum || std::ranges::count(full, view.leader.value_or("")) != 0)) {
     std::string ids;
     for (const std::string& id : full) ids += (ids.empty() ? "" : ", ") + id;
     refusal = {StatusCode::NO_SPACE,
@@ -110,9 +81,10 @@ void FullDisks::look(Ordering& ordering, bool is_full) {
                    ", so the cluster accepts only reads and deletes; free some space there"};
   }
   store_.set_cluster_refusal(std::move(refusal));
-  // With the other strategies, only the operator chooses the leader.
-  const bool leads_raft = ordering.name() == "raft" && ordering.facts().role == KVH_ROLE_LEADER;
-  if (is_full && has_quorum && leads_raft) hand_over(ordering, roomy);
+  // Without elections, only the operator chooses the leader.
+  const bool was_elected =
+      (ordering.traits() & KVH_TRAIT_ELECTS) != 0 && ordering.facts().role == KVH_ROLE_LEADER;
+  if (is_full && has_quorum && was_elected) hand_over(ordering, roomy);
 }
 
 void FullDisks::advance_expiry(Ordering& ordering, engine::Engine& engine, bool is_full) {

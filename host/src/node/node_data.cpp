@@ -1,9 +1,8 @@
 // The node's data directory, and what changes hands with the replication strategy.
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
+#include <future>
 #include <memory>
-#include <mutex>
 
 #include "config/embedded_texts.hpp"
 #include "kvhost/engine/state_directory.hpp"
@@ -16,30 +15,17 @@ namespace {
 
 // How long a node that stops waits for its own state to reach the end of its log.
 constexpr std::chrono::seconds kLogPatience{2};
-// A strategy's status may lag behind the state by so much.
-constexpr std::chrono::milliseconds kStatusAge{20};
 
 std::chrono::steady_clock::time_point later(std::chrono::nanoseconds by) {
   return std::chrono::steady_clock::now() + by;
 }
 
-// True when the state has come to where the log ended at `first`.
-bool wait_for_log(Ordering& ordering, const LogProgress& first,
-                  std::chrono::steady_clock::time_point until) {
-  struct Signal {
-    std::mutex mutex;
-    std::condition_variable changed;
-  };
-  // Also the last index may be an entry without a batch, which nobody is told of.
-  const auto signal = std::make_shared<Signal>();
-  ordering.when_applied(first.last_index, [signal] { signal->changed.notify_all(); });
-  std::unique_lock lock(signal->mutex);
-  for (uint64_t applied = first.applied_index; applied < first.last_index;
-       applied = log_progress(ordering.status()).applied_index) {
-    if (std::chrono::steady_clock::now() >= until) return false;
-    signal->changed.wait_for(lock, kStatusAge);
-  }
-  return true;
+// True when the state has applied `index` in time.
+bool wait_for_log(Ordering& ordering, uint64_t index, std::chrono::steady_clock::time_point until) {
+  const auto applied = std::make_shared<std::promise<void>>();
+  const std::future<void> signal = applied->get_future();
+  ordering.when_applied(index, [applied] { applied->set_value(); });
+  return signal.wait_until(until) == std::future_status::ready;
 }
 
 // A replica that has lost one of the files that lead to its data must not pass for a new node.
@@ -175,12 +161,13 @@ void Node::begin_replication() {
 // to be in the state, whoever has ordered it; what comes later is another node's.
 void Node::judge_log(TimePoint deadline) {
   if (replaceable_ == nullptr) return;
-  const LogProgress first =
-      ordering_ == nullptr ? LogProgress{} : log_progress(ordering_->status());
-  if (!is_attached_ || !first.has_begun) {
+  const support::ClusterView view = is_attached_ ? ordering_->view() : support::ClusterView();
+  if (!is_attached_ || !view.describes_log()) {
     is_log_done_ = !has_to_replay_;
   } else {
-    is_log_done_ = wait_for_log(*ordering_, first, std::min(deadline, later(kLogPatience)));
+    is_log_done_ =
+        wait_for_log(*ordering_, view.last_batch_index, std::min(deadline, later(kLogPatience))) &&
+        ordering_->state_machine().failure().code() != StatusCode::FORMAT_UNSUPPORTED;
   }
   if (is_log_done_) return;
   node_log_.warning("cannot change the replication strategy: the log of " +

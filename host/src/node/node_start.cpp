@@ -277,7 +277,7 @@ Status Node::start_replication() {
         instance.table<kvh_replication>(), instance.self(), instance.name(), *engine_,
         StatePlace{replaceable_, &files, settings_.data_dir, &members_, settings_.engine.memory,
                    is_seed, request_memory_},
-        instance.calls(), services_.timer().table());
+        instance.calls(), services_.timer().table(), settings_.id);
     begin_replication();
     KVHOST_TRY(factory_.start(*replication_));
     if (!settings_.security.allow_insecure && replication_->plan.exposed_option() != nullptr &&

@@ -42,6 +42,7 @@ NodeWatch::~NodeWatch() {
 
 void NodeWatch::look() {
   if (with_.ordering != nullptr) {
+    check_strategy(*with_.ordering);
     const bool is_leader = with_.ordering->state_machine().role() == KVH_ROLE_LEADER;
     // Expiry must continue on an idle replica, and count the time for which it was down.
     const uint64_t now_ms = with_.members.agreed_time_ms(is_leader);
@@ -57,6 +58,19 @@ void NodeWatch::look() {
   with_.after_look();
   check_disk();
   with_.store.sample_rates();
+}
+
+void NodeWatch::check_strategy(ReplicationAdapter& ordering) {
+  const Status failure = ordering.state_machine().failure();
+  if (failure.code() == StatusCode::FORMAT_UNSUPPORTED) {
+    with_.log.error("stopping, because the log of " + ordering.name() +
+                    " holds a write that needs a newer kvhost: " + failure.message());
+    // An orderly stop could mark the log as applied.
+    std::quick_exit(failure.info().kvhost_exit);
+  }
+  const support::ClusterView view = ordering.view();
+  with_.findings.is_expelled = view.is_expelled();
+  ordering.supervise(view);
 }
 
 void NodeWatch::check_disk() {
@@ -98,7 +112,6 @@ void NodeWatch::check_log_directories(ReplicationAdapter& ordering) {
 }
 
 void NodeWatch::check_members(ReplicationAdapter& ordering, bool is_leader) {
-  with_.findings.is_expelled = log_progress(ordering.status()).is_expelled;
   const Status refusal = ordering.state_machine().install_refusal();
   if (!std::exchange(has_refused_checkpoint_, !refusal) && !refusal) {
     with_.log.error(refusal.message());

@@ -62,6 +62,7 @@ class NodeWatch {
   void look();
   void check_clock();
   void check_disk();
+  void check_strategy(ReplicationAdapter& ordering);
   void check_log_directories(ReplicationAdapter& ordering);
   void check_members(ReplicationAdapter& ordering, bool is_leader);
 

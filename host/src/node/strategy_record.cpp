@@ -1,7 +1,6 @@
 #include "node/strategy_record.hpp"
 
 #include <algorithm>
-#include <boost/json.hpp>
 #include <filesystem>
 #include <fstream>
 #include <span>
@@ -109,33 +108,6 @@ Status check_strategy_change(const std::optional<StrategyRecord>& record,
               "log of " +
               record->strategy + ". Start the node with plugin = \"" + record->strategy +
               "\", stop it with SIGTERM, then change the strategy"};
-}
-
-LogProgress log_progress(const std::string& status) {
-  boost::system::error_code failure;
-  const boost::json::value parsed = boost::json::parse(status, failure);
-  const boost::json::object* const members = failure ? nullptr : parsed.if_object();
-  LogProgress progress;
-  if (members == nullptr) return progress;
-  // A status that is not there yet says nothing of the log.
-  progress.has_begun = !members->empty();
-  const auto number = [&](const char* name) -> uint64_t {
-    const auto* const found = members->if_contains(name);
-    return found != nullptr && found->is_number() ? found->to_number<uint64_t>(failure) : 0;
-  };
-  // Entries of the leaders' own may never be confirmed, and nobody misses them.
-  progress.last_index =
-      number(members->contains("last_batch_index") ? "last_batch_index" : "last_index");
-  progress.applied_index = number("applied_index");
-  if (const auto* const role = members->if_contains("role"); role != nullptr && role->is_string()) {
-    const auto& name = role->get_string();
-    progress.has_begun = name != "starting" && name != "refused";
-    progress.is_expelled = name == "refused";
-  }
-  if (const auto* const member = members->if_contains("member")) {
-    progress.is_expelled |= *member == false && progress.applied_index != 0;
-  }
-  return progress;
 }
 
 Status begin_strategy(engine::Engine& engine, const std::string& data_dir,

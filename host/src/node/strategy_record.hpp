@@ -47,16 +47,6 @@ std::vector<std::string> log_folders(const std::string& data_dir, const std::str
 Status check_strategy_change(const std::optional<StrategyRecord>& record,
                              const std::string& strategy);
 
-// How far a strategy has come with a log of its own, by what its status tells.
-struct LogProgress {
-  bool has_begun = true;  // it has taken its log up
-  uint64_t last_index = 0;
-  uint64_t applied_index = 0;
-  bool is_expelled = false;  // the cluster has removed or rejected the node
-};
-// A strategy that tells nothing of the kind replays before it serves.
-LogProgress log_progress(const std::string& status);
-
 // Makes the data the start of a new life under another strategy: the old position is forgotten,
 // durably, and with it what an earlier life of `strategy` left. Requires an engine without a log of
 // its own.

@@ -58,6 +58,17 @@ class OpenCalls {
     use(*at->second);
     return true;
   }
+  // `matches` must not come back here.
+  template <typename Matches>
+  bool any_of(const CallOwner* owner, Matches matches) {
+    for (Shard& shard : shards_) {
+      const std::lock_guard lock(shard.mutex);
+      for (const auto& entry : shard.calls) {
+        if (entry.second->owner == owner && matches(*entry.second)) return true;
+      }
+    }
+    return false;
+  }
   std::vector<std::unique_ptr<Call>> take_all_of(const CallOwner* owner) {
     std::vector<std::unique_ptr<Call>> taken;
     for (Shard& shard : shards_) {

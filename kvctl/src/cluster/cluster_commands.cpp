@@ -4,7 +4,6 @@
 #include "cluster/commands.hpp"
 #include "cluster/one_cluster.hpp"
 #include "json_path.hpp"
-#include "kvhost/detail/released_errors.hpp"
 #include "offline/commands.hpp"
 #include "text.hpp"
 
@@ -15,21 +14,20 @@ namespace json = boost::json;
 namespace {
 
 std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
+std::string or_dash(std::optional<uint64_t> number) {
+  return number ? std::to_string(*number) : "-";
+}
 
 std::vector<std::string> row_of(const Member& member) {
   if (!member.reached()) {
     return {member.endpoint,         or_dash(member.node()), "-", "-", "-", "-", "-",
             member.failure.message()};
   }
-  const support::StrategyStatus& own = member.strategy_status();
-  return {member.endpoint,
-          member.node(),
-          or_dash(member.role()),
-          or_dash(prose_of(own.term.is_null() ? own.epoch : own.term)),
-          or_dash(prose_of(own.commit_index)),
-          std::to_string(member.applied_index()),
-          or_dash(prose_of(own.last_index)),
-          or_dash(member.leader())};
+  const support::ClusterView& own = member.view();
+  return {member.endpoint,           member.node(),
+          or_dash(member.role()),    own.term_text.value_or(or_dash(own.term)),
+          or_dash(own.commit_index), std::to_string(member.applied_index()),
+          or_dash(own.last_index),   or_dash(member.leader())};
 }
 
 // Peers as the leader sees them; empty when it does not tell.
@@ -38,7 +36,7 @@ std::vector<std::vector<std::string>> peer_rows(const Member& member) {
   for (const auto* const peer : member.peers()) {
     const char* const connected = !peer->connected ? "-" : *peer->connected ? "true" : "false";
     rows.push_back({or_dash(peer->id), or_dash(peer->address), connected,
-                    peer->connected == false ? "-" : or_dash(prose_of(peer->lag))});
+                    peer->connected == false ? "-" : or_dash(peer->lag)});
   }
   return rows;
 }
@@ -70,9 +68,9 @@ void show_status(Invocation& call, const std::vector<Member>& members) {
     call.print_table(peers);
   }
   for (const Member& member : members) {
-    if (member.strategy_status().obstacle.empty()) continue;
+    if (member.view().obstacle.empty()) continue;
     call.streams.out << "\nwarning: " << member.node()
-                     << " refuses writes: " << member.strategy_status().obstacle << "\n";
+                     << " refuses writes: " << member.view().obstacle << "\n";
   }
   for (const Member& member : members) {
     const std::string others = member.members_with_other_access();
@@ -94,13 +92,13 @@ Status order_cluster(Invocation& call, const std::string& name, json::object arg
   if (member->strategy() == "none") return nobody_replicates();
   client::CallOptions options;
   // A member may need long to catch up, but waiting does not bring a lost quorum back.
-  const bool is_led = member->role() == "leader" && member->strategy_status().lacks_quorum != true;
+  const bool is_led = member->role() == "leader" && !member->view().lacks_quorum;
   const auto usual = is_led || name == "promote" ? std::chrono::seconds(60) : call.timeout;
   options.timeout = call.has("timeout") ? time_until(deadline) : usual;
   const auto text = member->client->command("cluster-" + name, json::serialize(arguments), options);
   if (!text) {
     // A change that waits for a quorum fails with a timeout, which does not name the cause.
-    const std::string& obstacle = member->strategy_status().obstacle;
+    const std::string& obstacle = member->view().obstacle;
     if (text.error().code() != StatusCode::OUTCOME_UNKNOWN || obstacle.empty()) return text.error();
     return {StatusCode::OUTCOME_UNKNOWN,
             text.error().message() + ". The node was not ready: " + obstacle};
@@ -141,10 +139,8 @@ Status run_cluster_status(Invocation& call) {
   Status quorum;
   for (const Member& member : members) {
     if (member.role() != "leader") continue;
-    const std::string& obstacle = member.strategy_status().obstacle;
-    if (!member.strategy_status().lacks_quorum.value_or(
-            detail::released_obstacle_is_quorum(obstacle)))
-      return {};
+    const std::string& obstacle = member.view().obstacle;
+    if (!member.view().lacks_quorum) return {};
     quorum = {StatusCode::NO_QUORUM, member.node() + ": " + or_dash(obstacle)};
   }
   return quorum;

@@ -48,7 +48,7 @@ Member look_at(Result<client::ClientOptions> options, Member member, Clock::time
 }
 
 // Works out where the tcp transport of one of `source`'s peers can be reached from here.
-Member peer_to_ask(const Member& source, const support::PeerStatus& peer, bool uses_tls) {
+Member peer_to_ask(const Member& source, const support::ViewPeer& peer, bool uses_tls) {
   Member member;
   member.expected_node = peer.id;
   member.endpoint = "-";
@@ -111,6 +111,7 @@ void drop_other_shards(std::vector<Member>& members) {
 
 void Member::set_status(json::value section) {
   status = from_json<NodeStatus>(section);
+  status.replication.view = support::view_of(status);
   status_json = std::move(section);
 }
 
@@ -124,7 +125,17 @@ uint64_t Member::applied_index() const { return status.replication.applied_index
 uint64_t Member::now_ms() const { return status.engine ? status.engine->now_ms : 0; }
 
 std::string Member::leader() const { return support::leader_of(status); }
-std::vector<const support::PeerStatus*> Member::peers() const { return support::peers_of(status); }
+
+const support::ClusterView& Member::view() const {
+  static const support::ClusterView kUnreached;
+  return status.replication.view ? *status.replication.view : kUnreached;
+}
+
+std::vector<const support::ViewPeer*> Member::peers() const {
+  std::vector<const support::ViewPeer*> all;
+  for (const support::ViewPeer& peer : view().peers) all.push_back(&peer);
+  return all;
+}
 
 std::chrono::milliseconds time_until(Clock::time_point deadline) {
   return std::max(std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now()),

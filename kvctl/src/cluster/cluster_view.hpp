@@ -33,10 +33,11 @@ struct Member {
   // The leader's id, or else its address. Empty unless this node is the leader or connected to it.
   std::string leader() const;
   // The other members, as the strategy lists them.
-  std::vector<const support::PeerStatus*> peers() const;
+  std::vector<const support::ViewPeer*> peers() const;
   uint64_t applied_index() const;
   uint64_t now_ms() const;
-  const support::StrategyStatus& strategy_status() const { return status.replication.status; }
+  const support::ClusterView& view() const;
+  bool elects() const { return support::has_trait(status.replication, KVH_TRAIT_ELECTS); }
 };
 
 std::chrono::milliseconds time_until(std::chrono::steady_clock::time_point deadline);

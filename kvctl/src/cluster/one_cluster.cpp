@@ -10,7 +10,7 @@ bool are_in_different_clusters(const Member& one, const Member& other) {
     return !first.empty() && !second.empty() && first != second;
   };
   return differ(one.strategy(), other.strategy()) ||
-         differ(one.strategy_status().cluster_id, other.strategy_status().cluster_id);
+         differ(one.view().cluster, other.view().cluster);
 }
 
 Status check_one_cluster(const std::vector<Member>& members) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "json_path.hpp"
 #include "kvhost/address.hpp"
 #include "kvhost/assert.hpp"
 #include "kvhost/shell_text.hpp"
@@ -29,37 +28,30 @@ struct Seat {
   bool is_healthy() const { return !is_corrupt && (is_connected || is_seen || node != nullptr); }
 };
 
-uint64_t term_of(const Member& member) {
-  return from_json<uint64_t>(member.strategy_status().term);
-}
+uint64_t term_of(const Member& member) { return member.view().term.value_or(0); }
 
-Seat seat_of(const support::PeerStatus& peer, const Member& leader,
+Seat seat_of(const support::ViewPeer& peer, const Member& leader,
              const std::vector<Member>& members) {
   Seat seat{.id = peer.id,
             .address = peer.address,
             .problem = peer.problem,
-            .is_voter = peer.role != "learner" && peer.state != "joining",
-            .stays_learner = peer.stays_learner,
+            .is_voter = peer.is_voter(),
+            .stays_learner = peer.vote == "never",
             .is_connected = peer.connected != false,
             .match_index = peer.match_index};
-  const std::string& raft_id = peer.raft_id;
   for (const Member& member : members) {
     if (!member.reached()) continue;
     for (const auto* const view : member.peers()) {
       // A follower that never met the member accepts a wiped node under its id.
-      if (seat.is_voter && view->state == "joining") continue;
+      if (seat.is_voter && !view->is_voter()) continue;
       seat.is_seen = seat.is_seen || (view->id == seat.id && view->connected == true &&
-                                      member.strategy_status().obstacle.empty());
+                                      member.view().obstacle.empty());
     }
     if (member.node() != seat.id) continue;
     // A wiped node answers under the member's id, but has another identity.
-    const bool is_same = raft_id.empty() ? member.strategy_status().incarnation ==
-                                               leader.strategy_status().incarnation
-                                         : member.strategy_status().raft_id == raft_id;
-    if (!is_same) continue;
+    if (member.view().instance != peer.instance) continue;
     seat.node = &member;
-    seat.is_corrupt =
-        !member.strategy_status().corruption.empty() || member.strategy_status().role == "failed";
+    seat.is_corrupt = !member.view().corruption.empty() || member.view().has_failed == true;
   }
   return seat;
 }
@@ -67,18 +59,18 @@ Seat seat_of(const support::PeerStatus& peer, const Member& leader,
 // A leader that listens on all interfaces may not know the address at which its peers reach it.
 std::string address_of_leader(const Member& leader, const std::vector<Member>& members) {
   for (const Member& member : members) {
-    for (const support::PeerStatus& peer : member.strategy_status().peers) {
+    for (const support::ViewPeer& peer : member.view().peers) {
       if (peer.id == leader.node()) return peer.address;
     }
   }
-  return leader.strategy_status().listen;
+  return leader.view().address;
 }
 
 struct Roster {
   Roster(const Member& source, const std::vector<Member>& members) : leader(&source) {
     seats.push_back({.id = source.node(),
                      .address = address_of_leader(source, members),
-                     .is_corrupt = !source.strategy_status().corruption.empty(),
+                     .is_corrupt = !source.view().corruption.empty(),
                      .node = &source});
     for (const auto* const peer : source.peers()) {
       seats.push_back(seat_of(*peer, source, members));
@@ -101,19 +93,18 @@ struct Roster {
     return ids([](const Seat& seat) { return !seat.is_connected || seat.is_corrupt; });
   }
   int64_t voters() const { return std::ranges::count_if(seats, &Seat::is_voter); }
-  bool is_quorum_fixed() const { return leader->strategy_status().is_write_quorum_fixed; }
+  bool is_quorum_fixed() const { return leader->view().write_quorum != 0; }
   int64_t quorum() const {
-    return is_quorum_fixed() ? static_cast<int64_t>(leader->strategy_status().write_quorum)
-                             : voters() / 2 + 1;
+    return is_quorum_fixed() ? static_cast<int64_t>(leader->view().write_quorum) : voters() / 2 + 1;
   }
   bool is_lowered_without(const Seat& seat) const {
     return seat.is_voter && !is_quorum_fixed() && voters() % 2 == 0;
   }
   bool has_quorum_without(const Seat* leaving) const {
-    return leader->strategy_status().lacks_quorum != true &&
-           std::ranges::count_if(seats, [&](const Seat& seat) {
-             return &seat != leaving && seat.is_voter && seat.is_connected && !seat.is_corrupt;
-           }) >= quorum();
+    return !leader->view().lacks_quorum && std::ranges::count_if(seats, [&](const Seat& seat) {
+                                             return &seat != leaving && seat.is_voter &&
+                                                    seat.is_connected && !seat.is_corrupt;
+                                           }) >= quorum();
   }
 
   const Member* leader;
@@ -134,8 +125,8 @@ const Member* newest_leader(const std::vector<Member>& members) {
 
 std::string way_out_of_lost_quorum(const Member& witness) {
   return std::string("Start the members that are down. If their data is lost, run ") +
-         (witness.strategy() == "raft" ? "`kvctl cluster recover DATA_DIR` on a stopped survivor"
-                                       : "`kvctl cluster promote NODE --force` for a survivor") +
+         (witness.elects() ? "`kvctl cluster recover DATA_DIR` on a stopped survivor"
+                           : "`kvctl cluster promote NODE --force` for a survivor") +
          ", which may lose acknowledged writes";
 }
 
@@ -143,9 +134,8 @@ Result<ReplacementStep> step_without_leader(const std::vector<Member>& members) 
   const auto witness = std::ranges::find_if(members, &Member::reached);
   if (witness == members.end()) return nobody_answers(members);
   if (witness->strategy() == "none") return nobody_replicates();
-  const std::string promotion = witness->strategy() == "raft"
-                                    ? ""
-                                    : "Run `kvctl cluster promote NODE` if enough members remain. ";
+  const std::string promotion =
+      witness->elects() ? "" : "Run `kvctl cluster promote NODE` if enough members remain. ";
   Status obstacle(StatusCode::NO_QUORUM,
                   "the cluster has no leader. " + promotion + way_out_of_lost_quorum(*witness));
   for (const Member& member : members) {
@@ -216,11 +206,9 @@ Status check_has_vacancy(const Roster& roster, const Replacement& state) {
 
 bool has_caught_up(const Roster& roster, const Seat& seat, Replacement& state) {
   if (!seat.is_voter || !seat.is_connected || seat.is_corrupt) return false;
-  if (!state.goal_index)
-    state.goal_index = from_json<uint64_t>(roster.leader->strategy_status().commit_index);
+  if (!state.goal_index) state.goal_index = roster.leader->view().commit_index.value_or(0);
   if (seat.node == nullptr) return seat.match_index >= *state.goal_index;
-  return seat.node->applied_index() >= *state.goal_index &&
-         seat.node->strategy_status().obstacle.empty();
+  return seat.node->applied_index() >= *state.goal_index && seat.node->view().obstacle.empty();
 }
 
 // Returns null if the old member has left.

@@ -42,8 +42,8 @@ void look_at_identities(const std::vector<Member>& members, std::vector<Finding>
 // An interrupted replacement leaves a cluster of three in this state.
 void look_at_size(const std::vector<Member>& members, std::vector<Finding>& findings) {
   const auto leads_a_pair = [](const Member& member) {
-    return member.reached() && member.strategy() == "raft" && member.role() == "leader" &&
-           member.peers().size() == 1 && member.peers()[0]->role != "learner";
+    return member.reached() && member.elects() && member.role() == "leader" &&
+           member.peers().size() == 1 && member.peers()[0]->is_voter();
   };
   if (std::ranges::none_of(members, leads_a_pair)) return;
   Finding& pair = findings.emplace_back(Finding{"members", "two voters tolerate no failure",

@@ -115,7 +115,7 @@ ScreenRows status_rows(const NodeStatus& status) {
   ScreenRows rows = {{"node", node.id + ", kvhost " + node.version + ", up " +
                                   seconds_text(static_cast<double>(node.uptime_seconds))}};
   std::string obstacle = prose_of(engine.background_error);
-  if (obstacle.empty()) obstacle = status.replication.status.obstacle;
+  if (obstacle.empty()) obstacle = support::view_of(status).obstacle;
   rows.push_back({"state", obstacle.empty() ? node.state : "REFUSES WRITES: " + obstacle});
   add_cluster_rows(status, rows);
   if (status.database) {

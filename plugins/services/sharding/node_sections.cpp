@@ -1,5 +1,6 @@
 #include "node_sections.hpp"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 #include "kvhost/address.hpp"
@@ -49,10 +50,13 @@ Result<ShardNode> describe_own_node(const Settings& settings, const Store& store
   const std::string strategy = string_at(status, "/replication/strategy");
   if (strategy.empty())
     return Status(StatusCode::STARTING, "the node does not report its strategy");
-  if (strategy != KVHOST_SHARD_STRATEGY) {
+  const json::array traits = items_at(status, "/replication/traits");
+  for (const char* const needed : {"own-log", "linearizable", KVHOST_SHARD_TRAIT}) {
+    if (std::find(traits.begin(), traits.end(), needed) != traits.end()) continue;
     return Status(StatusCode::CONFIG_ERROR,
                   "a shard must be a raft group, even if it has only one node; set [replication] "
-                  "plugin = \"raft\"");
+                  "plugin = \"raft\", or name another strategy with its own log, elections and "
+                  "linearizable reads");
   }
   KVHOST_TRY_ASSIGN(const json::value config, read_section(store, "config"));
   std::string raft_address = string_at(config, "/replication/options/address");
@@ -88,15 +92,15 @@ Result<ShardNode> describe_own_node(const Settings& settings, const Store& store
 Result<NodeStatus> read_node_status(const Store& store) {
   KVHOST_TRY_ASSIGN(const json::value section, read_section(store, "status"));
   NodeStatus status;
-  status.leader = string_at(section, "/replication/status/leader");
-  for (const json::value& peer : items_at(section, "/replication/status/peers")) {
+  status.leader = string_at(section, "/replication/view/leader");
+  for (const json::value& peer : items_at(section, "/replication/view/peers")) {
     status.members.push_back(
         {string_at(peer, "/id"), {}, member_at(peer, "/connected") != json::value(false)});
   }
-  // Unlike raft, the strategy of the ThreadSanitizer build does not list the node among its peers.
-  if (string_at(section, "/replication/strategy") == "leader-follower") {
+  if (string_at(section, "/replication/view/membership") == "member") {
     status.members.push_back({string_at(section, "/node/id"), {}, true});
   }
+  std::ranges::sort(status.members, {}, &ShardNode::id);
   status.incarnation = string_at(section, "/database/incarnation");
   for (const json::value& ancestor : items_at(section, "/database/ancestors")) {
     status.ancestors.push_back(string_at(ancestor, ""));

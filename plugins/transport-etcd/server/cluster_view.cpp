@@ -42,8 +42,7 @@ class Field {
 };
 
 MemberView member_of(const Field& peer, const Field& all_endpoints, bool uses_tls) {
-  MemberView member{
-      peer["id"].text(), peer["address"].text(), {}, peer["role"].text() == "learner"};
+  MemberView member{peer["id"].text(), peer["address"].text(), {}, peer["vote"].text() != "counts"};
   const Field endpoints = all_endpoints[member.name];
   const Field alternate = endpoints[uses_tls ? "etcd-tls" : "etcd-plain"];
   std::string& address = member.client_address;
@@ -68,7 +67,7 @@ ClusterView ClusterView::parse(std::string_view status, bool uses_tls) {
   const json::value document = json::parse(status, failure);
   const Field root(&document);
   const Field replication = root["replication"];
-  const Field strategy = replication["status"];
+  const Field strategy = replication["view"];
   ClusterView view;
   view.cluster_id = id_of(root["database"]["id"].text());
   view.member_id = id_of(root["node"]["id"].text());

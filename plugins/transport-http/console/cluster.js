@@ -7,7 +7,7 @@ export function showCluster({ node, replication }) {
     say("cluster-note", "This node is standalone. It does not replicate its data.");
     return part("members").replaceChildren();
   }
-  const { leader, term, commit_index: committed, peers = [] } = replication.status;
+  const { leader, term = "unknown", commit_index: committed, address, peers } = replication.view;
   const isLeader = replication.role === "leader";
   say("cluster-note", `${replication.strategy}, term ${term}. ` +
     (isLeader ? "The lag is the number of log entries that a member lacks."
@@ -16,16 +16,15 @@ export function showCluster({ node, replication }) {
   /** @type {(peer: any) => (Node | string)[]} */
   const peerRow = (peer) => [
     peer.id,
-    peer.id === leader ? "leader" : peer.role === "learner" || peer.state === "joining" ? "learner" : "follower",
+    peer.id === leader ? "leader" : peer.vote === "counts" ? "follower" : "learner",
     peer.connected ? make("span", "good", "connected") : make("span", "bad", "not connected"),
     "lag" in peer ? count(peer.lag) : "–",
     peer.address,
   ];
   const ownLag = isLeader ? 0 : Math.max(0, committed - replication.applied_index || 0);
-  const own = peers.find((/** @type {any} */ peer) => peer.id === node.id);
   const rows = [
-    [node.id, replication.role, "this node", count(ownLag), own ? own.address : replication.status.listen || ""],
-    ...peers.filter((/** @type {any} */ peer) => peer.id !== node.id).map(peerRow),
+    [node.id, replication.role, "this node", count(ownLag), address],
+    ...peers.map(peerRow),
   ].sort((a, b) => String(a[0]).localeCompare(String(b[0])));
   part("members").replaceChildren(table(["Node", "Role", "Connection", "Lag", "Address"], rows));
   part("member-problems").replaceChildren(...peers.filter((/** @type {any} */ peer) => peer.problem).map(

@@ -34,12 +34,9 @@ std::string_view text_at(const json::value& root, std::string_view path) {
   return {found->get_string().data(), found->get_string().size()};
 }
 
-// Some strategies list the node itself, too; one that lists nobody may have peers all the same.
 bool has_others(const json::value& status) {
-  const json::value* const peers = find(status, "/replication/status/peers");
-  if (peers == nullptr || !peers->is_array()) return true;
-  return std::any_of(peers->get_array().begin(), peers->get_array().end(),
-                     [](const json::value& peer) { return find(peer, "/self") == nullptr; });
+  const json::value* const is_alone = find(status, "/replication/view/is_alone");
+  return is_alone == nullptr || *is_alone != true;
 }
 
 // Out of "http://HOST:PORT" or "HOST:PORT".

@@ -103,6 +103,8 @@ support::ReplicationSummary replication_summary(StoreCore& core) {
       if (is_utf8(id)) endpoints[id] = embedded(text);
     }
   }
+  out.traits = support::trait_names(core.ordering->traits());
+  out.view = core.ordering->view();
   json::value& status = out.status.verbatim.emplace(embedded(core.ordering->status()));
   // Raw buckets are of no use to a reader, and the metrics show them.
   if (status.is_object()) status.get_object().stable_erase("log_syncs");

@@ -1,35 +1,21 @@
 #include "admin/readiness.hpp"
 
-#include <boost/json.hpp>
 #include <utility>
 
 #include "shard/shard_info.hpp"
-#include "support/json_path.hpp"
 
 namespace kvhost::host {
 namespace {
 
-// A status that does not parse is null, and so reports nothing.
-boost::json::value strategy_status(const Ordering& ordering) {
-  boost::system::error_code ignored;
-  return boost::json::parse(ordering.status(), ignored);
-}
-
-std::optional<std::string> obstacle_in(const boost::json::value& status) {
-  const auto* const obstacle = support::member_of(status, {"obstacle"});
-  if (obstacle != nullptr && obstacle->is_string() && !obstacle->get_string().empty()) {
-    return std::string(obstacle->get_string());
-  }
-  const auto* const leader = support::member_of(status, {"leader"});
-  if (leader != nullptr && leader->is_string() && leader->get_string().empty()) {
-    return "no leader is known";
-  }
+std::optional<std::string> obstacle_in(const support::ClusterView& view) {
+  if (!view.obstacle.empty()) return view.obstacle;
+  if (view.leader && view.leader->empty()) return "no leader is known";
   return std::nullopt;
 }
 
-std::optional<std::string> lag_in(const boost::json::value& status, AdminParts& admin) {
-  if (support::member_of(status, {"leader_commit_index"}) == nullptr) return std::nullopt;
-  const auto commit = static_cast<uint64_t>(support::number_at(status, {"leader_commit_index"}));
+std::optional<std::string> lag_in(const support::ClusterView& view, AdminParts& admin) {
+  if (!view.leader_commit_index) return std::nullopt;
+  const uint64_t commit = *view.leader_commit_index;
   const uint64_t applied = admin.core.ordering->facts().applied_index;
   if (admin.catch_up.sample(commit, applied, monotonic_ns())) return std::nullopt;
   if (commit == 0) return "no leader with a quorum has confirmed that this node has caught up";
@@ -53,13 +39,13 @@ Readiness readiness_of(AdminParts& admin) {
     if (const auto obstacle = shard_obstacle(admin.router, *engine)) add(*obstacle);
   }
   if (admin.core.ordering != nullptr) {
-    const boost::json::value status = strategy_status(*admin.core.ordering);
-    if (const auto obstacle = obstacle_in(status)) {
+    const support::ClusterView view = admin.core.ordering->view();
+    if (const auto obstacle = obstacle_in(view)) {
       add("replication strategy " + admin.core.ordering->name() + ": " + *obstacle,
-          support::text_at(status, {"serves_reads"}) == "true");
+          view.serves_reads);
     }
     // Without a leader, the lag is only a consequence.
-    if (const auto lag = lag_in(status, admin); lag && found.serves_reads) add(*lag);
+    if (const auto lag = lag_in(view, admin); lag && found.serves_reads) add(*lag);
   }
   if (admin.core.node != nullptr) {
     for (std::string& reason : admin.core.node->not_ready_reasons()) add(std::move(reason));
@@ -68,7 +54,7 @@ Readiness readiness_of(AdminParts& admin) {
 }
 
 std::optional<std::string> obstacle_of(const Ordering& ordering) {
-  return obstacle_in(strategy_status(ordering));
+  return obstacle_in(ordering.view());
 }
 
 }  // namespace kvhost::host

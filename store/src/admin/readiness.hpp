@@ -1,6 +1,6 @@
 // Whether a node should get traffic: all requests, or at least reads.
 //
-// Threads:   any. It asks the strategy for its status.
+// Threads:   any. It asks the strategy for its view.
 #pragma once
 
 #include <optional>
@@ -20,7 +20,7 @@ struct Readiness {
 
 Readiness readiness_of(AdminParts& admin);
 
-// Why the strategy executes no writes, according to its status.
+// Why the strategy executes no writes, according to its view.
 std::optional<std::string> obstacle_of(const Ordering& ordering);
 
 }  // namespace kvhost::host

@@ -13,14 +13,14 @@ Result<std::unique_ptr<engine::Snapshot>> DigestPoints::snapshot_at(
   const auto place = wishes_.emplace(index, &wish);
   // From here on apply() stops at `index`. While it runs, its end decides.
   if (!is_applying_) {
-    const uint64_t now = engine_.applied_position().index;
+    const uint64_t now = applied_index_();
     if (now == index) wish.snapshot = engine_.snapshot();
     wish.is_past = now > index;
   }
   changed_.wait_for(lock, patience, [&] { return wish.snapshot != nullptr || wish.is_past; });
   wishes_.erase(place);
   if (wish.snapshot != nullptr) return std::move(wish.snapshot);
-  const uint64_t now = engine_.applied_position().index;
+  const uint64_t now = applied_index_();
   const std::string words = "cannot compute the digest at index " + std::to_string(index) +
                             ": this node is at index " + std::to_string(now);
   if (wish.is_past || now > index) {

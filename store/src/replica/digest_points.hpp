@@ -7,9 +7,11 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <utility>
 
 #include "kvhost/engine/engine.hpp"
 
@@ -17,7 +19,9 @@ namespace kvhost::host {
 
 class DigestPoints {
  public:
-  explicit DigestPoints(engine::Engine& engine) : engine_(engine) {}
+  // The engine itself knows no index unless the strategy keeps the log.
+  DigestPoints(engine::Engine& engine, std::function<uint64_t()> applied_index)
+      : engine_(engine), applied_index_(std::move(applied_index)) {}
 
   // The state at `index`; waits for it. 0: as it is now.
   Result<std::unique_ptr<engine::Snapshot>> snapshot_at(uint64_t index,
@@ -35,6 +39,7 @@ class DigestPoints {
   };
 
   engine::Engine& engine_;
+  const std::function<uint64_t()> applied_index_;
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   // Batches are being applied: what is visible may be ahead of the position.

@@ -194,7 +194,7 @@ uint64_t Members::agreed_time_ms(bool is_leader) {
 
 uint64_t Members::reachable_level(bool is_leader) const {
   const std::lock_guard lock(mutex_);
-  if (!others_) return level();
+  if (!others_) return is_assumed_alone_ ? kFeatureLevel : level();
   const int64_t now = boot_ms();
   uint64_t lowest = is_leader ? kFeatureLevel : 1;
   uint64_t in_force = level();
@@ -210,10 +210,12 @@ Status Members::admit(std::string_view batch) const {
   // In a new cluster, a follower may learn the level only with the leader's next report.
   const uint64_t needed = level_of_batch(batch);
   if (needed > level() && needed > reachable_level(/*is_leader=*/true)) {
-    return {StatusCode::NOT_SUPPORTED, "this write requires feature level " +
-                                           std::to_string(needed) +
-                                           ", which some members have not reported; start all "
-                                           "members, and upgrade kvhost on them"};
+    return {StatusCode::NOT_SUPPORTED,
+            "this write requires feature level " + std::to_string(needed) +
+                (are_known() ? ", which some members have not reported; start all members, and "
+                               "upgrade kvhost on them"
+                             : ", but the replication strategy exchanges no member reports, so the "
+                               "levels of the other members are unknown")};
   }
   if (!have_other_limits_.load(std::memory_order_relaxed)) return {};
   const std::lock_guard lock(mutex_);

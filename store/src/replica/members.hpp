@@ -53,6 +53,9 @@ class Members {
   // Whether the strategy exchanges reports at all.
   bool are_known() const;
   bool has_others() const;
+  // Set while nothing suggests that the strategy has peers. The node then leads itself.
+  void assume_alone(bool is_alone) { is_assumed_alone_ = is_alone; }
+  bool is_assumed_alone() const { return is_assumed_alone_; }
 
   // The level that is in force. It starts at 1.
   uint64_t level() const { return level_.load(); }
@@ -101,6 +104,7 @@ class Members {
   const MemberLimits limits_;
   std::atomic<uint64_t> level_{1};
   std::atomic<uint64_t> access_digest_{0};
+  std::atomic<bool> is_assumed_alone_{false};
   std::atomic<bool> is_full_{false};
   std::atomic<bool> have_other_limits_{false};
 

@@ -48,7 +48,7 @@ StateMachine::StateMachine(engine::Engine& engine, std::string strategy, StatePl
       log_keeper_(log_keeper),
       place_(std::move(place)),
       transfer_(place_, strategy_),
-      digest_points_(engine) {
+      digest_points_(engine, [this] { return applied().index; }) {
   applied_index_ = applied().index;
   fill_table();
   if (place_.members != nullptr) fill_member_slots();
@@ -71,6 +71,12 @@ kvh_position StateMachine::applied() const {
 // The engine's log holds what is applied as safely as [engine] wal_sync asks.
 kvh_position StateMachine::durable() const {
   return log_keeper_ == LogKeeper::kStrategy ? own_position(engine_.durable_position()) : applied();
+}
+
+uint32_t StateMachine::role() const {
+  if (const uint32_t reported = reported_role(); reported != 0) return reported;
+  return members() != nullptr && members()->is_assumed_alone() ? KVH_ROLE_LEADER
+                                                               : KVH_ROLE_FOLLOWER;
 }
 
 std::string StateMachine::leader_advertise() const {
@@ -121,6 +127,8 @@ int32_t StateMachine::apply(const kvh_position& first, const kvh_ordered_batch* 
     const uint64_t some = digest_points_.begin(position.index, rest.size());
     const Status applied = apply_some(position, rest.first(some), first.index, sink);
     digest_points_.passed(this->applied().index);
+    // Newer members have applied this batch, so none may follow it here. NodeWatch ends the node.
+    if (applied.code() == StatusCode::FORMAT_UNSUPPORTED) fail(applied);
     if (!applied) return detail::write_status(error, applied);
     position.index += some;
     rest = rest.subspan(some);

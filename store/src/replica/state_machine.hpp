@@ -38,7 +38,11 @@ class StateMachine {
   StateMachine& operator=(const StateMachine&) = delete;
 
   const kvh_state_machine* table() const { return &table_; }
-  uint32_t role() const { return role_.load(std::memory_order_acquire); }
+  uint32_t role() const;
+  // Returns 0 until the strategy calls role_changed.
+  uint32_t reported_role() const { return role_.load(std::memory_order_acquire); }
+  // Whether the strategy has ever reported a role other than the leader's.
+  bool has_followed() const { return has_followed_; }
   std::string leader_advertise() const;
 
   // Calls `then` once index is applied: at once, or later on the applying thread.
@@ -61,7 +65,7 @@ class StateMachine {
   void fail(Status cause);
   Status failure() const;
   // Null if the host keeps none.
-  const Members* members() const { return place_.members; }
+  Members* members() const { return place_.members; }
   StateTransfer::Counts transfers() const { return transfer_.counts(); }
   bool is_installing() const { return transfer_.is_installing(); }
   Status install_refusal() const { return transfer_.refusal(); }
@@ -99,7 +103,8 @@ class StateMachine {
   std::mutex held_mutex_;
   uint64_t held_bytes_ = 0;
   std::atomic<bool> is_detached_{false};
-  std::atomic<uint32_t> role_{KVH_ROLE_FOLLOWER};
+  std::atomic<uint32_t> role_{0};
+  std::atomic<bool> has_followed_{false};
   // Held shared while the strategy is told of a durable position.
   std::shared_mutex listener_mutex_;
   void (*on_durable_)(void*, const kvh_position*) KVH_NOEXCEPT = nullptr;

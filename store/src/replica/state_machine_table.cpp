@@ -47,6 +47,7 @@ void StateMachine::fill_table() {
   table_.role_changed = [](void* self, uint32_t role, kvh_bytes leader) noexcept {
     detail::swallowed([&] {
       auto& mine = of(self);
+      if (role != KVH_ROLE_LEADER) mine.has_followed_ = true;
       mine.role_.store(role, std::memory_order_release);
       const std::lock_guard lock(mine.mutex_);
       mine.leader_advertise_ = to_view(leader);

@@ -16,6 +16,7 @@
 #include "kvhost/engine/write_batch.hpp"
 #include "kvhost/result.hpp"
 #include "request/write_outcome.hpp"
+#include "support/cluster_view.hpp"
 
 namespace kvhost::host {
 
@@ -65,8 +66,9 @@ class Ordering {
   virtual Result<engine::StateDigest> digest(uint64_t index, uint64_t now_ms) = 0;
   // Where clients reach the leader, if it is known.
   virtual std::optional<std::string> leader_hint() const = 0;
-  // One JSON object.
+  // One JSON object, for people and metrics. Code decides by view().
   virtual std::string status() const = 0;
+  virtual support::ClusterView view() const { return support::view_from_status(status(), {}); }
   // May block.
   virtual void command(const kvh_call& call, std::string_view name, std::string_view arguments,
                        CommandDone done) = 0;

@@ -40,8 +40,6 @@ Finding bootstrap_warning(const std::string& names);
 // {"healthy", "findings"}
 boost::json::object findings_json(const std::vector<Finding>& findings);
 
-// The other members, as the strategy lists them in the section "status".
-std::vector<const PeerStatus*> peers_of(const NodeStatus& status);
 // The leader's id, or else its address. Empty unless the node is the leader or connected to it.
 std::string leader_of(const NodeStatus& status);
 

@@ -3,6 +3,8 @@
 // Threads:   values.
 #pragma once
 
+#include "kvhost/abi/replication.h"
+#include "support/cluster_view.hpp"
 #include "support/json_struct.hpp"
 
 namespace kvhost::support {
@@ -80,30 +82,44 @@ struct HistorySummary {
 };
 BOOST_DESCRIBE_STRUCT(HistorySummary, (), (floor_version, floor_ms, files, bytes, gaps))
 
+BOOST_DESCRIBE_STRUCT(ViewPeer, (),
+                      (id, address, instance, problem, vote, connected, match_index, lag))
+BOOST_DESCRIBE_STRUCT(ClusterView, (),
+                      (membership, cluster, leader, address, instance, term, term_text, last_index,
+                       last_batch_index, commit_index, leader_commit_index, write_quorum,
+                       lacks_quorum, obstacle, serves_reads, corruption, has_failed, is_alone,
+                       peers))
+
 struct PeerStatus {
   std::string id;
   std::string address;
   std::optional<bool> connected;
-  boost::json::value lag;
+  std::optional<uint64_t> lag;
   uint64_t match_index = 0;
   std::string role;
   std::string state;
   std::string problem;
   std::string raft_id;
   bool stays_learner = false;
+  bool self = false;
 };
 BOOST_DESCRIBE_STRUCT(PeerStatus, (),
                       (id, address, connected, lag, match_index, role, state, problem, raft_id,
-                       stays_learner))
+                       stays_learner, self))
 
-// Terms, indexes and lags stay JSON, because kvctl shows them in whatever form a strategy chooses.
+// The JSON of a strategy without a typed view. Only the conversion to a ClusterView reads it.
 struct StrategyStatus {
   std::string role;
   std::optional<std::string> leader;
   boost::json::value term;
   boost::json::value epoch;
-  boost::json::value commit_index;
-  boost::json::value last_index;
+  std::optional<uint64_t> commit_index;
+  std::optional<uint64_t> last_index;
+  std::optional<uint64_t> last_batch_index;
+  std::optional<uint64_t> leader_commit_index;
+  uint64_t applied_index = 0;
+  std::optional<bool> member;
+  bool serves_reads = false;
   std::string cluster_id;
   std::string incarnation;
   std::string raft_id;
@@ -112,13 +128,14 @@ struct StrategyStatus {
   std::string corruption;
   std::optional<bool> lacks_quorum;
   uint64_t write_quorum = 0;
-  bool is_write_quorum_fixed = false;
+  std::optional<bool> is_write_quorum_fixed;
   std::vector<PeerStatus> peers;  // may include the node itself
 };
 BOOST_DESCRIBE_STRUCT(StrategyStatus, (),
-                      (role, leader, term, epoch, commit_index, last_index, cluster_id, incarnation,
-                       raft_id, listen, obstacle, corruption, lacks_quorum, write_quorum,
-                       is_write_quorum_fixed, peers))
+                      (role, leader, term, epoch, commit_index, last_index, last_batch_index,
+                       leader_commit_index, applied_index, member, serves_reads, cluster_id,
+                       incarnation, raft_id, listen, obstacle, corruption, lacks_quorum,
+                       write_quorum, is_write_quorum_fixed, peers))
 
 // The strategy "none" has no other member.
 struct ReplicationSummary {
@@ -134,11 +151,17 @@ struct ReplicationSummary {
   std::optional<std::string> members_with_other_access;
   std::optional<boost::json::value> member_endpoints;  // addresses by node id and transport
   FromPlugin<StrategyStatus> status;
+  // Older nodes lack these two, so read them with has_trait() and view_of().
+  std::optional<std::vector<std::string>> traits;
+  std::optional<ClusterView> view;
 };
 BOOST_DESCRIBE_STRUCT(ReplicationSummary, (),
                       (strategy, role, leader, own_log, applied_index, durable_index, may_bootstrap,
                        feature_level, members_with_other_limits, members_with_other_access,
-                       member_endpoints, status))
+                       member_endpoints, status, traits, view))
+
+// `trait` is one or more of KVH_TRAIT_….
+bool has_trait(const ReplicationSummary& replication, uint64_t trait);
 
 struct TransportDetails {
   std::optional<int64_t> tracked_space;
@@ -185,6 +208,8 @@ struct NodeStatus {
 BOOST_DESCRIBE_STRUCT(NodeStatus, (),
                       (node, engine, database, history, replication, shard, transports, security,
                        sessions, pending_calls))
+
+ClusterView view_of(const NodeStatus& status);
 
 struct NodeReadiness {
   bool ready = false;

@@ -64,7 +64,7 @@ class Examination {
   void look_at_writes(const NodeStatus& status, const NodeStats& stats) {
     const std::string error = status.engine ? prose_of(status.engine->background_error) : "";
     // Why the strategy carries nothing out: the disk of its log may be full, too.
-    const std::string& obstacle = status.replication.status.obstacle;
+    const std::string obstacle = view_of(status).obstacle;
     if (!error.empty()) {
       add("writes", "refused: " + error, "fix the cause, then run `kvctl resume`");
     } else if (!obstacle.empty()) {
@@ -148,7 +148,8 @@ class Examination {
   void look_at_replication(const NodeStatus& status) {
     const std::string& strategy = status.replication.strategy;
     if (strategy.empty() || strategy == "none") return;
-    const std::string& corruption = status.replication.status.corruption;
+    const ClusterView view = view_of(status);
+    const std::string& corruption = view.corruption;
     if (!corruption.empty()) {
       add("replica", "corrupt: " + corruption,
           "wait until it is rebuilt from a peer; if no peer is healthy, stop the node and run "
@@ -161,27 +162,27 @@ class Examination {
     }
     if (!leader_of(status).empty()) {
       add("leader", leader_of(status), {});
-    } else if (status.replication.status.leader) {
+    } else if (view.leader) {
       add("leader", "none is known",
-          strategy == "leader-follower"
+          !has_trait(status.replication, KVH_TRAIT_ELECTS)
               ? "start the leader, or run `kvctl cluster promote NODE` for a running member"
               : "start a majority of the members; if they are lost for good, see `kvctl help "
                 "cluster "
                 "recover`");
     }
-    look_at_peers(status);
+    look_at_peers(view);
   }
-  void look_at_peers(const NodeStatus& status) {
+  void look_at_peers(const ClusterView& view) {
     std::string away;
     bool is_complete = true;
-    for (const auto* const peer : peers_of(status)) {
-      is_complete = is_complete && peer->connected.has_value();
-      if (peer->connected == false) away += (away.empty() ? "" : ", ") + peer->id;
+    for (const ViewPeer& peer : view.peers) {
+      is_complete = is_complete && peer.connected.has_value();
+      if (peer.connected == false) away += (away.empty() ? "" : ", ") + peer.id;
     }
     if (!away.empty()) {
       add("peers", "not connected: " + away,
           "check that they are running and reachable; see `kvctl cluster status`");
-    } else if (!is_complete || peers_of(status).empty()) {
+    } else if (!is_complete || view.peers.empty()) {
       findings_.push_back(
           {"peers", "not examined: the node reports no connections to peers", {}, false});
     } else {
@@ -278,20 +279,11 @@ json::object findings_json(const std::vector<Finding>& findings) {
   return {{"healthy", is_healthy}, {"findings", std::move(list)}};
 }
 
-std::vector<const PeerStatus*> peers_of(const NodeStatus& status) {
-  std::vector<const PeerStatus*> others;
-  for (const PeerStatus& peer : status.replication.status.peers) {
-    if (peer.id != status.node.id) others.push_back(&peer);
-  }
-  return others;
-}
-
 std::string leader_of(const NodeStatus& status) {
   if (status.replication.role == "leader") return status.node.id;
-  const std::string id = status.replication.status.leader.value_or("");
-  for (const auto* const peer : peers_of(status)) {
-    if (peer->id == id && peer->connected == false) return {};
-  }
+  const ClusterView view = view_of(status);
+  if (view.is_cut_off_from_leader()) return {};
+  const std::string id = view.leader.value_or("");
   return id.empty() ? status.replication.leader.value_or("") : id;
 }
 

@@ -141,6 +141,7 @@ template json::value to_json(const LsmTree&);
 template LsmTree from_json(const json::value&);
 template json::value to_json(const Quarantine&);
 template Quarantine from_json(const json::value&);
+template StrategyStatus from_json(const json::value&);
 template uint64_t from_json(const json::value&);
 
 }  // namespace kvhost::support

@@ -1,6 +1,7 @@
 // Two strategies of one node each, alike but for their names: a batch goes to the journal, and is
 // applied and answered once it is durable there. After a restart the journal is replayed from where
 // the tables end.
+#include <atomic>
 #include <cstring>
 #include <mutex>
 #include <optional>
@@ -17,13 +18,19 @@ class Solo final : public kvhost::Replication {
  public:
   static constexpr auto kOptions =
       kvhost::options(kvhost::string("journal", "solo").doc("the journal's name"),
-                      kvhost::boolean("own_log", true).doc("false: the engine's log will do"));
+                      kvhost::boolean("own_log", true).doc("false: the engine's log will do"),
+                      kvhost::integer("incarnation", 1).doc("the same in every database"),
+                      kvhost::choice("quirk", "none", "none", "indexes", "mute", "follows",
+                                     "loses-writes", "loses-reads", "newer-batches")
+                          .doc("a way in which strategies from before ABI 1.3 differ or fail"));
 
   static kvhost::Result<std::unique_ptr<Solo>> create(kvhost::Context& context,
                                                       const kvhost::Config& config) {
     auto solo = std::make_unique<Solo>(context);
     solo->name_ = config.string("journal");
     solo->has_own_log_ = config.boolean("own_log");
+    solo->incarnation_ = static_cast<uint64_t>(config.integer("incarnation"));
+    solo->quirk_ = config.string("quirk");
     return solo;
   }
   explicit Solo(const kvhost::Context& context) : context_(context) {}
@@ -53,7 +60,8 @@ class Solo final : public kvhost::Replication {
           if (mine.journal_) (void)mine.journal_->truncate_before(position->index + 1);
         },
         this);
-    machine.role_changed(KVH_ROLE_LEADER, "");
+    if (quirk_ == "follows") machine.role_changed(KVH_ROLE_FOLLOWER, "");
+    if (quirk_ != "mute") machine.role_changed(KVH_ROLE_LEADER, "");
     return {};
   }
   void stop(kvhost::Deadline) override {
@@ -68,11 +76,13 @@ class Solo final : public kvhost::Replication {
 
   void propose(const kvh_call&, std::span<const std::string_view> batches,
                kvhost::ProposalDone done) override {
+    if (quirk_ == "loses-writes") return;
     const std::lock_guard lock(mutex_);
     const uint64_t now_ms = machine_->now_ms();
     // The stamp goes before the batch's own bytes.
     std::string payload(reinterpret_cast<const char*>(&now_ms), sizeof now_ms);
     payload.append(batches[0]);
+    if (quirk_ == "newer-batches") payload[sizeof now_ms] = 99;
     const uint64_t index = next_++;
     if (!has_own_log_) return done.finish(apply(index, payload, &done));
     const kvhost::JournalEntryView entry{index, 1, payload};
@@ -82,16 +92,21 @@ class Solo final : public kvhost::Replication {
     });
   }
   void read_barrier(const kvh_call&, kvhost::BarrierDone done) override {
+    if (quirk_ == "loses-reads") return;
     done.grant(machine_->applied().index, machine_->now_ms());
   }
-  std::string status() const override { return R"({"role":"leader","term":1})"; }
+  std::string status() const override {
+    if (quirk_ == "mute") return "{}";
+    if (quirk_ != "indexes") return R"({"role":"leader","term":1})";
+    return R"({"role":"leader","term":1,"last_index":)" + std::to_string(next_ - 1) + "}";
+  }
 
  private:
   Status apply(uint64_t index, const std::string& payload, const kvhost::ProposalDone* done) {
     kvh_ordered_batch batch{};
     std::memcpy(&batch.now_ms, payload.data(), sizeof batch.now_ms);
     batch.bytes = {payload.data() + sizeof batch.now_ms, payload.size() - sizeof batch.now_ms};
-    return machine_->apply(Position{1, 1, index}, {&batch, 1},
+    return machine_->apply(Position{incarnation_, 1, index}, {&batch, 1},
                            [done](uint64_t offset, const Status& status, const kvh_result* result) {
                              if (done != nullptr) done->result(offset, status, result);
                            });
@@ -113,7 +128,9 @@ class Solo final : public kvhost::Replication {
   std::optional<kvhost::StateMachine> machine_;
   std::unique_ptr<kvhost::Journal> journal_;
   std::mutex mutex_;
-  uint64_t next_ = 1;
+  std::atomic<uint64_t> next_ = 1;
+  uint64_t incarnation_ = 1;
+  std::string quirk_;
   bool has_own_log_ = true;
 };
 

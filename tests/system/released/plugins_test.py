@@ -65,6 +65,13 @@ class EveryKind(FieldTest):
             finger.sendall(b"apple\r\n")
             self.assertEqual(finger.recv(100).strip(), b"red")
 
+        node.kvctl("lease", "grant", "1h")
+        first_id = node.status()["database"]["id"]
+        other = self.node({name: node.config[name]
+                           for name in ("node.plugin_path", "replication.plugin")})
+        other.start().wait_ready().put("apple", "green")
+        self.assertNotEqual(other.status()["database"]["id"], first_id)
+
         node.put("pear", "only in the journal")
         node.kill()
         node.config["transport"].pop()  # finger has no login
@@ -77,3 +84,4 @@ class EveryKind(FieldTest):
         self.assertEqual(redis.pipeline(("AUTH", "right"), ("GET", "pear")),
                          ["OK", "only in the journal"])
         node.stop()
+        self.assertIn("journaled clean", (node.data / "STRATEGY").read_text())

@@ -20,15 +20,3 @@ TEST_CASE("a strategy's own folder goes, the engine's never do") {
   CHECK_FALSE(fs::exists(data / "raft"));
   for (const char* const name : {"tables", "wal", "state-2"}) CHECK(fs::exists(data / name));
 }
-
-TEST_CASE("a status that is not there yet says nothing of the log") {
-  using kvhost::host::log_progress;
-  CHECK_FALSE(log_progress("{}").has_begun);
-  CHECK_FALSE(log_progress(R"({"role":"starting"})").has_begun);
-  const auto progress = log_progress(R"({"role":"leader","last_index":9,"applied_index":7})");
-  CHECK(progress.has_begun);
-  CHECK(progress.last_index == 9);
-  CHECK(progress.applied_index == 7);
-  // A strategy that tells nothing of the kind replays before it serves.
-  CHECK(log_progress(R"({"members":3})").has_begun);
-}

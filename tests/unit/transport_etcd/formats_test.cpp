@@ -64,8 +64,8 @@ TEST_CASE("etcd: members are listed with addresses that a client can reach") {
   const ClusterView view = ClusterView::parse(R"({"node":{"id":"n1"},
     "engine":{"background_error":{"code":"no-space"}},
     "replication":{"member_endpoints":{"n2":{"etcd":"[::]:2379"},"n3":{"etcd":"a:1","etcd-tls":"a:2"}},
-      "status":{"leader":"n2","term":4,"peers":[{"id":"n2","address":"db2:7000"},
-        {"id":"n3","role":"learner"},{"id":"n4"},{"id":"n1"}]}}})",
+      "view":{"leader":"n2","term":4,"peers":[{"id":"n2","address":"db2:7000","vote":"counts"},
+        {"id":"n3","vote":"never"},{"id":"n4"},{"id":"n1"}]}}})",
                                               true);
   CHECK(view.leader_id == id_of("n2"));
   CHECK(view.term == 4);
@@ -73,6 +73,7 @@ TEST_CASE("etcd: members are listed with addresses that a client can reach") {
   REQUIRE(view.others.size() == 3);
   CHECK(view.others[0].client_address == "db2:2379");
   CHECK(view.others[1].client_address == "a:2");
+  CHECK_FALSE(view.others[0].is_learner);
   CHECK(view.others[1].is_learner);
   CHECK(view.others[2].client_address.empty());
 }

@@ -39,12 +39,12 @@ TEST_CASE(
   const std::string anew = "*2\r\n$1\r\n0\r\n*2\r\n$1\r\na\r\n$1\r\nb\r\n";
   CHECK(with.ask("scan 12345\r\n") == anew);
   with.store.sections["status"] =
-      R"({"replication":{"strategy":"raft","status":{"peers":[{"id":"a","self":true}]}}})";
+      R"({"replication":{"strategy":"raft","view":{"is_alone":true,"peers":[]}}})";
   with.server.look(1);
   with.host.executor().run_all();
   CHECK(with.ask("scan 12345\r\n") == anew);
   with.store.sections["status"] =
-      R"({"replication":{"strategy":"raft","status":{"peers":[{"id":"a","self":true},{"id":"b"}]}}})";
+      R"({"replication":{"strategy":"raft","view":{"is_alone":false,"peers":[{"id":"b"}]}}})";
   with.server.look(2'000'000'000);
   with.host.executor().run_all();
   CHECK(with.ask("scan 12345\r\n").substr(0, 40) == "-ERR cursor 12345 was not issued by this");
