@@ -86,12 +86,13 @@ void add_cluster_rows(const NodeStatus& status, ScreenRows& rows) {
   const std::string leader = support::leader_of(status);
   rows.push_back({"leader", leader.empty() ? "none is known" : leader});
   std::string peers;
-  for (const auto* const peer : support::peers_of(status)) {
-    peers += (peers.empty() ? "" : ", ") + peer->id;
-    if (peer->connected == false) {
+  const support::ClusterView view = support::view_of(status);
+  for (const support::ViewPeer& peer : view.peers) {
+    peers += (peers.empty() ? "" : ", ") + peer.id;
+    if (peer.connected == false) {
       peers += " (not connected)";
-    } else if (!peer->lag.is_null()) {
-      peers += " (lag " + grouped(whole(number_at(peer->lag, {}))) + ")";
+    } else if (!peer.lag.is_null()) {
+      peers += " (lag " + grouped(whole(number_at(peer.lag, {}))) + ")";
     }
   }
   if (!peers.empty()) rows.push_back({"peers", peers});
