@@ -147,8 +147,10 @@ class SettingsReader {
     const std::string first = *inside.begin();
     constexpr std::array<std::string_view, 4> kOwn = {".", "tables", "wal", "journals"};
     // A change of strategy deletes the folder with the strategy's name.
+    const std::string& plugin = settings_.replication.plugin;  // NAME or PLUGIN_ID/NAME
     const bool is_log = support::released_strategy(first).has_folder ||
-                        (!settings_.replication.is_none() && first == settings_.replication.plugin);
+                        (!settings_.replication.is_none() &&
+                         first == plugin.substr(plugin.rfind('/') + 1));
     if (!is_log && std::find(kOwn.begin(), kOwn.end(), first) == kOwn.end()) return;
     complain(place, "[node] backup_dir: " + settings_.backup_dir +
                         " is the database's own directory; choose a directory outside data_dir.");

@@ -91,8 +91,8 @@ void add_cluster_rows(const NodeStatus& status, ScreenRows& rows) {
     peers += (peers.empty() ? "" : ", ") + peer.id;
     if (peer.connected == false) {
       peers += " (not connected)";
-    } else if (!peer.lag.is_null()) {
-      peers += " (lag " + grouped(whole(number_at(peer.lag, {}))) + ")";
+    } else if (peer.lag) {
+      peers += " (lag " + grouped(*peer.lag) + ")";
     }
   }
   if (!peers.empty()) rows.push_back({"peers", peers});
