@@ -30,8 +30,7 @@ struct Seat {
 
 uint64_t term_of(const Member& member) { return member.view().term.value_or(0); }
 
-Seat seat_of(const support::ViewPeer& peer, const Member& leader,
-             const std::vector<Member>& members) {
+Seat seat_of(const support::ViewPeer& peer, const std::vector<Member>& members) {
   Seat seat{.id = peer.id,
             .address = peer.address,
             .problem = peer.problem,
@@ -73,7 +72,7 @@ struct Roster {
                      .is_corrupt = !source.view().corruption.empty(),
                      .node = &source});
     for (const auto* const peer : source.peers()) {
-      seats.push_back(seat_of(*peer, source, members));
+      seats.push_back(seat_of(*peer, members));
     }
   }
 
