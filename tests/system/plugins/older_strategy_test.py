@@ -18,8 +18,8 @@ class Identity(FieldTest):
     def test_a_node_with_an_empty_disk_prunes_no_backup_of_the_lost_data(self):
         for incarnation in 0, 1, 42:
             place = self.folder / f"backups{incarnation}"
-            node = self.node(solo(incarnation=incarnation) | {"node.backup_dir": str(place)})
-            with_backups(node, keep=2).start().wait_ready()
+            node = self.node(solo(incarnation=incarnation))
+            with_backups(node, directory=place, keep=2).start().wait_ready()
             good = [node.put(key) and now(node) for key in "ab"]
             database = node.status()["database"]
             node.kill()
@@ -103,7 +103,7 @@ class Hangs(FieldTest):
         busy = self.node(solo(quirk="loses-writes")).start().wait_ready()
         self.assertEqual(busy.request("PUT", "/v1/kv/a", '{"value":"v"}').status, 504)
         for node, call in (busy, "a write"), (idle, "a read"):
-            wait_until(lambda: f"{call} is overdue" in str(node.request("GET", "/v1/ready").body),
+            wait_until(lambda: f"{call} is overdue" in str(node.kvctl("health", check=False)),
                        f"{call} is overdue")
             self.assertFalse(node.is_ready())
             self.assertIn(f"refused: {call} is overdue", node.kvctl("doctor", check=False).stdout)
