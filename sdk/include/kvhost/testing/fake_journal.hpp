@@ -192,6 +192,7 @@ inline FakeJournal::FakeJournal() {
       book->first = book->entries.front().index + 1;
       book->entries.pop_front();
     }
+    if (book->first < index) book->first = index;
     return KVH_OK;
   };
   table_.truncate_after = [](void* self, uint64_t handle, uint64_t index,
@@ -200,6 +201,16 @@ inline FakeJournal::FakeJournal() {
     Book* const book = of(self).book(handle);
     if (book == nullptr) return KVH_INVALID_ARGUMENT;
     while (!book->entries.empty() && book->entries.back().index > index) book->entries.pop_back();
+    return KVH_OK;
+  };
+  table_.bounds = [](void* self, uint64_t handle, uint64_t* first, uint64_t* last,
+                     uint64_t* durable, uint64_t* disk_bytes) noexcept -> int32_t {
+    const std::lock_guard lock(of(self).mutex_);
+    const Book* const book = of(self).book(handle);
+    if (book == nullptr) return KVH_INVALID_ARGUMENT;
+    *first = book->entries.empty() ? book->first : book->entries.front().index;
+    *last = *durable = *first + book->entries.size() - 1;
+    *disk_bytes = 0;
     return KVH_OK;
   };
   table_.put_meta = [](void* self, uint64_t handle, kvh_bytes name, kvh_bytes value,
