@@ -8,6 +8,7 @@
 // Lifetime:  every proposal is completed before stop() returns.
 #include <condition_variable>
 #include <deque>
+#include <future>
 #include <kvhost/plugin.hpp>
 #include <memory>
 #include <mutex>
@@ -18,79 +19,21 @@
 
 namespace {
 
+using kvhost::Journal;
 using kvhost::Status;
 using kvhost::StatusCode;
 
-// Calls of the journal with their words.
-class Journal {
- public:
-  explicit Journal(const kvh_journal* table) : table_(table) {}
-  bool is_there() const { return table_ != nullptr; }
+// A strategy without peers needs no incarnation, and its leader never changes.
+constexpr uint64_t kIncarnation = 0;
+constexpr uint64_t kTerm = 1;
 
-  Status open(std::string_view name) {
-    kvh_error error = kvhost::detail::make_error();
-    return kvhost::detail::read_status(table_->open(table_->self, kvhost::detail::to_bytes(name),
-                                                    &handle_, &first_, &last_, &error),
-                                       &error);
-  }
-  void close() {
-    if (handle_ != 0) table_->close(table_->self, handle_);
-    handle_ = 0;
-  }
-  uint64_t first() const { return first_; }
-  uint64_t last() const { return last_; }
-
-  // Returns when the entries are durable.
-  Status append(const std::vector<kvh_journal_entry>& entries) {
-    struct End {
-      std::mutex mutex;
-      std::condition_variable changed;
-      std::optional<Status> status;
-    } end;
-    const kvh_done done{[](void* ctx, int32_t code, const kvh_error* words) noexcept {
-                          auto& mine = *static_cast<End*>(ctx);
-                          const std::lock_guard lock(mine.mutex);
-                          mine.status = kvhost::detail::read_status(code, words);
-                          mine.changed.notify_all();
-                        },
-                        &end};
-    kvh_error error = kvhost::detail::make_error();
-    const int32_t code = table_->append(table_->self, handle_, entries.data(), entries.size(),
-                                        sizeof(kvh_journal_entry), done, &error);
-    if (code != KVH_PENDING) return kvhost::detail::read_status(code, &error);
-    std::unique_lock lock(end.mutex);
-    end.changed.wait(lock, [&] { return end.status.has_value(); });
-    return *end.status;
-  }
-  // visit(const kvh_journal_entry&) for entries from `from` on, as many as one read gives.
-  template <typename Visit>
-  Status read(uint64_t from, Visit visit) const {
-    constexpr uint64_t kMostBytes = 4 << 20;
-    kvh_error error = kvhost::detail::make_error();
-    const kvh_journal_sink sink{
-        [](void* ctx, const kvh_journal_entry* entries, uint64_t count,
-           uint64_t stride) noexcept -> int32_t {
-          for (uint64_t i = 0; i < count; ++i) {
-            (*static_cast<Visit*>(ctx))(kvhost::detail::strided(entries, stride, i));
-          }
-          return 0;
-        },
-        &visit};
-    return kvhost::detail::read_status(
-        table_->read(table_->self, handle_, from, kMostBytes, sink, &error), &error);
-  }
-  // Entries up to `index` are in tables and of no more use.
-  void cut(uint64_t index) const {
-    kvh_error error = kvhost::detail::make_error();
-    (void)table_->truncate_before(table_->self, handle_, index + 1, &error);
-  }
-
- private:
-  const kvh_journal* table_;
-  uint64_t handle_ = 0;
-  uint64_t first_ = 0;
-  uint64_t last_ = 0;
-};
+// Returns when the entries are durable.
+Status append_durably(const Journal& journal, std::span<const kvhost::JournalEntryView> entries) {
+  const auto end = std::make_shared<std::promise<Status>>();
+  auto outcome = end->get_future();
+  journal.append(entries, [end](const Status& status) { end->set_value(status); });
+  return outcome.get();
+}
 
 // What an entry of the journal holds: the stamp, then the batch.
 std::string to_payload(uint64_t now_ms, std::string_view batch) {
@@ -110,6 +53,28 @@ kvh_ordered_batch to_batch(std::string_view payload) {
   return batch;
 }
 
+// Applies what the journal holds and the engine has lost.
+Status replay(const Journal& journal, kvhost::StateMachine state_machine) {
+  constexpr uint64_t kMostBytes = 4 << 20;
+  const Journal::Bounds held = journal.opened();
+  uint64_t next = state_machine.applied().index + 1;
+  while (next >= held.first && next <= held.last) {
+    std::vector<std::string> payloads;
+    KVHOST_TRY(journal.read(next, kMostBytes, [&](const kvhost::JournalEntryView& entry) {
+      payloads.emplace_back(entry.payload);
+    }));
+    if (payloads.empty()) break;
+    std::vector<kvh_ordered_batch> batches;
+    for (const auto& payload : payloads) batches.push_back(to_batch(payload));
+    KVHOST_TRY(state_machine.apply({kIncarnation, kTerm, next}, batches, [](auto...) {}));
+    next += batches.size();
+  }
+  if (next == held.last + 1) return {};
+  return {StatusCode::CORRUPTION,
+          "the journal \"journaled\" ends at entry " + std::to_string(held.last) +
+              ", but does not continue the state at entry " + std::to_string(next)};
+}
+
 class Journaled final : public kvhost::Replication {
  public:
   static constexpr auto kOptions = kvhost::options(
@@ -121,14 +86,20 @@ class Journaled final : public kvhost::Replication {
 
   static kvhost::Result<std::unique_ptr<Journaled>> create(kvhost::Context& context,
                                                            const kvhost::Config& config) {
-    const Journal journal(context.service<kvh_journal>(KVH_SERVICE_JOURNAL));
-    if (!journal.is_there())
+    const auto* const journals = context.service<kvh_journal>(KVH_SERVICE_JOURNAL);
+    if (journals == nullptr)
       return Status(StatusCode::NOT_SUPPORTED, "the host provides no journal");
-    return std::make_unique<Journaled>(journal,
+    return std::make_unique<Journaled>(journals,
                                        static_cast<std::size_t>(config.integer("max_waiting")));
   }
-  Journaled(Journal journal, std::size_t max_waiting)
-      : journal_(journal), max_waiting_(max_waiting) {}
+  // For kvctl verify, repair and cluster recover.
+  static Status replay_log(const std::string& /*data_dir*/, const kvh_journal* journals,
+                           kvhost::StateMachine state_machine) {
+    KVHOST_TRY_ASSIGN(const auto journal, Journal::open(journals, "journaled"));
+    return replay(*journal, state_machine);
+  }
+  Journaled(const kvh_journal* journals, std::size_t max_waiting)
+      : journals_(journals), max_waiting_(max_waiting) {}
   ~Journaled() override { stop({}); }
 
   uint64_t traits() const override {
@@ -137,11 +108,13 @@ class Journaled final : public kvhost::Replication {
 
   Status attach(kvhost::StateMachine state_machine) override {
     state_machine_ = state_machine;
-    KVHOST_TRY(journal_.open("journaled"));
-    KVHOST_TRY(replay());
+    KVHOST_TRY_ASSIGN(journal_, Journal::open(journals_, "journaled"));
+    KVHOST_TRY(replay(*journal_, state_machine));
+    next_index_ = journal_->opened().last + 1;
     state_machine.on_durable(
         [](void* self, const kvh_position* position) noexcept {
-          static_cast<Journaled*>(self)->journal_.cut(position->index);
+          // Entries up to this position are in tables and of no more use.
+          (void)static_cast<Journaled*>(self)->journal_->truncate_before(position->index + 1);
         },
         this);
     state_machine.role_changed(KVH_ROLE_LEADER, {});
@@ -159,7 +132,7 @@ class Journaled final : public kvhost::Replication {
     if (thread_.joinable()) thread_.join();
     if (state_machine_) state_machine_->on_durable(nullptr, nullptr);
     state_machine_.reset();
-    journal_.close();
+    journal_.reset();
   }
 
   void propose(const kvh_call&, std::span<const std::string_view> batches,
@@ -188,34 +161,23 @@ class Journaled final : public kvhost::Replication {
     lock.unlock();
     done.grant(state_machine.applied().index, state_machine.now_ms());
   }
+  std::optional<kvhost::StrategyView> strategy_view() const override {
+    const std::lock_guard lock(mutex_);
+    if (!is_running_) return kvhost::StrategyView{.membership = KVH_MEMBERSHIP_WAITING};
+    const Journal::Bounds held = journal_->bounds();
+    return kvhost::StrategyView{.term = kTerm,
+                                .last_index = held.last,
+                                .last_batch_index = held.last,
+                                .commit_index = held.durable,
+                                .obstacle = obstacle_,
+                                .serves_reads = true};
+  }
 
  private:
   struct Proposal {
     std::vector<std::string> batches;
     kvhost::ProposalDone done;
   };
-
-  // Applies what the journal holds and the engine has lost.
-  Status replay() {
-    kvhost::Position next = state_machine_->applied();
-    for (++next.index; next.index <= journal_.last();) {
-      std::vector<std::string> payloads;
-      KVHOST_TRY(journal_.read(next.index, [&](const kvh_journal_entry& entry) {
-        payloads.emplace_back(entry.payload.data, entry.payload.size);
-      }));
-      if (payloads.empty()) {
-        return {StatusCode::CORRUPTION, "the journal \"journaled\" has no entry " +
-                                            std::to_string(next.index) + ", but ends at " +
-                                            std::to_string(journal_.last())};
-      }
-      std::vector<kvh_ordered_batch> batches;
-      for (const auto& payload : payloads) batches.push_back(to_batch(payload));
-      KVHOST_TRY(state_machine_->apply(next, batches, [](auto...) {}));
-      next.index += batches.size();
-    }
-    next_index_ = next.index;
-    return {};
-  }
 
   // One round after the other: all that waits is written with one append. What waits when it is
   // time to stop was accepted, and is still carried out.
@@ -237,17 +199,21 @@ class Journaled final : public kvhost::Replication {
         payloads.push_back(to_payload(state_machine_->now_ms(), batch));
       }
     }
-    std::vector<kvh_journal_entry> entries;
+    std::vector<kvhost::JournalEntryView> entries;
     for (const auto& payload : payloads) {
-      entries.push_back({next_index_ + entries.size(), 1, {payload.data(), payload.size()}});
+      entries.push_back({next_index_ + entries.size(), kTerm, payload});
     }
     // After a failed append nobody knows what is in the journal: nothing may follow it.
-    if (failure_.is_ok()) failure_ = journal_.append(entries);
+    if (failure_.is_ok()) failure_ = append_durably(*journal_, entries);
     std::size_t first = 0;
     for (const auto& proposal : round) {
       const std::span mine = std::span(payloads).subspan(first, proposal.batches.size());
       first += mine.size();
       if (failure_.is_ok()) failure_ = apply(mine, proposal.done);
+      if (!failure_.is_ok()) {
+        const std::lock_guard lock(mutex_);
+        obstacle_ = failure_.message();
+      }
       proposal.done.finish(
           failure_.is_ok() ? Status() : Status(StatusCode::OUTCOME_UNKNOWN, failure_.message()));
     }
@@ -255,7 +221,7 @@ class Journaled final : public kvhost::Replication {
   Status apply(std::span<const std::string> payloads, const kvhost::ProposalDone& done) {
     std::vector<kvh_ordered_batch> batches;
     for (const auto& payload : payloads) batches.push_back(to_batch(payload));
-    const kvhost::Position first{0, 1, next_index_};
+    const kvhost::Position first{kIncarnation, kTerm, next_index_};
     next_index_ += batches.size();
     return state_machine_->apply(
         first, batches, [&](uint64_t offset, const Status& status, const kvh_result* result) {
@@ -263,7 +229,8 @@ class Journaled final : public kvhost::Replication {
         });
   }
 
-  Journal journal_;
+  const kvh_journal* const journals_;
+  std::unique_ptr<Journal> journal_;
   const std::size_t max_waiting_;
   std::optional<kvhost::StateMachine> state_machine_;  // from attach() until stop()
 
@@ -271,7 +238,8 @@ class Journaled final : public kvhost::Replication {
   uint64_t next_index_ = 1;
   Status failure_;
 
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
+  std::string obstacle_;
   std::condition_variable changed_;
   std::deque<Proposal> waiting_;
   bool is_running_ = false;

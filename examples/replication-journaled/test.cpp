@@ -57,6 +57,7 @@ KVHOST_TEST(nothing_is_acknowledged_after_an_append_that_failed) {
     KVHOST_CHECK(proposal->status().code() == StatusCode::OUTCOME_UNKNOWN);
   }
   KVHOST_CHECK(machine.batches().empty());
+  KVHOST_CHECK(!strategy.view()->obstacle.empty());
 }
 
 KVHOST_TEST_MAIN()

@@ -54,6 +54,14 @@ void @CLASS@::read_barrier(const kvh_call&, kvhost::BarrierDone done) {
   done.grant(state_machine.applied().index, state_machine.now_ms());
 }
 
+// The host and kvctl decide by the view, whereas the status is for people.
+std::optional<kvhost::StrategyView> @CLASS@::strategy_view() const {
+  const std::lock_guard lock(mutex_);
+  if (!is_running_) return kvhost::StrategyView{.membership = KVH_MEMBERSHIP_WAITING};
+  const uint64_t index = state_machine_->applied().index;
+  return kvhost::StrategyView{.last_index = index, .last_batch_index = index, .commit_index = index};
+}
+
 std::string @CLASS@::status() const {
   const std::lock_guard lock(mutex_);
   return R"({"role":"leader","waiting":)" + std::to_string(waiting_.size()) + "}";

@@ -2,7 +2,7 @@
 // and applied, one run after another, by a thread of its own. The engine's log makes them durable.
 //
 // It is the place to start from: a strategy for several nodes sends the line to its peers, and lets
-// the thread apply what enough of them have.
+// the thread apply what enough of them have. PLUGINS.md lists its duties.
 //
 // Threads:   propose() and read_barrier() on any thread, never blocking; one thread applies.
 // Lifetime:  every proposal is completed before stop() returns.
@@ -40,6 +40,7 @@ class @CLASS@ final : public kvhost::Replication {
   void propose(const kvh_call& call, std::span<const std::string_view> batches,
                kvhost::ProposalDone done) override;
   void read_barrier(const kvh_call& call, kvhost::BarrierDone done) override;
+  std::optional<kvhost::StrategyView> strategy_view() const override;
   std::string status() const override;
 
  private:

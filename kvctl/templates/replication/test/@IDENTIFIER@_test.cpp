@@ -41,6 +41,7 @@ KVHOST_TEST(a_read_is_served_from_what_is_applied) {
   KVHOST_CHECK(trial.strategy.propose({"one", "two"})->wait());
   KVHOST_CHECK(trial.strategy.read_barrier(KVH_READ_LINEARIZABLE)->index == 2);
   KVHOST_CHECK(trial.machine.role() == KVH_ROLE_LEADER);
+  KVHOST_CHECK(trial.strategy.view()->last_batch_index == 2);
 }
 
 KVHOST_TEST(what_was_accepted_is_applied_before_stop_returns) {
