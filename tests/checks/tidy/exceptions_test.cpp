@@ -1,5 +1,5 @@
-// Product code does not sleep, read the time of day or read an error's message. Each exception
-// states its reason here.
+// Product code does not sleep, read the time of day, read an error's message or name a strategy.
+// Each exception states its reason here.
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <map>
@@ -18,6 +18,8 @@ struct Rule {
   std::vector<std::string> samples;
   // The reason for each file that may break the rule.
   std::map<std::string, std::string> exceptions;
+  // The rule does not apply in this folder.
+  const char* home = nullptr;
 };
 
 bool is_product(const SourceFile& file) {
@@ -34,6 +36,7 @@ void enforce(const Rule& rule, const char* instead) {
   }
   std::set<std::string> offenders;
   for (const SourceFile& file : sources()) {
+    if (rule.home != nullptr && file.is_under(rule.home)) continue;
     if (is_product(file) && std::ranges::any_of(file.lines, matches)) offenders.insert(file.path);
   }
   for (const auto& [path, reason] : rule.exceptions) {
@@ -109,4 +112,13 @@ TEST_CASE("bans: nothing reads an error's message without a listed reason") {
         {kRaftCore + "raftlog/next_segment.go",
          "etcd's file locks format their cause into the message instead of wrapping it"}}},
       "decide by code() and detail(); add a detail where the error is made");
+}
+
+TEST_CASE("bans: no code outside a strategy knows it by its name") {
+  enforce({R"re("(raft|leader-follower)")re",
+           {R"(ordering.name() == "raft")", R"(kOwn = {"wal", "leader-follower"};)"},
+           {{"support/include/support/released_strategies.hpp",
+             "released plugins and nodes declare no traits of ABI 1.3"}},
+           "plugins/replication"},
+          "decide by the strategy's traits or its view");
 }
