@@ -2,7 +2,7 @@
 # installed for authors who want to step through one.
 file(GLOB conformance_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
 add_library(kvhost_conformance STATIC ${conformance_sources})
-kvhost_unity(kvhost_conformance APART replication_checks.cpp)
+kvhost_unity(kvhost_conformance)
 kvhost_optimize(kvhost_conformance RELEASE -Og DEV -Og)
 add_library(kvhost::conformance ALIAS kvhost_conformance)
 target_include_directories(kvhost_conformance INTERFACE ${CMAKE_CURRENT_SOURCE_DIR})

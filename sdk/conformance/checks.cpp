@@ -110,6 +110,22 @@ const std::vector<Check>& all_checks() {
       {"partition",
        "three nodes agree on all acknowledged batches after one is partitioned and reconnected",
        KVH_KIND_REPLICATION, seconds(400), &check_partition},
+      {"traits", "the traits fit each other, and each new cluster has a random incarnation",
+       KVH_KIND_REPLICATION, seconds(180), &check_traits},
+      {"reserved-options", "the options that the host reads have their reserved types and meanings",
+       KVH_KIND_REPLICATION, seconds(180), &check_reserved_options},
+      {"view", "the view shows a working node as ready, and where its last batch is",
+       KVH_KIND_REPLICATION, seconds(180), &check_view},
+      {"strategy-commands", "commands answer with a JSON object, and refuse missing arguments",
+       KVH_KIND_REPLICATION, seconds(180), &check_strategy_commands},
+      {"replay-log", "replay_log returns every acknowledged batch from a stopped node's log",
+       KVH_KIND_REPLICATION, seconds(180), &check_replay_log},
+      {"members", "three nodes report their members and roles, and keep exchanging reports",
+       KVH_KIND_REPLICATION, seconds(400), &check_members},
+      {"common-base", "a quorum forms from a common base, and no checkpoint is sent",
+       KVH_KIND_REPLICATION, seconds(400), &check_common_base},
+      {"form", "waiting nodes found one cluster, and only when all of them answer",
+       KVH_KIND_REPLICATION, seconds(400), &check_form},
   };
   return all;
 }

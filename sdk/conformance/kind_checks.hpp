@@ -45,4 +45,15 @@ void check_restart(const Subject&, Report&);
 // As three nodes, one of which is cut off.
 void check_partition(const Subject&, Report&);
 
+// The strategy contract of ABI 1.3, as one node.
+void check_traits(const Subject&, Report&);
+void check_reserved_options(const Subject&, Report&);
+void check_view(const Subject&, Report&);
+void check_strategy_commands(const Subject&, Report&);
+void check_replay_log(const Subject&, Report&);
+// As three nodes.
+void check_members(const Subject&, Report&);
+void check_common_base(const Subject&, Report&);
+void check_form(const Subject&, Report&);
+
 }  // namespace kvhost::conformance

@@ -16,6 +16,7 @@
 
 #include "host_pump.hpp"
 #include "kvhost/testing/under_test.hpp"
+#include "member_duties.hpp"
 #include "process_facts.hpp"
 #include "subject.hpp"
 
@@ -25,15 +26,6 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::size_t kMaxAnswer = 128 << 10;
-
-const kvh_option* find_option(const kvh_option* first, uint64_t count, uint64_t stride,
-                              std::string_view path) {
-  for (uint64_t i = 0; i < count; ++i) {
-    const auto& option = *detail::strided_at(first, stride, i);
-    if (detail::to_view(option.path) == path) return &option;
-  }
-  return nullptr;
-}
 
 // The process's side.
 class Node {
@@ -57,15 +49,25 @@ class Node {
     in >> what >> limit_ms >> batch;
     if (what == "convention") return convention();
     if (what == "start") return start();
+    if (what == "traits") return std::to_string(traits());
+    if (what == "await-cluster") return await_cluster();
+    if (what == "offer-base") {
+      has_base_ = true;
+      return std::string();
+    }
     if (strategy_ == nullptr) return "38 the node is not started";
     if (what == "propose") return propose(batch, milliseconds(limit_ms));
     if (what == "barrier") return barrier(milliseconds(limit_ms));
-    if (what == "traits") {
-      const auto& component = strategy_->component();
-      return std::to_string(component.table<kvh_replication>()->traits(component.self()));
+    if (what == "applied") return lines(member_->machine.batches());
+    if (what == "faults") return lines(member_->machine.faults());
+    if (what == "neglected") return member_->neglected_duty(*strategy_, batch);
+    if (what == "cluster") return member_->cluster_text(*strategy_);
+    if (what == "incarnation") return std::to_string(member_->machine.applied().incarnation);
+    if (what == "base-fault") return member_->base_fault();
+    if (what == "form") {
+      const Status formed = strategy_->command("form", "{}", milliseconds(limit_ms)).status();
+      return std::to_string(static_cast<int>(formed.code())) + " " + formed.message();
     }
-    if (what == "applied") return lines(machine_.batches());
-    if (what == "faults") return lines(machine_.faults());
     strategy_->component().stop();
     return std::string();
   }
@@ -92,14 +94,34 @@ class Node {
                     : " the strategy lacks the options listen and peers = [ { id, address } ], so "
                       "it is tested as a single node");
   }
+  uint64_t traits() {
+    const auto traits_of = [](const testing::Component& component) {
+      return component.table<kvh_replication>()->traits(component.self());
+    };
+    if (strategy_ != nullptr) return traits_of(strategy_->component());
+    Report report;
+    const kvh_component* const descriptor = load_subject(subject_, report);
+    if (descriptor == nullptr) return 0;
+    const auto component = create_subject(subject_, *descriptor, host_, report);
+    return component ? traits_of(*component) : 0;
+  }
+  std::string await_cluster() {
+    Report report;
+    const kvh_component* const descriptor = load_subject(subject_, report);
+    if (descriptor == nullptr || find_option(*descriptor, "bootstrap") == nullptr) return "0";
+    subject_.options["bootstrap"] = "existing";
+    return "1";
+  }
   std::string start() {
+    strategy_.reset();
+    member_.emplace(id_, has_base_);
     Report report;
     const kvh_component* const descriptor = load_subject(subject_, report);
     if (descriptor != nullptr) {
       auto component = create_subject(subject_, *descriptor, host_, report);
       if (component) {
         strategy_ = std::make_unique<testing::ReplicationUnderTest>(std::move(*component));
-        const Status attached = strategy_->attach(machine_);
+        const Status attached = member_->attach(*strategy_);
         if (attached.is_ok()) return "0";
         return std::to_string(static_cast<int>(attached.code())) + " " + attached.message();
       }
@@ -131,7 +153,8 @@ class Node {
   Subject subject_;
   std::string id_;
   testing::FakeHost host_;
-  testing::FakeStateMachine machine_;
+  bool has_base_ = false;
+  std::optional<ObservedMember> member_;
   HostPump pump_{host_};
   std::unique_ptr<testing::ReplicationUnderTest> strategy_;
 };
@@ -247,7 +270,7 @@ NodeProcess::Granted NodeProcess::barrier(milliseconds limit) {
 }
 
 uint64_t NodeProcess::traits() {
-  return std::strtoull(ask("traits", std::chrono::seconds(5)).c_str(), nullptr, 10);
+  return std::strtoull(ask("traits", std::chrono::seconds(30)).c_str(), nullptr, 10);
 }
 
 std::vector<std::string> NodeProcess::applied() {

@@ -39,6 +39,9 @@ class NodeProcess {
   void set_option(const std::string& path, const std::string& value) {
     tell("set " + path + " " + value);
   }
+  // Sets bootstrap = "existing". Returns false if the strategy lacks that option.
+  bool await_cluster() { return ask("await-cluster") == "1"; }
+  void offer_base() { ask("offer-base"); }
   // A node may wait for the others while it is attached: begin with all, then ask each.
   void begin_start() { tell("start"); }
   Status started() { return status_of(hear(std::chrono::seconds(30))); }
@@ -59,12 +62,19 @@ class NodeProcess {
   std::vector<std::string> applied();
   // What went against the order of the log.
   std::string faults() { return ask("faults", std::chrono::seconds(5)); }
+  // These three are those of ObservedMember.
+  std::string neglected_duty(const std::string& round) { return ask("neglected 0 " + round); }
+  std::string cluster_text() { return ask("cluster"); }
+  std::string base_fault() { return ask("base-fault"); }
+  std::string incarnation() { return ask("incarnation"); }
+  Status form() { return status_of(ask("form 5000")); }
   // Stops the component; empty when that went well.
   std::string stop() { return ask("stop", std::chrono::seconds(30)); }
 
  private:
   // The answer; "gone" when the process has ended or says nothing.
-  std::string ask(const std::string& words, std::chrono::milliseconds limit);
+  std::string ask(const std::string& words,
+                  std::chrono::milliseconds limit = std::chrono::seconds(30));
   void tell(const std::string& words) const;
   std::string hear(std::chrono::milliseconds limit) const;
   static Status status_of(const std::string& text);

@@ -8,12 +8,11 @@
 #include <thread>
 #include <vector>
 
-#include "host_pump.hpp"
 #include "kind_checks.hpp"
 #include "kvhost/size_text.hpp"
 #include "kvhost/testing/under_test.hpp"
 #include "process_facts.hpp"
-#include "subject.hpp"
+#include "single_node.hpp"
 
 namespace kvhost::conformance {
 namespace {
@@ -21,46 +20,6 @@ namespace {
 using std::chrono::seconds;
 using testing::FakeStateMachine;
 using testing::Proposal;
-using testing::ReplicationUnderTest;
-
-// A node with its journal and its state; the strategy on it may be started again.
-struct Node {
-  testing::FakeHost host;
-  HostPump pump{host};
-  std::unique_ptr<FakeStateMachine> machine = std::make_unique<FakeStateMachine>();
-  std::unique_ptr<ReplicationUnderTest> strategy;
-
-  // Attached, and ready to take proposals; null and a failure told otherwise.
-  bool start(const Subject& subject, Report& report) {
-    const kvh_component* const descriptor = load_subject(subject, report);
-    if (descriptor == nullptr) return false;
-    auto component = create_subject(subject, *descriptor, host, report);
-    if (!component) return false;
-    strategy = std::make_unique<ReplicationUnderTest>(std::move(*component));
-    const Status attached = strategy->attach(*machine);
-    if (!attached.is_ok()) report.fail("attach failed: " + attached.to_string());
-    return attached.is_ok();
-  }
-  uint64_t traits() const {
-    return strategy->component().table<kvh_replication>()->traits(strategy->component().self());
-  }
-  // Proposes until the node accepts: a leader may have to be found first.
-  std::shared_ptr<Proposal> propose(const std::vector<std::string>& batches) {
-    std::shared_ptr<Proposal> proposal;
-    for (int i = 0; i < 400; ++i) {
-      proposal = strategy->propose(batches);
-      if (!proposal->wait(seconds(30)) || !proposal->status().info().retryable) break;
-      pause_ms(50);
-    }
-    return proposal;
-  }
-};
-
-// Only these promise that a proposal had no effect.
-bool promises_no_effect(const Status& status) {
-  const int http = status.info().http_status;
-  return (http >= 400 && http < 500) || http == 503 || http == 507;
-}
 
 std::map<std::string, int> count_of(const std::vector<std::string>& applied) {
   std::map<std::string, int> counts;
@@ -68,7 +27,7 @@ std::map<std::string, int> count_of(const std::vector<std::string>& applied) {
   return counts;
 }
 
-void expect_in_order(const Node& node, Report& report) {
+void expect_in_order(const SingleNode& node, Report& report) {
   for (const auto& fault : node.machine->faults()) report.fail(fault);
 }
 
@@ -78,7 +37,7 @@ struct Sent {
   std::shared_ptr<Proposal> proposal;
 };
 
-void expect_truth(const std::vector<Sent>& sent, const Node& node, Report& report) {
+void expect_truth(const std::vector<Sent>& sent, const SingleNode& node, Report& report) {
   const auto counts = count_of(node.machine->batches());
   for (const auto& [batch, proposal] : sent) {
     const auto at = counts.find(batch);
@@ -106,7 +65,7 @@ void expect_truth(const std::vector<Sent>& sent, const Node& node, Report& repor
 void check_exactly_once(const Subject& subject, Report& report) {
   constexpr int kClients = 4;
   constexpr int kEach = 100;
-  Node node;
+  SingleNode node;
   if (!node.start(subject, report)) return;
   const auto first = node.propose({"first"});
   if (!report.expect(first->status().is_ok(),
@@ -141,7 +100,7 @@ void check_exactly_once(const Subject& subject, Report& report) {
 }
 
 void check_stop_completes(const Subject& subject, Report& report) {
-  Node node;
+  SingleNode node;
   if (!node.start(subject, report)) return;
   if (!node.propose({"first"})->status().is_ok())
     return report.fail("the strategy rejected the first proposal");
@@ -169,7 +128,7 @@ void check_stop_completes(const Subject& subject, Report& report) {
 }
 
 void check_barriers(const Subject& subject, Report& report) {
-  Node node;
+  SingleNode node;
   if (!node.start(subject, report)) return;
   int granted = 0;
   for (int round = 0; round < 50; ++round) {
@@ -197,7 +156,7 @@ void check_barriers(const Subject& subject, Report& report) {
 }
 
 void check_failing_state_machine(const Subject& subject, Report& report) {
-  Node node;
+  SingleNode node;
   if (!node.start(subject, report)) return;
   if (!node.propose({"first"})->status().is_ok())
     return report.fail("the strategy rejected the first proposal");
@@ -212,7 +171,7 @@ void check_failing_state_machine(const Subject& subject, Report& report) {
 }
 
 void check_restart(const Subject& subject, Report& report) {
-  Node node;
+  SingleNode node;
   std::vector<std::string> acknowledged;
   for (int life = 0; life < 3; ++life) {
     if (!node.start(subject, report)) return;

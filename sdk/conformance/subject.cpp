@@ -17,6 +17,15 @@ const kvh_component* load_subject(const Subject& subject, Report& report) {
   return found;
 }
 
+const kvh_option* find_option(const kvh_option* first, uint64_t count, uint64_t stride,
+                              std::string_view path) {
+  for (uint64_t i = 0; i < count; ++i) {
+    const auto& option = *detail::strided_at(first, stride, i);
+    if (detail::to_view(option.path) == path) return &option;
+  }
+  return nullptr;
+}
+
 testing::Values values_for(const Subject& subject, const kvh_component& descriptor) {
   testing::Values values;
   for (uint64_t i = 0; i < descriptor.option_count; ++i) {

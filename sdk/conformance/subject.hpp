@@ -13,6 +13,13 @@ namespace kvhost::conformance {
 // The component's descriptor in the loaded file; nothing, and a failure told, when it is not there.
 const kvh_component* load_subject(const Subject& subject, Report& report);
 
+// Null if there is no such option.
+const kvh_option* find_option(const kvh_option* first, uint64_t count, uint64_t stride,
+                              std::string_view path);
+inline const kvh_option* find_option(const kvh_component& component, std::string_view path) {
+  return find_option(component.options, component.option_count, component.option_stride, path);
+}
+
 // The values that a check gives: listen addresses on free ports, words for required options, and
 // over them what the author gave.
 testing::Values values_for(const Subject& subject, const kvh_component& descriptor);

@@ -28,8 +28,8 @@ class Identity(FieldTest):
             node.wipe()
             node.start().wait_ready()
             for key in "cde":
+                node.put_all({f"{key}{i}": "v" for i in range(20)})
                 now(node)
-                node.put(key)
             self.assertLessEqual(set(good), set(listed(place)))
             node.stop()
 
