@@ -37,7 +37,7 @@ add_custom_target(kvhost_raft_core DEPENDS ${core_folder}/${core_name})
 
 add_library(kvhost_raft STATIC
   core_host.cpp go_core.cpp pending_proposals.cpp pending_reads.cpp raft_options.cpp
-  raft_strategy.cpp)
+  raft_strategy.cpp core_view.cpp)
 kvhost_unity(kvhost_raft)
 target_include_directories(kvhost_raft PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_options(kvhost_raft PRIVATE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fno-gnu-unique>)

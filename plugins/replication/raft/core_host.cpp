@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <boost/json.hpp>
 #include <chrono>
 #include <cstdlib>
 #include <cstring>
@@ -98,6 +99,17 @@ void CoreHost::fill_members(kvr_host& host) {
   host.facts = [](void* self, kvr_facts* out) {
     const kvh_state_facts facts = of(self).state_->facts();
     *out = {facts.is_seed, facts.memory_bytes};
+  };
+  host.common_base = [](void* self, kvr_buffer* out) {
+    boost::json::value offered;
+    if (const auto base = of(self).state_->common_base()) {
+      offered = {{"incarnation", base->incarnation},
+                 {"leader", base->leader},
+                 {"members", boost::json::value_from(base->members)}};
+    }
+    const std::string text = boost::json::serialize(offered);
+    *out = {};
+    grow(out, bytes(text.data(), text.size()));
   };
   host.set_held = [](void* self, uint64_t bytes) { of(self).state_->set_held(bytes); };
   host.report = [](void* self, kvr_buffer* out) {

@@ -85,6 +85,7 @@ Status open(GoCore& core) {
   KVHOST_TRY(find(library, "kvr_stop", core.stop));
   KVHOST_TRY(find(library, "kvr_destroy", core.destroy));
   KVHOST_TRY(find(library, "kvr_status", core.status));
+  KVHOST_TRY(find(library, "kvr_view", core.view));
   KVHOST_TRY(find(library, "kvr_replay", core.replay));
   return find(library, "kvr_command", core.command);
 }

@@ -18,6 +18,7 @@ struct GoCore {
   kvr_stop_fn stop = nullptr;
   kvr_destroy_fn destroy = nullptr;
   kvr_status_fn status = nullptr;
+  kvr_status_fn view = nullptr;
   kvr_replay_fn replay = nullptr;
   kvr_command_fn command = nullptr;
 

@@ -94,6 +94,8 @@ typedef struct kvr_host {
   void (*install_abort)(void* self, uint64_t id, uint32_t keeps_files);
 
   void (*set_held)(void* self, uint64_t bytes);
+  /* The JSON of raftnode.Base, or "null". */
+  void (*common_base)(void* self, kvr_buffer* out);
 } kvr_host;
 
 /* What the core offers, found by name in its library. */
@@ -103,6 +105,7 @@ typedef int32_t (*kvr_start_fn)(uint64_t node, kvr_error* error);
 typedef int32_t (*kvr_reload_tls_fn)(uint64_t node, kvr_error* error);
 typedef void (*kvr_stop_fn)(uint64_t node);
 typedef void (*kvr_destroy_fn)(uint64_t node);
+/* kvr_status, and kvr_view, which is less exact and never waits. */
 typedef void (*kvr_status_fn)(uint64_t node, kvr_buffer* out);
 /* Needs no node; see kvh_replication.replay_log. It calls only the host's `apply` and `applied`. */
 typedef int32_t (*kvr_replay_fn)(kvr_host* host, char* data_dir, uint64_t size, kvr_error* error);

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "core_host.hpp"
+#include "core_view.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "monotonic.hpp"
 
@@ -245,6 +246,13 @@ std::string RaftStrategy::status() const {
   // Requests are counted on this side, all else is the core's.
   status.get_object()["quorum_failures"] = proposals_.quorum_failures() + reads_.quorum_failures();
   return boost::json::serialize(status);
+}
+
+std::optional<StrategyView> RaftStrategy::strategy_view() const {
+  if (!is_serving_) return StrategyView{.membership = KVH_MEMBERSHIP_WAITING};
+  kvr_buffer out{};
+  core_.view(core_node_, &out);
+  return view_of_status(take(out));
 }
 
 void RaftStrategy::run_command(const kvh_call& call, std::string_view name,

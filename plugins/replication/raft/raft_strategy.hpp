@@ -34,7 +34,8 @@ class RaftStrategy final : public Replication {
   ~RaftStrategy() override;
 
   uint64_t traits() const override {
-    return KVH_TRAIT_OWN_LOG | KVH_TRAIT_LEADER_READS | KVH_TRAIT_LINEARIZABLE | KVH_TRAIT_GROUPS;
+    return KVH_TRAIT_OWN_LOG | KVH_TRAIT_LEADER_READS | KVH_TRAIT_LINEARIZABLE | KVH_TRAIT_GROUPS |
+           KVH_TRAIT_PEERS | KVH_TRAIT_ELECTS | KVH_TRAIT_COMMON_BASE;
   }
   Status attach(StateMachine state_machine) override;
   void stop(Deadline deadline) override;
@@ -45,6 +46,7 @@ class RaftStrategy final : public Replication {
   void read_barrier(const kvh_call& call, BarrierDone done) override;
   std::optional<std::string> leader_hint() const override;
   std::string status() const override;
+  std::optional<StrategyView> strategy_view() const override;
   void run_command(const kvh_call& call, std::string_view name, std::string_view arguments,
                    CommandDone done) override;
 

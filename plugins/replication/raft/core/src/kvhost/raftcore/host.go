@@ -12,6 +12,7 @@ static void host_fatal(kvr_host* h, uint32_t of_data, const char* text, uint64_t
   h->fatal(h->self, of_data, text, size);
 }
 static void host_facts(kvr_host* h, kvr_facts* out) { h->facts(h->self, out); }
+static void host_common_base(kvr_host* h, kvr_buffer* out) { h->common_base(h->self, out); }
 static void host_report(kvr_host* h, kvr_buffer* out) { h->report(h->self, out); }
 static int32_t host_peer_report(kvr_host* h, const char* id, uint64_t id_size, const char* report, uint64_t size, kvr_error* e) {
   return h->peer_report(h->self, id, id_size, report, size, e);
@@ -69,6 +70,7 @@ static void host_install_abort(kvr_host* h, uint64_t id, uint32_t keeps_files) {
 import "C"
 
 import (
+	"encoding/json"
 	"unsafe"
 
 	"kvhost/raftnode"
@@ -110,6 +112,16 @@ func (h *cHost) Facts() raftnode.Facts {
 	var facts C.kvr_facts
 	C.host_facts(h.host, &facts)
 	return raftnode.Facts{IsSeed: facts.is_seed != 0, MemoryBytes: uint64(facts.memory_bytes)}
+}
+
+func (h *cHost) CommonBase() (base *raftnode.Base) {
+	var text C.kvr_buffer
+	C.host_common_base(h.host, &text)
+	defer C.free(unsafe.Pointer(text.data))
+	if err := json.Unmarshal(bytesOf(text.data, text.size), &base); err != nil {
+		panic(err)
+	}
+	return base
 }
 
 func (h *cHost) Report() []byte {

@@ -171,6 +171,9 @@ func kvr_reload_tls(handle C.uint64_t, out *C.kvr_error) (code C.int32_t) {
 //export kvr_status
 func kvr_status(handle C.uint64_t, out *C.kvr_buffer) { fill(out, nodeOf(handle).Status()) }
 
+//export kvr_view
+func kvr_view(handle C.uint64_t, out *C.kvr_buffer) { fill(out, nodeOf(handle).View()) }
+
 //export kvr_command
 func kvr_command(handle C.uint64_t, name *C.char, nameSize C.uint64_t, arguments *C.char, argumentsSize C.uint64_t,
 	patience C.uint64_t, out *C.kvr_buffer, e *C.kvr_error) (code C.int32_t) {

@@ -398,7 +398,7 @@ func (n *Node) promoteLearners(r *runningRaft) {
 // transferLeader moves the leadership to a member, or to the one most caught up.
 func (n *Node) transferLeader(ctx context.Context, id string) ([]byte, bool, error) {
 	n.mu.Lock()
-	conf := n.conf
+	conf, links := n.conf, n.raft.links
 	n.mu.Unlock()
 	var target uint64
 	if id != "" {
@@ -416,11 +416,16 @@ func (n *Node) transferLeader(ctx context.Context, id string) ([]byte, bool, err
 		}
 	}
 	if !n.onceHeard(ctx, func(r *runningRaft) bool {
+		isAlone := true
 		if target == 0 {
 			first, _ := r.log.FirstIndex()
 			best := first - 1 // a voter that needs a snapshot cannot take over in time
 			r.node.WithProgress(func(id uint64, kind raft.ProgressType, pr raft.Progress) {
-				if kind == raft.ProgressTypePeer && id != n.raftID && pr.RecentActive && pr.Match >= best && n.isSound(id) {
+				if kind != raft.ProgressTypePeer || id == n.raftID || !links.isUp(id) {
+					return
+				}
+				isAlone = false
+				if pr.RecentActive && pr.Match >= best && n.isSound(id) {
 					best, target = pr.Match, id
 				}
 			})
@@ -428,7 +433,7 @@ func (n *Node) transferLeader(ctx context.Context, id string) ([]byte, bool, err
 		if target != 0 {
 			r.node.TransferLeader(target)
 		}
-		return target != 0
+		return target != 0 || isAlone
 	}) {
 		return nil, true, nil
 	}
@@ -445,6 +450,10 @@ func (n *Node) transferLeader(ctx context.Context, id string) ([]byte, bool, err
 		n.mu.Unlock()
 		if lead == target {
 			return []byte(fmt.Sprintf(`{"leader":%q}`, conf.members.Members[target].ID)), false, nil
+		}
+		// When all members stop together, waiting for a successor would only delay the restart.
+		if id == "" && !links.isUp(target) {
+			return nil, false, &Error{CodeNoQuorum, "transfer-leader: " + conf.members.Members[target].ID + " has become unreachable"}
 		}
 		select {
 		case <-retry:

@@ -58,6 +58,7 @@ type fakeHost struct {
 	leader      string
 
 	isSeed          bool
+	base            *Base
 	report          string
 	reports         map[string]string // by node
 	members         []string
@@ -79,6 +80,7 @@ func (h *fakeHost) reborn() *fakeHost {
 	next := newFakeHost(h.t, h.name)
 	next.state, next.at = append([]string(nil), h.kept...), h.keptAt
 	next.kept, next.keptAt = next.state, next.at
+	next.base = h.base
 	return next
 }
 
@@ -145,6 +147,8 @@ func (h *fakeHost) Facts() (facts Facts) {
 	h.with(func() { facts = Facts{IsSeed: h.isSeed, MemoryBytes: 1 << 30} })
 	return facts
 }
+
+func (h *fakeHost) CommonBase() *Base { return h.base }
 
 func (h *fakeHost) Report() (report []byte) {
 	h.with(func() { report = []byte(h.report) })

@@ -88,6 +88,8 @@ type Host interface {
 	FatalData(text string)
 
 	Facts() Facts
+	// CommonBase returns nil unless the cluster is changing to this strategy.
+	CommonBase() *Base
 	// Report returns what the peers' hosts need to know about this one. The bytes are opaque.
 	Report() []byte
 	// PeerReport fails if the peer is too old for this cluster.

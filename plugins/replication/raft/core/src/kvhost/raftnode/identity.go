@@ -36,13 +36,30 @@ type identity struct {
 	Checksum string `json:"checksum,omitempty"`
 }
 
-const identityFormat = 1
+const (
+	identityFormat = 1
+	// A release that knows only format 1 would compute another incarnation for a common base, and
+	// would apply the log a second time.
+	baseIdentityFormat = 2
+)
+
+func (i *identity) format() int {
+	if i.baseIncarnation() != 0 {
+		return baseIdentityFormat
+	}
+	return identityFormat
+}
 
 func (i *identity) raftID() uint64 { return hash64(i.ClusterID, i.NodeID, i.Birth) }
 
 func (i *identity) transportCluster() uint64 { return hash64(i.ClusterID, i.Formation) }
 
-func (i *identity) incarnation() uint64 { return hash64(i.Formation) }
+func (i *identity) incarnation() uint64 {
+	if incarnation := i.baseIncarnation(); incarnation != 0 {
+		return incarnation
+	}
+	return hash64(i.Formation)
+}
 
 func randomName() string {
 	var bytes [8]byte
@@ -75,8 +92,8 @@ func readIdentity(dir string, applied Position) (*identity, error) {
 		return nil, &Error{CodeIOError, err.Error()}
 	}
 	i := &identity{}
-	if json.Unmarshal(text, i) == nil && i.Format > identityFormat {
-		return nil, &Error{CodeCorruption, fmt.Sprintf("%s has format version %d, but this program supports version %d", path, i.Format, identityFormat)}
+	if json.Unmarshal(text, i) == nil && i.Format > baseIdentityFormat {
+		return nil, &Error{CodeCorruption, fmt.Sprintf("%s has format version %d, but this program supports version %d", path, i.Format, baseIdentityFormat)}
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
@@ -86,7 +103,7 @@ func readIdentity(dir string, applied Position) (*identity, error) {
 		err = errors.New("it is not valid JSON")
 	case i.Checksum != "" && i.Checksum != i.checksum():
 		err = errors.New("checksum mismatch")
-	case i.Format != identityFormat || i.Birth == "":
+	case i.Format != i.format() || i.Birth == "":
 		err = errors.New("a required field is missing")
 	case hasHistory && i.Formation == "", !i.HasLog && applied.Index != 0 && applied.Incarnation == i.incarnation():
 		err = errors.New("it is older than the rest of the data directory")
@@ -130,6 +147,7 @@ func (n *Node) updateIdentity(change func(*identity)) {
 }
 
 func (i identity) save(dir string) error {
+	i.Format = i.format()
 	i.Checksum = i.checksum()
 	text, err := json.MarshalIndent(i, "", "  ")
 	if err == nil {

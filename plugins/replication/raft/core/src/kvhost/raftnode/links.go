@@ -91,6 +91,12 @@ func (l *links) find(member uint64) *link {
 	return l.all[l.key(member)]
 }
 
+// isUp is false from a failed attempt to reach the member until the next successful one.
+func (l *links) isUp(member uint64) bool {
+	to := l.find(member)
+	return to != nil && !to.transport.ActiveSince(rafthttp.ID(member)).IsZero()
+}
+
 // keep makes the link to a member, or moves it to another address.
 func (l *links) keep(member uint64, name, address string) error {
 	if err := checkAddress(address); err != nil {

@@ -72,6 +72,9 @@ func (n *Node) tick(r *runningRaft) {
 	if !isRemoved { // raft lets a removed leader go on leading
 		r.node.Tick()
 	}
+	n.campaignForBase(r)
+	n.completeMembers(r)
+	n.noteProgress(r)
 	n.moves.tick(r)
 	n.askLeaderCommit(r)
 	n.mark(r)

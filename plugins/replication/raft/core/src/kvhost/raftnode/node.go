@@ -44,6 +44,7 @@ type Node struct {
 	identityMu sync.Mutex
 	identity   *identity
 	raftID     uint64
+	base       *Base // as offered at this start
 
 	listener     net.Listener
 	listensSince time.Time
@@ -84,6 +85,7 @@ type Node struct {
 	leads          bool
 	term           uint64
 	conf           configuration
+	progress       map[uint64]raft.Progress // immutable; empty unless this node leads
 	leaderMoves    uint64
 	sent           uint64
 	received       uint64
@@ -143,6 +145,11 @@ func New(configText []byte, host Host) (*Node, error) {
 // Start listens, looks at the peers once, and begins to take part: at once where this node belongs to
 // a cluster already, else as soon as the cluster is formed.
 func (n *Node) Start() error {
+	if n.base = n.host.CommonBase(); n.base != nil {
+		if err := n.adoptBase(); err != nil {
+			return err
+		}
+	}
 	applied := n.host.Applied()
 	if n.host.Facts().IsSeed {
 		applied = Position{} // it may still name the cluster that the data came from

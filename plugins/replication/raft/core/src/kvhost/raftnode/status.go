@@ -79,7 +79,20 @@ func lastBatch(log *raftlog.Log, applied uint64) uint64 {
 }
 
 // Status is one JSON object.
-func (n *Node) Status() []byte {
+func (n *Node) Status() []byte { return n.status(200 * time.Millisecond) }
+
+// View is a Status that never waits for the loop. The members' progress is that of the last tick.
+func (n *Node) View() []byte { return n.status(0) }
+
+// noteProgress keeps the members' progress for View. The loop calls it.
+func (n *Node) noteProgress(r *runningRaft) {
+	progress := r.node.Status().Progress
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.progress = progress
+}
+
+func (n *Node) status(patience time.Duration) []byte {
 	s := nodeStatus{Strategy: "raft", ClusterID: n.config.ClusterID, Node: n.config.NodeID, RaftID: raftIDText(n.raftID),
 		PendingProposals: n.moves.count(), Peers: []peerStatus{}, LogSyncs: n.syncTimes.read()}
 	n.mu.Lock()
@@ -93,7 +106,7 @@ func (n *Node) Status() []byte {
 	case !formed:
 		s.Role = "starting"
 	default:
-		n.fillStatus(&s)
+		n.fillStatus(&s, patience)
 	}
 	text, err := json.Marshal(s)
 	if err != nil {
@@ -133,11 +146,14 @@ func (n *Node) askLoop(r *runningRaft, patience time.Duration) (uint64, map[uint
 	return atomic.LoadUint64(&r.applier.commit), nil
 }
 
-func (n *Node) fillStatus(s *nodeStatus) {
+func (n *Node) fillStatus(s *nodeStatus, patience time.Duration) {
 	n.mu.Lock()
-	r := n.raft
+	r, progress := n.raft, n.progress
 	n.mu.Unlock()
-	commit, progress := n.askLoop(r, 200*time.Millisecond)
+	commit := atomic.LoadUint64(&r.applier.commit)
+	if patience > 0 {
+		commit, progress = n.askLoop(r, patience)
+	}
 	s.CommitIndex = commit
 	s.AppliedIndex = r.applier.appliedIndex()
 	s.LastBatchIndex = lastBatch(r.log, s.AppliedIndex)
