@@ -19,8 +19,8 @@ Status LeaderFollower::replay_log(const std::string& data_dir, const kvh_journal
 uint64_t LeaderFollower::traits() const {
   const bool is_linearizable =
       node_ ? node_->reads_are_linearizable() : options_.members.reads_are_linearizable();
-  return KVH_TRAIT_OWN_LOG | KVH_TRAIT_GROUPS | KVH_TRAIT_LEADER_READS |
-         (is_linearizable ? KVH_TRAIT_LINEARIZABLE : 0u);
+  return KVH_TRAIT_OWN_LOG | KVH_TRAIT_GROUPS | KVH_TRAIT_LEADER_READS | KVH_TRAIT_PEERS |
+         KVH_TRAIT_COMMON_BASE | (is_linearizable ? KVH_TRAIT_LINEARIZABLE : 0u);
 }
 
 Status LeaderFollower::attach(StateMachine machine) {
@@ -52,6 +52,10 @@ std::optional<std::string> LeaderFollower::leader_hint() const {
 }
 
 std::string LeaderFollower::status() const { return node_ ? node_->status() : "{}"; }
+
+std::optional<StrategyView> LeaderFollower::strategy_view() const {
+  return node_ ? node_->strategy_view() : StrategyView{.membership = KVH_MEMBERSHIP_WAITING};
+}
 
 void LeaderFollower::run_command(const kvh_call& call, std::string_view name,
                                  std::string_view arguments, CommandDone done) {

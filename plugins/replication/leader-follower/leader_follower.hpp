@@ -37,6 +37,7 @@ class LeaderFollower final : public Replication {
   void read_barrier(const kvh_call& call, BarrierDone done) override;
   std::optional<std::string> leader_hint() const override;
   std::string status() const override;
+  std::optional<StrategyView> strategy_view() const override;
   void run_command(const kvh_call& call, std::string_view name, std::string_view arguments,
                    CommandDone done) override;
 

@@ -35,6 +35,7 @@ struct SimDisk {
   uint64_t first = 1;
   std::map<uint64_t, Entry> entries;
   SimData flushed;
+  bool has_base = false;
   bool is_corrupt = false;  // the tables are, until a checkpoint replaces them
 
   void carry_out(const JournalOp& op);

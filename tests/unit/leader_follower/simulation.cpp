@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kvhost/abi/replication.h"
+#include "protocol/common_base.hpp"
 #include "wire/message_codec.hpp"
 
 namespace kvhost::leader_follower::testing {
@@ -19,6 +20,8 @@ Simulation::Simulation(SimOptions options) : options_(options), random_(options.
     SimNode node;
     node.id = "node" + std::to_string(i + 1);
     node.key = node_key(node.id);
+    node.disk.has_base = options_.has_common_base;
+    if (node.disk.has_base) node.disk.flushed.values["old"] = "base";
     members_.insert({node.id, "10.0.0." + std::to_string(i + 1) + ":1"});
     nodes_.push_back(std::move(node));
   }
@@ -141,6 +144,13 @@ void Simulation::start(SimNode& node) {
   };
   settings.seed = random_() | 1;
   if (change_) change_(settings);
+  if (node.disk.has_base) {
+    std::vector<std::string> ids;
+    for (const Member& member : members_.nodes) ids.push_back(member.id);
+    const Status adopted = adopt_base(7, ids.back(), ids, settings, recovered);
+    if (!adopted) return violated(adopted.message());
+    node.disk.state = recovered.state.encode();
+  }
   node.replica = std::make_unique<Replica>(std::move(settings), std::move(recovered));
   if (installing) {
     feed(node, [&](Replica& replica, Actions& out) {

@@ -30,6 +30,7 @@ struct SimOptions {
   uint32_t read_quorum = 0;
   Nanos chaos = 3 * kSecond;
   bool has_faults = true;
+  bool has_common_base = false;  // all nodes begin with the key "old", and the last one leads
   // Breaks on purpose: what the checks must find.
   bool lies_about_sync = false;
   bool reads_without_quorum = false;

@@ -20,6 +20,7 @@ struct Shape {
   uint32_t nodes;
   uint32_t write_quorum;
   uint32_t read_quorum;
+  bool has_common_base = false;
 };
 
 void run_seeds(const Shape& shape, uint64_t first, uint64_t count) {
@@ -35,6 +36,7 @@ void run_seeds(const Shape& shape, uint64_t first, uint64_t count) {
     options.nodes = shape.nodes;
     options.write_quorum = shape.write_quorum;
     options.read_quorum = shape.read_quorum;
+    options.has_common_base = shape.has_common_base;
     Simulation simulation(options);
     const std::string problem = simulation.run();
     INFO("repeat with KVHOST_SIMULATION_SEED=" << seed);
@@ -75,6 +77,12 @@ TEST_CASE("simulation: writes to all, reads from one") { run_seeds({3, 3, 1}, 30
 TEST_CASE("simulation: writes to one, reads from all") { run_seeds({3, 1, 3}, 4001, 60); }
 TEST_CASE("simulation: five nodes of which two must write") { run_seeds({5, 2, 4}, 6001, 60); }
 TEST_CASE("simulation: a node alone") { run_seeds({1, 1, 1}, 5001, 20); }
+TEST_CASE("simulation: clusters from a common base") {
+  run_seeds({3, 0, 0, true}, 7001, 24);
+  run_seeds({3, 1, 3, true}, 7101, 12);
+  run_seeds({3, 3, 1, true}, 7201, 12);
+  run_seeds({1, 0, 0, true}, 7301, 4);
+}
 
 TEST_CASE("simulation: a disk that lies about syncs is found out") {
   bool is_found = false;

@@ -145,3 +145,22 @@ TEST_CASE("node: replay_log applies the entries above the state and reports a mi
   CHECK(replayed.code() == (has_meta ? StatusCode::OK : StatusCode::CORRUPTION));
   CHECK(machine.applied().index == 2);
 }
+
+TEST_CASE("node: a common base overrides bootstrap, and may be offered again") {
+  FakeHost host;
+  FakeStateMachine machine;
+  machine.set_common_base({77, "node1", {"node1"}});
+  for (uint64_t term = 1; term <= 2; ++term) {
+    auto strategy = make(host, {{"bootstrap", "existing"}});
+    CHECK(strategy.view()->membership == KVH_MEMBERSHIP_WAITING);
+    REQUIRE(strategy.attach(machine).is_ok());
+    REQUIRE(eventually([&] { return machine.applied().index > term; }));
+    const kvhost::StrategyView view = strategy.view().value();
+    CHECK(view.membership == KVH_MEMBERSHIP_MEMBER);
+    CHECK(view.leader == "node1");
+    CHECK(view.term == term);
+    CHECK(view.commit_index > term);
+    CHECK(machine.applied().incarnation == 77);
+  }
+  CHECK(machine.faults().empty());
+}

@@ -10,6 +10,7 @@
 #include "kvhost/log_retention.hpp"
 #include "node/cluster_node.hpp"
 #include "node/stored_log.hpp"
+#include "protocol/common_base.hpp"
 
 namespace kvhost::leader_follower {
 namespace {
@@ -100,15 +101,21 @@ Status ClusterNode::start() {
 // What the journal remembers, set against what the state machine holds.
 Status ClusterNode::recover() {
   const StoredLog stored(*journal_, node_.data_dir, machine_.applied());
-  KVHOST_TRY_ASSIGN(HardState state, stored.load_state());
+  Recovered recovered;
+  HardState& state = recovered.state;
+  KVHOST_TRY_ASSIGN(state, stored.load_state());
   if (state.identity == 0) state.identity = random_number();
-  const uint64_t applied = state.incarnation == 0 ? 0 : machine_.applied().index;
-  replica_ = std::make_unique<Replica>(replica_settings(), Recovered{state, {}, applied});
+  recovered.applied = state.incarnation == 0 ? 0 : machine_.applied().index;
+  ReplicaSettings settings = replica_settings();
+  if (const auto base = machine_.common_base()) {
+    KVHOST_TRY(adopt_base(base->incarnation, base->leader, base->members, settings, recovered));
+  }
+  replica_ = std::make_unique<Replica>(std::move(settings), recovered);
   KVHOST_TRY(stored.read(state, [this](Entry entry) {
     replica_->restore(std::move(entry));
     return Status();
   }));
-  // This writes only a new identity, or the end of an install that did not complete.
+  // This writes only a new identity or base, or the end of an install that did not complete.
   KVHOST_TRY(JournalDriver::store_state(*journal_, state));
   if (state.installing) {
     replica_->finish_install(now(), actions_);
@@ -216,6 +223,7 @@ void ClusterNode::make_mesh(const std::shared_ptr<boost::asio::ssl::context>& tl
       std::max(machine_.facts().memory_bytes / 4, kSmallestOutputBytes);
   settings.link.silence = std::max<Nanos>(options_.peer_timeout * 2, 2 * kSecond);
   settings.tls = tls;
+  settings.dials_all = machine_.common_base().has_value();
   if (tls == nullptr && !node_.allow_insecure) settings.only_from = options_.members.nodes;
   mesh_ = std::make_unique<Mesh>(
       loop_, std::move(settings), log_,

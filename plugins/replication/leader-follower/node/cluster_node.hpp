@@ -52,6 +52,7 @@ class ClusterNode {
   std::optional<std::string> leader_hint() const;
   // At most 100 ms old, but for the last batch: every one that this node has acknowledged is named.
   std::string status() const;
+  StrategyView strategy_view() const;
   // By the quorums that the cluster has agreed on.
   bool reads_are_linearizable() const { return is_linearizable_; }
 
@@ -175,6 +176,7 @@ class ClusterNode {
   std::atomic<uint64_t> last_index_{0};
   std::atomic<uint64_t> commit_index_{0};
   mutable std::mutex view_mutex_;
+  StrategyView view_{.membership = KVH_MEMBERSHIP_WAITING};  // guarded by view_mutex_
   boost::json::object status_;              // guarded by view_mutex_
   std::optional<std::string> leader_hint_;  // guarded by view_mutex_
 };

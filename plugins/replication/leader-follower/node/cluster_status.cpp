@@ -49,6 +49,34 @@ json::object peer_json(const Replica& replica, const Member& member, const Mesh&
   return one;
 }
 
+// The part of the view that the protocol and the links know.
+StrategyView view_of(const Replica& replica, const Mesh& mesh, Nanos now) {
+  StrategyView view{.leader = replica.leader() != 0 ? replica.name_of(replica.leader()) : "",
+                    .address = mesh.address(),
+                    .instance = std::to_string(replica.state().incarnation),
+                    .term = replica.epoch().counter,
+                    .leader_commit_index = replica.leader_commit_index(),
+                    .write_quorum = replica.members().chosen_write_quorum,
+                    .lacks_quorum = replica.role() == Role::kLeader && replica.lacks_quorum(now),
+                    .corruption = replica.corruption().message()};
+  if (!replica.is_member()) view.membership = KVH_MEMBERSHIP_REMOVED;
+  if (replica.is_fresh()) view.membership = KVH_MEMBERSHIP_WAITING;
+  for (const Member& member : replica.others()) {
+    const auto at = replica.peers().find(member.key());
+    const bool is_known = at != replica.peers().end();
+    const bool is_connected = is_known && at->second.is_up;
+    const bool is_joining = is_known && (at->second.is_learner || at->second.is_newcomer());
+    view.peers.push_back({.id = member.id,
+                          .address = member.address,
+                          .is_connected = is_connected,
+                          .vote = is_joining ? KVH_VOTE_JOINING : KVH_VOTE_COUNTS,
+                          .match_index = replica.match_index(member.key()),
+                          .instance = view.instance,
+                          .problem = is_connected ? "" : mesh.problem_of(member.id)});
+  }
+  return view;
+}
+
 }  // namespace
 
 void ClusterNode::publish_indexes() {
@@ -85,8 +113,12 @@ void ClusterNode::refresh_view() {
   view["snapshots_sent"] = transfers_->sent();
   view["snapshots_received"] = transfers_->received();
   std::string obstacle = failure_.is_ok() ? replica.obstacle(last_view_) : failure_.message();
-  view["serves_reads"] = obstacle.empty();
+  StrategyView typed = view_of(replica, *mesh_, last_view_);
+  typed.cluster = options_.cluster_id;
+  view["serves_reads"] = typed.serves_reads = obstacle.empty();
   if (obstacle.empty()) obstacle = check_room().message();
+  typed.obstacle = obstacle;
+  if (!failure_.is_ok()) typed.corruption = failure_.message();
   if (!obstacle.empty()) view["obstacle"] = obstacle;
   if (replica.role() == Role::kLeader) view["lacks_quorum"] = replica.lacks_quorum(last_view_);
   if (replica.is_corrupt()) view["corruption"] = replica.corruption().message();
@@ -108,6 +140,7 @@ void ClusterNode::refresh_view() {
   {
     const std::lock_guard lock(view_mutex_);
     status_ = std::move(view);
+    view_ = std::move(typed);
     leader_hint_ = hint;
   }
   if (role != told_role_ || hint != told_hint_) {
@@ -126,6 +159,15 @@ std::string ClusterNode::status() const {
                     {"last_index", last_index_.load()}};
   for (const auto& member : status_) view.emplace(member.key(), member.value());
   return json::serialize(view);
+}
+
+StrategyView ClusterNode::strategy_view() const {
+  const std::lock_guard lock(view_mutex_);
+  StrategyView view = view_;
+  view.last_batch_index = last_batch_index_;
+  view.commit_index = commit_index_;
+  view.last_index = last_index_;
+  return view;
 }
 
 std::optional<std::string> ClusterNode::leader_hint() const {

@@ -75,7 +75,7 @@ void Mesh::set_targets(const std::vector<Member>& targets) {
     if (dialer.timer) continue;
     dialer.timer = std::make_unique<asio::steady_timer>(loop_);
     dialer.resolver = std::make_unique<tcp::resolver>(loop_);
-    member.id > settings_.node_id ? dial(member.id) : dial_later(member.id);
+    settings_.dials_all || member.id > settings_.node_id ? dial(member.id) : dial_later(member.id);
   }
   for (auto at = dialers_.begin(); at != dialers_.end();) {
     if (wanted.contains(at->first)) {

@@ -26,6 +26,8 @@ namespace kvhost::leader_follower {
 struct MeshSettings {
   std::string node_id;
   std::string listen;
+  // Clients are waiting, so the node does not leave the first attempt to peers with smaller ids.
+  bool dials_all = false;
   LinkSettings link;
   std::shared_ptr<boost::asio::ssl::context> tls;
   // In protected mode: the nodes that may connect, besides loopback and the current targets.

@@ -18,6 +18,7 @@ constexpr bool kIsOneOf = (std::is_same_v<Type, Others> || ...);
 
 Replica::Replica(ReplicaSettings settings, Recovered recovered)
     : settings_(std::move(settings)),
+      leads_base_(recovered.leads_base),
       storage_(std::move(recovered.state)),
       log_(settings_, storage_, recovered.applied),
       applier_(settings_, storage_, log_, peers_, recovered.applied) {
@@ -35,6 +36,7 @@ void Replica::restore(Entry entry) {
 
 void Replica::start(Nanos now, Actions& out) {
   leadership_.leaderless_since = now;
+  if (leads_base_) roles_.lead_base(now, out);
   roles_.maybe_form(now, out);
   settle(now, out);
 }

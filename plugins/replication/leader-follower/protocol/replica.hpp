@@ -162,6 +162,7 @@ class Replica {
   void cut_log(Nanos now, Actions& out);
 
   const ReplicaSettings settings_;
+  const bool leads_base_;
   Storage storage_;
   ReplicaLog log_;
   Peers peers_{settings_, storage_, log_};

@@ -57,6 +57,8 @@ struct Recovered {
   HardState state;
   std::vector<Entry> entries;  // from the base on
   uint64_t applied = 0;
+  // This start has recorded a common base that names this node as the leader.
+  bool leads_base = false;
 };
 
 // The part of a greeting that a node of feature level 1 neither sends nor reads.

@@ -228,6 +228,16 @@ void Roles::maybe_form(Nanos now, Actions& out) {
   lead(now, out);
 }
 
+void Roles::lead_base(Nanos now, Actions& out) {
+  KVHOST_ASSERT(log_.last_index() == 1 && state_.promised == log_.base().epoch,
+                "the first epoch of a common base is used twice");
+  Leader& own = lead(now, out);
+  Members wanted = log_.members();
+  wanted.chosen_write_quorum = settings_.members.chosen_write_quorum;
+  wanted.chosen_read_quorum = settings_.members.chosen_read_quorum;
+  if (wanted != log_.members()) own.changes().order_members(wanted, out);
+}
+
 Leader& Roles::lead(Nanos now, Actions& out) {
   KVHOST_INVARIANT(!storage_.is_fresh() && !state_.installing,
                    "a node leads without the cluster's data");

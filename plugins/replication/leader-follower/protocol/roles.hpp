@@ -56,6 +56,8 @@ class Roles {
 
   // ---- towards the leadership
   void maybe_form(Nanos now, Actions& out);
+  // Leads in the first epoch of a common base, which every member has promised by recording it.
+  void lead_base(Nanos now, Actions& out);
   void promote(Origin origin, bool is_forced, Nanos now, Actions& out);
   // Starts a promotion because the leader has asked for it.
   void take_over(Nanos now, Actions& out);
