@@ -28,8 +28,9 @@ class Identity(FieldTest):
             node.wipe()
             node.start().wait_ready()
             for key in "cde":
-                node.put_all({f"{key}{i}": "v" for i in range(20)})
+                node.put(key)
                 now(node)
+            self.assertNotEqual(node.status()["database"]["id"], database["id"])
             self.assertLessEqual(set(good), set(listed(place)))
             node.stop()
 
