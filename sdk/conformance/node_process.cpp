@@ -196,6 +196,8 @@ NodeProcess::NodeProcess(const Subject& subject, const std::string& id) : id_(id
 }
 
 NodeProcess::~NodeProcess() {
+  // Later nodes have inherited the socket, so closing it would not end this one.
+  if (socket_ >= 0) ::shutdown(socket_, SHUT_RDWR);
   if (socket_ >= 0) ::close(socket_);
   if (process_ <= 0) return;
   constexpr int kPatienceMs = 5000;
