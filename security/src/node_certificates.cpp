@@ -6,6 +6,7 @@
 #include "kvhost/address.hpp"
 #include "kvhost/tls/certificates.hpp"
 #include "kvhost/tls/verification.hpp"
+#include "support/released_strategies.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -68,11 +69,11 @@ Status NodeCertificates::load_for_peers(const ComponentTlsOptions& options) {
   KVHOST_TRY_ASSIGN(for_peers_, tls::Context::for_server(files, true));
   peer_file_ = files.certificate;
 
-  // Go's TLS ignores common names and verifies the dialed host. leader-follower verifies only the
-  // node's id, and the rules of other strategies are unknown.
-  is_raft_ = options.strategy == "raft";
-  peer_names_.push_back(
-      {options.node_id, !is_raft_, is_raft_ || options.strategy == "leader-follower"});
+  // A strategy checks its own names, but released plugin files do not. All of those verify the
+  // node's id. Go's TLS also ignores common names and verifies the dialed host.
+  const support::ReleasedStrategy released = support::released_strategy(options.strategy);
+  is_raft_ = released.tls_is_go;
+  peer_names_.push_back({options.node_id, !is_raft_, (released.traits & KVH_TRAIT_PEERS) != 0});
   const std::string& announced = options.peer_address;
   const auto address = Address::parse(announced.empty() ? options.peer_listen : announced);
   if (is_raft_ && address && !address->host.empty() && address->host != "0.0.0.0" &&

@@ -7,6 +7,12 @@ namespace kvhost::leader_follower {
 Result<std::unique_ptr<LeaderFollower>> LeaderFollower::create(Context& context,
                                                                const Config& config) {
   KVHOST_TRY_ASSIGN(auto options, LeaderFollowerOptions::from(config, context.node().node_id));
+  if (options.tls.is_used()) {
+    KVHOST_TRY_ASSIGN(const auto tls, tls_context(options.tls));
+    // The node starts nevertheless, because it can serve local reads and a reload can fix it.
+    const Status named = check_own_name(*tls, context.node().node_id);
+    if (!named) context.log().error(named.message());
+  }
   return std::make_unique<LeaderFollower>(context, std::move(options));
 }
 

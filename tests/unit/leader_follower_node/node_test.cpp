@@ -2,6 +2,7 @@
 #include <atomic>
 #include <catch2/catch.hpp>
 #include <chrono>
+#include <filesystem>
 #include <functional>
 #include <string>
 #include <thread>
@@ -12,6 +13,7 @@
 #include "kvhost/testing/fake_state_machine.hpp"
 #include "kvhost/testing/under_test.hpp"
 #include "leader_follower.hpp"
+#include "support/certificates.hpp"
 
 KVHOST_PLUGIN("org.kvhost.test", "0.1.0",
               kvhost::replication<kvhost::leader_follower::LeaderFollower>("leader-follower"))
@@ -163,4 +165,23 @@ TEST_CASE("node: a common base overrides bootstrap, and may be offered again") {
     CHECK(machine.applied().incarnation == 77);
   }
   CHECK(machine.faults().empty());
+}
+
+TEST_CASE("node: it reports a certificate without its id, and no reload loses the id") {
+  const CertificateAuthority authority;
+  const std::string folder = std::filesystem::path(authority.certificate()).parent_path();
+  const Values files{{"tls_ca", authority.certificate()},
+                     {"tls_cert", folder + "/peer.crt"},
+                     {"tls_key", folder + "/peer.key"}};
+  authority.issue(folder, "node7", "127.0.0.1");
+  FakeHost host;
+  FakeStateMachine machine;
+  auto strategy = make(host, files);
+  CHECK(host.logged("lacks node1"));
+  REQUIRE(strategy.attach(machine).is_ok());
+  CHECK(strategy.component().reconfigure(files).is_ok());
+  authority.issue(folder, "node1", "127.0.0.1");
+  CHECK(strategy.component().reconfigure(files).is_ok());
+  authority.issue(folder, "node7", "127.0.0.1");
+  CHECK(strategy.component().reconfigure(files).code() == StatusCode::CONFIG_ERROR);
 }

@@ -41,6 +41,7 @@ Status ClusterNode::start() {
   std::shared_ptr<boost::asio::ssl::context> tls;
   if (options_.tls.is_used()) {
     KVHOST_TRY_ASSIGN(tls, tls_context(options_.tls));
+    has_own_name_ = check_own_name(*tls, node_.node_id).is_ok();
   } else {
     log_.info(
         "connections between peers are not encrypted; set tls_ca, tls_cert and tls_key to enable "
@@ -209,6 +210,9 @@ void ClusterNode::make_parts() {
 Status ClusterNode::reload_tls() {
   if (!options_.tls.is_used()) return {};
   KVHOST_TRY_ASSIGN(auto tls, tls_context(options_.tls));
+  const Status named = check_own_name(*tls, node_.node_id);
+  if (has_own_name_) KVHOST_TRY(named);
+  has_own_name_ = named.is_ok();
   boost::asio::post(loop_, [this, tls = std::move(tls)] { mesh_->set_tls(tls); });
   return {};
 }

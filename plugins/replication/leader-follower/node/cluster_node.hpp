@@ -137,6 +137,7 @@ class ClusterNode {
   const LeaderFollowerOptions options_;
   const StateMachine machine_;
 
+  bool has_own_name_ = false;  // the certificate in use does; only for the control thread
   uint64_t held_bytes_ = 0;  // as last reported to the host
   boost::asio::io_context loop_{1};
   std::optional<boost::asio::executor_work_guard<boost::asio::io_context::executor_type>> work_;

@@ -115,7 +115,6 @@ Result<LeaderFollowerOptions> LeaderFollowerOptions::from(const Config& config,
       (options.tls.ca.empty() || options.tls.certificate.empty() || options.tls.key.empty())) {
     return config.fail("tls_ca", "TLS requires all three of tls_ca, tls_cert and tls_key");
   }
-  if (any) KVHOST_TRY(tls_context(options.tls).status());
   return options;
 }
 

@@ -47,5 +47,7 @@ struct TlsFiles {
 };
 // Both sides show certificates of the one authority. CONFIG_ERROR names the file.
 Result<std::shared_ptr<boost::asio::ssl::context>> tls_context(const TlsFiles& files);
+// CONFIG_ERROR unless peers would accept the context's certificate as that of this node.
+Status check_own_name(boost::asio::ssl::context& context, const std::string& node_id);
 
 }  // namespace kvhost::leader_follower

@@ -41,6 +41,11 @@ std::string names_of(const X509* certificate) {
   return text;
 }
 
+bool names_node(X509* certificate, const std::string& node_id) {
+  return X509_check_host(certificate, node_id.data(), node_id.size(),
+                         X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr) == 1;
+}
+
 class TlsStream final : public Stream, public std::enable_shared_from_this<TlsStream> {
  public:
   TlsStream(Socket socket, std::shared_ptr<ssl::context> context)
@@ -77,11 +82,10 @@ class TlsStream final : public Stream, public std::enable_shared_from_this<TlsSt
     if (certificate == nullptr) {
       return {StatusCode::UNAUTHENTICATED, "TLS: the peer presented no certificate"};
     }
-    const int matches = X509_check_host(certificate, node_id.data(), node_id.size(),
-                                        X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr);
+    const bool matches = names_node(certificate, node_id);
     const std::string names = names_of(certificate);
     X509_free(certificate);
-    if (matches == 1) return {};
+    if (matches) return {};
     return {StatusCode::UNAUTHENTICATED,
             "TLS: the peer claims to be \"" + node_id + "\", but its certificate names " + names};
   }
@@ -120,6 +124,14 @@ Result<std::shared_ptr<ssl::context>> tls_context(const TlsFiles& files) {
   context->use_private_key_file(files.key, ssl::context::pem, failure);
   if (failure) return wrong("tls_key", files.key);
   return context;
+}
+
+Status check_own_name(ssl::context& context, const std::string& node_id) {
+  X509* const certificate = SSL_CTX_get0_certificate(context.native_handle());
+  if (names_node(certificate, node_id)) return {};
+  return {StatusCode::CONFIG_ERROR, "tls_cert: the certificate lacks " + node_id +
+                                        ", so peers will reject it; it names " +
+                                        names_of(certificate)};
 }
 
 }  // namespace kvhost::leader_follower

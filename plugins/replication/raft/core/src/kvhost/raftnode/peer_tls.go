@@ -36,6 +36,9 @@ func loadPeerTLS(c *Config) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
+	if certificate.Leaf, err = x509.ParseCertificate(certificate.Certificate[0]); err != nil {
+		return nil, err
+	}
 	authorities := x509.NewCertPool()
 	if !authorities.AppendCertsFromPEM(pem[c.TLSCA]) {
 		return nil, errors.New(c.TLSCA + " holds no PEM certificate")
@@ -63,7 +66,31 @@ func (n *Node) ReloadTLS() error {
 	if err != nil {
 		return &Error{CodeConfigError, "cannot set up TLS between peers: " + err.Error()}
 	}
+	if err := n.checkOwnNames(loaded, n.peerTLS.current.Load()); err != nil {
+		return err
+	}
 	n.peerTLS.current.Store(loaded)
+	return nil
+}
+
+// checkOwnNames refuses a renewal that loses a name which peers verify. At the start, when inUse is nil,
+// it only logs a missing name, because the node can serve local reads and a reload can fix it.
+func (n *Node) checkOwnNames(loaded, inUse *tls.Config) error {
+	names := []string{n.config.NodeID}
+	if host, _, _ := net.SplitHostPort(n.config.Address); isReachable(n.config.Address) {
+		names = append(names, host)
+	}
+	for _, name := range names {
+		if loaded.Certificates[0].Leaf.VerifyHostname(name) == nil {
+			continue
+		}
+		text := "tls_cert: " + n.config.TLSCert + " lacks " + name + " in its subjectAltName, so peers will reject it"
+		if inUse == nil {
+			n.host.Log(LogError, text)
+		} else if inUse.Certificates[0].Leaf.VerifyHostname(name) == nil {
+			return &Error{CodeConfigError, text}
+		}
+	}
 	return nil
 }
 

@@ -193,3 +193,20 @@ func TestAMemberSpeaksForItselfAlone(t *testing.T) {
 	}
 	c.put("node2", "second")
 }
+
+func TestANodeChecksTheNamesInItsOwnCertificate(t *testing.T) {
+	c, a := newFakeCluster(t, "node1"), newAuthority(t)
+	a.give(c, "node1", "node7")
+	c.configure(func(config *Config) { config.Address = "127.0.0.1:1" }, "node1")
+	c.start("node1")
+	h := c.hosts["node1"]
+	if !h.logged("lacks node1") || !h.logged("lacks 127.0.0.1") {
+		t.Error("a missing name was not logged")
+	}
+	for i, named := range []string{"node7", "node1", "node7"} {
+		a.give(c, "node1", named)
+		if err := h.node.ReloadTLS(); (err != nil) != (i == 2) {
+			t.Errorf("reload %d: %v", i, err)
+		}
+	}
+}
