@@ -19,7 +19,7 @@ target_link_libraries(kvhost_leader_follower_protocol PUBLIC kvhost::sdk PRIVATE
 # Everything but the entry function, so that tests run nodes in process.
 add_library(kvhost_leader_follower_node STATIC
   asio.cpp leader_follower.cpp
-  node/apply_driver.cpp node/cluster_commands.cpp node/cluster_life.cpp
+  node/apply_driver.cpp node/cluster_commands.cpp node/cluster_form.cpp node/cluster_life.cpp
   node/cluster_node.cpp node/cluster_status.cpp node/journal_driver.cpp node/link.cpp node/mesh.cpp
   node/options.cpp node/peer_filter.cpp node/plain_stream.cpp node/tls_stream.cpp node/transfers.cpp
   node/stored_log.cpp node/work_thread.cpp)

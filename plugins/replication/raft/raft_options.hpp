@@ -27,7 +27,7 @@ inline constexpr auto kRaftOptions = kvhost::options(
         .doc("the nodes of the cluster; this node may be among them"),
     kvhost::choice("bootstrap", "new", "new", "existing")
         .doc("what a node without cluster data does: \"new\" forms a new cluster, and \"existing\" "
-             "waits to be added to one"),
+             "waits for `kvctl cluster form` or `kvctl cluster add`"),
     kvhost::boolean("forward", true).doc("whether followers forward requests to the leader"),
     kvhost::duration("heartbeat_interval", "50ms")
         .alias("heartbeat")

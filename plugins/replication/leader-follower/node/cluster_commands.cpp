@@ -104,6 +104,8 @@ void ClusterNode::run_here(const std::string& name, const std::string& arguments
   if (name == "status") {
     refresh_view();
     end({}, status());
+  } else if (name == "form") {
+    form(deadline, std::move(end));
   } else if (name == "promote") {
     // Read before the promotion: what it ends with may be a new life.
     const std::string held = to_string(replica_->log().last());
@@ -142,7 +144,7 @@ void ClusterNode::run_here(const std::string& name, const std::string& arguments
   } else {
     end(Status(StatusCode::UNKNOWN_ROUTE,
                "unknown command \"" + name.substr(0, 100) +
-                   "\"; the commands are status, promote, transfer-leader, add and remove"),
+                   "\"; the commands are status, form, promote, transfer-leader, add and remove"),
         "");
   }
   touch();

@@ -130,7 +130,8 @@ ReplicaSettings ClusterNode::replica_settings() const {
   ReplicaSettings settings;
   settings.node_id = node_.node_id;
   settings.members = options_.members;
-  settings.is_first_leader = options_.leader == node_.node_id;
+  settings.first_leader = node_key(options_.leader);
+  settings.is_first_leader = options_.may_bootstrap && options_.leader == node_.node_id;
   settings.data_version = machine_.last_version();
   settings.forwards = options_.forward;
   settings.heartbeat = options_.heartbeat;

@@ -397,6 +397,7 @@ void ClusterNode::tick() {
   replica_->tick(time, actions_);
   transfers_->tick();
   expire_commands(time);
+  advance_forms();
   for (auto& owner : owners_) {
     if (owner.proposal->deadline == 0 || time < owner.proposal->deadline) continue;
     owner.proposal->deadline = 0;

@@ -75,6 +75,10 @@ class ClusterNode {
     Nanos deadline = 0;
     NodeKey peer = 0;  // that it was forwarded to; 0: nobody
   };
+  struct PendingForm {
+    Nanos fails_after = 0;
+    NodeKey founder = 0;  // 0: no node was asked yet
+  };
   struct Owner {
     uint64_t index = 0;
     std::shared_ptr<Proposal> proposal;
@@ -127,6 +131,11 @@ class ClusterNode {
   void expire_commands(Nanos time);
   void drop_commands_to(NodeKey peer);
 
+  // cluster_form.cpp
+  void form(Nanos deadline, CommandEnd end);
+  void advance_forms();
+  void advance_form(uint64_t request, PendingForm& pending);
+
   // cluster_status.cpp
   void publish_indexes();
   void refresh_view();
@@ -161,6 +170,7 @@ class ClusterNode {
   std::map<uint64_t, std::shared_ptr<Proposal>> proposals_;  // not ordered yet, or forwarded
   std::map<uint64_t, BarrierDone> barriers_;
   std::map<uint64_t, PendingCommand> commands_;
+  std::map<uint64_t, PendingForm> forms_;  // by their keys in commands_
   std::deque<Owner> owners_;
   uint64_t journal_done_ = 0;
   std::multimap<uint64_t, std::function<void()>> when_durable_;

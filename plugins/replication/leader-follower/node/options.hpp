@@ -51,7 +51,8 @@ inline constexpr auto kLeaderFollowerOptions = kvhost::options(
         "the id of a new cluster's first leader (default: the id that sorts first)"),
     kvhost::choice("bootstrap", "new", "new", "existing")
         .doc("what a node without cluster data does: \"new\" lets the node named by `leader` form "
-             "a new cluster, and \"existing\" waits to be added to one"),
+             "a new cluster, and \"existing\" waits for `kvctl cluster form` or `kvctl cluster "
+             "add`"),
     kvhost::boolean("forward", true).doc("whether followers forward requests to the leader"),
     kvhost::duration("heartbeat_interval", "50ms")
         .alias("heartbeat")
@@ -91,8 +92,8 @@ struct LeaderFollowerOptions {
   std::string listen;
   std::string advertise;
   Members members;  // this node included
-  // Of a new cluster; empty where this node waits to be brought into one.
-  std::string leader;
+  std::string leader;  // of a new cluster
+  bool may_bootstrap = true;
   bool forward = true;
   Nanos heartbeat = 0;
   Nanos peer_timeout = 0;

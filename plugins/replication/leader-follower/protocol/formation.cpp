@@ -45,6 +45,50 @@ bool Formation::is_ready(const std::set<NodeKey>& linked, Nanos now) {
   return missing_.empty();
 }
 
+Status Formation::check_agrees(const Member& member, const Peer* peer) const {
+  if (peer == nullptr || !peer->is_up) {
+    return {StatusCode::CONNECTION_FAILED, settings_.node_id + " is not connected to " + member.id};
+  }
+  const PeerDetails details = peer->hello.details.value_or(PeerDetails{});
+  if (details.configured_ids.empty()) {
+    return {StatusCode::NOT_SUPPORTED,
+            member.id + " runs a release without `kvctl cluster form`: upgrade it"};
+  }
+  if (details.configured_ids != settings_.members.ids()) {
+    return {StatusCode::CONFLICT,
+            member.id + " is configured with the nodes " + details.configured_ids + ", but " +
+                settings_.node_id + " with " + settings_.members.ids() + "; the lists must match"};
+  }
+  if (details.first_leader == settings_.first_leader) return {};
+  return {StatusCode::CONFLICT,
+          "the option `leader` differs between " + member.id + " and " + settings_.node_id};
+}
+
+Result<NodeKey> Formation::choose_founder(const Peers& peers) const {
+  for (const auto& [key, peer] : peers.all()) {
+    if (peer.is_up && !peer.is_newcomer()) return NodeKey{0};
+  }
+  std::set<std::string> with_data;
+  if (settings_.data_version != 0 || settings_.is_seed) with_data.insert(settings_.node_id);
+  for (const auto& [key, holder] : holders_) {
+    if (holder.incarnation != 0) {
+      return Status(StatusCode::CONFLICT, holder.id + " already belongs to a cluster");
+    }
+    with_data.insert(holder.id);
+  }
+  for (const Member& member : settings_.members.nodes) {
+    if (member.key() != peers.self()) KVHOST_TRY(check_agrees(member, peers.find(member.key())));
+  }
+  if (with_data.empty()) return settings_.first_leader;
+  if (with_data.size() == 1) return node_key(*with_data.begin());
+  std::string names;
+  for (const std::string& id : with_data) names += (names.empty() ? "" : " and ") + id;
+  return Status(StatusCode::CONFLICT,
+                names +
+                    " already hold data: choose the node whose data the cluster should keep, "
+                    "and restart the others with their data directories moved aside");
+}
+
 std::string Formation::conflict() const {
   if (holders_.empty()) return {};
   const PeerHello& holder = holders_.begin()->second;
@@ -69,7 +113,8 @@ std::string Formation::conflict() const {
   }
   return holder.id +
          " already holds data that would be discarded if this node formed the cluster; " +
-         (settings_.is_seed ? "" : "set `leader` to its id, or ") + discard;
+         (settings_.is_seed ? "" : "run `kvctl cluster form`, set `leader` to its id, or ") +
+         discard;
 }
 
 void Formation::warn_of_conflict(std::vector<std::string>& warnings) {

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/replica_settings.hpp"
+#include "protocol/peers.hpp"
 
 namespace kvhost::leader_follower {
 
@@ -27,6 +27,9 @@ class Formation {
   void unreachable(NodeKey peer, Nanos attempted);
   // Whether the node may form the cluster now, while it is connected to the peers in `linked`.
   bool is_ready(const std::set<NodeKey>& linked, Nanos now);
+  // The node that the command `form` chooses, or 0 if an existing cluster has admitted this node.
+  // Every peer must be linked and agree on the configuration, so all nodes choose the same one.
+  Result<NodeKey> choose_founder(const Peers& peers) const;
   // Names a peer whose data prevents the formation, and the remedy. Empty if there is none.
   std::string conflict() const;
   // Adds conflict() to `warnings` if it is new.
@@ -35,6 +38,8 @@ class Formation {
   std::string awaited() const;
 
  private:
+  Status check_agrees(const Member& member, const Peer* peer) const;
+
   const ReplicaSettings& settings_;
   std::map<NodeKey, PeerHello> holders_;
   // When each peer was last known to be empty or unreachable.

@@ -16,6 +16,12 @@ const Member* Members::find(NodeKey key) const {
   return nullptr;
 }
 
+std::string Members::ids() const {
+  std::string text;
+  for (const Member& member : nodes) text += (text.empty() ? "" : ", ") + member.id;
+  return text;
+}
+
 void Members::insert(Member member) {
   erase(member.key());
   nodes.push_back(std::move(member));

@@ -42,6 +42,8 @@ struct Members {
 
   const Member* find(NodeKey key) const;
   bool contains(NodeKey key) const { return find(key) != nullptr; }
+  // Returns "node1, node2".
+  std::string ids() const;
   void insert(Member member);
   void erase(NodeKey key);
   Status check() const;

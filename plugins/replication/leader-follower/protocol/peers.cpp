@@ -58,6 +58,10 @@ PeerHello Peers::own_hello(const std::string& advertise, bool is_corrupt) const 
   details.is_seed = storage_.is_fresh() && settings_.is_seed;
   details.is_corrupt = is_corrupt;
   details.last = log_.last();
+  if (storage_.is_fresh()) {
+    details.configured_ids = settings_.members.ids();
+    details.first_leader = settings_.first_leader;
+  }
   if (const auto epoch = log_.epoch_at(log_.commit_index()); epoch && !storage_.is_fresh()) {
     details.committed = {*epoch, log_.commit_index()};
     for (const Member& member : log_.members_at(log_.commit_index()).nodes) {

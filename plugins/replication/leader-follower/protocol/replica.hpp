@@ -70,6 +70,9 @@ class Replica {
   void read(Origin origin, uint32_t level, Nanos deadline, Nanos now, Actions& out);
   void forwarded(NodeKey from, Forward request, Nanos now, Actions& out);
 
+  // One attempt of the command `form`. Returns 0 if the cluster exists, and otherwise the node that
+  // must found it. If that is this node, it has begun to do so.
+  Result<NodeKey> form(Nanos now, Actions& out) { return roles_.form(now, out); }
   // Administrators' commands; each ends in an Answer of kind kCommand.
   void promote(Origin origin, bool is_forced, Nanos now, Actions& out) {
     roles_.promote(origin, is_forced, now, out);

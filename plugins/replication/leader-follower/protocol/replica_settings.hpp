@@ -18,7 +18,8 @@ namespace kvhost::leader_follower {
 struct ReplicaSettings {
   std::string node_id;
   Members members;  // as the file lists them, this node included
-  bool is_first_leader = false;
+  NodeKey first_leader = 0;      // the option `leader`
+  bool is_first_leader = false;  // and it needs no command to form the cluster
   // The operator has chosen this node's data as the start of a new cluster.
   bool is_seed = false;
   bool forwards = true;
@@ -68,6 +69,9 @@ struct PeerDetails {
   LogPosition last;
   LogPosition committed;
   std::vector<NodeKey> members;  // as of `committed`; empty if it belongs to no cluster
+  // The cluster that the node would form. Empty if it has one, or lacks the command `form`.
+  std::string configured_ids;
+  NodeKey first_leader = 0;
 };
 
 // What a peer says of itself when a link is made.

@@ -22,13 +22,14 @@ std::string Roles::obstacle(Nanos now) const {
   }
   if (storage_.is_fresh() && settings_.data_version != 0) {
     return "this node holds data, which joining a cluster would replace. To form a cluster from "
-           "that data, set `leader` to " +
+           "that data, run `kvctl cluster form`, or set `leader` to " +
            settings_.node_id +
-           " on all nodes, and restart this one with bootstrap = \"new\". To do without that data, "
+           " on all nodes and restart this one with bootstrap = \"new\". To do without that data, "
            "restart it with its data directory moved aside";
   }
   if (storage_.is_fresh()) {
-    return "this node has not joined a cluster yet: it is waiting for a checkpoint from a leader";
+    return "this node has not joined a cluster yet: it is waiting for a checkpoint from a leader. "
+           "To form a new cluster instead, start all its nodes and run `kvctl cluster form`";
   }
   if (!log_.is_member()) {
     return settings_.node_id +
@@ -220,7 +221,22 @@ void Roles::maybe_form(Nanos now, Actions& out) {
     if (peer.is_up) linked.insert(key);
   }
   formation_.warn_of_conflict(out.warnings);
-  if (!formation_.is_ready(linked, now)) return;
+  if (formation_.is_ready(linked, now)) begin_cluster(now, out);
+}
+
+Result<NodeKey> Roles::form(Nanos now, Actions& out) {
+  if (has_failed_) return Status(StatusCode::READ_ONLY, obstacle(now));
+  if (!storage_.is_fresh() || state_.installing) {
+    // The founder applies index 1 as soon as the cluster is on its disk.
+    const bool is_founding = role() == Role::kLeader && applier_.applied_index() == 0;
+    return is_founding ? peers_.self() : NodeKey{0};
+  }
+  KVHOST_TRY_ASSIGN(const NodeKey founder, formation_.choose_founder(peers_));
+  if (founder == peers_.self()) begin_cluster(now, out);
+  return founder;
+}
+
+void Roles::begin_cluster(Nanos now, Actions& out) {
   log_.begin_cluster(out);
   applier_.begin_cluster();
   peers_.reconnect(out);

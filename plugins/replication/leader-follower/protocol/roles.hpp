@@ -56,6 +56,7 @@ class Roles {
 
   // ---- towards the leadership
   void maybe_form(Nanos now, Actions& out);
+  Result<NodeKey> form(Nanos now, Actions& out);
   // Leads in the first epoch of a common base, which every member has promised by recording it.
   void lead_base(Nanos now, Actions& out);
   void promote(Origin origin, bool is_forced, Nanos now, Actions& out);
@@ -89,6 +90,7 @@ class Roles {
   bool is_to_form() const {
     return storage_.is_fresh() && (settings_.is_first_leader || settings_.is_seed);
   }
+  void begin_cluster(Nanos now, Actions& out);
   Status check_promotion(bool is_forced, Nanos now) const;
   void seek_office(Promotion promotion, uint64_t above, Nanos now, Actions& out);
   // Calls `step` when the journal write `sequence` is durable, if the candidate still exists.

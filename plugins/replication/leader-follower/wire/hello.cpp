@@ -56,6 +56,8 @@ std::string Hello::encode_ping() const {
   }
   out.u32(static_cast<uint32_t>(peer.details->members.size()));
   for (const NodeKey member : peer.details->members) out.u64(member);
+  out.counted32(peer.details->configured_ids);
+  out.u64(peer.details->first_leader);
   return bytes;
 }
 
@@ -73,6 +75,10 @@ Status Hello::decode_ping(std::string_view payload) {
   }
   details.members.resize(in.count("members", sizeof(NodeKey)));
   for (NodeKey& member : details.members) member = in.u64("member");
+  if (in.left() != 0) {
+    details.configured_ids = in.text("configured ids");
+    details.first_leader = in.u64("first leader");
+  }
   in.raw("fields of later releases", in.left());
   return in.finish("ping");
 }

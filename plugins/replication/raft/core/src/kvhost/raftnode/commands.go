@@ -32,12 +32,14 @@ type commandAnswer struct {
 func (n *Node) Command(name string, arguments []byte, patience time.Duration) ([]byte, error) {
 	switch name {
 	case "add", "remove", "transfer-leader":
+	case "form":
+		return n.form(patience)
 	case "promote":
 		return nil, &Error{CodeNotSupported, "promote: raft elects a leader automatically once a majority of the " +
 			"voters can reach each other; use transfer-leader to choose the leader. If the majority is permanently " +
 			"lost, stop the most up-to-date remaining node and run `kvctl cluster recover DATA_DIR` on it"}
 	default:
-		return nil, &Error{9, fmt.Sprintf("the raft strategy has no command %q; its commands are add, remove, "+
+		return nil, &Error{9, fmt.Sprintf("the raft strategy has no command %q; its commands are form, add, remove, "+
 			"transfer-leader and digest", name)}
 	}
 	if code, why := n.unfit(); code != CodeOK {

@@ -17,10 +17,11 @@ func (h *hello) joinRefusal() string {
 func foreignDataRefusal(node string) string {
 	return node + " holds data from outside this cluster, and joining would replace it. To join without that data, " +
 		"restart " + node + " with its data directory moved aside. Only to give up the cluster's data for it, move the other " +
-		"nodes' directories aside instead, and start " + node + " with bootstrap = \"new\""
+		"nodes' directories aside instead, and run `kvctl cluster form`"
 }
 
 func waitingHolderAdvice(node string) string {
-	return node + " holds data but has bootstrap = \"existing\". To form the cluster from that data, restart " + node +
+	return node + " holds data but has bootstrap = \"existing\". To form the cluster from that data, " +
+		"run `kvctl cluster form`, or restart " + node +
 		" with bootstrap = \"new\". To do without that data, restart it with its data directory moved aside"
 }

@@ -19,6 +19,8 @@ const (
 const removedText = "this node was removed from the cluster. To rejoin, give it a new id and an empty data directory, " +
 	"and run `kvctl cluster add`"
 
+const soughtText = "members of an existing cluster are contacting this node, so it will not form a new one"
+
 // A cluster is formed once, by one node, the founder: a seed, or the only one that holds data,
 // or else the one with the smallest id among those with bootstrap = "new". It waits until all its
 // peers have told their raft ids, writes the first configuration into its log, and has the others adopt
@@ -150,8 +152,23 @@ func (n *Node) tryToForm(callers []hello) error {
 		n.mu.Unlock()
 		return nil
 	}
-	others := make([]hello, 0, len(n.config.Peers))
-	var missing []string
+	n.mu.Unlock()
+	others, missing := n.peerHellos()
+	waits, err := n.judge(mine, append(others, callers...), missing)
+	n.mu.Lock()
+	isNew := waits != n.lastProblem
+	n.lastProblem = waits
+	n.mu.Unlock()
+	if isNew && waits != "" {
+		n.host.Log(LogInfo, "the cluster is not formed yet: "+waits)
+	}
+	return err
+}
+
+// peerHellos returns the last hellos of the configured peers, and why the others have none.
+func (n *Node) peerHellos() (others []hello, missing []string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	for _, p := range n.config.Peers {
 		view := n.hellos[p.Address]
 		switch {
@@ -163,16 +180,7 @@ func (n *Node) tryToForm(callers []hello) error {
 			others = append(others, *view.hello)
 		}
 	}
-	n.mu.Unlock()
-	waits, err := n.judge(mine, append(others, callers...), missing)
-	n.mu.Lock()
-	isNew := waits != n.lastProblem
-	n.lastProblem = waits
-	n.mu.Unlock()
-	if isNew && waits != "" {
-		n.host.Log(LogInfo, "the cluster is not formed yet: "+waits)
-	}
-	return err
+	return others, missing
 }
 
 func (n *Node) judge(mine hello, others []hello, missing []string) (waits string, refused error) {
@@ -214,7 +222,8 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 		return waitingHolderAdvice(mine.NodeID), nil
 	}
 	if mine.Bootstrap != "new" {
-		return "bootstrap = \"existing\": waiting to be added to a cluster; to form a new cluster instead, remove this setting", nil
+		return "bootstrap = \"existing\": waiting to be added to a cluster; to form a new cluster instead, start all its nodes " +
+			"and run `kvctl cluster form`", nil
 	}
 	if len(missing) > 0 {
 		sort.Strings(missing)
@@ -240,7 +249,7 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 		return "waiting for the bootstrap node " + founder + " to form it", nil
 	}
 	if n.isSought() {
-		return "members of an existing cluster are contacting this node, so it will not form a new one", nil
+		return soughtText, nil
 	}
 	return "", n.found(all)
 }

@@ -51,6 +51,7 @@ type hello struct {
 	Report    []byte `json:"report,omitempty"`
 	IsSeed    bool   `json:"seed,omitempty"`
 	IsCorrupt bool   `json:"corrupt,omitempty"`
+	CanForm   bool   `json:"can_form,omitempty"` // it has no cluster, and knows the command form
 }
 
 // peerView is what is known of the node at an address.
@@ -73,12 +74,14 @@ func (n *Node) introduce() hello {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.formed {
-		h.Formation, h.IsCorrupt = i.Formation, n.fault.isCorrupt()
+		// The copy may predate the formation, which does not change once raft runs.
+		h.Formation, h.IsCorrupt = n.identity.Formation, n.fault.isCorrupt()
 		h.Members = n.conf.members.list()
 		for id := range n.conf.members.Removed {
 			h.Removed = append(h.Removed, raftIDText(id))
 		}
 	} else {
+		h.CanForm = true
 		h.HasData = n.host.HasData()
 		if isSeed {
 			h.IsSeed, h.Bootstrap, h.HasData = true, "new", true
@@ -187,10 +190,10 @@ func (n *Node) serve(w http.ResponseWriter, r *http.Request) {
 		n.serveHello(w, r)
 	case r.URL.Path == adoptPath:
 		n.serveAdopt(w, r)
-	case running == nil:
-		http.Error(w, "this node is not in a cluster yet", http.StatusServiceUnavailable)
 	case r.URL.Path == commandPath:
 		n.serveCommand(w, r)
+	case running == nil:
+		http.Error(w, "this node is not in a cluster yet", http.StatusServiceUnavailable)
 	case r.URL.Path == rebuildPath:
 		running.snapshots.serveRebuild(w, r)
 	case r.URL.Path == snapshotOfferPath:
