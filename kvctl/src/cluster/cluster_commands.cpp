@@ -194,6 +194,18 @@ std::vector<CommandSpec> cluster_commands() {
        "Reads all data on every node. Exits with code 5 if replicas differ, or 7 if a node does "
        "not respond."},
       {kGroup,
+       "cluster form",
+       "",
+       "form a new cluster from waiting nodes",
+       0,
+       0,
+       {{"wait", "DURATION", "how long to wait for the nodes to answer and join (default: 30s)"}},
+       &run_cluster_form,
+       "For nodes with bootstrap = \"existing\". Any one of them can be the endpoint. All its "
+       "peers "
+       "must run, and at most one node may hold data, which the others copy. A cluster that has "
+       "already formed does not change."},
+      {kGroup,
        "cluster promote",
        "NODE",
        "make a node the leader",

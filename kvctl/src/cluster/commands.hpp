@@ -6,6 +6,7 @@
 namespace kvhost::kvctl {
 
 Status run_cluster_check(Invocation& call);
+Status run_cluster_form(Invocation& call);
 Status run_cluster_recover(Invocation& call);
 Status run_cluster_replace(Invocation& call);
 

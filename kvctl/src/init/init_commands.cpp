@@ -23,14 +23,15 @@ constexpr int kAuthorityDays = 3650;
 // The content of each file, by its path below the directory.
 using NewFiles = std::map<std::string, std::string>;
 
-std::string replication_section(const NewNode& node, const std::vector<NewNode>& nodes,
-                                const std::string& cluster_id, bool is_secure) {
+std::string replication_section(const NewNode& node, const Layout& layout,
+                                const std::string& cluster_id) {
+  const bool is_secure = layout.is_secure;
   std::string text = "\n[replication]\nplugin = \"raft\"\n[replication.options]\ncluster_id = \"" +
                      cluster_id + "\"\nlisten = \"" + node.listen(Port::kPeer) +
                      "\"\naddress = \"" + node.address(Port::kPeer) + "\"\nadvertise = \"" +
                      (is_secure ? "https://" : "http://") + node.address(Port::kHttp) + "\"" +
-                     peers_option(node, nodes);
-  text += node.is_joiner
+                     peers_option(node, layout.group_of(node));
+  text += node.is_joiner || layout.awaits_form
               ? "\nbootstrap = \"existing\"\n"
               : "\n# Once the cluster has formed, enable the next line and send the node SIGHUP.\n"
                 "# bootstrap = \"existing\"\n";
@@ -97,7 +98,7 @@ std::string node_file(const NewNode& node, const Layout& layout) {
           "\" }\n";
   if (layout.is_replicated()) {
     const std::string group_id = layout.cluster_id + (layout.is_sharded() ? "-" + node.shard : "");
-    text += replication_section(node, layout.group_of(node), group_id, layout.is_secure);
+    text += replication_section(node, layout, group_id);
   }
   if (layout.is_sharded()) text += sharding_section(node, layout);
   if (!layout.is_secure) return text;
@@ -201,6 +202,18 @@ Status write_new_files(const std::filesystem::path& directory, const NewFiles& f
   return {};
 }
 
+// One command for each new group that waits for it.
+std::string form_commands(const Layout& layout) {
+  if (!layout.awaits_form) return {};
+  if (!layout.is_sharded()) return "  kvctl cluster form\n";
+  std::string text;
+  for (const NewNode& node : layout.new_nodes()) {
+    if (layout.group_of(node).front().id != node.id) continue;
+    text += "  kvctl --endpoint " + shell_word(node.address(Port::kTcp)) + " cluster form\n";
+  }
+  return text;
+}
+
 void print_next_steps(Invocation& call, const std::filesystem::path& directory,
                       const Layout& layout) {
   const std::vector<NewNode> nodes = layout.new_nodes();
@@ -240,7 +253,7 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
   if (nodes[0].is_joiner) {
     return call.print(text + joining_steps(nodes[0]), {{"nodes", std::move(list)}});
   }
-  if (layout.is_replicated()) {
+  if (layout.is_replicated() && !layout.awaits_form) {
     text +=
         "\nWhen the nodes are ready, enable the line `bootstrap = \"existing\"` in each "
         "node.toml,\nand send each node SIGHUP. `kvctl doctor` warns until then.\n";
@@ -248,8 +261,9 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
   if (layout.existing != 0) {
     if (is_secure)
       text += "\nFirst copy the roles that you have defined into the new node.toml files.\n";
-    text += "\nThen add the shard, and give it slots:\n  kvctl shard add " +
-            shell_word(nodes[0].address(Port::kTcp)) + "\n  kvctl shard rebalance";
+    text += "\nThen add the shard, and give it slots:\n" + form_commands(layout) +
+            "  kvctl shard add " + shell_word(nodes[0].address(Port::kTcp)) +
+            "\n  kvctl shard rebalance";
     return call.print(text, {{"nodes", std::move(list)}});
   }
   text += "\nConnect:\n  export KVCTL_ENDPOINT=" + shell_word(endpoints) + "\n";
@@ -260,6 +274,7 @@ void print_next_steps(Invocation& call, const std::filesystem::path& directory,
     members["cacert"] = (directory / "ca.crt").string();
     members["token_file"] = (directory / "root.token").string();
   }
+  text += form_commands(layout);
   if (layout.is_sharded()) text += "  kvctl shard status\n";
   text += "  kvctl put greeting hello";
   if (is_secure) {
@@ -338,7 +353,8 @@ Status run_init(Invocation& call) {
   const std::filesystem::path directory =
       std::filesystem::absolute(call.arguments[0]).lexically_normal();
   if (call.has("kubernetes")) return init_kubernetes(call, directory);
-  KVHOST_TRY_ASSIGN(const Layout layout, Layout::plan(call, directory));
+  KVHOST_TRY_ASSIGN(Layout layout, Layout::plan(call, directory));
+  layout.awaits_form = call.has("await-form") && layout.is_replicated();
   std::error_code failure;
   if (layout.existing == 0) KVHOST_TRY(check_is_new(call, directory));
   NewFiles files;
@@ -385,6 +401,9 @@ std::vector<CommandSpec> init_commands() {
         {"base-port", "P",
          "use the ports from P: HTTP, TCP, Redis, metrics and replication, in this order. Each "
          "further node on the same host adds 10"},
+        {"await-form", "",
+         "make the nodes wait for `kvctl cluster form`, so that their files need no edit "
+         "afterwards"},
         {"no-security", "", "write no certificates and users"},
         {"package", "", "use the directories of the Debian package's service for data and logs"},
         {"kubernetes", "NAMESPACE", "write the Secret for the Kubernetes manifests instead"}},

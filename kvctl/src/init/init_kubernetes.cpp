@@ -55,8 +55,8 @@ Result<std::string> pod_entries(const NewNode& pod, const std::string& space,
 }  // namespace
 
 Result<Layout> plan_pods(Invocation& call) {
-  for (const char* const other :
-       {"nodes", "shards", "add-shard", "shard", "hosts", "base-port", "no-security", "package"}) {
+  for (const char* const other : {"nodes", "shards", "add-shard", "shard", "hosts", "base-port",
+                                  "no-security", "package", "await-form"}) {
     if (call.has(other)) {
       return call.usage(std::string("--kubernetes cannot be combined with --") + other);
     }

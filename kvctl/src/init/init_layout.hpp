@@ -47,6 +47,7 @@ struct Layout {
   std::string cluster_id;
   bool is_secure = true;
   bool is_packaged = false;  // the nodes run as the service of the Debian package
+  bool awaits_form = false;  // the new nodes wait for `kvctl cluster form`
   std::optional<int64_t> base_port;
   std::vector<NewNode> nodes;
   std::size_t existing = 0;  // so many of the nodes have their files already

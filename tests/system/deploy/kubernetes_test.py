@@ -59,6 +59,7 @@ class RaftOnKubernetes(FieldTest):  # release check
                 for number in range(objects["StatefulSet", "kvhost"]["spec"]["replicas"])]
         try:
             self.run_pods(pods)
+            self.form_by_command(pods)
             self.in_pod(pods[0], "backup", "create", REMOTE, "--name", "monday")
             self.in_pod(pods[0], "put", "k", "later")
             self.replace_a_lost_volume(pods)
@@ -127,6 +128,17 @@ class RaftOnKubernetes(FieldTest):  # release check
         text = (pods[0].root / "etc/kvhost/node.toml").read_text().replace(old, new)
         for pod in pods:
             (pod.root / "etc/kvhost/node.toml").write_text(text)
+
+    def form_by_command(self, pods):
+        for pod in pods:
+            pod.stop()
+            shutil.rmtree(pod.root / "var/lib/kvhost/data")
+        for pod in pods:
+            pod.start()
+            wait_until(lambda: pod.passes("startupProbe"), f"{pod.name} runs")
+        self.assertIn("Formed the cluster", self.in_pod(pods[0], "cluster", "form"))
+        self.in_pod(pods[0], "put", "k", "kept")
+        self.check_all_have(pods, "kept")
 
     def replace_a_lost_volume(self, pods):
         lost = pods[2]

@@ -327,6 +327,24 @@ class RaftInit(TlsFieldTest):
             [program("node"), "-e", IOREDIS, self.nodes[2].host, "21002", ca, secret],
             env={"NODE_PATH": node_modules()}, timeout=PATIENCE_S), b"hello\n")
 
+    def check_forms_as_printed(self, *options):
+        directory, printed = self.initialize(2, "--await-form", *options)
+        self.assertNotIn("SIGHUP", printed)
+        self.assertIn('\nbootstrap = "existing"', (directory / "node2/node.toml").read_text())
+        lines = printed.split("Connect:\n")[1].split("\n\n")[0].splitlines(keepends=True)
+        exports, forms = "".join(lines[:3]), [line for line in lines if "cluster form" in line]
+        self.assertIn("unauthenticated", self.shell("".join(lines[:2]) + forms[0]).stderr)
+        for command in forms:
+            done = self.shell(exports + command)
+            self.assertIn("Formed the cluster", done.stdout, done.stderr)
+        wait_until(lambda: self.shell("".join(lines)).stdout.count("hello") == 2, "clients work")
+
+    def test_waiting_nodes_form_a_cluster_only_after_a_login(self):
+        self.check_forms_as_printed()
+
+    def test_waiting_shards_form_one_by_one(self):
+        self.check_forms_as_printed("--shards", 2)
+
     def test_doctor_reports_renewals_that_would_fail_later(self):
         directory, _ = self.initialize(2)
         command = (f"export KVCTL_TOKEN=$(cat '{directory}/root.token'); kvctl doctor --cacert "
