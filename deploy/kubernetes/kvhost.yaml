@@ -134,7 +134,7 @@ spec:
           # placeholder's domain does not exist, so that nobody else's image is pulled by accident.
           image: registry.invalid/kvhost:0.4.0
           command: [kvhost, --config, /etc/kvhost/node.toml]
-          # Once the cluster has formed, change "new" to "existing" and apply this file again.
+          # For production, change "new" to "existing", and run `kvctl cluster form` once in a pod.
           args: [--set, replication.options.bootstrap=new]
           env:
             - name: NAMESPACE
