@@ -34,10 +34,11 @@ Status ForeignDataGuard::admit_offer(const engine::ReplicationPosition& offered)
 
 Status ForeignDataGuard::admit_state(const engine::ReplicationPosition& offered,
                                      const engine::DatabaseIdentity& received) {
-  if (engine_->applied_position().incarnation == offered.incarnation &&
-      (engine::is_random_cluster_number(offered.incarnation) ||
-       received.id == engine_->identity().id)) {
-    return {};
+  if (engine_->applied_position().incarnation == offered.incarnation) {
+    if (engine::is_random_cluster_number(offered.incarnation)) return {};
+    // Only the ids distinguish such clusters, unless a release without ids has dropped one.
+    const engine::DatabaseIdentity own = engine_->identity();
+    if (received.id == own.id || received.predates_ids || own.predates_ids) return {};
   }
   // A forced promotion renumbers a cluster, and a member's position shows the old number until it
   // applies an entry. The databases' identities still agree, if the sender's release has one.

@@ -168,7 +168,11 @@ TEST_CASE("identity: a checkpoint from a release without ids does not take a mem
   Replica leader;
   Replica member;
   Replica joiner;
-  for (Replica* const replica : {&leader, &member, &joiner}) replica->open();
+  for (Replica* const replica : {&leader, &member, &joiner}) {
+    // Only a random number lets the joiner derive the id again.
+    replica->cluster = 0x51a7'e2b4'680f'9d3c;
+    replica->open();
+  }
   REQUIRE(leader.apply_to(9));
   REQUIRE(member.apply_to(3));
   REQUIRE(member.engine->advance_sequence());

@@ -52,7 +52,7 @@ class Replica {
       if (index % 7 == 0) batch.erase(0, "key" + std::to_string(index % 11));
       if (index % 5 == 0) batch.put(3, "ttl", "short", Expiry::after_ms(1'000'000));
       const OrderedBatch ordered{1'000 + index, batch.bytes()};
-      KVHOST_TRY(engine->apply({"test", 1, 2, index}, std::span(&ordered, 1)).status());
+      KVHOST_TRY(engine->apply({"test", cluster, 2, index}, std::span(&ordered, 1)).status());
     }
     return Status::ok();
   }
@@ -89,6 +89,7 @@ class Replica {
   FaultFileSystem faults{disk};
   ManualClock clock;
   std::unique_ptr<ReplaceableEngine> engine;
+  uint64_t cluster = 1;
 
  private:
   Options options_;
