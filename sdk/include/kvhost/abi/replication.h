@@ -101,7 +101,7 @@ typedef struct kvh_state_machine {
   void (*on_durable)(void* self, void (*fn)(void* ctx, const kvh_position* position) KVH_NOEXCEPT,
                      void* ctx) KVH_NOEXCEPT;
   /* Reports this node's KVH_ROLE_… and where clients reach the leader, which may be empty. Only a
-   * leader raises the feature level, ends leases and takes scheduled backups. [any] */
+   * leader raises the feature level and ends leases. [any] */
   void (*role_changed)(void* self, uint32_t role, kvh_bytes leader_advertise) KVH_NOEXCEPT;
   /* The stamp for the next batch or barrier. After set_members it follows the time that a majority
    * of the members have reported, and never this node's clock alone. [any] */
@@ -110,7 +110,7 @@ typedef struct kvh_state_machine {
   /* A checkpoint to send: a copy of the state at *position that costs no copying (hard links) and stays
    * as it is until it is closed, while batches go on being applied. Its manifest, one JSON text, goes to
    * the receiver's install_begin as it is:
-   *   {"format":1,"strategy":"raft","incarnation":1,"term":2,"index":345,"bytes":…,
+   *   {"format":1,"strategy":"mine","incarnation":1,"term":2,"index":345,"bytes":…,
    *    "files":[{"name":"tables/000007.sst","bytes":…,"checksum":"16 hex digits"},…]}
    * At most 4 are open at once (KVH_OVERLOADED). May block for as long as reading the state once takes.
    * KVH_CORRUPTION: a block of this replica's state is corrupt. Optional. [any] */
@@ -291,14 +291,14 @@ typedef struct kvh_replication {
    * and answer KVH_NOT_SUPPORTED (or KVH_UNKNOWN_ROUTE) to a command that you lack.
    *   add              {"node":ID,"address":"HOST:PORT","learner":false}, sent to the leader
    *   remove           {"node":ID,"keep_quorum":false}, sent to the leader. With keep_quorum, refuse
-   *                    if the remaining healthy members would not form the present write quorum.
+   *                    a removal that would lower the write quorum.
    *   transfer-leader  {"node":ID}, sent to the leader
    *   promote          {"node":ID,"force":false}, sent to that node, which is to lead. With force it
    *                    needs no quorum, and acknowledged writes may be lost.
    *   form             {}, sent to a waiting node, which founds a cluster with its configured peers.
    *                    Every peer must answer, at most one node may hold data, and a cluster that
    *                    has formed does not change. Since ABI 1.3.
-   * Only "node" is always present; refuse its absence with KVH_INVALID_ARGUMENT. Any other member
+   * Only "node" is always present; the first three refuse a command without it. Any other member
    * may receive a command, and forwards or refuses it. May block. Optional. [any, attached] */
   int32_t (*command)(void* self, const kvh_call* call, kvh_bytes name, kvh_bytes arguments,
                      kvh_bytes_sink sink, kvh_done done, kvh_error* error) KVH_NOEXCEPT;
