@@ -86,12 +86,13 @@ void add_cluster_rows(const NodeStatus& status, ScreenRows& rows) {
   const std::string leader = support::leader_of(status);
   rows.push_back({"leader", leader.empty() ? "none is known" : leader});
   std::string peers;
-  for (const auto* const peer : support::peers_of(status)) {
-    peers += (peers.empty() ? "" : ", ") + peer->id;
-    if (peer->connected == false) {
+  const support::ClusterView view = support::view_of(status);
+  for (const support::ViewPeer& peer : view.peers) {
+    peers += (peers.empty() ? "" : ", ") + peer.id;
+    if (peer.connected == false) {
       peers += " (not connected)";
-    } else if (!peer->lag.is_null()) {
-      peers += " (lag " + grouped(whole(number_at(peer->lag, {}))) + ")";
+    } else if (peer.lag) {
+      peers += " (lag " + grouped(*peer.lag) + ")";
     }
   }
   if (!peers.empty()) rows.push_back({"peers", peers});
@@ -115,7 +116,7 @@ ScreenRows status_rows(const NodeStatus& status) {
   ScreenRows rows = {{"node", node.id + ", kvhost " + node.version + ", up " +
                                   seconds_text(static_cast<double>(node.uptime_seconds))}};
   std::string obstacle = prose_of(engine.background_error);
-  if (obstacle.empty()) obstacle = status.replication.status.obstacle;
+  if (obstacle.empty()) obstacle = support::view_of(status).obstacle;
   rows.push_back({"state", obstacle.empty() ? node.state : "REFUSES WRITES: " + obstacle});
   add_cluster_rows(status, rows);
   if (status.database) {

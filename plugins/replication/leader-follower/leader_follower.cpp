@@ -7,6 +7,12 @@ namespace kvhost::leader_follower {
 Result<std::unique_ptr<LeaderFollower>> LeaderFollower::create(Context& context,
                                                                const Config& config) {
   KVHOST_TRY_ASSIGN(auto options, LeaderFollowerOptions::from(config, context.node().node_id));
+  if (options.tls.is_used()) {
+    KVHOST_TRY_ASSIGN(const auto tls, tls_context(options.tls));
+    // The node starts nevertheless, because it can serve local reads and a reload can fix it.
+    const Status named = check_own_name(*tls, context.node().node_id);
+    if (!named) context.log().error(named.message());
+  }
   return std::make_unique<LeaderFollower>(context, std::move(options));
 }
 
@@ -19,8 +25,8 @@ Status LeaderFollower::replay_log(const std::string& data_dir, const kvh_journal
 uint64_t LeaderFollower::traits() const {
   const bool is_linearizable =
       node_ ? node_->reads_are_linearizable() : options_.members.reads_are_linearizable();
-  return KVH_TRAIT_OWN_LOG | KVH_TRAIT_GROUPS | KVH_TRAIT_LEADER_READS |
-         (is_linearizable ? KVH_TRAIT_LINEARIZABLE : 0u);
+  return KVH_TRAIT_OWN_LOG | KVH_TRAIT_GROUPS | KVH_TRAIT_LEADER_READS | KVH_TRAIT_PEERS |
+         KVH_TRAIT_COMMON_BASE | (is_linearizable ? KVH_TRAIT_LINEARIZABLE : 0u);
 }
 
 Status LeaderFollower::attach(StateMachine machine) {
@@ -52,6 +58,10 @@ std::optional<std::string> LeaderFollower::leader_hint() const {
 }
 
 std::string LeaderFollower::status() const { return node_ ? node_->status() : "{}"; }
+
+std::optional<StrategyView> LeaderFollower::strategy_view() const {
+  return node_ ? node_->strategy_view() : StrategyView{.membership = KVH_MEMBERSHIP_WAITING};
+}
 
 void LeaderFollower::run_command(const kvh_call& call, std::string_view name,
                                  std::string_view arguments, CommandDone done) {

@@ -52,6 +52,7 @@ class ClusterNode {
   std::optional<std::string> leader_hint() const;
   // At most 100 ms old, but for the last batch: every one that this node has acknowledged is named.
   std::string status() const;
+  StrategyView strategy_view() const;
   // By the quorums that the cluster has agreed on.
   bool reads_are_linearizable() const { return is_linearizable_; }
 
@@ -73,6 +74,10 @@ class ClusterNode {
     CommandEnd end;
     Nanos deadline = 0;
     NodeKey peer = 0;  // that it was forwarded to; 0: nobody
+  };
+  struct PendingForm {
+    Nanos fails_after = 0;
+    NodeKey founder = 0;  // 0: no node was asked yet
   };
   struct Owner {
     uint64_t index = 0;
@@ -126,6 +131,11 @@ class ClusterNode {
   void expire_commands(Nanos time);
   void drop_commands_to(NodeKey peer);
 
+  // cluster_form.cpp
+  void form(Nanos deadline, CommandEnd end);
+  void advance_forms();
+  void advance_form(uint64_t request, PendingForm& pending);
+
   // cluster_status.cpp
   void publish_indexes();
   void refresh_view();
@@ -136,6 +146,7 @@ class ClusterNode {
   const LeaderFollowerOptions options_;
   const StateMachine machine_;
 
+  bool has_own_name_ = false;  // the certificate in use does; only for the control thread
   uint64_t held_bytes_ = 0;  // as last reported to the host
   boost::asio::io_context loop_{1};
   std::optional<boost::asio::executor_work_guard<boost::asio::io_context::executor_type>> work_;
@@ -159,6 +170,7 @@ class ClusterNode {
   std::map<uint64_t, std::shared_ptr<Proposal>> proposals_;  // not ordered yet, or forwarded
   std::map<uint64_t, BarrierDone> barriers_;
   std::map<uint64_t, PendingCommand> commands_;
+  std::map<uint64_t, PendingForm> forms_;  // by their keys in commands_
   std::deque<Owner> owners_;
   uint64_t journal_done_ = 0;
   std::multimap<uint64_t, std::function<void()>> when_durable_;
@@ -175,6 +187,7 @@ class ClusterNode {
   std::atomic<uint64_t> last_index_{0};
   std::atomic<uint64_t> commit_index_{0};
   mutable std::mutex view_mutex_;
+  StrategyView view_{.membership = KVH_MEMBERSHIP_WAITING};  // guarded by view_mutex_
   boost::json::object status_;              // guarded by view_mutex_
   std::optional<std::string> leader_hint_;  // guarded by view_mutex_
 };

@@ -18,7 +18,8 @@ namespace kvhost::leader_follower {
 struct ReplicaSettings {
   std::string node_id;
   Members members;  // as the file lists them, this node included
-  bool is_first_leader = false;
+  NodeKey first_leader = 0;      // the option `leader`
+  bool is_first_leader = false;  // and it needs no command to form the cluster
   // The operator has chosen this node's data as the start of a new cluster.
   bool is_seed = false;
   bool forwards = true;
@@ -57,6 +58,8 @@ struct Recovered {
   HardState state;
   std::vector<Entry> entries;  // from the base on
   uint64_t applied = 0;
+  // This start has recorded a common base that names this node as the leader.
+  bool leads_base = false;
 };
 
 // The part of a greeting that a node of feature level 1 neither sends nor reads.
@@ -66,6 +69,9 @@ struct PeerDetails {
   LogPosition last;
   LogPosition committed;
   std::vector<NodeKey> members;  // as of `committed`; empty if it belongs to no cluster
+  // The cluster that the node would form. Empty if it has one, or lacks the command `form`.
+  std::string configured_ids;
+  NodeKey first_leader = 0;
 };
 
 // What a peer says of itself when a link is made.
