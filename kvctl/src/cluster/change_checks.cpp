@@ -1,0 +1,104 @@
+#include "cluster/change_checks.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "json_path.hpp"
+#include "kvhost/address.hpp"
+
+namespace kvhost::kvctl {
+namespace {
+
+// Names and wildcards may stand for any host, so only IPv4 addresses are compared.
+bool addresses_differ(const std::string& listed, const std::string& own) {
+  const auto first = Address::parse(listed);
+  const auto second = Address::parse(own);
+  if (!first || !second) return false;
+  const auto is_exact = [](const std::string& host) {
+    return !host.empty() && host != "0.0.0.0" &&
+           host.find_first_not_of("0123456789.") == std::string::npos;
+  };
+  return first->port != second->port ||
+         (is_exact(first->host) && is_exact(second->host) && first->host != second->host);
+}
+
+Status check_pair_agrees(const Participant& one, const Participant& other) {
+  for (const char* const name : {"plugin", "cluster_id", "tls", "write_quorum", "read_quorum"}) {
+    const auto shown = [&](const Participant& of) { return text_at(of.section, {"shared", name}); };
+    if (shown(one) == shown(other)) continue;
+    return {StatusCode::CONFIG_ERROR, std::string("the new [replication] sections differ: ") +
+                                          name + " is \"" + shown(one) + "\" on " + one.name() +
+                                          ", but \"" + shown(other) + "\" on " + other.name()};
+  }
+  const std::string listed = text_at(one.section, {"peers", other.name().c_str()});
+  const std::string own = text_at(other.section, {"address"});
+  if (!addresses_differ(listed, own)) return {};
+  return {StatusCode::CONFIG_ERROR,
+          one.name() + " lists " + other.name() + " at " + listed + ", but that member will use " +
+              own + "; correct the option peers, or that member's listen or address"};
+}
+
+}  // namespace
+
+uint64_t whole_number_at(const boost::json::value& object, const char* name) {
+  const auto* const found = support::member_of(object, {name});
+  boost::system::error_code ignored;
+  return found == nullptr ? 0 : found->to_number<uint64_t>(ignored);
+}
+
+std::string Participant::name() const {
+  if (!state.is_null()) return text_at(state, {"node"});
+  return member.node().empty() ? member.endpoint : member.node();
+}
+
+bool Participant::is(const char* field) const { return text_at(state, {field}) == "true"; }
+
+void drop_repeated(std::vector<Participant>& all) {
+  std::set<std::string> answered;
+  for (const Participant& one : all) {
+    if (!one.state.is_null()) answered.insert(one.name());
+  }
+  std::erase_if(all, [&](const Participant& one) {
+    return one.state.is_null() && answered.contains(one.name());
+  });
+}
+
+Status check_is_ready(Participant& one, std::chrono::milliseconds timeout) {
+  const auto section = ask_section(*one.member.client, "ready", timeout);
+  if (!section) return section.error().with_context(one.name());
+  const auto readiness = from_json<NodeReadiness>(*section);
+  if (readiness.ready) return {};
+  return {StatusCode::NO_QUORUM, one.name() + " is not ready: " + prose_of(readiness.reasons)};
+}
+
+Result<Participant*> leader_of_whole_cluster(std::vector<Participant>& all) {
+  std::vector<std::string> found;
+  for (const Participant& one : all) {
+    KVHOST_TRY(one.member.failure.with_context(one.member.endpoint));
+    found.push_back(one.name());
+  }
+  std::ranges::sort(found);
+  for (const Participant& one : all) {
+    const std::string known = text_at(one.state, {"members"});
+    if (known == prose_of(found)) continue;
+    return Status(StatusCode::INVALID_ARGUMENT,
+                  "the endpoints lead to " + prose_of(found) + ", but the cluster of " +
+                      one.name() + " consists of " + known +
+                      "; list exactly the members of one cluster with --endpoint");
+  }
+  for (Participant& one : all) {
+    if (one.is("leads")) return &one;
+  }
+  return Status(StatusCode::NO_QUORUM, "the cluster has no leader");
+}
+
+Status check_sections_agree(const std::vector<Participant>& all) {
+  for (const Participant& one : all) {
+    for (const Participant& other : all) {
+      if (&one != &other) KVHOST_TRY(check_pair_agrees(one, other));
+    }
+  }
+  return {};
+}
+
+}  // namespace kvhost::kvctl

@@ -1,0 +1,221 @@
+// cluster change-strategy: leads the members through the steps of docs/formats/strategy-change.md.
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <random>
+#include <utility>
+
+#include "cluster/change_checks.hpp"
+#include "cluster/commands.hpp"
+#include "cluster/one_cluster.hpp"
+#include "json_path.hpp"
+
+namespace kvhost::kvctl {
+
+namespace json = boost::json;
+
+namespace {
+
+class ChangeDriver {
+ public:
+  explicit ChangeDriver(Invocation& call) : call_(call) {}
+  Status run();
+
+ private:
+  using Time = std::chrono::steady_clock;
+  // A member gives up on a step sooner, so this limit is for one that hangs.
+  static constexpr std::chrono::seconds kStepTimeout{5};
+  static constexpr std::chrono::milliseconds kPollPause{100};
+
+  Result<json::value> send(Participant& to, const char* step, json::object arguments,
+                           std::chrono::milliseconds timeout = kStepTimeout) const;
+  // Sends the step to all members concurrently, and returns the first failure.
+  Status send_to_all(const char* step, const json::object& arguments,
+                     json::value Participant::*answer,
+                     std::chrono::milliseconds timeout = kStepTimeout);
+  Status prepare(const std::string& leader);
+  Status seal_and_commit(Participant& leader);
+  Status continue_change();
+  Status check_has_finished(Participant& one) const;
+  Status finish();
+
+  Invocation& call_;
+  std::vector<Participant> all_;
+  std::chrono::milliseconds wait_{};
+  uint64_t id_ = 0;
+};
+
+Status with_suffix(const Status& failure, const std::string& sentence) {
+  std::string message = failure.message();
+  if (message.ends_with('.')) message.pop_back();
+  return failure.with_message(message + ". " + sentence);
+}
+
+Result<json::value> ChangeDriver::send(Participant& to, const char* step, json::object arguments,
+                                       std::chrono::milliseconds timeout) const {
+  if (to.member.client == nullptr) return to.member.failure.with_context(to.name());
+  arguments["step"] = step;
+  if (id_ != 0) arguments["id"] = id_;
+  client::CallOptions options;
+  options.timeout = timeout;
+  const auto text =
+      to.member.client->command("strategy-change", json::serialize(arguments), options);
+  if (text.status().code() == StatusCode::UNKNOWN_ROUTE) {
+    return Status(StatusCode::NOT_SUPPORTED,
+                  to.name() + " is too old for this command; upgrade it to kvhost 0.4.0");
+  }
+  if (!text) return text.error().with_context(to.name());
+  boost::system::error_code ignored;
+  return json::parse(*text, ignored);
+}
+
+Status ChangeDriver::send_to_all(const char* step, const json::object& arguments,
+                                 json::value Participant::*answer,
+                                 std::chrono::milliseconds timeout) {
+  const auto ask = [&](Participant* one) -> Status {
+    KVHOST_TRY_ASSIGN(one->*answer, send(*one, step, arguments, timeout));
+    return {};
+  };
+  std::vector<std::future<Status>> answers;
+  answers.reserve(all_.size());
+  for (Participant& one : all_) answers.push_back(std::async(std::launch::async, ask, &one));
+  for (auto& pending : answers) KVHOST_TRY(pending.get());
+  return {};
+}
+
+Status ChangeDriver::prepare(const std::string& leader) {
+  json::object arguments{{"leader", leader}};
+  const auto keep = call_.option("keep");
+  if (keep) arguments["keep"] = *keep;
+  const auto prepare_all = [&]() -> Status {
+    for (Participant& one : all_) KVHOST_TRY(check_is_ready(one, call_.timeout));
+    KVHOST_TRY(send_to_all("prepare", arguments, &Participant::section, wait_));
+    return check_sections_agree(all_);
+  };
+  KVHOST_TRY(prepare_all());
+  if (!call_.streams.in_is_terminal || call_.has("yes")) return {};
+  const json::value shown = all_.front().section;
+  KVHOST_TRY(call_.confirm(
+      "Change " + text_at(all_.front().state, {"members"}) + " from " +
+      text_at(all_.front().state, {"strategy"}) + " to " + text_at(shown, {"shared", "plugin"}) +
+      (keep ? ", and retire every member except " + *keep : "") + "? Clients pause briefly."));
+  // The operator may have taken long to answer.
+  KVHOST_TRY(prepare_all());
+  if (all_.front().section == shown) return {};
+  return {StatusCode::CONFLICT, "the configuration was edited again"};
+}
+
+Status ChangeDriver::seal_and_commit(Participant& leader) {
+  const std::string unchanged = "The strategy was not changed";
+  const std::string unsure = unchanged + ", and a leader ends any pause within 5 s";
+  const auto sealed = send(leader, "seal", {});
+  if (!sealed) return with_suffix(sealed.error(), unsure);
+  const json::object seal{{"version", whole_number_at(*sealed, "version")}};
+  if (const Status confirmed = send_to_all("confirm", seal, &Participant::state); !confirmed) {
+    return with_suffix(confirmed, send(leader, "abort", seal) ? unchanged : unsure);
+  }
+  const Status committed = send(leader, "commit", {}).status();
+  if (committed) return {};
+  if (committed.code() == StatusCode::CONFLICT) return with_suffix(committed, unsure);
+  if (send(leader, "abort", seal)) return with_suffix(committed, unchanged);
+  return Status(StatusCode::OUTCOME_UNKNOWN,
+                "the change may or may not have been committed: " + committed.message())
+      .with_reason(kCanBeContinued);
+}
+
+// Only a member that has applied the commit, or has converted its data, proves the commit.
+Status ChangeDriver::continue_change() {
+  const bool is_committed = std::ranges::any_of(all_, [&](const Participant& one) {
+    return one.number("completed") == id_ || (one.number("sealed") == id_ && one.is("committed"));
+  });
+  if (is_committed) return finish();
+  return {StatusCode::CONFLICT,
+          "another change of the strategy is in progress, and no reachable member has its commit. "
+          "A leader aborts it within 5 s. If it lasts, start all members, list them all with "
+          "--endpoint, and promote one if none leads. If the others are lost or have retired, run "
+          "`kvctl cluster recover` on a stopped member"};
+}
+
+Status ChangeDriver::check_has_finished(Participant& one) const {
+  auto state = send(one, "status", {});
+  if (one.is("retires") && state.status().code() == StatusCode::CONNECTION_FAILED) return {};
+  KVHOST_TRY_ASSIGN(one.state, std::move(state));
+  if (one.number("completed") != id_) {
+    KVHOST_TRY(send(one, "leave", {}).status());
+    return {StatusCode::STARTING, one.name() + " has not restarted yet"};
+  }
+  KVHOST_TRY(check_is_ready(one, kStepTimeout));
+  if (!one.is("forming")) return {};
+  return {StatusCode::STARTING, one.name() + " has not applied a write of the new strategy yet"};
+}
+
+Status ChangeDriver::finish() {
+  const Status relayed = send_to_all("leave", {}, &Participant::state);
+  // On a sole node, this step is the decision. Otherwise it is repeated below.
+  const bool is_decision = all_.size() == 1 && !all_.front().section.is_null();
+  if (is_decision && relayed.code() == StatusCode::CONFLICT) return relayed;
+  // A member that this command never reached cannot hold up the others.
+  std::ranges::stable_partition(all_, [](const Participant& one) { return !one.state.is_null(); });
+  const auto deadline = Time::now() + wait_;
+  std::vector<std::string> kept;
+  std::vector<std::string> retired;
+  std::string strategy;
+  for (Participant& one : all_) {
+    for (Status done = check_has_finished(one); !done; done = check_has_finished(one)) {
+      if (Time::now() >= deadline || one.member.client == nullptr) {
+        return Status(StatusCode::OUTCOME_UNKNOWN,
+                      "the change has not finished: " + done.message() +
+                          ". If a member has stopped, correct the error in its log and start it")
+            .with_reason(kCanBeContinued);
+      }
+      pause_until(Time::now() + kPollPause);
+    }
+    (one.is("retires") ? retired : kept).push_back(one.name());
+    if (!one.is("retires")) strategy = text_at(one.state, {"strategy"});
+  }
+  std::ranges::sort(kept);
+  std::ranges::sort(retired);
+  call_.print("The replication strategy is now " + strategy + " on " + prose_of(kept) + "." +
+                  (retired.empty() ? "" : " These members have retired: " + prose_of(retired) + "."),
+              {{"strategy", strategy},
+               {"members", json::value_from(kept)},
+               {"retired", json::value_from(retired)}});
+  return {};
+}
+
+Status ChangeDriver::run() {
+  KVHOST_TRY_ASSIGN(const auto wait, call_.duration_option("wait"));
+  wait_ = wait.value_or(std::chrono::minutes(1));
+  std::vector<Member> members = look_at_cluster(call_, call_.timeout);
+  if (best_member(members, {}) == nullptr) return nobody_answers(members);
+  const Status is_one_cluster = check_one_cluster(members);
+  for (Member& member : members) all_.push_back({std::move(member), {}, {}});
+  const Status answered = send_to_all("status", {}, &Participant::state, call_.timeout);
+  drop_repeated(all_);
+  for (const Participant& one : all_) {
+    if (one.number("sealed") != 0) id_ = one.number("sealed");
+    if (id_ == 0 && one.is("forming")) id_ = one.number("completed");
+  }
+  if (id_ != 0) return continue_change();
+
+  // Every JSON parser reads a number of 53 bits exactly.
+  std::random_device random;
+  id_ = std::uniform_int_distribution<uint64_t>(1, (uint64_t{1} << 53) - 1)(random);
+  Participant* leader = nullptr;
+  const Status prepared = [&]() -> Status {
+    KVHOST_TRY(answered);
+    KVHOST_TRY(is_one_cluster);
+    KVHOST_TRY_ASSIGN(leader, leader_of_whole_cluster(all_));
+    return prepare(leader->name());
+  }();
+  if (prepared.code() == StatusCode::CANCELLED) return prepared;
+  if (!prepared) return with_suffix(prepared, "Nothing was changed");
+  if (all_.size() > 1) KVHOST_TRY(seal_and_commit(*leader));
+  return finish();
+}
+
+}  // namespace
+
+Status run_cluster_change_strategy(Invocation& call) { return ChangeDriver(call).run(); }
+
+}  // namespace kvhost::kvctl
