@@ -162,6 +162,8 @@ struct Barrier {
       if (shared->machine.applied_index() < index) {
         return shared->done(Status(StatusCode::DRAINING, "the replication strategy has stopped"));
       }
+      // The other members may already accept writes under the next strategy.
+      if (Status sealed = shared->machine.seal().refusal(); !sealed) return shared->done(sealed);
       shared->done(ReadBarrier{shared->granted->now_ms});
     });
   }
@@ -377,6 +379,9 @@ void ReplicationAdapter::command(const kvh_call& call, std::string_view name,
     done(Status(StatusCode::NOT_SUPPORTED,
                 "the replication strategy " + name_ + " has no commands"));
     return;
+  }
+  if (Status sealed = state_machine_->seal().admit_command(name, arguments); !sealed) {
+    return done(sealed);
   }
   void* const command = open_call(Command{calls_.get(), std::move(done), name_, {}});
   kvh_error error = detail::make_error();

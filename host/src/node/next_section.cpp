@@ -1,5 +1,6 @@
 #include "node/next_section.hpp"
 
+#include <algorithm>
 #include <array>
 
 #include "kvhost/listen.hpp"
@@ -57,6 +58,13 @@ Status NextSection::check_members(const std::vector<std::string>& members,
   for (const std::string& id : members) {
     if (id == self || peers.contains(id)) continue;
     return {StatusCode::CONFIG_ERROR, "[replication.options] peers does not list the member " + id};
+  }
+  // A sole node may already list the peers that `cluster add` will bring.
+  for (const auto& peer : peers) {
+    const std::string id = peer.key();
+    if (members.size() == 1 || std::ranges::count(members, id) != 0) continue;
+    return {StatusCode::CONFIG_ERROR,
+            "[replication.options] peers lists " + id + ", which is not a member"};
   }
   return {};
 }

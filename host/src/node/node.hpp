@@ -29,6 +29,7 @@
 #include "node/node_watch.hpp"
 #include "node/part_changes.hpp"
 #include "node/security_loader.hpp"
+#include "node/strategy_change.hpp"
 #include "request/node_view.hpp"
 #include "entry/store_facade.hpp"
 #include "services/host_services.hpp"
@@ -48,7 +49,9 @@ class Node final : public NodeView {
   static Result<std::unique_ptr<Node>> start(NodeParts parts, Log& log, ControlQueue& control);
   // Creates every component and lets it go again: what only a component can say of its options.
   // Nothing is opened. `diagnostics` must hold no error, and receives the warnings.
-  static Status check(NodeParts parts, Log& log, Diagnostics& diagnostics);
+  // `traits`, if given, receives those of the strategy.
+  static Status check(NodeParts parts, Log& log, Diagnostics& diagnostics,
+                      uint64_t* traits = nullptr);
   ~Node() override;
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
@@ -61,6 +64,8 @@ class Node final : public NodeView {
   Result<std::string> reload();
   // Drains at most until `deadline`, then stops and closes everything. Safe to repeat.
   Status shut_down(TimePoint deadline);
+  // Whether the node stops in order to start again with another strategy.
+  bool restarts() const { return change_->restarts(); }
 
   std::string node_id() const override { return node_id_; }
   std::string host_version() const override;
@@ -74,6 +79,7 @@ class Node final : public NodeView {
   Result<UsersEdit> edit_users(std::string_view record, std::string_view arguments) const override {
     return security_.edit_users(record, arguments);
   }
+  Result<std::string> change_strategy(std::string_view arguments) override;
   NodeFindings findings() const override;
   bool is_expelled() const override { return found_.is_expelled.load(std::memory_order_relaxed); }
   Status accept_clock() override;
@@ -97,6 +103,15 @@ class Node final : public NodeView {
                                                     engine::Environment environment);
   Result<std::unique_ptr<engine::Engine>> open_fixed(const engine::Options& options,
                                                      engine::Environment environment);
+  Status adopt_level();
+  // Reads DATA_DIR/CHANGE, and refuses a strategy `name` that contradicts it.
+  Result<bool> must_convert(const std::string& name);
+  Result<std::unique_ptr<engine::Engine>> open_converted(const engine::Options& options,
+                                                         engine::Environment environment,
+                                                         bool has_own_log);
+  Status convert(engine::Engine& engine, ChangeRecord change, bool has_own_log);
+  void attach_change();
+  Result<NextSection> read_next_section();
   void begin_replication();
   void judge_log(TimePoint deadline);
   void end_replication();
@@ -161,6 +176,8 @@ class Node final : public NodeView {
   // It holds nothing now that the state lacks.
   bool is_log_done_ = false;
   std::unique_ptr<ReplicationAdapter> ordering_;
+  std::optional<ChangeRecord> unfinished_change_;  // as the start found or left it
+  std::unique_ptr<StrategyChange> change_;
   std::unique_ptr<EngineMetrics> engine_metrics_;
   std::unique_ptr<NodeMetrics> node_metrics_;
   std::unique_ptr<ReplicationMetrics> replication_metrics_;

@@ -2,6 +2,7 @@
 // the conversion of its data afterwards.
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <span>
 #include <utility>
@@ -15,7 +16,8 @@
 namespace kvhost::host {
 namespace {
 
-// Gives the state the same last writes on every member, and resets its position. It can be repeated.
+// Gives the state the same last writes on every member, and resets its position. It can be
+// repeated.
 Status complete_change(engine::Engine& engine, const ChangeRecord& change, bool has_own_log) {
   KVHOST_TRY_ASSIGN(const SealState state, SealState::read(engine));
   const bool is_reset = !has_own_log || engine.applied_position().strategy.empty();
@@ -50,6 +52,12 @@ Result<NextSection> Node::read_next_section() {
   };
   if (parts->settings.id != settings_.id || parts->settings.data_dir != settings_.data_dir) {
     return refuse("[node] id and data_dir cannot change together with the strategy");
+  }
+  // The size limits apply to the records of the change too.
+  const engine::Options& limits = parts->settings.engine;
+  if (std::min({limits.max_key_size, limits.max_value_size, settings_.engine.max_key_size,
+                settings_.engine.max_value_size}) < 32) {
+    return refuse("the change needs an [engine] max_key_size and max_value_size of at least 32B");
   }
   const auto& planned = parts->plan.replication;
   NextSection next{planned ? planned->component.name : kNoStrategy, 0,
@@ -98,8 +106,8 @@ Result<bool> Node::must_convert(const std::string& name) {
   if (!change.includes(settings_.id)) {
     return Status(StatusCode::CONFIG_ERROR,
                   "this node has retired, because the change of the strategy kept only " +
-                      change.leader + ". Move " + data_dir +
-                      " aside to start empty, or run " + recover + " to use its outdated data");
+                      change.leader + ". Move " + data_dir + " aside to start empty, or run " +
+                      recover + " to use its outdated data");
   }
   if (change.strategy == name) return change.phase == ChangePhase::kCommitted;
   if (change.members.size() > 1) {
@@ -111,6 +119,22 @@ Result<bool> Node::must_convert(const std::string& name) {
   // A sole node that has not written under the new strategy may choose another one.
   change.strategy = name;
   return true;
+}
+
+Result<std::unique_ptr<engine::Engine>> Node::open_converted(const engine::Options& options,
+                                                             engine::Environment environment,
+                                                             bool has_own_log) {
+  std::unique_ptr<engine::Engine> engine;
+  if (has_own_log) {
+    KVHOST_TRY(adopt_level());
+    KVHOST_TRY_ASSIGN(engine, engine::ReplaceableEngine::open(settings_.data_dir, options,
+                                                              std::move(environment)));
+  } else {
+    KVHOST_TRY_ASSIGN(engine, open_fixed(options, std::move(environment)));
+  }
+  KVHOST_TRY(convert(*engine, unfinished_change_.value_or(ChangeRecord()), has_own_log));
+  if (has_own_log) replaceable_ = static_cast<engine::ReplaceableEngine*>(engine.get());
+  return engine;
 }
 
 Status Node::convert(engine::Engine& engine, ChangeRecord change, bool has_own_log) {

@@ -4,10 +4,10 @@
 #include <future>
 #include <memory>
 
-#include "config/embedded_texts.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "kvhost/shell_text.hpp"
 #include "node/node.hpp"
+#include "node/saved_section.hpp"
 #include "node/strategy_record.hpp"
 
 namespace kvhost::host {
@@ -56,8 +56,7 @@ Status check_replica_files(const std::string& data_dir, const std::optional<Stra
 // Converting a member to a standalone node deletes its log, so the operator has to ask for it.
 Status check_conversion_is_wanted(const NodeSettings& settings,
                                   const std::optional<StrategyRecord>& record) {
-  const auto& source = settings.replication.place.source;
-  if (!settings.replication.is_none() || !source || *source != kDefaultConfigName) return {};
+  if (!settings.replication.is_none() || names_a_strategy(settings.replication)) return {};
   auto& files = engine::posix_file_system();
   std::string strategy = record ? record->strategy : kNoStrategy;
   // A node whose strategy never got as far as a first entry is not a member.
@@ -87,6 +86,11 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
   const bool has_own_log = replication_ != nullptr && options.wal_sync == engine::WalSync::kOff;
   const std::string strategy = has_own_log ? name : kNoStrategy;
   KVHOST_TRY_ASSIGN(const auto record, read_strategy_record(files, data_dir));
+  KVHOST_TRY_ASSIGN(const bool converts, must_convert(name));
+  if (converts) {
+    KVHOST_TRY(check_replica_files(data_dir, StrategyRecord{kNoStrategy}, strategy));
+    return open_converted(options, std::move(environment), has_own_log);
+  }
   KVHOST_TRY(check_conversion_is_wanted(settings_, record));
   if (has_own_log || record) KVHOST_TRY(check_replica_files(data_dir, record, strategy));
   KVHOST_TRY(check_strategy_change(record, name));
@@ -98,6 +102,7 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
                       "with SIGTERM, and then upgrade");
   }
   const bool is_other = record ? record->strategy != strategy : has_own_log;
+  if (is_other) unfinished_change_.reset();
   if (is_other && record && record->strategy != kNoStrategy) {
     node_log_.warning("changing the replication strategy from " + record->strategy + " to " + name +
                       "; the old log is deleted, and this node cannot rejoin its old cluster");
@@ -125,14 +130,7 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
   if (is_other) KVHOST_TRY(begin_strategy(*engine, data_dir, strategy));
   KVHOST_TRY(write_strategy_record(files, data_dir, {strategy, false}));
   if (is_other && record) KVHOST_TRY(remove_strategy_files(data_dir, record->strategy));
-  const uint64_t level = read_feature_level(data_dir);
-  if (level > kFeatureLevel) {
-    return Status(StatusCode::FORMAT_UNSUPPORTED,
-                  data_dir + "/LEVEL: the cluster requires feature level " + std::to_string(level) +
-                      ", but this version of kvhost supports only level " +
-                      std::to_string(kFeatureLevel) + "; upgrade kvhost");
-  }
-  members_.set_level(level);
+  KVHOST_TRY(adopt_level());
   has_to_replay_ = !is_other && !record->is_clean;
   replaceable_ = engine.get();
   return std::unique_ptr<engine::Engine>(std::move(engine));
@@ -151,6 +149,19 @@ Result<std::unique_ptr<engine::Engine>> Node::open_fixed(const engine::Options& 
   return engine;
 }
 
+Status Node::adopt_level() {
+  const std::string& data_dir = settings_.data_dir;
+  const uint64_t level = read_feature_level(data_dir);
+  if (level > kFeatureLevel) {
+    return Status(StatusCode::FORMAT_UNSUPPORTED,
+                  data_dir + "/LEVEL: the cluster requires feature level " + std::to_string(level) +
+                      ", but this version of kvhost supports only level " +
+                      std::to_string(kFeatureLevel) + "; upgrade kvhost");
+  }
+  members_.set_level(level);
+  return {};
+}
+
 void Node::begin_replication() {
   journals_.unlock();
   replication_metrics_ = std::make_unique<ReplicationMetrics>(*ordering_);
@@ -160,7 +171,7 @@ void Node::begin_replication() {
 // Asked while the strategy still runs, after the last request. What its log holds at that moment is
 // to be in the state, whoever has ordered it; what comes later is another node's.
 void Node::judge_log(TimePoint deadline) {
-  if (replaceable_ == nullptr) return;
+  if (replaceable_ == nullptr || (change_ != nullptr && !change_->needs_log())) return;
   const support::ClusterView view = is_attached_ ? ordering_->view() : support::ClusterView();
   if (!is_attached_ || !view.describes_log()) {
     is_log_done_ = !has_to_replay_;

@@ -112,8 +112,10 @@ NodeSettings Node::plan_reload(const NodeSettings& fresh, PartChanges& changes,
   next.services = fresh.services;
 
   if (fresh.replication.plugin != settings_.replication.plugin) {
-    changes.needs_restart.emplace_back("[replication] plugin");
+    changes.needs_restart.emplace_back(
+        "[replication] plugin (run `kvctl cluster change-strategy`)");
   } else if (replication_ != nullptr) {
+    next.replication = fresh.replication;  // for the saved section
     const PlannedComponent& plan = replication_->plan;
     const auto& options = fresh.replication.options;
     changes.plan_options(*replication_,

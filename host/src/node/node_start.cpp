@@ -65,6 +65,10 @@ StoreSettings store_settings(const NodeSettings& settings, SharedMemory request_
   return store;
 }
 
+uint64_t traits_of(const Part& strategy) {
+  return strategy.instance->table<kvh_replication>()->traits(strategy.instance->self());
+}
+
 void log_lowered_budget(const NodeSettings& settings, ComponentLog& log) {
   const uint64_t usual = engine::Options().memory;
   if (settings.sections.at("engine").at("memory").given || settings.engine.memory >= usual) return;
@@ -110,11 +114,13 @@ Result<std::unique_ptr<Node>> Node::start(NodeParts parts, Log& log, ControlQueu
   return node;
 }
 
-Status Node::check(NodeParts parts, Log& log, Diagnostics& diagnostics) {
+Status Node::check(NodeParts parts, Log& log, Diagnostics& diagnostics, uint64_t* traits) {
   ControlQueue control;
   Node node(std::move(parts), log, control);
   node.security_loader_.be_strict();
-  return node.create_parts(std::move(node.plan_), diagnostics);
+  KVHOST_TRY(node.create_parts(std::move(node.plan_), diagnostics));
+  if (traits != nullptr && node.replication_ != nullptr) *traits = traits_of(*node.replication_);
+  return {};
 }
 
 Status Node::run_up() {
@@ -182,6 +188,7 @@ void Node::look_after_parts() {
   running_.set_leader(ordering_ == nullptr || ordering_->state_machine().role() == KVH_ROLE_LEADER);
   running_.advance_retired();
   if (!is_down_) security_.follow_stored_users(*engine_, facade_);
+  if (!is_down_) change_->look();
   reread_backup_stamp();
 }
 
@@ -197,10 +204,8 @@ Status Node::start_security() {
 Status Node::open_engine() {
   engine::Options options = settings_.engine;
   log_lowered_budget(settings_, node_log_);
-  if (replication_ != nullptr) {
-    const auto* table = replication_->instance->table<kvh_replication>();
-    const uint64_t traits = table->traits(replication_->instance->self());
-    if ((traits & KVH_TRAIT_OWN_LOG) != 0) options.wal_sync = engine::WalSync::kOff;
+  if (replication_ != nullptr && (traits_of(*replication_) & KVH_TRAIT_OWN_LOG) != 0) {
+    options.wal_sync = engine::WalSync::kOff;
   }
   options.starts_at_wall_clock = false;
   plan_space_reserve(settings_.data_dir, options);
@@ -272,7 +277,10 @@ Status Node::start_replication() {
   if (replication_ != nullptr) {
     auto& instance = *replication_->instance;
     auto& files = engine::posix_file_system();
-    KVHOST_TRY_ASSIGN(const bool is_seed, files.exists(settings_.data_dir + "/" + kSeedFile));
+    KVHOST_TRY_ASSIGN(bool is_seed, files.exists(settings_.data_dir + "/" + kSeedFile));
+    // A strategy that knows no common base takes over a sole node as a seed.
+    is_seed = is_seed || (unfinished_change_ && unfinished_change_->members.size() == 1 &&
+                          (traits_of(*replication_) & KVH_TRAIT_COMMON_BASE) == 0);
     ordering_ = std::make_unique<ReplicationAdapter>(
         instance.table<kvh_replication>(), instance.self(), instance.name(), *engine_,
         StatePlace{replaceable_, &files, settings_.data_dir, &members_, settings_.engine.memory,
@@ -287,6 +295,7 @@ Status Node::start_replication() {
           "addresses of known peers; set tls_ca, tls_cert and tls_key to authenticate them");
     }
   }
+  attach_change();
   facade_.attach(*engine_, ordering_.get(), this);
   if (ordering_ == nullptr) return {};
   const Status attached = ordering_->attach();

@@ -37,6 +37,7 @@ Status Node::shut_down(TimePoint deadline) {
   watch_.reset();
   security_.stop();
   judge_log(deadline);
+  if (is_up_) change_->stopping();
   if (ordering_ != nullptr) ordering_->stopping();
   if (replication_ != nullptr) {
     if (const Status begun = replication_->instance->begin_drain(deadline); !begun) {
@@ -53,11 +54,13 @@ Status Node::shut_down(TimePoint deadline) {
   if (replication_metrics_ != nullptr)
     services_.metrics().remove_source(replication_metrics_.get());
   // Ends a manual compaction that may still run on the executor's threads, which are joined next.
-  const Status closed = engine_ == nullptr ? Status() : engine_->close();
+  Status closed = engine_ == nullptr ? Status() : engine_->close();
+  if (closed && is_up_) closed = change_->stopped();
   if (closed) end_replication();
   services_.stop();
   // The policies go after the engine, which may still ask them; components after their adapters.
   replication_metrics_.reset();
+  change_.reset();
   ordering_.reset();
   engine_metrics_.reset();
   node_metrics_.reset();

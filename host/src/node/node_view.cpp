@@ -32,6 +32,7 @@ std::vector<std::string> Node::not_ready_reasons() const {
     return {"writes are refused: " + failure.message()};
   }
   if (const Status refusal = state.install_refusal(); !refusal) return {refusal.message()};
+  if (const Status sealed = state.seal().refusal(); !sealed) return {sealed.message()};
   if (state.is_installing()) return {"this node is copying a checkpoint from another member"};
   return {};
 }
@@ -44,6 +45,7 @@ NodeFindings Node::findings() const {
   found.disk_free_bytes = found_.disk_free_bytes;
   found.disk_size_bytes = found_.disk_size_bytes;
   found.last_backup_ms = found_.last_backup_ms;
+  if (change_ != nullptr) found.strategy_changes = change_->seal().completed_changes;
   security_.add_findings(found);
   return found;
 }

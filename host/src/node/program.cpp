@@ -1,5 +1,6 @@
 #include "node/program.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <cstdlib>
@@ -10,10 +11,13 @@
 #include "node/command_line.hpp"
 #include "node/node.hpp"
 #include "node/offline.hpp"
+#include "node/own_program.hpp"
 #include "node/reload_request.hpp"
+#include "node/saved_section.hpp"
 #include "node/service_manager.hpp"
 #include "node/signals.hpp"
 #include "node/start_extension.hpp"
+#include "request/pending_call.hpp"
 #include "support/commit.hpp"
 
 namespace kvhost::host {
@@ -125,9 +129,13 @@ class FlushAtQuickExit {
 };
 
 int serve(const Console& console, const CommandLine& command) {
+  OwnProgram program;
   Diagnostics diagnostics;
   auto parts = prepare_node(command.request, diagnostics);
   if (!parts || !diagnostics.empty()) return report(console, diagnostics);
+  if (const Status chosen = prefer_saved_section(*parts, diagnostics); !chosen) {
+    return report(console, chosen);
+  }
 
   const auto log = Log::to_stderr(parts->settings.log_level, parts->settings.log_format);
   const FlushAtQuickExit last_lines(*log);
@@ -165,12 +173,21 @@ int serve(const Console& console, const CommandLine& command) {
   notify_service_manager("READY=1");
   control.run();
 
-  notify_service_manager("STOPPING=1");
+  // After STOPPING, systemd would kill the process that has executed itself again.
+  const bool restarts = node->restarts();
+  notify_service_manager(restarts ? "RELOADING=1\nMONOTONIC_USEC=" +
+                                        std::to_string(monotonic_ns() / 1000)
+                                  : "STOPPING=1");
+  // All clients wait for the restart, so a slow one gets little time.
+  constexpr std::chrono::nanoseconds kRestartDrain = std::chrono::milliseconds(500);
+  const auto drain =
+      restarts ? std::min(kRestartDrain, node->drain_timeout()) : node->drain_timeout();
   node_log.info("stopping");
-  const Status stopped = node->shut_down(std::chrono::steady_clock::now() + node->drain_timeout());
+  const Status stopped = node->shut_down(std::chrono::steady_clock::now() + drain);
   node.reset();
   log->flush();
   if (!stopped) return report(console, stopped);
+  if (restarts) return report(console, program.execute());
   node_log.info("stopped");
   return 0;
 }

@@ -1,10 +1,12 @@
 #include "kvhost/host/replica_log.hpp"
 
+#include <algorithm>
 #include <numeric>
 
 #include "config/node_settings.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/engine/state_directory.hpp"
+#include "node/change_record.hpp"
 #include "node/strategy_record.hpp"
 #include "plugin/plugin_registry.hpp"
 #include "plugin/plugin_words.hpp"
@@ -15,10 +17,22 @@
 namespace kvhost::host {
 namespace {
 
+// After the commit of a strategy change, the tables hold all of the old log, and the new log counts
+// only when the state has a position in it.
+Result<bool> is_between_logs(const std::string& data_dir, uint64_t applied_index) {
+  KVHOST_TRY_ASSIGN(const auto change, read_change_record(data_dir));
+  return change && (change->phase == ChangePhase::kCommitted ||
+                    (change->phase == ChangePhase::kConverted && applied_index == 0));
+}
+
 // Passes the log of `data_dir` to `state`. Corruption ends it without an error.
 Status replay_log(const std::string& data_dir, const std::string& strategy,
                   const std::optional<std::string>& config_file, const kvh_state_machine* state,
                   Status& corruption) {
+  kvh_position applied{};
+  state->applied(state->self, &applied);
+  KVHOST_TRY_ASSIGN(const bool needs_no_log, is_between_logs(data_dir, applied.index));
+  if (needs_no_log) return {};
   Diagnostics diagnostics;
   const auto settings = read_node_settings({config_file, {}}, diagnostics);
   if (!settings) return diagnostics.to_status();
@@ -75,6 +89,10 @@ Result<std::optional<ReplicaLog>> ReplicaLog::find(const std::string& data_dir,
     log.record_failure_ =
         record ? Status(StatusCode::CORRUPTION, data_dir + "/STRATEGY is missing") : record.error();
   }
+  for (const char* const name : {kChangeFile, kSectionFile}) {
+    KVHOST_TRY_ASSIGN(const bool exists, files.exists(data_dir + "/" + name));
+    if (exists) log.paths_.push_back(data_dir + "/" + name);
+  }
   log.data_dir_ = data_dir;
   log.state_ = state;
   log.config_file_ = std::move(config_file);
@@ -127,6 +145,10 @@ Result<ReplicaLog::Replayed> ReplicaLog::apply_to(const std::string& directory,
   KVHOST_TRY(replay_log(data_dir_, strategy_, config_file_, state.table(), replayed.corruption));
   if (must_be_whole) KVHOST_TRY(replayed.corruption);
   replayed.last_index = state.applied().index;
+  KVHOST_TRY_ASSIGN(const bool is_base, is_between_logs(data_dir_, replayed.last_index));
+  // The common base is index 1.
+  if (is_base)
+    replayed.stored_index = replayed.last_index = std::max<uint64_t>(replayed.last_index, 1);
   KVHOST_TRY(engine->advance_sequence());
   KVHOST_TRY(engine->close());
   return replayed;

@@ -127,7 +127,8 @@ Status prefer_saved_section(NodeParts& parts, Diagnostics& diagnostics) {
                   "this node belongs to a " + record->strategy +
                       " cluster. Start it with its previous [replication] section, edit the file "
                       "again, and run `kvctl cluster change-strategy`. The saved section cannot be "
-                      "used: " + why.message());
+                      "used: " +
+                      why.message());
   };
   const auto saved = read_json_record(path);
   if (!saved) return unusable(saved.error());
@@ -141,7 +142,8 @@ Status prefer_saved_section(NodeParts& parts, Diagnostics& diagnostics) {
                    "[replication] names " + named + ", but this node keeps running " +
                        record->strategy + ", because " + reason +
                        ". Run `kvctl cluster change-strategy` to change the whole cluster. To take "
-                       "only this node out of it, stop the node and delete " + path + ".");
+                       "only this node out of it, stop the node and delete " +
+                       path + ".");
   const SourcePlace place{std::make_shared<const std::string>(path)};
   settings.replication = {"[replication]", support::text_at(*saved, {"plugin"}), place,
                           restored_form(*options, place), place};

@@ -82,13 +82,13 @@ boost::json::object StrategyChange::status() const {
 
 StrategyChange::Answer StrategyChange::run(std::string_view text) {
   KVHOST_TRY_ASSIGN(const auto arguments,
-                    CommandArguments::parse("strategy-change", text,
+                    CommandArguments::parse("change-strategy", text,
                                             {"step", "id", "leader", "keep", "version"}));
   KVHOST_TRY_ASSIGN(const std::string step, arguments.required_text("step"));
   KVHOST_TRY_ASSIGN(const uint64_t id, arguments.number("id", 0, INT64_MAX));
   KVHOST_TRY_ASSIGN(const uint64_t version, arguments.number("version", 0, UINT64_MAX));
   if (step == "status") return status();
-  if (id == 0) return Status(StatusCode::INVALID_ARGUMENT, "strategy-change: \"id\" is missing");
+  if (id == 0) return Status(StatusCode::INVALID_ARGUMENT, "change-strategy: \"id\" is missing");
   if (step == "prepare") return prepare(id, arguments);
   if (step == "abort") return order(SealStep::kAbort, id, version);
   if (id != change_.id) {
@@ -107,7 +107,7 @@ StrategyChange::Answer StrategyChange::run(std::string_view text) {
   if (step == "commit") return order(SealStep::kCommit, id, change_.seal_version);
   if (step != "confirm") {
     return Status(StatusCode::INVALID_ARGUMENT,
-                  "strategy-change: the steps are status, prepare, seal, confirm, commit, abort "
+                  "change-strategy: the steps are status, prepare, seal, confirm, commit, abort "
                   "and leave");
   }
   KVHOST_TRY(confirm(version));
@@ -118,6 +118,13 @@ Status StrategyChange::check_cluster(const NextSection& next, bool keeps_one) co
   const auto refuse = [](std::string why) {
     return Status(StatusCode::NOT_SUPPORTED, std::move(why));
   };
+  const support::ClusterView view = with_.ordering->view();
+  if (view.peers.empty()) {
+    const bool is_alone = with_.members.is_assumed_alone() ||
+                          (with_.members.are_known() && !with_.members.has_others());
+    if (is_alone) return {};
+    return refuse(strategy() + " does not list its peers; stop the cluster to change its strategy");
+  }
   if ((with_.ordering->traits() & KVH_TRAIT_OWN_LOG) == 0) {
     return refuse(strategy() + " has no log to seal; stop the cluster to change its strategy");
   }
@@ -131,9 +138,8 @@ Status StrategyChange::check_cluster(const NextSection& next, bool keeps_one) co
                                              : " can take over only a single node; name it with "
                                                "--keep NODE, and the other members retire"));
   }
-  const support::ClusterView view = with_.ordering->view();
   for (const auto& peer : view.peers) {
-    if (keeps_one || peer.vote == "counts") continue;
+    if (keeps_one || peer.is_voter()) continue;
     return refuse(peer.id + " has no vote; wait until it has joined, or remove it");
   }
   return {};
@@ -152,7 +158,7 @@ StrategyChange::Answer StrategyChange::prepare(uint64_t id, const CommandArgumen
     return Status(StatusCode::INVALID_ARGUMENT, change.leader + " is not a member of the cluster");
   }
   if (keep) change.members = {*keep};
-  if (present.size() > 1) KVHOST_TRY(check_cluster(next, keep.has_value()));
+  if (with_.ordering != nullptr) KVHOST_TRY(check_cluster(next, keep.has_value()));
   if (change.includes(with_.settings.id)) {
     KVHOST_TRY(next.check_members(change.members, with_.settings.id));
   }
@@ -172,8 +178,9 @@ StrategyChange::Answer StrategyChange::order(SealStep step, uint64_t id, uint64_
   }
   const auto answer = std::make_shared<std::promise<WriteOutcome>>();
   auto ordered = answer->get_future();
-  with_.ordering->propose(change_call(), seal_entry(step, id, version),
-                          [answer](WriteOutcome outcome) { answer->set_value(std::move(outcome)); });
+  with_.ordering->propose(
+      change_call(), seal_entry(step, id, version),
+      [answer](WriteOutcome outcome) { answer->set_value(std::move(outcome)); });
   if (ordered.wait_for(kChangeStepLimit) != std::future_status::ready) {
     return Status(StatusCode::OUTCOME_UNKNOWN, "a quorum has not answered in time");
   }
@@ -234,8 +241,7 @@ void StrategyChange::look() {
   static_cast<void>(save_section(/*is_stopping=*/false));
   const SealState state = seal();
   const bool was_aborted = change_.seal_version != 0 && state.change != change_.id &&
-                           with_.engine.last_sequence() > change_.seal_version &&
-                           !state.is_committed;
+                           with_.engine.last_sequence() > change_.seal_version;
   if (was_aborted && remove_change_record(with_.settings.data_dir)) change_ = {};
   const auto now = Clock::now();
   if (std::exchange(seen_version_, state.version) != state.version) {
@@ -244,8 +250,10 @@ void StrategyChange::look() {
   if (now < next_action_) return;
   if (state.is_committed) {
     if (const Status left = leave(); !left) {
-      with_.log.error("cannot follow the cluster to its new strategy; correct the cause, or "
-                      "replace this node: " + left.message());
+      with_.log.error(
+          "cannot follow the cluster to its new strategy; correct the cause, or "
+          "replace this node: " +
+          left.message());
     }
   } else if (state.change != 0 && leads()) {
     with_.log.warning("aborting the change of the strategy, because it was not committed in time");
@@ -265,7 +273,7 @@ Status StrategyChange::save_section(bool is_stopping) {
   if (view.membership == "waiting" || with_.ordering->facts().applied_index == 0) return {};
   std::vector<std::string> peers;
   for (const auto& peer : view.peers) {
-    if (!is_stopping || peer.connected) peers.push_back(peer.address);
+    if (!is_stopping || peer.connected.value_or(true)) peers.push_back(peer.address);
   }
   std::ranges::sort(peers);
   const bool is_needed = view.membership == "member" && !view.peers.empty();

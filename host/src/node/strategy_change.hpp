@@ -46,7 +46,7 @@ class StrategyChange {
   // Create it before the strategy is attached. `record` is what the start has left in CHANGE.
   StrategyChange(Parts parts, const std::optional<ChangeRecord>& record);
 
-  // Executes one step of the command "strategy-change".
+  // Executes one step of the command "change-strategy".
   Answer run(std::string_view text);
   // Call it several times a second. It does what kvctl has left undone.
   void look();
@@ -56,7 +56,7 @@ class StrategyChange {
 
   // Any thread.
   SealState seal() const;
-  bool is_leaving() const { return is_leaving_; }
+
   bool restarts() const { return is_leaving_ && change_.includes(with_.settings.id); }
   bool needs_log() const { return change_.phase != ChangePhase::kCommitted; }
 

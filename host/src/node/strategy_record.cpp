@@ -1,5 +1,7 @@
 #include "node/strategy_record.hpp"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -22,6 +24,8 @@ std::string encode(const StrategyRecord& record) {
   return std::string(kHead) + record.strategy + (record.is_clean ? " clean\n" : " open\n");
 }
 
+}  // namespace
+
 Status replace_file(engine::FileSystem& files, const std::string& data_dir, std::string_view name,
                     const std::string& text) {
   const std::string path = data_dir + "/" + std::string(name);
@@ -29,14 +33,14 @@ Status replace_file(engine::FileSystem& files, const std::string& data_dir, std:
   KVHOST_TRY_ASSIGN(const bool leftover, files.exists(temporary));
   if (leftover) KVHOST_TRY(files.remove(temporary));
   KVHOST_TRY_ASSIGN(const auto file, files.create(temporary));
+  // A strategy's options may hold secrets. Some file systems have no permissions.
+  if (name == kSectionFile) static_cast<void>(::chmod(temporary.c_str(), S_IRUSR | S_IWUSR));
   KVHOST_TRY(file->append(text));
   KVHOST_TRY(file->sync());
   KVHOST_TRY(file->close());
   KVHOST_TRY(files.rename(temporary, path));
   return files.sync_directory(data_dir);
 }
-
-}  // namespace
 
 Result<std::optional<StrategyRecord>> read_strategy_record(engine::FileSystem& files,
                                                            const std::string& data_dir) {
@@ -107,7 +111,8 @@ Status check_strategy_change(const std::optional<StrategyRecord>& record,
               "\", because the node was not shut down cleanly. Some writes may exist only in the "
               "log of " +
               record->strategy + ". Start the node with plugin = \"" + record->strategy +
-              "\", stop it with SIGTERM, then change the strategy"};
+              "\", stop it with SIGTERM, then change the strategy. While it runs, you can instead "
+              "edit the file and run `kvctl cluster change-strategy`"};
 }
 
 Status begin_strategy(engine::Engine& engine, const std::string& data_dir,
@@ -128,7 +133,13 @@ Status begin_strategy(engine::Engine& engine, const std::string& data_dir,
 
 Status remove_strategy_files(const std::string& data_dir, const std::string& strategy) {
   std::vector<std::string> paths = log_folders(data_dir, strategy);
-  paths.push_back(data_dir + "/LEVEL");
+  for (const char* const name : {"LEVEL", kSectionFile, kChangeFile}) {
+    paths.push_back(data_dir + "/" + name);
+  }
+  return remove_paths(paths);
+}
+
+Status remove_paths(const std::vector<std::string>& paths) {
   for (const std::string& path : paths) {
     std::error_code failure;
     std::filesystem::remove_all(path, failure);

@@ -22,6 +22,14 @@ inline constexpr const char* kNoStrategy = "none";
 
 // This file marks a restored or recovered directory as the seed of a new cluster.
 inline constexpr const char* kSeedFile = "SEED";
+inline constexpr const char* kChangeFile = "CHANGE";    // see change_record.hpp
+inline constexpr const char* kSectionFile = "SECTION";  // see saved_section.hpp
+
+// Replaces a file of the data directory atomically and durably.
+Status replace_file(engine::FileSystem& files, const std::string& data_dir, std::string_view name,
+                    const std::string& text);
+// Deletes those files and directories that exist.
+Status remove_paths(const std::vector<std::string>& paths);
 
 struct StrategyRecord {
   std::string strategy;

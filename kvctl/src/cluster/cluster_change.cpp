@@ -59,7 +59,7 @@ Result<json::value> ChangeDriver::send(Participant& to, const char* step, json::
   client::CallOptions options;
   options.timeout = timeout;
   const auto text =
-      to.member.client->command("strategy-change", json::serialize(arguments), options);
+      to.member.client->command("change-strategy", json::serialize(arguments), options);
   if (text.status().code() == StatusCode::UNKNOWN_ROUTE) {
     return Status(StatusCode::NOT_SUPPORTED,
                   to.name() + " is too old for this command; upgrade it to kvhost 0.4.0");
@@ -175,11 +175,12 @@ Status ChangeDriver::finish() {
   }
   std::ranges::sort(kept);
   std::ranges::sort(retired);
-  call_.print("The replication strategy is now " + strategy + " on " + prose_of(kept) + "." +
-                  (retired.empty() ? "" : " These members have retired: " + prose_of(retired) + "."),
-              {{"strategy", strategy},
-               {"members", json::value_from(kept)},
-               {"retired", json::value_from(retired)}});
+  call_.print(
+      "The replication strategy is now " + strategy + " on " + prose_of(kept) + "." +
+          (retired.empty() ? "" : " These members have retired: " + prose_of(retired) + "."),
+      {{"strategy", strategy},
+       {"members", json::value_from(kept)},
+       {"retired", json::value_from(retired)}});
   return {};
 }
 

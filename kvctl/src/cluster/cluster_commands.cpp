@@ -245,6 +245,20 @@ std::vector<CommandSpec> cluster_commands() {
        "until the new node has caught up. Refuses if NODE is healthy, or if the other members have "
        "no quorum. After an interruption or exit code 4, repeat the command to continue."},
       {kGroup,
+       "cluster change-strategy",
+       "",
+       "change to the replication strategy that the members' files name",
+       0,
+       0,
+       {{"keep", "NODE",
+         "for a strategy of one node, such as none: keep NODE and retire the others"},
+        {"yes", "", "do not ask for confirmation on a terminal"},
+        {"wait", "DURATION", "how long to wait for the members to restart (default: 1m)"}},
+       &run_cluster_change_strategy,
+       "Edit [replication] on every member first. All members must be ready. They restart "
+       "themselves and keep their data, and clients pause briefly. After an interruption or exit "
+       "code 4, repeat the command with the endpoints of all members."},
+      {kGroup,
        "cluster recover",
        "DATA_DIR",
        "start a new cluster from one stopped node after the majority is lost",

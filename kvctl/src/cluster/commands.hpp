@@ -5,6 +5,7 @@
 
 namespace kvhost::kvctl {
 
+Status run_cluster_change_strategy(Invocation& call);
 Status run_cluster_check(Invocation& call);
 Status run_cluster_recover(Invocation& call);
 Status run_cluster_replace(Invocation& call);

@@ -76,6 +76,8 @@ ClusterView ClusterView::parse(std::string_view status, bool uses_tls) {
                    : leader.empty()             ? 0
                                                 : id_of(leader);
   view.term = std::max<uint64_t>(strategy["term"].number(), 1);
+  // Terms restart with a new strategy, but etcd's clients take a lower term for a stale member.
+  view.term += replication["strategy_changes"].number() << 32;
   view.applied_index =
       (strategy.exists() ? replication["applied_index"] : root["engine"]["version"]).number();
   view.commit_index = std::max(strategy["commit_index"].number(), view.applied_index);

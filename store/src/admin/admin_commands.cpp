@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "admin/admin_parts.hpp"
 #include "admin/backup_command.hpp"
 #include "admin/backup_history_commands.hpp"
 #include "admin/backup_source_commands.hpp"
@@ -17,6 +18,7 @@
 #include "admin/users_commands.hpp"
 #include "request/store_core.hpp"
 #include "support/backup_paths.hpp"
+#include "support/json_path.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -161,6 +163,21 @@ Answer reload_plugins(CommandScope scope, std::string_view text) {
   return json::parse(answer).as_object();
 }
 
+Answer change_strategy(CommandScope scope, std::string_view text) {
+  if (scope.core.node == nullptr) return not_attached("change-strategy");
+  if (scope.admin.router.is_enabled()) {
+    return Status(StatusCode::NOT_SUPPORTED,
+                  "a sharded node cannot change its replication strategy while it runs");
+  }
+  boost::system::error_code ignored;
+  // A sole node has no seal, so only a barrier shows that it has replayed its log.
+  if (support::text_at(json::parse({text.data(), text.size()}, ignored), {"step"}) == "prepare") {
+    KVHOST_TRY(pass_read_barrier(scope, scope.core.settings.request_timeout));
+  }
+  KVHOST_TRY_ASSIGN(const std::string answer, scope.core.node->change_strategy(text));
+  return json::parse(answer).as_object();
+}
+
 // For "service" and "service/…", the part after the slash.
 std::optional<std::string_view> service_path(std::string_view name) {
   constexpr std::string_view kPrefix = "service/";
@@ -172,7 +189,7 @@ struct Command {
   std::string_view name;
   Answer (*run)(CommandScope scope, std::string_view arguments);
 };
-constexpr std::array<Command, 21> kCommands = {{{"backup", &run_backup_command},
+constexpr std::array<Command, 22> kCommands = {{{"backup", &run_backup_command},
                                                 {"backup-check", &run_backup_check},
                                                 {"backup-close", &run_backup_close},
                                                 {"backup-done", &run_backup_done},
@@ -181,6 +198,7 @@ constexpr std::array<Command, 21> kCommands = {{{"backup", &run_backup_command},
                                                 {"backup-list", &run_backup_list},
                                                 {"backup-open", &run_backup_open},
                                                 {kBackupReadCommand, &run_backup_read},
+                                                {"change-strategy", &change_strategy},
                                                 {"checkpoint", &checkpoint},
                                                 {"clock-accept", &accept_clock},
                                                 {"compact", &compact},

@@ -83,6 +83,8 @@ support::NodeSummary node_summary(StoreCore& core) {
 support::ReplicationSummary replication_summary(StoreCore& core) {
   support::ReplicationSummary out;
   out.strategy = core.ordering == nullptr ? "none" : core.ordering->name();
+  const NodeFindings found = core.node == nullptr ? NodeFindings() : core.node->findings();
+  if (found.strategy_changes != 0) out.strategy_changes = found.strategy_changes;
   if (core.ordering == nullptr) return out;
   const ReplicaFacts facts = core.ordering->facts();
   constexpr std::array<std::string_view, 5> kRoles = {"none", "leader", "follower", "candidate",
@@ -93,7 +95,6 @@ support::ReplicationSummary replication_summary(StoreCore& core) {
   out.applied_index = facts.applied_index;
   out.durable_index = facts.durable_index;
   if (core.node != nullptr) {
-    const NodeFindings found = core.node->findings();
     out.may_bootstrap = found.may_bootstrap;
     out.feature_level = found.feature_level;
     out.members_with_other_limits = foreign_text(found.members_with_other_limits);

@@ -124,7 +124,8 @@ int32_t StateMachine::apply(const kvh_position& first, const kvh_ordered_batch* 
   }
   engine::ReplicationPosition position{strategy_, first.incarnation, first.term, first.index};
   for (std::span<const engine::OrderedBatch> rest = ordered; !rest.empty();) {
-    const uint64_t some = digest_points_.begin(position.index, rest.size());
+    // The base must be durable as index 1 before a write ends its offer.
+    const uint64_t some = digest_points_.begin(position.index, base_.is_open() ? 1 : rest.size());
     const Status applied = apply_some(position, rest.first(some), first.index, sink);
     digest_points_.passed(this->applied().index);
     // Newer members have applied this batch, so none may follow it here. NodeWatch ends the node.
@@ -142,7 +143,8 @@ Status StateMachine::apply_some(engine::ReplicationPosition position,
   KVHOST_TRY(failure());
   if (log_keeper_ == LogKeeper::kEngine) return write_some(position, batches, first_index, sink);
   const bool is_first = place_.members != nullptr && applied_index() == 0;
-  auto outcome = engine_.apply(position, batches);
+  if (!batches.front().bytes.empty()) KVHOST_TRY(base_.end());
+  auto outcome = seal_.apply(position, batches);
   if (!outcome) {
     wake_waiters(applied().index);
     return outcome.error();
@@ -261,13 +263,21 @@ Result<engine::StateDigest> StateMachine::digest(const std::string& start,
   }
   spaces.push_back(kRequestIdSpace);
   spaces.push_back(kUsersSpace);
+  if (place_.members == nullptr || place_.members->level() >= kSealLevel) {
+    spaces.push_back(kSealSpace);
+  }
   KVHOST_TRY_ASSIGN(const auto snapshot, digest_points_.snapshot_at(index, kDigestPatience));
   return engine::digest_state(engine_, *snapshot, spaces, start, end, now_ms, &is_detached_);
 }
 
 int32_t StateMachine::commit_install(uint64_t install, kvh_error* error) {
+  if (const Status ended = base_.end(); !ended) {
+    transfer_.abort_install(install);
+    return detail::write_status(error, ended);
+  }
   const auto position = transfer_.commit_install(install);
   if (!position) return detail::write_status(error, position.error());
+  static_cast<void>(seal_.reload());
   digest_points_.passed(position->index);
   wake_waiters(position->index);
   return KVH_OK;

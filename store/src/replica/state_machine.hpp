@@ -17,8 +17,10 @@
 #include <span>
 #include <string>
 
+#include "replica/base_offer.hpp"
 #include "replica/digest_points.hpp"
 #include "replica/members.hpp"
+#include "replica/seal.hpp"
 #include "replica/state_transfer.hpp"
 #include "kvhost/abi/replication.h"
 #include "kvhost/engine/engine.hpp"
@@ -69,6 +71,8 @@ class StateMachine {
   StateTransfer::Counts transfers() const { return transfer_.counts(); }
   bool is_installing() const { return transfer_.is_installing(); }
   Status install_refusal() const { return transfer_.refusal(); }
+  const Seal& seal() const { return seal_; }
+  BaseOffer& base() { return base_; }
 
  private:
   static StateMachine& of(void* self) { return *static_cast<StateMachine*>(self); }
@@ -99,6 +103,8 @@ class StateMachine {
   const StatePlace place_;
   StateTransfer transfer_;
   DigestPoints digest_points_;
+  Seal seal_{engine_};
+  BaseOffer base_;
   std::atomic<uint64_t> stamp_ms_{0};
   std::mutex held_mutex_;
   uint64_t held_bytes_ = 0;

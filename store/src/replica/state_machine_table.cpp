@@ -76,6 +76,7 @@ void StateMachine::fill_member_slots() {
     out->is_seed = place.is_seed && of(self).applied_index() == 0 ? 1 : 0;
     out->feature_level = place.members->level();
     out->memory_bytes = place.memory_bytes;
+    of(self).base_.fill(out);
   };
   table_.report = [](void* self, kvh_bytes_sink sink) noexcept {
     detail::swallowed([&] { detail::send(sink, of(self).place_.members->report()); });

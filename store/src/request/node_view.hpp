@@ -49,6 +49,7 @@ struct NodeFindings {
   bool may_bootstrap = false;
   // The revision that is in force. None without [security] stored_users.
   std::optional<uint64_t> stored_users_revision{};
+  uint64_t strategy_changes = 0;
 };
 
 struct UsersEdit {
@@ -80,6 +81,10 @@ class NodeView {
   // a command. Returns a JSON object. May block.
   virtual Result<std::string> call_service(std::string_view /*path*/,
                                            std::string_view /*arguments*/) {
+    return Status(StatusCode::NOT_SUPPORTED, "this store is not attached to a node");
+  }
+  // Executes a step of the command "change-strategy". Returns a JSON object. May block.
+  virtual Result<std::string> change_strategy(std::string_view /*arguments*/) {
     return Status(StatusCode::NOT_SUPPORTED, "this store is not attached to a node");
   }
   // What the command "users" makes of the record of the stored users.

@@ -137,9 +137,10 @@ BOOST_DESCRIBE_STRUCT(StrategyStatus, (),
                        incarnation, raft_id, listen, obstacle, corruption, lacks_quorum,
                        write_quorum, is_write_quorum_fixed, peers))
 
-// The strategy "none" has no other member.
+// The strategy "none" has only the first two members.
 struct ReplicationSummary {
   std::string strategy;
+  std::optional<uint64_t> strategy_changes;  // absent before the first
   std::optional<std::string> role;
   std::optional<std::string> leader;
   std::optional<bool> own_log;
@@ -156,9 +157,9 @@ struct ReplicationSummary {
   std::optional<ClusterView> view;
 };
 BOOST_DESCRIBE_STRUCT(ReplicationSummary, (),
-                      (strategy, role, leader, own_log, applied_index, durable_index, may_bootstrap,
-                       feature_level, members_with_other_limits, members_with_other_access,
-                       member_endpoints, status, traits, view))
+                      (strategy, strategy_changes, role, leader, own_log, applied_index,
+                       durable_index, may_bootstrap, feature_level, members_with_other_limits,
+                       members_with_other_access, member_endpoints, status, traits, view))
 
 // `trait` is one or more of KVH_TRAIT_….
 bool has_trait(const ReplicationSummary& replication, uint64_t trait);
