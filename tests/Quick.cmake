@@ -51,6 +51,7 @@ kvhost_quick("released: 0.3.0 data_test.LeaderFollowerJournal$")
 kvhost_quick("resp: replies are those of redis-server$")
 kvhost_quick("security: access_test.RaftForwarded$")
 kvhost_quick("sharding: shard_routing_test.RaftRedirects$")
+kvhost_quick("strategy_change: change_pairs_test.Process$")
 kvhost_quick("transports: answers_test.Http$")
 kvhost_quick("upgrade: version_test.Versions$")
 

@@ -1,0 +1,119 @@
+"""Kills nodes after the first, the second and every further sync of a change.
+
+The syncs of raft's own log bypass the C library, so they are not among these points.
+"""
+import contextlib
+import http.client
+import itertools
+import struct
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from changes import EXAMPLE, LEADER_FOLLOWER, NONE, RAFT, ChangeFieldTest, command, step
+from nodes import BUILD, overwrite, wait_until
+
+FATAL_SYNC = BUILD / "tests/system/strategy_change/libkvhost_fatal_sync.so"
+
+
+def arm(node, syncs):
+    overwrite(node.environment["KVHOST_SYNCS_LEFT"], 0, struct.pack("q", syncs))
+
+
+class CrashFieldTest(ChangeFieldTest):
+    def node(self, config=None):
+        if not FATAL_SYNC.exists():
+            raise unittest.SkipTest("this build cannot preload a library")
+        node = super().node(config)
+        (counter := node.config_file.with_suffix(".syncs")).write_bytes(bytes(8))
+        node.environment = {"LD_PRELOAD": str(FATAL_SYNC), "KVHOST_SYNCS_LEFT": str(counter)}
+        return node
+
+    def has_changed(self, strategy):
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            states = [step(node, "status").body for node in self.nodes]
+            return all(one.get("strategy") == strategy and not one["forming"] for one in states)
+
+    def restart_after_crash(self, victims, ended):
+        """Returns whether a victim has died. The others die with it."""
+        while all(node.is_running() for node in victims):
+            if ended.wait(0.002) and all(node.is_running() for node in victims):
+                return False
+        for node in victims:
+            node.kill()
+            self.assertEqual(node.exit_code(), -9)
+            arm(node, 0)
+        self.restart(victims)
+        return True
+
+    def restart(self, victims):
+        for node in victims:
+            node.start()
+
+    def change_with_crash(self, strategy, victims, syncs):
+        self.configure(self.nodes, strategy, bootstrap="existing" if self.nodes[1:] else "new")
+        for node in victims:
+            arm(node, syncs)
+        ended = threading.Event()
+        with ThreadPoolExecutor() as pool:
+            crash = pool.submit(self.restart_after_crash, victims, ended)
+            try:
+                wait_until(lambda: command(self.nodes, "--wait", "3s").returncode == 0
+                           or ended.wait(0.5) or self.has_changed(strategy),
+                           f"the change to {strategy} survives a crash at sync {syncs}")
+                for node in victims:
+                    arm(node, 0)
+                ended.wait(0.1)
+            finally:
+                ended.set()
+            return crash.result()
+
+    def enumerate(self, tour, count, choose_victims):
+        nodes = self.running(tour[-1], count)
+        database, data, crashes = nodes[0].status()["database"], {}, 0
+        for syncs in itertools.count(1):
+            earlier = crashes
+            for self.old, strategy in zip(tour[-1:] + tour, tour):
+                # Only the log has this write.
+                nodes[0].put(key := f"{strategy}-{syncs}")
+                data[key] = "v"
+                crashes += self.change_with_crash(strategy, choose_victims(), syncs)
+                self.check_serves(nodes, strategy)
+                for node in nodes:
+                    self.assertLessEqual(data.items(), node.get_all().items())
+                    self.assertEqual(node.status()["database"], database)
+                    self.assertEqual(list(node.data.glob("state-*")), [])
+            if crashes == earlier:
+                break
+        print(f"RESULT: {crashes} crashes, at up to {syncs - 1} syncs")
+        self.assertGreater(syncs, 20)
+
+
+class LeaderWithRaft(CrashFieldTest):  # release check
+    def test_every_sync(self):
+        self.enumerate([RAFT, LEADER_FOLLOWER], 3, lambda: [self.leader(self.nodes)])
+
+
+class FollowerWithRaft(CrashFieldTest):  # release check
+    def test_every_sync(self):
+        self.enumerate([RAFT, LEADER_FOLLOWER], 3,
+                       lambda: [self.nodes[self.nodes.index(self.leader(self.nodes)) - 1]])
+
+
+class AllMembersWithRaft(CrashFieldTest):  # release check
+    def test_every_sync(self):
+        self.enumerate([RAFT, LEADER_FOLLOWER], 3, lambda: self.nodes)
+
+
+class SoleNodeWithRaft(CrashFieldTest):  # release check
+    def restart(self, victims):
+        """Before the commit, a node with a log asks for its old section."""
+        node, new = victims[0].start(), self.strategy
+        wait_until(lambda: not node.is_running() or node.status(), "the node starts or refuses")
+        if not node.is_running():
+            self.assertIn(f'Start the node with plugin = "{self.old}"', node.log()[-600:])
+            self.start(self.configure(victims, self.old))
+            self.configure(victims, new)
+
+    def test_every_sync(self):
+        self.enumerate([RAFT, EXAMPLE, LEADER_FOLLOWER, NONE], 1, lambda: self.nodes)

@@ -1,0 +1,3 @@
+if(TARGET kvhost_store)
+  kvhost_add_test(test_seal FOLDERS . LIBRARIES kvhost::store kvhost_test_support)
+endif()
