@@ -187,9 +187,10 @@ int serve(const Console& console, const CommandLine& command) {
   node.reset();
   log->flush();
   if (!stopped) return report(console, stopped);
-  if (restarts) return report(console, program.execute());
   node_log.info("stopped");
-  return 0;
+  if (!restarts) return 0;
+  log->flush();
+  return report(console, program.execute());
 }
 
 }  // namespace

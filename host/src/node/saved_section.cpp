@@ -60,9 +60,24 @@ ConfigValue restored_form(const boost::json::value& saved, const SourcePlace& pl
   return value;
 }
 
-// A peer that cannot be reached may still run, so only a refused connection counts.
-bool has_stopped(const boost::json::value& peer) {
-  const auto address = Address::parse(support::prose_of(peer));
+// Returns an empty text if the operator has followed the procedure for a stopped cluster.
+std::string reason_to_stay(const NodePlan& plan, const boost::json::value& saved, bool is_clean) {
+  if (!is_clean) return "its log may hold writes that it has not applied";
+  const OptionValue* const bootstrap =
+      plan.replication ? plan.replication->values.find("bootstrap") : nullptr;
+  if (bootstrap != nullptr && bootstrap->string == "existing") {
+    return "bootstrap = \"existing\" forbids it to found a new cluster";
+  }
+  const bool is_last = std::ranges::all_of(
+      support::array_at(saved, {"peers"}),
+      [](const auto& peer) { return has_peer_stopped(support::prose_of(peer)); });
+  return is_last ? "" : "other members may still be running";
+}
+
+}  // namespace
+
+bool has_peer_stopped(const std::string& peer) {
+  const auto address = Address::parse(peer);
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
@@ -81,20 +96,6 @@ bool has_stopped(const boost::json::value& peer) {
   }
   return true;
 }
-
-// Returns an empty text if the operator has followed the procedure for a stopped cluster.
-std::string reason_to_stay(const NodePlan& plan, const boost::json::value& saved, bool is_clean) {
-  if (!is_clean) return "its log may hold writes that it has not applied";
-  const OptionValue* const bootstrap =
-      plan.replication ? plan.replication->values.find("bootstrap") : nullptr;
-  if (bootstrap != nullptr && bootstrap->string == "existing") {
-    return "bootstrap = \"existing\" forbids it to found a new cluster";
-  }
-  const bool is_last = std::ranges::all_of(support::array_at(saved, {"peers"}), has_stopped);
-  return is_last ? "" : "other members may still be running";
-}
-
-}  // namespace
 
 std::string encode_section(const std::string& strategy, const ComponentSettings& section,
                            const std::vector<std::string>& peers) {

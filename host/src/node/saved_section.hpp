@@ -18,6 +18,9 @@ namespace kvhost::host {
 std::string encode_section(const std::string& strategy, const ComponentSettings& section,
                            const std::vector<std::string>& peers);
 
+// Connects to the address. A peer that cannot be reached may still run, so only a refusal counts.
+bool has_peer_stopped(const std::string& peer);
+
 // Whether the operator has written a plugin's name, or "none", into the section.
 bool names_a_strategy(const ComponentSettings& section);
 

@@ -26,6 +26,19 @@ kvh_call change_call() {
   return internal_call(monotonic_ns() + static_cast<uint64_t>(kChangeStepLimit.count()));
 }
 
+bool reaches_quorum_promptly(Ordering& ordering) {
+  if ((ordering.traits() & KVH_TRAIT_LINEARIZABLE) == 0) return false;
+  constexpr std::chrono::nanoseconds kPromptly = std::chrono::milliseconds(100);
+  kvh_call call = internal_call(monotonic_ns() + static_cast<uint64_t>(kPromptly.count()));
+  call.read_level = KVH_READ_LINEARIZABLE;
+  const auto answer = std::make_shared<std::promise<bool>>();
+  auto passed = answer->get_future();
+  ordering.read_barrier(call, [answer](const Result<ReadBarrier>& barrier) {
+    answer->set_value(barrier.has_value());
+  });
+  return passed.wait_for(kPromptly) == std::future_status::ready && passed.get();
+}
+
 }  // namespace
 
 StrategyChange::StrategyChange(Parts parts, const std::optional<ChangeRecord>& record)
@@ -274,6 +287,11 @@ Status StrategyChange::save_section(bool is_stopping) {
   std::vector<std::string> peers;
   for (const auto& peer : view.peers) {
     if (!is_stopping || peer.connected.value_or(true)) peers.push_back(peer.address);
+  }
+  // A strategy notices late that a peer has gone. Running peers are not probed, as they would log
+  // it.
+  if (is_stopping && !peers.empty() && !reaches_quorum_promptly(*with_.ordering)) {
+    std::erase_if(peers, has_peer_stopped);
   }
   std::ranges::sort(peers);
   const bool is_needed = view.membership == "member" && !view.peers.empty();

@@ -46,6 +46,18 @@ uint64_t whole_number_at(const boost::json::value& object, const char* name) {
   return found == nullptr ? 0 : found->to_number<uint64_t>(ignored);
 }
 
+std::string id_list(const std::vector<std::string>& ids) {
+  std::string list;
+  for (const std::string& id : ids) list += (list.empty() ? "" : ", ") + id;
+  return list;
+}
+
+std::vector<std::string> Participant::members() const {
+  std::vector<std::string> ids;
+  for (const auto& id : array_at(state, {"members"})) ids.push_back(prose_of(id));
+  return ids;
+}
+
 std::string Participant::name() const {
   if (!state.is_null()) return text_at(state, {"node"});
   return member.node().empty() ? member.endpoint : member.node();
@@ -79,11 +91,10 @@ Result<Participant*> leader_of_whole_cluster(std::vector<Participant>& all) {
   }
   std::ranges::sort(found);
   for (const Participant& one : all) {
-    const std::string known = text_at(one.state, {"members"});
-    if (known == prose_of(found)) continue;
+    if (one.members() == found) continue;
     return Status(StatusCode::INVALID_ARGUMENT,
-                  "the endpoints lead to " + prose_of(found) + ", but the cluster of " +
-                      one.name() + " consists of " + known +
+                  "the endpoints lead to " + id_list(found) + ", but the cluster of " + one.name() +
+                      " consists of " + id_list(one.members()) +
                       "; list exactly the members of one cluster with --endpoint");
   }
   for (Participant& one : all) {

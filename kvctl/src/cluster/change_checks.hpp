@@ -17,6 +17,7 @@ namespace kvhost::kvctl {
 
 // 0 if the member is missing.
 uint64_t whole_number_at(const boost::json::value& object, const char* name);
+std::string id_list(const std::vector<std::string>& ids);
 
 struct Participant {
   Member member;
@@ -27,6 +28,7 @@ struct Participant {
   // These read `state`.
   uint64_t number(const char* field) const { return whole_number_at(state, field); }
   bool is(const char* field) const;
+  std::vector<std::string> members() const;
 };
 
 // In the middle of a change, a member can be found twice, because it counts as another cluster's.

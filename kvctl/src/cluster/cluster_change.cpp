@@ -94,14 +94,15 @@ Status ChangeDriver::prepare(const std::string& leader) {
   };
   KVHOST_TRY(prepare_all());
   if (!call_.streams.in_is_terminal || call_.has("yes")) return {};
-  const json::value shown = all_.front().section;
-  KVHOST_TRY(call_.confirm(
-      "Change " + text_at(all_.front().state, {"members"}) + " from " +
-      text_at(all_.front().state, {"strategy"}) + " to " + text_at(shown, {"shared", "plugin"}) +
-      (keep ? ", and retire every member except " + *keep : "") + "? Clients pause briefly."));
+  const auto target = [this] { return text_at(all_.front().section, {"shared", "plugin"}); };
+  const std::string shown = target();
+  KVHOST_TRY(call_.confirm("Change " + id_list(all_.front().members()) + " from " +
+                           text_at(all_.front().state, {"strategy"}) + " to " + shown +
+                           (keep ? ", and retire every member except " + *keep : "") +
+                           "? Clients pause briefly."));
   // The operator may have taken long to answer.
   KVHOST_TRY(prepare_all());
-  if (all_.front().section == shown) return {};
+  if (target() == shown) return {};
   return {StatusCode::CONFLICT, "the configuration was edited again"};
 }
 
@@ -175,12 +176,11 @@ Status ChangeDriver::finish() {
   }
   std::ranges::sort(kept);
   std::ranges::sort(retired);
-  call_.print(
-      "The replication strategy is now " + strategy + " on " + prose_of(kept) + "." +
-          (retired.empty() ? "" : " These members have retired: " + prose_of(retired) + "."),
-      {{"strategy", strategy},
-       {"members", json::value_from(kept)},
-       {"retired", json::value_from(retired)}});
+  call_.print("The replication strategy is now " + strategy + " on " + id_list(kept) + "." +
+                  (retired.empty() ? "" : " These members have retired: " + id_list(retired) + "."),
+              {{"strategy", strategy},
+               {"members", json::value_from(kept)},
+               {"retired", json::value_from(retired)}});
   return {};
 }
 

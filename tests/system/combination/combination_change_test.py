@@ -1,6 +1,7 @@
 """Changes of the strategy under the load and the checkers of combination_test.py."""
 import contextlib
 import json
+import sys
 import time
 
 from combination_clients import FAILURES, START, EtcdClient
@@ -29,7 +30,8 @@ class ChangesFieldTest(ClusterFieldTest):
         records = [json.loads(line) for file in sorted((self.folder / node.id).glob("*.jsonl"))
                    for line in file.read_text().splitlines()]
         seen = [event.version for batch in self.load.watchers["http"].batches for event in batch]
-        self.assertEqual([record["version"] for record in records], seen)
+        self.assertEqual([record["version"] for record in records
+                          if record["version"] > self.load.first_version], seen)
 
     def run_changes(self, count):
         for node in self.group:
@@ -51,7 +53,7 @@ class ChangesFieldTest(ClusterFieldTest):
             pauses.append(self.longest_pause_s(began_ns))
             self.assertGreater(min(self.raft_terms()), max(terms))
         print(f"RESULT: {len(self.load.history)} operations, longest pause {max(pauses):.2f} s of",
-              *(f"{pause:.2f}" for pause in pauses))
+              *(f"{pause:.2f}" for pause in pauses), file=sys.__stdout__)
         ask(self.leader(self.group), "service", "backup", "now")
         self.assertTrue(self.is_archive_whole())
         self.assertEqual([node.status()["history"]["gaps"] for node in self.group], [0] * 3)

@@ -6,6 +6,7 @@ import contextlib
 import http.client
 import itertools
 import struct
+import sys
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -71,6 +72,7 @@ class CrashFieldTest(ChangeFieldTest):
     def enumerate(self, tour, count, choose_victims):
         nodes = self.running(tour[-1], count)
         database, data, crashes = nodes[0].status()["database"], {}, 0
+        installed = self.installed_checkpoints()
         for syncs in itertools.count(1):
             earlier = crashes
             for self.old, strategy in zip(tour[-1:] + tour, tour):
@@ -82,10 +84,10 @@ class CrashFieldTest(ChangeFieldTest):
                 for node in nodes:
                     self.assertLessEqual(data.items(), node.get_all().items())
                     self.assertEqual(node.status()["database"], database)
-                    self.assertEqual(list(node.data.glob("state-*")), [])
+                self.assertEqual(self.installed_checkpoints(), installed)
             if crashes == earlier:
                 break
-        print(f"RESULT: {crashes} crashes, at up to {syncs - 1} syncs")
+        print(f"RESULT: {crashes} crashes, at up to {syncs - 1} syncs", file=sys.__stdout__)
         self.assertGreater(syncs, 20)
 
 

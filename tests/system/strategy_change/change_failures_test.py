@@ -168,4 +168,4 @@ class StoredFiles(ChangeFieldTest):
         path.write_text(fixture)
         second.start()
         self.check_serves(nodes, LEADER_FOLLOWER)
-        self.assertIn("40ms", str(second.request("GET", "/v1/config").body))
+        self.assertIn("40ms", str(second.request("GET", "/v1/admin/config").body))

@@ -27,7 +27,7 @@ class PairFieldTest(ChangeFieldTest):
         first.put("leased", lease=lease)
         first.put("expiring", ttl=3600)
         version, data = increment(first, request_id), first.get_all()
-        before = first.status()
+        before, installed = first.status(), self.installed_checkpoints()
         watches = [Stream(self, node, "prefix=after") for node in kept]
 
         self.edit(nodes, strategy)
@@ -42,7 +42,6 @@ class PairFieldTest(ChangeFieldTest):
             self.assertEqual(status["database"], before["database"])
             self.assertEqual(increment(node, request_id), version)
             self.assertEqual(node.get_all(), data)
-            self.assertEqual(list(node.data.glob("state-*")), [], "a checkpoint was installed")
             self.assertEqual((node.data / RAFT).exists(), strategy == RAFT)
             self.assertFalse((node.data / "CHANGE").exists())
         self.assertTrue(3000 < int(first.redis("TTL expiring")[1:]) <= 3600)
@@ -57,6 +56,7 @@ class PairFieldTest(ChangeFieldTest):
         first.write("DELETE", f"/v1/leases/{lease}")
         wait_until(lambda: first.get("leased") is None, "the lease's key is deleted")
         self.check_serves(kept, strategy)
+        self.assertEqual(self.installed_checkpoints(), installed)
 
     def check_survives_a_crash(self, nodes):
         data = nodes[0].get_all()
@@ -149,4 +149,4 @@ class Process(ChangeFieldTest):
                 [BUILD / "bin/kvctl", "--endpoint", node.endpoint, "cluster", "change-strategy"],
                 stdin=ends[1], capture_output=True, text=True, timeout=2 * PATIENCE_S)
             self.assertIn("Change node1 from none to leader-follower?", done.stderr)
-            self.assertEqual((done.returncode, strategy_of(node)), (code, strategy))
+            self.assertEqual((done.returncode, strategy_of(node)), (code, strategy), done.stderr)

@@ -64,7 +64,7 @@ class BadInputWithRaft(RefusalFieldTest):
         nodes = self.edit(self.running(LEADER_FOLLOWER, 3), RAFT)
         leader, first = self.drive(nodes, "prepare")
         self.drive(nodes, "prepare")
-        self.assertIn("another command", step(leader, "seal", **first).body["message"])
+        self.assertIn("another command", step(leader, "seal", **first).body["detail"])
         with ThreadPoolExecutor() as pool:
             results = list(pool.map(command, [nodes, nodes[::-1]]))
         print(results)
@@ -80,7 +80,7 @@ class BadInputWithRaft(RefusalFieldTest):
         nodes = self.running(RAFT, 1)
         wait_until((joiner := self.joiner(nodes)).start().status, "the new node answers")
         nodes[0].kvctl("cluster", "add", joiner.id, "--address", joiner.peer_address, "--learner")
-        self.refused(self.edit([*nodes, joiner], LEADER_FOLLOWER), "node2 has no vote")
+        self.refused(self.edit([*nodes, joiner.wait_ready()], LEADER_FOLLOWER), "node2 has no vote")
 
 
 class ReleasedMember(RefusalFieldTest):

@@ -76,6 +76,9 @@ class ChangeFieldTest(FieldTest):
         self.start(self.configure(nodes, strategy))[0].put("kept")
         return nodes
 
+    def installed_checkpoints(self):
+        return sorted(self.folder.glob("*/state-*"))
+
     def check_serves(self, nodes, strategy):
         wait_for_strategy(nodes, strategy)
         nodes[-1].put("probe", value := str(random.random()))
