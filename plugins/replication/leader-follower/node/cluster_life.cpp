@@ -41,6 +41,7 @@ Status ClusterNode::start() {
   std::shared_ptr<boost::asio::ssl::context> tls;
   if (options_.tls.is_used()) {
     KVHOST_TRY_ASSIGN(tls, tls_context(options_.tls));
+    has_own_name_ = check_own_name(*tls, node_.node_id).is_ok();
   } else {
     log_.info(
         "connections between peers are not encrypted; set tls_ca, tls_cert and tls_key to enable "
@@ -129,7 +130,8 @@ ReplicaSettings ClusterNode::replica_settings() const {
   ReplicaSettings settings;
   settings.node_id = node_.node_id;
   settings.members = options_.members;
-  settings.is_first_leader = options_.leader == node_.node_id;
+  settings.first_leader = node_key(options_.leader);
+  settings.is_first_leader = options_.may_bootstrap && options_.leader == node_.node_id;
   settings.data_version = machine_.last_version();
   settings.forwards = options_.forward;
   settings.heartbeat = options_.heartbeat;
@@ -209,6 +211,9 @@ void ClusterNode::make_parts() {
 Status ClusterNode::reload_tls() {
   if (!options_.tls.is_used()) return {};
   KVHOST_TRY_ASSIGN(auto tls, tls_context(options_.tls));
+  const Status named = check_own_name(*tls, node_.node_id);
+  if (has_own_name_) KVHOST_TRY(named);
+  has_own_name_ = named.is_ok();
   boost::asio::post(loop_, [this, tls = std::move(tls)] { mesh_->set_tls(tls); });
   return {};
 }

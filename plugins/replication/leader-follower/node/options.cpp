@@ -97,7 +97,7 @@ Result<LeaderFollowerOptions> LeaderFollowerOptions::from(const Config& config,
   if (!options.members.contains(node_key(options.leader))) {
     return config.fail("leader", "\"" + options.leader + "\" is neither this node nor a peer");
   }
-  if (config.string("bootstrap") == "existing") options.leader.clear();
+  options.may_bootstrap = config.string("bootstrap") != "existing";
   options.forward = config.boolean("forward");
   options.heartbeat = nanoseconds(config, "heartbeat_interval");
   options.peer_timeout = nanoseconds(config, "peer_timeout");
@@ -115,7 +115,6 @@ Result<LeaderFollowerOptions> LeaderFollowerOptions::from(const Config& config,
       (options.tls.ca.empty() || options.tls.certificate.empty() || options.tls.key.empty())) {
     return config.fail("tls_ca", "TLS requires all three of tls_ca, tls_cert and tls_key");
   }
-  if (any) KVHOST_TRY(tls_context(options.tls).status());
   return options;
 }
 
