@@ -8,7 +8,6 @@
 #include "json_path.hpp"
 #include "kvhost/transport_address.hpp"
 #include "shard/shard_access.hpp"
-#include "support/findings.hpp"
 
 namespace kvhost::kvctl {
 namespace {
@@ -102,7 +101,7 @@ Result<boost::json::array> run_on_all_nodes(
 void mention_other_nodes(Invocation& call) {
   if (call.format != Format::kText) return;
   const auto status = from_json<NodeStatus>(call.section("status").value_or(boost::json::value()));
-  if (!status.shard && support::peers_of(status).empty() && call.endpoints.size() < 2) return;
+  if (!status.shard && support::view_of(status).peers.empty() && call.endpoints.size() < 2) return;
   call.streams.out << "This applies only to " << status.node.id << ". Add --all for every node.\n";
 }
 
