@@ -56,11 +56,10 @@ Status run_cluster_form(Invocation& call) {
   const auto start = now();
   const auto deadline = start + wait.value_or(kDefaultFormWait);
   Result<std::string> text = ask_to_form(call);
-  for (std::string shown; !text; text = ask_to_form(call)) {
+  for (bool is_shown = false; !text; text = ask_to_form(call)) {
     if (!may_form_later(text.error()) || now() >= deadline) return text.error();
-    const std::string cause = text.error().message();
-    if (now() - start > kSilentFormWait && std::exchange(shown, cause) != cause) {
-      call.streams.err << "retrying: " << cause << '\n';
+    if (now() - start > kSilentFormWait && !std::exchange(is_shown, true)) {
+      call.streams.err << "retrying: " << text.error().message() << '\n';
     }
     pause_until(now() + kFormPause);
   }

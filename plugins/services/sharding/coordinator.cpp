@@ -58,7 +58,7 @@ Result<Attendance> Coordinator::describe(ReadLevel level) const {
   if (state.own.version == 0) {
     return Status(StatusCode::STARTING,
                   "the group is not ready; all its nodes must run, and it must have no keys. An "
-                  "empty group must start without bootstrap = \"existing\"");
+                  "empty group with bootstrap = \"existing\" needs `kvctl cluster form`");
   }
   KVHOST_TRY_ASSIGN(const Roster roster, read_roster(group_));
   Attendance self = state.attendance(settings_.cluster, roster);
