@@ -288,6 +288,7 @@ void ClusterNode::stop() {
     std::promise<void> closed;
     boost::asio::post(loop_, [this, &closed] {
       take_requests();
+      settle();
       is_ticking_ = false;
       timer_.cancel();
       mesh_->close();
@@ -295,17 +296,19 @@ void ClusterNode::stop() {
       closed.set_value();
     });
     closed.get_future().wait();
-    // What is on its way ends: the disk, what is to be applied, then the journal itself.
+    // What is on its way ends: first the journal, and the applying thread last, because the loop
+    // hands it proposals until all are refused.
     transfers_->stop();
     journal_driver_->stop();
-    applies_->stop();
     journal_.reset();
     std::promise<void> refused;
     boost::asio::post(loop_, [this, &refused] {
+      settle();
       refuse_all(Status(StatusCode::DRAINING, "the node is shutting down"));
       refused.set_value();
     });
     refused.get_future().wait();
+    applies_->stop();
     work_.reset();
     loop_.stop();
     thread_.join();

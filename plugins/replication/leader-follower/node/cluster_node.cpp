@@ -145,6 +145,8 @@ void ClusterNode::perform(Actions actions) {
   for (auto& one : actions.sends) mesh_->send(one.to, one.message);
   if (actions.disown_from) disown(*actions.disown_from);
   for (const auto& accepted : actions.accepted) accept(accepted);
+  // stop() is closing the journal on another thread. Nothing was promised on these writes.
+  if (!is_ticking_) actions.journal.clear();
   for (auto& op : actions.journal) journal_driver_->submit(std::move(op));
   if (!actions.applies.empty()) apply(std::move(actions.applies));
   if (actions.advance_versions_at != 0) advance_versions(actions.advance_versions_at);
