@@ -65,13 +65,14 @@ std::string Participant::name() const {
 
 bool Participant::is(const char* field) const { return text_at(state, {field}) == "true"; }
 
-void drop_repeated(std::vector<Participant>& all) {
+void drop_surplus(std::vector<Participant>& all) {
   std::set<std::string> answered;
   for (const Participant& one : all) {
     if (!one.state.is_null()) answered.insert(one.name());
   }
   std::erase_if(all, [&](const Participant& one) {
-    return one.state.is_null() && answered.contains(one.name());
+    const bool is_stale = one.member.client == nullptr && one.member.node().empty();
+    return is_stale || (one.state.is_null() && answered.contains(one.name()));
   });
 }
 

@@ -31,8 +31,9 @@ struct Participant {
   std::vector<std::string> members() const;
 };
 
-// In the middle of a change, a member can be found twice, because it counts as another cluster's.
-void drop_repeated(std::vector<Participant>& all);
+// Drops dead endpoints that no member names, and the second entry of a member. In the middle of a
+// change, a member can be found twice, because it counts as another cluster's.
+void drop_surplus(std::vector<Participant>& all);
 Status check_is_ready(Participant& one, std::chrono::milliseconds timeout);
 // Requires that the participants are exactly the members that each of them knows.
 Result<Participant*> leader_of_whole_cluster(std::vector<Participant>& all);

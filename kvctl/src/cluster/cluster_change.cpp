@@ -191,8 +191,9 @@ Status ChangeDriver::run() {
   if (best_member(members, {}) == nullptr) return nobody_answers(members);
   const Status is_one_cluster = check_one_cluster(members);
   for (Member& member : members) all_.push_back({std::move(member), {}, {}});
+  drop_surplus(all_);
   const Status answered = send_to_all("status", {}, &Participant::state, call_.timeout);
-  drop_repeated(all_);
+  drop_surplus(all_);
   for (const Participant& one : all_) {
     if (one.number("sealed") != 0) id_ = one.number("sealed");
     if (id_ == 0 && one.is("forming")) id_ = one.number("completed");

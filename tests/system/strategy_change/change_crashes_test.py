@@ -2,16 +2,14 @@
 
 The syncs of raft's own log bypass the C library, so they are not among these points.
 """
-import contextlib
-import http.client
-import itertools
 import struct
 import sys
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from changes import EXAMPLE, LEADER_FOLLOWER, NONE, RAFT, ChangeFieldTest, command, step
+from changes import EXAMPLE, LEADER_FOLLOWER, NONE, RAFT, ChangeFieldTest, command, state
 from nodes import BUILD, overwrite, wait_until
 
 FATAL_SYNC = BUILD / "tests/system/strategy_change/libkvhost_fatal_sync.so"
@@ -26,19 +24,26 @@ class CrashFieldTest(ChangeFieldTest):
         if not FATAL_SYNC.exists():
             raise unittest.SkipTest("this build cannot preload a library")
         node = super().node(config)
+        # Loading plugins is most of what a start costs.
+        del node.config["transport"][2:], node.config["metrics.options.listen"]
+        node.config["metrics.plugin"] = "none"
         (counter := node.config_file.with_suffix(".syncs")).write_bytes(bytes(8))
         node.environment = {"LD_PRELOAD": str(FATAL_SYNC), "KVHOST_SYNCS_LEFT": str(counter)}
         return node
 
-    def has_changed(self, strategy):
-        with contextlib.suppress(OSError, http.client.HTTPException):
-            states = [step(node, "status").body for node in self.nodes]
-            return all(one.get("strategy") == strategy and not one["forming"] for one in states)
+    def settled_strategy(self):
+        """Repeats the command only for a member that has missed the commit."""
+        states = [state(node) for node in self.nodes]
+        if len({one["strategy"] for one in states}) > 1:
+            command(self.nodes, "--wait", "3s")
+        elif not any(one["sealed"] or one["forming"] for one in states):
+            return all(node.is_ready() for node in self.nodes) and states[0]["strategy"]
+        time.sleep(0.2)
 
     def restart_after_crash(self, victims, ended):
         """Returns whether a victim has died. The others die with it."""
         while all(node.is_running() for node in victims):
-            if ended.wait(0.002) and all(node.is_running() for node in victims):
+            if ended.wait(0.01) and all(node.is_running() for node in victims):
                 return False
         for node in victims:
             node.kill()
@@ -59,9 +64,8 @@ class CrashFieldTest(ChangeFieldTest):
         with ThreadPoolExecutor() as pool:
             crash = pool.submit(self.restart_after_crash, victims, ended)
             try:
-                wait_until(lambda: command(self.nodes, "--wait", "3s").returncode == 0
-                           or ended.wait(0.5) or self.has_changed(strategy),
-                           f"the change to {strategy} survives a crash at sync {syncs}")
+                if command(self.nodes, "--wait", "3s").returncode != 0:
+                    wait_until(self.settled_strategy, f"the crash at sync {syncs} is overcome")
                 for node in victims:
                     arm(node, 0)
                 ended.wait(0.1)
@@ -71,24 +75,26 @@ class CrashFieldTest(ChangeFieldTest):
 
     def enumerate(self, tour, count, choose_victims):
         nodes = self.running(tour[-1], count)
-        database, data, crashes = nodes[0].status()["database"], {}, 0
+        database, data = nodes[0].status()["database"], {}
         installed = self.installed_checkpoints()
-        for syncs in itertools.count(1):
-            earlier = crashes
-            for self.old, strategy in zip(tour[-1:] + tour, tour):
-                # Only the log has this write.
-                nodes[0].put(key := f"{strategy}-{syncs}")
-                data[key] = "v"
-                crashes += self.change_with_crash(strategy, choose_victims(), syncs)
-                self.check_serves(nodes, strategy)
-                for node in nodes:
-                    self.assertLessEqual(data.items(), node.get_all().items())
-                    self.assertEqual(node.status()["database"], database)
-                self.assertEqual(self.installed_checkpoints(), installed)
-            if crashes == earlier:
-                break
-        print(f"RESULT: {crashes} crashes, at up to {syncs - 1} syncs", file=sys.__stdout__)
-        self.assertGreater(syncs, 20)
+        self.old, points, unfinished = tour[-1], dict.fromkeys(tour, 0), set(tour)
+        while unfinished:
+            new = tour[(tour.index(self.old) + 1) % len(tour)]
+            # Only the log has this write.
+            nodes[0].put(key := f"key{len(data)}")
+            data[key] = "v"
+            has_crashed = self.change_with_crash(new, choose_victims(), points[new] + 1)
+            self.old = wait_until(self.settled_strategy, "the members run one strategy")
+            points[new] += has_crashed
+            if self.old == new and not has_crashed:
+                unfinished.discard(new)
+            self.check_serves(nodes, self.old)
+            for node in nodes:
+                self.assertLessEqual(data.items(), node.get_all().items())
+                self.assertEqual(node.status()["database"], database)
+            self.assertEqual(self.installed_checkpoints(), installed)
+            print("crashes so far:", points, file=sys.__stdout__, flush=True)
+        self.assertGreater(min(points.values()), 10)
 
 
 class LeaderWithRaft(CrashFieldTest):  # release check

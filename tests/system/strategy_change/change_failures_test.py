@@ -53,7 +53,8 @@ class Failures:
         self.check_serves(self.group, self.old)
         wait_until(lambda: not list(self.folder.glob("*/CHANGE")), "the records are deleted")
         leader, seal = self.drive(self.group, "commit")
-        self.assertNotEqual(wait_until(lambda: step(leader, "abort", **seal), "a reply").status, 200)
+        late = wait_until(lambda: step(leader, "abort", **seal), "the leader answers")
+        self.assertNotEqual(late.status, 200)
         wait_until(lambda: state(leader)["strategy"] == self.new, "the leader continues by itself")
         command(self.group)  # for a member that was too slow to learn of the commit
         self.check_serves(self.group, self.new)
