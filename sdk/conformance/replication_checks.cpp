@@ -48,7 +48,10 @@ void expect_truth(const std::vector<Sent>& sent, const SingleNode& node, Report&
       continue;
     }
     report.expect(applied <= 1, name + " was applied " + count_text(applied, "time"));
-    const Status& status = proposal->status();
+    // The batches of a call have their own results, so one can fail in a call that succeeds.
+    const Status& own = proposal->results.front();
+    const bool has_failed = promises_no_effect(own) || own.code() == StatusCode::OUTCOME_UNKNOWN;
+    const Status status = proposal->status().is_ok() && has_failed ? own : proposal->status();
     if (status.is_ok()) {
       report.expect(applied == 1, name + " was acknowledged, but not applied");
       report.expect(proposal->results.front().is_ok(), name + " was acknowledged without a result");

@@ -50,7 +50,7 @@ class Conforming(FieldTest):
             self.assertIn("1 of 1 check passed", done.stdout)
 
     def test_raft_passes_every_check(self):
-        for check in CHECKS:
+        for check in CHECKS + ["stop-completes"]:
             done = validate(shipped("replication-raft"), check)
             self.assertIn("1 of 1 check passed", done.stdout)
 
