@@ -5,7 +5,7 @@
 
 #include "kvhost/listen.hpp"
 #include "kvhost/size_text.hpp"
-#include "node/node_plan.hpp"
+#include "kvhost/tls/certificates.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -32,14 +32,19 @@ boost::json::object listed_peers(const OptionValues& options) {
 
 }  // namespace
 
-Status NextSection::check_port(const OptionValues& running) const {
-  auto address = Address::parse(option_or_empty(options, "listen").string);
-  if (!address) return {};
-  const auto held = Address::parse(option_or_empty(running, "listen").string);
-  if (held && held->port == address->port) address->port = 0;
-  const Status bound = listen_on(address->to_string()).status();
-  if (bound) return {};
-  return {StatusCode::CONFIG_ERROR, "[replication.options] listen: " + bound.message()};
+Status check_ports(const NodePlan& plan, const std::vector<std::string>& held) {
+  for (const ComponentPage& component : plan.pages()) {
+    auto address = Address::parse(option_or_empty(*component.values, "listen").string);
+    if (!address) continue;
+    for (const std::string& own : held) {
+      if (Address::parse(own).value_or(Address()).port == address->port) address->port = 0;
+    }
+    const Status bound = listen_on(address->to_string()).status();
+    if (bound) continue;
+    return {StatusCode::CONFIG_ERROR,
+            "[" + component.section + ".options] listen: " + bound.message()};
+  }
+  return {};
 }
 
 Status NextSection::check_members(const std::vector<std::string>& members,
@@ -69,7 +74,7 @@ Status NextSection::check_members(const std::vector<std::string>& members,
   return {};
 }
 
-boost::json::object NextSection::describe() const {
+Result<boost::json::object> NextSection::describe() const {
   boost::json::object shared{{"plugin", strategy},
                              {"cluster_id", option_or_empty(options, "cluster_id").string},
                              {"tls", has_peer_tls(options)}};
@@ -77,9 +82,16 @@ boost::json::object NextSection::describe() const {
     shared[name] = option_or_empty(options, name).integer;
   }
   const std::string address = option_or_empty(options, "address").string;
-  return {{"shared", shared},
-          {"address", address.empty() ? option_or_empty(options, "listen").string : address},
-          {"peers", listed_peers(options)}};
+  boost::json::object all{
+      {"shared", shared},
+      {"address", address.empty() ? option_or_empty(options, "listen").string : address},
+      {"peers", listed_peers(options)}};
+  for (const char* const name : {"tls_cert", "tls_ca"}) {
+    const std::string path = option_or_empty(options, name).string;
+    if (path.empty()) continue;
+    KVHOST_TRY_ASSIGN(all[name], tls::certificates_as_pem({name, path}));
+  }
+  return all;
 }
 
 }  // namespace kvhost::host

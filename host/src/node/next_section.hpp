@@ -13,6 +13,7 @@
 
 #include "config/option_values.hpp"
 #include "kvhost/result.hpp"
+#include "node/node_plan.hpp"
 
 namespace kvhost::host {
 
@@ -21,12 +22,14 @@ struct NextSection {
   uint64_t traits = 0;
   OptionValues options;
 
-  // Requires that the port is free, unless the running strategy holds it.
-  Status check_port(const OptionValues& running) const;
   // Requires that the options suit a cluster of these members.
   Status check_members(const std::vector<std::string>& members, const std::string& self) const;
   // What kvctl compares between the members.
-  boost::json::object describe() const;
+  Result<boost::json::object> describe() const;
 };
+
+// Requires that the components can listen on their addresses, once the node has closed its own,
+// which are `held`.
+Status check_ports(const NodePlan& plan, const std::vector<std::string>& held);
 
 }  // namespace kvhost::host

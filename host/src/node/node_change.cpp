@@ -69,7 +69,15 @@ Result<NextSection> Node::read_next_section() {
   if (!names_a_strategy(parts->settings.replication)) {
     return refuse("the configuration names no [replication] plugin; set it to \"none\" explicitly");
   }
-  KVHOST_TRY(next.check_port(replication_ == nullptr ? OptionValues() : replication_->plan.values));
+  std::vector<std::string> held;
+  for (const ListeningAddress& own : addresses()) held.push_back(own.address);
+  std::vector<Part*> listeners = running_.of_kind({});
+  if (replication_ != nullptr) listeners.push_back(replication_.get());
+  for (const Part* const part : listeners) {
+    if (const OptionValue* const listen = part->plan.values.find("listen"))
+      held.push_back(listen->string);
+  }
+  KVHOST_TRY(check_ports(parts->plan, held));
   const auto quiet = Log::to_stderr(LogLevel::kError, settings_.log_format);
   KVHOST_TRY(check(std::move(*parts), *quiet, diagnostics, &next.traits));
   return next;

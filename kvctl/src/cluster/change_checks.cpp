@@ -5,6 +5,8 @@
 
 #include "json_path.hpp"
 #include "kvhost/address.hpp"
+#include "kvhost/tls/certificates.hpp"
+#include "support/released_strategies.hpp"
 
 namespace kvhost::kvctl {
 namespace {
@@ -22,6 +24,22 @@ bool addresses_differ(const std::string& listed, const std::string& own) {
          (is_exact(first->host) && is_exact(second->host) && first->host != second->host);
 }
 
+// Each member has checked its own files, but not against the others' authorities and addresses.
+Status check_trusts(const Participant& one, const Participant& other, const std::string& dialed) {
+  const std::string chain = text_at(other.section, {"tls_cert"});
+  const std::string authorities = text_at(one.section, {"tls_ca"});
+  if (chain.empty() || authorities.empty()) return {};
+  const bool verifies_host =
+      support::released_strategy(text_at(one.section, {"shared", "plugin"})).tls_is_go;
+  const std::string host = verifies_host ? Address::parse(dialed).value_or(Address()).host : "";
+  const std::string flaw = tls::flaw_for_peer(chain, authorities, host);
+  if (flaw.empty()) return {};
+  return {StatusCode::CONFIG_ERROR,
+          one.name() + " would reject the tls_cert of " + other.name() + ": " + flaw +
+              ". Issue it from an authority in tls_ca" +
+              (host.empty() ? "" : ", with " + host + " in its subjectAltName")};
+}
+
 Status check_pair_agrees(const Participant& one, const Participant& other) {
   for (const char* const name : {"plugin", "cluster_id", "tls", "write_quorum", "read_quorum"}) {
     const auto shown = [&](const Participant& of) { return text_at(of.section, {"shared", name}); };
@@ -32,7 +50,7 @@ Status check_pair_agrees(const Participant& one, const Participant& other) {
   }
   const std::string listed = text_at(one.section, {"peers", other.name().c_str()});
   const std::string own = text_at(other.section, {"address"});
-  if (!addresses_differ(listed, own)) return {};
+  if (!addresses_differ(listed, own)) return check_trusts(one, other, listed);
   return {StatusCode::CONFIG_ERROR,
           one.name() + " lists " + other.name() + " at " + listed + ", but that member will use " +
               own + "; correct the option peers, or that member's listen or address"};

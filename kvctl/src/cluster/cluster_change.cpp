@@ -31,7 +31,6 @@ class ChangeDriver {
                            std::chrono::milliseconds timeout = kStepTimeout) const;
   // Sends the step to all members concurrently, and returns the first failure.
   Status send_to_all(const char* step, const json::object& arguments,
-                     json::value Participant::*answer,
                      std::chrono::milliseconds timeout = kStepTimeout);
   Status prepare(const std::string& leader);
   Status seal_and_commit(Participant& leader);
@@ -70,10 +69,9 @@ Result<json::value> ChangeDriver::send(Participant& to, const char* step, json::
 }
 
 Status ChangeDriver::send_to_all(const char* step, const json::object& arguments,
-                                 json::value Participant::*answer,
                                  std::chrono::milliseconds timeout) {
   const auto ask = [&](Participant* one) -> Status {
-    KVHOST_TRY_ASSIGN(one->*answer, send(*one, step, arguments, timeout));
+    KVHOST_TRY_ASSIGN(one->state, send(*one, step, arguments, timeout));
     return {};
   };
   std::vector<std::future<Status>> answers;
@@ -89,7 +87,13 @@ Status ChangeDriver::prepare(const std::string& leader) {
   if (keep) arguments["keep"] = *keep;
   const auto prepare_all = [&]() -> Status {
     for (Participant& one : all_) KVHOST_TRY(check_is_ready(one, call_.timeout));
-    KVHOST_TRY(send_to_all("prepare", arguments, &Participant::section, wait_));
+    // The step loads new plugins, so one that crashes must cost only one follower.
+    for (const bool is_leader : {false, true}) {
+      for (Participant& one : all_) {
+        if (one.is("leads") != is_leader) continue;
+        KVHOST_TRY_ASSIGN(one.section, send(one, "prepare", arguments, wait_));
+      }
+    }
     return check_sections_agree(all_);
   };
   KVHOST_TRY(prepare_all());
@@ -112,7 +116,7 @@ Status ChangeDriver::seal_and_commit(Participant& leader) {
   const auto sealed = send(leader, "seal", {});
   if (!sealed) return with_suffix(sealed.error(), unsure);
   const json::object seal{{"version", whole_number_at(*sealed, "version")}};
-  if (const Status confirmed = send_to_all("confirm", seal, &Participant::state); !confirmed) {
+  if (const Status confirmed = send_to_all("confirm", seal); !confirmed) {
     return with_suffix(confirmed, send(leader, "abort", seal) ? unchanged : unsure);
   }
   const Status committed = send(leader, "commit", {}).status();
@@ -151,7 +155,7 @@ Status ChangeDriver::check_has_finished(Participant& one) const {
 }
 
 Status ChangeDriver::finish() {
-  const Status relayed = send_to_all("leave", {}, &Participant::state);
+  const Status relayed = send_to_all("leave", {});
   // On a sole node, this step is the decision. Otherwise it is repeated below.
   const bool is_decision = all_.size() == 1 && !all_.front().section.is_null();
   if (is_decision && relayed.code() == StatusCode::CONFLICT) return relayed;
@@ -192,7 +196,7 @@ Status ChangeDriver::run() {
   const Status is_one_cluster = check_one_cluster(members);
   for (Member& member : members) all_.push_back({std::move(member), {}, {}});
   drop_surplus(all_);
-  const Status answered = send_to_all("status", {}, &Participant::state, call_.timeout);
+  const Status answered = send_to_all("status", {}, call_.timeout);
   drop_surplus(all_);
   for (const Participant& one : all_) {
     if (one.number("sealed") != 0) id_ = one.number("sealed");

@@ -5,8 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 from changes import (EXAMPLE, LEADER_FOLLOWER, NONE, PASSING, RAFT, ChangeFieldTest, change,
                      command, state, step, strategy_of)
 from disk.full_disk_test import SMALL, SmallDisks, fill
-from nodes import wait_until
-from secure import SecureFieldTest, bearer, token
+from nodes import BUILD, wait_until
+from secure import Authority, SecureFieldTest, bearer, token
 from shards import ShardedFieldTest
 from upgrade.mixed_releases_test import THIRD, use_release
 
@@ -40,6 +40,7 @@ class BadInputWithRaft(RefusalFieldTest):
                  "x, which is not a member"),
                 ("replication.options.listen", f"{odd.host}:20002", "options] listen"),
                 ("replication.options.listen", f"{odd.host}:20003", "node1 lists node3 at"),
+                ("metrics.options.listen", f"{odd.host}:20002", "[metrics.options] listen"),
                 ("engine.max_key_size", "4B", "at least 32B"),
                 ("node.data_dir", str(self.folder / "moved"), "data_dir cannot change")]:
             self.edit(nodes, RAFT)
@@ -59,6 +60,36 @@ class BadInputWithRaft(RefusalFieldTest):
         self.refused(nodes[:1], "node3")
         odd.start()
         self.check_serves(nodes, LEADER_FOLLOWER)
+
+    def test_the_members_would_reject_a_certificate(self):
+        nodes = self.edit(self.running(LEADER_FOLLOWER, 2), RAFT)
+        common, other = Authority(self.folder, "common"), Authority(self.folder, "other")
+
+        def certify(node, authority, host):
+            certificate, key = authority.issue(node.id, node.id, f"DNS:{node.id},IP:{host}")
+            for name, path in (("ca", authority.crt), ("cert", certificate), ("key", key)):
+                node.config[f"replication.options.tls_{name}"] = str(path)
+            node.write_config()
+        certify(nodes[0], common, nodes[0].host)
+        for authority, host in ((other, nodes[1].host), (common, nodes[0].host)):
+            certify(nodes[1], authority, host)
+            self.refused(nodes, "node1 would reject the tls_cert of node2")
+        certify(nodes[1], common, nodes[1].host)
+        change(nodes)
+        self.check_serves(nodes, RAFT)
+
+    def test_a_new_plugin_that_crashes_costs_one_follower(self):
+        nodes = self.configure([self.node() for _ in range(3)], LEADER_FOLLOWER)
+        for node in nodes:
+            node.environment["CRASH_AT_LOAD"] = "1"
+            node.wrapper = ["prlimit", "--core=0", "env", "ASAN_OPTIONS=handle_segv=0",
+                            "TSAN_OPTIONS=handle_segv=0"]
+        for node in self.edit(self.start(nodes), RAFT):
+            node.config |= {"node.plugin_path": [str(BUILD / "tests/plugins/crashing")],
+                            "compaction.plugin": "crashing"}
+            node.write_config()
+        wait_until(lambda: command(nodes) and not nodes[1].is_running(), "a follower crashes")
+        nodes[2].put("k")
 
     def test_concurrent_commands(self):
         nodes = self.edit(self.running(LEADER_FOLLOWER, 3), RAFT)

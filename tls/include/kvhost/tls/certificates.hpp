@@ -15,5 +15,11 @@ Status check_readable(const File& file);
 Result<int64_t> first_expiry(const File& file);
 // Whether an authority is in both files, or an authority of one file has signed one of the other.
 Result<bool> share_an_authority(const File& first, const File& second);
+// The file's certificates, without a private key that it may also hold.
+Result<std::string> certificates_as_pem(const File& file);
+// Why a peer that trusts `authorities` rejects `chain`, or an empty text. Both are PEM texts.
+// Unless `host` is empty, the subjectAltName must have it.
+std::string flaw_for_peer(const std::string& chain, const std::string& authorities,
+                          const std::string& host);
 
 }  // namespace kvhost::tls
