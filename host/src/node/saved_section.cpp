@@ -68,6 +68,9 @@ std::string reason_to_stay(const NodePlan& plan, const boost::json::value& saved
   if (bootstrap != nullptr && bootstrap->string == "existing") {
     return "bootstrap = \"existing\" forbids it to found a new cluster";
   }
+  if (support::member_of(saved, {"was_follower"}) != nullptr) {
+    return "it stopped before the leader, and may lack later writes";
+  }
   const bool is_last = std::ranges::all_of(
       support::array_at(saved, {"peers"}),
       [](const auto& peer) { return has_peer_stopped(support::prose_of(peer)); });
@@ -98,12 +101,13 @@ bool has_peer_stopped(const std::string& peer) {
 }
 
 std::string encode_section(const std::string& strategy, const ComponentSettings& section,
-                           const std::vector<std::string>& peers) {
-  const boost::json::object fields{{"format", 1},
-                                   {"strategy", strategy},
-                                   {"plugin", section.plugin},
-                                   {"options", saved_form(section.options.value_or(ConfigValue()))},
-                                   {"peers", boost::json::value_from(peers)}};
+                           const std::vector<std::string>& peers, bool was_follower) {
+  boost::json::object fields{{"format", 1},
+                             {"strategy", strategy},
+                             {"plugin", section.plugin},
+                             {"options", saved_form(section.options.value_or(ConfigValue()))},
+                             {"peers", boost::json::value_from(peers)}};
+  if (was_follower) fields["was_follower"] = true;
   return boost::json::serialize(fields) + "\n";
 }
 

@@ -15,8 +15,9 @@
 namespace kvhost::host {
 
 // `peers` are the replication addresses of the members that may outlive this process.
+// `was_follower` says that it is stopping while one of them leads.
 std::string encode_section(const std::string& strategy, const ComponentSettings& section,
-                           const std::vector<std::string>& peers);
+                           const std::vector<std::string>& peers, bool was_follower);
 
 // Connects to the address. A peer that cannot be reached may still run, so only a refusal counts.
 bool has_peer_stopped(const std::string& peer);

@@ -294,8 +294,10 @@ Status StrategyChange::save_section(bool is_stopping) {
     std::erase_if(peers, has_peer_stopped);
   }
   std::ranges::sort(peers);
+  const bool was_follower = is_stopping && !peers.empty() && !leads();
   const bool is_needed = view.membership == "member" && !view.peers.empty();
-  std::string text = is_needed ? encode_section(strategy(), with_.settings.replication, peers) : "";
+  std::string text =
+      is_needed ? encode_section(strategy(), with_.settings.replication, peers, was_follower) : "";
   if (text == saved_section_) return {};
   const std::string& data_dir = with_.settings.data_dir;
   KVHOST_TRY(is_needed ? replace_file(engine::posix_file_system(), data_dir, kSectionFile, text)

@@ -34,6 +34,18 @@ class Failures:
         change(self.group)
         self.check_serves(self.group, self.new)
 
+    def test_a_follower_that_stopped_first_does_not_found_a_cluster(self):
+        leader = self.leader(self.group)
+        stale, other = self.others(leader)
+        stale.stop()
+        leader.put("late")
+        other.stop()
+        leader.stop()
+        stale.config["replication.options.bootstrap"] = "new"
+        self.assertEqual(state(stale.start())["strategy"], self.old)
+        self.start([other, leader])
+        self.assertEqual(stale.get("late"), "v")
+
     def test_the_procedure_for_a_stopped_cluster_still_works(self):
         leader = self.leader(self.group)
         for node in self.others(leader):
