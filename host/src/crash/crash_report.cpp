@@ -86,15 +86,20 @@ void log_crash(const siginfo_t& info, mcontext_t& state) {
   }
 }
 
+void exit_by_signal(int signal, siginfo_t* /*info*/, void* /*context*/) { ::_exit(128 + signal); }
+
 void report_crash(int signal, siginfo_t* info, void* context) {
   pid_t first = 0;
   if (reporting_thread.compare_exchange_strong(first, ::gettid())) {
+    set_handler(SIGALRM, &exit_by_signal);
     ::alarm(kReportLimitSeconds);
     log_crash(*info, static_cast<ucontext_t*>(context)->uc_mcontext);
     ::alarm(0);
   } else if (first != ::gettid()) {
     ::sleep(kReportLimitSeconds);  // The first thread ends the process after its report.
   }
+  // The kernel drops the signals that a container's first process sends to itself.
+  if (::getpid() == 1) exit_by_signal(signal, info, context);
   ::sigaction(signal, &earlier_actions[static_cast<std::size_t>(signal)], nullptr);
   resend(info);
 }

@@ -3,8 +3,10 @@ import json
 import os
 import signal
 import socket
+import subprocess
 
 from nodes import BUILD, FieldTest, wait_until
+from requirements import denied
 
 PLUGIN = r"the plugin org\.example\.crashing 1\.0\.0"
 FRAME = r"  at /\S+/crashing\.so\+0x[0-9a-f]+"
@@ -63,6 +65,13 @@ class Crashes(CrashTest):
         node.process.send_signal(signal.SIGABRT)
         self.assertEqual(node.exit_code(), -signal.SIGABRT)
         self.assertIn("another process has sent the signal", node.log())
+
+    def test_the_first_process_of_a_container_ends_too(self):
+        node = self.node_with_policy("abort")
+        node.wrapper += ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
+        if subprocess.run([*node.wrapper, "true"], timeout=60).returncode != 0:
+            raise denied("a PID namespace")
+        self.assertEqual(self.let_plan(node).exit_code(), 128 + signal.SIGABRT)
 
     def test_a_blocked_log_does_not_keep_the_node_alive(self):
         reading, writing = os.pipe()
