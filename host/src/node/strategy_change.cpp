@@ -50,6 +50,7 @@ StrategyChange::StrategyChange(Parts parts, const std::optional<ChangeRecord>& r
     with_.ordering->state_machine().base().set(
         record->id, record->leader, record->members,
         [data_dir = with_.settings.data_dir] { return remove_change_record(data_dir); });
+    owes_begin_ = record->members.size() > 1;
   } else if (record) {
     change_ = *record;
   }
@@ -271,9 +272,12 @@ void StrategyChange::look() {
   } else if (state.change != 0 && leads()) {
     with_.log.warning("aborting the change of the strategy, because it was not committed in time");
     propose_unobserved(seal_entry(SealStep::kAbort, state.change, state.version));
-  } else if (is_forming() && leads() && with_.ordering->view().obstacle.empty()) {
+  } else if ((is_forming() || owes_begin_) && leads() && with_.ordering->view().obstacle.empty()) {
     // The first write ends the change on every member, so an idle cluster needs one too.
-    propose_unobserved(engine::WriteBatch().bytes());
+    // The entry "begin" also stops an empty member that is given the new log without the base.
+    propose_unobserved(std::exchange(owes_begin_, false)
+                           ? seal_entry(SealStep::kBegin, state.last_completed, 0)
+                           : std::string(engine::WriteBatch().bytes()));
   } else {
     return;
   }

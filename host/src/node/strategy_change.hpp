@@ -80,6 +80,7 @@ class StrategyChange {
   SealState standalone_;  // without a strategy
   ChangeRecord change_;   // its id is 0 if none is prepared
   std::vector<std::string> prepared_members_;
+  bool owes_begin_ = false;  // several members have a common base
   bool is_leaving_ = false;
   bool has_stopped_alone_ = false;
   uint64_t seen_version_ = 0;  // of the seal or the commit

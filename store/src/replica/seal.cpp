@@ -39,10 +39,16 @@ Result<engine::WriteBatch> resolve_seal_entry(std::string_view entry, SealState&
   const auto step = static_cast<SealStep>(in.u8("step"));
   const uint64_t change = in.u64("change");
   const uint64_t version = in.u64("version");
-  if (step < SealStep::kSeal || step > SealStep::kAbort) in.refuse("step", "is unknown");
+  if (step < SealStep::kSeal || step > SealStep::kBegin) in.refuse("step", "is unknown");
   if (change == 0) in.refuse("change", "is 0");
   KVHOST_TRY(in.finish("a seal entry"));
-  if (step == SealStep::kSeal) {
+  if (step == SealStep::kBegin && state.change == 0) {
+    if (state.last_completed == change) return engine::WriteBatch();
+    return Status(StatusCode::CORRUPTION,
+                  "this node lacks the data from before the change of the strategy, which is in no "
+                  "log; the strategy must send it a checkpoint");
+  }
+  if (step == SealStep::kSeal || step == SealStep::kBegin) {
     if (state.change != 0) {
       return Status(StatusCode::CONFLICT, "another change of the strategy is in progress");
     }
@@ -130,6 +136,7 @@ Result<engine::WriteResult> Seal::apply_one(const engine::ReplicationPosition& p
   if (is_seal_entry(batch)) {
     step = resolve_seal_entry(batch.bytes, next);
     refused = step.status();
+    if (refused.code() == StatusCode::CORRUPTION) return refused;
     if (step) batch.bytes = step->bytes();
   }
   if (!refused) batch.bytes = {};

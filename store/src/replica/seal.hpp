@@ -23,7 +23,7 @@ inline constexpr uint32_t kSealSpace = 0xFFFFFFF4U;
 // From this feature level on, all members understand seal entries.
 inline constexpr uint64_t kSealLevel = 6;
 
-enum class SealStep : uint8_t { kSeal = 1, kCommit = 2, kAbort = 3 };
+enum class SealStep : uint8_t { kSeal = 1, kCommit = 2, kAbort = 3, kBegin = 4 };
 
 // The log entry for one step of a change. `seal_version` is 0 for the seal itself.
 std::string seal_entry(SealStep step, uint64_t change, uint64_t seal_version);

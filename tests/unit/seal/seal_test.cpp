@@ -81,6 +81,19 @@ TEST_CASE("seal: a member that missed the commit ends with the same records of f
   CHECK(state.engine->last_sequence() == 5);
   CHECK(state.record("completed") == "\1\7\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0"s);
   CHECK(state.record("seal").empty());
+  CHECK(state.apply(seal_entry(SealStep::kBegin, 7, 0)) == StatusCode::OK);
+  CHECK(state.engine->last_sequence() == 5);
+}
+
+TEST_CASE("seal: the new log stops on a state that lacks the common base") {
+  SealedState state;
+  const std::string begin = seal_entry(SealStep::kBegin, 7, 0);
+  CHECK(state.apply(begin) == StatusCode::CONFLICT);
+  REQUIRE(state.apply(seal_entry(SealStep::kAbort, 7, 2)) == StatusCode::OK);
+  const engine::OrderedBatch batch{40, begin};
+  CHECK(Seal(*state.engine).apply({"old", 1, 1, 6}, {&batch, 1}).status().code() ==
+        StatusCode::CORRUPTION);
+  CHECK(state.engine->applied_position().index == 5);
 }
 
 TEST_CASE("seal: a checkpoint carries it, and a restore ends it") {
