@@ -61,20 +61,27 @@ ConfigValue restored_form(const boost::json::value& saved, const SourcePlace& pl
 }
 
 // Returns an empty text if the operator has followed the procedure for a stopped cluster.
-std::string reason_to_stay(const NodePlan& plan, const boost::json::value& saved, bool is_clean) {
-  if (!is_clean) return "its log may hold writes that it has not applied";
+Result<std::string> reason_to_stay(const NodePlan& plan, const boost::json::value& saved,
+                                   bool is_clean) {
+  using namespace std::string_literals;
+  if (!is_clean) return "its log may hold writes that it has not applied"s;
   const OptionValue* const bootstrap =
       plan.replication ? plan.replication->values.find("bootstrap") : nullptr;
   if (bootstrap != nullptr && bootstrap->string == "existing") {
-    return "bootstrap = \"existing\" forbids it to found a new cluster";
-  }
-  if (support::member_of(saved, {"was_follower"}) != nullptr) {
-    return "it stopped before the leader, and may lack later writes";
+    return "bootstrap = \"existing\" forbids it to found a new cluster"s;
   }
   const bool is_last = std::ranges::all_of(
       support::array_at(saved, {"peers"}),
       [](const auto& peer) { return has_peer_stopped(support::prose_of(peer)); });
-  return is_last ? "" : "other members may still be running";
+  if (!is_last) return "other members may still be running"s;
+  if (support::member_of(saved, {"was_follower"}) == nullptr) return ""s;
+  // The leader may convert, so its followers must not continue the old cluster without it.
+  return Status(StatusCode::CONFIG_ERROR,
+                "[replication] names another strategy, but this node stopped before its leader and "
+                "may lack later writes. If the leader has changed its strategy, move this node's "
+                "data aside. Otherwise start all members with their previous section, edit it "
+                "again, and run `kvctl cluster change-strategy`. To use this copy nevertheless, "
+                "delete the file SECTION in its data directory");
 }
 
 }  // namespace
@@ -139,8 +146,10 @@ Status prefer_saved_section(NodeParts& parts, Diagnostics& diagnostics) {
   if (!saved) return unusable(saved.error());
   const auto* const options = support::member_of(*saved, {"options"});
   if (options == nullptr || support::text_at(*saved, {"strategy"}) != record->strategy) return {};
-  const std::string reason = change ? "a change of the strategy is in progress"
-                                    : reason_to_stay(parts.plan, *saved, record->is_clean);
+  std::string reason = "a change of the strategy is in progress";
+  if (!change) {
+    KVHOST_TRY_ASSIGN(reason, reason_to_stay(parts.plan, *saved, record->is_clean));
+  }
   if (reason.empty()) return {};
 
   diagnostics.warn(settings.replication.place,

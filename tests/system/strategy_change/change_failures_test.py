@@ -42,8 +42,9 @@ class Failures:
         other.stop()
         leader.stop()
         stale.config["replication.options.bootstrap"] = "new"
-        self.assertEqual(state(stale.start())["strategy"], self.old)
-        self.start([other, leader])
+        self.assertEqual(stale.start().exit_code(), 78)
+        self.assertIn("may lack later writes", stale.log())
+        self.start(self.edit(self.group, self.new))
         self.assertEqual(stale.get("late"), "v")
 
     def test_the_procedure_for_a_stopped_cluster_still_works(self):
