@@ -161,6 +161,8 @@ Status prefer_saved_section(NodeParts& parts, Diagnostics& diagnostics) {
   const SourcePlace place{std::make_shared<const std::string>(path)};
   settings.replication = {"[replication]", support::text_at(*saved, {"plugin"}), place,
                           restored_form(*options, place), place};
+  // The plugin that the file names must not be listed as running.
+  parts.registry = PluginRegistry::scan(PluginRegistry::search_path(settings.plugin_path));
   parts.plan.replication =
       plan_component(settings, settings.replication, parts.registry, diagnostics);
   return diagnostics.empty() ? Status() : unusable(diagnostics.to_status());

@@ -180,11 +180,18 @@ Status ChangeDriver::finish() {
   }
   std::ranges::sort(kept);
   std::ranges::sort(retired);
-  call_.print("The replication strategy is now " + strategy + " on " + id_list(kept) + "." +
-                  (retired.empty() ? "" : " These members have retired: " + id_list(retired) + "."),
-              {{"strategy", strategy},
-               {"members", json::value_from(kept)},
-               {"retired", json::value_from(retired)}});
+  const json::value* const listed = support::member_of(all_.front().section, {"peers"});
+  const bool lists_others =
+      all_.size() == 1 && listed != nullptr &&
+      listed->as_object().size() > listed->as_object().count(all_.front().name());
+  call_.print(
+      "The replication strategy is now " + strategy + " on " + id_list(kept) + "." +
+          (lists_others ? " Its peers are not members yet; add each with `kvctl cluster add`."
+                        : "") +
+          (retired.empty() ? "" : " These members have retired: " + id_list(retired) + "."),
+      {{"strategy", strategy},
+       {"members", json::value_from(kept)},
+       {"retired", json::value_from(retired)}});
   return {};
 }
 

@@ -66,7 +66,10 @@ Status run_cluster_form(Invocation& call) {
   boost::system::error_code failure;
   const boost::json::value answer = boost::json::parse(*text, failure);
   if (text_at(answer, {"formed"}) == "false") {
-    call.print("The cluster has already formed.", {{"formed", false}});
+    call.print(
+        "The cluster has already formed. A node that still waits joins with `kvctl cluster add`, "
+        "or with `kvctl cluster replace` if it has lost its data.",
+        {{"formed", false}});
     return {};
   }
   while (!have_all_joined(call)) {

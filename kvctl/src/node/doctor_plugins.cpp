@@ -1,9 +1,11 @@
 // doctor: the nodes whose release, plugins or compaction policy differ.
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "cluster/all_nodes.hpp"
 #include "json_path.hpp"
+#include "kvhost/abi/compaction.h"
 #include "node/doctor.hpp"
 
 namespace kvhost::kvctl {
@@ -16,6 +18,7 @@ struct Inventory {
   ByNode releases;
   ByNode policies;
   std::map<std::string, ByNode> plugins;  // the versions that run, by plugin id
+  std::set<std::string> expected;         // the ids of the plugins that have more than policies
 
   // A node that does not answer has a finding of its own.
   void add(const Member& member, std::chrono::milliseconds timeout) {
@@ -26,7 +29,11 @@ struct Inventory {
     releases[name] = member.status.node.version;
     policies[name] = member.status.engine->compaction_policy;
     for (const support::ListedPlugin& plugin : from_json<NodePlugins>(*section).plugins) {
-      if (plugin.is_running()) plugins[plugin.id.value_or("")][name] = plugin.version.value_or("");
+      if (!plugin.is_running() || !plugin.id || !plugin.components) continue;
+      plugins[*plugin.id][name] = plugin.version.value_or("");
+      for (const support::ListedComponent& component : *plugin.components) {
+        if (component.kind != KVH_KIND_COMPACTION) expected.insert(*plugin.id);
+      }
     }
   }
 };
@@ -65,7 +72,9 @@ void look_at_differences(Invocation& call, const std::vector<Member>& group,
                 findings);
   for (auto& [id, versions] : all.plugins) {
     if (versions == all.releases) continue;  // The plugin comes with the release.
-    for (const auto& node : all.releases) versions.try_emplace(node.first, "not running");
+    for (const auto& node : all.releases) {
+      if (all.expected.contains(id)) versions.try_emplace(node.first, "not running");
+    }
     compare_nodes("the plugin " + id, versions,
                   "give the nodes the same file and sections, and run `kvctl plugin reload --all`",
                   findings);

@@ -29,7 +29,8 @@ class Members(FieldTest):
         wait_for_addresses(first, 2)
         self.assertRegex(first.kvctl("compaction", "use", "tiered").stdout,
                          r"(?s)^OK\n.*only to node1\. Add --all.*after a restart")
-        self.assertIn("leveled on node2, node3; tiered on node1", differences(first))
+        self.assertEqual(differences(first),
+                         "the compaction policy differs: leveled on node2, node3; tiered on node1")
 
         first.config["compaction.plugin"] = "tiered"
         first.write_config()

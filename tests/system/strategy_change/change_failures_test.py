@@ -31,6 +31,7 @@ class Failures:
             node.start()
             self.check_serves(self.group, self.old)
         self.assertRegex(node.log(), f"keeps running {self.old}.*kvctl cluster change-strategy")
+        self.assertNotIn("differs", node.kvctl("doctor", check=False).stdout)
         change(self.group)
         self.check_serves(self.group, self.new)
 
