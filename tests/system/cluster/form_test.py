@@ -82,7 +82,6 @@ class Form:
             wait_until(peer.start().status, "the peer runs")
             self.assert_refused(node, words)
             peer.stop()
-            peer.wipe()
         peer.config = correct
         self.assertTrue(form(peer.start())["formed"])
 

@@ -121,7 +121,8 @@ func loadIdentity(c *Config, applied Position) (*identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	if i == nil {
+	// Until a node takes part in a cluster, the operator may correct its names.
+	if i == nil || (i.Formation == "" && !i.HasLog && (i.ClusterID != c.ClusterID || i.NodeID != c.NodeID)) {
 		born := &identity{Format: identityFormat, ClusterID: c.ClusterID, NodeID: c.NodeID, Birth: randomName()}
 		return born, born.save(c.dir())
 	}
