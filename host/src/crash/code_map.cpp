@@ -28,13 +28,14 @@ int note_file(dl_phdr_info* loaded, std::size_t /*size*/, void* context) {
   for (const auto& segment : std::span(loaded->dlpi_phdr, loaded->dlpi_phnum)) {
     const uintptr_t begin = loaded->dlpi_addr + segment.p_vaddr;
     if (segment.p_type != PT_LOAD || (segment.p_flags & PF_X) == 0 || find_code(begin)) continue;
-    newest_code = new MappedCode{.begin = begin,
-                                 .end = begin + segment.p_memsz,
-                                 .base = loaded->dlpi_addr,
-                                 .file = file.empty() ? "kvhost" : file,
-                                 .plugin = file == plugin.file ? plugin.name : "",
-                                 .is_host = file.empty(),
-                                 .next = newest_code};
+    newest_code =
+        new MappedCode{.begin = begin,
+                       .end = begin + segment.p_memsz,
+                       .base = loaded->dlpi_addr,
+                       .file = file.empty() ? "kvhost" : file,
+                       .plugin = plugin.file.empty() || file == plugin.file ? plugin.name : "",
+                       .is_host = file.empty(),
+                       .next = newest_code};
   }
   return 0;
 }

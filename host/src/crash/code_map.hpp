@@ -22,6 +22,7 @@ struct MappedCode {
 };
 
 // Records the files that were loaded since the last call. The one at `file` is the plugin `name`.
+// Without `file`, all of them belong to that plugin.
 void note_loaded_code(const std::string& file = {}, const std::string& name = {});
 // Returns null for an unknown address.
 const MappedCode* find_code(uintptr_t address);

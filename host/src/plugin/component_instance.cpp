@@ -48,6 +48,7 @@ Result<std::unique_ptr<ComponentInstance>> ComponentInstance::create(
   kvh_error error = detail::make_error();
   const int32_t code =
       component.descriptor->create(&host, config.table(), &instance->self_, &error);
+  note_loaded_code({}, component.describe());  // The plugin may have loaded libraries.
   if (config.failures() != 0) {
     if (code == KVH_OK && instance->self_ != nullptr)
       component.descriptor->destroy(instance->self_);
@@ -81,7 +82,7 @@ Status ComponentInstance::start() {
     const int32_t code = descriptor->start(self_, &error);
     if (code != KVH_OK) return plugin_failure(component_, "start", code, error);
   }
-  note_loaded_code();  // The plugin may have loaded libraries.
+  note_loaded_code({}, component_.describe());
   started_ = true;
   return {};
 }
