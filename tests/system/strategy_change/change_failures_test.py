@@ -1,4 +1,5 @@
 """Restarts before the change, and failures in the middle of it."""
+import contextlib
 import json
 import shutil
 import signal
@@ -123,7 +124,6 @@ class Failures:
         self.check_serves(self.start(self.edit([copy], self.old)), self.old)
 
     def test_the_new_strategy_cannot_start(self):
-        first, second, third = self.group
         for node in self.group:
             node.config["replication.options.listen"] = f"{node.host}:20002"
             node.write_config()
@@ -131,12 +131,15 @@ class Failures:
         def attempt():
             leader, seal = self.drive(self.group, "confirm")
             taken = [socket.create_server((node.host, 20002)) for node in self.group]
-            codes = step(leader, "commit", **seal).status == 200 and [
-                node.exit_code() for node in self.group]
+            if is_committed := step(leader, "commit", **seal).status == 200:
+                for node in self.group:
+                    with contextlib.suppress(OSError):  # It may have left by itself.
+                        step(node, "leave", **seal)
+                self.assertNotIn(0, [node.exit_code() for node in self.group])
             for port in taken:
                 port.close()
-            return codes
-        self.assertNotIn(0, wait_until(attempt, "the change is committed"))
+            return is_committed and [leader, *self.others(leader)]
+        first, second, third = wait_until(attempt, "the change is committed")
         self.edit(self.group, self.old)
         self.assertEqual(third.start().exit_code(), 78)
         self.assertIn(f"has changed its strategy to {self.new}", third.log())
