@@ -152,7 +152,9 @@ class AnyStrategy(SmallDisks):
         wait_until(lambda: try_put(node, "big9999", noise(0)) == 507 and not node.is_ready()
                    and node.status()["node"]["disk_free_bytes"] < 64 * MIB, "the disk stays full")
         wait_for_alarm(node)
-        wait_until(lambda: node.request("GET", "/v1/kv/big0000").status == 200,
+        # The alarm precedes the release, and raft pauses if it finds the disk full in between.
+        wait_until(lambda: free_bytes(node) >= 16 * MIB and not list(node.data.glob("**/RESERVE"))
+                   and node.request("GET", "/v1/kv/big0000").status == 200,
                    "the node has released its reserve", patience_s=PATIENCE_S / 3)
         for number in range(0, count, 20):
             self.assertEqual(node.get(f"big{number:04}"), noise(number))
