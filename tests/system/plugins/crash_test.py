@@ -12,7 +12,7 @@ PLUGIN = r"the plugin org\.example\.crashing 1\.0\.0"
 FRAME = r"  at /\S+/crashing\.so\+0x[0-9a-f]+"
 
 
-class CrashTest(FieldTest):
+class FaultyFieldTest(FieldTest):
     def faulty_node(self, config):
         node = self.node({"node.plugin_path": [str(BUILD / "tests/plugins/crashing")],
                           "node.drain_timeout": "1s"} | config)
@@ -42,7 +42,7 @@ class CrashTest(FieldTest):
                                              rf"{FRAME}.*the node crashed in {PLUGIN}")
 
 
-class Crashes(CrashTest):
+class Crashes(FaultyFieldTest):
     def test_each_kind_of_crash(self):
         self.check_crashes()
 
@@ -81,7 +81,7 @@ class Crashes(CrashTest):
             self.assertEqual(node.exit_code(), -signal.SIGSEGV)
 
 
-class RaftCrashes(CrashTest):
+class RaftCrashes(FaultyFieldTest):
     """The Go runtime has its own handlers, and threads that are not the host's."""
     strategy = "raft"
 
