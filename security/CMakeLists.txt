@@ -1,5 +1,4 @@
 # The certificates, stored users and audit log of a node. Nothing here is installed.
-find_package(Boost 1.81 REQUIRED COMPONENTS json)
 file(GLOB sources CONFIGURE_DEPENDS src/*.cpp)
 add_library(kvhost_security STATIC ${sources})
 add_library(kvhost::security ALIAS kvhost_security)
@@ -7,4 +6,4 @@ kvhost_unity(kvhost_security)
 target_include_directories(kvhost_security PUBLIC include)
 target_link_libraries(kvhost_security
   PUBLIC kvhost::store kvhost::net kvhost::tls kvhost_users_file
-  PRIVATE kvhost_warnings Boost::json Threads::Threads)
+  PRIVATE kvhost_warnings Threads::Threads)

@@ -3,7 +3,6 @@
 #include <pthread.h>
 
 #include <algorithm>
-#include <boost/json.hpp>
 #include <utility>
 
 #include "kvhost/engine/clock.hpp"
@@ -22,20 +21,20 @@ constexpr std::chrono::seconds kStopPatience{2};
 }  // namespace
 
 std::string audit_line(const AuditEvent& event, uint64_t unix_ms) {
-  boost::json::object line{{"version", 1}, {"time", utc_time_text(unix_ms)}};
+  std::string line = R"({"version":1,"time":")" + utc_time_text(unix_ms) + '"';
   const auto add = [&line](const char* name, std::string_view text) {
     if (text.empty()) return;
-    line[name] = support::valid_utf8(text.substr(0, kLongestField)) +
-                 (text.size() > kLongestField ? "..." : "");
+    line.append(",\"").append(name).append("\":") += support::json_string(
+        std::string(text.substr(0, kLongestField)) + (text.size() > kLongestField ? "..." : ""));
   };
   add("event", event.event);
-  line["ok"] = event.is_ok;
+  line += event.is_ok ? ",\"ok\":true" : ",\"ok\":false";
   add("user", event.user);
   add("transport", event.transport);
   add("peer", event.peer);
   add("action", event.action);
   add("detail", event.detail);
-  return boost::json::serialize(line) + "\n";
+  return line + "}\n";
 }
 
 AuditLog::~AuditLog() {

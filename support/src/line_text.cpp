@@ -46,14 +46,24 @@ std::string printable(std::string_view text) {
   return line;
 }
 
-std::string valid_utf8(std::string_view text) {
-  std::string valid;
+std::string json_string(std::string_view text) {
+  std::string quoted = "\"";
   walk(
-      text, [&](std::string_view piece) { valid += piece; },
+      text,
+      [&](std::string_view piece) {
+        if (piece == "\"" || piece == "\\") quoted += '\\';
+        quoted += piece;
+      },
       [&](uint8_t byte) {
-        valid += byte >= 0x80 ? "\xEF\xBF\xBD" : std::string(1, static_cast<char>(byte));
+        if (byte >= 0x80) {
+          quoted += "\\ufffd";
+        } else {
+          quoted += "\\u00";
+          quoted += kHex[byte >> 4];
+          quoted += kHex[byte & 15];
+        }
       });
-  return valid;
+  return quoted + "\"";
 }
 
 }  // namespace kvhost::support

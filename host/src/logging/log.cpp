@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <atomic>
-#include <boost/json.hpp>
 #include <cerrno>
 #include <thread>
 #include <vector>
@@ -41,13 +40,6 @@ std::string_view journal_prefix(spdlog::level::level_enum level) {
 
 constexpr const char* kTextPattern = "%Y-%m-%dT%H:%M:%S.%eZ %-7l %v";
 constexpr const char* kJsonPattern = R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":"%l",%v})";
-
-// Leaves out the braces, which the pattern has.
-std::string json_members(std::string_view component, std::string_view text) {
-  const std::string object = boost::json::serialize(boost::json::object{
-      {"component", support::valid_utf8(component)}, {"text", support::valid_utf8(text)}});
-  return object.substr(1, object.size() - 2);
-}
 
 constexpr std::size_t kQueuedLines = 2048;
 constexpr std::size_t kLongestText = 16 << 10;
@@ -107,7 +99,8 @@ class StderrLog final : public Log {
  private:
   void enqueue(LogLevel level, std::string_view component, std::string_view text) {
     const std::string line = format_ == LogFormat::kJson
-                                 ? json_members(component, text)
+                                 ? "\"component\":" + support::json_string(component) +
+                                       ",\"text\":" + support::json_string(text)
                                  : support::printable(component) + ": " + support::printable(text);
     logger_->log(to_spdlog(level), spdlog::string_view_t(line.data(), line.size()));
   }

@@ -33,7 +33,7 @@ class RunningCommand {
   Part& service;
 };
 
-json::value plugin_text(std::string_view text) { return json::value(support::valid_utf8(text)); }
+json::value plugin_text(std::string_view text) { return json::parse(support::json_string(text)); }
 
 json::object describe_service(const LoadedComponent& service) {
   json::array commands;

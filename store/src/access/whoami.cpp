@@ -10,7 +10,8 @@ boost::json::object whoami_json(const Principal* principal) {
   namespace json = boost::json;
   static const Permissions kEverything({&Permissions::root()});
   const Permissions& permissions = principal == nullptr ? kEverything : principal->permissions;
-  const auto text = [](std::string_view bytes) { return json::value(support::valid_utf8(bytes)); };
+  // json_string() replaces bytes that are not UTF-8.
+  const auto text = [](std::string_view bytes) { return json::parse(support::json_string(bytes)); };
   json::array rights;
   for (uint32_t bit = 1; bit != 0; bit <<= 1) {
     const std::string_view name = name_of_right(permissions.rights() & bit);

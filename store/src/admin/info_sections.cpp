@@ -36,7 +36,9 @@ std::string_view state_name(StoreState state) {
 }
 
 // Words of others: bytes that are no UTF-8 would spoil the whole answer.
-std::string foreign_text(std::string_view text) { return support::valid_utf8(text); }
+std::string foreign_text(std::string_view text) {
+  return std::string(json::parse(support::json_string(text)).as_string());
+}
 
 // Text of others as JSON; what does not parse comes as a string.
 json::value embedded(std::string_view text) {

@@ -10,7 +10,7 @@ namespace kvhost::support {
 
 // UTF-8 as it is; control characters and other bytes as \n, \t, \xNN.
 std::string printable(std::string_view text);
-// Replaces the bytes that are not UTF-8 by U+FFFD, because Boost.JSON would write them unchanged.
-std::string valid_utf8(std::string_view text);
+// A JSON string, quotes included; bytes that are no UTF-8 become U+FFFD.
+std::string json_string(std::string_view text);
 
 }  // namespace kvhost::support

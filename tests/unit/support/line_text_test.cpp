@@ -14,12 +14,12 @@ TEST_CASE("text lines show control characters and stray bytes as escapes") {
   CHECK(printable(std::string_view("\0", 1)) == "\\x00");
 }
 
-TEST_CASE("text for JSON lines is valid UTF-8") {
-  CHECK(valid_utf8("a\"b\\c") == "a\"b\\c");
-  CHECK(valid_utf8("two\nlines") == "two\nlines");
-  CHECK(valid_utf8("\xff!") == "\ufffd!");
-  CHECK(valid_utf8("€") == "€");
-  CHECK(valid_utf8("\xed\xa0\x80") == "\ufffd\ufffd\ufffd");
+TEST_CASE("JSON lines are valid JSON") {
+  CHECK(json_string("a\"b\\c") == R"("a\"b\\c")");
+  CHECK(json_string("two\nlines") == R"("two\u000alines")");
+  CHECK(json_string("\xff!") == R"("\ufffd!")");
+  CHECK(json_string("€") == "\"€\"");
+  CHECK(json_string("\xed\xa0\x80") == R"("\ufffd\ufffd\ufffd")");
 }
 
 }  // namespace
