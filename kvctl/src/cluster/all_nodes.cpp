@@ -40,7 +40,8 @@ Result<std::vector<Member>> reach_all_nodes(Invocation& call) {
                                        ". Start it, or run the command on each node without --all");
   }
   // Code that fails is then tried on a follower first.
-  std::ranges::stable_partition(all, [](const Member& one) { return one.role() != "leader"; });
+  std::stable_partition(all.begin(), all.end(),
+                        [](const Member& one) { return one.role() != "leader"; });
   return all;
 }
 

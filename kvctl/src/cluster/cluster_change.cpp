@@ -160,7 +160,8 @@ Status ChangeDriver::finish() {
   const bool is_decision = all_.size() == 1 && !all_.front().section.is_null();
   if (is_decision && relayed.code() == StatusCode::CONFLICT) return relayed;
   // A member that this command never reached cannot hold up the others.
-  std::ranges::stable_partition(all_, [](const Participant& one) { return !one.state.is_null(); });
+  std::stable_partition(all_.begin(), all_.end(),
+                        [](const Participant& one) { return !one.state.is_null(); });
   const auto deadline = Time::now() + wait_;
   std::vector<std::string> kept;
   std::vector<std::string> retired;
