@@ -131,6 +131,7 @@ class Cluster {
   void judge(std::size_t i, const std::vector<std::string>& applied,
              const std::vector<std::string>& one) {
     const std::string who = name_of(i);
+    const std::string opening = who + ": \"";
     const auto faults = node(i).faults();
     report_.expect(faults.empty(), who + ": " + faults);
     report_.expect(applied == one, who + " has applied " +
@@ -139,15 +140,14 @@ class Cluster {
                                        " on node1, 30 s after all nodes were connected");
     for (const auto& batch : acknowledged_) {
       const auto count = std::count(applied.begin(), applied.end(), batch);
-      if (!report_.expect(count == 1, who + ": \"" + batch +
-                                          "\" was acknowledged but was applied " +
+      if (!report_.expect(count == 1, opening + batch + "\" was acknowledged but was applied " +
                                           count_text(count, "time"))) {
         break;
       }
     }
     for (const auto& batch : applied) {
       report_.expect(!refused_.contains(batch),
-                     who + ": \"" + batch + "\" was reported as not executed, but was applied");
+                     opening + batch + "\" was reported as not executed, but was applied");
     }
   }
 

@@ -155,7 +155,7 @@ Status ChangeDriver::check_has_finished(Participant& one) const {
 }
 
 Status ChangeDriver::finish() {
-  const Status relayed = send_to_all("leave", {});
+  Status relayed = send_to_all("leave", {});
   // On a sole node, this step is the decision. Otherwise it is repeated below.
   const bool is_decision = all_.size() == 1 && !all_.front().section.is_null();
   if (is_decision && relayed.code() == StatusCode::CONFLICT) return relayed;
@@ -216,7 +216,7 @@ Status ChangeDriver::run() {
   std::random_device random;
   id_ = std::uniform_int_distribution<uint64_t>(1, (uint64_t{1} << 53) - 1)(random);
   Participant* leader = nullptr;
-  const Status prepared = [&]() -> Status {
+  Status prepared = [&]() -> Status {
     KVHOST_TRY(answered);
     KVHOST_TRY(is_one_cluster);
     KVHOST_TRY_ASSIGN(leader, leader_of_whole_cluster(all_));
