@@ -469,7 +469,8 @@ void Session::complete(uint64_t number, ReplyText reply) {
 
 void Session::append_part(uint64_t number, ReplyText part) {
   replies_.append_part(number, part);
-  if (number == replies_.first()) loop_.touch(*this);
+  // A part that cannot be sent yet must count against the node's budget too.
+  loop_.touch(*this);
 }
 
 bool Session::has_room_for(uint64_t slot) const {

@@ -48,6 +48,16 @@ TEST_CASE("resp flights: the transport stops while commands wait for the store a
   CHECK(server.store.open_sessions() == 0);
 }
 
+TEST_CASE("resp flights: a part that waits behind another reply is reported to the budget") {
+  testing::Conversation with(testing::Completion::kManual);
+  with.send("append other x\r\nget k\r\n");
+  with.session.append_part(with.session.replies().last(), std::string_view("part"));
+  CHECK(with.session.held_output_bytes() == 4);
+  // The loop reports the held bytes of only these sessions.
+  CHECK(with.loop.touched.size() == 1);
+  with.settle();
+}
+
 TEST_CASE("resp flights: a reply that is never sent frees its slot and ends the session") {
   testing::Conversation with;
   OwedReply(with.session, *find_command("keys")).open_slot();
