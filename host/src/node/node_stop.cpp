@@ -19,6 +19,7 @@ Status Node::shut_down(TimePoint deadline) {
   for (const auto& part : unstarted_) {
     if (part != nullptr) part->instance->stop(deadline);
   }
+  if (is_up_ && change_->restarts_unsealed()) facade_.end_writes(deadline);
   running_.begin_drain(KVH_KIND_TRANSPORT, deadline);
   facade_.begin_drain();
   running_.await_drain(KVH_KIND_TRANSPORT, deadline);

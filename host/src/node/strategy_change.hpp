@@ -58,6 +58,7 @@ class StrategyChange {
   SealState seal() const;
 
   bool restarts() const { return is_leaving_ && change_.includes(with_.settings.id); }
+  bool restarts_unsealed() const { return restarts() && change_.seal_version == 0; }
   bool needs_log() const { return change_.phase != ChangePhase::kCommitted; }
 
  private:

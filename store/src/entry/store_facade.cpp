@@ -1,11 +1,13 @@
 #include "entry/store_facade.hpp"
 
+#include <future>
 #include <utility>
 
 #include "admin/readiness.hpp"
 #include "kvhost/assert.hpp"
 #include "entry/store_parts.hpp"
 #include "entry/store_table.hpp"
+#include "request/step_call.hpp"
 
 namespace kvhost::host {
 
@@ -61,6 +63,16 @@ void StoreFacade::start_expiry() { core_->keeper.start(); }
 
 bool StoreFacade::run_expiry_round(uint64_t monotonic_ms) {
   return core_->keeper.run_round(monotonic_ms);
+}
+
+void StoreFacade::end_writes(TimePoint deadline) {
+  core_->have_writes_ended = true;
+  core_->keeper.stop();
+  const auto applied = std::make_shared<std::promise<void>>();
+  const auto barrier = applied->get_future();
+  submit_and_apply(*core_, engine::WriteBatch(), 0,
+                   [applied](const WriteOutcome&) { applied->set_value(); });
+  barrier.wait_until(deadline);
 }
 
 void StoreFacade::begin_drain() {

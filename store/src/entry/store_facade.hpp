@@ -67,6 +67,9 @@ class StoreFacade {
   void start_expiry();
   // For tests, instead of start_expiry(). See ExpiryKeeper::run_round().
   bool run_expiry_round(uint64_t monotonic_ms);
+  // Refuses further writes, the store's own too, and waits until the earlier ones are applied. A
+  // watch that ends afterwards has seen the last version, so it can resume after a restart.
+  void end_writes(TimePoint deadline);
   // Refuses new sessions. Those that are open go on, so that a transport can carry out what it has
   // taken from its clients.
   void begin_drain();

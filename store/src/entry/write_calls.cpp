@@ -39,7 +39,8 @@ constexpr uint64_t kTriedBytes = uint64_t{1} << 20;
                                                  sink, std::move(route)));
   }
   BatchLease batch;
-  const bool is_tried = core.ordering == nullptr && !route.is_fenced() && bytes <= kTriedBytes;
+  const bool is_tried = core.ordering == nullptr && !route.is_fenced() && bytes <= kTriedBytes &&
+                        !core.have_writes_ended;
   if (is_tried) {
     encode_write(call.space, input, *batch);
     KVHOST_TRY(core.check_space(*batch));

@@ -1,10 +1,13 @@
 """Every pair of strategies, and what continues across the change."""
+import contextlib
 import itertools
 import json
 import os
 import pty
 import socket
 import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from changes import (EXAMPLE, LEADER_FOLLOWER, NONE, OTHER, RAFT, ChangeFieldTest, change,
                      strategy_of)
@@ -74,6 +77,27 @@ class SoleNodeWithRaft(PairFieldTest):
         for strategy in tour[1:]:
             self.check_change(nodes, strategy)
         self.check_survives_a_crash(nodes)
+
+    def test_a_watch_resumes_although_clients_keep_writing(self):
+        node, = self.running(NONE, 1)
+        is_done = threading.Event()
+
+        def write():
+            while not is_done.wait(0.01):
+                with contextlib.suppress(OSError):
+                    node.redis("\r\n".join(["INCRBYFLOAT other 1"] * 20))
+        with ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
+            stack.callback(is_done.set)
+            for _ in range(3):
+                pool.submit(write)
+            for strategy in (EXAMPLE, LEADER_FOLLOWER, NONE, EXAMPLE, NONE):
+                watch = Stream(self, node, "prefix=after")
+                change(self.edit([node], strategy))
+                node.put("after")
+                self.assertEqual(watch.end(), "draining")
+                resumed = Stream(self, node, f"prefix=after&from={watch.version}")
+                self.assertEqual(resumed.reply.status, 200)
+                self.assertEqual(resumed.keys(1), ["after"])
 
     def test_a_standalone_node_grows(self):
         for strategy in OTHER:
