@@ -79,9 +79,9 @@ Status run_cluster_form(Invocation& call) {
     }
     pause_until(now() + kFormPause);
   }
-  const std::string founder = text_at(answer, {"founder"});
-  call.print("Formed the cluster" + (founder.empty() ? "" : " from " + founder) + ".",
-             {{"formed", true}, {"founder", founder}});
+  const std::string first = text_at(answer, {"bootstrap_node"});
+  call.print("Formed the cluster" + (first.empty() ? "" : " from " + first) + ".",
+             {{"formed", true}, {"bootstrap_node", first}});
   return {};
 }
 

@@ -37,7 +37,7 @@ class Form:
             wait_for_reason(node, "kvctl cluster form")
         with ThreadPoolExecutor(6) as pool:
             answers = list(pool.map(form, nodes * 2))
-        self.assertEqual({one["founder"] for one in answers if one["formed"]}, {"node1"})
+        self.assertEqual({one["bootstrap_node"] for one in answers if one["formed"]}, {"node1"})
         nodes[2].put_all(DATA)
         self.assertEqual([form(node.wait_ready()) for node in nodes], [{"formed": False}] * 3)
         self.assertEqual([node.get_all() for node in nodes], [DATA] * 3)
@@ -59,14 +59,14 @@ class Form:
         nodes[1].stop()
         nodes[1].wipe()
         nodes[1].start()
-        self.assertEqual(form(nodes[0]), {"formed": True, "founder": "node3"})
+        self.assertEqual(form(nodes[0]), {"formed": True, "bootstrap_node": "node3"})
         self.assertEqual([node.wait_ready().get_all() for node in nodes], [DATA] * 3)
 
     def test_an_empty_node_that_may_bootstrap_yields_to_the_data(self):
         empty, holder = self.waiting(2, holders=(1,))
         empty.config[BOOTSTRAP] = "new"
         holder.start()
-        self.assertEqual(form(empty.start()), {"formed": True, "founder": "node2"})
+        self.assertEqual(form(empty.start()), {"formed": True, "bootstrap_node": "node2"})
         self.assertEqual(empty.wait_ready().get_all(), DATA)
 
     def test_a_misconfigured_peer_is_named(self):

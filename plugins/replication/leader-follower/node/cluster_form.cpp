@@ -42,7 +42,7 @@ void ClusterNode::advance_form(uint64_t request, PendingForm& pending) {
   }
   if (*founder == 0) {
     boost::json::object answer{{"formed", pending.founder != 0}};
-    if (pending.founder != 0) answer["founder"] = replica_->name_of(pending.founder);
+    if (pending.founder != 0) answer["bootstrap_node"] = replica_->name_of(pending.founder);
     return end({}, boost::json::serialize(answer));
   }
   if (std::exchange(pending.founder, *founder) != 0 || *founder == replica_->self()) return;

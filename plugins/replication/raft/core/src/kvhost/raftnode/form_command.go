@@ -9,7 +9,7 @@ import (
 
 type formAnswer struct {
 	IsFormed bool   `json:"formed"` // by this command
-	Founder  string `json:"founder,omitempty"`
+	Founder  string `json:"bootstrap_node,omitempty"`
 }
 
 // form founds the cluster of waiting nodes. Concurrent commands cannot make two clusters:
