@@ -27,8 +27,9 @@ struct PageRequest {
 // It frees the cursor before it answers, so the caller can ask for the next page from its `done`.
 class PageRead final : public ReadCall {
  public:
-  PageRead(const AdmittedCall& admitted, Router& router, PageRequest request, kvh_entry_sink sink)
-      : ReadCall(admitted), router_(router), request_(std::move(request)), sink_(sink) {}
+  PageRead(const AdmittedCall& admitted, StoreParts& parts, PageRequest request,
+           kvh_entry_sink sink)
+      : ReadCall(admitted), parts_(parts), request_(std::move(request)), sink_(sink) {}
 
   Status begin() {
     if (request_.cursor->is_open()) return read_on_lane();
@@ -40,10 +41,18 @@ class PageRead final : public ReadCall {
   Status read() override {
     Cursor& cursor = *request_.cursor;
     if (!cursor.is_open()) cursor.open(engine(), barrier_ms());
-    KVHOST_TRY_ASSIGN(const OwnershipRef owned, resolve_state(engine(), router_, cursor.state()));
+    KVHOST_TRY_ASSIGN(const OwnershipRef owned,
+                      resolve_state(engine(), parts_.router, cursor.state()));
     if (owned) KVHOST_TRY(owned->check_active());
     const SlotSet* const visible =
         owned && owned->record.has_hidden_keys() ? &owned->record.slots : nullptr;
+    if (cursor.may_use_facts()) {
+      const KeyInterval& range = cursor.ranges().front();
+      KVHOST_TRY_ASSIGN(const bool is_mirrored,
+                        parts_.tracked.is_mirrored({engine(), *cursor.state().snapshot, *this},
+                                                   {cursor.space(), range.start, range.end}));
+      cursor.use_facts(is_mirrored);
+    }
     KVHOST_TRY_ASSIGN(const CursorPage page,
                       cursor.read_page(engine(), request_.max_rows, request_.max_bytes, visible));
     if (!reply().cover(page.bytes())) {
@@ -62,7 +71,7 @@ class PageRead final : public ReadCall {
     return {};
   }
 
-  Router& router_;
+  StoreParts& parts_;
   PageRequest request_;
   const kvh_entry_sink sink_;
 };
@@ -156,8 +165,8 @@ int32_t start_page(StoreParts& core, const kvh_call* call, uint64_t cursor, uint
     return check_page(core, *call, cursor, max_rows, max_bytes);
   }();
   if (!request) return core.answer(RequestKind::kScan, time, request.error(), error);
-  return StepCall::start<PageRead>({core, RequestKind::kScan, *call, time, done, error},
-                                   core.router, std::move(*request), sink);
+  return StepCall::start<PageRead>({core, RequestKind::kScan, *call, time, done, error}, core,
+                                   std::move(*request), sink);
 }
 
 }  // namespace kvhost::host

@@ -36,25 +36,12 @@ Result<engine::KeyEstimate> visible_part(engine::Engine& engine, const engine::S
                              all.keys_with_ttl * part.keys / sampled, false};
 }
 
-// It stops early when the call has been given up.
-Result<engine::KeyEstimate> count_exactly(engine::Engine& engine, const engine::Snapshot* state,
-                                          const engine::Range& range, const PendingCall& call) {
-  KVHOST_TRY_ASSIGN(const auto rows, engine.iterator({state, false, /*fill_cache=*/false}, range));
-  engine::KeyEstimate all{0, 0, true};
-  for (rows->seek_to_first(); rows->valid() && !call.is_taken(); rows->next()) {
-    ++all.keys;
-    if (rows->expires_at_ms() != 0) ++all.keys_with_ttl;
-  }
-  KVHOST_TRY(rows->status());
-  return all;
-}
-
 class KeyCount final : public StepCall {
  public:
-  KeyCount(const AdmittedCall& admitted, Router& router, std::vector<KeyInterval> ranges,
+  KeyCount(const AdmittedCall& admitted, StoreParts& parts, std::vector<KeyInterval> ranges,
            ByteReservation key_bytes, ReadState state, kvh_key_count_sink sink)
       : StepCall(admitted),
-        router_(router),
+        parts_(parts),
         state_(std::move(state)),
         ranges_(std::move(ranges)),
         key_bytes_(std::move(key_bytes)),
@@ -69,14 +56,15 @@ class KeyCount final : public StepCall {
 
  private:
   Status count() {
-    KVHOST_TRY_ASSIGN(const OwnershipRef owned, resolve_state(engine(), router_, state_));
+    KVHOST_TRY_ASSIGN(const OwnershipRef owned, resolve_state(engine(), parts_.router, state_));
+    if (state_.is_tracked && !state_.snapshot) state_.snapshot = engine().snapshot();
     const engine::Snapshot* const pinned = state_.snapshot.get();
     kvh_key_count total{sizeof(total), 1, 0, 0};
     for (const KeyInterval& range : ranges_) {
       if (is_taken()) break;
       const engine::Range keys{state_.space, range.start, range.end};
       KVHOST_TRY_ASSIGN(engine::KeyEstimate part,
-                        state_.is_tracked   ? count_exactly(engine(), pinned, keys, *this)
+                        state_.is_tracked   ? parts_.tracked.count({engine(), *pinned, *this}, keys)
                         : pinned != nullptr ? engine().estimate_keys_in(*pinned, keys)
                                             : engine().estimate_keys(keys));
       if (owned && owned->record.has_hidden_keys()) {
@@ -93,7 +81,7 @@ class KeyCount final : public StepCall {
     });
   }
 
-  Router& router_;
+  StoreParts& parts_;
   ReadState state_;
   const std::vector<KeyInterval> ranges_;
   const ByteReservation key_bytes_;
@@ -153,9 +141,9 @@ int32_t start_estimate(StoreParts& core, const kvh_call* call, const kvh_range* 
     if (!is_tracked(own) && !moment_of(own)) own.snapshot = 0;
     ReadState state;
     KVHOST_TRY(name_state(core.sessions, own, state));
-    return StepCall::start<KeyCount>({core, RequestKind::kCount, own, time, done, error},
-                                     core.router, std::move(ranges), std::move(key_bytes),
-                                     std::move(state), sink);
+    return StepCall::start<KeyCount>({core, RequestKind::kCount, own, time, done, error}, core,
+                                     std::move(ranges), std::move(key_bytes), std::move(state),
+                                     sink);
   }();
   return started ? *started : core.answer(RequestKind::kCount, time, started.error(), error);
 }

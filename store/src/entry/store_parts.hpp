@@ -16,6 +16,7 @@
 #include "kvhost/abi/shard.h"
 #include "lease/expiry_keeper.hpp"
 #include "request/store_core.hpp"
+#include "request/tracked_ranges.hpp"
 #include "shard/router.hpp"
 #include "shard/shard_gate.hpp"
 #include "watch/watch_hub.hpp"
@@ -36,6 +37,7 @@ class StoreParts final : public StoreCore {
   const Authorizer authorizer{settings, sessions, logins};
   std::optional<ChangeSource> history;
   WatchHub watches{settings, authorizer, *counters};
+  TrackedRanges tracked{settings.may_lose_keys};
   Router router;
   ShardGate gate;
   const kvh_shard shard_table = make_shard_table(*this);

@@ -2,10 +2,21 @@
 
 #include <utility>
 
+#include "kvhost/engine/side_records.hpp"
 #include "request/entry_ttl.hpp"
-#include "request/key_facts.hpp"
 
 namespace kvhost::host {
+namespace {
+
+// Advances `records` to `key`. Returns its value, or an empty string if it has none.
+std::string_view record_at(engine::Iterator& records, std::string_view key, bool reverse) {
+  while (records.valid() && (reverse ? records.key() > key : records.key() < key)) {
+    reverse ? records.prev() : records.next();
+  }
+  return records.valid() && records.key() == key ? records.value() : std::string_view();
+}
+
+}  // namespace
 
 void CursorPage::add(std::string_view key, std::string_view value, uint64_t version,
                      uint64_t expires_at_ms, uint64_t now_ms) {
@@ -45,12 +56,24 @@ Result<CursorPage> Cursor::read_page(engine::Engine& engine, uint64_t max_rows, 
   for (; at.finished_ranges < ranges_.size(); at = {at.finished_ranges + 1, std::nullopt}) {
     const KeyInterval& range =
         ranges_[reverse_ ? ranges_.size() - 1 - at.finished_ranges : at.finished_ranges];
-    KVHOST_TRY_ASSIGN(const auto rows, engine.iterator(options, {space(), range.start, range.end}));
-    if (at.key) {
-      reverse_ ? rows->seek_for_prev(*at.key) : rows->seek(*at.key);
-    } else {
-      reverse_ ? rows->seek_to_last() : rows->seek_to_first();
+    const auto open_at_position = [&](uint32_t in) -> Result<std::unique_ptr<engine::Iterator>> {
+      KVHOST_TRY_ASSIGN(auto opened, engine.iterator(options, {in, range.start, range.end}));
+      if (at.key) {
+        reverse_ ? opened->seek_for_prev(*at.key) : opened->seek(*at.key);
+      } else {
+        reverse_ ? opened->seek_to_last() : opened->seek_to_first();
+      }
+      return opened;
+    };
+    std::unique_ptr<engine::Iterator> values;
+    std::unique_ptr<engine::Iterator> facts;
+    if (!uses_facts_.value_or(false)) {
+      KVHOST_TRY_ASSIGN(values, open_at_position(space()));
     }
+    if (state_.is_tracked) {
+      KVHOST_TRY_ASSIGN(facts, open_at_position(engine::facts_space(space())));
+    }
+    engine::Iterator* const rows = values ? values.get() : facts.get();
     while (rows->valid() && page.rows().size() < max_rows) {
       const std::string_view key = rows->key();
       if (visible != nullptr && !visible->contains(key_slot(key))) {
@@ -59,12 +82,16 @@ Result<CursorPage> Cursor::read_page(engine::Engine& engine, uint64_t max_rows, 
       }
       const std::string_view value = keys_only_ ? std::string_view() : rows->value();
       if (!page.rows().empty() && page.bytes() + key.size() + value.size() > max_bytes) break;
-      page.add(key, value, rows->version(), rows->expires_at_ms(), now_ms);
-      if (state_.is_tracked)
-        KVHOST_TRY(add_facts(engine, options, space(), key, page.last_row()).status());
+      const uint64_t version = values ? values->version() : engine::version_in(facts->value());
+      page.add(key, value, version, rows->expires_at_ms(), now_ms);
+      if (facts) {
+        page.last_row().state_revision = state_.snapshot->sequence();
+        page.last_row().facts = engine::key_facts(version, record_at(*facts, key, reverse_));
+      }
       reverse_ ? rows->prev() : rows->next();
     }
     KVHOST_TRY(rows->status());
+    if (facts) KVHOST_TRY(facts->status());
     if (!rows->valid()) continue;
     at.key = rows->key();
     break;

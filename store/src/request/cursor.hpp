@@ -61,6 +61,13 @@ class Cursor {
   uint32_t space() const { return state_.space; }
   const std::vector<KeyInterval>& ranges() const { return ranges_; }
 
+  // A cursor without values can read the keys' facts instead, if they mirror its range. It asks
+  // once.
+  bool may_use_facts() const {
+    return keys_only_ && state_.is_tracked && ranges_.size() == 1 && !uses_facts_.has_value();
+  }
+  void use_facts(bool is_mirrored) { uses_facts_ = is_mirrored; }
+
   // False while another page is being read.
   bool try_begin() { return !busy_.exchange(true, std::memory_order_acquire); }
   void end() { busy_.store(false, std::memory_order_release); }
@@ -80,6 +87,7 @@ class Cursor {
   const ByteReservation key_bytes_;
   std::atomic<bool> busy_{false};
   uint64_t opened_ms_ = 0;
+  std::optional<bool> uses_facts_;
   struct Position {
     std::size_t finished_ranges = 0;
     std::optional<std::string> key;  // empty at the beginning of a range

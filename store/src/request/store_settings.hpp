@@ -49,6 +49,9 @@ struct StoreSettings {
   std::chrono::milliseconds request_id_ttl = std::chrono::hours(1);
   uint64_t max_request_ids = 100'000;
 
+  // See engine::Options::allow_lossy_drop.
+  bool may_lose_keys = false;
+
   bool requires_login = false;
   // Without authentication, serve clients on other machines too.
   bool allows_insecure = false;
