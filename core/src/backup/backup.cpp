@@ -311,7 +311,11 @@ namespace {
 
 // `gather` leaves the listed files, compared and synced, in the directory that it is given.
 Status restore_with(FileSystem& files, const BackupInfo& info, const BackupFetch& gather,
-                    const std::string& data_dir, const RestoreStep& step) {
+                    const std::string& data_dir, const RestoreStep& step, uint64_t jump) {
+  if (jump > kLargestRestoreJump) {
+    return {StatusCode::INVALID_ARGUMENT,
+            "a restore skips at most " + std::to_string(kLargestRestoreJump) + " versions"};
+  }
   KVHOST_TRY_ASSIGN(const bool is_there, files.exists(data_dir));
   if (is_there) KVHOST_TRY(check_is_empty(files, data_dir));
   const std::string partial = restore_path(data_dir, is_there);
@@ -320,7 +324,7 @@ Status restore_with(FileSystem& files, const BackupInfo& info, const BackupFetch
     KVHOST_TRY(make_folders(files, partial));
     KVHOST_TRY(gather(partial));
     KVHOST_TRY_ASSIGN(const uint64_t seen, step ? step(partial) : info.last_sequence);
-    KVHOST_TRY(advance_stored_sequence(files, partial, seen, system_clock().wall_ms()));
+    KVHOST_TRY(advance_stored_sequence(files, partial, seen, system_clock().wall_ms(), jump));
     KVHOST_TRY(sync_folders(files, partial));
     return is_there ? move_up(files, partial, data_dir) : publish(files, partial, data_dir);
   };
@@ -353,6 +357,12 @@ Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
 
 Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
                                   const std::string& data_dir, const RestoreStep& step) {
+  return restore_backup(files, backup, data_dir, step, 0);
+}
+
+Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
+                                  const std::string& data_dir, const RestoreStep& step,
+                                  uint64_t jump) {
   KVHOST_TRY_ASSIGN(BackupInfo info, read_info(files, backup));
   const auto copy = [&](const std::string& partial) -> Status {
     for (const BackupFile& file : info.files) {
@@ -365,16 +375,22 @@ Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
     }
     return Status::ok();
   };
-  KVHOST_TRY(restore_with(files, info, copy, data_dir, step));
+  KVHOST_TRY(restore_with(files, info, copy, data_dir, step, jump));
   return info;
 }
 
 Status restore_received_backup(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
                                const std::string& data_dir, const RestoreStep& step) {
+  return restore_received_backup(files, info, fetch, data_dir, step, 0);
+}
+
+Status restore_received_backup(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
+                               const std::string& data_dir, const RestoreStep& step,
+                               uint64_t jump) {
   return restore_with(
       files, info,
       [&](const std::string& partial) { return fetch_and_compare(files, info, fetch, partial); },
-      data_dir, step);
+      data_dir, step, jump);
 }
 
 Result<BackupInfo> describe_backup(FileSystem& files, const std::string& source,

@@ -44,10 +44,10 @@ SequenceNumber sequence_after_loss(SequenceNumber last, uint64_t wall_ms) {
 }
 
 Status advance_stored_sequence(FileSystem& files, const std::string& directory, SequenceNumber last,
-                               uint64_t wall_ms) {
+                               uint64_t wall_ms, uint64_t jump) {
   return rewrite_manifest(files, directory, [&](VersionEdit& edit) {
-    edit.reserved_sequence =
-        sequence_after_loss(std::max(last, edit.reserved_sequence.value_or(0)), wall_ms);
+    const SequenceNumber seen = std::max(last, edit.reserved_sequence.value_or(0));
+    edit.reserved_sequence = jump != 0 ? seen + jump : sequence_after_loss(seen, wall_ms);
     edit.identity = next_incarnation(*edit.identity, *edit.reserved_sequence);
   });
 }

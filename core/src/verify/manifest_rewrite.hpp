@@ -25,7 +25,8 @@ Status rewrite_manifest(FileSystem& files, const std::string& directory,
 SequenceNumber sequence_after_loss(SequenceNumber last, uint64_t wall_ms);
 
 // Makes the database continue there as a new incarnation. `last` includes the records of its WAL.
+// A `jump` other than 0 is the number of versions to skip instead.
 Status advance_stored_sequence(FileSystem& files, const std::string& directory, SequenceNumber last,
-                               uint64_t wall_ms);
+                               uint64_t wall_ms, uint64_t jump = 0);
 
 }  // namespace kvhost::engine

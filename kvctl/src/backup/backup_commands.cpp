@@ -214,11 +214,12 @@ std::unique_ptr<BackupPlace> place_named_instead(Invocation& call, const Status&
 }
 
 Result<backup::Listing> restore_one(Invocation& call, NamedBackup& backup,
-                                    const std::string& target) {
+                                    const std::string& target, uint64_t jump) {
   KVHOST_TRY_ASSIGN(backup, open_backup(call, call.arguments[0]));
   KVHOST_TRY_ASSIGN(const std::string name, chosen_backup(call, backup));
   const bool existed = !backup.place->is_missing(name);
-  auto restored = backup.place->restore(name, target, {});
+  KVHOST_TRY(check_jump(*backup.place, name, jump));
+  auto restored = backup.place->restore(name, target, {}, jump);
   if (existed) KVHOST_TRY(check_were_kept(*backup.place, {name}, restored.status().code()));
   if (restored.status().code() != StatusCode::CORRUPTION) return restored;
   return restored.error().with_message(
@@ -227,6 +228,12 @@ Result<backup::Listing> restore_one(Invocation& call, NamedBackup& backup,
 }
 
 Status restore(Invocation& call, bool as_seed) {
+  KVHOST_TRY_ASSIGN(const auto bump, call.integer_option("bump-version"));
+  const auto jump = static_cast<uint64_t>(bump.value_or(0));
+  if (bump && (jump == 0 || jump > engine::kLargestRestoreJump)) {
+    return call.usage("--bump-version: expected 1 to " +
+                      std::to_string(engine::kLargestRestoreJump));
+  }
   auto& files = engine::posix_file_system();
   KVHOST_TRY_ASSIGN(const std::string place, real_path(call.arguments[1]));
   KVHOST_TRY_ASSIGN(const bool is_there, files.exists(place));
@@ -236,12 +243,12 @@ Status restore(Invocation& call, bool as_seed) {
   Recovery restored;
   if (call.has("before") || call.has("latest")) {
     KVHOST_TRY_ASSIGN(backup.place, open_place(call, call.arguments[0]));
-    KVHOST_TRY_ASSIGN(restored, restore_point_in_time(call, *backup.place, target));
+    KVHOST_TRY_ASSIGN(restored, restore_point_in_time(call, *backup.place, target, jump));
   } else {
     for (const std::string name : {"database", "incarnation"}) {
       if (call.has(name)) return call.usage("--" + name + " needs --before or --latest");
     }
-    Result<backup::Listing> one = restore_one(call, backup, target);
+    Result<backup::Listing> one = restore_one(call, backup, target, jump);
     if (place_named_instead(call, one.status())) {
       return one.error().with_message(
           call.arguments[0] +
@@ -389,7 +396,10 @@ std::vector<OptionSpec> restore_options() {
           {"latest", "", "like --before, but restore as far as the copied history reaches"},
           {"database", "ID", "the database for --before or --latest, if BACKUP holds several"},
           {"incarnation", "ID",
-           "the incarnation for --before or --latest, if a restored copy ran beside its original"}};
+           "the incarnation for --before or --latest, if a restored copy ran beside its original"},
+          {"bump-version", "N",
+           "skip N versions instead of jumping to 15 digits; N must exceed the versions that were "
+           "lost"}};
 }
 
 std::vector<CommandSpec> backup_commands() {

@@ -105,9 +105,9 @@ class FolderPlace final : public BackupPlace {
   }
 
   Result<backup::Listing> restore(const std::string& name, const std::string& data_dir,
-                                  const engine::RestoreStep& step) override {
+                                  const engine::RestoreStep& step, uint64_t jump) override {
     KVHOST_TRY_ASSIGN(const auto info,
-                      engine::restore_backup(files_, path_of(name), data_dir, step));
+                      engine::restore_backup(files_, path_of(name), data_dir, step, jump));
     return listing_of(info, path_of(name));
   }
 

@@ -49,7 +49,7 @@ class BackupPlace {
   using Check = std::function<Status(const std::string& directory)>;
   virtual Result<engine::VerifyReport> verify(const std::string& name, const Check& check) = 0;
   virtual Result<backup::Listing> restore(const std::string& name, const std::string& data_dir,
-                                          const engine::RestoreStep& step) = 0;
+                                          const engine::RestoreStep& step, uint64_t jump) = 0;
   // By their paths below the folder backup::kHistoryFolder.
   virtual Result<backup::FileSizes> history_files() = 0;
   // See Archive::fetch. The files' paths are those of path_of().

@@ -171,7 +171,7 @@ Result<engine::RecoveryPlan> plan_from(BackupPlace& place, const engine::Archive
 // Returns false if the plan's backup is corrupt, and then replaces `listing` with the cause.
 Result<bool> follow_plan(BackupPlace& place, const engine::Archive& archive,
                          const engine::RecoveryPlan& plan, const std::string& data_dir,
-                         Result<backup::Listing>& listing) {
+                         uint64_t jump, Result<backup::Listing>& listing) {
   bool was_copied = false;
   const auto step = [&](const std::string& directory) -> Result<uint64_t> {
     was_copied = true;
@@ -180,7 +180,7 @@ Result<bool> follow_plan(BackupPlace& place, const engine::Archive& archive,
     KVHOST_TRY(check_is_outside_move(archive, plan, directory));
     return seen;
   };
-  const Status restored = place.restore(plan.backup.name, data_dir, step).status();
+  const Status restored = place.restore(plan.backup.name, data_dir, step, jump).status();
   if (restored) return true;
   if (restored.code() == StatusCode::NO_SPACE) {
     return with_space_needed(restored, *listing, plan, data_dir);
@@ -222,8 +222,28 @@ Recovery report_recovery(Invocation& call, const Listings& backups,
 
 }  // namespace
 
+Status check_jump(BackupPlace& place, const std::string& name, uint64_t jump) {
+  if (jump == 0) return {};
+  // The restore itself reports a backup that cannot be read.
+  const Result<PlaceContents> contents = read_place(place);
+  if (!contents || !contents->backups.contains(name) || !contents->backups.at(name)) return {};
+  const backup::Listing& own = *contents->backups.at(name);
+  uint64_t highest = own.last_sequence;
+  for (const auto& [other_name, other] : contents->backups) {
+    if (other && other->database == own.database) highest = std::max(highest, other->last_sequence);
+  }
+  if (const auto found = contents->archives.find(own.database); found != contents->archives.end()) {
+    for (const auto& file : found->second.archive.files) highest = std::max(highest, file.end());
+  }
+  if (jump > highest - own.last_sequence) return {};
+  return {StatusCode::INVALID_ARGUMENT,
+          "--bump-version: the later backups or their history reach version " +
+              std::to_string(highest) + ", so the jump must exceed " +
+              std::to_string(highest - own.last_sequence)};
+}
+
 Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
-                                       const std::string& data_dir) {
+                                       const std::string& data_dir, uint64_t jump) {
   std::optional<Moment> before;
   if (const auto text = call.option("before")) {
     if (call.has("latest")) return call.usage("--before and --latest exclude each other");
@@ -240,8 +260,8 @@ Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
     if (!plan) return with_unreadable_backups(plan.error(), contents.backups);
     wanted_version = std::max(wanted_version, plan->target.version);
     const std::string& name = plan->backup.name;
-    KVHOST_TRY_ASSIGN(const bool is_restored,
-                      follow_plan(place, *archive, *plan, data_dir, contents.backups.at(name)));
+    KVHOST_TRY_ASSIGN(const bool is_restored, follow_plan(place, *archive, *plan, data_dir, jump,
+                                                          contents.backups.at(name)));
     if (is_restored) {
       note_corrupt_manifests(place, plan->target.version, contents.backups);
       return report_recovery(call, contents.backups, *plan, wanted_version);

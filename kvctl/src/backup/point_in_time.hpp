@@ -40,6 +40,10 @@ struct Recovery {
 // Follows the options --before, --latest, --database, --incarnation and --shard. It passes over
 // corrupt backups, and names them.
 Result<Recovery> restore_point_in_time(Invocation& call, BackupPlace& place,
-                                       const std::string& data_dir);
+                                       const std::string& data_dir, uint64_t jump);
+
+// Refuses a jump after which the backup `name` would reuse versions that the place has. Clients may
+// have seen those, and a later recovery could confuse the two histories.
+Status check_jump(BackupPlace& place, const std::string& name, uint64_t jump);
 
 }  // namespace kvhost::kvctl

@@ -107,14 +107,15 @@ class RemotePlace final : public BackupPlace {
   }
 
   Result<backup::Listing> restore(const std::string& name, const std::string& data_dir,
-                                  const engine::RestoreStep& step) override {
+                                  const engine::RestoreStep& step, uint64_t jump) override {
     KVHOST_TRY_ASSIGN(backup::Listing listing, find(name));
     const auto download = [&](const std::string& directory) -> Status {
       KVHOST_TRY_ASSIGN(const auto bad, remote_.download(listing, directory));
       if (bad.empty()) return {};
       return {StatusCode::CORRUPTION, bad.front().path + ": " + bad.front().problem};
     };
-    KVHOST_TRY(engine::restore_received_backup(files_, info_of(listing), download, data_dir, step));
+    KVHOST_TRY(
+        engine::restore_received_backup(files_, info_of(listing), download, data_dir, step, jump));
     return listing;
   }
 

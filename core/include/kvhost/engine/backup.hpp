@@ -95,6 +95,12 @@ Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
 using RestoreStep = std::function<Result<uint64_t>(const std::string& directory)>;
 Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
                                   const std::string& data_dir, const RestoreStep& step);
+// The versions skip `jump` numbers, which must be more than the lost writes have used. The default
+// jump, for 0, derives from the clock and is always large enough.
+inline constexpr uint64_t kLargestRestoreJump = 1'000'000'000'000'000;
+Result<BackupInfo> restore_backup(FileSystem& files, const std::string& backup,
+                                  const std::string& data_dir, const RestoreStep& step,
+                                  uint64_t jump);
 
 // ---- Backups whose files travel by other means, such as a connection or an object store.
 
@@ -110,5 +116,7 @@ Status receive_backup(FileSystem& files, const BackupInfo& info, const BackupFet
                       const std::string& root);
 Status restore_received_backup(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
                                const std::string& data_dir, const RestoreStep& step = {});
+Status restore_received_backup(FileSystem& files, const BackupInfo& info, const BackupFetch& fetch,
+                               const std::string& data_dir, const RestoreStep& step, uint64_t jump);
 
 }  // namespace kvhost::engine
