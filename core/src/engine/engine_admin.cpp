@@ -39,20 +39,29 @@ Status EngineImpl::flush_everything() {
   return Status::ok();
 }
 
-Status EngineImpl::advance_sequence() {
+Status EngineImpl::jump(std::optional<SequenceNumber> target) {
   const EngineUse in_use = use();
   if (!in_use) return refuse_closed();
   // A strategy's batches that are replayed after a crash must get the numbers that they had.
   KVHOST_TRY(flush_everything());
   queue_.lead();
+  if (target && *target <= last_sequence()) {
+    queue_.give_up_lead();
+    return {};
+  }
+  const SequenceNumber last =
+      target.value_or(sequence_after_loss(last_sequence(), clock_.wall_ms()));
   VersionEdit edit;
-  edit.reserved_sequence = sequence_after_loss(last_sequence(), clock_.wall_ms());
-  edit.identity = next_incarnation(versions_->identity(), *edit.reserved_sequence);
+  // The numbers that are reserved for unsynced writes may reach beyond the target.
+  edit.reserved_sequence = std::max(last, versions_->state().reserved_sequence);
+  if (!target) edit.identity = next_incarnation(versions_->identity(), last);
   const Status reserved = versions_->log_and_apply(edit).status();
   if (reserved) {
-    if (history_ != nullptr) history_->follow(*edit.identity, *edit.reserved_sequence);
-    const SequenceNumber before = visible_.exchange(*edit.reserved_sequence);
-    if (environment_.history != nullptr) environment_.history->reset(before, last_sequence());
+    if (history_ != nullptr) history_->follow(versions_->identity(), last);
+    const SequenceNumber before = visible_.exchange(last);
+    if (environment_.history != nullptr) environment_.history->reset(before, last);
+  } else if (target) {
+    errors_.report("skipping versions", reserved);
   }
   queue_.give_up_lead();
   return reserved;

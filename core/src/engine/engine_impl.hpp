@@ -31,10 +31,11 @@
 #include "engine/write_controller.hpp"
 #include "history/disk_history.hpp"
 #include "kvhost/engine/engine.hpp"
+#include "kvhost/engine/version_skip.hpp"
 
 namespace kvhost::engine {
 
-class EngineImpl final : public Engine, private CompactionHost {
+class EngineImpl final : public Engine, public VersionSkipper, private CompactionHost {
  public:
   EngineImpl(Options options, Environment environment);
   ~EngineImpl() override;
@@ -63,7 +64,8 @@ class EngineImpl final : public Engine, private CompactionHost {
   uint64_t now_ms() override { return log_time_.now(); }
   void advance_time(uint64_t now_ms) override { log_time_.raise(now_ms); }
   uint64_t last_sequence() override { return visible_.load(std::memory_order_acquire); }
-  Status advance_sequence() override;
+  Status advance_sequence() override { return jump(std::nullopt); }
+  Status skip_to(uint64_t version) override { return jump(version); }
   DatabaseIdentity identity() override;
 
   Status flush() override;
@@ -152,6 +154,8 @@ class EngineImpl final : public Engine, private CompactionHost {
   void retry_after_soft_error();
   void note_flushed(const MemtableUnit& unit);
   Status flush_everything();
+  // Without a target, it passes all numbers that may have been lost, and begins an incarnation.
+  Status jump(std::optional<SequenceNumber> target);
   std::vector<SequenceNumber> live_snapshots() override;
   SequenceNumber history_floor() override { return snapshots_->floor(); }
   uint64_t durable_log_time_ms() override;

@@ -13,6 +13,7 @@
 #include "kvhost/detail/library_thread.hpp"
 #include "kvhost/engine/change_history.hpp"
 #include "kvhost/engine/state_directory.hpp"
+#include "kvhost/engine/version_skip.hpp"
 #include "state/held_state.hpp"
 #include "verify/manifest_rewrite.hpp"
 #include "verify/manifest_state.hpp"
@@ -24,7 +25,7 @@ namespace {
 // How often a state that was replaced is looked after, as long as somebody reads it.
 constexpr std::chrono::milliseconds kRetireInterval{50};
 
-class Replaceable final : public ReplaceableEngine {
+class Replaceable final : public ReplaceableEngine, public VersionSkipper {
  public:
   Replaceable(std::string data_dir, Options options, Environment environment)
       : data_dir_(anchored_path(environment.file_system, std::move(data_dir))),
@@ -113,6 +114,7 @@ class Replaceable final : public ReplaceableEngine {
   void advance_time(uint64_t now_ms) override { current()->engine->advance_time(now_ms); }
   uint64_t last_sequence() override { return current()->engine->last_sequence(); }
   Status advance_sequence() override { return current()->engine->advance_sequence(); }
+  Status skip_to(uint64_t version) override { return skip_versions(*current()->engine, version); }
   DatabaseIdentity identity() override { return current()->engine->identity(); }
   Status flush() override { return current()->engine->flush(); }
   Status sync_wal() override { return current()->engine->sync_wal(); }

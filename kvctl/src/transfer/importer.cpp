@@ -13,6 +13,11 @@ constexpr std::chrono::milliseconds kLongestTtl = std::chrono::hours(24) * 366 *
 constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
 // The batches in flight may need a long time on a slow link, so only --timeout shortens this.
 constexpr std::chrono::milliseconds kImportTimeout = std::chrono::minutes(10);
+// etcd's revision still rises after the dump, whenever a lease expires.
+constexpr int64_t kRevisionMargin = 1'000'000;
+constexpr const char* kNoRevision =
+    "--continue-revisions needs the output of `etcdctl get -w json`, with the revision in a header "
+    "before the keys";
 constexpr uint64_t kMostWarnings = 10;
 constexpr std::size_t kMostWarnedTopics = 1000;
 
@@ -33,11 +38,34 @@ Importer::Importer(Invocation& call, client::Client& client, std::size_t rows_pe
       input_(input),
       most_row_bytes_(largest_row_bytes(client)),
       writer_(client, call.has("timeout") ? call.timeout : kImportTimeout),
-      progress_(std::in_place, call.streams, "import", input_bytes) {}
+      progress_(std::in_place, call.streams, "import", input_bytes),
+      needs_revision_(call.has("continue-revisions")) {}
+
+Status Importer::begin_dump(std::optional<int64_t> revision) {
+  if (!call_.has("continue-revisions") || has_failed()) return {};
+  if (!revision || *revision < 1 || *revision > INT64_MAX - kRevisionMargin) {
+    return {StatusCode::INVALID_ARGUMENT, kNoRevision};
+  }
+  if (!std::exchange(needs_revision_, false)) {
+    if (*revision < continued_above_) return {};
+    return {StatusCode::INVALID_ARGUMENT,
+            "this dump is far newer than the first one; stop etcd's writes, and dump it again"};
+  }
+  continued_above_ = *revision + kRevisionMargin;
+  Status done = call_.run_on_node("versions-continue", {{"above", continued_above_}}).status();
+  if (done.code() == StatusCode::UNKNOWN_ROUTE) {
+    return done.with_message("--continue-revisions needs kvhost 0.4.0; upgrade the node");
+  }
+  if (done.code() != StatusCode::CONFLICT) return done;
+  return done.with_message(
+      "--continue-revisions needs an empty store. If an import with this option was interrupted, "
+      "repeat it without the option; otherwise import into a new cluster");
+}
 
 void Importer::add(const ImportRow& row, const std::string& place) {
   ++rows_;
   if (progress_) progress_->at(input_ == nullptr ? 0 : input_->bytes_read(), rows_);
+  if (needs_revision_ && !has_failed()) fail(kNoRevision);
   if (has_failed()) return;
   if (row.ttl && row.ttl->count() <= 0) {
     ++skipped_;
@@ -101,6 +129,7 @@ Status Importer::finish(const Status& reading) {
   if (!has_write_failed_) note_failure(writer_.finish());
   if (has_failed() && !reading.is_ok()) warn(reading.message());
   if (!has_failed()) failure_ = reading;
+  if (needs_revision_ && !has_failed()) fail(kNoRevision);
   progress_.reset();
   const uint64_t written = writer_.written_rows();
   const uint64_t left_out = rows_ - skipped_ - written;

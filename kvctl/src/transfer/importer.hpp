@@ -35,6 +35,8 @@ class Importer {
   Importer(Invocation& call, client::Client& client, std::size_t rows_per_batch,
            const TextInput* input, uint64_t input_bytes);
 
+  // Reports the revision of a dump of etcd, before its rows. See the option --continue-revisions.
+  Status begin_dump(std::optional<int64_t> revision);
   // `place` is "FILE:LINE", or a description without a colon.
   void add(const ImportRow& row, const std::string& place);
   // The row cannot be imported, but the import continues.
@@ -70,6 +72,8 @@ class Importer {
   uint64_t skipped_ = 0;
   uint64_t warnings_ = 0;
   std::set<std::string> warned_topics_;
+  bool needs_revision_;
+  int64_t continued_above_ = 0;
   Status failure_;
   bool has_write_failed_ = false;
 };

@@ -51,6 +51,18 @@ bool is_empty_etcd_dump(const json::object& object) {
          });
 }
 
+// The text of the dump may be incomplete. etcd's gateway writes numbers as strings.
+std::optional<int64_t> revision_of_dump(const std::string& text) {
+  for (const JsonMember& member : split_members(text)) {
+    if (member.name != R"("header")") continue;
+    for (JsonMember& field : split_members(member.value)) {
+      std::erase(field.value, '"');
+      if (field.name == R"("revision")") return parse_integer(field.value);
+    }
+  }
+  return std::nullopt;
+}
+
 class JsonReader {
  public:
   JsonReader(TextInput& input, const RowLayout& layout, Importer& importer)
@@ -103,6 +115,7 @@ class JsonReader {
     const bool is_listing =
         !inner_list.empty() && !names_key(text.with_preview(input_, kPreviewBytes));
     if (is_listing) {
+      if (inner_list == "kvs") KVHOST_TRY(importer_.begin_dump(revision_of_dump(text.text())));
       KVHOST_TRY(read_array(inner_list, place + ":" + std::string(inner_list)));
       text.add_empty_list();
     }
@@ -124,6 +137,8 @@ class JsonReader {
                count != nullptr && *count != 0) {
       importer_.fail(place +
                      ": the dump counts keys but holds none; create it without --count-only");
+    } else {
+      return importer_.begin_dump(revision_of_dump(text.text()));
     }
     return {};
   }

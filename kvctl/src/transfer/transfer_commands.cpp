@@ -43,6 +43,7 @@ Status run_import(Invocation& call) {
   KVHOST_TRY_ASSIGN(const RowLayout layout, RowLayout::from(call));
   if (call.has("single-node") && !call.has("from")) return call.usage("--single-node needs --from");
   if (const auto url = call.option("from")) {
+    if (call.has("continue-revisions")) return call.usage("--continue-revisions needs a FILE");
     KVHOST_TRY_ASSIGN(auto* const client, call.client());
     Importer importer(call, *client, rows_per_batch, nullptr, 0);
     return importer.finish(read_redis_rows(
@@ -89,6 +90,9 @@ std::vector<CommandSpec> transfer_commands() {
          "the column or member that holds the TTL (default: ttl, or none with --row-as-json)"},
         {"decimal-mark", "point|comma", "how to read a TTL such as 86.400"},
         {"ignore", "NAME[,…]", "import the rows without these members or columns"},
+        {"continue-revisions", "",
+         "continue above the revision of etcd's dump, so that its clients need no restart; needs "
+         "an empty store and the right admin"},
         {"batch", "N", "entries per write, 1 to 10000 (default: 100)"}},
        &run_import,
        "FILE holds JSON Lines, a JSON array, CSV with a header, or the output of "

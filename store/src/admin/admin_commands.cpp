@@ -13,6 +13,7 @@
 #include "admin/backup_history_commands.hpp"
 #include "admin/backup_source_commands.hpp"
 #include "admin/command_arguments.hpp"
+#include "admin/continue_command.hpp"
 #include "admin/current_data.hpp"
 #include "admin/track_command.hpp"
 #include "admin/users_commands.hpp"
@@ -191,7 +192,7 @@ struct Command {
   std::string_view name;
   Answer (*run)(CommandScope scope, std::string_view arguments);
 };
-constexpr std::array<Command, 22> kCommands = {{{"backup", &run_backup_command},
+constexpr std::array<Command, 23> kCommands = {{{"backup", &run_backup_command},
                                                 {"backup-check", &run_backup_check},
                                                 {"backup-close", &run_backup_close},
                                                 {"backup-done", &run_backup_done},
@@ -212,7 +213,8 @@ constexpr std::array<Command, 22> kCommands = {{{"backup", &run_backup_command},
                                                 {"sync", &sync},
                                                 {"track", &run_track_command},
                                                 {"users", &run_users_command},
-                                                {kUsersCopyCommand, &run_users_copy}}};
+                                                {kUsersCopyCommand, &run_users_copy},
+                                                {"versions-continue", &run_continue_command}}};
 
 const Command* find_command(std::string_view name) {
   for (const auto& command : kCommands) {

@@ -7,6 +7,7 @@
 #include "kvhost/assert.hpp"
 #include "kvhost/byte_reader.hpp"
 #include "kvhost/byte_writer.hpp"
+#include "replica/skip_entry.hpp"
 #include "support/json_path.hpp"
 
 namespace kvhost::host {
@@ -133,7 +134,10 @@ Result<engine::WriteResult> Seal::apply_one(const engine::ReplicationPosition& p
   if (next.change != 0) batch.now_ms = 0;
   Result<engine::WriteBatch> step = engine::WriteBatch();
   Status refused = refusal();
-  if (is_seal_entry(batch)) {
+  if (const auto target = target_of_skip(batch.bytes)) {
+    if (refused.is_ok()) KVHOST_TRY(engine::skip_versions(engine_, *target));
+    batch.bytes = step->bytes();
+  } else if (is_seal_entry(batch)) {
     step = resolve_seal_entry(batch.bytes, next);
     refused = step.status();
     if (refused.code() == StatusCode::CORRUPTION) return refused;

@@ -46,7 +46,8 @@ class Seal {
 
   explicit Seal(engine::Engine& engine) : engine_(engine) { static_cast<void>(reload()); }
 
-  // Like Engine::apply(), but it executes seal entries, and no other batch while it is sealed.
+  // Like Engine::apply(), but it knows the entries of batch version 6. While the state is sealed,
+  // it executes only seal entries.
   Results apply(engine::ReplicationPosition first, std::span<const engine::OrderedBatch> batches);
   // Call it after the state was replaced. After a failure, apply() tries again.
   Status reload();
