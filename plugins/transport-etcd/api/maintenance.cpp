@@ -3,7 +3,6 @@
 #include <vector>
 
 #include "api/handlers.hpp"
-#include "kvhost/address.hpp"
 #include "server/connection.hpp"
 
 namespace kvhost::etcd {
@@ -18,6 +17,21 @@ std::vector<std::string> obstacles_of(const Rpc& rpc) {
     reasons.emplace_back("the key space is not tracked yet");
   }
   return reasons;
+}
+
+// The socket's address comes last, because the certificate may lack the IP address, and a forwarded
+// port has another number.
+std::string own_client_address(const Rpc& rpc, const ClusterView& cluster) {
+  const EtcdOptions& options = rpc.environment().options;
+  if (!options.advertise.empty()) return options.advertise;
+  // etcd's gRPC clients name the first of their endpoints, which may be another member.
+  const bool names_this_member = !rpc.head.is_grpc || cluster.others.empty();
+  if (names_this_member && is_reachable_address(rpc.head.host)) return rpc.head.host;
+  if (is_reachable_address(options.listen)) return options.listen;
+  const std::string& local = rpc.connection().local_address();
+  if (options.listen.ends_with(":0") || !is_reachable_address(cluster.peer_address)) return local;
+  return cluster.peer_address.substr(0, cluster.peer_address.rfind(':')) +
+         local.substr(local.rfind(':'));
 }
 
 void add_member(const Rpc& rpc, const MemberView& view, pb::MemberListResponse& response) {
@@ -55,10 +69,12 @@ Task serve_members(Rpc& rpc, const pb::MemberListRequest& /*request*/,
   const Status login = co_await rpc.connection().logins().attach(rpc);
   if (!rpc.environment().node.requires_login || has_token) KVHOST_CO_TRY(login);
   const ClusterView& cluster = rpc.loop().refresh_cluster();
-  // The certificate may lack the IP address, and a forwarded port has another number.
-  const std::string& own =
-      Address::parse(rpc.head.host) ? rpc.head.host : rpc.connection().local_address();
-  add_member(rpc, {rpc.environment().node.node_id, {}, own, cluster.is_learner}, response);
+  add_member(
+      rpc,
+      {rpc.environment().node.node_id,
+       is_reachable_address(cluster.peer_address) && login.is_ok() ? cluster.peer_address : "",
+       own_client_address(rpc, cluster), cluster.is_learner},
+      response);
   if (login.is_ok()) {
     for (const MemberView& other : cluster.others) add_member(rpc, other, response);
   }

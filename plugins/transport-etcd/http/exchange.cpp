@@ -33,7 +33,7 @@ void RequestHead::add(std::string_view name, std::string_view value) {
     token = value.substr(value.starts_with(kBearer) ? kBearer.size() : 0);
   } else if (name == "hasleader" || name == "grpc-metadata-hasleader") {
     requires_leader = value == "true";
-  } else if (name == "host") {
+  } else if (name == "host" || name == ":authority") {
     host = kept;
   } else if (name == "origin") {
     is_from_web_page = true;

@@ -43,7 +43,7 @@ struct RequestHead {
 
   std::string method;
   std::string path;  // without the query
-  std::string host;  // of HTTP/1.1, because etcd's gRPC clients may name another member
+  std::string host;
   std::string token;
   std::string timeout;
   uint64_t body_bytes = 0;  // as announced; 0 if unknown

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
+#include <cctype>
 #include <charconv>
 
+#include "kvhost/address.hpp"
 #include "kvhost/status.hpp"
 
 namespace kvhost::etcd {
@@ -55,6 +57,17 @@ MemberView member_of(const Field& peer, const Field& all_endpoints, bool uses_tl
 
 }  // namespace
 
+bool is_reachable_address(std::string_view text) {
+  const auto address = Address::parse(text);
+  const auto is_valid = [](unsigned char c) {
+    return std::isalnum(c) != 0 ||
+           std::string_view(".-_:%").find(static_cast<char>(c)) != std::string_view::npos;
+  };
+  return address && address->port != 0 && address->to_string() == text &&
+         address->host.find_first_not_of("0.:") != std::string::npos &&
+         std::ranges::all_of(address->host, is_valid);
+}
+
 // FNV-1a. Some clients read ids as signed numbers, so the top bit is 0.
 uint64_t id_of(std::string_view name) {
   uint64_t hash = 0xcbf29ce484222325;
@@ -87,6 +100,7 @@ ClusterView ClusterView::parse(std::string_view status, bool uses_tls) {
   const StatusCode fault = status_code_from_name(root["engine"]["background_error"]["code"].text());
   view.is_full = fault == StatusCode::NO_SPACE;
   view.is_corrupt = fault == StatusCode::CORRUPTION;
+  view.peer_address = strategy["address"].text();
   for (const Field& peer : strategy["peers"].items()) {
     if (id_of(peer["id"].text()) == view.member_id) continue;
     view.others.push_back(member_of(peer, replication["member_endpoints"], uses_tls));

@@ -32,8 +32,12 @@ struct ClusterView {
   bool is_learner = false;
   bool is_full = false;
   bool is_corrupt = false;
+  std::string peer_address;  // of this member
   std::vector<MemberView> others;
 };
+
+// Whether it is a HOST:PORT other than a wildcard or port 0.
+bool is_reachable_address(std::string_view text);
 
 // The id of a member or a cluster. It is never 0.
 uint64_t id_of(std::string_view name);

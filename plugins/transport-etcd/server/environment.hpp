@@ -14,6 +14,7 @@
 #include "kvhost/options.hpp"
 #include "kvhost/tracking.hpp"
 #include "rpc/messages.hpp"
+#include "server/cluster_view.hpp"
 #include "server/response_limits.hpp"
 
 namespace kvhost::etcd {
@@ -25,6 +26,9 @@ inline constexpr const char* kClusterVersion = "3.5.0";
 inline constexpr auto kEtcdOptions = kvhost::options(
     kvhost::address("listen", "127.0.0.1:2379")
         .doc("the address to listen on; port 0 picks a free port"),
+    kvhost::string("advertise")
+        .doc("the HOST:PORT at which the list of members shows this one; by default it derives "
+             "from `listen`"),
     kvhost::integer("space", 0)
         .min(0)
         .max(15)
@@ -69,6 +73,7 @@ inline constexpr auto kEtcdOptions = kvhost::options(
 struct EtcdOptions {
   explicit EtcdOptions(const Config& config)
       : listen(config.string("listen")),
+        advertise(config.string("advertise")),
         space(static_cast<uint32_t>(config.integer("space"))),
         max_connections(static_cast<uint32_t>(config.integer("max_connections"))),
         max_streams(static_cast<uint32_t>(config.integer("max_streams"))),
@@ -79,7 +84,13 @@ struct EtcdOptions {
         idle_timeout(config.duration("idle_timeout")),
         send_timeout(config.duration("send_timeout")) {}
 
+  // Empty unless the options name the address at which clients reach this member.
+  std::string public_address() const {
+    return advertise.empty() && is_reachable_address(listen) ? listen : advertise;
+  }
+
   std::string listen;
+  std::string advertise;
   uint32_t space;
   uint32_t max_connections;
   uint32_t max_streams;

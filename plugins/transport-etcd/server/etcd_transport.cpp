@@ -22,6 +22,13 @@ NetLimits net_limits(const EtcdOptions& options) {
 
 Result<std::unique_ptr<EtcdTransport>> EtcdTransport::create(Context& context,
                                                              const Config& config) {
+  if (const std::string given(config.string("advertise"));
+      !given.empty() && !is_reachable_address(given)) {
+    return Status(StatusCode::CONFIG_ERROR,
+                  "advertise: expected one HOST:PORT that clients can reach, such as "
+                  "db1.example:2379, found \"" +
+                      given + "\"");
+  }
   KVHOST_TRY_ASSIGN(const Store store, Store::from(context));
   KVHOST_TRY_ASSIGN(const Tracking tracking, Tracking::from(store));
   return std::make_unique<EtcdTransport>(
@@ -73,6 +80,7 @@ std::shared_ptr<NetConnection> EtcdTransport::make_connection(NetLoop& loop, con
 std::string EtcdTransport::info() const {
   const uint32_t space = environment_->options.space;
   const boost::json::object info{{"listen", addresses().front()},
+                                 {"advertise", environment_->options.public_address()},
                                  {"connections", open_connections()},
                                  {"tracked_space", space},
                                  {"compact_revision", environment_->tracking.tracked_from(space)}};

@@ -9,6 +9,7 @@
 #include "kvhost/transport_address.hpp"
 #include "kvhost/utf8.hpp"
 #include "request/request_checks.hpp"
+#include "support/json_path.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -60,8 +61,12 @@ void Members::set_transports(const std::vector<TransportFacts>& transports) {
     const std::string name = first->uses_tls == transport.uses_tls
                                  ? transport.name
                                  : alternate_name(transport.name, transport.uses_tls);
-    bytes += boost::json::serialize(boost::json::array{name, transport.addresses[0]}).size();
-    if (bytes <= kMostEndpointBytes) own_endpoints_.try_emplace(name, transport.addresses[0]);
+    boost::system::error_code ignored;
+    std::string address =
+        support::text_at(boost::json::parse(transport.info_json, ignored), {"advertise"});
+    if (address.empty()) address = transport.addresses[0];
+    bytes += boost::json::serialize(boost::json::array{name, address}).size();
+    if (bytes <= kMostEndpointBytes) own_endpoints_.try_emplace(name, address);
   }
 }
 
