@@ -43,9 +43,12 @@ Task serve_members(Rpc& rpc, const pb::MemberListRequest& request,
 Task serve_alarm(Rpc& rpc, const pb::AlarmRequest& request, pb::AlarmResponse& response);
 Task serve_defragment(Rpc& rpc, const pb::DefragmentRequest& request,
                       pb::DefragmentResponse& response);
+
+// probes.cpp
+Readiness readiness_of(const Rpc& rpc);
 Task serve_health(Rpc& rpc, const pb::HealthCheckRequest& request,
                   pb::HealthCheckResponse& response);
-// Answers /health, /livez, /readyz and /version. Returns false for any other path.
+// Answers /health, /version, and /livez and /readyz with their checks. Returns false otherwise.
 bool serve_page(Rpc& rpc);
 
 }  // namespace kvhost::etcd

@@ -1,23 +1,11 @@
 // What a client can learn about the node and its cluster.
-#include <boost/json/serialize.hpp>
-#include <vector>
+#include <string>
 
 #include "api/handlers.hpp"
 #include "server/connection.hpp"
 
 namespace kvhost::etcd {
 namespace {
-
-// Why the node cannot serve etcd's clients. It is empty if the node can.
-std::vector<std::string> obstacles_of(const Rpc& rpc) {
-  const auto ready = rpc.store().session_info(KVH_NO_CLIENT, "ready");
-  if (!ready) return {ready.error().message()};
-  std::vector<std::string> reasons = parse_obstacles(*ready);
-  if (rpc.tracking().tracked_from(rpc.environment().options.space) == 0) {
-    reasons.emplace_back("the key space is not tracked yet");
-  }
-  return reasons;
-}
 
 // The socket's address comes last, because the certificate may lack the IP address, and a forwarded
 // port has another number.
@@ -57,7 +45,7 @@ Task serve_status(Rpc& rpc, const pb::StatusRequest& /*request*/, pb::StatusResp
   response.set_raftindex(cluster.commit_index);
   response.set_raftappliedindex(cluster.applied_index);
   response.set_islearner(cluster.is_learner);
-  for (std::string& obstacle : obstacles_of(rpc)) response.add_errors(std::move(obstacle));
+  for (const std::string& obstacle : readiness_of(rpc).obstacles) response.add_errors(obstacle);
   rpc.fill_header(*response.mutable_header(), rpc.tracking().last_revision());
   co_return {};
 }
@@ -110,39 +98,6 @@ Task serve_defragment(Rpc& rpc, const pb::DefragmentRequest& /*request*/,
                       pb::DefragmentResponse& response) {
   rpc.fill_header(*response.mutable_header(), rpc.tracking().last_revision());
   co_return {};
-}
-
-Task serve_health(Rpc& rpc, const pb::HealthCheckRequest& request,
-                  pb::HealthCheckResponse& response) {
-  if (!request.service().empty())
-    co_return ApiError{GrpcCode::kNotFound, "unknown service"}.status();
-  response.set_status(obstacles_of(rpc).empty() ? pb::HealthCheckResponse::SERVING
-                                                : pb::HealthCheckResponse::NOT_SERVING);
-  co_return {};
-}
-
-bool serve_page(Rpc& rpc) {
-  const std::string& path = rpc.head.path;
-  if (path == "/version") {
-    const boost::json::object body{{"etcdserver", kServerVersion},
-                                   {"etcdcluster", kClusterVersion}};
-    rpc.send_page(200, "application/json", boost::json::serialize(body));
-  } else if (path == "/livez") {
-    rpc.send_page(200, "text/plain", "ok\n");
-  } else if (path == "/readyz" || path == "/health") {
-    const std::vector<std::string> obstacles = obstacles_of(rpc);
-    const int status = obstacles.empty() ? 200 : 503;
-    if (path == "/readyz") {
-      rpc.send_page(status, "text/plain", obstacles.empty() ? "ok\n" : obstacles[0] + "\n");
-      return true;
-    }
-    const boost::json::object body{{"health", obstacles.empty() ? "true" : "false"},
-                                   {"reason", obstacles.empty() ? "" : obstacles[0]}};
-    rpc.send_page(status, "application/json", boost::json::serialize(body));
-  } else {
-    return false;
-  }
-  return true;
 }
 
 }  // namespace kvhost::etcd

@@ -1,5 +1,6 @@
 #include "http/exchange.hpp"
 
+#include <algorithm>
 #include <charconv>
 
 #include "kvhost/assert.hpp"
@@ -23,6 +24,7 @@ void RequestHead::add(std::string_view name, std::string_view value) {
     method = kept;
   } else if (name == ":path") {
     path = kept.substr(0, kept.find('?'));
+    query = kept.substr(std::min(path.size() + 1, kept.size()));
   } else if (name == "content-type") {
     is_grpc = value == "application/grpc" || value == "application/grpc+proto";
   } else if (name == "content-length") {

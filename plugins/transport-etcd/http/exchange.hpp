@@ -43,6 +43,7 @@ struct RequestHead {
 
   std::string method;
   std::string path;  // without the query
+  std::string query;
   std::string host;
   std::string token;
   std::string timeout;

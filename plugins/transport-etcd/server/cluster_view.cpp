@@ -97,7 +97,9 @@ ClusterView ClusterView::parse(std::string_view status, bool uses_tls) {
   view.data_bytes =
       root["engine"]["table_bytes"].number() + root["engine"]["memtable_bytes"].number();
   view.is_learner = replication["role"].text() == "learner";
-  const StatusCode fault = status_code_from_name(root["engine"]["background_error"]["code"].text());
+  const Field error = root["engine"]["background_error"]["code"];
+  const StatusCode fault = error.exists() ? status_code_from_name(error.text()) : StatusCode::OK;
+  view.has_fault = fault != StatusCode::OK;
   view.is_full = fault == StatusCode::NO_SPACE;
   view.is_corrupt = fault == StatusCode::CORRUPTION;
   view.peer_address = strategy["address"].text();
@@ -108,12 +110,14 @@ ClusterView ClusterView::parse(std::string_view status, bool uses_tls) {
   return view;
 }
 
-std::vector<std::string> parse_obstacles(std::string_view ready) {
+Readiness Readiness::parse(std::string_view ready) {
   json::error_code failure;
   const json::value document = json::parse(ready, failure);
-  std::vector<std::string> reasons;
-  for (const Field& reason : Field(&document)["reasons"].items()) reasons.push_back(reason.text());
-  return reasons;
+  const Field root(&document);
+  Readiness found;
+  for (const Field& reason : root["reasons"].items()) found.obstacles.push_back(reason.text());
+  found.serves_reads = found.obstacles.empty() || root["ready_for_reads"].is_true();
+  return found;
 }
 
 uint64_t parse_memory_bytes(std::string_view config) {

@@ -30,6 +30,7 @@ struct ClusterView {
   uint64_t applied_index = 0;
   uint64_t data_bytes = 0;
   bool is_learner = false;
+  bool has_fault = false;  // the engine refuses writes
   bool is_full = false;
   bool is_corrupt = false;
   std::string peer_address;  // of this member
@@ -42,8 +43,13 @@ bool is_reachable_address(std::string_view text);
 // The id of a member or a cluster. It is never 0.
 uint64_t id_of(std::string_view name);
 
-// The reasons in the store's section "ready".
-std::vector<std::string> parse_obstacles(std::string_view ready);
+struct Readiness {
+  // `ready` is the store's section "ready".
+  static Readiness parse(std::string_view ready);
+
+  std::vector<std::string> obstacles;  // why the node cannot serve all calls
+  bool serves_reads = false;
+};
 
 // [engine] memory in the store's section "config", or its default if the section lacks it.
 uint64_t parse_memory_bytes(std::string_view config);
