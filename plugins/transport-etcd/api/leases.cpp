@@ -5,7 +5,6 @@
 #include "api/handlers.hpp"
 #include "api/methods.hpp"
 #include "kvhost/lease.hpp"
-#include "server/connection.hpp"
 
 namespace kvhost::etcd {
 namespace {
@@ -123,8 +122,8 @@ Task serve_keep_alive(Rpc& rpc) {
       KVHOST_CO_TRY(rpc.send(response));
     }
     if (rpc.has_received_all()) co_return {};
-    if (rpc.connection().is_draining()) co_return errors::kStopped.status();
-    if (renewals.empty()) co_await rpc.change(rpc.deadline_ns);
+    KVHOST_CO_TRY(rpc.check_may_wait());
+    if (renewals.empty()) co_await rpc.idle();
   }
 }
 

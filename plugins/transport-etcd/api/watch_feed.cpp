@@ -6,6 +6,8 @@
 namespace kvhost::etcd {
 namespace {
 
+constexpr uint64_t kWatchCreditBytes = 128 << 10;
+
 // A key's first and last change in a batch.
 struct KeyChanges {
   const EventView* first;
@@ -57,9 +59,31 @@ RevisionEvents EventFilter::apply(std::span<const EventView> batch) const {
 }
 
 WatchFeed::WatchFeed(Store store, EventFilter filter, std::function<void()> notify)
-    : filter_(filter),
-      notify_(std::move(notify)),
-      watch_(store, [this](std::span<const EventView> events) { deliver(events); }) {}
+    : store_(store), filter_(filter), notify_(std::move(notify)) {}
+
+Status WatchFeed::open(const Call& call, const KeyRange& range, uint64_t from,
+                       bool wants_previous) {
+  key_ = range.key;
+  range_end_ = range.end;
+  position_ = from;
+  wants_previous_ = wants_previous;
+  return open_at_position(call);
+}
+
+Status WatchFeed::open_at_position(const Call& call) {
+  watch_ = std::make_unique<Watch>(store_,
+                                   [this](std::span<const EventView> events) { deliver(events); });
+  std::string storage;
+  return watch_->open(call, {KeyRange{key_, range_end_}.to_store(storage), position_,
+                             kWatchCreditBytes, wants_previous_});
+}
+
+Status WatchFeed::resume(const Call& call) {
+  KVHOST_TRY(open_at_position(call));
+  // The old watch may have owed a progress mark.
+  watch_->request_progress();
+  return {};
+}
 
 void WatchFeed::deliver(std::span<const EventView> events) {
   std::unique_lock lock(mutex_);
@@ -84,6 +108,7 @@ void WatchFeed::deliver(std::span<const EventView> events) {
 WatchFeed::Collected WatchFeed::collect() {
   const std::lock_guard lock(mutex_);
   is_notified_ = false;
+  if (!ready_.revisions.empty()) position_ = ready_.revisions.back().revision;
   return std::exchange(ready_, {});
 }
 

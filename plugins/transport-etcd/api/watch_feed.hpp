@@ -7,6 +7,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <span>
 #include <vector>
@@ -33,6 +34,9 @@ struct EventFilter {
   bool wants_deletes = true;
 };
 
+// The store ends its watches while the node has no quorum, but etcd's wait for the quorum.
+inline bool can_resume(const Status& end) { return end.code() == StatusCode::NO_QUORUM; }
+
 class WatchFeed {
  public:
   struct Collected {
@@ -43,18 +47,28 @@ class WatchFeed {
 
   WatchFeed(Store store, EventFilter filter, std::function<void()> notify);
 
-  Watch& watch() { return watch_; }
+  // Delivers the revisions after `from`.
+  Status open(const Call& call, const KeyRange& range, uint64_t from, bool wants_previous);
+  // Continues after the last revision of a watch that has ended, with its whole credit.
+  Status resume(const Call& call);
+  Watch& watch() { return *watch_; }
   Collected collect();
 
  private:
+  Status open_at_position(const Call& call);
   void deliver(std::span<const EventView> events);
 
+  const Store store_;
   const EventFilter filter_;
   const std::function<void()> notify_;
+  std::string key_;
+  std::string range_end_;
+  uint64_t position_ = 0;
+  bool wants_previous_ = false;
   std::mutex mutex_;
   Collected ready_;
   bool is_notified_ = false;
-  Watch watch_;  // closes before the other members are destroyed
+  std::unique_ptr<Watch> watch_;  // closes before the other members are destroyed
 };
 
 }  // namespace kvhost::etcd

@@ -10,7 +10,6 @@
 
 #include "api/handlers.hpp"
 #include "api/watcher.hpp"
-#include "server/connection.hpp"
 
 namespace kvhost::etcd {
 namespace {
@@ -37,7 +36,7 @@ class WatchStream {
       KVHOST_TRY(answer_progress());
     }
     rpc_.set_buffered(queued_bytes_);
-    return rpc_.connection().is_draining() ? errors::kStopped.status() : Status();
+    return rpc_.check_may_wait();
   }
   uint64_t next_tick_ns() const { return next_tick_ns_; }
 
@@ -89,8 +88,8 @@ class WatchStream {
       if (watcher == nullptr) continue;
       watcher->collect();
       list(id, *watcher);
-      if (!watcher->end().is_ok() && !concerns_one_watch(watcher->end()))
-        return stream_failure(watcher->end());
+      const Status& end = watcher->end();
+      if (!end.is_ok() && !concerns_one_watch(end) && !can_resume(end)) return stream_failure(end);
     }
     return {};
   }
@@ -188,6 +187,11 @@ class WatchStream {
       if (watcher->can_write(progress_due_)) {
         KVHOST_TRY(watcher->write(progress_due_));
         list(id, *watcher);
+      } else if (can_resume(watcher->end()) && watcher->is_queue_empty()) {
+        watcher->resume();
+        const Status& end = watcher->end();
+        if (!end.is_ok() && !concerns_one_watch(end)) return stream_failure(end);
+        list(id, *watcher);
       } else if (!watcher->end().is_ok() && watcher->is_queue_empty()) {
         KVHOST_TRY(watcher->write_end());
         watchers_.erase(id);
@@ -226,7 +230,7 @@ Task serve_watch(Rpc& rpc) {
   WatchStream stream(rpc);
   for (;;) {
     KVHOST_CO_TRY(stream.advance());
-    co_await rpc.change(std::min(stream.next_tick_ns(), rpc.deadline_ns));
+    co_await rpc.idle(stream.next_tick_ns());
   }
 }
 

@@ -5,7 +5,6 @@
 namespace kvhost::etcd {
 namespace {
 
-constexpr uint64_t kWatchCreditBytes = 128 << 10;
 // A response ends with the revision that reaches this size.
 constexpr uint64_t kWatchResponseBytes = 256 << 10;
 
@@ -30,10 +29,8 @@ Watcher::~Watcher() {
 
 // A watch that starts in the future begins now, and its filter drops the earlier revisions.
 Status Watcher::open(const KeyRange& range, bool wants_previous, uint64_t now) {
-  std::string storage;
   const uint64_t from = first_revision_ == 0 ? now : std::min(first_revision_ - 1, now);
-  Status opened = feed_.watch().open(
-      rpc_.call(), {range.to_store(storage), from, kWatchCreditBytes, wants_previous});
+  Status opened = feed_.open(rpc_.call(), range, from, wants_previous);
   if (opened.code() != StatusCode::COMPACTED) return opened;
   // Clients expect such a watch to be created, and then cancelled.
   end_ = opened;

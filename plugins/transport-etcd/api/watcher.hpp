@@ -27,6 +27,8 @@ class Watcher {
   void collect();
   // Why the store has ended the watch, or OK.
   const Status& end() const { return end_; }
+  // Replaces end() with the result of WatchFeed::resume(). Requires that the queue is empty.
+  void resume() { end_ = feed_.resume(rpc_.call()); }
   // Tells the client about end(). Requires that the queue is empty.
   Status write_end();
 

@@ -14,6 +14,8 @@ namespace {
 constexpr std::size_t kGrpcSlackBytes = 512 << 10;
 constexpr std::size_t kLargeJsonBytes = 32 << 10;
 constexpr uint64_t kLongestCallNs = uint64_t{3600} * 1'000'000'000;
+constexpr uint64_t kLeaderCheckNs = 1'000'000'000;
+constexpr int kMostLeaderlessChecks = 3;
 
 Status too_large(std::size_t limit) {
   return errors::kTooLarge.status("the limit for this request is " + exact_size_text(limit) +
@@ -230,6 +232,21 @@ Status Rpc::check_wanted() const {
   if (is_closed) return {StatusCode::CANCELLED, "the client has cancelled the call"};
   if (loop().now_ns() < deadline_ns) return {};
   return ApiError{GrpcCode::kDeadlineExceeded, "context deadline exceeded"}.status();
+}
+
+Status Rpc::check_may_wait() {
+  KVHOST_TRY(check_wanted());
+  if (connection_->is_draining()) return errors::kStopped.status();
+  if (!head.requires_leader || loop().now_ns() < leader_check_ns_) return {};
+  // All calls check in the same turn, and share one reading of the node's status.
+  leader_check_ns_ = (loop().now_ns() / kLeaderCheckNs + 1) * kLeaderCheckNs;
+  leaderless_checks_ = loop().cluster().follows_leader ? 0 : leaderless_checks_ + 1;
+  return leaderless_checks_ < kMostLeaderlessChecks ? Status() : errors::kNoLeader.status();
+}
+
+Routine::Change Rpc::idle(uint64_t until_ns) {
+  return change(
+      std::min({until_ns, deadline_ns, head.requires_leader ? leader_check_ns_ : UINT64_MAX}));
 }
 
 }  // namespace kvhost::etcd

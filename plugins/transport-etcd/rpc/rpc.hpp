@@ -58,6 +58,11 @@ class Rpc final : public Exchange, public Routine {
   Call long_call();
   // Fails if the client has gone or its deadline has passed.
   Status check_wanted() const;
+  // For a call that can wait for ever. It also fails when the connection drains, and if the client
+  // requires a leader that has been missing for longer than an election takes.
+  Status check_may_wait();
+  // Like change(), but it returns in time for the next check_may_wait().
+  Change idle(uint64_t until_ns = UINT64_MAX);
 
   // These are set before the method's handler runs.
   const Method* method = nullptr;
@@ -87,6 +92,8 @@ class Rpc final : public Exchange, public Routine {
   Allowance::Claim request_claim_;
   uint64_t buffered_bytes_ = 0;
   uint64_t request_bytes_ = 0;
+  uint64_t leader_check_ns_ = 0;
+  int leaderless_checks_ = 0;
   HeldBytes reported_;
   bool is_held_back_ = false;
   bool has_long_call_ = false;

@@ -88,6 +88,8 @@ ClusterView ClusterView::parse(std::string_view status, bool uses_tls) {
   view.leader_id = !strategy["leader"].exists() ? view.member_id
                    : leader.empty()             ? 0
                                                 : id_of(leader);
+  view.follows_leader = view.leader_id != 0 &&
+                        (strategy["obstacle"].text().empty() || strategy["serves_reads"].is_true());
   view.term = std::max<uint64_t>(strategy["term"].number(), 1);
   // Terms restart with a new strategy, but etcd's clients take a lower term for a stale member.
   view.term += replication["strategy_changes"].number() << 32;

@@ -29,6 +29,7 @@ struct ClusterView {
   uint64_t commit_index = 0;
   uint64_t applied_index = 0;
   uint64_t data_bytes = 0;
+  bool follows_leader = false;  // or leads, with a quorum
   bool is_learner = false;
   bool has_fault = false;  // the engine refuses writes
   bool is_full = false;
