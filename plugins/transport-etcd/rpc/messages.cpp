@@ -8,9 +8,11 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <charconv>
 #include <vector>
 
 #include "kvhost/assert.hpp"
+#include "kvhost/result.hpp"
 
 namespace kvhost::etcd {
 namespace {
@@ -26,6 +28,38 @@ constexpr unsigned char kDescriptors[] = {
 };
 
 std::string type_url(const Message& message) { return kTypePrefix + ("/" + message.GetTypeName()); }
+
+// Whether `number` has an exponent that stands in for digits which it probably had. Lua's cjson
+// keeps 14 digits, and printf's %g keeps 6.
+bool looks_rounded(std::string_view number) {
+  const std::size_t mark = number.find_first_of("eE");
+  if (mark == std::string_view::npos) return false;
+  const std::string_view power =
+      number.substr(mark + (number.substr(mark + 1).starts_with('+') ? 2 : 1));
+  std::size_t exponent = 0;
+  std::from_chars(power.data(), power.data() + power.size(), exponent);
+  const std::size_t point = number.find('.');
+  const std::size_t decimals = point < mark ? mark - point - 1 : 0;
+  return decimals < exponent && (decimals >= 5 || exponent >= 14);
+}
+
+// A rounded revision would make a watch miss events, and a rounded id would name another lease.
+Status check_is_not_rounded(std::string_view json) {
+  for (std::size_t at = 0; at < json.size(); ++at) {
+    if (json[at] == '"') {
+      for (++at; at < json.size() && json[at] != '"'; ++at) at += json[at] == '\\' ? 1 : 0;
+    } else if (json[at] >= '0' && json[at] <= '9') {
+      const auto number = json.substr(at, json.find_first_not_of("0123456789.eE+-", at) - at);
+      at += number.size() - 1;
+      if (!looks_rounded(number)) continue;
+      return {StatusCode::INVALID_ARGUMENT,
+              "the number " + std::string(number.substr(0, 40)) +
+                  " lacks its last digits; send revisions and ids as strings or with all digits. A "
+                  "restore with --bump-version keeps revisions short"};
+    }
+  }
+  return {};
+}
 
 // Removes what etcd's gateway skips: unknown fields, and line breaks in base64. The library's own
 // option for unknown fields would also read a misspelled enum value as the default.
@@ -91,6 +125,7 @@ JsonCodec::JsonCodec() : types_(std::make_unique<Types>()) {
 JsonCodec::~JsonCodec() = default;
 
 Status JsonCodec::parse(std::string_view json, Message& message) const {
+  KVHOST_TRY(check_is_not_rounded(json));
   std::string bytes;
   const auto convert = [&](std::string_view text) {
     bytes.clear();

@@ -82,7 +82,10 @@ ClusterView ClusterView::parse(std::string_view status, bool uses_tls) {
   const Field replication = root["replication"];
   const Field strategy = replication["view"];
   ClusterView view;
-  view.cluster_id = id_of(root["database"]["id"].text());
+  // Terms restart after a restore. Clients accept that only from a cluster with another id.
+  const Field database = root["database"];
+  view.cluster_id =
+      id_of(database[database["ancestors"].items().empty() ? "id" : "incarnation"].text());
   view.member_id = id_of(root["node"]["id"].text());
   const std::string leader = strategy["leader"].text();
   view.leader_id = !strategy["leader"].exists() ? view.member_id
