@@ -85,7 +85,10 @@ Task State::read_one(std::string_view key, const Visit& visit) {
 Task State::read_pages(uint64_t cursor, const Scan& scan, const Visit& visit) {
   const OpenCursor open(rpc_, cursor);
   bool wants_more = true;
-  for (uint64_t rows = std::min(scan.expected_rows, kPageRows); wants_more; rows = kPageRows) {
+  for (uint64_t seen = 0; wants_more;) {
+    // A filter can make the visitor want more rows than expected.
+    const uint64_t rows =
+        seen < scan.expected_rows ? std::min(scan.expected_rows - seen, kPageRows) : kPageRows;
     const bool is_free =
         rpc_.collected_bytes < kFreeRowBytes &&
         (scan.after_page != nullptr || rpc_.connection().cursor_count() <= kFreeCursors);
@@ -97,6 +100,7 @@ Task State::read_pages(uint64_t cursor, const Scan& scan, const Visit& visit) {
         apply_to(rpc_.long_call()), cursor, rows, is_free ? kFreeRowBytes : kPageBytes,
         [&](const EntryView& entry) {
           is_at_end = false;
+          ++seen;
           wants_more = wants_more && visit(entry);
         },
         rpc_.completion(status));

@@ -23,7 +23,7 @@ struct Scan {
   KeyRange range;
   bool is_reversed = false;
   bool needs_values = true;
-  uint64_t expected_rows = UINT64_MAX;  // for the size of the first page
+  uint64_t expected_rows = UINT64_MAX;  // no page reads beyond them
   const AfterPage* after_page = nullptr;
 };
 
