@@ -30,6 +30,15 @@ Task serve_leases(Rpc& rpc, const pb::LeaseLeasesRequest& request,
                   pb::LeaseLeasesResponse& response);
 Task serve_keep_alive(Rpc& rpc);
 
+// elections.cpp
+Task serve_lock(Rpc& rpc, const pb::LockRequest& request, pb::LockResponse& response);
+Task serve_unlock(Rpc& rpc, const pb::UnlockRequest& request, pb::UnlockResponse& response);
+Task serve_campaign(Rpc& rpc, const pb::CampaignRequest& request, pb::CampaignResponse& response);
+Task serve_proclaim(Rpc& rpc, const pb::ProclaimRequest& request, pb::ProclaimResponse& response);
+Task serve_resign(Rpc& rpc, const pb::ResignRequest& request, pb::ResignResponse& response);
+Task serve_leader(Rpc& rpc, const pb::LeaderRequest& request, pb::LeaderResponse& response);
+Task serve_observe(Rpc& rpc);
+
 // auth.cpp
 Task serve_authenticate(Rpc& rpc, const pb::AuthenticateRequest& request,
                         pb::AuthenticateResponse& response);

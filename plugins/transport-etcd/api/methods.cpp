@@ -42,6 +42,13 @@ constexpr std::array kMethods = {
     unary<&serve_leases>("/etcdserverpb.Lease/LeaseLeases", "/lease/leases"),
     Method{"/etcdserverpb.Lease/LeaseKeepAlive", "/lease/keepalive", Needs::kData,
            &serve_keep_alive},
+    unary<&serve_lock>("/v3lockpb.Lock/Lock", "/lock/lock"),
+    unary<&serve_unlock>("/v3lockpb.Lock/Unlock", "/lock/unlock"),
+    unary<&serve_campaign>("/v3electionpb.Election/Campaign", "/election/campaign"),
+    unary<&serve_proclaim>("/v3electionpb.Election/Proclaim", "/election/proclaim"),
+    unary<&serve_leader>("/v3electionpb.Election/Leader", "/election/leader"),
+    unary<&serve_resign>("/v3electionpb.Election/Resign", "/election/resign"),
+    Method{"/v3electionpb.Election/Observe", "/election/observe", Needs::kData, &serve_observe},
     unary<&serve_authenticate>("/etcdserverpb.Auth/Authenticate", "/auth/authenticate",
                                Needs::kNothing),
     unary<&serve_auth_status>("/etcdserverpb.Auth/AuthStatus", "/auth/status", Needs::kNothing),
@@ -61,7 +68,7 @@ struct Substitute {
   std::string_view gateway_path;
   std::string_view advice;
 };
-constexpr std::array<Substitute, 11> kSubstitutes = {{
+constexpr std::array<Substitute, 9> kSubstitutes = {{
     {"/etcdserverpb.Cluster/MemberAdd", "/cluster/member/add", "run `kvctl cluster add`"},
     {"/etcdserverpb.Cluster/MemberRemove", "/cluster/member/remove", "run `kvctl cluster remove`"},
     {"/etcdserverpb.Cluster/", "/cluster/", "run `kvctl cluster add` or `kvctl cluster remove`"},
@@ -74,8 +81,6 @@ constexpr std::array<Substitute, 11> kSubstitutes = {{
      "define a [[security.role]] in the configuration, and run `kvctl user`"},
     {"/etcdserverpb.Auth/", "/auth/",
      "configure a [[security.authenticator]], or run `kvctl init`"},
-    {"/v3lockpb.", "/lock/", "use your client's own lock, or run `kvctl lock`"},
-    {"/v3electionpb.", "/election/", "use your client's own election, or run `kvctl lock`"},
 }};
 
 // Returns the part after the gateway's prefix, or an empty string.
@@ -162,14 +167,7 @@ Result<bool> poll_request(Rpc& rpc, Message& request, uint64_t until_ns) {
 
 Task serve_unary(Rpc& rpc) {
   const std::unique_ptr<Message> request(rpc.method->make_request());
-  const auto timeout_ns = static_cast<uint64_t>(rpc.environment().options.send_timeout.count());
-  for (uint64_t until_ns = rpc.loop().now_ns() + timeout_ns;;) {
-    if (rpc.is_held_back()) until_ns = rpc.loop().now_ns() + timeout_ns;
-    const Result<bool> has_arrived = poll_request(rpc, *request, until_ns);
-    if (!has_arrived) co_return has_arrived.error();
-    if (*has_arrived) break;
-    co_await rpc.change(std::min(until_ns, rpc.deadline_ns));
-  }
+  KVHOST_CO_TRY(co_await receive_request(rpc, *request));
   const std::unique_ptr<Message> response(rpc.method->make_response());
   for (Retries retries(rpc);; response->Clear()) {
     rpc.collected_bytes = 0;
@@ -182,6 +180,17 @@ Task serve_unary(Rpc& rpc) {
 }
 
 }  // namespace
+
+Task receive_request(Rpc& rpc, Message& request) {
+  const auto timeout_ns = static_cast<uint64_t>(rpc.environment().options.send_timeout.count());
+  for (uint64_t until_ns = rpc.loop().now_ns() + timeout_ns;;) {
+    if (rpc.is_held_back()) until_ns = rpc.loop().now_ns() + timeout_ns;
+    const Result<bool> has_arrived = poll_request(rpc, request, until_ns);
+    if (!has_arrived) co_return has_arrived.error();
+    if (*has_arrived) co_return {};
+    co_await rpc.change(std::min(until_ns, rpc.deadline_ns));
+  }
+}
 
 Task serve(Rpc& rpc) {
   if (!rpc.head.is_grpc && serve_page(rpc)) co_return {};
@@ -212,6 +221,14 @@ Task Retries::pause() {
   const uint64_t until_ns = rpc_.loop().now_ns() + kPauseNs;
   while (rpc_.loop().now_ns() < until_ns && !rpc_.is_closed) co_await rpc_.change(until_ns);
   co_return rpc_.check_wanted();
+}
+
+Task with_retries(Rpc& rpc, const std::function<Task()>& attempt) {
+  for (Retries retries(rpc);;) {
+    const Status status = co_await attempt();
+    if (!retries.allow(status)) co_return status;
+    KVHOST_CO_TRY(co_await retries.pause());
+  }
 }
 
 }  // namespace kvhost::etcd

@@ -4,6 +4,7 @@
 // Threads:   the call's loop.
 #pragma once
 
+#include <functional>
 #include <string_view>
 
 #include "rpc/rpc.hpp"
@@ -35,6 +36,8 @@ struct Method {
 
 // Serves a call from its head to its last message.
 Task serve(Rpc& rpc);
+// Waits for the only request of a call.
+Task receive_request(Rpc& rpc, Message& request);
 
 // Repeats a call that the cluster has not executed, as etcd's members wait for an election.
 class Retries {
@@ -50,5 +53,8 @@ class Retries {
   Rpc& rpc_;
   const uint64_t until_ns_;
 };
+
+// For a step of a call that has outlived its first retries.
+Task with_retries(Rpc& rpc, const std::function<Task()>& attempt);
 
 }  // namespace kvhost::etcd

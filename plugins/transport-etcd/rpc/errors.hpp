@@ -15,6 +15,7 @@ namespace kvhost::etcd {
 enum class GrpcCode : uint8_t {
   kOk = 0,
   kCanceled = 1,
+  kUnknown = 2,
   kInvalidArgument = 3,
   kDeadlineExceeded = 4,
   kNotFound = 5,
@@ -79,6 +80,10 @@ inline constexpr ApiError kNoLeader{kUnavailable, "etcdserver: no leader"};
 inline constexpr ApiError kStopped{kUnavailable, "etcdserver: server stopped"};
 inline constexpr ApiError kTimeout{kUnavailable, "etcdserver: request timed out"};
 inline constexpr ApiError kCorrupt{kDataLoss, "etcdserver: corrupt cluster"};
+inline constexpr ApiError kSessionExpired{kUnknown, "mutex: session is expired"};
+inline constexpr ApiError kNotElected{kUnknown, "election: not leader"};
+inline constexpr ApiError kNobodyElected{kUnknown, "election: no leader"};
+inline constexpr ApiError kNoLeaderKey{kUnknown, R"("leader" field must be provided)"};
 }  // namespace errors
 
 }  // namespace kvhost::etcd

@@ -244,6 +244,12 @@ Status Rpc::check_may_wait() {
   return leaderless_checks_ < kMostLeaderlessChecks ? Status() : errors::kNoLeader.status();
 }
 
+void Rpc::end_reads() {
+  collected_bytes = 0;
+  response_claim.release();
+  connection_->return_cursor(*this);
+}
+
 Routine::Change Rpc::idle(uint64_t until_ns) {
   return change(
       std::min({until_ns, deadline_ns, head.requires_leader ? leader_check_ns_ : UINT64_MAX}));

@@ -61,6 +61,8 @@ class Rpc final : public Exchange, public Routine {
   // For a call that can wait for ever. It also fails when the connection drains, and if the client
   // requires a leader that has been missing for longer than an election takes.
   Status check_may_wait();
+  // Gives the cursor and the memory of its reads to other calls, before a long wait.
+  void end_reads();
   // Like change(), but it returns in time for the next check_may_wait().
   Change idle(uint64_t until_ns = UINT64_MAX);
 

@@ -79,6 +79,10 @@ void Connection::report_held() noexcept {
 
 void Connection::remove_call(Rpc& rpc) noexcept {
   calls_.erase(&rpc);
+  return_cursor(rpc);
+}
+
+void Connection::return_cursor(Rpc& rpc) noexcept {
   if (std::exchange(rpc.may_open_cursor, false)) --cursors_;
   note_change();
 }

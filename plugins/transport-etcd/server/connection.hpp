@@ -36,9 +36,10 @@ class Connection final : public NetConnection {
   // For the large requests that are being received or executed.
   Allowance& requests() { return requests_; }
   std::size_t cursor_count() const { return cursors_; }
-  // Waits until the call may keep one cursor open, which it then may until it is done. Calls also
+  // Waits until the call may keep one cursor open, until return_cursor() or its end. Calls also
   // wait here while the client leaves many replies unread.
   Task wait_for_cursor(Rpc& rpc);
+  void return_cursor(Rpc& rpc) noexcept;
 
   void update(Rpc& rpc) noexcept;
   void change_held(const HeldBytes& before, const HeldBytes& after) noexcept;

@@ -5,12 +5,10 @@ KVHOST_STEPS choose another or a longer run.
 """
 import bisect
 import os
-import subprocess
 
-from etcd_api import ETCD, EVERYTHING, Etcd, EtcdFieldTest, as_dict, grpc
-from etcd_requests import Requests, Revision
+from etcd_api import EVERYTHING, EtcdFieldTest, as_dict, grpc
+from etcd_requests import KEYS, Requests, Revision
 from nodes import SUBNET, wait_until
-from requirements import program
 
 SEED = int(os.environ.get("KVHOST_SEED", 1))
 SORT_FIELDS = ["key", "version", "create_revision", "mod_revision", "value"]
@@ -60,19 +58,6 @@ def matches(watch, event):
 
 class DifferentialFieldTest(EtcdFieldTest):
     steps = 600
-
-    def start_etcd(self):
-        host = f"{SUBNET}.200"
-        client, peer = f"http://{host}:{ETCD}", f"http://{host}:12380"
-        process = subprocess.Popen(
-            [program("etcd"), "--data-dir", self.folder / "etcd", "--listen-client-urls", client,
-             "--advertise-client-urls", client, "--listen-peer-urls", peer,
-             "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}",
-             "--heartbeat-interval", "20", "--election-timeout", "200"], stderr=subprocess.DEVNULL)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
-        self.etcd = Etcd(host)
-        self.addCleanup(self.etcd.channel.close)
 
     def to_etcd(self, revision, is_exact):
         """A key's revision must be that of a change. A header's may also follow one."""
@@ -152,6 +137,15 @@ class DifferentialFieldTest(EtcdFieldTest):
         theirs.close()
         ours.close()
 
+    def compare_pages(self):
+        """Lists one revision in pages, and counts the present one, while the keys change."""
+        request = EVERYTHING | {"revision": self.revisions[-1], "limit": 2}
+        request |= self.requests.flags(0.5, "keys_only")
+        for key in KEYS[::4]:
+            self.compare_call("Range", request | {"key": key})
+            self.compare_call("Txn", self.requests.txn())
+            self.compare_call("Range", EVERYTHING | {"count_only": True})
+
     def wait_for_service(self):
         """Returns when every running member can write. Leases are not revisions of etcd."""
         def can_write(client):
@@ -164,7 +158,7 @@ class DifferentialFieldTest(EtcdFieldTest):
 
     def compare(self, nodes, faults):
         self.maxDiff = None
-        self.start_etcd()
+        _, self.etcd = self.real_etcd(f"{SUBNET}.200")
         self.clients = {node: self.client(node) for node in nodes}
         self.wait_for_service()
         first = self.clients[nodes[0]].Range(key=b"a").header.revision
@@ -180,6 +174,7 @@ class DifferentialFieldTest(EtcdFieldTest):
                 self.compare_call(*self.requests.next())
                 if step % 40 == 39:
                     self.compare_watch()
+                    self.compare_pages()
             if fault:
                 self.our_events.close()
                 fault()

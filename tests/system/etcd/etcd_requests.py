@@ -8,7 +8,7 @@ from collections import namedtuple
 Revision = namedtuple("Revision", "etcd kvhost")
 FUTURE = Revision(10 ** 12, 10 ** 12)
 KEYS = [b"a", b"a\0", b"a/1", b"a/2", b"a/3", b"b", b"b/1", b"b/2", b"c", b"\xff"]
-VALUES = [b"", b"1", b"2", b"10", b"\xff\0", b"x" * 3000]
+VALUES = [b"", b"1", b"2", b"10", b"\xff\0", b"x" * 17_000]
 LEASES = [1, 2, -3, 2 ** 63 - 1]
 TARGETS = ["version", "create_revision", "mod_revision", "value", "lease"]
 

@@ -2,12 +2,14 @@
 import functools
 import json
 import queue
+import subprocess
 import sys
 import threading
 import unittest
 
-from nodes import BUILD, PATIENCE_S, FieldTest, wait_until
-from requirements import INSTALL
+from nodes import BUILD, PATIENCE_S, SUBNET, FieldTest, wait_until
+from programs import Program
+from requirements import INSTALL, program
 
 # Debian's packages, for a Python that comes from elsewhere.
 sys.path.append("/usr/lib/python3/dist-packages")
@@ -24,6 +26,9 @@ SERVICES = {"KV": "Range Put DeleteRange Txn Compact", "Watch": "Watch", "Cluste
             "Maintenance": "Status Alarm Defragment HashKV", "Auth": "Authenticate AuthStatus"}
 PATHS = {method: f"/etcdserverpb.{service}/{method}"
          for service, methods in SERVICES.items() for method in methods.split()}
+PATHS |= {method: f"/v3lockpb.Lock/{method}" for method in ("Lock", "Unlock")}
+PATHS |= {method: f"/v3electionpb.Election/{method}"
+          for method in ("Campaign", "Proclaim", "Leader", "Observe", "Resign")}
 PATHS["HealthCheck"] = "/grpc.health.v1.Health/Check"
 
 
@@ -38,7 +43,7 @@ def factory():
 
 @functools.cache
 def message(name):
-    name = name.replace("Compact", "Compaction")
+    name = name.replace("Compact", "Compaction").replace("Observe", "Leader")
     return factory().GetPrototype(factory().pool.FindMessageTypeByName(f"etcdserverpb.{name}"))
 
 
@@ -136,6 +141,16 @@ class Etcd:
     def serves(self, method="Range", **fields):
         return self.start(method, **(fields or {"key": b"probe"})).exception() is None
 
+    def pages(self, limit, **fields):
+        """Lists a range at one revision, as Kubernetes does."""
+        while True:
+            yield (page := self.Range(limit=limit, **fields))
+            if not page.more:
+                return
+            fields.setdefault("revision", page.header.revision)
+            last = page.kvs[-1].key
+            fields |= {"range_end": last} if fields.get("sort_order") else {"key": last + b"\0"}
+
     def stream(self, method="Watch"):
         return Stream(self, method)
 
@@ -160,6 +175,31 @@ class EtcdFieldTest(FieldTest):
         client = Etcd(node.host, credentials, **metadata)
         self.addCleanup(client.channel.close)
         return client
+
+    def real_etcd(self, host):
+        """Starts etcd, always on the same data, and returns it with a client."""
+        url, peer = f"http://{host}:{ETCD}", f"http://{SUBNET}.200:12380"
+        server = Program(
+            self, program("etcd"), "--data-dir", self.folder / "etcd", "--listen-client-urls", url,
+            "--advertise-client-urls", url, "--listen-peer-urls", peer,
+            "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}",
+            "--heartbeat-interval", "20", "--election-timeout", "200")
+        client = Etcd(host)
+        self.addCleanup(client.channel.close)
+        server.wait_until(client.serves, "etcd serves")
+        return server, client
+
+    def dump_of_etcd(self, server):
+        """Stops the writes as the manual does, by moving etcd to an address that nobody knows."""
+        server.kill()
+        hidden, _ = self.real_etcd(f"{SUBNET}.201")
+        with open(self.folder / "dump.json", "wb") as dump:
+            subprocess.run([program("etcdctl"), f"--endpoints={SUBNET}.201:{ETCD}", "get",
+                            "--prefix", "", "-w", "json", "--command-timeout=1m",
+                            "--dial-timeout=1m"], stdout=dump, env={}, check=True,
+                           timeout=2 * PATIENCE_S)
+        hidden.kill()
+        return self.folder / "dump.json"
 
     def serve(self, config=None, **options):
         """Starts a standalone node, and returns it with a client."""
