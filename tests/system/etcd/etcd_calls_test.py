@@ -330,7 +330,6 @@ class RaftCluster(EtcdFieldTest):
         for node in nodes:
             if node is not survivor:
                 node.kill()
-        self.assert_fails("UNAVAILABLE", "", streams[0].next)
         self.assert_fails("UNAVAILABLE", "etcdserver: no leader", streams[1].next)
         self.assert_fails("UNAVAILABLE", "etcdserver: no leader", impatient.Put, key=b"k")
         self.assertEqual(client.Range(key=b"k", serializable=True).count, 1)

@@ -1,4 +1,4 @@
-"""Kubernetes keeps its state in a cluster of kvhost, whose leader is killed at every step."""
+"""Kubernetes keeps its state in a cluster of kvhost, across failovers and a move from etcd."""
 import json
 
 from api_server import ApiServer
@@ -56,3 +56,26 @@ class RaftKubernetes(EtcdFieldTest):  # release check
         self.assertIn("compact_rev_key", keys)
         self.assertLessEqual({key.split("/")[2] for key in keys if "/shop/web" in key}, {"events"})
         self.check_replicas(nodes)
+
+    def test_the_control_plane_moves_from_etcd_while_it_runs(self):
+        nodes = self.members(3)
+        server, _ = self.real_etcd(nodes[0].host)
+        transports = [node.config["transport"].pop() for node in nodes]
+        self.start(nodes)
+        self.start_control_plane(nodes[:1])
+        self.insist("create", "namespace", "shop")
+        self.insist("create", "deployment", "web", "--image=web", "--replicas=3")
+        self.wait_for(Pod=3)
+        uids = ("get", "pods", "--output=jsonpath={.items[*].metadata.uid}")
+        before = set(self.insist(*uids).split())
+
+        nodes[0].kvctl("import", "--continue-revisions", self.dump_of_etcd(server))
+        for node, transport in zip(nodes, transports):
+            node.stop()
+            node.config["transport"].append(transport)
+            node.start().wait_ready()
+        self.insist("scale", "deployment/web", "--replicas=8")
+        self.wait_for(Deployment=1, ReplicaSet=1, Pod=8)
+        self.assertLess(before, set(self.insist(*uids).split()))
+        self.insist("delete", "deployment/web", "--ignore-not-found")
+        self.wait_for(Deployment=0, ReplicaSet=0, Pod=0)

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "replica/skip_entry.hpp"
 #include "support/temporary_directory.hpp"
 
 namespace kvhost::host {
@@ -94,6 +95,24 @@ TEST_CASE("seal: the new log stops on a state that lacks the common base") {
   CHECK(Seal(*state.engine).apply({"old", 1, 1, 6}, {&batch, 1}).status().code() ==
         StatusCode::CORRUPTION);
   CHECK(state.engine->applied_position().index == 5);
+}
+
+TEST_CASE("seal: a skip waits for its end, can be repeated, and travels in a checkpoint") {
+  SealedState state;
+  const std::string skip = "\6\5\0\0\1\0\0\0\0\0"s;
+  CHECK(skip_entry(65'536) == skip);
+  CHECK(state.apply(skip) == StatusCode::DRAINING);
+  REQUIRE(state.apply(seal_entry(SealStep::kAbort, 7, 2)) == StatusCode::OK);
+  CHECK(state.apply(skip_entry(UINT64_MAX)) == StatusCode::PROTOCOL_ERROR);
+  CHECK(state.engine->last_sequence() == 3);
+  const engine::DatabaseIdentity identity = state.engine->identity();
+  for (const auto& entry : {skip, skip, skip_entry(9)}) CHECK(state.apply(entry) == StatusCode::OK);
+  const engine::testing::TemporaryDirectory elsewhere;
+  REQUIRE(state.engine->checkpoint(elsewhere.path() + "/copy").is_ok());
+  const auto copy = engine::Engine::open(elsewhere.path() + "/copy", {}, {});
+  REQUIRE(copy.has_value());
+  CHECK((*copy)->last_sequence() == 65'536);
+  CHECK((*copy)->identity() == identity);
 }
 
 TEST_CASE("seal: a checkpoint carries it, and a restore ends it") {
