@@ -6,6 +6,7 @@ Run it with scripts/bench --etcd. bench/README.md describes the method.
 
 import argparse
 import contextlib
+import itertools
 import json
 import re
 import statistics
@@ -43,6 +44,7 @@ class Cluster:
     def etcd_command(self, name: str, endpoint: str) -> list[str]:
         members = ",".join(f"{peer}=http://{address}" for peer, address in self.peers.items())
         return ["etcd", f"--name={name}", f"--initial-cluster={members}", "--logger=zap",
+                "--quota-backend-bytes=8589934592",
                 "--log-level=error", f"--listen-peer-urls=http://{self.peers[name]}",
                 f"--initial-advertise-peer-urls=http://{self.peers[name]}",
                 f"--listen-client-urls=http://{endpoint}",
@@ -113,6 +115,36 @@ def compare_rates(stack: contextlib.ExitStack, options: argparse.Namespace) -> N
           f"etcd {theirs.peak_mib():,.0f} MiB")
 
 
+def compare_kubernetes(stack: contextlib.ExitStack, options: argparse.Namespace) -> None:
+    build_load("kubeload", options.work)
+    ours, theirs = (Cluster(stack, options, server, size=1) for server in ("kvhost", "etcd"))
+
+    def measure(node: Cluster, call: str, updates: int = 0) -> float:
+        return float(subprocess.check_output(
+            [options.work / "kubeload", f"-endpoint={node.endpoints[0]}", f"-call={call}",
+             f"-objects={options.objects}", f"-seconds={options.seconds}", f"-updates={updates}"],
+            timeout=10 * TIME_LIMIT_S))
+
+    for node in (ours, theirs):
+        measure(node, "load")
+        measure(node, "count")
+    print(f"{output_of('etcd', '--version').splitlines()[0]}, {options.objects:,} objects\n\n"
+          "| call | updates per second | kvhost, per second | etcd | ratio (lowest–highest) |\n"
+          "|---|--:|--:|--:|---|")
+    lists = ("count", "page", "list", "namespace")
+    for call, updates in [*itertools.product(lists, (0, options.updates)),
+                          *itertools.product(("get", "create", "update", "renew"), [0])]:
+        runs: dict[Cluster, list[float]] = {ours: [], theirs: []}
+        for number in range(options.rounds):
+            for node in (theirs, ours) if number % 2 else (ours, theirs):
+                runs[node].append(measure(node, call, updates))
+        ratios = [a / b for a, b in zip(*runs.values())]
+        rates = " | ".join(f"{statistics.median(own):,.2f}" for own in runs.values())
+        print(f"| {call} | {updates} | {rates} | **{statistics.median(ratios):.2f}** "
+              f"({min(ratios):.2f}–{max(ratios):.2f}) |", flush=True)
+    print(f"\nPeak memory: kvhost {ours.peak_mib():,.0f} MiB, etcd {theirs.peak_mib():,.0f} MiB")
+
+
 def check_perf(stack: contextlib.ExitStack, options: argparse.Namespace) -> None:
     cluster = Cluster(stack, options, options.server)
     done = subprocess.run(cluster.etcdctl("check", "perf", f"--load={options.load}"), text=True,
@@ -144,12 +176,18 @@ def main() -> None:
     rates.add_argument("--rounds", type=int, default=5)
     rates.add_argument("--seconds", type=int, default=2)
     rates.add_argument("--clients", type=int, default=64)
+    lists = commands.add_parser("kubernetes", help="Kubernetes's calls on one node beside etcd")
+    lists.add_argument("--rounds", type=int, default=3)
+    lists.add_argument("--seconds", type=float, default=1)
+    lists.add_argument("--objects", type=int, default=50_000, help="a multiple of 100")
+    lists.add_argument("--updates", type=int, default=500, help="per second, beside the lists")
     perf = commands.add_parser("check-perf", help="etcdctl check perf")
     perf.add_argument("--load", choices=("s", "m", "l", "xl"), default="s")
     perf.add_argument("--server", choices=("kvhost", "etcd"), default="kvhost")
     large = commands.add_parser("load", help="the memory and the pauses of a large load")
     large.add_argument("--gb", type=float, default=20)
-    for command, run in ((rates, compare_rates), (perf, check_perf), (large, load)):
+    for command, run in ((rates, compare_rates), (lists, compare_kubernetes), (perf, check_perf),
+                         (large, load)):
         command.add_argument("--memory", default="1GiB", help="kvhost's [engine] memory")
         command.set_defaults(run=run)
     options = parser.parse_args()

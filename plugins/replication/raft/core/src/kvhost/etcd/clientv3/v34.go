@@ -41,6 +41,10 @@ var (
 	OpTxn              = clientv3.OpTxn
 	Version            = clientv3.Version
 	WithCreatedNotify  = clientv3.WithCreatedNotify
+	WithCountOnly      = clientv3.WithCountOnly
+	WithLimit          = clientv3.WithLimit
+	WithRange          = clientv3.WithRange
+	WithRev            = clientv3.WithRev
 	WithPrefix         = clientv3.WithPrefix
 	WithPrevKV         = clientv3.WithPrevKV
 	NewElection        = concurrency.NewElection
