@@ -264,6 +264,11 @@ Status restore(Invocation& call, bool as_seed) {
   KVHOST_TRY(give_to_owner_of(like, place)
                  .with_context("the backup was restored, but its files are still owned by root"));
   show_info(call, target, {restored.backup}, restored.reached);
+  if (bump) {
+    call.streams.err
+        << "kvctl: another restore of this backup needs a larger --bump-version, or it "
+           "reuses the versions of this one\n";
+  }
   if (as_seed && call.format == Format::kText) {
     call.streams.out << "This node will be the seed (first node) of a new cluster. Start the other "
                         "nodes with empty data directories.\n";

@@ -96,6 +96,7 @@ Task serve_campaign(Rpc& rpc, const pb::CampaignRequest& request, pb::CampaignRe
 
 Task serve_proclaim(Rpc& rpc, const pb::ProclaimRequest& request, pb::ProclaimResponse& response) {
   if (!request.has_leader()) co_return errors::kNoLeaderKey.status();
+  if (request.leader().rev() == 0) co_return errors::kNotElected.status();
   pb::TxnRequest txn;
   pb::PutRequest& put = *if_elected(request.leader(), txn).mutable_request_put();
   put.set_key(request.leader().key());

@@ -226,7 +226,10 @@ Task Retries::pause() {
 Task with_retries(Rpc& rpc, const std::function<Task()>& attempt) {
   for (Retries retries(rpc);;) {
     const Status status = co_await attempt();
-    if (!retries.allow(status)) co_return status;
+    const bool lacks_quorum =
+        status.code() == StatusCode::NO_QUORUM || status.code() == StatusCode::DEADLINE_EXCEEDED;
+    if (!lacks_quorum || rpc.loop().cluster().is_expelled) co_return status;
+    KVHOST_CO_TRY(rpc.check_may_wait());
     KVHOST_CO_TRY(co_await retries.pause());
   }
 }

@@ -54,7 +54,7 @@ class Retries {
   const uint64_t until_ns_;
 };
 
-// For a step of a call that has outlived its first retries.
+// Repeats a read while the cluster has no quorum, for as long as the call may wait.
 Task with_retries(Rpc& rpc, const std::function<Task()>& attempt);
 
 }  // namespace kvhost::etcd

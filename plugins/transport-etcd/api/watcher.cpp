@@ -5,6 +5,8 @@
 namespace kvhost::etcd {
 namespace {
 
+// After a leap of this size, the mark that compacts it may not have been written yet.
+constexpr uint64_t kLeastSkippedRevisions = 100'000;
 // A response ends with the revision that reaches this size.
 constexpr uint64_t kWatchResponseBytes = 256 << 10;
 
@@ -30,6 +32,7 @@ Watcher::~Watcher() {
 // A watch that starts in the future begins now, and its filter drops the earlier revisions.
 Status Watcher::open(const KeyRange& range, bool wants_previous, uint64_t now) {
   const uint64_t from = first_revision_ == 0 ? now : std::min(first_revision_ - 1, now);
+  is_ahead_ = !can_report(now);
   Status opened = feed_.open(rpc_.call(), range, from, wants_previous);
   if (opened.code() != StatusCode::COMPACTED) return opened;
   // Clients expect such a watch to be created, and then cancelled.
@@ -39,7 +42,16 @@ Status Watcher::open(const KeyRange& range, bool wants_previous, uint64_t now) {
 
 void Watcher::collect() {
   WatchFeed::Collected collected = feed_.collect();
+  if (!end_.is_ok()) return;
   for (RevisionEvents& one : collected.revisions) {
+    // A move from etcd skips over the revisions at which its clients wait, and then compacts them.
+    if (is_ahead_ && one.revision >= first_revision_) {
+      if (rpc_.tracking().tracked_from(rpc_.environment().options.space) > first_revision_) {
+        end_ = {StatusCode::COMPACTED, "the revision was skipped"};
+        return;
+      }
+      is_ahead_ = one.events.empty() && one.revision - first_revision_ > kLeastSkippedRevisions;
+    }
     KVHOST_INVARIANT(one.revision >= received_, "a watch's revisions go backwards");
     received_ = one.revision;
     stream_bytes_ += queue_.emplace_back(std::move(one)).cost;

@@ -63,6 +63,7 @@ class Watcher {
   uint64_t& stream_bytes_;
   std::deque<RevisionEvents> queue_;
   uint64_t received_ = 0;
+  bool is_ahead_ = false;  // no write has reached first_revision_ yet
   bool is_idle_ = true;
   bool owes_progress_ = false;
   Status end_;

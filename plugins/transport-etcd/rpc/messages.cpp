@@ -54,8 +54,8 @@ Status check_is_not_rounded(std::string_view json) {
       if (!looks_rounded(number)) continue;
       return {StatusCode::INVALID_ARGUMENT,
               "the number " + std::string(number.substr(0, 40)) +
-                  " lacks its last digits; send revisions and ids as strings or with all digits. A "
-                  "restore with --bump-version keeps revisions short"};
+                  " lacks its last digits; send revisions and ids as strings or with all digits. "
+                  "For shorter revisions, see \"After a restore\" in ETCD.md"};
     }
   }
   return {};

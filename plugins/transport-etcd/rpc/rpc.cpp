@@ -237,7 +237,8 @@ Status Rpc::check_wanted() const {
 Status Rpc::check_may_wait() {
   KVHOST_TRY(check_wanted());
   if (connection_->is_draining()) return errors::kStopped.status();
-  if (!head.requires_leader || loop().now_ns() < leader_check_ns_) return {};
+  if (!head.requires_leader || !method->is_stream()) leader_check_ns_ = UINT64_MAX;
+  if (loop().now_ns() < leader_check_ns_) return {};
   // All calls check in the same turn, and share one reading of the node's status.
   leader_check_ns_ = (loop().now_ns() / kLeaderCheckNs + 1) * kLeaderCheckNs;
   leaderless_checks_ = loop().cluster().follows_leader ? 0 : leaderless_checks_ + 1;
@@ -251,8 +252,7 @@ void Rpc::end_reads() {
 }
 
 Routine::Change Rpc::idle(uint64_t until_ns) {
-  return change(
-      std::min({until_ns, deadline_ns, head.requires_leader ? leader_check_ns_ : UINT64_MAX}));
+  return change(std::min({until_ns, deadline_ns, leader_check_ns_}));
 }
 
 }  // namespace kvhost::etcd

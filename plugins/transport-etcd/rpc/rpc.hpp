@@ -58,7 +58,7 @@ class Rpc final : public Exchange, public Routine {
   Call long_call();
   // Fails if the client has gone or its deadline has passed.
   Status check_wanted() const;
-  // For a call that can wait for ever. It also fails when the connection drains, and if the client
+  // For a call that can wait for ever. It also fails when the connection drains, and if a stream
   // requires a leader that has been missing for longer than an election takes.
   Status check_may_wait();
   // Gives the cursor and the memory of its reads to other calls, before a long wait.

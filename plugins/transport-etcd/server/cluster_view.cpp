@@ -101,6 +101,8 @@ ClusterView ClusterView::parse(std::string_view status, bool uses_tls) {
   view.commit_index = std::max(strategy["commit_index"].number(), view.applied_index);
   view.data_bytes =
       root["engine"]["table_bytes"].number() + root["engine"]["memtable_bytes"].number();
+  const std::string membership = strategy["membership"].text();
+  view.is_expelled = membership == "removed" || membership == "refused";
   view.is_learner = replication["role"].text() == "learner";
   const Field error = root["engine"]["background_error"]["code"];
   const StatusCode fault = error.exists() ? status_code_from_name(error.text()) : StatusCode::OK;

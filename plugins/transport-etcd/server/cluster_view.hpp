@@ -31,6 +31,7 @@ struct ClusterView {
   uint64_t data_bytes = 0;
   bool follows_leader = false;  // or leads, with a quorum
   bool is_learner = false;
+  bool is_expelled = false;
   bool has_fault = false;  // the engine refuses writes
   bool is_full = false;
   bool is_corrupt = false;

@@ -9,9 +9,26 @@
 #include "admin/current_data.hpp"
 #include "replica/skip_entry.hpp"
 #include "request/waiting_write.hpp"
+#include "support/json_path.hpp"
 
 namespace kvhost::host {
 namespace {
+
+// Otherwise etcd's clients would list again and find no keys.
+Status check_served_space(const NodeView* node) {
+  bool serves_another = false;
+  for (const TransportFacts& transport :
+       node == nullptr ? std::vector<TransportFacts>() : node->transports()) {
+    boost::system::error_code ignored;
+    const auto info = boost::json::parse(transport.info_json, ignored);
+    const auto* const space = support::member_of(info, {"tracked_space"});
+    if (space != nullptr && *space == 0) return {};
+    serves_another = serves_another || space != nullptr;
+  }
+  if (!serves_another) return {};
+  return {StatusCode::NOT_SUPPORTED,
+          "an import fills key space 0, but the transport serves another; remove its option space"};
+}
 
 Status skip_on_all_members(CommandScope scope, uint64_t version) {
   Ordering* const ordering = scope.core.ordering;
@@ -41,6 +58,7 @@ Result<boost::json::object> run_continue_command(CommandScope scope, std::string
     return Status(StatusCode::INVALID_ARGUMENT, R"(versions-continue: "above" is missing)");
   }
   KVHOST_TRY(scope.admin.router.check_unsharded("etcd's revisions"));
+  KVHOST_TRY(check_served_space(scope.core.node));
   KVHOST_TRY(pass_read_barrier(scope, scope.core.settings.request_timeout));
   KVHOST_TRY(scope.core.space.refusal(scope.engine));
   KVHOST_TRY_ASSIGN(const auto rows, scope.engine.iterator({}, {}));

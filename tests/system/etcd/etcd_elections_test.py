@@ -1,5 +1,6 @@
 """The services Lock and Election, beside etcd's own and under faults."""
 import base64
+import re
 import signal
 import socket
 
@@ -140,7 +141,7 @@ class RaftWaiting(EtcdFieldTest):
 
     def start_waiting(self, first):
         """Returns a call that waits behind the key n/holder, and its lease."""
-        client = self.client(first)
+        client = self.client(first, hasleader="true")  # as Java's client does
         wait_until(lambda: client.serves("Put", key=b"n/holder"), "a write succeeds")
         lease = first.write("POST", "/v1/leases", '{"ttl": 3600}').body["id"]
         calls = []
@@ -156,6 +157,11 @@ class RaftWaiting(EtcdFieldTest):
     def test_an_abandoned_call_does_not_release_the_lock_of_its_retry(self):
         first, other, _ = self.cluster(3, {"node.request_timeout": "20s"})
         call, lease = self.start_waiting(first)
+
+        def ended_calls():
+            page = first.request("GET", "/metrics", port=12112).body
+            return sum(map(int, re.findall(rb'requests_total{method="Lock".* (\d+)', page)))
+        before = ended_calls()
         first.pause()
         call.cancel()
         self.leader(self.nodes[1:])
@@ -163,7 +169,7 @@ class RaftWaiting(EtcdFieldTest):
         client = self.client(other)
         wait_until(lambda: client.serves("Lock", name=b"n", lease=lease), "the retry wins")
         first.process.send_signal(signal.SIGCONT)
-        wait_until(lambda: first.metric('kvhost_etcd_requests_total{method="Lock"'), "it has ended")
+        wait_until(lambda: ended_calls() > before, "it has ended")
         self.assertEqual(list(first.get_all()), [f"n/{lease:x}"])
 
     def test_a_call_keeps_its_place_without_a_quorum(self):
@@ -171,7 +177,8 @@ class RaftWaiting(EtcdFieldTest):
         call, lease = self.start_waiting(first)
         for node in others:
             node.kill()
-        first.request("GET", "/v1/watch")  # returns when the store ends its watches
+        for _ in range(2):
+            first.request("GET", "/v1/watch")  # returns when the store ends its watches
         self.start(others)
         self.assertFalse(call.done())
         others[0].write("DELETE", "/v1/kv/n/holder")

@@ -58,13 +58,14 @@ class RaftKubernetes(EtcdFieldTest):  # release check
         self.check_replicas(nodes)
 
     def test_the_control_plane_moves_from_etcd_while_it_runs(self):
-        nodes = self.members(3)
+        nodes = self.members(3, {"replication.options.election_timeout": "3s"})
         server, _ = self.real_etcd(nodes[0].host)
         transports = [node.config["transport"].pop() for node in nodes]
         self.start(nodes)
         self.start_control_plane(nodes[:1])
-        self.insist("create", "namespace", "shop")
-        self.insist("create", "deployment", "web", "--image=web", "--replicas=3")
+        for what in ("namespace shop", "deployment web --image=web --replicas=3"):
+            manifest = self.insist("create", *what.split(), "--dry-run=client", "--output=json")
+            self.insist("apply", "-f", "-", text=manifest)
         self.wait_for(Pod=3)
         uids = ("get", "pods", "--output=jsonpath={.items[*].metadata.uid}")
         before = set(self.insist(*uids).split())

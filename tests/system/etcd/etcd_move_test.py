@@ -56,6 +56,18 @@ class OneNode(MoveFieldTest):
         self.assertEqual(node.get_all(), {"k": "mine"})
         self.assertLess(client.Range(key=b"k").header.revision, before + 10)
 
+    def test_a_watch_that_has_arrived_before_the_import(self):
+        node, client = self.serve()
+        stream = self.stream(client)
+        stream.watch(key=b"k", start_revision=REVISION + 1)
+        self.assertEqual(self.load(node).returncode, 0)
+        self.assertGreater(stream.next().compact_revision, REVISION)
+
+    def test_the_transport_serves_another_space(self):
+        node, _ = self.serve(space=1)
+        self.assertIn("key space 0", self.load(node).stderr)
+        self.assertEqual(node.get_all(), {})
+
     def test_an_empty_dump_and_the_form_of_the_gateway(self):
         node, client = self.serve()
         for _ in range(2):
