@@ -19,7 +19,12 @@ Status Node::shut_down(TimePoint deadline) {
   for (const auto& part : unstarted_) {
     if (part != nullptr) part->instance->stop(deadline);
   }
-  if (is_up_ && change_->restarts_unsealed()) facade_.end_writes(deadline);
+  if (is_up_ && change_->restarts_unsealed()) {
+    // A slow sync must not take the time in which the watchers get their last events.
+    const auto began = std::chrono::steady_clock::now();
+    facade_.end_writes(began + drain_timeout() / 2);
+    deadline += std::chrono::steady_clock::now() - began;
+  }
   running_.begin_drain(KVH_KIND_TRANSPORT, deadline);
   facade_.begin_drain();
   running_.await_drain(KVH_KIND_TRANSPORT, deadline);

@@ -200,7 +200,8 @@ Status ChangeDriver::run() {
   KVHOST_TRY_ASSIGN(const auto wait, call_.duration_option("wait"));
   wait_ = wait.value_or(std::chrono::minutes(1));
   std::vector<Member> members = look_at_cluster(call_, call_.timeout);
-  if (best_member(members, {}) == nullptr) return nobody_answers(members);
+  if (best_member(members, {}) == nullptr)
+    return with_suffix(nobody_answers(members), "Nothing was changed");
   const Status is_one_cluster = check_one_cluster(members);
   for (Member& member : members) all_.push_back({std::move(member), {}, {}});
   drop_surplus(all_);

@@ -68,6 +68,7 @@ bool StoreFacade::run_expiry_round(uint64_t monotonic_ms) {
 void StoreFacade::end_writes(TimePoint deadline) {
   core_->have_writes_ended = true;
   core_->keeper.stop();
+  core_->submitters.wait_until(deadline);
   const auto applied = std::make_shared<std::promise<void>>();
   const auto barrier = applied->get_future();
   submit_and_apply(*core_, engine::WriteBatch(), 0,

@@ -39,6 +39,7 @@ constexpr uint64_t kTriedBytes = uint64_t{1} << 20;
                                                  sink, std::move(route)));
   }
   BatchLease batch;
+  const ActivityCount::Guard submitting = core.submitters.hold();
   const bool is_tried = core.ordering == nullptr && !route.is_fenced() && bytes <= kTriedBytes &&
                         !core.have_writes_ended;
   if (is_tried) {

@@ -83,6 +83,7 @@ Result<uint32_t> StoreCore::resolve_level(uint32_t asked) const {
 
 void StoreCore::submit(const kvh_call& call, const engine::WriteBatch& batch,
                        OutcomeHandler& handler) {
+  const ActivityCount::Guard submitting = submitters.hold();
   if (have_writes_ended && !batch.empty()) {
     return handler.on_outcome(WriteOutcome::of(
         Status(StatusCode::DRAINING, "the node is restarting and accepts no more writes")));

@@ -100,8 +100,9 @@ class StoreCore {
   const uint64_t opened_ns = monotonic_ns();
 
   std::atomic<StoreState> state{StoreState::kStarting};
-  // From then on, submit() passes only empty batches.
+  // From then on, submit() passes only empty batches. Read it while holding `submitters`.
   std::atomic<bool> have_writes_ended{false};
+  ActivityCount submitters;
   // Set by attach(); the engine goes when the store is stopped.
   std::atomic<engine::Engine*> engine{nullptr};
   Ordering* ordering = nullptr;

@@ -72,9 +72,10 @@ class Members(FieldTest):
 class RaftShards(ShardedFieldTest):
     def test_a_policy_on_all_shards(self):
         nodes = self.shards(2, 2)
-        wait_for_addresses(nodes[3], 1)
+        for node in nodes:
+            wait_for_addresses(node, 1)
         nodes[0].kvctl("compaction", "use", "tiered")
-        self.assertIn("tiered on node1 of shard1", differences(nodes[3]))
+        wait_until(lambda: "tiered on node1 of shard1" in differences(nodes[3]), "it is reported")
         done = nodes[3].kvctl("--output", "json", "compaction", "use", "time-window", "--all")
         self.assertCountEqual([one["node"] for one in json.loads(done.stdout)["nodes"]],
                               [node.id for node in nodes])

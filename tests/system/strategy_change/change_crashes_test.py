@@ -68,7 +68,7 @@ class CrashFieldTest(ChangeFieldTest):
                     wait_until(self.settled_strategy, f"the crash at sync {syncs} is overcome")
                 for node in victims:
                     arm(node, 0)
-                ended.wait(0.1)
+                wait_until(self.settled_strategy, "a node that was dying has started again")
             finally:
                 ended.set()
             return crash.result()

@@ -6,8 +6,8 @@ import signal
 import socket
 from pathlib import Path
 
-from changes import (LEADER_FOLLOWER, NONE, OTHER, RAFT, ChangeFieldTest, change, command, state,
-                     step, wait_for_strategy)
+from changes import (LEADER_FOLLOWER, NONE, OTHER, RAFT, ChangeFieldTest, change, command, commit,
+                     state, step, wait_for_strategy)
 from nodes import kvctl, wait_until
 
 FIXTURES = Path(__file__).parents[2] / "data/strategy_change"
@@ -37,9 +37,13 @@ class Failures:
         self.check_serves(self.group, self.new)
 
     def test_a_follower_that_stopped_first_does_not_found_a_cluster(self):
-        leader = self.leader(self.group)
-        stale, other = self.others(leader)
-        stale.stop()
+        def stop_a_follower():
+            (node := self.others(self.leader(self.group))[0]).stop()
+            if "was_follower" in (node.data / "SECTION").read_text():
+                return node
+            node.start().wait_ready()  # It had just been elected.
+        stale = wait_until(stop_a_follower, "a follower has stopped")
+        leader, other = self.others(stale)
         leader.put("late")
         other.stop()
         leader.stop()
@@ -96,7 +100,7 @@ class Failures:
         def attempt():
             leader, seal = self.drive(self.group, "confirm")
             (absent := self.others(leader)[0]).pause()
-            if step(leader, "commit", **seal).status == 200:
+            if commit(leader, seal):
                 for node in self.others(absent):
                     wait_until(lambda: step(node, "leave", **seal), "the commit is relayed")
                 absent.kill()
@@ -131,7 +135,7 @@ class Failures:
         def attempt():
             leader, seal = self.drive(self.group, "confirm")
             taken = [socket.create_server((node.host, 20002)) for node in self.group]
-            if is_committed := step(leader, "commit", **seal).status == 200:
+            if is_committed := commit(leader, seal):
                 for node in self.group:
                     with contextlib.suppress(OSError):  # It may have left by itself.
                         step(node, "leave", **seal)

@@ -103,7 +103,7 @@ class BadInputWithRaft(RefusalFieldTest):
             self.assertRegex(done.stdout + done.stderr, "is now raft" if done.returncode == 0
                              else f"Nothing was changed|{PASSING.pattern}")
         if all(done.returncode for done in results):
-            change(nodes)
+            change(nodes, earlier=results)
         self.check_serves(nodes, RAFT)
         self.assertEqual(leader.status()["replication"]["strategy_changes"], 1)
 

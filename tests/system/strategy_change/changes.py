@@ -32,23 +32,39 @@ def state(node):
                       f"{node.id} reports the state of the change")
 
 
+def commit(leader, seal):
+    """Returns whether the change is committed. After a timeout, only the state shows that."""
+    if step(leader, "commit", **seal).status == 200:
+        return True
+
+    def decided():
+        found = state(leader)
+        return (found["sealed"] != seal["id"] or found["committed"]) and found
+    found = wait_until(decided, "the change is decided")
+    return seal["id"] in (found["sealed"], found["completed"])
+
+
 def wait_for_strategy(nodes, strategy):
     for node in nodes:
         wait_until(lambda: (found := state(node))["strategy"] == strategy and not found["forming"]
                    and node.is_ready(), f"{node.id} serves with {strategy}")
 
 
-def change(nodes, *options):
+def change(nodes, *options, earlier=()):
     """Runs the command until the cluster has changed its strategy."""
-    failures = []
+    failures = [done.stderr for done in earlier]
 
     def attempt():
         done = command(nodes, *options)
-        if done.returncode == 0 or "already runs" in done.stderr and "may or may" in str(failures):
+        is_unsure = "may or may" in str(failures)
+        if is_unsure and "already runs" in done.stderr:
+            wait_for_strategy(nodes, strategy_of(nodes[0]))
+            return done
+        if done.returncode == 0:
             return done
         print(done.stderr, end="")
         failures.append(done.stderr)
-        assert PASSING.search(done.stderr), done
+        assert PASSING.search(done.stderr) or is_unsure and "connection-failed" in done.stderr, done
     return wait_until(attempt, "the strategy changes")
 
 
@@ -91,7 +107,7 @@ class ChangeFieldTest(FieldTest):
         """Acts as a kvctl that dies after the step `last`. Returns the leader and the seal."""
         def attempt():
             leader, seal = self.leader(nodes), {"id": random.randrange(1, 1 << 53)}
-            for name in ("prepare", "seal", "confirm", "commit"):
+            for name in ("prepare", "seal", "confirm"):
                 for node in nodes if name in ("prepare", "confirm") else [leader]:
                     if (reply := step(node, name, leader=leader.id, **seal)).status != 200:
                         return None
@@ -99,4 +115,5 @@ class ChangeFieldTest(FieldTest):
                     seal["version"] = reply.body["version"]
                 if name == last:
                     return leader, seal
+            return commit(leader, seal) and (leader, seal)
         return wait_until(attempt, f"the step {last} succeeds")
