@@ -11,7 +11,7 @@ void ByteQueue::consume(std::size_t count) {
   constexpr std::size_t kKeptBytes = 16 << 10;
   KVHOST_INVARIANT(count <= size(), "more bytes are consumed than are queued");
   begin_ += count;
-  if (begin_ < size()) return;
+  if (begin_ < 3 * size()) return;
   bytes_.erase(0, std::exchange(begin_, 0));
   if (bytes_.capacity() > 4 * bytes_.size() + kKeptBytes) bytes_.shrink_to_fit();
 }

@@ -1,5 +1,7 @@
 #include "server/connection.hpp"
 
+#include <algorithm>
+
 #include "http/http1_wire.hpp"
 #include "http/http2_wire.hpp"
 
@@ -112,6 +114,8 @@ void Connection::write_output() {
   wire_->set_backlog(held_.input + held_.requests);
   if (const uint64_t queued = queued_bytes(); queued < kMostQueuedBytes) {
     std::string output;
+    // The last frame may exceed the limit.
+    output.reserve(std::min<uint64_t>(held_.output, kMostQueuedBytes - queued) * 9 / 8);
     wire_->produce(output, kMostQueuedBytes - queued);
     if (!output.empty()) send(output);
   }

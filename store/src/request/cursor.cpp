@@ -1,5 +1,6 @@
 #include "request/cursor.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "kvhost/engine/side_records.hpp"
@@ -7,6 +8,9 @@
 
 namespace kvhost::host {
 namespace {
+
+constexpr uint64_t kSampledRows = 8;
+constexpr uint64_t kMostReservedBytes = 1 << 20;
 
 // Advances `records` to `key`. Returns its value, or an empty string if it has none.
 std::string_view record_at(engine::Iterator& records, std::string_view key, bool reverse) {
@@ -82,6 +86,11 @@ Result<CursorPage> Cursor::read_page(engine::Engine& engine, uint64_t max_rows, 
       }
       const std::string_view value = keys_only_ ? std::string_view() : rows->value();
       if (!page.rows().empty() && page.bytes() + key.size() + value.size() > max_bytes) break;
+      // A page that grows by doubling copies its rows again.
+      if (page.rows().size() == kSampledRows) {
+        page.reserve(std::min(
+            {max_bytes, kMostReservedBytes, page.bytes() / kSampledRows * max_rows * 9 / 8}));
+      }
       const uint64_t version = values ? values->version() : engine::version_in(facts->value());
       page.add(key, value, version, rows->expires_at_ms(), now_ms);
       if (facts) {

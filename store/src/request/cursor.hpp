@@ -29,6 +29,7 @@ class CursorPage {
  public:
   void add(std::string_view key, std::string_view value, uint64_t version, uint64_t expires_at_ms,
            uint64_t now_ms);
+  void reserve(uint64_t bytes) { bytes_.reserve(bytes); }
   kvh_entry& last_row() { return rows_.back(); }
   // Points the rows at the bytes; after the last add().
   void seal();
