@@ -12,7 +12,7 @@ namespace kvhost::etcd {
 namespace {
 
 constexpr int64_t kDefaultSessionTtlS = 60;
-constexpr uint64_t kWithdrawalPauseNs = 100'000'000;
+constexpr uint64_t kWithdrawalPauseNs = 250'000'000;
 
 }  // namespace
 
@@ -119,12 +119,14 @@ Task Contender::withdraw() {
                  .flags = KVH_COMPARE_RANGE | KVH_COMPARE_NEGATED,
                  .end = keys_.end});
   batch.erase(key_);
-  for (const Call call = lasting_call();;) {
+  for (;;) {
+    const Call call = lasting_call();
     const Status status = co_await write(call, batch);
-    const bool may_pass = status.code() == StatusCode::NO_QUORUM ||
-                          status.code() == StatusCode::OUTCOME_UNKNOWN ||
-                          status.code() == StatusCode::OVERLOADED;
-    if (!may_pass || rpc_.environment().is_stopping) co_return status;
+    const bool may_pass =
+        status.code() == StatusCode::NO_QUORUM || status.code() == StatusCode::OUTCOME_UNKNOWN ||
+        status.code() == StatusCode::DEADLINE_EXCEEDED || status.code() == StatusCode::OVERLOADED;
+    const bool is_leaving = rpc_.environment().is_stopping || rpc_.loop().cluster().is_expelled;
+    if (!may_pass || is_leaving) co_return status;
     co_await rpc_.change(rpc_.loop().now_ns() + kWithdrawalPauseNs);
   }
 }

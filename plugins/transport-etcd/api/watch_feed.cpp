@@ -78,7 +78,8 @@ Status WatchFeed::open_at_position(const Call& call) {
                              kWatchCreditBytes, wants_previous_});
 }
 
-Status WatchFeed::resume(const Call& call) {
+Status WatchFeed::resume(const Call& call, uint64_t unwanted) {
+  position_ = std::max(position_, unwanted);
   KVHOST_TRY(open_at_position(call));
   // The old watch may have owed a progress mark.
   watch_->request_progress();

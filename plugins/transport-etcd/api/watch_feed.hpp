@@ -49,8 +49,9 @@ class WatchFeed {
 
   // Delivers the revisions after `from`.
   Status open(const Call& call, const KeyRange& range, uint64_t from, bool wants_previous);
-  // Continues after the last revision of a watch that has ended, with its whole credit.
-  Status resume(const Call& call);
+  // Continues after the last revision of a watch that has ended, with its whole credit. It skips
+  // the revisions up to `unwanted`.
+  Status resume(const Call& call, uint64_t unwanted = 0);
   Watch& watch() { return *watch_; }
   Collected collect();
 

@@ -187,7 +187,7 @@ class WatchStream {
       if (watcher->can_write(progress_due_)) {
         KVHOST_TRY(watcher->write(progress_due_));
         list(id, *watcher);
-      } else if (can_resume(watcher->end()) && watcher->is_queue_empty()) {
+      } else if (watcher->is_resumable() && watcher->is_queue_empty()) {
         watcher->resume();
         const Status& end = watcher->end();
         if (!end.is_ok() && !concerns_one_watch(end)) return stream_failure(end);

@@ -61,6 +61,18 @@ void Watcher::collect() {
   floor_ = collected.floor;
 }
 
+// A checkpoint replaces the history, of which a watch that starts later needs nothing.
+bool Watcher::is_resumable() const {
+  return can_resume(end_) || (is_ahead_ && floor_ > received_ && floor_ < first_revision_ &&
+                              end_.code() == StatusCode::COMPACTED);
+}
+
+void Watcher::resume() {
+  const uint64_t now = rpc_.tracking().last_revision();
+  floor_ = 0;
+  end_ = feed_.resume(rpc_.call(), is_ahead_ ? std::min(first_revision_ - 1, now) : 0);
+}
+
 pb::WatchResponse Watcher::make_response(uint64_t revision) const {
   pb::WatchResponse response;
   rpc_.fill_header(*response.mutable_header(), revision);

@@ -27,8 +27,9 @@ class Watcher {
   void collect();
   // Why the store has ended the watch, or OK.
   const Status& end() const { return end_; }
+  bool is_resumable() const;
   // Replaces end() with the result of WatchFeed::resume(). Requires that the queue is empty.
-  void resume() { end_ = feed_.resume(rpc_.call()); }
+  void resume();
   // Tells the client about end(). Requires that the queue is empty.
   Status write_end();
 

@@ -183,3 +183,15 @@ class RaftWaiting(EtcdFieldTest):
         self.assertFalse(call.done())
         others[0].write("DELETE", "/v1/kv/n/holder")
         self.assertEqual(call.result().key, b"n/%x" % lease)
+
+    def test_a_call_that_is_cancelled_without_a_quorum_leaves_later(self):
+        first, *others = self.cluster(3, {"node.request_timeout": "2s"})
+        call, _ = self.start_waiting(first)
+        for node in others:
+            node.kill()
+        first.request("GET", "/v1/watch")
+        call.cancel()
+        for _ in range(2):
+            self.assertFalse(self.client(first).serves("Put", key=b"k"))
+        self.start(others)
+        wait_for_line(self.client(first), 1)
