@@ -110,19 +110,28 @@ Status ChangeDriver::prepare(const std::string& leader) {
   return {StatusCode::CONFLICT, "the configuration was edited again"};
 }
 
+// Without a commit, the outcome of a step that has timed out does not matter.
+Status uncommitted(const Status& failure, const std::string& suffix) {
+  if (failure.code() != StatusCode::OUTCOME_UNKNOWN) return with_suffix(failure, suffix);
+  return {StatusCode::DEADLINE_EXCEEDED,
+          "a member has not stored the change in time; check the members' disks and connections "
+          "with `kvctl doctor`. " +
+              suffix};
+}
+
 Status ChangeDriver::seal_and_commit(Participant& leader) {
   const std::string unchanged = "The strategy was not changed";
   const std::string unsure = unchanged + ", and a leader ends any pause within 5 s";
   const auto sealed = send(leader, "seal", {});
-  if (!sealed) return with_suffix(sealed.error(), unsure);
+  if (!sealed) return uncommitted(sealed.error(), unsure);
   const json::object seal{{"version", whole_number_at(*sealed, "version")}};
   if (const Status confirmed = send_to_all("confirm", seal); !confirmed) {
-    return with_suffix(confirmed, send(leader, "abort", seal) ? unchanged : unsure);
+    return uncommitted(confirmed, send(leader, "abort", seal) ? unchanged : unsure);
   }
   const Status committed = send(leader, "commit", {}).status();
   if (committed) return {};
   if (committed.code() == StatusCode::CONFLICT) return with_suffix(committed, unsure);
-  if (send(leader, "abort", seal)) return with_suffix(committed, unchanged);
+  if (send(leader, "abort", seal)) return uncommitted(committed, unchanged);
   return Status(StatusCode::OUTCOME_UNKNOWN,
                 "the change may or may not have been committed: " + committed.message())
       .with_reason(kCanBeContinued);

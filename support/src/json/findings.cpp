@@ -143,7 +143,8 @@ class Examination {
         policy.empty() ? ""
                        : "see the node's log for the error, then run `kvctl compaction use NAME`");
     add_count("plans", stats.engine.jobs_refused, "compaction job", "rejected by the engine",
-              "the policy has a bug; run `kvctl plugin validate` on its file");
+              "the policy has a bug; run `kvctl plugin validate` on its file. If it limits the "
+              "data's size, set [compaction] allow_lossy_drop instead");
   }
   void look_at_replication(const NodeStatus& status) {
     const std::string& strategy = status.replication.strategy;

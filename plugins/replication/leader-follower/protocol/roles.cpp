@@ -29,6 +29,7 @@ std::string Roles::obstacle(Nanos now) const {
   }
   if (storage_.is_fresh()) {
     return "this node has not joined a cluster yet: it is waiting for a checkpoint from a leader. "
+           "A member that has lost its data needs `kvctl cluster replace`. "
            "To form a new cluster instead, start all its nodes and run `kvctl cluster form`";
   }
   if (!log_.is_member()) {
