@@ -116,7 +116,8 @@ class Waiting(EtcdFieldTest):
                                         check=False).returncode, 6)
 
     def test_a_call_whose_lease_has_ended_does_not_win(self):
-        for lease, method, text in ((2, "Lock", "session is expired"), (3, "Campaign", "not leader")):
+        for lease, method, text in ((2, "Lock", "session is expired"),
+                                    (3, "Campaign", "not leader")):
             call = self.etcd.start(method, name=b"n", lease=lease)
             wait_for_line(self.etcd, 2)
             self.etcd.LeaseRevoke(ID=lease)
@@ -125,8 +126,8 @@ class Waiting(EtcdFieldTest):
     def test_a_lost_connection_and_a_shutdown_leave_no_key(self):
         body = b'{"name": "%s", "lease": 2}' % base64.b64encode(b"n")
         with socket.create_connection((self.one.host, ETCD)) as gateway:
-            gateway.sendall(b"POST /v3/lock/lock HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s"
-                            % (len(body), body))
+            gateway.sendall(b"POST /v3/lock/lock HTTP/1.1\r\nHost: x\r\n"
+                            b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
             wait_for_line(self.etcd, 2)
         wait_for_line(self.etcd, 1)
         call = self.etcd.start("Lock", name=b"n", lease=2)

@@ -94,7 +94,8 @@ class Discovery(EtcdFieldTest):
         crt, key = authority.issue("server", "server", "DNS:localhost")
         node = self.node({"security.tls.cert": str(crt), "security.tls.key": str(key)},
                          listen="localhost:0").start()
-        port = wait_until(lambda: re.search(r"etcd listens on .*:(\d+)\n", node.log()), "it listens")
+        port = wait_until(lambda: re.search(r"etcd listens on .*:(\d+)\n", node.log()),
+                          "it listens")
         done = subprocess.run(
             [program("etcdctl"), f"--endpoints=https://localhost:{port[1]}", "--dial-timeout=20s",
              "--command-timeout=20s", f"--cacert={authority.crt}", "endpoint", "status",
