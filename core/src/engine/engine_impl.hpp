@@ -49,6 +49,7 @@ class EngineImpl final : public Engine, public VersionSkipper, private Compactio
   Result<std::unique_ptr<Iterator>> iterator(const ReadOptions& options,
                                              const Range& range) override;
   Result<KeyEstimate> estimate_keys(const Range& range) override;
+  Result<KeyEstimate> estimate_bytes(const Range& range) override;
 
   Result<WriteResult> write(const WriteOptions& options, const WriteBatch& batch) override;
   void start_writes() override { queue_.wake_commit_thread(); }

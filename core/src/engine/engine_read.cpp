@@ -3,6 +3,7 @@
 #include "engine/engine_key.hpp"
 #include "engine/iterator_source.hpp"
 #include "engine/key_sampler.hpp"
+#include "engine/size_sampler.hpp"
 #include "engine/memory_guard.hpp"
 
 namespace kvhost::engine {
@@ -55,6 +56,15 @@ Result<KeyEstimate> EngineImpl::estimate_keys(const Range& range) {
     // The state is pinned before the number is taken, as in iterator().
     const SuperVersionPtr state = super_versions_.share();
     return estimate_live_keys(state, *tables_, range, last_sequence(), log_time_.now());
+  });
+}
+
+Result<KeyEstimate> EngineImpl::estimate_bytes(const Range& range) {
+  const EngineUse in_use = use();
+  if (!in_use) return refuse_closed();
+  return or_out_of_memory([&] {
+    const SuperVersionPtr state = super_versions_.share();
+    return estimate_live_bytes(state, *tables_, range, last_sequence(), log_time_.now());
   });
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/random.hpp"
 #include "engine/iterator_source.hpp"
+#include "engine/live_records.hpp"
 #include "format/space_key.hpp"
 
 namespace kvhost::engine {
@@ -25,8 +26,8 @@ class KeySampler {
     double keys_with_ttl = 0;
   };
 
-  KeySampler(Iterator& live_keys, const Range& range, SequenceNumber snapshot)
-      : live_keys_(live_keys),
+  KeySampler(LiveRecords& live, const Range& range, SequenceNumber snapshot)
+      : live_(live),
         snapshot_(snapshot),
         start_(space_key(range.space, range.start)),
         end_(range.end ? space_key(range.space, *range.end) : space_end_key(range.space)) {}
@@ -39,9 +40,8 @@ class KeySampler {
       if (record.key >= end) break;
       if (record.type != RecordType::kPut || record.sequence > snapshot_) continue;
       if (!random_.one_in(one_in)) continue;
-      live_keys_.seek(user_key_of(record.key));
-      KVHOST_TRY(live_keys_.status());
-      if (!live_keys_.valid() || live_keys_.version() != record.sequence) continue;
+      KVHOST_TRY_ASSIGN(const bool is_live, live_.contains(record));
+      if (!is_live) continue;
       ++live_samples_;
       sum.keys += static_cast<double>(one_in);
       if (record.expires_at_ms != 0) sum.keys_with_ttl += static_cast<double>(one_in);
@@ -105,7 +105,7 @@ class KeySampler {
     uint64_t one_in;
   };
 
-  Iterator& live_keys_;
+  LiveRecords& live_;
   const SequenceNumber snapshot_;
   const std::string start_;
   const std::string end_;
@@ -129,7 +129,8 @@ Result<KeyEstimate> estimate_live_keys(const SuperVersionPtr& state, TableCache&
   counted.is_exact = !keys->valid();
   if (counted.is_exact) return counted;
 
-  KeySampler sampler(*keys, range, snapshot);
+  LiveRecords live(*state, tables, snapshot, now_ms);
+  KeySampler sampler(live, range, snapshot);
   KVHOST_TRY_ASSIGN(KeySampler::Sum sum, sampler.sample_tables(*state->version, tables));
   KVHOST_TRY(sampler.add_memtable(state->active->table, sum));
   for (const auto& unit : state->immutables) KVHOST_TRY(sampler.add_memtable(unit->table, sum));

@@ -48,6 +48,7 @@ class Fences {
   BlockHandle handle(std::size_t block) const {
     return {offsets_[block], offsets_[block + 1] - offsets_[block]};
   }
+  uint64_t offset(std::size_t block) const { return offsets_[block]; }
   uint64_t data_begin() const { return offsets_.empty() ? 0 : offsets_.front(); }
   // The one block that `key` can begin in. Requires a block.
   std::size_t find(std::string_view key) const;

@@ -116,6 +116,14 @@ std::string TableReader::key_at(uint64_t offset) const {
 
 std::string TableReader::fence(std::size_t block) const { return file_->fences().fence(block); }
 
+bool TableReader::continues_key(std::size_t block) const {
+  return file_->fences().continues(block);
+}
+uint64_t TableReader::offset_of(std::size_t block) const { return file_->fences().offset(block); }
+std::size_t TableReader::block_at(uint64_t offset) const {
+  return file_->fences().block_at(offset);
+}
+
 std::size_t TableReader::resident_bytes() const { return file_->resident_bytes(); }
 Status TableReader::verify_all() const { return verify_table(*file_); }
 

@@ -109,6 +109,12 @@ class TableReader {
   std::string key_at(uint64_t offset) const;
   // Keys from this block on are at or above the result. Empty for the first block.
   std::string fence(std::size_t block) const;
+  // Whether the block begins with older versions of the key that ends the previous block.
+  bool continues_key(std::size_t block) const;
+  // Where a block begins in the file. With block == blocks(), where the last one ends.
+  uint64_t offset_of(std::size_t block) const;
+  // The block that holds this offset of the file. Requires a block.
+  std::size_t block_at(uint64_t offset) const;
   // Filter, fences, range tombstones.
   std::size_t resident_bytes() const;
 

@@ -79,6 +79,9 @@ class Replaceable final : public ReplaceableEngine, public VersionSkipper {
   Result<KeyEstimate> estimate_keys(const Range& range) override {
     return current()->engine->estimate_keys(range);
   }
+  Result<KeyEstimate> estimate_bytes(const Range& range) override {
+    return current()->engine->estimate_bytes(range);
+  }
 
   Result<WriteResult> write(const WriteOptions& options, const WriteBatch& batch) override {
     return current()->engine->write(options, batch);

@@ -149,6 +149,7 @@ struct KeyEstimate {
   uint64_t keys = 0;
   uint64_t keys_with_ttl = 0;
   bool is_exact = false;
+  uint64_t bytes = 0;  // only from estimate_bytes(), which leaves the counts 0
 };
 
 class Engine {
@@ -173,6 +174,10 @@ class Engine {
   // blocks, and is usually within 5 %.
   virtual Result<KeyEstimate> estimate_keys(const Range& /*range*/) {
     return Status(StatusCode::NOT_SUPPORTED, "this engine does not support counting keys");
+  }
+  // The same for the size of the live keys and their values, before compression.
+  virtual Result<KeyEstimate> estimate_bytes(const Range& /*range*/) {
+    return Status(StatusCode::NOT_SUPPORTED, "this engine does not support measuring a range");
   }
 
   // Returns when the batch is as safe as options and Options::wal_sync ask, and visible.

@@ -1,0 +1,170 @@
+#include "engine/size_sampler.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/random.hpp"
+#include "engine/iterator_source.hpp"
+#include "engine/live_records.hpp"
+#include "format/space_key.hpp"
+
+namespace kvhost::engine {
+namespace {
+
+constexpr uint64_t kExactlyMeasuredKeys = 10'000;
+constexpr uint64_t kSampledOffsets = 2'048;
+// If one offset accounts for more than this share of the sum, a few blocks hold much more than
+// their stored size suggests, and the estimate is made again with more offsets.
+constexpr double kLargestTrustedShare = 0.01;
+constexpr uint64_t kMostSampledOffsets = 32'768;
+constexpr uint64_t kSampledMemtableRecords = 8'192;
+// About two records of a block are checked, because each check is a lookup in all runs.
+constexpr uint64_t kMostBytesPerSample = 2'048;
+
+uint64_t user_bytes_of(const Record& record) {
+  return user_key_of(record.key).size() + record.value.size();
+}
+
+// The versions of a key may span blocks. They belong to the block with the newest one, because that
+// one is usually the live one, and its size has decided how often the block is drawn.
+std::string first_own_key(const TableReader& table, std::size_t block) {
+  return table.continues_key(block) ? table.fence(block) + '\0' : table.fence(block);
+}
+
+class SizeSampler {
+ public:
+  SizeSampler(LiveRecords& live, const Range& range)
+      : live_(live),
+        start_(space_key(range.space, range.start)),
+        end_(range.end ? space_key(range.space, *range.end) : space_end_key(range.space)) {}
+
+  Result<double> of_memtable(const Memtable& table) {
+    const auto records = table.iterator();
+    uint64_t bytes = 0;
+    for (records->seek(start_, kMaxSequence); records->valid() && records->record().key < end_;
+         records->next()) {
+      bytes += user_bytes_of(records->record());
+    }
+    return of_records(*records, start_, end_, 1 + bytes / kSampledMemtableRecords);
+  }
+
+  Result<double> of_tables(const Version& version, TableCache& tables) {
+    std::vector<Span> spans;
+    uint64_t total = 0;
+    for (const SortedRunPtr& run : version.runs()) {
+      for (const TableFilePtr& file : run->overlapping(start_, end_)) {
+        KVHOST_TRY_ASSIGN(const TableReader* const table, tables.reader(*file));
+        if (table->blocks() == 0) continue;
+        const uint64_t first = table->offset_of(table->locate(start_).index);
+        spans.push_back({table, first, total});
+        total += table->offset_of(table->locate(end_).index + 1) - first;
+      }
+    }
+    KVHOST_TRY_ASSIGN(Sum sum, of_spans(spans, total, kSampledOffsets));
+    if (sum.largest_term > kLargestTrustedShare * sum.bytes) {
+      KVHOST_TRY_ASSIGN(sum, of_spans(spans, total, kMostSampledOffsets));
+    }
+    return sum.bytes;
+  }
+
+ private:
+  // The blocks of one table that overlap the range.
+  struct Span {
+    const TableReader* table;
+    uint64_t first_offset;
+    uint64_t bytes_before;
+  };
+
+  struct Sum {
+    double bytes = 0;
+    double largest_term = 0;
+  };
+
+  // Lays the `total` bytes of the spans end to end, cuts them into equal stretches, and draws one
+  // offset from each. The block at that offset stands for its stretch.
+  Result<Sum> of_spans(const std::vector<Span>& spans, uint64_t total, uint64_t offsets) {
+    const uint64_t stretch = 1 + total / offsets;
+    Sum sum;
+    double live_share = 0;
+    std::optional<std::pair<const TableReader*, std::size_t>> last_block;
+    auto span = spans.begin();
+    for (uint64_t begin = 0; begin < total; begin += stretch) {
+      const uint64_t length = std::min(stretch, total - begin);
+      const uint64_t at = begin + random_.below(length);
+      while (span + 1 != spans.end() && (span + 1)->bytes_before <= at) ++span;
+      const std::pair block(span->table,
+                            span->table->block_at(span->first_offset + at - span->bytes_before));
+      if (last_block != block) {
+        KVHOST_TRY_ASSIGN(live_share, per_stored_byte(*block.first, block.second, stretch));
+        last_block = block;
+      }
+      const double term = live_share * static_cast<double>(length);
+      sum = {sum.bytes + term, std::max(sum.largest_term, term)};
+    }
+    return sum;
+  }
+
+  // Returns the block's live bytes for each byte that it takes in its file.
+  Result<double> per_stored_byte(const TableReader& table, std::size_t block, uint64_t stretch) {
+    const bool is_last = block + 1 == table.blocks();
+    KVHOST_TRY_ASSIGN(const double live,
+                      of_records(*table.iterator({.fill_cache = false}),
+                                 std::max(start_, first_own_key(table, block)),
+                                 is_last ? end_ : std::min(end_, first_own_key(table, block + 1)),
+                                 std::min(1 + stretch / 2, kMostBytesPerSample)));
+    return live / static_cast<double>(table.offset_of(block + 1) - table.offset_of(block));
+  }
+
+  // A record of at least `sample_bytes` is always checked. A smaller one is checked with a
+  // probability in proportion to its size, and then stands for `sample_bytes`.
+  Result<double> of_records(RecordIterator& records, std::string_view start, std::string_view end,
+                            uint64_t sample_bytes) {
+    double sum = 0;
+    for (records.seek(start, kMaxSequence); records.valid(); records.next()) {
+      const Record& record = records.record();
+      if (record.key >= end) break;
+      const uint64_t bytes = user_bytes_of(record);
+      if (random_.below(sample_bytes) >= bytes) continue;
+      KVHOST_TRY_ASSIGN(const bool is_live, live_.contains(record));
+      if (is_live) sum += static_cast<double>(std::max(bytes, sample_bytes));
+    }
+    KVHOST_TRY(records.status());
+    return sum;
+  }
+
+  LiveRecords& live_;
+  const std::string start_;
+  const std::string end_;
+  Random random_{1};  // the same data gets the same estimate
+};
+
+}  // namespace
+
+Result<KeyEstimate> estimate_live_bytes(const SuperVersionPtr& state, TableCache& tables,
+                                        const Range& range, SequenceNumber snapshot,
+                                        uint64_t now_ms) {
+  KVHOST_TRY_ASSIGN(const auto keys, make_db_iterator(state, tables, range, snapshot, now_ms,
+                                                      /*fill_cache=*/false));
+  uint64_t walked_bytes = 0;
+  keys->seek_to_first();
+  for (uint64_t i = 0; i < kExactlyMeasuredKeys && keys->valid(); ++i, keys->next()) {
+    walked_bytes += keys->key().size() + keys->value().size();
+  }
+  KVHOST_TRY(keys->status());
+  if (!keys->valid()) return KeyEstimate{.is_exact = true, .bytes = walked_bytes};
+
+  LiveRecords live(*state, tables, snapshot, now_ms);
+  SizeSampler sampler(live, range);
+  KVHOST_TRY_ASSIGN(double sum, sampler.of_tables(*state->version, tables));
+  KVHOST_TRY_ASSIGN(const double active, sampler.of_memtable(state->active->table));
+  for (const auto& unit : state->immutables) {
+    KVHOST_TRY_ASSIGN(const double immutable, sampler.of_memtable(unit->table));
+    sum += immutable;
+  }
+  return KeyEstimate{.bytes = std::max<uint64_t>(walked_bytes, std::llround(sum + active))};
+}
+
+}  // namespace kvhost::engine
