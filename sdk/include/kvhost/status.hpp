@@ -91,6 +91,8 @@ class [[nodiscard]] Status {
   // (io-error is a mistyped path as often as a failing disk), so the table's advice is returned
   // only for the codes where it fits every cause.
   std::string_view remedy() const {
+    // A filter's limit has nothing to do with the node's disk or load.
+    if (reason() == KVH_REASON_FILTERED) return {};
     switch (code_) {
       case StatusCode::METHOD_NOT_ALLOWED:
       case StatusCode::REQUEST_TIMEOUT:

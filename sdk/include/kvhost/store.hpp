@@ -161,11 +161,13 @@ struct RangeRequest {
   bool reverse = false;
   bool keys_only = false;
   bool granted_only = false;  // skips the keys that the session may not read, instead of failing
+  bool measures_bytes = false;  // see KVH_RANGE_BYTES
 
   kvh_range to_abi() const {
     return {sizeof(kvh_range),
             (end ? 0 : KVH_RANGE_TO_END) | (reverse ? KVH_RANGE_REVERSE : 0) |
-                (keys_only ? KVH_RANGE_KEYS_ONLY : 0) | (granted_only ? KVH_RANGE_GRANTED_ONLY : 0),
+                (keys_only ? KVH_RANGE_KEYS_ONLY : 0) | (granted_only ? KVH_RANGE_GRANTED_ONLY : 0) |
+                (measures_bytes ? KVH_RANGE_BYTES : 0),
             detail::to_bytes(start), detail::to_bytes(end.value_or(std::string_view()))};
   }
 };
@@ -182,6 +184,7 @@ struct KeyCount {
   uint64_t keys = 0;
   uint64_t keys_with_ttl = 0;
   bool is_exact = false;
+  uint64_t bytes = 0;  // with RangeRequest::measures_bytes, on a host with ABI 1.3
 };
 
 // The oldest version and the earliest time that a node can read.
@@ -430,7 +433,8 @@ class Store {
       OnDone on_done;
       KeyCount count;
       static void take(void* ctx, const kvh_key_count* raw) noexcept {
-        static_cast<State*>(ctx)->count = {raw->keys, raw->keys_with_ttl, raw->is_exact != 0};
+        static_cast<State*>(ctx)->count = {raw->keys, raw->keys_with_ttl, raw->is_exact != 0,
+                                           KVH_COVERS(raw, kvh_key_count, bytes) ? raw->bytes : 0};
       }
       static void done(void* ctx, int32_t code, const kvh_error* error) noexcept {
         std::unique_ptr<State> self(static_cast<State*>(ctx));

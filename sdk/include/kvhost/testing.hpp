@@ -3,7 +3,7 @@
 // components driven through their C tables.
 //
 //   FakeHost            log lines and metrics are kept; time and work go on when the test says so
-//   FakeStore           a store in memory, for transports and services
+//   FakeStore           a store in memory, for transports, services and filters
 //   FakeNet             the network service in memory, where the test plays the clients
 //   FakeStateMachine    what a replication strategy applies to
 //   FakeMetrics         what an exporter shows
@@ -21,6 +21,7 @@
 #include "kvhost/testing/fake_host.hpp"
 #include "kvhost/testing/fake_state_machine.hpp"
 #include "kvhost/testing/fake_store.hpp"
+#include "kvhost/testing/filter_under_test.hpp"
 #include "kvhost/testing/service_under_test.hpp"
 #include "kvhost/testing/test_client.hpp"
 #include "kvhost/testing/under_test.hpp"

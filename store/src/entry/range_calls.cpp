@@ -36,15 +36,37 @@ Result<engine::KeyEstimate> visible_part(engine::Engine& engine, const engine::S
                              all.keys_with_ttl * part.keys / sampled, false};
 }
 
+// The same for a size.
+Result<engine::KeyEstimate> visible_bytes(engine::Engine& engine, const engine::Range& range,
+                                          const SlotSet& visible, engine::KeyEstimate all) {
+  constexpr uint64_t kSampledKeys = 10'000;
+  KVHOST_TRY_ASSIGN(const auto rows, engine.iterator({}, range));
+  engine::KeyEstimate part;
+  uint64_t sampled_bytes = 0;
+  rows->seek_to_first();
+  for (uint64_t i = 0; i < kSampledKeys && rows->valid(); ++i, rows->next()) {
+    const uint64_t bytes = rows->key().size() + rows->value().size();
+    sampled_bytes += bytes;
+    if (visible.contains(key_slot(rows->key()))) part.bytes += bytes;
+  }
+  KVHOST_TRY(rows->status());
+  part.is_exact = !rows->valid();
+  if (part.is_exact) return part;
+  const double share = static_cast<double>(part.bytes) / static_cast<double>(sampled_bytes);
+  part.bytes = static_cast<uint64_t>(share * static_cast<double>(all.bytes));
+  return part;
+}
+
 class KeyCount final : public StepCall {
  public:
   KeyCount(const AdmittedCall& admitted, StoreParts& parts, std::vector<KeyInterval> ranges,
-           ByteReservation key_bytes, ReadState state, kvh_key_count_sink sink)
+           ByteReservation key_bytes, ReadState state, bool measures_bytes, kvh_key_count_sink sink)
       : StepCall(admitted),
         parts_(parts),
         state_(std::move(state)),
         ranges_(std::move(ranges)),
         key_bytes_(std::move(key_bytes)),
+        measures_bytes_(measures_bytes),
         sink_(sink) {}
 
   // An estimate does not use the read lane, where it would delay reads of single keys. An exact
@@ -59,17 +81,22 @@ class KeyCount final : public StepCall {
     KVHOST_TRY_ASSIGN(const OwnershipRef owned, resolve_state(engine(), parts_.router, state_));
     if (state_.is_tracked && !state_.snapshot) state_.snapshot = engine().snapshot();
     const engine::Snapshot* const pinned = state_.snapshot.get();
-    kvh_key_count total{sizeof(total), 1, 0, 0};
+    kvh_key_count total{sizeof(total), 1, 0, 0, 0};
     for (const KeyInterval& range : ranges_) {
       if (is_taken()) break;
       const engine::Range keys{state_.space, range.start, range.end};
       KVHOST_TRY_ASSIGN(engine::KeyEstimate part,
                         state_.is_tracked   ? parts_.tracked.count({engine(), *pinned, *this}, keys)
+                        : measures_bytes_   ? engine().estimate_bytes(keys)
                         : pinned != nullptr ? engine().estimate_keys_in(*pinned, keys)
                                             : engine().estimate_keys(keys));
       if (owned && owned->record.has_hidden_keys()) {
-        KVHOST_TRY_ASSIGN(part, visible_part(engine(), pinned, keys, owned->record.served(), part));
+        const SlotSet& served = owned->record.served();
+        KVHOST_TRY_ASSIGN(part, measures_bytes_
+                                    ? visible_bytes(engine(), keys, served, part)
+                                    : visible_part(engine(), pinned, keys, served, part));
       }
+      total.bytes += part.bytes;
       total.keys += part.keys;
       total.keys_with_ttl += part.keys_with_ttl;
       if (!part.is_exact) total.is_exact = 0;
@@ -85,6 +112,7 @@ class KeyCount final : public StepCall {
   ReadState state_;
   const std::vector<KeyInterval> ranges_;
   const ByteReservation key_bytes_;
+  const bool measures_bytes_;
   const kvh_key_count_sink sink_;
 };
 
@@ -139,11 +167,16 @@ int32_t start_estimate(StoreParts& core, const kvh_call* call, const kvh_range* 
     kvh_call own = *call;
     // By the ABI, only a tracked count takes a snapshot.
     if (!is_tracked(own) && !moment_of(own)) own.snapshot = 0;
+    const bool measures_bytes = (range->flags & KVH_RANGE_BYTES) != 0;
+    if (measures_bytes && (is_tracked(own) || moment_of(own))) {
+      return Status(StatusCode::INVALID_ARGUMENT,
+                    "KVH_RANGE_BYTES cannot be combined with a tracked call or a past state");
+    }
     ReadState state;
     KVHOST_TRY(name_state(core.sessions, own, state));
     return StepCall::start<KeyCount>({core, RequestKind::kCount, own, time, done, error}, core,
                                      std::move(ranges), std::move(key_bytes), std::move(state),
-                                     sink);
+                                     measures_bytes, sink);
   }();
   return started ? *started : core.answer(RequestKind::kCount, time, started.error(), error);
 }

@@ -7,6 +7,7 @@
 #include "kvhost/abi/plugin.h"
 #include "kvhost/abi/store.h"
 #include "kvhost/abi/transport.h"
+#include "kvhost/abi/filter.h"
 #include "kvhost/abi/journal.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/compaction.h"
@@ -522,3 +523,30 @@ FROZEN(kvh_view, peer_count, 168);
 FROZEN(kvh_view, peer_stride, 176);
 FROZEN(kvh_view_sink, fn, 0);
 FROZEN(kvh_view_sink, ctx, 8);
+FROZEN(kvh_key_count, bytes, 24);
+FROZEN(kvh_filtered_write, size, 0);
+FROZEN(kvh_filtered_write, space, 4);
+FROZEN(kvh_filtered_write, user, 8);
+FROZEN(kvh_filtered_write, roles, 24);
+FROZEN(kvh_filtered_write, role_count, 32);
+FROZEN(kvh_filtered_write, transport, 40);
+FROZEN(kvh_filtered_write, ops, 56);
+FROZEN(kvh_filtered_write, op_count, 64);
+FROZEN(kvh_filtered_write, op_stride, 72);
+FROZEN(kvh_filtered_write, conditions, 80);
+FROZEN(kvh_filtered_write, condition_count, 88);
+FROZEN(kvh_filtered_write, condition_stride, 96);
+FROZEN(kvh_filtered_write, received_ns, 104);
+FROZEN(kvh_limit, size, 0);
+FROZEN(kvh_limit, reserved, 4);
+FROZEN(kvh_limit, scope, 8);
+FROZEN(kvh_limit, name, 24);
+FROZEN(kvh_limit, unit, 40);
+FROZEN(kvh_limit, used, 56);
+FROZEN(kvh_limit, limit, 64);
+FROZEN(kvh_limit_sink, fn, 0);
+FROZEN(kvh_limit_sink, ctx, 8);
+FROZEN(kvh_filter, size, 0);
+FROZEN(kvh_filter, reserved, 4);
+FROZEN(kvh_filter, check_write, 8);
+FROZEN(kvh_filter, list_limits, 16);

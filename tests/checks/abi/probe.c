@@ -2,6 +2,7 @@
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/host.h"
+#include "kvhost/abi/filter.h"
 #include "kvhost/abi/journal.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/net.h"
@@ -51,6 +52,7 @@ PROBE(kvh_job_report)
 PROBE(kvh_exporter)
 PROBE(kvh_authenticator)
 PROBE(kvh_service)
+PROBE(kvh_filter)
 PROBE(kvh_shard)
 PROBE(kvh_registry)
 PROBE(kvh_family)

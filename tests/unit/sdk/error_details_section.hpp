@@ -27,6 +27,8 @@ inline constexpr const char* kErrorDetailsSection =
     "` | The option that names an unusable certificate or key. |\n"
     "| `" KVH_DETAIL_LEADER
     "` | With `not-leader`: the address that the leader advertises. |\n"
+    "| `" KVH_DETAIL_FILTER
+    "` | With the reason `filtered`: the name of the filter. |\n"
     "| `" KVH_DETAIL_SLOT "`, `" KVH_DETAIL_SHARD
     "` | With `wrong-shard`: the key's slot, and "
     "the shard that owns it. |\n"
@@ -62,5 +64,7 @@ inline constexpr const char* kErrorDetailsSection =
     "` | The shard's slots have changed since that version or time. |\n"
     "| `" KVH_REASON_NOT_TRACKED
     "` | The call needs a tracked key space. |\n"
+    "| `" KVH_REASON_FILTERED
+    "` | A [filter](../QUOTAS.md) has refused the write, and nothing was written. |\n"
     "| `" KVH_REASON_OVERFLOW
     "` | The stored value is a number, but the sum does not fit into 64 bits. |\n";

@@ -20,6 +20,7 @@
 #define KVH_DETAIL_LOCATION "location" /* FILE[:LINE[:COLUMN]] of an error in a text file */
 #define KVH_DETAIL_OPTION "option"     /* the option that is at fault */
 #define KVH_DETAIL_LEADER "leader"     /* KVH_NOT_LEADER: the leader's advertised address */
+#define KVH_DETAIL_FILTER "filter"     /* KVH_REASON_FILTERED: the filter that refused */
 #define KVH_DETAIL_SLOT "slot"         /* KVH_WRONG_SHARD: the key's slot, in decimal */
 #define KVH_DETAIL_SHARD "shard"       /* KVH_WRONG_SHARD: the id of the slot's owner */
 #define KVH_DETAIL_ADDRESS "address."  /* KVH_WRONG_SHARD: a prefix, as in "address.tcp" */
@@ -40,6 +41,7 @@
 #define KVH_REASON_SLOTS_MOVED "slots-moved"
 #define KVH_REASON_OVERFLOW "overflow"
 #define KVH_REASON_NOT_TRACKED "not-tracked"
+#define KVH_REASON_FILTERED "filtered"
 
 /* Returns the complete name and value pairs of `error`, which may be null or of an older ABI. */
 static inline kvh_bytes kvh_error_details(const kvh_error* error) {

@@ -28,7 +28,7 @@ typedef struct kvh_host {
 #define KVH_SERVICE_TIMER "kvhost.timer/1"
 #define KVH_SERVICE_EXECUTOR "kvhost.executor/1"
 #define KVH_SERVICE_METRICS "kvhost.metrics/1"
-#define KVH_SERVICE_STORE "kvhost.store/1"     /* transports and services */
+#define KVH_SERVICE_STORE "kvhost.store/1"     /* transports, services and filters */
 #define KVH_SERVICE_JOURNAL "kvhost.journal/1" /* replication strategies */
 
 /* ---- log/1: lines in the host's log, marked with the component's name. */

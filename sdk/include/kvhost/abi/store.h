@@ -166,6 +166,8 @@ typedef struct kvh_result_sink {
 #define KVH_RANGE_GRANTED_ONLY 8u
 /* A watch's puts and deletes carry the value that they replaced. Since ABI 1.2. */
 #define KVH_RANGE_PREVIOUS 16u
+/* estimate_keys measures kvh_key_count.bytes of the newest state instead of counting. Since ABI 1.3. */
+#define KVH_RANGE_BYTES 32u
 
 typedef struct kvh_range {
   uint32_t size;
@@ -204,6 +206,9 @@ typedef struct kvh_key_count {
   uint32_t is_exact;
   uint64_t keys;
   uint64_t keys_with_ttl;
+  /* Since ABI 1.3. With KVH_RANGE_BYTES, the size of the keys and their values before compression,
+   * and the counts are 0. Without it, this is 0. */
+  uint64_t bytes;
 } kvh_key_count;
 typedef struct kvh_key_count_sink {
   void (*fn)(void* ctx, const kvh_key_count* count) KVH_NOEXCEPT;

@@ -112,6 +112,10 @@ typedef struct kvh_bytes_sink {
  * its conditions saw. This includes KVH_CONDITION_FAILED. Close it like one from snapshot_pin. It
  * needs KVH_CALL_TRACKED and a [history] retention. Since ABI 1.2. */
 #define KVH_CALL_KEEP_PRECEDING 16u
+/* The caller holds something that other clients wait for, so a filter's refusal for a rate comes
+ * without its delay (abi/filter.h). To slow its client down, the caller releases what it holds and
+ * repeats the write without this flag. Since ABI 1.3. */
+#define KVH_CALL_UNDELAYED 32u
 
 /* The circumstances of one request. */
 typedef struct kvh_call {

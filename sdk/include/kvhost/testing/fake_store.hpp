@@ -533,14 +533,16 @@ inline void FakeStore::fill_table() {
   table_.estimate_keys = [](void* self, const kvh_call* call, const kvh_range* range,
                             kvh_key_count_sink sink, kvh_done done,
                             kvh_error* error) noexcept -> int32_t {
-    kvh_key_count count{sizeof(count), 1, 0, 0};
+    kvh_key_count count{sizeof(count), 1, 0, 0, 0};
     of(self).group_.flush();
     std::unique_lock lock(of(self).mutex_);
     const auto data = of(self).state_for(*call);
     if (!data) return detail::write_status(error, data.error());
     for (const FakeRow& row : (*data)->range(call->space, *range)) {
-      ++count.keys;
-      count.keys_with_ttl += row.record.expires_at_ms != 0 ? 1 : 0;
+      const bool counts = (range->flags & KVH_RANGE_BYTES) == 0;
+      count.keys += counts ? 1 : 0;
+      count.keys_with_ttl += counts && row.record.expires_at_ms != 0 ? 1 : 0;
+      count.bytes += counts ? 0 : row.key.size() + row.record.value.size();
     }
     lock.unlock();
     return of(self).run(call, done, error, [sink, count] {
