@@ -7,21 +7,11 @@
 #include "access/tickets.hpp"
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/size_text.hpp"
+#include "request/delayed_refusal.hpp"
 #include "request/step_call.hpp"
 
 namespace kvhost::host {
 namespace {
-
-// A refusal that waits in the table of pending calls until its deadline.
-class DelayedRefusal final : public PendingCall {
- public:
-  DelayedRefusal(PendingTable& table, const PendingFacts& facts, Status refusal)
-      : PendingCall(table, facts), refusal_(std::move(refusal)) {}
-  Status abandoned(Abandon /*why*/) const override { return refusal_; }
-
- private:
-  const Status refusal_;
-};
 
 Status check_identity(const Identity& identity, const std::string& authenticator) {
   const auto is_control = [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; };

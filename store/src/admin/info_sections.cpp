@@ -176,6 +176,7 @@ Result<json::value> status(AdminParts& admin, engine::Engine* engine) {
   if (admin.router.is_enabled()) out.shard = admin.router.cached()->record.shard;
   out.transports = transport_summaries(admin.core);
   out.security = security_summary(admin.core);
+  if (admin.core.node != nullptr) out.filters = admin.core.node->filters();
   out.sessions = admin.core.counters->sessions.load();
   out.pending_calls = admin.core.pending.size();
   return support::to_json(out);

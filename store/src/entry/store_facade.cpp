@@ -26,6 +26,8 @@ void StoreFacade::set_policy(std::shared_ptr<const AccessPolicy> policy) {
 
 void StoreFacade::end_expired_logins() { core_->logins.end_expired(); }
 
+void StoreFacade::set_filters(FilterChain chain) { core_->filters.set_chain(std::move(chain)); }
+
 StoreFacade::~StoreFacade() {
   stop();
   core_->commands.wait();

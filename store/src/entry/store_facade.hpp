@@ -18,6 +18,7 @@
 #include "kvhost/abi/store.h"
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/store.hpp"
+#include "request/filter_chain.hpp"
 #include "request/node_view.hpp"
 #include "request/ordering.hpp"
 #include "request/store_counters.hpp"
@@ -50,6 +51,8 @@ class StoreFacade {
   // Any thread. See Logins.
   void set_policy(std::shared_ptr<const AccessPolicy> policy);
   void end_expired_logins();
+  // The control thread. See FilterGate.
+  void set_filters(FilterChain chain);
 
   // `ordering` is null without a replication strategy; `node` may be null in tests.
   void attach(engine::Engine& engine, Ordering* ordering, NodeView* node);

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "access/authorizer.hpp"
+#include "access/filter_gate.hpp"
 #include "admin/admin_parts.hpp"
 #include "idempotency/request_id_sweep.hpp"
 #include "idempotency/request_ids.hpp"
@@ -35,6 +36,7 @@ class StoreParts final : public StoreCore {
 
   Logins logins{sessions};
   const Authorizer authorizer{settings, sessions, logins};
+  FilterGate filters{*this};
   std::optional<ChangeSource> history;
   WatchHub watches{settings, authorizer, *counters};
   TrackedRanges tracked{settings.may_lose_keys};

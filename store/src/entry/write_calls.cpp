@@ -156,6 +156,11 @@ void PendingWrite::deliver(const WriteOutcome& outcome) {
   }
   KVHOST_ASSERT(is_service_session(call->session) || !names_private_space(*call, input),
                 "a client's write to an internal key space has been admitted");
+  if (core.filters.has_filters()) {
+    if (const Status refusal = core.filters.check(*call, input, time); !refusal.is_ok()) {
+      return core.filters.refuse(kind, *call, time, refusal, done, error);
+    }
+  }
   count_operations(input, *core.counters);
   core.authorizer.audit_range_deletes(*call, input);
   kvh_call timed = *call;

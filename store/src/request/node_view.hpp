@@ -14,6 +14,7 @@
 
 #include "kvhost/abi/store.h"
 #include "kvhost/result.hpp"
+#include "support/filter_summary.hpp"
 #include "support/reply_account.hpp"
 
 namespace kvhost::host {
@@ -63,6 +64,8 @@ class NodeView {
   virtual std::string node_id() const = 0;
   virtual std::string host_version() const = 0;
   virtual std::vector<TransportFacts> transports() const = 0;
+  // In the order of the chain.
+  virtual std::vector<support::FilterSummary> filters() const { return {}; }
   // Why the node cannot serve, beside what the store itself knows; empty = it can.
   virtual std::vector<std::string> not_ready_reasons() const { return {}; }
   // The sections "plugins" and "config", as JSON texts.

@@ -131,7 +131,8 @@ void PendingTable::abandon(Shard& shard, Abandon why, Select&& select) {
     PendingCall* const call = taken;
     taken = call->next_;
     const Status status = call->abandoned(why);
-    KVHOST_ASSERT(!is_write(call->facts().kind) || status.code() == StatusCode::OUTCOME_UNKNOWN,
+    KVHOST_ASSERT(!is_write(call->facts().kind) || status.code() == StatusCode::OUTCOME_UNKNOWN ||
+                      status.reason() == KVH_REASON_FILTERED,
                   "a write that may still take effect is reported as not executed");
     call->finish(status);
     call->unref();

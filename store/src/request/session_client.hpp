@@ -22,6 +22,8 @@ struct Principal {
   bool has_known_role;
 };
 
+struct FilteredClient;  // see access/filter_gate.cpp
+
 struct SessionClient {
   std::string transport;
   std::string peer;
@@ -38,6 +40,7 @@ struct SessionClient {
   // A certificate that names no user is a failed login only if no credentials follow it.
   Status certificate_refusal;
   bool has_sent_credentials = false;
+  std::shared_ptr<const FilteredClient> filtered;  // made at the first write that is filtered
 };
 
 }  // namespace kvhost::host

@@ -5,6 +5,7 @@
 
 #include "kvhost/abi/replication.h"
 #include "support/cluster_view.hpp"
+#include "support/filter_summary.hpp"
 #include "support/json_struct.hpp"
 
 namespace kvhost::support {
@@ -205,10 +206,11 @@ struct NodeStatus {
   SecuritySummary security;
   uint64_t sessions = 0;
   uint64_t pending_calls = 0;
+  std::vector<FilterSummary> filters;
 };
 BOOST_DESCRIBE_STRUCT(NodeStatus, (),
                       (node, engine, database, history, replication, shard, transports, security,
-                       sessions, pending_calls))
+                       sessions, pending_calls, filters))
 
 ClusterView view_of(const NodeStatus& status);
 
