@@ -69,6 +69,13 @@ void NodeSecurity::publish_policy(std::shared_ptr<StoredLogins> stored, const Se
   stored_revision_ = stored_ != nullptr ? std::optional(stored_->revision) : std::nullopt;
 }
 
+std::vector<std::string> NodeSecurity::stored_user_names() const {
+  std::vector<std::string> names;
+  if (stored_ == nullptr) return names;
+  for (const Identity& one : stored_->list_users()) names.push_back(one.user);
+  return names;
+}
+
 void NodeSecurity::follow_stored_users(engine::Engine& engine, StoreFacade& store) {
   if (stored_ == nullptr) return;
   const Result<engine::GetResult> record = engine.get({}, kUsersSpace, {});

@@ -175,12 +175,13 @@ std::string config_as_json(const NodeSettings& settings,
     if (section.name == "metrics") {
       if (exporters.empty()) root["metrics"] = object;
       exporters.push_back(std::move(object));
-    } else if (section.name == kAuthenticatorSection || section.name == "service") {
-      json::value& list = section.name == "service" ? root["service"]
-                                                    : root["security"].as_object()["authenticator"];
-      (list.is_array() ? list.get_array() : list.emplace_array()).push_back(std::move(object));
-    } else if (section.repeated) {
+    } else if (section.name == "transport") {
       transports.push_back(std::move(object));
+    } else if (section.repeated) {
+      json::value& list = section.name == kAuthenticatorSection
+                              ? root["security"].as_object()["authenticator"]
+                              : root[section.name];
+      (list.is_array() ? list.get_array() : list.emplace_array()).push_back(std::move(object));
     } else {
       root[component.section] = std::move(object);
     }

@@ -108,6 +108,11 @@ std::string default_config_page(const NodeSettings& settings,
     if (!any && section.name == "service") {
       page += "# [[service]]\n# plugin = \"backup\"\n# options = { directory = \"backups\" }\n";
     }
+    if (!any && section.name == "filter") {
+      page +=
+          "# [[filter]]\n# plugin = \"quota\"\n"
+          "# options = { prefixes = [{ prefix = \"shop/\", max_size = \"10GiB\" }] }\n";
+    }
     if (!any && section.may_be_none) page += "[" + section.name + "]\nplugin = \"none\"\n";
   }
   return page;

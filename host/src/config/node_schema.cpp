@@ -6,6 +6,7 @@
 #include "config/security_settings.hpp"
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
+#include "kvhost/abi/filter.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
@@ -191,6 +192,13 @@ const std::vector<ComponentSection>& component_sections() {
        "A service, which runs in the background and has no client port. Add one section for each "
        "service.",
        KVH_KIND_SERVICE,
+       true,
+       false,
+       {}},
+      {"filter",
+       "A filter, which can refuse the writes of clients. Add one section for each filter. They "
+       "run in this order.",
+       KVH_KIND_FILTER,
        true,
        false,
        {}},

@@ -261,6 +261,7 @@ class SettingsReader {
   std::vector<ComponentSettings>& list_of(const ComponentSection& section) {
     if (section.name == kAuthenticatorSection) return settings_.authenticators;
     if (section.name == "service") return settings_.services;
+    if (section.name == "filter") return settings_.filters;
     return section.name == "metrics" ? settings_.exporters : settings_.transports;
   }
 

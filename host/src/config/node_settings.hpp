@@ -57,6 +57,7 @@ struct NodeSettings {
   std::vector<ComponentSettings> transports;
   std::vector<ComponentSettings> exporters;
   std::vector<ComponentSettings> services;
+  std::vector<ComponentSettings> filters;
   std::vector<ComponentSettings> authenticators;
 
   // The host's own sections by name ("node", "engine", "security"), for reload and `info config`.

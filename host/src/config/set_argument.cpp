@@ -67,7 +67,8 @@ class Setter {
       insert_options(parts, 1);
       table = &given->items.front();
       first = 1;
-    } else if (section == "transport" || section == "service" || is_exporter_list) {
+    } else if (section == "transport" || section == "service" || section == "filter" ||
+               is_exporter_list) {
       if (parts.size() < 3) {
         complain("specify which " + section + ": " + section + ".NAME.options.KEY=VALUE");
         return;

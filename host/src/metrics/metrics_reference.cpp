@@ -34,9 +34,10 @@ std::string metrics_reference(const std::vector<MetricFamily>& families) {
       "counters.\n"
       "The three `kvstore_…` names are kept for compatibility. The buckets of duration histograms "
       "start\n"
-      "at 10 µs and double up to 42 s. Keys and clients are never used as labels. Plugins add "
-      "their own\n"
-      "metrics, such as the requests of each protocol.\n\n"
+      "at 10 µs and double up to 42 s. Keys and clients are not used as labels, except for the "
+      "prefixes and\n"
+      "users that a filter limits. Plugins add their own metrics, such as the requests of each "
+      "protocol.\n\n"
       "| metric | type | labels | meaning |\n"
       "|---|---|---|---|\n";
   for (const auto& family : families) {

@@ -10,6 +10,8 @@
 #include <memory>
 #include <utility>
 
+#include "kvhost/abi/filter.h"
+#include "metrics/filter_metrics.hpp"
 #include "services/process_memory.hpp"
 
 namespace kvhost::host {
@@ -71,8 +73,15 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
                       {"plugin", "component"},
                       {},
                       {}};
+  const auto filters = filters_ ? filters_() : std::vector<support::FilterSummary>();
+  collect_filter_metrics(filters, out);
   if (plugins) {
-    for (const auto& each : plugins()) {
+    for (auto& each : plugins()) {
+      for (const support::FilterSummary& filter : filters) {
+        if (each.kind == KVH_KIND_FILTER && filter.name == each.component) {
+          each.faults += filter.faults;
+        }
+      }
       info.add(1, {each.plugin_id, each.version, each.kind, each.component});
       faults.add(static_cast<double>(each.faults), {each.plugin_id, each.component});
     }

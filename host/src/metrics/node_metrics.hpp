@@ -36,6 +36,9 @@ class NodeMetrics final : public MetricsSource {
   void set_plugins(std::function<std::vector<PluginMetric>()> plugins);
   // Before the first collection.
   void set_findings(std::function<NodeFindings()> findings) { findings_ = std::move(findings); }
+  void set_filters(std::function<std::vector<support::FilterSummary>()> filters) {
+    filters_ = std::move(filters);
+  }
   void set_readiness(std::function<bool()> is_ready) { is_ready_ = std::move(is_ready); }
   void set_request_memory(std::shared_ptr<const support::RequestMemory> memory) {
     request_memory_ = std::move(memory);
@@ -51,6 +54,7 @@ class NodeMetrics final : public MetricsSource {
       std::make_shared<support::RequestMemory>(0);
   std::mutex mutex_;
   std::function<std::vector<PluginMetric>()> plugins_;
+  std::function<std::vector<support::FilterSummary>()> filters_;
   std::function<bool()> is_ready_ = [] { return false; };
   std::function<NodeFindings()> findings_ = [] { return NodeFindings(); };
 };

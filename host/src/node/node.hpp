@@ -2,7 +2,7 @@
 // exporters, services; and back down in order.
 //
 // Start:     every component is created before the data is opened, so that a wrong option costs
-//            nothing; then engine, store, replication, transports, exporters, services.
+//            nothing; then engine, store, replication, filters, transports, exporters, services.
 // Stop:      transports stop taking work, what was taken ends, then everything in reverse.
 // Threads:   the control thread, but for the NodeView part, which any thread may call.
 // Lifetime:  the destructor stops what runs.
@@ -70,6 +70,7 @@ class Node final : public NodeView {
   std::string node_id() const override { return node_id_; }
   std::string host_version() const override;
   std::vector<TransportFacts> transports() const override;
+  std::vector<support::FilterSummary> filters() const override;
   std::vector<std::string> not_ready_reasons() const override;
   std::string plugins_json() const override;
   std::string config_json() const override;
@@ -118,6 +119,10 @@ class Node final : public NodeView {
   void end_replication();
   Status start_replication();
   Status start_parts(std::string_view kind);
+  // Puts the running filters in force.
+  void chain_filters();
+  // Logs the warnings, and returns them with a line break before each.
+  std::string warn_about_limited_users();
   void publish_pages();
   // Five times a second: passes the leadership on to the services, and retires old parts.
   void look_after_parts();

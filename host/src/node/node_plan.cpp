@@ -8,6 +8,7 @@
 #include "config/node_schema.hpp"
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
+#include "kvhost/abi/filter.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
@@ -119,6 +120,7 @@ std::vector<ComponentPage> NodePlan::pages() const {
   for (const auto& transport : transports) pages.push_back(page_of(transport));
   for (const auto& exporter : exporters) pages.push_back(page_of(exporter));
   for (const auto& service : services) pages.push_back(page_of(service));
+  for (const auto& filter : filters) pages.push_back(page_of(filter));
   for (const auto& authenticator : authenticators) pages.push_back(page_of(authenticator));
   return pages;
 }
@@ -163,6 +165,7 @@ NodePlan plan_node(const NodeSettings& settings, PluginRegistry& registry,
   plan.transports = plan_components(settings, settings.transports, registry, diagnostics);
   plan.exporters = plan_components(settings, settings.exporters, registry, diagnostics);
   plan.services = plan_components(settings, settings.services, registry, diagnostics);
+  plan.filters = plan_components(settings, settings.filters, registry, diagnostics);
   plan.authenticators = plan_components(settings, settings.authenticators, registry, diagnostics);
   check_distinct_services(plan, diagnostics);
   check_distinct_addresses(plan, diagnostics);
@@ -186,6 +189,7 @@ void plan_alternatives(const NodeSettings& settings, PluginRegistry& registry, N
         names.emplace_back("[[security.authenticator]]", component.name);
       }
       if (component.kind == KVH_KIND_SERVICE) names.emplace_back("[[service]]", component.name);
+      if (component.kind == KVH_KIND_FILTER) names.emplace_back("[[filter]]", component.name);
       if (component.kind == KVH_KIND_REPLICATION) {
         names.emplace_back("[replication]", component.name);
       }

@@ -39,9 +39,10 @@ struct NodePlan {
   std::vector<PlannedComponent> transports;
   std::vector<PlannedComponent> exporters;
   std::vector<PlannedComponent> services;
+  std::vector<PlannedComponent> filters;
   std::vector<PlannedComponent> authenticators;
-  // Policies, strategies, services and authenticators that could be chosen instead; for the
-  // reference page alone.
+  // Policies, strategies, services, filters and authenticators that could be chosen instead; for
+  // the reference page alone.
   std::vector<PlannedComponent> alternatives;
 
   std::vector<ComponentPage> pages() const;

@@ -110,6 +110,7 @@ NodeSettings Node::plan_reload(const NodeSettings& fresh, PartChanges& changes,
   next.transports = fresh.transports;
   next.exporters = fresh.exporters;
   next.services = fresh.services;
+  next.filters = fresh.filters;
 
   if (fresh.replication.plugin != settings_.replication.plugin) {
     changes.needs_restart.emplace_back(
@@ -141,6 +142,7 @@ NodeSettings Node::plan_reload(const NodeSettings& fresh, PartChanges& changes,
   changes.plan_kind(KVH_KIND_TRANSPORT, std::move(plan.transports));
   changes.plan_kind(KVH_KIND_EXPORTER, std::move(plan.exporters));
   changes.plan_kind(KVH_KIND_SERVICE, std::move(plan.services));
+  changes.plan_filters(std::move(plan.filters));
   return next;
 }
 
@@ -168,6 +170,7 @@ std::unique_ptr<SecurityState> Node::load_security(const NodeSettings& settings,
 
 void Node::commit(PartChanges& changes) {
   changes.commit();
+  chain_filters();
   for (const Part* const part : running_.of_kind(KVH_KIND_COMPACTION)) {
     if (std::exchange(engine_policy_, part->policy.get()) == part->policy.get()) continue;
     const uint64_t faults = engine_->statistics().policy_faults;
@@ -187,10 +190,16 @@ Result<std::string> Node::reload() {
   rescan_plugins();
   std::optional<NodeSettings> next = read_node_settings(request_, diagnostics);
   if (next) note_bootstrap(*next);
+  const bool has_new_path = next && next->plugin_path != settings_.plugin_path;
   if (next) next = plan_reload(*next, changes, diagnostics);
   auto security = diagnostics.empty() ? load_security(*next, changes, diagnostics) : nullptr;
   found_.has_last_reload_failed = security == nullptr || !changes.prepare(diagnostics);
   if (found_.has_last_reload_failed) {
+    if (has_new_path) {
+      diagnostics.add({},
+                      "[node] plugin_path has changed, which takes effect only after a restart. "
+                      "Until then, plugins in a new directory are not found.");
+    }
     security_.reopen_audit_file();
     security_.audit(
         {.event = "reload", .is_ok = false, .detail = diagnostics.to_status().message()});
@@ -211,6 +220,7 @@ Result<std::string> Node::reload() {
   std::string report = changes.applied.empty() ? "reloaded: no reloadable option has changed"
                                                : "reloaded: " + joined(changes.applied);
   node_log_.info(report);
+  report += warn_about_limited_users();
   if (changes.needs_restart.empty()) return report;
   const std::string pending =
       "these changes take effect only after a restart: " + joined(changes.needs_restart);

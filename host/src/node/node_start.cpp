@@ -12,6 +12,7 @@
 #include "kvhost/size_text.hpp"
 #include "kvhost/version.h"
 #include "node/backup_stamp.hpp"
+#include "node/limited_users.hpp"
 #include "node/node.hpp"
 #include "node/strategy_record.hpp"
 #include "services/process_memory.hpp"
@@ -120,6 +121,11 @@ Status Node::check(NodeParts parts, Log& log, Diagnostics& diagnostics, uint64_t
   Node node(std::move(parts), log, control);
   node.security_loader_.be_strict();
   KVHOST_TRY(node.create_parts(std::move(node.plan_), diagnostics));
+  // The stored users are not known without the data.
+  for (const auto& part : node.unstarted_) {
+    if (!part->is(KVH_KIND_FILTER) || node.settings_.security.stores_users) continue;
+    warn_about_unknown_users(*part, *node.first_security_, {}, diagnostics);
+  }
   if (traits != nullptr && node.replication_ != nullptr) *traits = traits_of(*node.replication_);
   return {};
 }
@@ -142,6 +148,9 @@ Status Node::run_up() {
   if (settings_.history_bytes != 0) facade_.attach_history(history_);
   security_.follow_stored_users(*engine_, facade_);
   facade_.serve();
+  KVHOST_TRY(start_parts(KVH_KIND_FILTER));
+  chain_filters();
+  warn_about_limited_users();
   KVHOST_TRY(start_parts(KVH_KIND_TRANSPORT));
   facade_.start_expiry();
   members_.set_transports(transports());
@@ -167,7 +176,7 @@ Status Node::create_parts(NodePlan plan, Diagnostics& diagnostics) {
                                           plan.services, diagnostics);
   if (plan.compaction) create(*plan.compaction);
   if (plan.replication) create(*plan.replication);
-  for (auto* const list : {&plan.transports, &plan.exporters, &plan.services}) {
+  for (auto* const list : {&plan.transports, &plan.exporters, &plan.services, &plan.filters}) {
     std::ranges::for_each(*list, create);
   }
   if (!diagnostics.empty()) return diagnostics.to_status();
@@ -182,6 +191,25 @@ Status Node::start_parts(std::string_view kind) {
   }
   std::erase(unstarted_, nullptr);
   return {};
+}
+
+void Node::chain_filters() {
+  FilterChain chain;
+  for (const Part* const part : running_.of_kind(KVH_KIND_FILTER)) chain.push_back(part->filter);
+  facade_.set_filters(std::move(chain));
+}
+
+std::string Node::warn_about_limited_users() {
+  Diagnostics diagnostics;
+  for (const Part* const part : running_.of_kind(KVH_KIND_FILTER)) {
+    warn_about_unknown_users(*part, *security_.state(), security_.stored_user_names(), diagnostics);
+  }
+  std::string lines;
+  for (const Diagnostic& warning : diagnostics.warnings()) {
+    node_log_.warning(warning.to_string());
+    lines.append("\n").append(warning.to_string());
+  }
+  return lines;
 }
 
 void Node::look_after_parts() {
@@ -248,6 +276,7 @@ Status Node::open_engine() {
   node_metrics_->set_request_memory(request_memory_);
   node_metrics_->set_readiness([this] { return facade_.is_ready(); });
   node_metrics_->set_findings([this] { return findings(); });
+  node_metrics_->set_filters([this] { return filters(); });
   node_metrics_->set_plugins([this] {
     const uint64_t faults = engine_->statistics().policy_faults;
     const std::lock_guard lock(pages_mutex_);

@@ -30,10 +30,14 @@ Status Node::shut_down(TimePoint deadline) {
   running_.await_drain(KVH_KIND_TRANSPORT, deadline);
   // The services drain after the clients, so that they see the last write.
   running_.begin_drain(KVH_KIND_SERVICE, deadline);
+  running_.begin_drain(KVH_KIND_FILTER, deadline);
   running_.await_drain(KVH_KIND_SERVICE, deadline);
+  running_.await_drain(KVH_KIND_FILTER, deadline);
   facade_.finish_drain(deadline);
   running_.stop(KVH_KIND_TRANSPORT, deadline);
   running_.stop(KVH_KIND_SERVICE, deadline);
+  // Only the threads of the transports call a filter, and they have ended.
+  running_.stop(KVH_KIND_FILTER, deadline);
   running_.begin_drain(KVH_KIND_EXPORTER, deadline);
   running_.stop(KVH_KIND_EXPORTER, deadline);
   if (engine_metrics_ != nullptr) {

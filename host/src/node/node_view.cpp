@@ -104,6 +104,13 @@ std::vector<TransportFacts> Node::transports() const {
   return all;
 }
 
+std::vector<support::FilterSummary> Node::filters() const {
+  std::vector<support::FilterSummary> all;
+  running_.for_each(KVH_KIND_FILTER,
+                    [&](const Part& part) { all.push_back(part.filter->summary()); });
+  return all;
+}
+
 void Node::publish_pages() {
   std::vector<ComponentPage> pages;
   std::vector<PluginMetric> metrics;

@@ -72,7 +72,7 @@ ServiceOffer PartFactory::offer_for(Part& part, std::size_t transport_count) {
   const bool opts_out = tls != nullptr && tls->type == OptionType::kBoolean && tls->integer == 0;
   offer.is_exporter = part.is(KVH_KIND_EXPORTER);
   if (offer.is_exporter) offer.uses_tls = settings_.security.has_tls() && !opts_out;
-  offer.is_service = part.is(KVH_KIND_SERVICE);
+  offer.is_service = part.is(KVH_KIND_SERVICE) || part.is(KVH_KIND_FILTER);
   if (!offer.is_service && !part.is(KVH_KIND_TRANSPORT)) return offer;
   part.store = &store_.add_table();
   offer.store = &part.store->table;
@@ -107,6 +107,7 @@ Result<std::unique_ptr<Part>> PartFactory::create(PlannedComponent plan,
     part->policy = std::make_shared<CompactionAdapter>(part->instance->table<kvh_compaction>(),
                                                        part->instance->self(), component.name);
   }
+  if (part->is(KVH_KIND_FILTER)) part->filter = std::make_shared<FilterAdapter>(*part->instance);
   return part;
 }
 

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "adapters/compaction_adapter.hpp"
+#include "adapters/filter_adapter.hpp"
 #include "entry/store_facade.hpp"
 #include "logging/log.hpp"
 #include "node/node_plan.hpp"
@@ -28,7 +29,8 @@ struct Part {
   PlannedComponent plan;
   std::unique_ptr<ComponentInstance> instance;
   std::shared_ptr<CompactionAdapter> policy;  // of a policy
-  StoreTable* store = nullptr;                // of a transport or a service
+  std::shared_ptr<FilterAdapter> filter;      // of a filter
+  StoreTable* store = nullptr;                // of a transport, a service or a filter
   const kvh_net* net = nullptr;               // of a transport
   bool needs_tls = false;                     // the transport must listen through `net`
   std::optional<bool> known_as_leader;        // what a service was last told

@@ -99,6 +99,23 @@ void PartChanges::plan_kind(std::string_view kind, std::vector<PlannedComponent>
   for (Part* const part : unmatched) plan_swap(part, std::nullopt);
 }
 
+// A new part takes the place of the old one or goes last, so pairing by position keeps the order.
+void PartChanges::plan_filters(std::vector<PlannedComponent> wanted) {
+  const std::vector<Part*> running = running_.of_kind(KVH_KIND_FILTER);
+  for (std::size_t i = 0; i < std::max(running.size(), wanted.size()); ++i) {
+    Part* const old = i < running.size() ? running[i] : nullptr;
+    if (i >= wanted.size()) {
+      plan_swap(old, std::nullopt);
+    } else if (old != nullptr && old->plan.component.descriptor == wanted[i].component.descriptor &&
+               old->instance->values().same_as(wanted[i].values) &&
+               !old->plan.has_flag(KVH_COMPONENT_RELOADS_FILES)) {
+      new_settings_.emplace_back(old, std::move(wanted[i].settings));
+    } else {
+      plan_swap(old, std::move(wanted[i]));
+    }
+  }
+}
+
 Status PartChanges::create_parts(Diagnostics& diagnostics) {
   std::size_t transports = running_.of_kind(KVH_KIND_TRANSPORT).size();
   for (const Swap& swap : swaps_) {

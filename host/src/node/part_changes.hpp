@@ -22,6 +22,8 @@ class PartChanges {
 
   // Plans what makes the running parts of `kind` equal to `wanted`.
   void plan_kind(std::string_view kind, std::vector<PlannedComponent> wanted);
+  // The same for the filters, which keep the order of `wanted`.
+  void plan_filters(std::vector<PlannedComponent> wanted);
   // Plans to replace `old`. Either may be absent.
   void plan_swap(Part* old, std::optional<PlannedComponent> next);
   // Plans to give `part` the reloadable options among `values`.

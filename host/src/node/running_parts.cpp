@@ -68,6 +68,10 @@ bool RunningParts::advance(Retired& retired) {
   Part& part = *retired.part;
   // The engine may still be calling a policy.
   if (part.policy.use_count() > 1) return false;
+  // A client's thread may still be calling a filter. Unlike use_count(), dropping the last
+  // reference orders those calls before the stop.
+  if (part.filter.use_count() > 1) return false;
+  part.filter.reset();
   const TimePoint now = Clock::now();
   const bool has_clients = connections_of(part) != 0;
   if (!retired.stop_at && has_clients && now < retired.drain_at) return false;

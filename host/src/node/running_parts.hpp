@@ -1,5 +1,5 @@
-// The policy, transports, exporters and services of a node: the parts that can be replaced while it
-// runs. A part that has been replaced or removed is retired. It finishes its work in the
+// The policy, transports, exporters, services and filters of a node: the parts that can be replaced
+// while it runs. A part that has been replaced or removed is retired. It finishes its work in the
 // background, so that the control thread never waits for a client.
 //
 // Threads:   the control thread; for_each() on any.

@@ -6,6 +6,7 @@
 
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
+#include "kvhost/abi/filter.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
@@ -70,6 +71,9 @@ Status check_table(const LoadedComponent& component) {
   } else if (component.kind == KVH_KIND_AUTHENTICATOR) {
     const auto* table = static_cast<const kvh_authenticator*>(component.table);
     if (!KVH_HAS(table, kvh_authenticator, authenticate)) return missing("authenticate");
+  } else if (component.kind == KVH_KIND_FILTER) {
+    const auto* table = static_cast<const kvh_filter*>(component.table);
+    if (!KVH_HAS(table, kvh_filter, check_write)) return missing("check_write");
   } else if (component.kind == KVH_KIND_EXPORTER) {
     const auto* table = static_cast<const kvh_exporter*>(component.table);
     if (!KVH_HAS(table, kvh_exporter, attach)) return missing("attach");

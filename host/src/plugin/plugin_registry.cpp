@@ -7,6 +7,7 @@
 #include "config/did_you_mean.hpp"
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
+#include "kvhost/abi/filter.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
@@ -78,6 +79,7 @@ std::string kind_text(std::string_view kind) {
   if (kind == KVH_KIND_AUTHENTICATOR) return "an authenticator";
   if (kind == KVH_KIND_EXPORTER) return "a metrics exporter";
   if (kind == KVH_KIND_SERVICE) return "a service";
+  if (kind == KVH_KIND_FILTER) return "a filter";
   return "a component of kind " + std::string(kind);
 }
 

@@ -146,6 +146,12 @@ ScreenRows status_rows(const NodeStatus& status) {
         (transports.empty() ? "" : ", ") + transport.name + " " + prose_of(transport.addresses);
   }
   rows.push_back({"transports", transports});
+  for (const support::FilterSummary& filter : status.filters) {
+    rows.push_back(
+        {"filter",
+         filter.name + ", " + count_text(filter.refusals + filter.faults, "write") + " refused"});
+    for (const auto& limit : filter.limits) rows.push_back({"limit", support::limit_text(limit)});
+  }
   const std::string& mode = status.security.mode;
   rows.push_back({"clients", count_text(status.sessions, "session") +
                                  (mode.empty() ? "" : ", security mode " + mode)});

@@ -15,6 +15,9 @@ namespace {
 // Of the time since the start. A burst of writes may have to wait for a moment on a healthy node.
 constexpr double kUsualStalls = 0.01;
 
+// The same share as in the alert KvhostQuotaNear.
+constexpr double kNearLimitShare = 0.9;
+
 constexpr double kRenewalDays = 30;
 // A disk counts as almost full if it is below both limits.
 constexpr double kLeastFreeShare = 0.05;
@@ -41,6 +44,7 @@ class Examination {
     look_at_replication(status);
     if (status.shard) look_at_shard(shards);
     look_at_security(status);
+    look_at_filters(status);
     look_at_plugins(plugins);
     return std::move(findings_);
   }
@@ -221,6 +225,24 @@ class Examination {
                    ? " has expired"
                    : " expires in " + count_text(static_cast<uint64_t>(std::ceil(days)), "day")),
           days < kRenewalDays ? "replace the file, and send the node SIGHUP" : "");
+    }
+  }
+  // These are only warnings, because a filter that refuses writes is doing its job.
+  void look_at_filters(const NodeStatus& status) {
+    for (const FilterSummary& filter : status.filters) {
+      if (filter.faults != 0) {
+        findings_.push_back({"filter",
+                             filter.name + " has failed on " + count_text(filter.faults, "write"),
+                             "see the node's log for the error", true, true});
+      }
+      for (const LimitSummary& limit : filter.limits) {
+        if (limit.used && limit.share() < kNearLimitShare) continue;
+        findings_.push_back(
+            {"filter", filter.name + ": " + limit_text(limit),
+             limit.used ? "reduce the use, or raise the limit in [[filter]] and send SIGHUP"
+                        : "see the node's log if this lasts",
+             true, true});
+      }
     }
   }
   void look_at_plugins(const NodePlugins& list) {

@@ -51,6 +51,7 @@ class NodeSecurity final : public AccessHooks {
 
   // The state in force, or null.
   const SecurityState* state() const { return state_.get(); }
+  std::vector<std::string> stored_user_names() const;
   void add_findings(NodeFindings& findings) const;
 
   void audit(const AuditEvent& event) override { audit_.record(event); }

@@ -31,6 +31,7 @@ class StoredLogins final : public IdentitySource {
   std::optional<Identity> refresh(const Identity& earlier) override {
     return table_.refresh(earlier);
   }
+  std::vector<Identity> list_users() const { return table_.list_users(); }
 
   const uint64_t revision;
   const std::vector<Role> roles;

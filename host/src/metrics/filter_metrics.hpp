@@ -1,0 +1,16 @@
+// The metrics of the write filters and of the limits that they report.
+//
+// Threads:   any.
+#pragma once
+
+#include <vector>
+
+#include "metrics/metric_family.hpp"
+#include "support/filter_summary.hpp"
+
+namespace kvhost::host {
+
+void collect_filter_metrics(const std::vector<support::FilterSummary>& filters,
+                            std::vector<MetricFamily>& out);
+
+}  // namespace kvhost::host
