@@ -21,6 +21,9 @@ std::string hexadecimal(int64_t number) {
 
 // Every step of a lock can be repeated, also after an unknown outcome.
 bool is_transient(const Status& failure) {
+  // Unlike a full disk, a full quota raises no alarm, so waiting for it would hide the cause.
+  if (failure.code() == StatusCode::NO_SPACE && failure.reason() == KVH_REASON_FILTERED)
+    return false;
   return failure.info().retryable || failure.code() == StatusCode::OUTCOME_UNKNOWN ||
          failure.code() == StatusCode::DEADLINE_EXCEEDED;
 }

@@ -21,7 +21,8 @@ bool is_serializable(const pb::TxnRequest& txn) {
 // These errors count only if the transaction really takes the path that has caused them.
 bool depends_on_path(const Status& status) {
   return status.code() == StatusCode::KEY_ABSENT || status.code() == StatusCode::COMPACTED ||
-         status.reason() == KVH_REASON_FUTURE || status.reason() == kNothingToKeep;
+         status.reason() == KVH_REASON_FUTURE || status.reason() == kNothingToKeep ||
+         status.reason() == KVH_REASON_FILTERED;
 }
 
 }  // namespace

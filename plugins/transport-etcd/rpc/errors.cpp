@@ -51,6 +51,11 @@ ApiError api_error_of(const Status& status) {
       return {static_cast<GrpcCode>(code), status.detail(kTextDetail).value_or("")};
     }
   }
+  // etcd's own texts for these codes would hide which filter and limit have refused the write.
+  if (status.reason() == KVH_REASON_FILTERED &&
+      (status.code() == StatusCode::OVERLOADED || status.code() == StatusCode::NO_SPACE)) {
+    return {GrpcCode::kResourceExhausted, status.message()};
+  }
   switch (status.code()) {
     case StatusCode::OK:
       return {};

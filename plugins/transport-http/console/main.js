@@ -3,6 +3,7 @@ import { may, readAccess, userName } from "./access.js";
 import { ApiError, call, isLoggedIn, logIn, logOut, messageOf } from "./api.js";
 import { showCluster, showShards } from "./cluster.js";
 import { find, part, say } from "./dom.js";
+import { showFilters } from "./filters.js";
 import { readFindings, showFindings, summaryOf } from "./findings.js";
 import { leaveKeys, showKeys } from "./keys.js";
 import { noteEvents, showLsm } from "./lsm.js";
@@ -73,6 +74,7 @@ async function refreshMonitoring(state) {
     findings.some(({ ok }) => !ok) ? "bad" : summary ? "warning" : "good");
   showFindings(findings, status.replication.strategy !== "none");
   showOverview(status);
+  showFilters(status.filters);
   showCluster(status);
   if (lastStats) noteEvents(lastStats, stats);
   lastStats = stats;

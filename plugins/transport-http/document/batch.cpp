@@ -47,7 +47,7 @@ class BatchReader {
   Status each(const JsonBody::Object& root, std::string_view name, Read read) {
     const auto* list = root.if_contains({name.data(), name.size()});
     if (list == nullptr) return {};
-    if (!list->is_array()) return invalid("\"" + std::string(name) + "\" must be an array");
+    if (!list->is_array()) return invalid('"' + std::string(name) + "\" must be an array");
     std::size_t index = 0;
     for (const auto& row : list->get_array()) {
       const std::string at = std::string(name) + "[" + std::to_string(index++) + "]";

@@ -61,8 +61,10 @@ Response problem(const Status& status, const ProblemExtras& extras) {
   Response response;
   response.status = extras.http_status != 0 ? extras.http_status : info.http_status;
   response.content_type = kProblemJson;
+  const std::string_view title =
+      status.reason() == KVH_REASON_FILTERED ? "A filter has refused the write." : info.meaning;
   boost::json::object body{{"type", "about:blank"},
-                           {"title", info.meaning},
+                           {"title", title},
                            {"status", response.status},
                            {"code", info.name},
                            {"detail", valid_text(status.message())},

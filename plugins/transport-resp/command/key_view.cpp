@@ -109,6 +109,8 @@ const Record* KeyView::find(uint32_t space, std::string_view key) const {
 void KeyView::put(uint32_t space, std::string_view key, std::string value, Expiry expiry) {
   if (expiry.kind == Expiry::Kind::kAt && expiry.ms <= now_ms_) return erase(space, key);
   Item& item = wanted(space, key);
+  item.keeps_value =
+      item.is_found && (!item.is_written || item.keeps_value) && value == item.record.value;
   item.is_written = item.is_found = true;
   item.expiry = expiry;
   item.record.value = std::move(value);
@@ -131,6 +133,7 @@ void KeyView::change(std::string_view key, std::string value) {
   if (!item.is_found) return put(key, std::move(value), Expiry::never());
   if (!item.is_written) item.expiry = item.record.expiry();
   item.is_written = true;
+  item.keeps_value = false;
   item.record.value = std::move(value);
 }
 
@@ -175,7 +178,13 @@ bool KeyView::has_changes() const {
          });
 }
 
-std::vector<kvh_op> KeyView::changes(uint32_t call_space) const {
+bool KeyView::has_expiry_change() const {
+  return std::ranges::any_of(items_, [](const Item& each) {
+    return each.is_written && each.is_found && each.keeps_value;
+  });
+}
+
+std::vector<kvh_op> KeyView::changes(uint32_t call_space, bool uses_expire) const {
   std::vector<kvh_op> ops;
   for (uint32_t space = 0; space < kDatabases; ++space) {
     if (!cleared_.test(space)) continue;
@@ -190,7 +199,11 @@ std::vector<kvh_op> KeyView::changes(uint32_t call_space) const {
     op.flags = in_space(each.space, call_space);
     op.key = detail::to_bytes(each.key);
     if (!each.is_found) continue;
-    op.value = detail::to_bytes(each.record.value);
+    if (uses_expire && each.keeps_value) {
+      op.type = KVH_OP_EXPIRE;
+    } else {
+      op.value = detail::to_bytes(each.record.value);
+    }
     if (each.expiry.kind == Expiry::Kind::kAfter) op.ttl_ms = each.expiry.ms;
     if (each.expiry.kind == Expiry::Kind::kAt) op.expires_at_ms = each.expiry.ms;
   }

@@ -74,6 +74,7 @@ class KeyView {
     uint64_t version = 0;
     bool is_found = false;
     bool is_written = false;
+    bool keeps_value = false;  // only its expiry is written
     Expiry expiry;
     Record record;
   };
@@ -91,7 +92,10 @@ class KeyView {
   void restart(uint64_t now_ms);
   bool has_changes() const;
   // For a call in `call_space`; borrows this.
-  std::vector<kvh_op> changes(uint32_t call_space) const;
+  // A change of only the expiry is a put, which every release can replicate, unless `uses_expire`.
+  std::vector<kvh_op> changes(uint32_t call_space, bool uses_expire = false) const;
+  // Whether some key keeps its value and gets another expiry.
+  bool has_expiry_change() const;
   std::vector<kvh_condition> conditions(uint32_t call_space) const;
 
  private:

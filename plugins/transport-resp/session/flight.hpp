@@ -46,8 +46,11 @@ class Flight final : public Task {
   // kvh_done. A call that completes immediately does not suspend the coroutine.
   template <typename Slot, typename... Inputs>
   Wait call(Slot kvh_store::*slot, uint32_t space, Inputs... inputs) {
+    return call_with(call_in(space), slot, inputs...);
+  }
+  template <typename Slot, typename... Inputs>
+  Wait call_with(const kvh_call& raw, Slot kvh_store::*slot, Inputs... inputs) {
     const kvh_store& store = session_.server().store;
-    const kvh_call raw = call_in(space);
     kvh_error error = detail::make_error();
     if (!status_.is_ok()) status_ = {};
     const int32_t code = (store.*slot)(store.self, &raw, inputs..., {&on_done, this}, &error);

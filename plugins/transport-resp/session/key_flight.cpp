@@ -84,6 +84,10 @@ kvhost::Task KeyFlight::execute() {
     if (!needs_write(reads)) co_return {};
     if (has_watched_arrived()) co_return discard();
     const Status& written = co_await write();
+    if (repeats_after(written)) {
+      release_turns();
+      co_await write(/*is_repeated=*/true);  // `written` refers to the flight's latest status
+    }
     const bool is_conflict = written.code() == StatusCode::CONDITION_FAILED;
     if (!is_conflict || kind_ == Kind::kScriptBatch) co_return written;
     KVHOST_CO_TRY(note_conflict());
@@ -321,14 +325,24 @@ bool KeyFlight::has_watched_arrived() {
       watched_, [](auto& each) { return std::exchange(each.second.arrival, {}).has_arrived(); });
 }
 
-Flight::Wait KeyFlight::write() {
-  const std::vector<kvh_op> ops = view_.changes(space_);
+// A filter's refusal for a rate must be delayed, but not while other clients wait for the keys. And
+// a full prefix accepts a new expiry, but only if it is not written as a put. The conditions make
+// the second write safe without the turns.
+bool KeyFlight::repeats_after(const Status& refusal) const {
+  return !refusal.is_ok() && refusal.reason() == KVH_REASON_FILTERED && kind_ != Kind::kScriptBatch &&
+         (refusal.code() == StatusCode::OVERLOADED || view_.has_expiry_change());
+}
+
+Flight::Wait KeyFlight::write(bool is_repeated) {
+  const std::vector<kvh_op> ops = view_.changes(space_, /*uses_expire=*/is_repeated);
   const std::vector<kvh_condition> conditions = view_.conditions(space_);
   session_.server().arrivals.note(ops, space_);
   has_tried_write_ = true;
-  return flight_.call(&kvh_store::write, space_, ops.data(), ops.size(), sizeof(kvh_op),
-                      conditions.data(), conditions.size(), sizeof(kvh_condition),
-                      kvh_result_sink{&ignore, nullptr});
+  kvh_call call = flight_.call_in(space_);
+  if (!is_repeated) call.flags |= KVH_CALL_UNDELAYED;
+  return flight_.call_with(call, &kvh_store::write, ops.data(), ops.size(), sizeof(kvh_op),
+                           conditions.data(), conditions.size(), sizeof(kvh_condition),
+                           kvh_result_sink{&ignore, nullptr});
 }
 
 Status KeyFlight::note_conflict() {

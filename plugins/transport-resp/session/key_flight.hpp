@@ -77,7 +77,8 @@ class KeyFlight {
   Status move_to_thread(const ScriptOutcome& outcome);
   bool needs_write(std::size_t reads) const;
   bool has_watched_arrived();
-  Flight::Wait write();
+  Flight::Wait write(bool is_repeated = false);
+  bool repeats_after(const Status& refusal) const;
   Status note_conflict();
   Status discard();
 

@@ -23,7 +23,7 @@ bool may_concern_one_script(const Status& written) {
   return code == StatusCode::CONDITION_FAILED || code == StatusCode::TOO_LARGE ||
          code == StatusCode::NO_SPACE || code == StatusCode::READ_ONLY ||
          code == StatusCode::NOT_LEADER || code == StatusCode::OVERLOADED ||
-         concerns_one_key(written);
+         written.reason() == KVH_REASON_FILTERED || concerns_one_key(written);
 }
 
 }  // namespace
