@@ -20,7 +20,7 @@ function(kvctl_embed_template folder function output)
 endfunction()
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
 set(templates)
-foreach(kind compaction transport replication metrics authenticator service)
+foreach(kind compaction transport replication metrics authenticator service filter)
   kvctl_embed_template(${CMAKE_CURRENT_SOURCE_DIR}/templates/${kind} ${kind}_template
     ${generated}/${kind}_template.cpp)
   list(APPEND templates ${generated}/${kind}_template.cpp)

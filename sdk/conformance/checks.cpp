@@ -3,6 +3,7 @@
 #include "kind_checks.hpp"
 #include "kvhost/abi/authenticator.h"
 #include "kvhost/abi/compaction.h"
+#include "kvhost/abi/filter.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
@@ -88,6 +89,11 @@ const std::vector<Check>& all_checks() {
        "survives writes, store errors and leadership changes, drains in time, and leaves nothing "
        "open",
        KVH_KIND_SERVICE, seconds(120), &check_service_stop},
+      {"verdicts", "admits every kind of write, or refuses it with a permitted code and a message",
+       KVH_KIND_FILTER, seconds(120), &check_filter_verdicts},
+      {"filter-threads",
+       "answers several threads without blocking, survives store errors, and leaves nothing open",
+       KVH_KIND_FILTER, seconds(180), &check_filter_threads},
       {"wrong-credentials", "refuses random, empty and malformed secrets, and reveals none of them",
        KVH_KIND_AUTHENTICATOR, seconds(180), &check_wrong_credentials},
       {"logins-end", "every login has ended exactly once when stop returns", KVH_KIND_AUTHENTICATOR,

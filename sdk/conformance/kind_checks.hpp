@@ -28,6 +28,10 @@ void check_stop_under_load(const Subject&, Report&);
 void check_service_commands(const Subject&, Report&);
 void check_service_stop(const Subject&, Report&);
 
+// Filters.
+void check_filter_verdicts(const Subject&, Report&);
+void check_filter_threads(const Subject&, Report&);
+
 // Authenticators.
 void check_wrong_credentials(const Subject&, Report&);
 void check_logins_end(const Subject&, Report&);

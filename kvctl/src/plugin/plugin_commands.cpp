@@ -166,7 +166,7 @@ std::vector<CommandSpec> plugin_commands() {
        2,
        {},
        &run_plugin_new,
-       "KIND is compaction, transport, replication, metrics, authenticator or service."},
+       "KIND is compaction, transport, replication, metrics, authenticator, service or filter."},
       {kGroup,
        "plugin reload",
        "[NAME]",

@@ -45,7 +45,8 @@ struct Template {
 constexpr Template kTemplates[] = {
     {"compaction", &compaction_template},       {"transport", &transport_template},
     {"replication", &replication_template},     {"metrics", &metrics_template},
-    {"authenticator", &authenticator_template}, {"service", &service_template}};
+    {"authenticator", &authenticator_template}, {"service", &service_template},
+    {"filter", &filter_template}};
 
 bool is_component_name(std::string_view name) {
   return !name.empty() && name.size() <= 64 && name[0] >= 'a' && name[0] <= 'z' &&
@@ -99,7 +100,8 @@ Result<std::vector<ProjectFile>> new_plugin_project(std::string_view kind, std::
     return Status(
         StatusCode::INVALID_ARGUMENT,
         "unknown plugin kind \"" + std::string(kind) +
-            "\"; expected compaction, transport, replication, metrics, authenticator or service");
+            "\"; expected compaction, transport, replication, metrics, authenticator, service or "
+            "filter");
   }
   if (!is_component_name(name)) {
     return Status(StatusCode::INVALID_ARGUMENT,

@@ -22,6 +22,7 @@ std::span<const TemplateFile> transport_template();
 std::span<const TemplateFile> replication_template();
 std::span<const TemplateFile> metrics_template();
 std::span<const TemplateFile> authenticator_template();
+std::span<const TemplateFile> filter_template();
 std::span<const TemplateFile> service_template();
 
 struct ProjectFile {
