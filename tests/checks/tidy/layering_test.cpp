@@ -76,7 +76,7 @@ std::string own_folder(const std::string& path, const Layer& layer) {
     const auto parent = folder.parent_path().string();
     if (parent == layer.folder || parent == "plugins/compaction" ||
         parent == "plugins/replication" || parent == "plugins/auth" ||
-        parent == "plugins/services") {
+        parent == "plugins/services" || parent == "plugins/filters") {
       return folder.string();
     }
   }

@@ -1,0 +1,5 @@
+if(TARGET filter-quota)
+  kvhost_add_test(test_quota FOLDERS . LIBRARIES kvhost::sdk Threads::Threads ${CMAKE_DL_LIBS})
+  target_compile_definitions(test_quota PRIVATE "QUOTA_PLUGIN=\"$<TARGET_FILE:filter-quota>\"")
+  add_dependencies(test_quota filter-quota)
+endif()
