@@ -39,6 +39,17 @@ class Serving(FieldTest):
 
 
 class Standalone(FieldTest):
+    def test_the_use_of_each_quota_is_shown_as_text(self):
+        node = self.node({"filter": [{"plugin": "quota", "options": {
+            "prefixes": [{"prefix": MARKUP, "max_size": "1KiB"}], "measure_interval": "50ms",
+            "users": [{"user": "*", "write_rate": "8MiB"}]}}]}).start().wait_ready()
+        node.put_all({MARKUP: "x" * (1000 - len(MARKUP))})
+        browser = open_console(self, node)
+        browser.wait_for("#filter-limits", f'quota\tprefix "{MARKUP}"\t1,000 B\t1 KiB\t97 %')
+        self.assertIn("8 MiB/s", browser.text("#filter-limits"))
+        browser.wait_for("#findings", "(97 %)")
+        browser.screenshot("quotas")
+
     def test_an_earlier_value_and_a_deleted_key_are_restored(self):
         node = self.node({"history.retention": "1h"}).start().wait_ready()
         node.put("color", "red", ttl=3600)

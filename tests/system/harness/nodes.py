@@ -7,6 +7,7 @@ import contextlib
 import http.client
 import json
 import os
+import pty
 import shutil
 import signal
 import socket
@@ -46,6 +47,21 @@ def kvctl(*arguments, check=True, build=BUILD, patience_s=PATIENCE_S):
         raise AssertionError(f"kvctl {arguments}: exit code {done.returncode}\n"
                              f"{done.stdout}{done.stderr}")
     return done
+
+
+def on_terminal(node, *arguments):
+    """Runs kvctl on a terminal of 80 columns, and returns what the terminal receives."""
+    screen, device = pty.openpty()
+    process = subprocess.Popen([BUILD / "bin/kvctl", "--endpoint", node.endpoint, *arguments],
+                               stdout=device, stderr=device, env=os.environ | {"NO_COLOR": "1"})
+    os.close(device)
+    received = b""
+    with contextlib.suppress(OSError):  # Linux reports the end as an error.
+        while part := os.read(screen, 65536):
+            received += part
+    os.close(screen)
+    process.wait(PATIENCE_S)
+    return received.decode().replace("\r\n", "\n")
 
 
 def overwrite(path, offset, data):

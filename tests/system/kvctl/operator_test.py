@@ -1,29 +1,11 @@
 """What an operator sees on a terminal, and the forms in which operators write configurations."""
-import contextlib
-import os
-import pty
 import socket
 import subprocess
 import tomllib
 
-from nodes import BUILD, PATIENCE_S, FieldTest
+from nodes import BUILD, PATIENCE_S, FieldTest, on_terminal
 
 HOSTILE = "\x1b]0;title\x07\x9b31m\u202e\r"
-
-
-def on_terminal(node, *arguments):
-    """Runs kvctl on a terminal of 80 columns, and returns what the terminal receives."""
-    screen, device = pty.openpty()
-    process = subprocess.Popen([BUILD / "bin/kvctl", "--endpoint", node.endpoint, *arguments],
-                               stdout=device, stderr=device, env=os.environ | {"NO_COLOR": "1"})
-    os.close(device)
-    received = b""
-    with contextlib.suppress(OSError):  # Linux reports the end as an error.
-        while part := os.read(screen, 65536):
-            received += part
-    os.close(screen)
-    process.wait(PATIENCE_S)
-    return received.decode().replace("\r\n", "\n")
 
 
 class Terminal(FieldTest):
