@@ -97,12 +97,14 @@ def start_servers(stack: contextlib.ExitStack, programs: Path, work: Path) -> li
     return servers
 
 
-def measure(server: Server, test: str, pipeline: int, requests: int) -> tuple[float, float]:
+def measure(server: Server, test: str, pipeline: int, requests: int, value_bytes: int = 100,
+            keys: int = KEYS) -> tuple[float, float]:
     """Returns the requests per second, and the server's CPU time per request in microseconds."""
     before = server.cpu_seconds()
     report = subprocess.run(
         ["redis-benchmark", "-p", str(server.port), *server.client_flags, "-t", test, "-c", "50",
-         "-d", "100", "-P", str(pipeline), "-n", str(requests), "-r", str(KEYS), "--csv"],
+         "-d", str(value_bytes), "-P", str(pipeline), "-n", str(requests), "-r", str(keys),
+         "--csv"],
         check=True, capture_output=True, text=True, timeout=TIME_LIMIT_S).stdout
     rate = float(list(csv.reader(report.splitlines()))[-1][1])
     return rate, (server.cpu_seconds() - before) * 1e6 / requests

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Compares synced writes and locks over the network with redis-server and Valkey.
+"""Compares synced writes and locks over the network with redis-server, Valkey and Kvrocks.
 
 Run it with scripts/bench --synced. docs/BENCHMARKS.md describes the method.
 """
 
 import argparse
 import contextlib
+import functools
 import shutil
 import statistics
 import tempfile
@@ -14,6 +15,8 @@ from pathlib import Path
 
 from security_rounds import Server, free_port, measure, output_of, running
 from watch_rounds import build_load, start_node
+
+READ_KEYS = 2000
 
 
 def compare(title: str, pair: list[Server], rate: Callable[[Server], float], rounds: int) -> None:
@@ -32,6 +35,19 @@ def start_redis(stack: contextlib.ExitStack, name: str, work: Path) -> Server:
     return stack.enter_context(running(
         name, port, [], name, "--bind", "127.0.0.1", "--port", str(port), "--dir", work,
         "--save", "", "--appendonly", "yes", "--appendfsync", "always", "--appenddirname", name))
+
+
+def start_kvrocks(stack: contextlib.ExitStack, work: Path) -> Server:
+    """Its cache and its four memtables of 64 MiB add up to kvhost's default memory of 1 GiB."""
+    port = free_port()
+    return stack.enter_context(running(
+        "kvrocks", port, [], "kvrocks", "--bind", "127.0.0.1", "--port", str(port), "--dir",
+        work / "kvrocks", "--rocksdb.write_options.sync", "yes", "--rocksdb.block_cache_size",
+        "768"))
+
+
+def get_rate(value_bytes: int, server: Server) -> float:
+    return measure(server, "get", 1, 30_000, value_bytes, READ_KEYS)[0]
 
 
 def append_rate(server: Server) -> float:
@@ -62,6 +78,8 @@ def main() -> None:
         else:
             peers = [start_redis(stack, name, work)
                      for name in filter(shutil.which, ("redis-server", "valkey-server"))]
+            if shutil.which("kvrocks"):
+                peers.append(start_kvrocks(stack, work))
         for peer in peers:
             pair = [node, peer]
             compare("SET", pair, lambda server: measure(server, "set", 1, 60_000)[0],
@@ -69,6 +87,13 @@ def main() -> None:
             compare("lock and unlock", pair, lambda server: float(output_of(
                 work / "lockload", "-endpoint", f"127.0.0.1:{server.port}")), arguments.rounds)
             compare("APPEND, pipelined", pair, append_rate, arguments.rounds)
+        for title, value_bytes in (("GET, 100 B", 100), ("GET, 16 KiB", 16 << 10)):
+            # The keys are random, so ten writes for each leave hardly any of them out.
+            for server in (node, *peers):
+                measure(server, "set", 1, 10 * READ_KEYS, value_bytes, READ_KEYS)
+            for peer in peers:
+                compare(title, [node, peer], functools.partial(get_rate, value_bytes),
+                        arguments.rounds)
         endpoints = ",".join(f"{name}://127.0.0.1:{each[name]}"
                              for name in ("tcp", "resp") for each in all_ports)
         for workload in ("put", "get"):
