@@ -156,6 +156,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has dropped audit events."
           runbook: RUNBOOK.md#kvhostauditeventsdropped
+      - alert: KvhostQuotaNear
+        expr: avg_over_time(kvhost_filter_usage_ratio[2m]) >= 0.9
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.scope }} {{ $labels.name }} uses 90 % or more of its limit on {{ $labels.instance }}."
+          runbook: RUNBOOK.md#kvhostquotanear
       - alert: KvhostShardProblem
         expr: kvhost_shard_problem == 1
         for: 2m

@@ -47,7 +47,7 @@ function(kvhost_add_page_test page)
 endfunction()
 
 kvhost_add_page_test(README.md)
-foreach(page CONCEPTS WATCH LEASES HISTORY SERVICES OPERATIONS BACKUP REMOTE_BACKUP IMPORT MONITORING TUNING protocols/http protocols/resp)
+foreach(page CONCEPTS WATCH LEASES HISTORY SERVICES QUOTAS OPERATIONS BACKUP REMOTE_BACKUP IMPORT MONITORING TUNING protocols/http protocols/resp)
   kvhost_add_page_test(docs/${page}.md)
 endforeach()
 

@@ -47,6 +47,7 @@ CASES = {
     "BackupHistoryOld": [("backup_history_timestamp_seconds", "0+60", "0+0")],
     "CertificateExpiring": [("certificate_expiry_timestamp_seconds", "9000000+0", "900000+0")],
     "AuditEventsDropped": [("audit_dropped_events_total", "5+0", "0+1")],
+    "QuotaNear": [("filter_usage_ratio", "0.8+0", "0.95+0")],
     "ShardProblem": [("shard_problem", "0+0", "1+0")],
     "ShardPausesLong": [("shard_pause_seconds_sum", "0+0.01", "0+5"),
                         ("shard_pause_seconds_count", "0+1", "0+1")],
