@@ -21,5 +21,6 @@ export function showFilters(filters = []) {
   say("filter-refusals", filters.map(
     ({ name, refusals, faults }) => `${name} has refused ${plural(refusals + faults, "write")}.`).join(" "));
   const rows = filters.flatMap(({ name, limits }) => limits.map((/** @type {any} */ one) => limitRow(name, one)));
-  part("filter-limits").replaceChildren(rows.length ? table(["Filter", "Applies to", "Used", "Limit", "Share"], rows) : "");
+  const headings = ["Filter", "Applies to", "Used", "Limit", "Share"];
+  part("filter-limits").replaceChildren(rows.length ? table(headings, rows) : "");
 }

@@ -40,6 +40,10 @@ struct Observed {
     process.set_plugins([] {
       return std::vector<PluginMetric>{{"org.x", "1.0", "kvhost.compaction/1", "tiered", 3}};
     });
+    process.set_filters([] {
+      return std::vector<support::FilterSummary>{
+          {"quota", 0, 2, {{"prefix", "shop/", "bytes", 5, 10}}}};
+    });
     process.set_findings([] {
       NodeFindings found;
       found.certificates.push_back({"server", "server.crt", 2'000'000'000});
