@@ -41,6 +41,12 @@ if(TARGET kvctl AND NOT KVHOST_SANITIZED)
   else()
     kvhost_add_skipped_test("transport-etcd: validate" "this build has no transport-etcd")
   endif()
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/quota.toml [[
+prefixes = [{ prefix = "1", max_size = "1B" }]
+users = [{ user = "*", writes_per_second = 50 }]
+measure_interval = "10ms"
+]])
+  kvhost_validate_plugin(filter-quota --options ${CMAKE_CURRENT_BINARY_DIR}/quota.toml)
   file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/static.toml
     "file = \"${PROJECT_SOURCE_DIR}/tests/data/users/v1.toml\"\n")
   file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/jwt.toml
