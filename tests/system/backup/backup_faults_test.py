@@ -8,7 +8,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from backups import UPLOAD, listed, now, refusal, refused_now, with_backups
-from nodes import BUILD, PATIENCE_S, FieldTest, flip_bytes, kvctl, wait_until
+from nodes import BUILD, PATIENCE_S, FieldTest, find, flip_bytes, kvctl, wait_until
 from object_store import HOST, intercept, isolate, rclone
 from requirements import object_store_program, program
 from secure import SecureFieldTest
@@ -176,7 +176,7 @@ class Paths(LocalRemote, SecureFieldTest):
 
 class Removal(LocalRemote, SecureFieldTest):
     def files(self):
-        return [path for path in self.place.rglob("*") if path.is_file()]
+        return [path for path in find(self.place, "*") if path.is_file()]
 
     def test_a_corrupt_list_only_postpones_the_removal_of_files(self):
         for name in "ab":

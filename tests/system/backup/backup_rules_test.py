@@ -8,7 +8,7 @@ import subprocess
 import time
 
 from backups import FAILURES, SUCCESS, listed, now, refusal, refused_now, with_backups
-from nodes import BUILD, PATIENCE_S, FieldTest, kvctl, wait_until
+from nodes import BUILD, PATIENCE_S, FieldTest, find, kvctl, wait_until
 from object_store import HOST, isolate
 from requirements import denied, program, release
 from secure import Http, SecureFieldTest, bearer, token
@@ -216,7 +216,7 @@ class Targets(FieldTest):
             wrong.environment["PATH"] = str(cwd)
             self.assertEqual(wrong.start().exit_code(), 78)
             self.assertIn(cause, wrong.log())
-        self.assertEqual((os.listdir(cwd), list(self.folder.glob("**/s3:"))), ([], []))
+        self.assertEqual((os.listdir(cwd), find(self.folder, "s3:")), ([], []))
 
 
 class FullTarget(SecureFieldTest):

@@ -40,6 +40,13 @@ def wait_until(condition, what, patience_s=PATIENCE_S):
         time.sleep(0.05)
 
 
+def find(root, pattern):
+    """Like root.rglob(pattern), which fails if a running node removes a directory meanwhile."""
+    paths = (Path(folder, name) for folder, folders, files in os.walk(root)
+             for name in folders + files)
+    return sorted(path for path in paths if path.match(pattern))
+
+
 def kvctl(*arguments, check=True, build=BUILD, patience_s=PATIENCE_S):
     done = subprocess.run([build / "bin/kvctl", *map(str, arguments)], text=True, errors="replace",
                           capture_output=True, timeout=2 * patience_s)
@@ -254,7 +261,7 @@ class Node:
                      check=check, patience_s=self.patience_s)
 
     def tables(self):
-        return sorted(self.data.glob("**/tables/*.sst"))
+        return find(self.data, "tables/*.sst")
 
 
 class FieldTest(unittest.TestCase):

@@ -10,7 +10,7 @@ import threading
 import time
 import warnings
 
-from nodes import BUILD, PATIENCE_S, SUBNET, kvctl, wait_until
+from nodes import BUILD, PATIENCE_S, SUBNET, find, kvctl, wait_until
 from requirements import node_modules, program
 from secure import (HTTP, METRICS, OK, RESP, TCP, UNAUTHENTICATED, Authority, Client, Http, Redis,
                     SecureFieldTest, Tcp, bearer, openssl, token)
@@ -317,7 +317,7 @@ class RaftInit(TlsFieldTest):
         secret, ca = (directory / "root.token").read_text().strip(), directory / "ca.crt"
         self.assertNotIn(secret, printed)
         self.assertEqual({path.stat().st_mode & 0o777 for pattern in ("*.key", "*.token")
-                          for path in directory.rglob(pattern)}, {0o600})
+                          for path in find(directory, pattern)}, {0o600})
         self.assertIn("not an empty directory", kvctl("init", directory, check=False).stderr)
 
         self.assertEqual(subprocess.check_output(
@@ -364,6 +364,6 @@ class RaftInit(TlsFieldTest):
 
     def test_one_node_without_security(self):
         directory, printed = self.initialize(1, "--no-security")
-        self.assertEqual([path.name for path in directory.rglob("*.toml")], ["node.toml"])
+        self.assertEqual([path.name for path in find(directory, "*.toml")], ["node.toml"])
         wait_until(lambda: self.shell(printed.split("Connect:\n")[1]).returncode == 0,
                    "kvctl works as printed")
