@@ -6,6 +6,9 @@ add_library(kvhost_net STATIC ${sources})
 add_library(kvhost::net ALIAS kvhost_net)
 kvhost_unity(kvhost_net)
 target_include_directories(kvhost_net PUBLIC include PRIVATE src)
-target_compile_definitions(kvhost_net PRIVATE BOOST_ASIO_NO_DEPRECATED)
+# The hooks change Asio's inline functions. Its namespace is renamed, so that the linker cannot
+# replace them with those of other code that uses Asio.
+target_compile_definitions(kvhost_net PRIVATE
+  BOOST_ASIO_NO_DEPRECATED BOOST_ASIO_CUSTOM_HANDLER_TRACKING="reactor_hooks.hpp" asio=kvhost_asio)
 target_link_libraries(kvhost_net
   PUBLIC kvhost::sdk kvhost::support kvhost::tls PRIVATE Boost::headers Threads::Threads kvhost_warnings)

@@ -24,13 +24,16 @@ class InputBuffer {
  public:
   std::string_view view() const { return {bytes_.get() + begin_, end_ - begin_}; }
   std::size_t size() const { return end_ - begin_; }
-  // Does not move the bytes, so a read into free_space() may be in flight.
   void consume(std::size_t count) { begin_ += std::min(count, size()); }
   void commit(std::size_t count) {
     KVHOST_ASSERT(count <= capacity_ - end_, "a read has overrun the input buffer");
     end_ += count;
   }
 
+  // Gives back what a large request has needed.
+  void trim() {
+    if (capacity_ > kChunkBytes) free_space();
+  }
   // Never empty. It may move the bytes.
   std::span<char> free_space() {
     const std::size_t kept = size();

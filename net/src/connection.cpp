@@ -37,7 +37,7 @@ Connection::Connection(Loop& loop, Socket socket)
                    },
                    nullptr},
       loop_(loop),
-      stream_(std::move(socket)),
+      stream_(loop.context(), std::move(socket)),
       alarm_(loop.context()),
       peer_(peer_address(stream_.descriptor())),
       account_(std::make_shared<ConnectionAccount>(budget(), *this)),
@@ -172,8 +172,10 @@ void Connection::on_alarm() {
   }
   if (due.login <= now_ns) give_up_login();
   if (due.doze <= now_ns) {
+    KVHOST_ASSERT(input_.size() == 0, "an idle connection would free undelivered input");
     is_dozing_ = true;
-    stream_.cancel();
+    input_ = {};
+    if (output_.size() == 0) output_ = {};
   }
   if (is_open() && is_paused_ && !is_reading_ && stream_.has_hung_up()) report_hang_up();
   if (due.read <= now_ns) {
@@ -222,7 +224,8 @@ void Connection::settle() noexcept {
       deliver();
       if (phase_ == Phase::kFlushing && output_.size() == 0 && !is_aborted_) linger();
       if (phase_ == Phase::kClosed || is_aborted_) return;
-      read();
+      await_input();
+      if (is_reading_ && stream_.may_have_input()) touch();
       account();
       account_->settle();
       const Times due = times();
@@ -255,38 +258,34 @@ bool Connection::may_take_input() {
   return is_wanted && !is_throttled_;
 }
 
-void Connection::read() {
+void Connection::await_input() {
   if (is_reading_ || is_at_end_ || is_aborted_ || phase_ == Phase::kHandshake) return;
   if (phase_ != Phase::kOpen) {
     input_.consume(input_.size());
   } else if (!may_take_input() || (has_fresh_input_ && input_.size() != 0)) {
     return;
   }
-  if (is_dozing_) {
-    KVHOST_ASSERT(input_.size() == 0 || phase_ != Phase::kOpen,
-                  "an idle connection would free input that it has not delivered");
-    input_ = {};
-    if (output_.size() == 0) output_ = {};
-    stream_.wait_readable([self = shared_from_this()](error_code failure) {
-      self->is_dozing_ = false;
-      self->contain([&] { self->on_read(failure, 0); });
-    });
-  } else {
-    stream_.read(input_.free_space(),
-                 [self = shared_from_this()](error_code failure, std::size_t bytes) {
-                   self->contain([&] { self->on_read(failure, bytes); });
-                 });
-  }
+  input_.trim();
   is_reading_ = true;
 }
 
-void Connection::on_read(error_code failure, std::size_t bytes) {
-  is_reading_ = false;
-  if (phase_ == Phase::kClosed) return;
-  touch();
+void Connection::on_readable(bool has_failed) noexcept {
+  stream_.note_readable(has_failed);
+  if (is_reading_) touch();
+}
+
+void Connection::receive() noexcept {
+  if (!is_reading_ || !stream_.may_have_input() || is_aborted_ || phase_ == Phase::kClosed) return;
+  contain([&] { read(); });
+}
+
+void Connection::read() {
+  is_reading_ = is_dozing_ = false;
+  error_code failure;
+  const std::size_t bytes = stream_.read(input_.free_space(), failure);
   if (failure == boost::asio::error::eof && phase_ != Phase::kLingering) {
     is_at_end_ = true;
-  } else if (failure && failure != boost::asio::error::operation_aborted) {
+  } else if (failure) {
     return abort();
   }
   if (bytes != 0) {
@@ -295,13 +294,11 @@ void Connection::on_read(error_code failure, std::size_t bytes) {
     loop_.received_bytes += bytes;
     read_ns_ = loop_.now_ns();
     has_fresh_input_ = true;
-    is_dozing_ = false;
   }
   deliver();
   // The budget must know these bytes before it allows the next read, which can double them.
   account();
-  // Asio reuses this operation's memory if the next one starts here.
-  read();
+  await_input();
 }
 
 void Connection::deliver() {

@@ -31,7 +31,8 @@ namespace kvhost::net {
 
 class Connection final : public kvh_net_connection,
                          public std::enable_shared_from_this<Connection>,
-                         private kvh_net_task {
+                         private kvh_net_task,
+                         private Reactor::Reader {
  public:
   Connection(Loop& loop, Socket socket);
 
@@ -39,6 +40,8 @@ class Connection final : public kvh_net_connection,
   void open();
   void drain();
   void touch() noexcept;
+  // Reads once, if input is awaited and has arrived, and passes it to the transport.
+  void receive() noexcept;
   void settle() noexcept;
   // Closes a connection whose client has not logged in.
   void give_up_login();
@@ -88,8 +91,9 @@ class Connection final : public kvh_net_connection,
 
   bool waits_for_window() const;
   bool may_take_input();
+  void await_input();
+  void on_readable(bool has_failed) noexcept override;
   void read();
-  void on_read(error_code failure, std::size_t bytes);
   void deliver();
   void report_hang_up();
   void report_limit(uint32_t limit);
@@ -137,9 +141,9 @@ class Connection final : public kvh_net_connection,
   bool is_aborted_ = false;
   bool is_paused_ = false;
   bool is_throttled_ = false;  // by the memory budget
-  bool is_reading_ = false;
-  bool is_dozing_ = false;   // it waits for input without a buffer
-  bool is_blocked_ = false;  // the kernel takes no more output
+  bool is_reading_ = false;    // it reads as soon as input has arrived
+  bool is_dozing_ = true;      // it waits for input without a buffer
+  bool is_blocked_ = false;    // the kernel takes no more output
   bool has_fresh_input_ = false;
   bool is_at_end_ = false;
   bool has_reported_end_ = false;

@@ -11,14 +11,12 @@ void Connection::open() {
   contain([&] {
     touch();
     if (peer_.empty()) return abort();  // the client has already reset the connection
+    stream_.watch(*this);
     const Tenant& tenant = loop_.endpoint().tenant;
     if (tenant.uses_tls || tenant.requires_login) {
       login_deadline_ns_ = loop_.now_ns() + tenant.admission.timeout_ns;
       pending_login_ = loop_.add_pending_login(*this);
     }
-    // A client needs no buffer until it sends. Under TLS, the handshake may already have taken the
-    // first request from the socket, so waiting for the socket would miss it.
-    is_dozing_ = !tenant.uses_tls;
     if (!tenant.uses_tls) return hand_to_transport({});
     phase_ = Phase::kHandshake;
     continue_handshake();

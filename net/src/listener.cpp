@@ -106,6 +106,8 @@ void Listener::close_unadmitted() {
 }
 
 void Listener::start() {
+  // Asking here also keeps the probe away from the I/O threads.
+  if (!is_tcp_inq_reliable()) tenant_.log.debug("without TCP_INQ, a request takes two reads");
   if (tenant_.predecessors.empty()) accept();
   for (; started_ < loops_.size(); ++started_) loops_[started_]->start(started_);
   endpoint_.tenant.log.info("listening on " + address_ +

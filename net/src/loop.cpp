@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "connection.hpp"
-#include "support/deferred_wakeups.hpp"
 #include "support/signal_stack.hpp"
 
 namespace kvhost::net {
@@ -59,34 +58,9 @@ void Loop::join() {
   if (thread_.joinable()) thread_.join();
 }
 
-void Loop::post(kvh_net_task& task) noexcept {
-  task.next = nullptr;
-  // The lock covers the wake-up too, because the loop may end as soon as it has the task.
-  const std::lock_guard lock(mutex_);
-  (first_task_ == nullptr ? first_task_ : last_task_->next) = &task;
-  last_task_ = &task;
-  if (first_task_ != &task) return;
-  // The task keeps the loop alive, and does not run before this wake-up.
-  const auto wake = [](void* self) noexcept {
-    auto& loop = *static_cast<Loop*>(self);
-    const std::lock_guard later(loop.mutex_);
-    loop.schedule_tasks();
-  };
-  if (!support::DeferredWakeups::defer(wake, this)) schedule_tasks();
-}
-
-void Loop::schedule_tasks() {
-  run(boost::asio::bind_allocator(SlotAllocator<char>(&task_slot_), [this] { run_tasks(); }));
-}
-
 void Loop::run_tasks() {
-  begin_turn();
-  kvh_net_task* task = nullptr;
-  {
-    const std::lock_guard lock(mutex_);
-    task = std::exchange(first_task_, nullptr);
-  }
-  while (task != nullptr) {
+  for (kvh_net_task* task = tasks_.take(); task != nullptr;) {
+    begin_turn();
     kvh_net_task* const current = std::exchange(task, task->next);
     current->run(current);
   }
@@ -94,17 +68,23 @@ void Loop::run_tasks() {
 
 void Loop::queue_turn_end() noexcept {
   is_in_turn_ = true;
+  tasks_.note_awake();
   now_ns_ = steady_ns();
-  run(boost::asio::bind_allocator(SlotAllocator<char>(&turn_slot_), [this] { end_turn(); }));
+  boost::asio::post(context_, boost::asio::bind_allocator(SlotAllocator<char>(&turn_slot_),
+                                                          [this] { end_turn(); }));
 }
 
 void Loop::end_turn() {
+  if (tasks_.has_due()) run_tasks();
+  // A callback may touch further connections.
+  for (std::size_t i = 0; i < touched_.size(); ++i) touched_[i]->receive();
   const kvh_net_handler& handler = this->handler();
   const uint64_t next_ns = handler.turn_ended == nullptr ? 0 : handler.turn_ended(state_);
   is_in_turn_ = false;
   settling_.swap(touched_);
   for (Connection* const connection : settling_) connection->settle();
   settling_.clear();
+  if (!is_in_turn_ && !tasks_.try_sleep()) begin_turn();
 
   const NetMetrics& metrics = endpoint_.tenant.metrics;
   if (received_bytes != 0) metrics.received_bytes.add(static_cast<double>(received_bytes));

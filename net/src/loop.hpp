@@ -1,19 +1,17 @@
 // One I/O thread and its connections. The first event after a pause begins a turn, by queueing the
-// turn's end behind all other events that are ready. The end calls the transport's turn_ended, and
-// then lets each connection that was touched act on what the transport has asked of it.
+// turn's end. The end runs the tasks, reads the connections that have input, calls the transport's
+// turn_ended, and then lets each touched connection act on what the transport has asked of it.
 //
 // Threads:   start(), join(), post() and run() on any; the rest on its own.
 // Lifetime:  after stop(), the thread ends when the transport has released every connection.
 #pragma once
 
 #include <array>
-#include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <cstddef>
 #include <functional>
 #include <list>
 #include <memory>
-#include <mutex>
 #include <thread>
 #include <unordered_map>
 #include <vector>
@@ -21,14 +19,16 @@
 #include "alarm.hpp"
 #include "kvhost/assert.hpp"
 #include "kvhost/status.hpp"
+#include "reactor.hpp"
 #include "stream.hpp"
+#include "task_queue.hpp"
 #include "tenant.hpp"
 
 namespace kvhost::net {
 
 class Connection;
 
-class Loop final : public kvh_net_loop {
+class Loop final : public kvh_net_loop, private Reactor::Reader {
  public:
   Loop(Endpoint& endpoint, const kvh_net_limits& limits) : endpoint_(endpoint), limits_(limits) {}
   Loop(const Loop&) = delete;
@@ -38,10 +38,14 @@ class Loop final : public kvh_net_loop {
   Status create_state();
   void start(std::size_t number);
   void join();
-  void post(kvh_net_task& task) noexcept;
+  void post(kvh_net_task& task) noexcept { tasks_.post(task); }
+  // Runs `work` on the loop, after the tasks that were posted before it.
   template <typename Work>
   void run(Work work) {
-    boost::asio::post(context_, std::move(work));
+    boost::asio::post(context_, [this, work = std::move(work)]() mutable {
+      run_tasks();
+      work();
+    });
   }
 
   void adopt(Socket socket);
@@ -52,7 +56,7 @@ class Loop final : public kvh_net_loop {
   void close_unadmitted();
   void stop();
 
-  boost::asio::io_context& context() { return context_; }
+  Reactor& context() { return context_; }
   Endpoint& endpoint() const { return endpoint_; }
   const kvh_net_limits& limits() const { return limits_; }
   void* state() const { return state_; }
@@ -86,7 +90,7 @@ class Loop final : public kvh_net_loop {
   void begin_turn() noexcept {
     if (!is_in_turn_) queue_turn_end();
   }
-  // Calls settle() of the connection at the end of the turn. Once for each turn.
+  // Calls receive() and settle() of the connection at the end of the turn. Once for each turn.
   void touch(Connection& connection) noexcept {
     KVHOST_INVARIANT(is_current(), "a connection is used outside its loop");
     KVHOST_INVARIANT(touched_.size() < touched_.capacity(), "listing a connection would allocate");
@@ -124,18 +128,17 @@ class Loop final : public kvh_net_loop {
   template <typename T>
   struct SlotAllocator;
 
+  void on_readable(bool /*has_failed*/) noexcept override { begin_turn(); }
   void queue_turn_end() noexcept;
   void end_turn();
-  // Requires mutex_.
-  void schedule_tasks();
   void run_tasks();
 
   Endpoint& endpoint_;
   kvh_net_limits limits_;
   void* state_ = nullptr;
   HandlerSlot turn_slot_{};
-  HandlerSlot task_slot_{};
-  boost::asio::io_context context_{1};
+  Reactor context_;
+  TaskQueue tasks_{context_, *this};
   Alarm next_turn_{context_};
   std::unordered_map<Connection*, std::shared_ptr<Connection>> connections_;
   // Both have capacity for all connections.
@@ -152,10 +155,6 @@ class Loop final : public kvh_net_loop {
   bool is_stopping_ = false;
   std::function<void()> drained_;
   std::thread thread_;
-
-  std::mutex mutex_;
-  kvh_net_task* first_task_ = nullptr;
-  kvh_net_task* last_task_ = nullptr;
 };
 
 }  // namespace kvhost::net

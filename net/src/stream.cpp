@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <string>
+
+#include "kvhost/listen.hpp"
 
 namespace kvhost::net {
 namespace {
@@ -12,12 +15,41 @@ constexpr char kHandshakeRecord = 0x16;
 
 }  // namespace
 
+// The acceptor's thread has registered the socket, and its events since then went unnoticed.
+void Stream::watch(Reactor::Reader& reader) {
+  const auto protocol = socket_.local_endpoint().protocol();
+  ScopedFd descriptor(socket_.release());
+  registration_ = reactor_.watch(reader, [&] {
+    socket_.assign(protocol, descriptor.get());
+    descriptor.release();
+  });
+  socket_.non_blocking(true);
+}
+
+std::size_t Stream::read_plain(std::span<char> into, error_code& failure) {
+  const auto [count, is_drained] = read_tcp(descriptor(), into);
+  if (count > 0) {
+    // A reset can share its event with the last bytes, and only a further read reports it.
+    is_readable_ = has_failed_ || !is_drained;
+    return static_cast<std::size_t>(count);
+  }
+  if (count == 0) {
+    failure = boost::asio::error::eof;
+  } else if (errno == EAGAIN) {
+    // Linux also returns EAGAIN for a read that starts at urgent data while a signal is pending.
+    is_readable_ = is_ready(POLLIN);
+  } else if (errno != EINTR) {
+    failure.assign(errno, boost::system::system_category());
+  }
+  return 0;
+}
+
 Result<Stream::Handshake> Stream::handshake(const tls::Context& context,
                                             const std::string& protocols) {
   std::array<char, kRecordBytes> bytes;
   error_code failure;
-  const std::size_t count = socket_.read_some(boost::asio::buffer(bytes), failure);
-  if (failure && failure != boost::asio::error::would_block) return Handshake::kAbandoned;
+  const std::size_t count = read_plain(bytes, failure);
+  if (failure) return Handshake::kAbandoned;
   if (tls_ == nullptr) {
     if (count == 0) return Handshake::kNeedsInput;
     if (bytes[0] != kHandshakeRecord) return Handshake::kPlainText;

@@ -9,13 +9,14 @@
 #include <poll.h>
 
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/post.hpp>
 #include <memory>
 #include <span>
 #include <string>
 #include <utility>
 
 #include "kvhost/tls/session.hpp"
+#include "reactor.hpp"
+#include "tcp_read.hpp"
 
 namespace kvhost::net {
 
@@ -25,9 +26,8 @@ using boost::system::error_code;
 
 class Stream {
  public:
-  explicit Stream(Socket socket) : socket_(std::move(socket)) {
-    error_code ignored;
-    socket_.non_blocking(true, ignored);
+  Stream(Reactor& reactor, Socket socket) : reactor_(reactor), socket_(std::move(socket)) {
+    if (is_tcp_inq_reliable()) set_option(IPPROTO_TCP, TCP_INQ, 1);
     set_option(IPPROTO_TCP, TCP_NODELAY, 1);
     // A client whose machine has vanished is noticed after ten minutes.
     set_option(SOL_SOCKET, SO_KEEPALIVE, 1);
@@ -38,6 +38,15 @@ class Stream {
 
   int descriptor() { return socket_.native_handle(); }
 
+  // Precedes all I/O. Until close(), `reader` must pass its events to note_readable().
+  void watch(Reactor::Reader& reader);
+  void note_readable(bool has_failed) {
+    is_readable_ = true;
+    has_failed_ |= has_failed;
+  }
+  // If false, the reader gets an event before read() has anything to report.
+  bool may_have_input() const { return is_readable_ || has_plaintext_; }
+
   enum class Handshake : uint8_t { kNeedsInput, kNeedsRoom, kDone, kPlainText, kAbandoned };
   // Advances the TLS handshake without blocking. After kPlainText, the stream is not encrypted.
   Result<Handshake> handshake(const tls::Context& context, const std::string& protocols);
@@ -46,18 +55,10 @@ class Stream {
   // Once the handshake has begun.
   const tls::Session& session() const { return *tls_; }
 
-  // Under TLS, it may complete with no bytes and no failure.
-  template <typename Handler>
-  void read(std::span<char> into, Handler handler) {
-    const auto buffer = boost::asio::buffer(into.data(), into.size());
-    if (tls_ == nullptr) return socket_.async_read_some(buffer, std::move(handler));
-    auto decrypting = [this, into, handler = std::move(handler)](error_code failure = {},
-                                                                 std::size_t received = 0) {
-      const std::size_t count = decrypt(into, received, failure);
-      handler(failure, count);
-    };
-    if (has_plaintext_) return boost::asio::post(socket_.get_executor(), std::move(decrypting));
-    socket_.async_read_some(buffer, std::move(decrypting));
+  // Reads what has arrived, which may be nothing.
+  std::size_t read(std::span<char> into, error_code& failure) {
+    const std::size_t received = has_plaintext_ ? 0 : read_plain(into, failure);
+    return tls_ == nullptr ? received : decrypt(into, received, failure);
   }
   template <typename Handler>
   void wait_readable(Handler&& handler) {
@@ -73,26 +74,25 @@ class Stream {
     return tls_ == nullptr ? write_plain(buffers, failure) : write_encrypted(buffers, failure);
   }
   // Whether the client has ended its side, even if unread bytes precede that.
-  bool has_hung_up() {
-    pollfd probe{descriptor(), POLLRDHUP, 0};
-    return ::poll(&probe, 1, 0) == 1;
-  }
+  bool has_hung_up() { return is_ready(POLLRDHUP); }
 
-  void cancel() {
-    error_code ignored;
-    socket_.cancel(ignored);
-  }
   void end_output();
   void close() {
+    reactor_.unwatch(std::exchange(registration_, 0));
     error_code ignored;
     socket_.close(ignored);
   }
 
  private:
+  bool is_ready(short event) {
+    pollfd probe{descriptor(), event, 0};
+    return ::poll(&probe, 1, 0) == 1;
+  }
   void set_option(int level, int name, int value) {
     ::setsockopt(descriptor(), level, name, &value, sizeof(value));
   }
 
+  std::size_t read_plain(std::span<char> into, error_code& failure);
   std::size_t write_plain(std::span<const boost::asio::const_buffer> buffers, error_code& failure) {
     const std::size_t sent = buffers.size() == 1 ? socket_.write_some(buffers[0], failure)
                                                  : socket_.write_some(buffers, failure);
@@ -106,8 +106,12 @@ class Stream {
   // Replaces the `received` bytes of ciphertext in `buffer` with plaintext, and returns its size.
   std::size_t decrypt(std::span<char> buffer, std::size_t received, error_code& failure);
 
+  Reactor& reactor_;
+  Reactor::Registration registration_ = 0;
   Socket socket_;
   std::unique_ptr<tls::Session> tls_;
+  bool is_readable_ = false;
+  bool has_failed_ = false;
   bool has_plaintext_ = false;       // a read may succeed without the socket
   std::size_t unflushed_bytes_ = 0;  // the plaintext of the record that is being sent
 };
