@@ -83,7 +83,9 @@ bool EngineImpl::lead_writes(WriteRequest* mine) {
     queue_.give_up_lead();
     return true;
   }
-  if (options_.wal_sync == WalSync::kAlways) queue_.gather(kLongestGathering);
+  if (options_.wal_sync == WalSync::kAlways) {
+    mine == nullptr ? queue_.gather_asleep(kLongestGathering) : queue_.gather(kLongestGathering);
+  }
   const WriteGroup group = queue_.take();
   commit_->commit(group);
   look_after_writes();

@@ -91,6 +91,7 @@ WriteQueue::Turn WriteQueue::enter(WriteRequest& request) {
     request.state = State::kLeads;
     return Turn::kLead;
   }
+  if (is_gathering_ && needs_commit_thread()) commit_thread_.notify_one();
   if (is_quick_) {
     lock.unlock();
     look_at(request);
@@ -150,13 +151,13 @@ Status WriteQueue::submit(std::unique_ptr<WriteRequest>& request, bool more_foll
   }
   async_bytes_ += request->batch.size();
   push(request.release());
-  if (!has_leader_ && !more_follow) commit_thread_.notify_one();
+  if (!more_follow && needs_commit_thread()) commit_thread_.unlock_and_notify(lock);
   return Status::ok();
 }
 
 void WriteQueue::wake_commit_thread() {
   MutexLock lock(mutex_);
-  if (first_ != nullptr && !has_leader_) commit_thread_.notify_one();
+  if (needs_commit_thread()) commit_thread_.unlock_and_notify(lock);
 }
 
 bool WriteQueue::wait_for_async_turn() {
@@ -226,6 +227,16 @@ void WriteQueue::gather(std::chrono::microseconds longest) {
     std::this_thread::yield();
     lock.lock();
   }
+}
+
+void WriteQueue::gather_asleep(std::chrono::microseconds longest) {
+  // By default, Linux ends a timed wait this much late.
+  constexpr std::chrono::microseconds kTimerSlack{50};
+  MutexLock lock(mutex_);
+  if (waiting_ >= crowd_) return;
+  is_gathering_ = true;
+  commit_thread_.wait_for(mutex_, longest - kTimerSlack);
+  is_gathering_ = false;
 }
 
 WriteGroup WriteQueue::take() {

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/mutex.hpp"
+#include "base/sleeper.hpp"
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/engine/engine.hpp"
 
@@ -104,6 +105,9 @@ class WriteQueue {
   // Leader: waits for as many requests as were served or waiting when the last group ended, because
   // whoever was served mostly comes again at once.
   void gather(std::chrono::microseconds longest);
+  // The same for the commit thread. It sleeps instead of yielding, because its requests come from
+  // event loops that need the CPU.
+  void gather_asleep(std::chrono::microseconds longest);
   // Leader: detaches the next group. Requests that are overdue come back done. May be empty.
   WriteGroup take();
   // Leader: refuses waiting requests that are overdue, its own (`mine`) included. True when the
@@ -130,6 +134,9 @@ class WriteQueue {
   void push(WriteRequest* request) KVHOST_REQUIRES(mutex_);
   bool remove(WriteRequest* request) KVHOST_REQUIRES(mutex_);
   void complete(WriteRequest& request) KVHOST_REQUIRES(mutex_);
+  bool needs_commit_thread() const KVHOST_REQUIRES(mutex_) {
+    return is_gathering_ ? waiting_ >= crowd_ : first_ != nullptr && !has_leader_;
+  }
   void hand_on() KVHOST_REQUIRES(mutex_);
   bool is_overdue(const WriteRequest& request, uint64_t now_ns) const;
   static Status overdue();
@@ -143,6 +150,7 @@ class WriteQueue {
   bool has_leader_ KVHOST_GUARDED_BY(mutex_) = false;
   // It came by try_lead().
   bool has_quick_leader_ KVHOST_GUARDED_BY(mutex_) = false;
+  bool is_gathering_ KVHOST_GUARDED_BY(mutex_) = false;  // in gather_asleep()
   bool is_closed_ KVHOST_GUARDED_BY(mutex_) = false;
   uint32_t outsiders_ KVHOST_GUARDED_BY(mutex_) = 0;  // threads in lead()
   std::size_t waiting_ KVHOST_GUARDED_BY(mutex_) = 0;
@@ -150,7 +158,7 @@ class WriteQueue {
   std::size_t crowd_ KVHOST_GUARDED_BY(mutex_) = 0;
   std::size_t async_bytes_ KVHOST_GUARDED_BY(mutex_) = 0;
   std::vector<std::unique_ptr<WriteRequest>> completions_ KVHOST_GUARDED_BY(mutex_);
-  CondVar commit_thread_;
+  Sleeper commit_thread_;
   CondVar lead_free_;
 };
 

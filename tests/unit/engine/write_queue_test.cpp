@@ -61,6 +61,35 @@ TEST_CASE("a writer whose own batch is left for the next group leads no longer t
   CHECK(queue.take_completions().size() == 1);
 }
 
+TEST_CASE("the commit thread sleeps until its group is as large as the last one") {
+  ManualClock clock;
+  WriteQueue queue(clock);
+  const auto commit = [&](std::chrono::microseconds longest) {
+    queue.gather_asleep(longest);
+    queue.finish(queue.take());
+    return queue.take_completions().size();
+  };
+  for (int i = 0; i < 3; ++i) submit(queue, 10);
+  REQUIRE(queue.wait_for_async_turn());
+  CHECK(commit(std::chrono::hours(1)) == 3);
+
+  submit(queue, 10);
+  REQUIRE(queue.wait_for_async_turn());
+  std::size_t gathered = 0;
+  std::thread committing([&] { gathered = commit(std::chrono::hours(1)); });
+  for (int i = 0; i < 2; ++i) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    submit(queue, 10);
+  }
+  committing.join();
+  CHECK(gathered == 3);
+
+  // Nothing further arrives.
+  submit(queue, 10);
+  REQUIRE(queue.wait_for_async_turn());
+  CHECK(commit(std::chrono::microseconds(100)) == 1);
+}
+
 TEST_CASE("whoever leads after a crowd waits for it, but not for ever") {
   // Time stands still for the engine.
   ManualClock clock;
