@@ -5,6 +5,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
 #include <utility>
 
@@ -63,13 +64,6 @@ void advise_will_need(int fd, uint64_t offset, uint64_t length) {
   ::posix_fadvise(fd, static_cast<off_t>(offset), static_cast<off_t>(length), POSIX_FADV_WILLNEED);
 }
 
-// True when the system has all the bytes in its memory. A failure is told to who reads with time.
-bool read_from_memory(int fd, uint64_t offset, std::span<char> out) {
-  const iovec piece{out.data(), out.size()};
-  const ssize_t count = ::preadv2(fd, &piece, 1, static_cast<off_t>(offset), RWF_NOWAIT);
-  return count >= 0 && static_cast<std::size_t>(count) == out.size();
-}
-
 class PosixRandomAccessFile final : public RandomAccessFile {
  public:
   PosixRandomAccessFile(std::string path, Descriptor fd)
@@ -78,8 +72,13 @@ class PosixRandomAccessFile final : public RandomAccessFile {
   Result<std::size_t> read_at(uint64_t offset, std::span<char> out) const override {
     return read_fully(path_, fd_.get(), offset, out);
   }
+  // Errors are left for the blocking read to report.
   bool read_at_once(uint64_t offset, std::span<char> out) const override {
-    return read_from_memory(fd_.get(), offset, out);
+    if (!has_nowait_.load(std::memory_order_relaxed)) return false;
+    const iovec piece{out.data(), out.size()};
+    const ssize_t count = ::preadv2(fd_.get(), &piece, 1, static_cast<off_t>(offset), RWF_NOWAIT);
+    if (count < 0 && errno == EOPNOTSUPP) has_nowait_.store(false, std::memory_order_relaxed);
+    return count >= 0 && static_cast<std::size_t>(count) == out.size();
   }
   Result<uint64_t> size() const override { return size_of(path_, fd_.get()); }
   void will_need(uint64_t offset, uint64_t length) const override {
@@ -89,6 +88,7 @@ class PosixRandomAccessFile final : public RandomAccessFile {
  private:
   const std::string path_;
   Descriptor fd_;
+  mutable std::atomic<bool> has_nowait_{true};  // tmpfs, for example, lacks it
 };
 
 class PosixWritableFile final : public WritableFile {

@@ -155,6 +155,14 @@ bool OpenTable::keep_in_cache(std::size_t index) const {
   return load_block(index, /*fill_cache=*/true).has_value();
 }
 
+Result<PinnedBlock> OpenTable::load_block_from(std::string_view stored, std::size_t index,
+                                               bool fill_cache) const {
+  if (PinnedBlock cached = cached_block(index)) return cached;
+  BlockBuffer copy(stored.size());
+  stored.copy(copy.data(), copy.size());
+  return keep_block(std::move(copy), index, fill_cache);
+}
+
 Result<PinnedBlock> OpenTable::keep_block(BlockBuffer stored, std::size_t index,
                                           bool fill_cache) const {
   KVHOST_TRY_ASSIGN(OpenedBlock opened, open_data_block(stored.view(), index));

@@ -54,6 +54,9 @@ class OpenTable {
   Result<PinnedBlock> load_block(std::size_t index, bool fill_cache) const;
   // The same without waiting for the disk; an empty pin where that is not possible.
   Result<PinnedBlock> load_block_at_once(std::size_t index, bool fill_cache) const;
+  // The same for a block whose stored bytes the caller has read.
+  Result<PinnedBlock> load_block_from(std::string_view stored, std::size_t index,
+                                      bool fill_cache) const;
   // The versions of `key` continue into block `first`. Returns the block from which to look for the
   // newest one that is not above `sequence`, after a binary search of those blocks.
   Result<std::size_t> skip_newer_versions(std::size_t first, std::string_view key,

@@ -18,6 +18,7 @@ constexpr std::size_t kBlockAhead = 4;
 // How far ahead of a step the values are fetched.
 constexpr std::size_t kValueBytesAhead = 256;
 constexpr std::size_t kFirstBatch = 4;
+constexpr uint64_t kScanChunkBytes = 12 << 10;
 // Bytes behind a key that key_ has when it grows.
 constexpr std::size_t kSpareKeyBytes = 32;
 
@@ -54,8 +55,9 @@ void TableIterator::prepare_seek(std::string_view key) {
 void TableIterator::prefetch_seek() {
   if (prepared_index_ == kNoBlock || prepared_index_ == block_index_) return;
   if (table_.seems_cached(prepared_index_)) return table_.prefetch_block(prepared_index_);
-  // The device then reads the blocks of all runs at the same time.
   const BlockHandle handle = table_.fences().handle(prepared_index_);
+  if (chunk_holds(handle) || try_read_chunk(handle, handle.size)) return;
+  // The device then reads the blocks of all runs at the same time.
   table_.file().will_need(handle.offset, handle.size);
 }
 
@@ -169,17 +171,39 @@ Status TableIterator::load(std::size_t index) {
     if (!options_.fill_cache) return load_from_chunk(index);
     read_ahead(index);
   }
-  KVHOST_TRY_ASSIGN(pin_, table_.load_block(index, options_.fill_cache));
+  KVHOST_TRY_ASSIGN(pin_, table_.seems_cached(index) ? table_.load_block(index, options_.fill_cache)
+                                                     : load_uncached(index));
   block_ = DataBlock(pin_.view());
   return Status::ok();
+}
+
+// A system call costs as much as decompressing a block, so a scan that has covered half a block
+// reads the next few with one call.
+Result<PinnedBlock> TableIterator::load_uncached(std::size_t index) {
+  const BlockHandle handle = table_.fences().handle(index);
+  const bool is_scanning = index == block_index_ + 1 && 2 * (walked_ + 1) >= block_.entries();
+  if (chunk_holds(handle) || (is_scanning && try_read_chunk(handle, kScanChunkBytes))) {
+    return table_.load_block_from(in_chunk(handle), index, options_.fill_cache);
+  }
+  return table_.load_block(index, options_.fill_cache);
+}
+
+// It never waits for the device, so a slow or unreadable block does not hold up or fail a scan that
+// ends before it. The kernel reads missing bytes in the background.
+bool TableIterator::try_read_chunk(const BlockHandle& first, uint64_t bytes) {
+  if (options_.readahead_bytes > 0 || first.size > kScanChunkBytes) return false;
+  BlockBuffer chunk(std::min(bytes, table_.footer().data_end - first.offset));
+  if (!table_.file().read_at_once(first.offset, {chunk.data(), chunk.size()})) return false;
+  chunk_ = std::move(chunk);
+  chunk_begin_ = first.offset;
+  KVHOST_ASSERT(chunk_holds(first), "a data block extends beyond the table's data");
+  return true;
 }
 
 // Whole runs of blocks are read at once while the walk goes forward.
 Status TableIterator::load_from_chunk(std::size_t index) {
   const BlockHandle handle = table_.fences().handle(index);
-  const bool is_here = chunk_.size() > 0 && handle.offset >= chunk_begin_ &&
-                       handle.offset + handle.size <= chunk_begin_ + chunk_.size();
-  if (!is_here) {
+  if (!chunk_holds(handle)) {
     const bool goes_forward = block_index_ == kNoBlock || index == block_index_ + 1;
     const uint64_t left = table_.footer().data_end - handle.offset;
     const uint64_t ahead = goes_forward ? std::min<uint64_t>(options_.readahead_bytes, left) : 0;
@@ -190,8 +214,7 @@ Status TableIterator::load_from_chunk(std::size_t index) {
     KVHOST_TRY_ASSIGN(chunk_, table_.read({handle.offset, std::max(handle.size, ahead)}));
     chunk_begin_ = handle.offset;
   }
-  const std::string_view stored = chunk_.view().substr(handle.offset - chunk_begin_, handle.size);
-  KVHOST_TRY_ASSIGN(OpenedBlock opened, table_.open_data_block(stored, index));
+  KVHOST_TRY_ASSIGN(OpenedBlock opened, table_.open_data_block(in_chunk(handle), index));
   // The payload stays where it is when its buffer moves.
   if (opened.owned.size() != 0) pin_ = PinnedBlock(std::move(opened.owned));
   block_ = DataBlock(opened.payload);

@@ -51,6 +51,14 @@ class TableIterator final : public RecordIterator {
   bool skip_newer_versions(std::size_t& index, std::string_view key, SequenceNumber sequence);
   Status load(std::size_t index);
   Status load_from_chunk(std::size_t index);
+  Result<PinnedBlock> load_uncached(std::size_t index);
+  bool chunk_holds(const BlockHandle& block) const {
+    return block.offset >= chunk_begin_ && block.offset + block.size <= chunk_begin_ + chunk_.size();
+  }
+  std::string_view in_chunk(const BlockHandle& block) const {
+    return chunk_.view().substr(block.offset - chunk_begin_, block.size);
+  }
+  bool try_read_chunk(const BlockHandle& first, uint64_t bytes);
   void read_ahead(std::size_t index);
   // The first `known` bytes of key_ are those of the entry's key already.
   void show(const BlockPosition& at, std::size_t known);
@@ -71,7 +79,7 @@ class TableIterator final : public RecordIterator {
   std::string key_;
   Record record_;
   BlockBatch batch_;
-  // Several blocks read at once, past the cache: the file's bytes from chunk_begin_.
+  // Blocks that were read with one call: the file's bytes from chunk_begin_.
   BlockBuffer chunk_;
   uint64_t chunk_begin_ = 0;
   // Up to here the kernel was asked to read.
