@@ -71,7 +71,7 @@ Channel::Channel(Socket socket, std::string endpoint, tcp::ServerHello hello, st
                  const ClientOptions& options)
     : socket_(std::move(socket)),
       wake_(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)),
-      input_events_(::epoll_create1(EPOLL_CLOEXEC)),
+      events_(::epoll_create1(EPOLL_CLOEXEC)),
       endpoint_(std::move(endpoint)),
       hello_(std::move(hello)),
       max_in_flight_(std::max<uint32_t>(1, std::min(options.max_in_flight, hello_.max_in_flight))),
@@ -79,7 +79,9 @@ Channel::Channel(Socket socket, std::string endpoint, tcp::ServerHello hello, st
       has_alternatives_(options.endpoints.size() > 1),
       silence_(options.silence_timeout),
       input_(std::move(rest)) {
-  watch_input(EPOLL_CTL_ADD, EPOLLIN);
+  if (!watch(socket_, EPOLL_CTL_ADD, EPOLLIN) || !watch(wake_, EPOLL_CTL_ADD, EPOLLIN | EPOLLET)) {
+    end_reason_ = connection_failed(endpoint_ + ": the process is out of descriptors or memory");
+  }
   thread_ = kvhost::detail::library_thread([this] { run(); });
 }
 
@@ -160,13 +162,15 @@ OnReply Channel::take_back(uint64_t id, std::size_t begin) {
   return std::move(pending_.take(id)->done);
 }
 
-bool Channel::after_submit(const Terms& terms, bool was_empty) {
+bool Channel::after_submit(std::unique_lock<std::mutex>& lock, const Terms& terms, bool was_empty) {
   const bool is_earliest = terms.deadline < next_expiry_;
   if (is_earliest) next_expiry_ = terms.deadline;
   const bool goes_now = terms.at_once && was_empty && send_some().is_ok() && unsent_bytes() == 0 &&
                         !socket_.link().has_unsent();
   // The channel's own thread looks at the output and the deadlines before it waits again.
   const bool is_callback = std::this_thread::get_id() == thread_.get_id();
+  // The woken thread needs the lock first, and may preempt this one.
+  lock.unlock();
   if (((was_empty && !goes_now) || is_earliest) && !is_callback) wake();
   return goes_now;
 }
@@ -199,15 +203,16 @@ void Channel::wake() {
 // ---- a caller that reads
 
 // If the kernel refuses, the connection ends, because its replies could go unnoticed.
-void Channel::watch_input(int operation, uint32_t events) {
-  epoll_event event{events, {}};
-  if (::epoll_ctl(input_events_.descriptor(), operation, socket_.descriptor(), &event) != 0)
-    ::shutdown(socket_.descriptor(), SHUT_RDWR);
+bool Channel::watch(const Socket& source, int operation, uint32_t events) {
+  epoll_event event{events, {.fd = source.descriptor()}};
+  if (::epoll_ctl(events_.descriptor(), operation, source.descriptor(), &event) == 0) return true;
+  ::shutdown(socket_.descriptor(), SHUT_RDWR);
+  return false;
 }
 
 bool Channel::take_over_reading() {
   if (pending_.count() != 1 || is_reading_.exchange(true)) return false;
-  watch_input(EPOLL_CTL_MOD, 0);
+  watch(socket_, EPOLL_CTL_MOD, 0);
   return true;
 }
 
@@ -247,7 +252,7 @@ void Channel::read_own_reply(uint64_t id, TimePoint deadline) noexcept {
     if (input_.capacity() > kKeptBytes) input_ = {};
   }
   const bool has_input = !input_.empty();
-  watch_input(EPOLL_CTL_MOD, EPOLLIN);
+  watch(socket_, EPOLL_CTL_MOD, EPOLLIN);
   is_reading_ = false;
   if (has_input) wake();
 }
@@ -256,7 +261,7 @@ void Channel::read_own_reply(uint64_t id, TimePoint deadline) noexcept {
 
 void Channel::run() {
   pthread_setname_np(pthread_self(), "kvhost-client");
-  bool goes_on = receive(false);
+  bool goes_on = end_reason_.is_ok() && receive(false);
   while (goes_on) goes_on = wait_for_work();
   // The node may wait for it.
   ::shutdown(socket_.descriptor(), SHUT_RDWR);
@@ -285,17 +290,8 @@ bool Channel::wait_for_work() {
   }
   const TimePoint wake_at = until == TimePoint::max() ? until : std::min(until, next_tick_);
   room_.notify_all();
-  std::array<pollfd, 3> events = {
-      {{socket_.descriptor(), static_cast<short>(has_output ? POLLOUT : 0), 0},
-       {input_events_.descriptor(), POLLIN, 0},
-       {wake_.descriptor(), POLLIN, 0}}};
-  ::poll(events.data(), events.size(), wake_at == TimePoint::max() ? -1 : poll_timeout(wake_at));
-  if (events[2].revents != 0) {
-    uint64_t count = 0;
-    [[maybe_unused]] const ssize_t got = ::read(wake_.descriptor(), &count, sizeof(count));
-  }
-  if (!receive((events[0].revents & (POLLERR | POLLHUP)) != 0 || events[1].revents != 0))
-    return false;
+  const int timeout_ms = wake_at == TimePoint::max() ? -1 : poll_timeout(wake_at);
+  if (!receive(wait_for_events(has_output, timeout_ms))) return false;
   const TimePoint now = std::chrono::steady_clock::now();
   if (now >= until) expire();
   if (now >= next_tick_) {
@@ -303,6 +299,19 @@ bool Channel::wait_for_work() {
     check_silence();
   }
   return true;
+}
+
+bool Channel::wait_for_events(bool has_output, int timeout_ms) {
+  // A full socket is rare, so it is not worth a registration that callers would have to preserve.
+  if (has_output) {
+    std::array<pollfd, 2> either = {
+        {{socket_.descriptor(), POLLOUT, 0}, {events_.descriptor(), POLLIN, 0}}};
+    ::poll(either.data(), either.size(), std::exchange(timeout_ms, 0));
+  }
+  std::array<epoll_event, 2> ready;
+  const int count = ::epoll_wait(events_.descriptor(), ready.data(), ready.size(), timeout_ms);
+  return std::any_of(ready.begin(), ready.begin() + std::max(count, 0),
+                     [this](const epoll_event& one) { return one.data.fd != wake_.descriptor(); });
 }
 
 // A caller may have left frames behind, even if the socket has nothing.

@@ -92,8 +92,7 @@ class Channel {
       refusal = check_size(output_.size() - begin);
       if (refusal.is_ok()) {
         const bool reads_itself = terms.waits && take_over_reading();
-        const bool is_sent = after_submit(terms, was_empty);
-        lock.unlock();
+        const bool is_sent = after_submit(lock, terms, was_empty);
         if (reads_itself) read_own_reply(id, is_sent ? terms.deadline : TimePoint());
         return;
       }
@@ -107,8 +106,8 @@ class Channel {
   Status wait_for_room(std::unique_lock<std::mutex>& lock, const Terms& terms);
   Status check_size(std::size_t frame_bytes) const;
   OnReply take_back(uint64_t id, std::size_t begin);
-  // Returns whether the request has left.
-  bool after_submit(const Terms& terms, bool was_empty);
+  // Releases the lock, and returns whether the request has left.
+  bool after_submit(std::unique_lock<std::mutex>& lock, const Terms& terms, bool was_empty);
   std::size_t unsent_bytes() const { return output_.size() - output_begin_; }
   Status send_some();
   void wake();
@@ -116,10 +115,12 @@ class Channel {
   bool take_over_reading();
   void read_own_reply(uint64_t id, TimePoint deadline) noexcept;
   std::optional<tcp::Frame> await_frame(uint64_t id, TimePoint deadline);
-  void watch_input(int operation, uint32_t events);
+  bool watch(const Socket& source, int operation, uint32_t events);
 
   void run();
   bool wait_for_work();
+  // Returns whether the socket is readable.
+  bool wait_for_events(bool has_output, int timeout_ms);
   bool receive(bool is_readable);
   bool cut_frames();
   void handle(const tcp::Frame& frame);
@@ -133,10 +134,9 @@ class Channel {
   void note_expiry(const PendingRequest& request);
 
   const Socket socket_;
-  const Socket wake_;  // an eventfd
-  // An epoll instance through which the channel's thread learns of input. It is muted while a
-  // caller reads.
-  const Socket input_events_;
+  const Socket wake_;  // an eventfd, which is watched for edges and so is never read
+  // The epoll instance of the channel's thread. The socket is muted there while a caller reads.
+  const Socket events_;
   const std::string endpoint_;
   const tcp::ServerHello hello_;
   const std::size_t max_in_flight_;
