@@ -24,8 +24,8 @@ target_link_libraries(kvbench_driver PUBLIC kvhost::support Boost::json Threads:
 function(kvbench_worker name adapter)
   add_executable(kvbench_worker_${name} ${adapter})
   target_link_libraries(kvbench_worker_${name} PRIVATE kvbench_driver ${ARGN} ${KVHOST_ALLOCATOR})
-  add_executable(kvbench_size_${name} EXCLUDE_FROM_ALL table_size_main.cpp ${adapter})
-  target_link_libraries(kvbench_size_${name} PRIVATE ${ARGN})
+  add_executable(kvbench_records_${name} EXCLUDE_FROM_ALL records_main.cpp ${adapter})
+  target_link_libraries(kvbench_records_${name} PRIVATE ${ARGN} ${KVHOST_ALLOCATOR})
 endfunction()
 
 kvbench_worker(kvhost kvhost_database.cpp kvhost::core)
@@ -46,7 +46,7 @@ set(KVBENCH_ROCKSDB_NEWEST "" CACHE PATH "Prefix of the newest RocksDB, as a sha
 if(KVBENCH_ROCKSDB_NEWEST)
   kvbench_worker(rocksdb_newest rocksdb_database.cpp ${KVBENCH_ROCKSDB_NEWEST}/lib/librocksdb.so
     ${KVBENCH_ROCKSDB_NEWEST}/lib/libstdc++.so.6)
-  foreach(program kvbench_worker_rocksdb_newest kvbench_size_rocksdb_newest)
+  foreach(program kvbench_worker_rocksdb_newest kvbench_records_rocksdb_newest)
     target_include_directories(${program} BEFORE PRIVATE ${KVBENCH_ROCKSDB_NEWEST}/include)
   endforeach()
 endif()
@@ -55,7 +55,7 @@ if(KVBENCH_ROCKSDB)
   find_library(ROCKSDB_RELEASE rocksdb PATHS ${KVBENCH_ROCKSDB}/lib NO_DEFAULT_PATH NO_CACHE REQUIRED)
   kvbench_worker(rocksdb_release rocksdb_database.cpp ${ROCKSDB_RELEASE} lz4 zstd snappy z bz2 gflags
     jemalloc)
-  foreach(program kvbench_worker_rocksdb_release kvbench_size_rocksdb_release)
+  foreach(program kvbench_worker_rocksdb_release kvbench_records_rocksdb_release)
     target_include_directories(${program} BEFORE PRIVATE ${KVBENCH_ROCKSDB}/include)
   endforeach()
 endif()
