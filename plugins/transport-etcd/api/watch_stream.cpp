@@ -39,6 +39,9 @@ class WatchStream {
     return rpc_.check_may_wait();
   }
   uint64_t next_tick_ns() const { return next_tick_ns_; }
+  // Whether no response can follow. Patroni ignores a cancellation, and would keep a stale cache
+  // for as long as its stream stayed open.
+  bool is_over() const { return watchers_.empty() && rpc_.has_received_all(); }
 
  private:
   bool has_space() const { return rpc_.output.size() < kMostUnsentWatchBytes; }
@@ -230,6 +233,7 @@ Task serve_watch(Rpc& rpc) {
   WatchStream stream(rpc);
   for (;;) {
     KVHOST_CO_TRY(stream.advance());
+    if (stream.is_over()) co_return {};
     co_await rpc.idle(stream.next_tick_ns());
   }
 }
