@@ -302,7 +302,7 @@ bool Channel::wait_for_work() {
 }
 
 bool Channel::wait_for_events(bool has_output, int timeout_ms) {
-  // A full socket is rare, so it is not worth a registration that callers would have to preserve.
+  // Callers overwrite the socket's epoll events, so the rare wait to send uses poll() instead.
   if (has_output) {
     std::array<pollfd, 2> either = {
         {{socket_.descriptor(), POLLOUT, 0}, {events_.descriptor(), POLLIN, 0}}};
@@ -310,7 +310,9 @@ bool Channel::wait_for_events(bool has_output, int timeout_ms) {
   }
   std::array<epoll_event, 2> ready;
   const int count = ::epoll_wait(events_.descriptor(), ready.data(), ready.size(), timeout_ms);
-  return std::any_of(ready.begin(), ready.begin() + std::max(count, 0),
+  // A pause of the process interrupts the wait. Replies may have arrived, and must not expire.
+  if (count < 0) return true;
+  return std::any_of(ready.begin(), ready.begin() + count,
                      [this](const epoll_event& one) { return one.data.fd != wake_.descriptor(); });
 }
 

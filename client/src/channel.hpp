@@ -119,7 +119,7 @@ class Channel {
 
   void run();
   bool wait_for_work();
-  // Returns whether the socket is readable.
+  // Returns whether the socket may be readable.
   bool wait_for_events(bool has_output, int timeout_ms);
   bool receive(bool is_readable);
   bool cut_frames();
