@@ -106,7 +106,7 @@ void Listener::close_unadmitted() {
 }
 
 void Listener::start() {
-  // Asking here also keeps the probe away from the I/O threads.
+  // The first call probes the kernel, which may block and so must not happen on an I/O thread.
   if (!is_tcp_inq_reliable()) tenant_.log.debug("without TCP_INQ, a request takes two reads");
   if (tenant_.predecessors.empty()) accept();
   for (; started_ < loops_.size(); ++started_) loops_[started_]->start(started_);

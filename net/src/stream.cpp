@@ -15,7 +15,7 @@ constexpr char kHandshakeRecord = 0x16;
 
 }  // namespace
 
-// The acceptor's thread has registered the socket, and its events since then went unnoticed.
+// The socket is registered again, because its events since the accept had no reader.
 void Stream::watch(Reactor::Reader& reader) {
   const auto protocol = socket_.local_endpoint().protocol();
   ScopedFd descriptor(socket_.release());

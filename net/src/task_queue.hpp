@@ -25,7 +25,7 @@ class TaskQueue {
 
   // Tasks become due with their wake-up, which the posting thread may delay.
   bool has_due() const { return has_due_; }
-  // Returns the first of all tasks, due or not, which are linked in order.
+  // Removes all tasks, due or not, and returns the head of their list.
   kvh_net_task* take();
 
   // From now on, the loop gets no wake-up until it has called try_sleep().

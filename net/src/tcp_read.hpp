@@ -4,6 +4,7 @@
 // read also stops at urgent data. The option TCP_INQ reports what is left.
 //
 // Threads:   any.
+// Errors:    a read sets errno. If the probe fails, TCP_INQ counts as unreliable.
 #pragma once
 
 #include <sys/types.h>
