@@ -75,6 +75,18 @@ Status check_conversion_is_wanted(const NodeSettings& settings,
               "and delete its replication log, set [replication] plugin = \"none\"."};
 }
 
+// The default configuration has no retention, so a forgotten --config would delete the history.
+Status check_history_is_kept(const ConfigRequest& request, const NodeSettings& settings) {
+  if (request.file || settings.sections.at("history").at("retention").given) return {};
+  auto& files = engine::posix_file_system();
+  KVHOST_TRY_ASSIGN(const auto active, engine::active_state_directory(files, settings.data_dir));
+  if (!files.exists(active + "/history").value_or(false)) return {};
+  return {StatusCode::CONFIG_ERROR,
+          settings.data_dir +
+              " has a history, which the default configuration would delete. To keep it, start the "
+              "node with --config and its file. To delete it, add --set history.retention=0s."};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& options,
@@ -86,6 +98,7 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
   const bool has_own_log = replication_ != nullptr && options.wal_sync == engine::WalSync::kOff;
   const std::string strategy = has_own_log ? name : kNoStrategy;
   KVHOST_TRY_ASSIGN(const auto record, read_strategy_record(files, data_dir));
+  KVHOST_TRY(check_history_is_kept(request_, settings_));
   KVHOST_TRY_ASSIGN(const bool converts, must_convert(name));
   if (converts) {
     KVHOST_TRY(check_replica_files(data_dir, StrategyRecord{kNoStrategy}, strategy));

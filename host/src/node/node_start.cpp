@@ -54,6 +54,7 @@ StoreSettings store_settings(const NodeSettings& settings, SharedMemory request_
   store.data_dir = settings.data_dir;
   store.backup_dir = settings.backup_dir;
   store.may_lose_keys = settings.engine.allow_lossy_drop;
+  store.keeps_history = settings.engine.history_retention.count() != 0;
   store.requires_login = !settings.authenticators.empty();
   store.allows_insecure = settings.security.allow_insecure;
   // The defaults are these shares of the default budget. One value always fits.

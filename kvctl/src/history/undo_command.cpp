@@ -108,6 +108,10 @@ class UndoReport {
       out << "; " << count_text(keys, "key") << " already in the earlier state";
     }
     out << std::endl;
+    if (is_complete && seen_ == count(UndoAction::kNone)) {
+      call_.streams.err << "kvctl: nothing to undo. --since must be before the unwanted write, and "
+                           "--prefix has no wildcards; `kvctl history` lists the changes\n";
+    }
     if (!reversal.empty()) call_.streams.err << "kvctl: to undo this, run: " << reversal << '\n';
   }
 

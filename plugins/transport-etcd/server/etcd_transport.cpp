@@ -18,6 +18,14 @@ NetLimits net_limits(const EtcdOptions& options) {
           .write_timeout = options.send_timeout};
 }
 
+Status require_history(const Store& store) {
+  if (store.history_floor()) return {};
+  return Status(StatusCode::CONFIG_ERROR,
+                "etcd's API reads earlier revisions, but this node keeps none; set [history] "
+                "retention, for example to 1h, and restart the node")
+      .with_reason(KVH_REASON_NO_HISTORY);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<EtcdTransport>> EtcdTransport::create(Context& context,
@@ -31,6 +39,9 @@ Result<std::unique_ptr<EtcdTransport>> EtcdTransport::create(Context& context,
   }
   KVHOST_TRY_ASSIGN(const Store store, Store::from(context));
   KVHOST_TRY_ASSIGN(const Tracking tracking, Tracking::from(store));
+  // By the time of start(), a node without a retention has deleted its history. An older host
+  // cannot answer any sooner.
+  if (context.host_abi_minor() >= 3) KVHOST_TRY(require_history(store));
   return std::make_unique<EtcdTransport>(
       context, std::make_unique<Environment>(context, store, tracking, config));
 }
@@ -48,12 +59,7 @@ Status EtcdTransport::start() {
             "etcd's API needs one order of all writes, which a sharded cluster does not have; "
             "remove this transport, or run it in a cluster without shards"};
   }
-  if (!environment_->store.history_floor()) {
-    return Status(StatusCode::CONFIG_ERROR,
-                  "etcd's API reads earlier revisions, but this node keeps none; set [history] "
-                  "retention, for example to 1h, and restart the node")
-        .with_reason(KVH_REASON_NO_HISTORY);
-  }
+  KVHOST_TRY(require_history(environment_->store));
   const auto config = environment_->store.session_info(KVH_NO_CLIENT, "config");
   environment_->responses =
       std::make_unique<ResponseLimits>(parse_memory_bytes(config ? *config : ""));

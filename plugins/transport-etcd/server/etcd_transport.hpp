@@ -2,7 +2,7 @@
 //
 // Threads:   as NetTransport.
 // Lifetime:  create → start → drain → stop → destruction.
-// Errors:    start() fails on a sharded node, and without a [history] retention.
+// Errors:    create() fails without a [history] retention, and start() on a sharded node.
 #pragma once
 
 #include <memory>

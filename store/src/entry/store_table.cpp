@@ -334,7 +334,7 @@ StoreTable::StoreTable(StoreParts& store_core) : core(store_core) {
         engine == nullptr ? engine::HistoryStatistics() : engine->history_statistics();
     *version = history.floor_version;
     *time_ms = history.floor_ms;
-    return history.is_enabled ? 1 : 0;
+    return (engine == nullptr ? core_of(self).settings.keeps_history : history.is_enabled) ? 1 : 0;
   };
   table.log_in = &log_in;
   table.log_out = &log_out;

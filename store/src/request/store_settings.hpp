@@ -51,6 +51,8 @@ struct StoreSettings {
 
   // See engine::Options::allow_lossy_drop.
   bool may_lose_keys = false;
+  // Whether the engine will have a history retention. Plugins can ask before it is open.
+  bool keeps_history = false;
 
   bool requires_login = false;
   // Without authentication, serve clients on other machines too.

@@ -18,9 +18,12 @@ def encoded(data):
 
 class Start(EtcdFieldTest):
     def test_a_node_without_history_refuses_to_start(self):
-        node = self.node()
+        node = self.node().start().wait_ready()
+        node.stop()
         del node.config["history.retention"]
         self.assertEqual(node.start().exit_code(), 78)
+        self.assertTrue((node.data / "history").exists())
+        self.assertEqual(node.start("--check-config").exit_code(), 78)
         self.assertIn("[history] retention", node.log())
 
     def test_the_space_is_tracked_before_the_first_client_and_shared_with_other_transports(self):

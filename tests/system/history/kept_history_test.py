@@ -1,0 +1,34 @@
+"""An operator's error neither deletes the history nor passes for an undo."""
+from nodes import FieldTest
+from past_reads_test import HISTORY
+
+
+class OperatorErrors(FieldTest):
+    def setUp(self):
+        super().setUp()
+        self.one = self.node(HISTORY).start().wait_ready()
+        self.good, self.bad = (str(self.one.put("key", value)) for value in ("good", "bad"))
+
+    def test_a_start_without_the_configuration_file_keeps_the_history(self):
+        node = self.one
+        node.kvctl("flush")
+        node.stop()
+        flags = ["--set", f"node.data_dir={node.data}", "--tcp-addr", node.endpoint,
+                 "--http-addr", f"{node.host}:18080", "--metrics-addr", f"{node.host}:12112",
+                 "--set", f"transport.resp.options.listen={node.host}:16380"]
+        self.assertEqual(node.launch(*flags).exit_code(), 78)
+        self.assertIn("--config", node.log())
+        node.start().wait_ready().kvctl("undo", "key", "--since", self.good)
+        self.assertEqual(node.get("key"), "good")
+        node.stop()
+        node.launch(*flags, "--set", "history.retention=0s").wait_ready()
+        self.assertFalse((node.data / "history").exists())
+
+    def test_an_undo_that_finds_nothing_names_the_likely_cause(self):
+        undo = self.one.kvctl("undo", "key", "--since", self.bad, "--until", self.bad)
+        self.assertIn("--since must be before", undo.stderr)
+        undo = self.one.kvctl("undo", "--prefix", "k*", "--since", self.good)
+        self.assertIn("no wildcards", undo.stderr)
+        for _ in range(2):
+            undo = self.one.kvctl("undo", "key", "--since", self.good, "--until", self.bad)
+            self.assertNotIn("nothing to undo", undo.stderr)
