@@ -87,6 +87,7 @@ Result<const engine::Archive*> chosen_archive(Invocation& call, const Archives& 
     }
   }
   if (matches.size() == 1) return matches.front();
+  if (call.format != Format::kJson) call.streams.err << restorable_text(archives);
   return call.usage("choose one database with --database or --shard; " + place +
                     " has the history of " + choices);
 }

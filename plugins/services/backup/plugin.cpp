@@ -15,6 +15,13 @@ std::chrono::milliseconds milliseconds_of(const Config& config, std::string_view
   return std::chrono::ceil<std::chrono::milliseconds>(config.duration(option));
 }
 
+// Follows symbolic links, which can lead out of the directory or into it.
+bool is_inside(const std::string& path, const std::string& directory) {
+  std::error_code ignored;  // the result is then empty
+  const auto relative = std::filesystem::relative(path, directory, ignored);
+  return !relative.empty() && *relative.begin() != "..";
+}
+
 class BackupService final : public Service {
  public:
   static constexpr auto kOptions = options(
@@ -134,6 +141,11 @@ class BackupService final : public Service {
         })) {
       return config.fail("directory",
                          "expected a local directory, found a URL; use the option remote");
+    }
+    if (is_inside(directory, context.node().data_dir)) {
+      settings.log.warning(directory +
+                           " is inside the data directory, so its backups would be lost with the "
+                           "data; set directory to a path on another disk");
     }
     return add_target(context, store, settings, "directory", directory,
                       [&](NodeLink& link, const TargetState&) {

@@ -48,23 +48,20 @@ class TargetState {
   // Creates the folders, and removes the temporary files of a process that was killed. Returns
   // false if another instance holds the lock.
   bool prepare() const {
-    std::error_code ignored;  // a backup reports it; the node must start even on a full disk
     const ScopedFd folder(::open(folder_.c_str(), O_RDONLY | O_CLOEXEC));
     if (folder.is_open() && ::flock(folder.get(), LOCK_EX | LOCK_NB) != 0) return false;
-    std::filesystem::remove_all(scratch(), ignored);
-    std::filesystem::create_directories(scratch(), ignored);
+    clear_scratch();
     return true;
   }
   // Requires the lock.
   void clear_scratch() const {
     std::error_code ignored;  // the next temporary file reports it
     std::filesystem::remove_all(scratch(), ignored);
-    std::filesystem::create_directories(scratch(), ignored);
+    create_folders();
   }
   // Excludes other threads, and the other instance of the service during a reload.
   Result<ScopedFd> lock(NodeLink& link) const {
-    std::error_code ignored;  // open() reports it
-    std::filesystem::create_directories(scratch(), ignored);
+    create_folders();
     ScopedFd folder(::open(folder_.c_str(), O_RDONLY | O_CLOEXEC));
     if (!folder.is_open()) return failure(folder_);
     while (::flock(folder.get(), LOCK_EX | LOCK_NB) != 0) {
@@ -75,6 +72,12 @@ class TargetState {
   }
 
  private:
+  // It does not create a data directory that was removed, because a restore would refuse that.
+  void create_folders() const {
+    std::error_code error;  // a backup reports it; the node must start even on a full disk
+    std::filesystem::create_directory(std::filesystem::path(folder_).parent_path(), error);
+    if (!error) std::filesystem::create_directories(scratch(), error);
+  }
   static Status failure(const std::string& path) {
     return {StatusCode::IO_ERROR,
             "cannot use " + path + ": " + std::generic_category().message(errno)};
