@@ -80,7 +80,8 @@ Status check_history_is_kept(const ConfigRequest& request, const NodeSettings& s
   if (request.file || settings.sections.at("history").at("retention").given) return {};
   auto& files = engine::posix_file_system();
   KVHOST_TRY_ASSIGN(const auto active, engine::active_state_directory(files, settings.data_dir));
-  if (!files.exists(active + "/history").value_or(false)) return {};
+  KVHOST_TRY_ASSIGN(const bool has_history, files.exists(active + "/history"));
+  if (!has_history) return {};
   return {StatusCode::CONFIG_ERROR,
           settings.data_dir +
               " has a history, which the default configuration would delete. To keep it, start the "

@@ -109,8 +109,9 @@ class UndoReport {
     }
     out << std::endl;
     if (is_complete && seen_ == count(UndoAction::kNone)) {
-      call_.streams.err << "kvctl: nothing to undo. --since must be before the unwanted write, and "
-                           "--prefix has no wildcards; `kvctl history` lists the changes\n";
+      call_.streams.err << "kvctl: nothing to undo. --since must be before the unwanted write, "
+                           "--prefix has no wildcards, and expired keys do not return. "
+                           "`kvctl history` lists the changes\n";
     }
     if (!reversal.empty()) call_.streams.err << "kvctl: to undo this, run: " << reversal << '\n';
   }

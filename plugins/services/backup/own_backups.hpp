@@ -31,12 +31,11 @@ class OwnBackups {
   void adopt(const Origins& backups) const {
     std::error_code ignored;
     std::filesystem::remove_all(records_, ignored);
-    std::filesystem::create_directories(folder_, ignored);
+    create_folder();
     for (const auto& [name, origin] : backups) add(name);
   }
   void add(const std::string& name) const {
-    std::error_code ignored;
-    std::filesystem::create_directories(folder_, ignored);
+    create_folder();
     std::ofstream(folder_ / name).close();
   }
   bool has_record() const { return exists(records_); }
@@ -52,6 +51,11 @@ class OwnBackups {
   }
 
  private:
+  // It creates no parent, because a data directory that was removed must stay absent.
+  void create_folder() const {
+    std::error_code ignored;
+    for (const auto& path : {records_, folder_}) std::filesystem::create_directory(path, ignored);
+  }
   static bool exists(const std::filesystem::path& path) {
     std::error_code ignored;
     return std::filesystem::exists(path, ignored);

@@ -15,10 +15,9 @@ std::chrono::milliseconds milliseconds_of(const Config& config, std::string_view
   return std::chrono::ceil<std::chrono::milliseconds>(config.duration(option));
 }
 
-// Follows symbolic links, which can lead out of the directory or into it.
-bool is_inside(const std::string& path, const std::string& directory) {
-  std::error_code ignored;  // the result is then empty
-  const auto relative = std::filesystem::relative(path, directory, ignored);
+// It compares only the names, because a target on a hung mount must not block the start.
+bool is_inside(const std::filesystem::path& path, const std::filesystem::path& directory) {
+  const auto relative = path.lexically_normal().lexically_relative(directory.lexically_normal());
   return !relative.empty() && *relative.begin() != "..";
 }
 

@@ -30,7 +30,7 @@ prints "not built yet.*$checkout/scripts/build$"
 # shellcheck disable=SC2016 # The backticks are those of Markdown.
 sed -n '/^```toml/,/^```$/{/^```/!p}' "$1/README.md" >"$work/readme.toml"
 succeeds "$checkout/bin/kvhost" --config "$work/readme.toml" --check-config
-echo 'transport = [{ plugin = "etcd" }]' >"$work/etcd.toml"
+printf '%s\n' 'transport = [{ plugin = "etcd" }]' 'history.retention = "1h"' >"$work/etcd.toml"
 fails "$checkout/bin/kvhost" --config "$work/etcd.toml" --check-config
 prints "To build them, run $checkout/scripts/build .plugin-unknown"
 
