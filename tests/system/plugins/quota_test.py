@@ -168,6 +168,10 @@ class Cluster:
         nodes = self.cluster(3, quota())
         leader = self.leader(nodes)
         self.reach_and_free(next(node for node in nodes if node is not leader))
+        # Each member measures at its own time, so another may still regard the prefix as full.
+        left = len("shop/again" + leader.get("shop/again"))
+        wait_until(lambda: all(limits(node)[0].get("used") == left for node in nodes),
+                   "every member has measured the last write")
         leader.put("shop/large", LARGE)
         _, others = self.replace_leader(nodes, lambda node: node.stop())
         for node in others:
