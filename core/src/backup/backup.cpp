@@ -151,7 +151,8 @@ Status check_is_empty(FileSystem& files, const std::string& data_dir) {
     // A killed attempt leaves its folder, and a node that then refuses to start leaves its lock.
     if (is_volume_entry(name) || name == earlier || name == kLockName) continue;
     return {StatusCode::CONFLICT, data_dir + ": expected an empty directory, found \"" + name +
-                                      "\" in it; move its contents aside while no node runs there"};
+                                      "\" in it; restore to another directory, or move the "
+                                      "contents aside while no node runs there"};
   }
   return Status::ok();
 }
