@@ -101,7 +101,7 @@ class Node final : public NodeView {
   Status start_security();
   Status open_engine();
   // The data, as the strategy needs it: replaceable where there is one.
-  Result<std::unique_ptr<engine::Engine>> open_data(const engine::Options& options,
+  Result<std::unique_ptr<engine::Engine>> open_data(engine::Options options,
                                                     engine::Environment environment);
   Result<std::unique_ptr<engine::Engine>> open_fixed(const engine::Options& options,
                                                      engine::Environment environment);

@@ -76,21 +76,25 @@ Status check_conversion_is_wanted(const NodeSettings& settings,
 }
 
 // The default configuration has no retention, so a forgotten --config would delete the history.
-Status check_history_is_kept(const ConfigRequest& request, const NodeSettings& settings) {
-  if (request.file || settings.sections.at("history").at("retention").given) return {};
+// The forgotten retention is unknown, so only the size and the free space limit the history.
+Status keep_unconfigured_history(const NodeSettings& settings, engine::Options& options,
+                                 ComponentLog& log) {
+  if (settings.sections.at("history").at("retention").given) return {};
   auto& files = engine::posix_file_system();
   KVHOST_TRY_ASSIGN(const auto active, engine::active_state_directory(files, settings.data_dir));
   KVHOST_TRY_ASSIGN(const bool has_history, files.exists(active + "/history"));
   if (!has_history) return {};
-  return {StatusCode::CONFIG_ERROR,
-          settings.data_dir +
-              " has a history, which the default configuration would delete. To keep it, start the "
-              "node with --config and its file. To delete it, add --set history.retention=0s."};
+  options.history_retention = std::chrono::years(10);
+  log.warning(settings.data_dir +
+              " has a history, but the node has no configuration file, so it keeps the history up "
+              "to [history] max_size. Restart it with --config and its file, or delete the history "
+              "with --set history.retention=0s.");
+  return {};
 }
 
 }  // namespace
 
-Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& options,
+Result<std::unique_ptr<engine::Engine>> Node::open_data(engine::Options options,
                                                         engine::Environment environment) {
   auto& files = engine::posix_file_system();
   const std::string& data_dir = settings_.data_dir;
@@ -99,7 +103,7 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(const engine::Options& o
   const bool has_own_log = replication_ != nullptr && options.wal_sync == engine::WalSync::kOff;
   const std::string strategy = has_own_log ? name : kNoStrategy;
   KVHOST_TRY_ASSIGN(const auto record, read_strategy_record(files, data_dir));
-  KVHOST_TRY(check_history_is_kept(request_, settings_));
+  if (!request_.file) KVHOST_TRY(keep_unconfigured_history(settings_, options, node_log_));
   KVHOST_TRY_ASSIGN(const bool converts, must_convert(name));
   if (converts) {
     KVHOST_TRY(check_replica_files(data_dir, StrategyRecord{kNoStrategy}, strategy));

@@ -16,12 +16,17 @@ class OperatorErrors(FieldTest):
         flags = ["--set", f"node.data_dir={node.data}", "--tcp-addr", node.endpoint,
                  "--http-addr", f"{node.host}:18080", "--metrics-addr", f"{node.host}:12112",
                  "--set", f"transport.resp.options.listen={node.host}:16380"]
-        self.assertEqual(node.launch(*flags).exit_code(), 78)
-        self.assertIn("--config", node.log())
+        node.launch(*flags).wait_ready().put("key", "worse")
+        self.assertRegex(node.log(), "warning .*has a history.*--config")
+        node.kvctl("compact")
+        node.stop()
         node.start().wait_ready().kvctl("undo", "key", "--since", self.good)
         self.assertEqual(node.get("key"), "good")
         node.stop()
         node.launch(*flags, "--set", "history.retention=0s").wait_ready()
+        self.assertFalse((node.data / "history").exists())
+        node.stop()
+        node.launch(*flags).wait_ready()
         self.assertFalse((node.data / "history").exists())
 
     def test_an_undo_that_finds_nothing_names_the_likely_cause(self):
