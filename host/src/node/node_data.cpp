@@ -6,6 +6,7 @@
 
 #include "kvhost/engine/state_directory.hpp"
 #include "kvhost/shell_text.hpp"
+#include "node/kept_history.hpp"
 #include "node/node.hpp"
 #include "node/saved_section.hpp"
 #include "node/strategy_record.hpp"
@@ -73,23 +74,6 @@ Status check_conversion_is_wanted(const NodeSettings& settings,
               " cluster, but the configuration names no [replication] plugin. To keep the node in "
               "its cluster, start it with its [replication] section. To make it a standalone node "
               "and delete its replication log, set [replication] plugin = \"none\"."};
-}
-
-// The default configuration has no retention, so a forgotten --config would delete the history.
-// The forgotten retention is unknown, so only the size and the free space limit the history.
-Status keep_unconfigured_history(const NodeSettings& settings, engine::Options& options,
-                                 ComponentLog& log) {
-  if (settings.sections.at("history").at("retention").given) return {};
-  auto& files = engine::posix_file_system();
-  KVHOST_TRY_ASSIGN(const auto active, engine::active_state_directory(files, settings.data_dir));
-  KVHOST_TRY_ASSIGN(const bool has_history, files.exists(active + "/history"));
-  if (!has_history) return {};
-  options.history_retention = std::chrono::years(10);
-  log.warning(settings.data_dir +
-              " has a history, but the node has no configuration file, so it keeps the history up "
-              "to [history] max_size. Restart it with --config and its file, or delete the history "
-              "with --set history.retention=0s.");
-  return {};
 }
 
 }  // namespace

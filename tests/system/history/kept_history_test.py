@@ -9,25 +9,34 @@ class OperatorErrors(FieldTest):
         self.one = self.node(HISTORY).start().wait_ready()
         self.good, self.bad = (str(self.one.put("key", value)) for value in ("good", "bad"))
 
+    def restart_without_file(self, *flags):
+        node = self.one
+        return node.launch("--set", f"node.data_dir={node.data}", "--tcp-addr", node.endpoint,
+                           "--http-addr", f"{node.host}:18080",
+                           "--metrics-addr", f"{node.host}:12112",
+                           "--set", f"transport.resp.options.listen={node.host}:16380",
+                           *flags).wait_ready()
+
     def test_a_start_without_the_configuration_file_keeps_the_history(self):
         node = self.one
         node.kvctl("flush")
         node.stop()
-        flags = ["--set", f"node.data_dir={node.data}", "--tcp-addr", node.endpoint,
-                 "--http-addr", f"{node.host}:18080", "--metrics-addr", f"{node.host}:12112",
-                 "--set", f"transport.resp.options.listen={node.host}:16380"]
-        node.launch(*flags).wait_ready().put("key", "worse")
-        self.assertRegex(node.log(), "warning .*has a history.*--config")
+        self.restart_without_file().put("key", "worse")
+        self.assertRegex(node.log(), r"warning .*has a history.* 4\.0 GiB.*--config")
         node.kvctl("compact")
         node.stop()
         node.start().wait_ready().kvctl("undo", "key", "--since", self.good)
         self.assertEqual(node.get("key"), "good")
-        node.stop()
-        node.launch(*flags, "--set", "history.retention=0s").wait_ready()
-        self.assertFalse((node.data / "history").exists())
-        node.stop()
-        node.launch(*flags).wait_ready()
-        self.assertFalse((node.data / "history").exists())
+        for flags in (("--set", "history.retention=0s"), ()):
+            node.stop()
+            self.restart_without_file(*flags)
+            self.assertFalse((node.data / "history").exists())
+
+    def test_the_default_size_limit_does_not_apply_to_a_larger_history(self):
+        self.one.stop()
+        with (self.one.data / "history/sparse").open("wb") as file:
+            file.truncate(6 << 30)
+        self.assertRegex(self.restart_without_file().log(), r"has a history.* 6\.0 GiB")
 
     def test_an_undo_that_finds_nothing_names_the_likely_cause(self):
         undo = self.one.kvctl("undo", "key", "--since", self.bad, "--until", self.bad)
