@@ -41,7 +41,7 @@ class ReplaceJob {
     while (true) {
       const std::vector<Member> members = look();
       if (const Status mixed = check_one_cluster(members); !mixed) return failure(mixed);
-      const Result<ReplacementStep> step = plan_replacement(members, state_);
+      const Result<ReplacementStep> step = plan(members);
       if (!step) return failure(step.error());
       confirm_changes(*step);
       if (step->action == ReplacementStep::Action::kFinish) return report_success();
@@ -75,6 +75,20 @@ class ReplaceJob {
       }
     }
     return members;
+  }
+
+  // A replacement that has begun waits through an outage, because a second run cannot always
+  // distinguish the new member from the old one.
+  Result<ReplacementStep> plan(const std::vector<Member>& members) {
+    const auto is_silent = [](const Member& member) {
+      return !member.reached() && member.failure.code() != StatusCode::UNAUTHENTICATED &&
+             member.failure.code() != StatusCode::FORBIDDEN;
+    };
+    if (!has_begun_ || !std::ranges::all_of(members, is_silent)) {
+      return plan_replacement(members, state_);
+    }
+    return ReplacementStep{.action = ReplacementStep::Action::kLookAgain,
+                           .obstacle = nobody_answers(members)};
   }
 
   void confirm_changes(const ReplacementStep& step) {

@@ -137,6 +137,27 @@ class Replace:
         self.assertEqual(self.replace(survivors[1], dead, new), (False, False))
         self.check_replicas(survivors + [new])
 
+    def test_the_command_outlasts_a_moment_in_which_no_member_answers(self):
+        leader, (other, lost) = self.running(3)
+        self.lose(lost, leader)
+        new = self.joiner([leader, other])
+        log = self.folder / "replace.log"
+        command = [BUILD / "bin/kvctl", "--endpoint", leader.endpoint, *self.arguments(lost, new)]
+        with log.open("w") as out, subprocess.Popen(command, stdout=out, stderr=out) as process:
+            try:
+                wait_until(lambda: "Adding" in log.read_text(), "the replacement has begun")
+                for node in (leader, other):
+                    node.pause()
+                wait_until(lambda: f"{leader.endpoint}: timed out" in log.read_text()
+                           or process.poll() is not None, "no member answers")
+                for node in (leader, other):
+                    node.process.send_signal(signal.SIGCONT)
+                new.start()
+                self.assertEqual(process.wait(PATIENCE_S), 0, log.read_text())
+            finally:
+                process.kill()
+        self.assertEqual(new.get("key49", "local"), "v")
+
     def test_refusals_change_nothing(self):
         leader, (other, lost) = self.running(3)
         new = self.joiner([leader, other])
