@@ -3,6 +3,7 @@
 //
 //   KVHOST_POWER_CUTS=100 test_process "power cuts*"     for longer
 #include <fcntl.h>
+#include <sched.h>
 #include <sys/ioctl.h>
 
 #include "base/random.hpp"
@@ -27,6 +28,13 @@ bool cut_power(const std::string& mounted) {
   return is_cut;
 }
 
+// A mount namespace that another test creates would otherwise keep a copy of the mount. The file
+// system would survive the unmount, and the next mount would find it still shut down.
+bool hide_mounts() {
+  return ::unshare(CLONE_NEWNS) == 0 &&
+         ::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0;
+}
+
 }  // namespace
 
 TEST_CASE("power cuts on a real file system lose nothing acknowledged") {
@@ -34,7 +42,7 @@ TEST_CASE("power cuts on a real file system lose nothing acknowledged") {
   const char* const mode = GENERATE("always", "interval", "never");
   SmallDisk disk;
   if (::geteuid() == 0 && !has_program("mkfs.ext4")) return skip("mkfs.ext4 is not installed");
-  if (::geteuid() != 0 || !disk.make_ext4("192M")) {
+  if (::geteuid() != 0 || !hide_mounts() || !disk.make_ext4("192M")) {
     return skip(denied("loop mounts"));
   }
   const std::string database = disk.path() + "/db";
