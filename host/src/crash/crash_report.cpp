@@ -148,6 +148,9 @@ void install_crash_report() {
 }
 
 void report_hung_plugins() {
+#if defined(__SANITIZE_THREAD__)
+  return;  // ThreadSanitizer has a thread of its own, which crashes when it receives the signal.
+#endif
   // The SDK's threads leave this signal unblocked, and Go does not use it.
   set_handler(SIGSYS, &report_open_call);
   std::error_code ignored;

@@ -2,6 +2,8 @@
 #define KVHOST_PLUGIN_REQUIRES_MINOR 1
 #include <unistd.h>
 
+#include <array>
+#include <cstdint>
 #include <cstdlib>
 #include <stdexcept>
 #include <thread>
@@ -15,9 +17,10 @@ int* volatile no_data = nullptr;
 void (*volatile no_function)() = nullptr;
 volatile bool goes_on = true;
 
+// With small frames, ThreadSanitizer's record of the calls would overflow before the stack.
 int recurse(int depth) {
-  const volatile int kept = depth;
-  return goes_on ? recurse(depth + 1) + kept : 0;
+  std::array<volatile int, 256> kept{depth};
+  return goes_on ? recurse(depth + 1) + kept[static_cast<uint8_t>(depth)] : 0;
 }
 
 [[gnu::no_sanitize_undefined]] bool cause(std::string_view fault) {
