@@ -42,7 +42,7 @@ class TlsFieldTest(SecureFieldTest):
 
 class Clients(TlsFieldTest):
     def test_large_and_pipelined_data_arrives_whole(self):
-        node = self.encrypt(self.node())
+        node = self.encrypt(self.node({"node.request_timeout": f"{PATIENCE_S}s"}))
         node.config["transport"].append({"plugin": "tcp", "options": {
             "listen": f"{node.host}:19091", "tls": False, "idle_timeout": "2500ms"}})
         self.await_ready(node.start())
