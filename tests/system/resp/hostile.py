@@ -65,6 +65,7 @@ class Bystander:
 
     def __init__(self, node):
         self.peer = Peer(node.port)
+        self.patience_s = node.patience_s
         self.longest, self.answers, self.wrong = 0.0, 0, None
         self.is_over = threading.Event()
         self.thread = threading.Thread(target=self.run)
@@ -93,7 +94,7 @@ class Bystander:
         self.peer.close()
         if kind is None:
             check("a bystander is served", self.wrong is None and self.answers > 0, self.wrong)
-            check("a bystander waits less than %d s" % PATIENCE_S, self.longest < PATIENCE_S, self.longest)
+            check("a bystander waits less than %d s" % self.patience_s, self.longest < self.patience_s, self.longest)
 
 
 def idle(node, count):
@@ -140,7 +141,7 @@ def large_reply(node):
     for name in ("a", "b", "c"):
         answer = peer.ask("SET", name, b"x" * (60 * MIB))
         check("a large value is taken", answer == b"+OK\r\n", answer)
-    peer.socket.settimeout(PATIENCE_S)
+    peer.socket.settimeout(node.patience_s)
     for pause_s in (0, 3):
         peer.socket.sendall(b"MGET a b c\r\n")
         # The longer pause outlasts the 2 s after which the node trims a silent client's buffers.
@@ -246,6 +247,8 @@ def main():
         # On a busy machine a write of 60 MiB takes longer than the default request_timeout.
         node = Node(arguments.build, work, {"input_limit": "256MiB"}, ("--set", "node.request_timeout=60s"))
         node.memory_factor = memory_factor(arguments.build)
+        # With large values, a sanitizer takes seconds to write its shadow memory.
+        node.patience_s = PATIENCE_S * node.memory_factor
         try:
             with Bystander(node):
                 idle(node, arguments.idle)
