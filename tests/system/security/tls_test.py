@@ -10,7 +10,7 @@ import threading
 import time
 import warnings
 
-from nodes import BUILD, PATIENCE_S, SUBNET, find, kvctl, wait_until
+from nodes import BUILD, PATIENCE_S, SANITIZED, SUBNET, find, kvctl, wait_until
 from requirements import node_modules, program
 from secure import (HTTP, METRICS, OK, RESP, TCP, UNAUTHENTICATED, Authority, Client, Http, Redis,
                     SecureFieldTest, Tcp, bearer, openssl, token)
@@ -42,7 +42,9 @@ class TlsFieldTest(SecureFieldTest):
 
 class Clients(TlsFieldTest):
     def test_large_and_pipelined_data_arrives_whole(self):
-        node = self.encrypt(self.node({"node.request_timeout": f"{PATIENCE_S}s"}))
+        node = self.encrypt(self.node())
+        if SANITIZED:
+            node.config["node.request_timeout"] = f"{PATIENCE_S}s"
         node.config["transport"].append({"plugin": "tcp", "options": {
             "listen": f"{node.host}:19091", "tls": False, "idle_timeout": "2500ms"}})
         self.await_ready(node.start())
