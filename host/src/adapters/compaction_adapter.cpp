@@ -31,7 +31,8 @@ kvh_file to_abi(const FileView& file) {
           file.estimated_garbage_bytes,
           file.read_touches,
           file.busy ? KVH_FILE_BUSY : 0,
-          0};
+          0,
+          file.expired_bytes};
 }
 
 // The tree in the C form; borrows the view.
@@ -62,7 +63,8 @@ class AbiTree {
              view.write_bytes_per_s,
              view.total_bytes,
              view.free_bytes,
-             to_bytes(view.policy_state)};
+             to_bytes(view.policy_state),
+             view.honors_drop_bytes ? KVH_TREE_HONORS_DROP_BYTES : 0};
   }
   const kvh_tree& abi() const { return tree_; }
 
@@ -117,6 +119,7 @@ Job to_job(const kvh_job& raw) {
   job.priority = raw.priority;
   job.policy_state = to_view(raw.policy_state);
   job.reason = to_view(raw.reason);
+  if (KVH_COVERS(&raw, kvh_job, drop_bytes)) job.drop_bytes = raw.drop_bytes;
   return job;
 }
 

@@ -48,11 +48,24 @@ struct FileView {
   uint64_t estimated_garbage_bytes = 0;
   uint64_t read_touches = 0;
   bool busy = false;
+  // About how much of `bytes` has expired by TreeView::now_ms.
+  uint64_t expired_bytes = 0;
 
   bool overlaps(std::string_view smallest, std::string_view largest) const {
     return !(largest_key < smallest || largest < smallest_key);
   }
 };
+
+// Estimates FileView::expired_bytes as if all records had one size, and their expiries were spread
+// evenly between the earliest and the latest. It serves where no sample of the file exists.
+inline uint64_t evenly_expired_bytes(const FileView& file, uint64_t now_ms) {
+  if (file.ttl_entries == 0 || file.entries == 0 || now_ms < file.min_expires_at_ms) return 0;
+  const auto span = static_cast<double>(file.max_expires_at_ms - file.min_expires_at_ms) + 1;
+  const auto passed = static_cast<double>(now_ms - file.min_expires_at_ms) + 1;
+  const double with_ttl = static_cast<double>(file.ttl_entries) / static_cast<double>(file.entries);
+  return static_cast<uint64_t>(static_cast<double>(file.bytes) * with_ttl *
+                               (passed < span ? passed / span : 1));
+}
 
 // Files in key order whose ranges do not overlap.
 struct RunView {
@@ -75,6 +88,8 @@ struct TreeView {
   uint32_t max_workers = 1;
   uint32_t idle_workers = 1;
   std::string_view policy_state;
+  // False on a host before ABI 1.4, which drops the inputs of a lossy job whole.
+  bool honors_drop_bytes = false;
 };
 
 enum class TreeEventType : uint32_t {
@@ -124,6 +139,8 @@ struct Job {
   uint32_t priority = 0;
   std::string policy_state;
   std::string reason;
+  // With kDropOldestLossy: drop only about this many bytes, the oldest first. 0 drops everything.
+  uint64_t drop_bytes = 0;
 };
 
 struct Plan {

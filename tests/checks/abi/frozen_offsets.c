@@ -550,3 +550,8 @@ FROZEN(kvh_filter, size, 0);
 FROZEN(kvh_filter, reserved, 4);
 FROZEN(kvh_filter, check_write, 8);
 FROZEN(kvh_filter, list_limits, 16);
+
+/* ABI 1.4 */
+FROZEN(kvh_file, expired_bytes, 160);
+FROZEN(kvh_tree, flags, 120);
+FROZEN(kvh_job, drop_bytes, 144);

@@ -37,6 +37,9 @@ typedef struct kvh_file {
   uint64_t read_touches;            /* blocks read in vain since it was opened; 51 filters count as one */
   uint32_t flags;
   uint32_t reserved;
+  /* About how much of `bytes` has expired by kvh_tree.now_ms, from a sample of the file. Since
+   * ABI 1.4: read it only if kvh_run.file_stride covers it. */
+  uint64_t expired_bytes;
 } kvh_file;
 
 typedef struct kvh_run {
@@ -48,6 +51,9 @@ typedef struct kvh_run {
   uint64_t file_count;
   uint64_t file_stride;
 } kvh_run;
+
+/* The host honors kvh_job.drop_bytes. A host without this flag drops the inputs whole. */
+#define KVH_TREE_HONORS_DROP_BYTES 1u
 
 typedef struct kvh_tree {
   uint32_t size;
@@ -66,6 +72,7 @@ typedef struct kvh_tree {
   uint64_t total_bytes;
   uint64_t free_bytes;    /* of the file system */
   kvh_bytes policy_state; /* what the last job of this policy carried, across restarts */
+  uint64_t flags;         /* KVH_TREE_*. Since ABI 1.4. */
 } kvh_tree;
 
 #define KVH_EVENT_OPENED 1u
@@ -89,6 +96,8 @@ typedef struct kvh_event {
 #define KVH_JOB_MERGE 1u
 #define KVH_JOB_MOVE 2u
 #define KVH_JOB_DROP_EXPIRED 3u
+/* Drops the clients' records from files that have nothing older below them. The engine keeps the
+ * store's own records, such as users and leases, in a new file. */
 #define KVH_JOB_DROP_OLDEST_LOSSY 4u
 #define KVH_JOB_REWRITE_BLOBS 5u
 
@@ -117,6 +126,9 @@ typedef struct kvh_job {
   uint64_t blob_threshold;
   kvh_bytes policy_state; /* at most KVH_MAX_POLICY_STATE; kept with the job's result */
   kvh_bytes reason;       /* for logs and `kvctl lsm` */
+  /* With KVH_JOB_DROP_OLDEST_LOSSY: drop only about this many bytes of the inputs, in the order in
+   * which they were written, and rewrite the rest. 0 drops everything. Since ABI 1.4. */
+  uint64_t drop_bytes;
 } kvh_job;
 
 /* A return other than 0 asks the policy to stop. */

@@ -118,7 +118,11 @@ class TreeCopy {
       const kvh_run& run = strided(tree.runs, tree.run_stride, r);
       files_[r].reserve(run.file_count);
       for (uint64_t f = 0; f < run.file_count; ++f) {
-        files_[r].push_back(to_file(strided(run.files, run.file_stride, f)));
+        const kvh_file& file = strided(run.files, run.file_stride, f);
+        FileView& view = files_[r].emplace_back(to_file(file));
+        view.expired_bytes = run.file_stride >= KVH_SIZE_TO(kvh_file, expired_bytes)
+                                 ? file.expired_bytes
+                                 : evenly_expired_bytes(view, tree.now_ms);
       }
       runs_.push_back({run.id, run.level, run.bytes, files_[r]});
     }
@@ -133,10 +137,12 @@ class TreeCopy {
     view_.max_workers = tree.max_workers;
     view_.idle_workers = tree.idle_workers;
     view_.policy_state = to_view(tree.policy_state);
+    view_.honors_drop_bytes =
+        KVH_COVERS(&tree, kvh_tree, flags) && (tree.flags & KVH_TREE_HONORS_DROP_BYTES) != 0;
   }
   const TreeView& view() const { return view_; }
 
- private:
+  // Converts the members of ABI 1.0.
   static FileView to_file(const kvh_file& file) {
     FileView view;
     view.id = file.id;
@@ -159,6 +165,8 @@ class TreeCopy {
     view.busy = (file.flags & KVH_FILE_BUSY) != 0;
     return view;
   }
+
+ private:
   std::vector<std::vector<FileView>> files_;
   std::vector<RunView> runs_;
   TreeView view_;
@@ -183,6 +191,7 @@ inline kvh_job to_abi(const Job& job) {
   raw.blob_threshold = job.blob_threshold;
   raw.policy_state = to_bytes(job.policy_state);
   raw.reason = to_bytes(job.reason);
+  raw.drop_bytes = job.drop_bytes;
   return raw;
 }
 

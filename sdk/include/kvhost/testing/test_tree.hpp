@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <memory>
 #include <set>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -41,6 +42,8 @@ struct TestFile {
   uint64_t min_sequence = 0;
   uint64_t max_sequence = 0;
   bool busy = false;
+  // If it is not set, the policy sees evenly_expired_bytes().
+  std::optional<uint64_t> expired_bytes{};
 
   bool overlaps(const TestFile& other) const {
     return !(largest < other.smallest || other.largest < smallest);
@@ -199,6 +202,8 @@ inline const kvh_tree& TestTree::abi() {
       raw.estimated_garbage_bytes = file.estimated_garbage_bytes;
       raw.read_touches = file.read_touches;
       raw.flags = file.busy ? KVH_FILE_BUSY : 0;
+      raw.expired_bytes = file.expired_bytes.value_or(
+          evenly_expired_bytes(detail::TreeCopy::to_file(raw), now_ms));
       run_bytes += file.bytes;
       abi_files_[r].push_back(raw);
     }
@@ -208,6 +213,7 @@ inline const kvh_tree& TestTree::abi() {
   }
   abi_ = {};
   abi_.size = sizeof(kvh_tree);
+  abi_.flags = KVH_TREE_HONORS_DROP_BYTES;
   abi_.max_workers = max_workers;
   abi_.idle_workers = idle_workers;
   abi_.now_ms = now_ms;
@@ -423,8 +429,20 @@ inline std::vector<TestFile> TestTree::merged(const Job& job, const Place& place
 inline std::vector<TestFile> TestTree::outputs(const Job& job, const Place& place) {
   if (job.type == JobType::kMerge) return merged(job, place);
   std::vector<TestFile> moved;
-  if (job.type != JobType::kMove) return moved;
-  for (const auto& [run, file] : place.inputs) moved.push_back(*file);
+  const bool trims = job.type == JobType::kDropOldestLossy && job.drop_bytes != 0;
+  if (job.type != JobType::kMove && !trims) return moved;
+  uint64_t bytes = 0;
+  for (const auto& [run, file] : place.inputs) {
+    moved.push_back(*file);
+    bytes += file->bytes;
+  }
+  if (!trims) return moved;
+  if (job.drop_bytes >= bytes) return {};
+  const double kept = 1 - static_cast<double>(job.drop_bytes) / static_cast<double>(bytes);
+  for (TestFile& file : moved) {
+    file.id = ++last_id_;
+    file.bytes = static_cast<uint64_t>(static_cast<double>(file.bytes) * kept);
+  }
   return moved;
 }
 

@@ -161,6 +161,8 @@ inline Result<Plan> CompactionUnderTest::plan(const kvh_tree& tree,
                             job.priority = row->priority;
                             job.policy_state = detail::to_view(row->policy_state);
                             job.reason = detail::to_view(row->reason);
+                            if (KVH_COVERS(row, kvh_job, drop_bytes))
+                              job.drop_bytes = row->drop_bytes;
                             return 0;
                           },
                           &plan};
