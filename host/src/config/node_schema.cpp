@@ -89,10 +89,11 @@ constexpr auto kEngineOptions = kvhost::options(
         .max(2)
         .doc("the format of new SSTables; 1 is larger, but releases before 0.3.0 can read it. A "
              "cluster writes 1 until all its members can read 2"),
-    kvhost::integer("compaction_workers", 1)
-        .min(1)
+    kvhost::integer("compaction_workers", 0)
+        .min(0)
         .max(64)
-        .doc("the number of compactions that can run concurrently"),
+        .doc("the number of threads that compact. Each can run a compaction, and idle ones share a "
+             "large one. 0 runs one compaction at a time, in up to two threads"),
     kvhost::size("max_key_size", "64KiB").min("1B").max("1MiB").doc("the maximum size of a key"),
     kvhost::size("max_value_size", "64MiB")
         .min("1B")

@@ -44,7 +44,9 @@ struct Options {
   uint64_t max_value_size = uint64_t{64} << 20;
   uint64_t max_batch_size = uint64_t{256} << 20;
 
-  uint32_t compaction_workers = 1;
+  // The threads that compact. Each runs a job, and idle ones share a large merge. 0 runs one job at
+  // a time, in up to two threads.
+  uint32_t compaction_workers = 0;
   // The longest that a policy may think before its answer is ignored.
   std::chrono::milliseconds plan_timeout{5000};
   // Compaction debt at which writes begin to slow, and at which they are slowest, bytes.
@@ -70,6 +72,9 @@ struct Options {
   std::chrono::milliseconds history_retention{0};
   // The engine trims the history early when its files exceed this size.
   uint64_t history_max_bytes = uint64_t{4} << 30;
+
+  // The most SSTables that keep a file descriptor. 0: a quarter of the process's limit.
+  uint32_t max_open_tables = 0;
 };
 
 // References and components. The pointed-to objects outlive the engine.

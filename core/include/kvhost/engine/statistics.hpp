@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -122,6 +123,14 @@ struct Statistics {
   std::string quarantined_policy;
   std::string quarantine_reason;
   HistoryStatistics history;
+
+  // SSTables that hold a file descriptor now.
+  uint64_t open_tables = 0;
+  // Whether the SSTables' filters and indexes have outgrown their share of the memory, and are read
+  // through the block cache.
+  bool pages_indexes = false;
+  // What running merges have written so far, by their target level. `levels` does not include it.
+  std::map<uint32_t, uint64_t> merge_output_bytes;
 
   // (log + flush + compaction bytes) ÷ user bytes; 0 before the first write.
   double write_amplification() const {
