@@ -1,7 +1,7 @@
 """A sharded cluster is upgraded from an earlier release while slots move."""
 import shutil
 
-from upgrade.mixed_releases_test import SECOND, THIRD, use_release
+from upgrade.mixed_releases_test import FOURTH, SECOND, THIRD, use_release
 from nodes import BUILD, kvctl, wait_until
 from requirements import release
 from shards import ShardedFieldTest, many
@@ -25,6 +25,9 @@ class RaftShardUpgrade(ShardedFieldTest):
 
     def test_rolling_upgrade_from_the_third_release_during_a_move(self):
         self.upgrade_during_a_move(THIRD)
+
+    def test_rolling_upgrade_from_the_fourth_release_during_a_move(self):
+        self.upgrade_during_a_move(FOURTH)
 
     def upgrade_during_a_move(self, version):
         self.start(self.plan_old_shards(3, version))

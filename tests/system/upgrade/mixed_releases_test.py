@@ -2,7 +2,7 @@
 from nodes import BUILD, PATIENCE_S, FieldTest, wait_until
 from requirements import release
 
-FIRST, SECOND, THIRD = "0.1.0", "0.2.0", "0.3.0"
+FIRST, SECOND, THIRD, FOURTH = "0.1.0", "0.2.0", "0.3.0", "0.4.0"
 LEVEL = 6
 
 
@@ -41,6 +41,9 @@ class MixedReleases:
             self.assertEqual([node.get_all() for node in nodes], [written] * 3)
         wait_until(lambda: all(level(node) == LEVEL for node in nodes), "the level has risen")
         return nodes
+
+    def test_rolling_upgrade_from_the_fourth_release(self):
+        self.check_replicas(self.upgrade_one_by_one(FOURTH, 6))
 
     def test_rolling_upgrade_from_the_third_release(self):
         self.check_replicas(self.upgrade_one_by_one(THIRD, 5))
@@ -82,6 +85,9 @@ class MixedReleases:
                 self.assertEqual(node.get_all(), {one.id: value for one in nodes})
         self.check_replicas(nodes)
         self.assertNotRegex(nodes[1].log(), "unknown message type|frame: expected")
+
+    def test_the_fourth_release_leads_and_follows(self):
+        self.check_either_release_leads(FOURTH)
 
     def test_the_third_release_leads_and_follows(self):
         self.check_either_release_leads(THIRD)
