@@ -7,11 +7,12 @@ import time
 from pathlib import Path
 
 import live
-from fixture_nodes import (BACKUP_ROUNDS, PASSWORD, SHARDED_VALUES, VERSION_FLOOR, WRITTEN_AT_S,
-                           FixtureTest)
+from fixture_nodes import (BACKUP_ROUNDS, LEASE_AGE_S, PASSWORD, SHARDED_VALUES, VERSION_FLOOR,
+                           WRITTEN_AT_S, FixtureTest, lease_age_s)
 from nodes import PATIENCE_S, kvctl, wait_until
 from secure import basic, bearer
 from shards import MOVING, key_in, slot_of
+from strategy_change.changes import OTHER, change
 
 RELEASE = os.environ["KVHOST_RELEASE"]
 FIXTURES = Path(__file__).parents[2] / "data/released" / RELEASE
@@ -140,6 +141,41 @@ class RaftLog(FixtureTest):
 
 
 class LeaderFollowerJournal(RaftLog):
+    strategy = "leader-follower"
+
+
+class LeaseUptime(FixtureTest):
+    def test_a_lease_keeps_its_age_and_does_not_count_the_downtime(self):
+        unpack("uptime", self.folder)
+        node = self.node().start().wait_ready()
+        self.assertGreater(lease_age_s(node, (self.folder / "lease").read_text()), LEASE_AGE_S)
+        self.assertEqual(node.get("leased"), "v")
+
+
+class RaftChange(FixtureTest):
+    def start_during_the_change(self, last_step):
+        """Returns the members, and the strategy that their files name."""
+        unpack(f"{self.strategy}-{last_step}", self.folder)
+        new = OTHER[self.strategy]
+        return self.start(self.edit(self.pair(new), new)), new
+
+    def check_changes(self, nodes, strategy, count):
+        self.check_serves(nodes, strategy)
+        self.assertEqual([node.status()["replication"]["strategy_changes"] for node in nodes],
+                         [count] * 2)
+        self.assertGreater(nodes[0].put("new"), VERSION_FLOOR)
+
+    def test_a_sealed_change_is_aborted_and_can_be_repeated(self):
+        nodes, new = self.start_during_the_change("seal")
+        self.check_changes(nodes, OTHER[new], 1)
+        change(nodes)
+        self.check_changes(nodes, new, 2)
+
+    def test_a_committed_change_is_completed(self):
+        self.check_changes(*self.start_during_the_change("commit"), 2)
+
+
+class LeaderFollowerChange(RaftChange):
     strategy = "leader-follower"
 
 

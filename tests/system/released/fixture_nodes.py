@@ -1,4 +1,5 @@
 """The nodes and the keys that make_fixtures.py and data_test.py have in common."""
+import json
 import socket
 
 import nodes
@@ -7,6 +8,7 @@ from object_store import isolate
 from requirements import program
 from secure import ROLES
 from shards import ShardedFieldTest, many
+from strategy_change.changes import ChangeFieldTest
 
 # Members store their addresses, so these nodes always use the same ones. No other test uses them.
 nodes.SUBNET = "127.255.0"
@@ -16,11 +18,17 @@ WRITTEN_AT_S = 1_700_000_000
 PASSWORD = "correct horse"
 TTL_S = 50 * 365 * 86400
 VERSION_FLOOR = 1_000_000
+LEASE_TTL_S, LEASE_AGE_S = 3600, 30
 BACKUP_ROUNDS = [many(20, f"round{number}/") for number in range(3)]
 SHARDED_VALUES = many(200)
 
 
-class FixtureTest(ShardedFieldTest):
+def lease_age_s(node, lease):
+    shown = json.loads(node.kvctl("--output", "json", "lease", "show", lease).stdout)
+    return shown["ttl"] - shown["remaining"]
+
+
+class FixtureTest(ShardedFieldTest, ChangeFieldTest):
     def setUp(self):
         # This port is a lock, because the tests of another build may run at the same time.
         self.keep(nodes.wait_until(lambda: socket.create_server((f"{nodes.SUBNET}.254", 19090)),
@@ -45,6 +53,11 @@ class FixtureTest(ShardedFieldTest):
             (self.folder / "rclone.conf").write_text(
                 f"[vault]\ntype = alias\nremote = {self.folder / 'far'}\n")
         return with_backups(self.node({"history.retention": "3650d"}), **target)
+
+    def pair(self, strategy):
+        """Two members for a change of the strategy, not started yet."""
+        return self.configure([self.node({"engine.wal_segment_size": "1MiB"}) for _ in range(2)],
+                              strategy)
 
     def require_logins(self, node):
         node.config |= {"security.stored_users": True, "security.authenticator": [

@@ -12,11 +12,14 @@ import unittest
 from pathlib import Path
 
 import live
-from fixture_nodes import (BACKUP_ROUNDS, PASSWORD, SHARDED_VALUES, TTL_S, VERSION_FLOOR,
-                           WRITTEN_AT_S, FixtureTest)
+from fixture_nodes import (BACKUP_ROUNDS, LEASE_AGE_S, LEASE_TTL_S, PASSWORD, SHARDED_VALUES,
+                           TTL_S, VERSION_FLOOR, WRITTEN_AT_S, FixtureTest, lease_age_s)
 from nodes import BUILD, PATIENCE_S, kvctl, wait_until
 from plugin_build import REPOSITORY, build_plugin
 from shards import MOVING
+from strategy_change.changes import OTHER, change
+
+LOG_FILES = {"raft": "raft/wal/*.wal", "leader-follower": "journals/*/*.log"}
 
 
 class Make(FixtureTest):
@@ -99,7 +102,7 @@ class Make(FixtureTest):
         node.stop()
         self.pack("stored-users", "data1", "users.toml", "shop.token")
 
-    def write_log(self, log_files):
+    def write_log(self):
         plugins = self.folder / "plugins"
         build_plugin(REPOSITORY, "tests/system/released/version_floor.cpp", plugins / "floor.so")
         node, = self.cluster(1, {"node.plugin_path": [str(plugins)],
@@ -113,7 +116,7 @@ class Make(FixtureTest):
         lease = node.kvctl("lease", "grant", f"{TTL_S}s").stdout.strip()
         node.kvctl("put", "leased", "format 5", "--lease", lease)
         node.kill()
-        log = b"".join(path.read_bytes() for path in node.data.glob(log_files))
+        log = b"".join(path.read_bytes() for path in node.data.glob(LOG_FILES[self.strategy]))
         for version, key in enumerate([b"plain", b"counter", b"expiring", b"floor", b"leased"], 1):
             # A batch begins with its format and its counts of operations and conditions.
             batch = rb"(?s)%c[\x01\x02]\0\0\0[\0-\x02]\0\0\0.{0,80}%s" % (version, key)
@@ -122,11 +125,48 @@ class Make(FixtureTest):
         self.pack(self.strategy, "data1")
 
     def test_raft(self):
-        self.write_log("raft/wal/*.wal")
+        self.write_log()
 
     def test_leader_follower(self):
         self.strategy = "leader-follower"
-        self.write_log("journals/*/*.log")
+        self.write_log()
+
+    def test_uptime(self):
+        node = self.node().start().wait_ready()
+        lease = node.kvctl("lease", "grant", f"{LEASE_TTL_S}s").stdout.strip()
+        node.kvctl("put", "leased", "v", "--lease", lease)
+        # The stored uptime lags by at most ten seconds.
+        wait_until(lambda: lease_age_s(node, lease) > LEASE_AGE_S + 11, "the lease has aged")
+        node.stop()
+        (self.folder / "lease").write_text(lease)
+        self.pack("uptime", "data1", "lease")
+
+    def write_change(self, strategy, last_step):
+        nodes = self.start(self.pair(OTHER[strategy]))
+        change(self.edit(nodes, strategy))
+        skipped = self.leader(nodes).write("POST", "/v1/admin/versions-continue",
+                                           json.dumps({"above": VERSION_FLOOR}))
+        self.assertEqual(skipped.status, 200, skipped)
+        nodes[0].put("kept")
+        leader, _ = self.drive(self.edit(nodes, OTHER[strategy]), last_step)
+        for node in nodes:
+            node.kill()
+        log = b"".join(path.read_bytes() for path in leader.data.glob(LOG_FILES[strategy]))
+        self.assertIn(b"\6\5" + VERSION_FLOOR.to_bytes(8, "little"), log)
+        self.assertEqual((leader.data / "CHANGE").exists(), last_step == "commit")
+        self.pack(f"{strategy}-{last_step}", "data1", "data2")
+
+    def test_raft_after_a_seal(self):
+        self.write_change("raft", "seal")
+
+    def test_raft_after_a_commit(self):
+        self.write_change("raft", "commit")
+
+    def test_leader_follower_after_a_seal(self):
+        self.write_change("leader-follower", "seal")
+
+    def test_leader_follower_after_a_commit(self):
+        self.write_change("leader-follower", "commit")
 
     def write_shards(self, step, stages):
         one, two = self.shards()

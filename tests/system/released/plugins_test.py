@@ -9,7 +9,8 @@ from nodes import PATIENCE_S, FieldTest, wait_until
 from plugin_build import REPOSITORY, build_plugin
 from secure import Redis
 
-COMMIT = {"0.2.0": "ad6d77a", "0.3.0": "d63dbb82"}[os.environ["KVHOST_RELEASE"]]
+COMMIT = {"0.2.0": "ad6d77a", "0.3.0": "d63dbb82",
+          "0.4.0": "9a2091c1"}[os.environ["KVHOST_RELEASE"]]
 EXAMPLES = {"finger": "examples/transport-finger/finger.cpp",
             "journaled": "examples/replication-journaled/journaled.cpp",
             "statsd": "examples/exporter-statsd/statsd.cpp",
@@ -25,20 +26,42 @@ if ARCHIVE.returncode != 0:
     sys.exit(77)
 
 
-class EveryKind(FieldTest):
-    def build_plugins(self):
-        subprocess.run(["tar", "-x", "-C", self.folder], input=ARCHIVE.stdout, check=True,
-                       timeout=PATIENCE_S)
-        for name, kind in TEMPLATES.items():
-            text = (self.folder / f"kvctl/templates/{kind}/src/@IDENTIFIER@.cpp").read_text()
-            (self.folder / f"{name}.cpp").write_text(
-                text.replace("@CLASS@", "Released").replace("@NAME@", name))
-        for name, source in (EXAMPLES | {name: f"{name}.cpp" for name in TEMPLATES}).items():
-            build_plugin(self.folder, source, self.folder / f"plugins/{name}.so")
-        return {"node.plugin_path": [str(self.folder / "plugins")]}
+def build_plugins(folder, examples, templates):
+    subprocess.run(["tar", "-x", "-C", folder], input=ARCHIVE.stdout, check=True,
+                   timeout=PATIENCE_S)
+    sources = dict(examples)
+    for name, kind in templates.items():
+        for template in folder.glob(f"kvctl/templates/{kind}/src/*"):
+            text = template.read_text().replace("@CLASS@", "Released").replace("@NAME@", name)
+            (folder / name).with_suffix(template.suffix).write_text(
+                text.replace("@IDENTIFIER@", name))
+        sources[name] = f"{name}.cpp"
+    for name, source in sources.items():
+        build_plugin(folder, source, folder / f"plugins/{name}.so")
+    return {"node.plugin_path": [str(folder / "plugins")]}
 
+
+class FilterAndPolicy(FieldTest):
+    def test_the_filter_refuses_and_the_policy_merges(self):
+        node = self.node(build_plugins(self.folder, {}, {"small": "filter", "runs": "compaction"}))
+        node.config |= {"filter": [{"plugin": "small", "options.max_value_size": "5B"}],
+                        "compaction": {"plugin": "runs", "options.runs": 2}}
+        node.start().wait_ready()
+        self.assertIn("max_value_size is 5", node.kvctl("put", "k", "yellow", check=False).stderr)
+        for value in "green", "red":
+            node.put("apple", value)
+            node.kvctl("flush")
+        wait_until(lambda: len(node.tables()) == 1, "the policy has merged the two runs")
+        node.put("apple", "brown")
+        node.kvctl("compact")
+        wait_until(lambda: len(node.tables()) == 1, "the manual compaction has left one table")
+        self.assertEqual(node.get_all(), {"apple": "brown"})
+        self.assertEqual(node.metric("kvhost_compaction_policy_faults_total"), 0)
+
+
+class EveryKind(FieldTest):
     def test_each_plugin_does_its_job(self):
-        node = self.node(self.build_plugins())
+        node = self.node(build_plugins(self.folder, EXAMPLES, TEMPLATES))
         statsd = socket.socket(type=socket.SOCK_DGRAM)
         self.addCleanup(statsd.close)
         statsd.bind((node.host, 18125))
