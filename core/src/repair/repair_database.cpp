@@ -11,12 +11,38 @@
 #include "repair/whole_tables.hpp"
 #include "verify/manifest_rewrite.hpp"
 #include "verify/manifest_state.hpp"
+#include "verify/table_sequence.hpp"
 #include "version/file_names.hpp"
 #include "version/identity_rules.hpp"
 
 namespace kvhost::engine {
 
 namespace {
+
+// Chains the tables that do not overlap. A merge of the result has only as many tables open as
+// overlap at one key.
+std::vector<std::unique_ptr<RecordIterator>> as_sorted_runs(FileSystem& files,
+                                                            std::vector<FoundTable>& tables) {
+  struct Chain {
+    const KeyRange* last = nullptr;
+    std::vector<std::string> paths;
+  };
+  std::ranges::sort(tables, [](const FoundTable& a, const FoundTable& b) {
+    return a.metadata.range.smallest < b.metadata.range.smallest;
+  });
+  std::vector<Chain> chains;
+  for (const FoundTable& table : tables) {
+    const KeyRange& range = table.metadata.range;
+    auto chain = std::ranges::find_if(
+        chains, [&](const Chain& one) { return one.last->ends_before(range.smallest); });
+    if (chain == chains.end()) chain = chains.emplace(chain);
+    chain->last = &range;
+    chain->paths.push_back(table.path);
+  }
+  std::vector<std::unique_ptr<RecordIterator>> runs;
+  for (Chain& chain : chains) runs.push_back(make_table_sequence(files, std::move(chain.paths)));
+  return runs;
+}
 
 class Repair {
  public:
@@ -155,11 +181,11 @@ class Repair {
                                                       name + ": " + problem));
       if (!saved) continue;
       temporary_.push_back(table_path(target_, saved->number));
-      KVHOST_TRY_ASSIGN(auto opened, whole.open(temporary_.back()));
+      KVHOST_TRY_ASSIGN(auto opened, whole.describe(temporary_.back()));
       found_.tables.push_back(std::move(opened));
     }
     report_.tables_kept = found_.tables.size();
-    for (const auto& table : found_.tables) report_.records_kept += table->properties().entries;
+    for (const auto& table : found_.tables) report_.records_kept += table.metadata.entries;
     report_.notes.push_back(
         "recently deleted keys may reappear, because repair merged every table file it found, "
         "including any obsolete ones");
@@ -174,7 +200,7 @@ class Repair {
       start = {{state.log_start, state.log_durable}, state.last_sequence, state.last_sequence};
     }
     for (const auto& table : found_.tables) {
-      start.seen = std::max(start.seen, table->properties().max_sequence);
+      start.seen = std::max(start.seen, table.metadata.max_sequence);
     }
     KVHOST_TRY_ASSIGN(const SalvagedLog log,
                       salvage_log(files_, log_path(directory_), start,
@@ -192,7 +218,7 @@ class Repair {
     const VersionState& state = source_.state;
     SequenceNumber last = std::max(state.last_sequence, log.last_sequence);
     for (const auto& table : found_.tables) {
-      last = std::max(last, table->properties().max_sequence);
+      last = std::max(last, table.metadata.max_sequence);
     }
     edit_.last_sequence = last;
     const bool knows_all = report_.had_tree && !log.was_damaged;
@@ -239,7 +265,7 @@ class Repair {
     WholeTables fresh(files_, target_);
     for (const FileMetadata& table : from_log_) {
       temporary_.push_back(table_path(target_, table.number));
-      KVHOST_TRY_ASSIGN(auto opened, fresh.open(temporary_.back()));
+      KVHOST_TRY_ASSIGN(auto opened, fresh.describe(temporary_.back()));
       found_.tables.push_back(std::move(opened));
     }
     KVHOST_TRY(write_merged());
@@ -249,11 +275,10 @@ class Repair {
   }
 
   Status write_merged() {
-    std::vector<std::unique_ptr<RecordIterator>> sources;
+    auto sources = as_sorted_runs(files_, found_.tables);
     std::vector<RangeTombstone> deleted;
     for (const auto& table : found_.tables) {
-      sources.push_back(table->iterator({.fill_cache = false, .readahead_bytes = 1u << 20}));
-      const auto ranges = table->range_tombstones()->tombstones();
+      const auto ranges = table.range_tombstones->tombstones();
       deleted.insert(deleted.end(), ranges.begin(), ranges.end());
     }
     const FragmentedRangeTombstones tombstones(deleted);

@@ -1,6 +1,7 @@
 #include "repair/whole_tables.hpp"
 
 #include "kvhost/size_text.hpp"
+#include "verify/listed_table.hpp"
 #include "version/file_names.hpp"
 
 namespace kvhost::engine {
@@ -44,10 +45,9 @@ std::string describe_lost(const FileMetadata& table, const Status& why) {
          std::to_string(table.max_sequence) + ": " + why.message();
 }
 
-Result<std::shared_ptr<TableReader>> WholeTables::open(const std::string& path,
-                                                       std::optional<FileIdentity> identity) const {
+Result<std::shared_ptr<TableReader>> WholeTables::open(const std::string& path) const {
   KVHOST_TRY_ASSIGN(auto file, files_.open_for_reading(path));
-  KVHOST_TRY_ASSIGN(auto table, TableReader::open(std::move(file), path, {}, identity));
+  KVHOST_TRY_ASSIGN(auto table, TableReader::open(std::move(file), path, {}));
   KVHOST_TRY(table->verify_all());
   return table;
 }
@@ -56,12 +56,13 @@ Status WholeTables::check(const FileMetadata& table) const {
   const std::string path = table_path(directory_, table.number);
   KVHOST_TRY_ASSIGN(const bool there, files_.exists(path));
   if (!there) return {StatusCode::CORRUPTION, path + ": the table file is missing"};
-  KVHOST_TRY_ASSIGN(const auto opened, open(path, table.identity));
-  const FileMetadata found =
-      FileMetadata::of_table(table.number, opened->properties(), table.created_at_ms);
-  if (found == table) return Status::ok();
-  return {StatusCode::CORRUPTION,
-          path + ": the table does not match its description in the MANIFEST"};
+  return check_listed_table(files_, path, table);
+}
+
+Result<FoundTable> WholeTables::describe(const std::string& path) const {
+  KVHOST_TRY_ASSIGN(const auto table, open(path));
+  return FoundTable{path, FileMetadata::of_table(0, table->properties(), 0),
+                    FragmentedRangeTombstones::copy_of(table->range_tombstones()->tombstones())};
 }
 
 Result<FoundTables> WholeTables::find_all() const {
@@ -75,7 +76,7 @@ Result<FoundTables> WholeTables::find_all() const {
   KVHOST_TRY_ASSIGN(const auto names, files_.list(folder));
   for (const std::string& name : names) {
     if (!parse_table_name(name)) continue;
-    auto table = open(folder + "/" + name);
+    auto table = describe(folder + "/" + name);
     if (!table && is_fatal(table.error())) return table.error();
     if (table) {
       found.tables.push_back(std::move(*table));

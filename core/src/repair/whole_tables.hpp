@@ -17,8 +17,15 @@
 
 namespace kvhost::engine {
 
+// What repair remembers of an intact table, so that it need not keep the table open.
+struct FoundTable {
+  std::string path;
+  FileMetadata metadata;
+  std::shared_ptr<const FragmentedRangeTombstones> range_tombstones;
+};
+
 struct FoundTables {
-  std::vector<std::shared_ptr<TableReader>> tables;
+  std::vector<FoundTable> tables;
   std::vector<Damage> corrupt;
   std::vector<std::string> lost;
 };
@@ -31,8 +38,9 @@ class WholeTables {
   // OK when the table is there, is the one meant, and every byte of it is good.
   Status check(const FileMetadata& table) const;
   // Opens and checks the table at `path`.
-  Result<std::shared_ptr<TableReader>> open(
-      const std::string& path, std::optional<FileIdentity> identity = std::nullopt) const;
+  Result<std::shared_ptr<TableReader>> open(const std::string& path) const;
+  // The same, but closes it again.
+  Result<FoundTable> describe(const std::string& path) const;
   // Every table of the directory, whatever names it.
   Result<FoundTables> find_all() const;
 

@@ -4,13 +4,12 @@
 #include <string>
 #include <vector>
 
-#include "version/run_iterator.hpp"
+#include "verify/table_sequence.hpp"
+#include "version/file_names.hpp"
 
 namespace kvhost::engine {
 
 namespace {
-
-constexpr std::size_t kReadBytes = std::size_t{1} << 20;
 
 struct Source {
   std::size_t run = 0;  // place in the tree: smaller is newer
@@ -25,10 +24,10 @@ bool comes_later(const Source* a, const Source* b) {
 
 class OrderCheck {
  public:
-  OrderCheck(const Version& version, TableCache& tables) : version_(version), tables_(tables) {}
+  explicit OrderCheck(const Version& version) : version_(version) {}
 
-  Status run() {
-    KVHOST_TRY(open());
+  Status run(FileSystem& files, const std::string& directory) {
+    KVHOST_TRY(open(files, directory));
     while (!heap_.empty()) {
       std::pop_heap(heap_.begin(), heap_.end(), comes_later);
       Source& source = *heap_.back();
@@ -40,13 +39,14 @@ class OrderCheck {
   }
 
  private:
-  Status open() {
-    TableReadOptions how;
-    how.fill_cache = false;
-    how.readahead_bytes = kReadBytes;
+  Status open(FileSystem& files, const std::string& directory) {
     sources_.reserve(version_.runs().size());
     for (std::size_t run = 0; run < version_.runs().size(); ++run) {
-      sources_.push_back({run, make_run_iterator(version_.runs()[run], tables_, how)});
+      std::vector<std::string> paths;
+      for (const TableFilePtr& file : version_.runs()[run]->files()) {
+        paths.push_back(table_path(directory, file->number()));
+      }
+      sources_.push_back({run, make_table_sequence(files, std::move(paths))});
       sources_.back().records->seek_to_first();
       KVHOST_TRY(push(sources_.back()));
     }
@@ -83,7 +83,6 @@ class OrderCheck {
   }
 
   const Version& version_;
-  TableCache& tables_;
   std::vector<Source> sources_;
   std::vector<Source*> heap_;
   std::string key_;
@@ -94,8 +93,8 @@ class OrderCheck {
 
 }  // namespace
 
-Status check_run_order(const Version& version, TableCache& tables) {
-  return OrderCheck(version, tables).run();
+Status check_run_order(const Version& version, FileSystem& files, const std::string& directory) {
+  return OrderCheck(version).run(files, directory);
 }
 
 }  // namespace kvhost::engine

@@ -5,12 +5,14 @@
 // Errors:    CORRUPTION (names both tables' runs and the sequence numbers); those of reading.
 #pragma once
 
-#include "version/table_cache.hpp"
+#include <string>
+
+#include "kvhost/engine/file_system.hpp"
 #include "version/version.hpp"
 
 namespace kvhost::engine {
 
 // Reads every record of every run once.
-Status check_run_order(const Version& version, TableCache& tables);
+Status check_run_order(const Version& version, FileSystem& files, const std::string& directory);
 
 }  // namespace kvhost::engine

@@ -4,6 +4,7 @@
 #include "kvhost/engine/verify.hpp"
 #include "log/log_format.hpp"
 #include "log/log_recovery.hpp"
+#include "verify/listed_table.hpp"
 #include "verify/manifest_state.hpp"
 #include "verify/run_order.hpp"
 #include "version/file_names.hpp"
@@ -19,7 +20,7 @@ bool is_damage(const Status& status) {
 class DatabaseVerifier {
  public:
   DatabaseVerifier(FileSystem& files, const std::string& directory, const VerifyOptions& options)
-      : files_(files), directory_(directory), options_(options), tables_(files, directory, {}) {}
+      : files_(files), directory_(directory), options_(options) {}
 
   Result<VerifyReport> run() {
     KVHOST_TRY(check_is_database(files_, directory_));
@@ -60,8 +61,8 @@ class DatabaseVerifier {
       failure = judge(path, checked);
     });
     KVHOST_TRY(std::move(failure));
-    return all_whole ? judge(report_.manifest, check_run_order(*manifest.version, tables_))
-                     : Status::ok();
+    if (!all_whole) return Status::ok();
+    return judge(report_.manifest, check_run_order(*manifest.version, files_, directory_));
   }
 
   Status check_table(const std::string& path, const TableFile& file, const VersionState& state) {
@@ -81,8 +82,7 @@ class DatabaseVerifier {
                                           " bytes according to the MANIFEST, found " +
                                           std::to_string(bytes)};
     }
-    KVHOST_TRY_ASSIGN(const TableReader* const table, tables_.reader(file));
-    KVHOST_TRY(table->verify_all());
+    KVHOST_TRY(check_listed_table(files_, path, stated));
     report_.records += stated.entries;
     report_.range_tombstones += stated.range_deletes;
     if (stated.max_sequence > state.last_sequence) {
@@ -149,7 +149,6 @@ class DatabaseVerifier {
   FileSystem& files_;
   const std::string& directory_;
   const VerifyOptions& options_;
-  TableCache tables_;
   VerifyReport report_;
 };
 
