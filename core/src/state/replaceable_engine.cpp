@@ -179,7 +179,8 @@ class Replaceable final : public ReplaceableEngine, public VersionSkipper {
     return current()->engine->history_statistics();
   }
 
-  Status replace(const std::string& directory) override;
+  Status replace(const std::string& directory) override { return replace(directory, files_); }
+  Status replace(const std::string& directory, FileSystem& reader) override;
   std::size_t retired() const override {
     MutexLock lock(mutex_);
     return retired_.size();
@@ -250,7 +251,7 @@ void Replaceable::watch_durable(const HeldStatePointer& state) {
   });
 }
 
-Status Replaceable::replace(const std::string& directory) {
+Status Replaceable::replace(const std::string& directory, FileSystem& reader) {
   Environment environment;
   {
     MutexLock lock(mutex_);
@@ -258,7 +259,7 @@ Status Replaceable::replace(const std::string& directory) {
     environment = environment_;
   }
   // The checksums of a transfer prove only that the files arrived as the sender had them.
-  Status verified = check_state_blocks(files_, directory);
+  Status verified = check_state_blocks(reader, directory);
   if (verified) verified = keep_identity_in(directory);
   auto next = verified ? open_state(directory, environment) : Result<HeldStatePointer>(verified);
   // Opening the new state has moved the history to its version.

@@ -285,6 +285,11 @@ support::ClusterView ReplicationAdapter::view() const {
   return view;
 }
 
+void ReplicationAdapter::stopping() {
+  gate_->close();
+  state_machine_->interrupt_transfers();
+}
+
 void ReplicationAdapter::stopped() {
   stopping();
   state_machine_->detach();

@@ -38,8 +38,8 @@ class ReplicationAdapter final : public Ordering {
   // Reconsiders whether the node is alone, and sends the periodic barrier that reveals a hang on an
   // idle node. Call it regularly, from one thread, between attach() and stopping().
   void supervise(const support::ClusterView& view);
-  // Before the component's stop: no write waits for others any more.
-  void stopping() { gate_->close(); }
+  // Before the component's stop: no write waits for others any more, and no transfer reads on.
+  void stopping();
   // After the component's stop: refuses the reads that still wait for an index, and calls it no
   // more.
   void stopped();

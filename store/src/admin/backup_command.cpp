@@ -7,6 +7,7 @@
 #include "admin/command_arguments.hpp"
 #include "admin/current_data.hpp"
 #include "kvhost/engine/backup.hpp"
+#include "runtime/interruptible_files.hpp"
 #include "support/backup_paths.hpp"
 
 namespace kvhost::host {
@@ -47,9 +48,10 @@ Result<boost::json::object> run_backup_command(CommandScope scope, std::string_v
   KVHOST_TRY(check_is_current(scope));
   const std::shared_ptr<BackupSource> source = scope.admin.backup_sources.make();
   KVHOST_TRY(scope.engine.checkpoint(source->directory));
+  const auto is_cancelled = [&] { return scope.call.is_taken(); };
+  InterruptibleFiles files(engine::posix_file_system(), is_cancelled);
   const auto made = engine::create_incremental_backup(
-      engine::posix_file_system(), source->directory, directory, name,
-      engine::system_clock().wall_ms(), [&] { return scope.call.is_taken(); });
+      files, source->directory, directory, name, engine::system_clock().wall_ms(), is_cancelled);
   if (!made) return made.error();
   // The backup is good even if the time cannot be recorded.
   if (scope.core.node != nullptr) static_cast<void>(scope.core.node->note_backup());

@@ -9,6 +9,7 @@
 #include "admin/current_data.hpp"
 #include "kvhost/base64.hpp"
 #include "kvhost/engine/backup.hpp"
+#include "runtime/interruptible_files.hpp"
 
 namespace kvhost::host {
 
@@ -24,7 +25,7 @@ Result<boost::json::object> run_backup_open(CommandScope scope, std::string_view
       check_is_current(scope, std::min(longest, std::chrono::milliseconds(wait_ms)));
   const std::shared_ptr<BackupSource> source = scope.admin.backup_sources.make();
   KVHOST_TRY(scope.engine.checkpoint(source->directory));
-  auto& files = engine::posix_file_system();
+  InterruptibleFiles files(engine::posix_file_system(), [&] { return scope.call.is_taken(); });
   KVHOST_TRY_ASSIGN(
       const engine::BackupInfo info,
       engine::describe_backup(files, source->directory, name, engine::system_clock().wall_ms()));

@@ -69,6 +69,7 @@ class StateMachine {
   // Null if the host keeps none.
   Members* members() const { return place_.members; }
   StateTransfer::Counts transfers() const { return transfer_.counts(); }
+  void interrupt_transfers() { transfer_.interrupt(); }
   bool is_installing() const { return transfer_.is_installing(); }
   Status install_refusal() const { return transfer_.refusal(); }
   const Seal& seal() const { return seal_; }

@@ -27,7 +27,10 @@ void remove_directory(const std::string& directory) {
 }  // namespace
 
 StateTransfer::StateTransfer(StatePlace place, std::string strategy)
-    : place_(std::move(place)), strategy_(std::move(strategy)) {}
+    : place_(std::move(place)), strategy_(std::move(strategy)) {
+  if (place_.files == nullptr) return;
+  reader_.emplace(*place_.files, [this] { return is_interrupted_.load(); });
+}
 
 StateTransfer::~StateTransfer() {
   for (const auto& [handle, checkpoint] : checkpoints_) remove_directory(checkpoint.directory);
@@ -50,7 +53,7 @@ Result<StateTransfer::Opened> StateTransfer::open_checkpoint() {
   const auto make = [&]() -> Status {
     remove_directory(checkpoint.directory);
     KVHOST_TRY(place_.engine->checkpoint(checkpoint.directory));
-    KVHOST_TRY_ASSIGN(opened.manifest, engine::describe_state(*place_.files, checkpoint.directory));
+    KVHOST_TRY_ASSIGN(opened.manifest, engine::describe_state(*reader_, checkpoint.directory));
     return {};
   };
   if (const Status made = make(); !made) {
@@ -128,8 +131,8 @@ Result<uint64_t> StateTransfer::begin_install(std::string_view text) {
   if (install_ != 0) {
     return Status(StatusCode::CONFLICT, "install_begin: another install is in progress");
   }
-  KVHOST_TRY_ASSIGN(
-      receiver_, engine::StateReceiver::begin(*place_.files, place_.data_dir, std::move(manifest)));
+  KVHOST_TRY_ASSIGN(receiver_,
+                    engine::StateReceiver::begin(*reader_, place_.data_dir, std::move(manifest)));
   last_receiver_ = receiver_;
   install_ = next_handle_++;
   ++counts_.installs_begun;
@@ -172,7 +175,7 @@ Result<engine::ReplicationPosition> StateTransfer::commit_install(uint64_t insta
     remove_directory(directory);
     return admitted;
   }
-  KVHOST_TRY(place_.engine->replace(directory));
+  KVHOST_TRY(place_.engine->replace(directory, *reader_));
   const std::lock_guard lock(mutex_);
   ++counts_.installs_committed;
   return place_.engine->applied_position();

@@ -9,16 +9,19 @@
 //            foreign_data.hpp.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "kvhost/engine/replaceable_engine.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "replica/foreign_data.hpp"
+#include "runtime/interruptible_files.hpp"
 #include "support/request_memory.hpp"
 
 namespace kvhost::host {
@@ -63,6 +66,8 @@ class StateTransfer {
   // The position of the state that is active now.
   Result<engine::ReplicationPosition> commit_install(uint64_t install);
   void abort_install(uint64_t install, bool keeps_files = false);
+  // From now on, the calls that read a whole state fail with CANCELLED, also those in flight.
+  void interrupt() { is_interrupted_ = true; }
 
   struct Counts {
     uint64_t checkpoints_opened = 0;
@@ -91,6 +96,8 @@ class StateTransfer {
   const StatePlace place_;
   const std::string strategy_;
   ForeignDataGuard guard_{place_.engine, place_.data_dir};
+  std::atomic<bool> is_interrupted_{false};
+  std::optional<InterruptibleFiles> reader_;  // over place_.files
   mutable std::mutex mutex_;
   uint64_t next_handle_ = 1;
   std::map<uint64_t, Checkpoint> checkpoints_;

@@ -24,6 +24,8 @@ class ReplaceableEngine : public Engine {
   // Opens the state in `directory`, a folder of the data directory that StateReceiver::finish()
   // made, makes it the active one, and serves from it. On failure the folder is removed.
   virtual Status replace(const std::string& directory) = 0;
+  // The same, but checks the new state's tables through `reader`, whose errors end the attempt.
+  virtual Status replace(const std::string& directory, FileSystem& reader) = 0;
   // States that were replaced and are still being read.
   virtual std::size_t retired() const = 0;
 };
