@@ -26,7 +26,8 @@ const std::vector<OptionSpec>& global_options() {
       {"cert", "FILE", "use TLS, and present the client certificate in FILE"},
       {"key", "FILE", "the private key for --cert"},
       {"output", "text|json|table", "the output format (default: text)"},
-      {"timeout", "DURATION", "the timeout for each request (default: 5s)"},
+      {"timeout", "DURATION",
+       "the timeout for each request (default: 5s, but none for a task that reads all data)"},
       {"help", "", "show help for the command"},
       {"version", "", "print the version of kvctl"},
   };

@@ -246,7 +246,8 @@ Result<boost::json::value> Invocation::run_on_node(std::string_view name,
                                                    const boost::json::object& members) {
   KVHOST_TRY_ASSIGN(auto* const node, client());
   client::CallOptions slow;
-  slow.timeout = has("timeout") ? timeout : std::chrono::minutes(10);
+  const bool reads_all = name == "compact" || name == "checkpoint" || name.starts_with("service/");
+  slow.timeout = reads_all || has("timeout") ? long_timeout() : std::chrono::minutes(10);
   const auto text = node->command(name, boost::json::serialize(members), slow);
   if (!text) {
     const bool is_too_old =

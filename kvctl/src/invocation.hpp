@@ -25,6 +25,8 @@ enum class Format { kText, kJson, kTable };
 inline constexpr std::string_view kRedisLoginRequired = "redis-login-required";
 // The reason of an error from a command that continues its work when it is repeated.
 inline constexpr std::string_view kCanBeContinued = "can-be-continued";
+// A deadline has 32 bits in the TCP protocol. The client's pings reveal a lost connection earlier.
+inline constexpr std::chrono::milliseconds kLongestTimeout = std::chrono::days(49);
 
 class Invocation {
  public:
@@ -44,6 +46,11 @@ class Invocation {
   // With the endpoints, timeouts, credentials and TLS files of the command line and the
   // environment.
   Result<client::ClientOptions> client_options() const;
+
+  // For a request whose work grows with the database: --timeout, if it is given.
+  std::chrono::milliseconds long_timeout() const {
+    return has("timeout") ? timeout : kLongestTimeout;
+  }
 
   bool has(const std::string& option) const { return options.count(option) != 0; }
   std::optional<std::string> option(const std::string& name) const;

@@ -59,7 +59,7 @@ Result<std::unique_ptr<BackupSource>> BackupSource::of_node(Invocation& call, cl
   // The node reads all its data before it answers, so --timeout limits only its wait for a quorum.
   boost::json::object arguments = {{"name", name}};
   if (call.has("timeout")) arguments["wait_ms"] = call.timeout.count();
-  const auto opened = ask_node(node, "backup-open", arguments, std::chrono::hours(24));
+  const auto opened = ask_node(node, "backup-open", arguments, kLongestTimeout);
   if (!opened && opened.error().code() == StatusCode::UNKNOWN_ROUTE) {
     KVHOST_TRY(source->ask_for_checkpoint(kCheckpointPrefix + name));
     return source;
@@ -81,7 +81,7 @@ Result<std::unique_ptr<BackupSource>> BackupSource::of_node(Invocation& call, cl
 // Nodes before 0.3.0 can only make a checkpoint, which kvctl then reads from their disk.
 Status BackupSource::ask_for_checkpoint(const std::string& name) {
   KVHOST_TRY_ASSIGN(const auto answer,
-                    ask_node(*node_, "checkpoint", {{"name", name}}, patience_of(call_)));
+                    ask_node(*node_, "checkpoint", {{"name", name}}, call_.long_timeout()));
   const fs::path path = text_at(answer, {"path"});
   if (path.empty()) {
     return {StatusCode::PROTOCOL_ERROR, "the node did not report the location of the checkpoint"};

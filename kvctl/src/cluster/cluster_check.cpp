@@ -8,6 +8,7 @@
 #include "cluster/cluster_view.hpp"
 #include "cluster/commands.hpp"
 #include "cluster/one_cluster.hpp"
+#include "json_path.hpp"
 #include "text.hpp"
 
 namespace kvhost::kvctl {
@@ -24,6 +25,7 @@ struct Digest {
   uint64_t records = 0;
 };
 
+// `now_ms` lies ahead, so that no node has dropped an expired record that the others still count.
 Digest ask_digest(Member& member, uint64_t index, uint64_t now_ms,
                   std::chrono::milliseconds timeout) {
   client::CallOptions options;
@@ -43,6 +45,14 @@ Digest ask_digest(Member& member, uint64_t index, uint64_t now_ms,
   const json::value* const records = object == nullptr ? nullptr : object->if_contains("records");
   if (failure || text == nullptr || !text->is_string()) {
     digest.failure = Status(StatusCode::PROTOCOL_ERROR, "the node's digest is not a JSON object");
+    return digest;
+  }
+  // A short timeout ends a late digest by itself. After its start, a node waits for the index.
+  constexpr double kIndexWaitMs = 60'000;
+  const double latest_start_ms = static_cast<double>(now_ms) - kIndexWaitMs;
+  if (timeout > std::chrono::days(1) && number_at(value, {"started_ms"}) > latest_start_ms) {
+    digest.failure = Status(StatusCode::DEADLINE_EXCEEDED,
+                            "the digest began too late; the node is busy with other long commands");
     return digest;
   }
   digest.text = std::string(text->get_string());
@@ -147,16 +157,16 @@ void show(Invocation& call, const std::vector<Member>& members, const std::vecto
 
 Status run_cluster_check(Invocation& call) {
   // For all rounds together.
-  const auto timeout = call.has("timeout") ? call.timeout : std::chrono::milliseconds(300'000);
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  const auto deadline = std::chrono::steady_clock::now() + call.long_timeout();
   auto members = look_at_cluster(call, call.timeout / 2);
   if (best_member(members, {}) == nullptr) return nobody_answers(members);
   const bool is_replicated = std::any_of(members.begin(), members.end(), [](const Member& member) {
     return member.reached() && member.strategy() != "none";
   });
   if (!is_replicated) return nobody_replicates();
-  // Records that expire while the digests are made count as gone on every node; clocks differ.
-  const uint64_t expiry_margin_ms = 2 * static_cast<uint64_t>(timeout.count());
+  // Records that expire before every node has begun count as gone on all of them; clocks differ.
+  const uint64_t expiry_margin_ms =
+      call.has("timeout") ? 2 * static_cast<uint64_t>(call.timeout.count()) : 600'000;
   std::vector<Digest> digests;
   uint64_t index = 0;
   uint64_t newest = 0;

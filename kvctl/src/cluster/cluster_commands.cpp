@@ -81,6 +81,25 @@ void show_status(Invocation& call, const std::vector<Member>& members) {
   }
 }
 
+// Waits while the leader brings a new member up to date, which continues after the command's
+// timeout. Returns whether the member has joined.
+bool await_join(Invocation& call, const std::string& id) {
+  // The new member also connects again when it has installed its copy.
+  constexpr int kMostLooksWithoutLink = 60;
+  for (int unlinked = 0; unlinked < kMostLooksWithoutLink;) {
+    auto members = look_at_cluster(call, call.timeout);
+    const Member* const leader = best_member(members, {});
+    if (leader == nullptr || leader->role() != "leader") return false;
+    const auto& peers = leader->view().peers;
+    const auto peer = std::ranges::find(peers, id, &support::ViewPeer::id);
+    if (peer == peers.end()) return false;
+    if (peer->vote != "joining") return peer->is_voter();
+    unlinked = peer->connected == true && !leader->view().lacks_quorum ? 0 : unlinked + 1;
+    pause_until(std::chrono::steady_clock::now() + std::chrono::seconds(1));
+  }
+  return false;
+}
+
 // Sends a command of the strategy's to where it can be carried out, and prints its answer.
 Status order_cluster(Invocation& call, const std::string& name, json::object arguments,
                      const std::string& preferred_node) {
@@ -95,7 +114,11 @@ Status order_cluster(Invocation& call, const std::string& name, json::object arg
   const bool is_led = member->role() == "leader" && !member->view().lacks_quorum;
   const auto usual = is_led || name == "promote" ? std::chrono::seconds(60) : call.timeout;
   options.timeout = call.has("timeout") ? time_until(deadline) : usual;
-  const auto text = member->client->command("cluster-" + name, json::serialize(arguments), options);
+  auto text = member->client->command("cluster-" + name, json::serialize(arguments), options);
+  if (text.status().code() == StatusCode::OUTCOME_UNKNOWN && name == "add" &&
+      !call.has("timeout") && await_join(call, call.arguments[0])) {
+    text = std::string("{}");
+  }
   if (!text) {
     // A change that waits for a quorum fails with a timeout, which does not name the cause.
     const std::string& obstacle = member->view().obstacle;
@@ -251,7 +274,8 @@ std::vector<CommandSpec> cluster_commands() {
          "the address on which the new node listens for replication (required)"},
         {"with", "ID", "the new node's id (default: NODE)"},
         {"shard", "SHARD", "the member's shard (default: that of the endpoint)"},
-        {"wait", "DURATION", "how long to wait for the new node (default: 1h)"}},
+        {"wait", "DURATION",
+         "how long to wait for the new node (default: while it is connected, and otherwise 1h)"}},
        &run_cluster_replace,
        "Removes NODE and adds the new node, in the order that keeps the write quorum, and waits "
        "until the new node has caught up. Refuses if NODE is healthy, or if the other members have "

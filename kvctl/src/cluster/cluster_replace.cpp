@@ -37,7 +37,7 @@ class ReplaceJob {
   ReplaceJob(Invocation& call, Replacement state) : call_(call), state_(std::move(state)) {}
 
   Status run(std::chrono::milliseconds wait) {
-    const auto start = std::chrono::steady_clock::now();
+    auto start = std::chrono::steady_clock::now();
     while (true) {
       const std::vector<Member> members = look();
       if (const Status mixed = check_one_cluster(members); !mixed) return failure(mixed);
@@ -49,6 +49,8 @@ class ReplaceJob {
       has_begun_ = has_begun_ || !is_blocked;
       if (const Status executed = execute(*step); !executed) return failure(executed);
       const auto next = std::chrono::steady_clock::now() + kPauseBetweenLooks;
+      // A copy takes as long as the database demands, so by default only other waits count.
+      if (step->is_receiving && !call_.has("wait")) start = next;
       if (!has_begun_ && next - start >= std::min(wait, std::max(call_.timeout, kSettlingTime))) {
         return failure(step->obstacle);
       }

@@ -259,7 +259,10 @@ Result<ReplacementStep> plan_replacement(const std::vector<Member>& members, Rep
     return ReplacementStep{Action::kRemove, leader};
   }
   if (successor == nullptr) return ReplacementStep{Action::kAdd, leader};
-  if (is_copying) return ReplacementStep{Action::kAwaitCopy, leader, {}, successor->problem};
+  if (is_copying) {
+    return ReplacementStep{
+        Action::kAwaitCopy, leader, {}, successor->problem, successor->is_connected};
+  }
   if (old == nullptr) return ReplacementStep{Action::kFinish, leader};
   return Status(StatusCode::CONFLICT,
                 state.new_id + " is already a member, and removing " + old->id +

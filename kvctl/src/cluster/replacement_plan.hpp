@@ -36,6 +36,7 @@ struct ReplacementStep {
   const Member* leader = nullptr;  // null only with kLookAgain
   Status obstacle = {};            // with kLookAgain: a refusal that may pass, such as an election
   std::string problem = {};        // with kAwaitCopy: why the new member is not connected
+  bool is_receiving = false;       // with kAwaitCopy: the new member is connected
 };
 
 Result<ReplacementStep> plan_replacement(const std::vector<Member>& members, Replacement& state);

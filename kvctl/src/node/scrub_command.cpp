@@ -11,8 +11,7 @@ Status run_scrub(Invocation& call) {
   if (rate && *rate < 0) return call.usage("--rate: expected 0 or more (MiB per second)");
   KVHOST_TRY_ASSIGN(auto* const client, call.client());
   client::CallOptions options;
-  // As long as it takes: it reads every table, slowly.
-  options.timeout = call.has("timeout") ? call.timeout : std::chrono::hours(24);
+  options.timeout = call.long_timeout();
   const json::object arguments{{"mib_per_second", rate.value_or(32)}};
   KVHOST_TRY_ASSIGN(const auto text, client->command("scrub", json::serialize(arguments), options));
   boost::system::error_code failure;

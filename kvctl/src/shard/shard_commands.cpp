@@ -214,7 +214,7 @@ Status run_shard_checkpoint(Invocation& call) {
             "slots are moving, or the cluster has not formed; run `kvctl shard wait` first"};
   }
   client::CallOptions slow;
-  slow.timeout = call.has("timeout") ? call.timeout : std::chrono::minutes(10);
+  slow.timeout = call.long_timeout();
   const auto make = [&](const Shard& shard) -> Result<boost::json::value> {
     KVHOST_TRY_ASSIGN(client::Client client, connect_to_shard(call, shard));
     // A linearizable read makes a follower catch up first.

@@ -32,7 +32,8 @@ class NodeLink {
 
   Result<boost::json::object> command(std::string_view name,
                                       const boost::json::object& arguments = {}) {
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::hours(24);
+    // A backup takes as long as its size demands, and interrupt() ends the wait.
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::days(365);
     Call call;
     call.session = session_;
     call.token = kCancelToken;

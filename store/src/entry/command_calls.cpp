@@ -75,7 +75,9 @@ class CommandCall final : public StepCall {
 
   Status run_cluster_command() {
     const std::string_view name = std::string_view(name_).substr(kClusterPrefix.size());
-    if (name == kDigestCommand) return deliver(run_digest_command(*parts_.ordering, arguments_));
+    if (name == kDigestCommand) {
+      return deliver(run_digest_command(*parts_.ordering, engine(), arguments_));
+    }
     kvh_call timed = call();
     if (timed.deadline_ns == UINT64_MAX)
       timed.deadline_ns = facts().started_ns + kClusterPatienceNs;
