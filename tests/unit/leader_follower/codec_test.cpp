@@ -1,4 +1,6 @@
 // Bytes of the protocol: what is written is read, and what is damaged is refused with words.
+#include <malloc.h>
+
 #include <algorithm>
 #include <catch2/catch.hpp>
 
@@ -221,4 +223,12 @@ TEST_CASE("checkpoint: pieces lost, doubled, damaged and out of order make the s
   }
   CHECK(a == content);
   CHECK(b == content.substr(0, 10));
+}
+
+TEST_CASE("checkpoint: the receiver's memory does not grow with the size of the files") {
+  const auto allocated = [] { return ::mallinfo2().uordblks + ::mallinfo2().hblkhd; };
+  const std::size_t before = allocated();
+  CheckpointReceiver receiver(1, {{"a", 0, uint64_t{1} << 40}});
+  CHECK(receiver.asks(kSecond).size() == 16);
+  CHECK(allocated() < before + (1 << 20));
 }

@@ -76,6 +76,24 @@ TEST_CASE("recovery: the log that a checkpoint's receiver needs outlasts retain_
   CHECK(leader.log().base().index > index);
 }
 
+TEST_CASE("recovery: a join times out only while the new node is not connected") {
+  Cluster cluster;
+  Simulation& simulation = cluster.simulation;
+  simulation.add_node("node4");
+  simulation.start(cluster.node(3));
+  simulation.delay_checkpoint(100 * kSecond);
+  const auto& answers = simulation.command_answers();
+  const std::size_t before = answers.size();
+  simulation.feed(cluster.node(0), [&](Replica& replica, Actions& out) {
+    replica.add_member({0, 1}, {"node4", "10.0.0.4:1"}, simulation.now(), out);
+  });
+  const bool is_lost = GENERATE(false, true);
+  simulation.run_for(5 * kSecond);
+  if (is_lost) simulation.crash(cluster.node(3));
+  REQUIRE(simulation.run_until([&] { return answers.size() > before; }, 120 * kSecond));
+  CHECK(answers.back().status.code() == (is_lost ? StatusCode::DEADLINE_EXCEEDED : StatusCode::OK));
+}
+
 TEST_CASE("recovery: a node that was down admits an unknown member and learns of its removal") {
   Cluster cluster;
   cluster.simulation.crash(cluster.node(2));

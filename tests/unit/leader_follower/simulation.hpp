@@ -69,6 +69,8 @@ class Simulation {
   void block(std::size_t from, std::size_t to, bool is_blocked);
   // Copies of a state that never get to a node, whose links stay up.
   void hold_copies(std::size_t to, bool is_held);
+  // The creation of the next checkpoint takes this long.
+  void delay_checkpoint(Nanos delay) { checkpoint_delay_ = delay; }
   void promote(SimNode& node, bool is_forced = false);
   // A write or a read through a node; the handler gets the status and, of a read, the value.
   using Handler = std::function<void(const Status&, const std::string&)>;
@@ -157,6 +159,7 @@ class Simulation {
   std::map<std::pair<std::size_t, std::size_t>, Link> links_;
   std::set<std::pair<std::size_t, std::size_t>> blocked_;
   std::set<NodeKey> without_copies_;
+  Nanos checkpoint_delay_ = 0;
   double loss_ = 0;
   double failpoint_ = 0;
   bool is_chaotic_ = false;

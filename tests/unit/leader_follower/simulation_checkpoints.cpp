@@ -6,6 +6,9 @@
 namespace kvhost::leader_follower::testing {
 
 void Simulation::offer_checkpoint(SimNode& node, NodeKey to) {
+  if (const Nanos delay = std::exchange(checkpoint_delay_, 0); delay != 0) {
+    return at_node(node, delay, [this, &node, to] { offer_checkpoint(node, to); });
+  }
   auto offer = node.replica->offer_at(node.data.applied.index);
   if (node.disk.is_corrupt) node.replica->state_corrupt(kCorruptTable, node.gathered);
   if (!offer || node.disk.is_corrupt) {

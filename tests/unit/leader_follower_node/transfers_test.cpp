@@ -131,3 +131,22 @@ TEST_CASE("transfers: the offer that follows another takes its place, however sl
   CHECK(receiver.last<CheckpointAsk>()->transfer == second.transfer);
   CHECK(receiver.last<CheckpointEnd>() == nullptr);
 }
+
+TEST_CASE("transfers: requests that are repeated while the sender is busy do not pile up") {
+  LeaderEnd leader;
+  End receiver("node2");
+  receiver.transfers.offered(kFirstNode, *leader.last<CheckpointOffer>());
+  REQUIRE(receiver.sends<CheckpointAsk>());
+  for (int i = 0; i < 1000; ++i) {
+    leader.transfers.asked(kSecondNode, *receiver.last<CheckpointAsk>());
+  }
+  // The offer of another checkpoint shows that all earlier reads have ended.
+  const NodeKey third = node_key("node3");
+  leader.sent.clear();
+  leader.transfers.offer(third);
+  REQUIRE(leader.sends<CheckpointOffer>());
+  CHECK(leader.sent.size() < 100);
+  leader.sent.clear();
+  leader.transfers.asked(kSecondNode, *receiver.last<CheckpointAsk>());
+  CHECK(leader.sends<CheckpointChunk>());
+}

@@ -110,7 +110,7 @@ void Transfers::offer_again(NodeKey peer, Sending& sending) {
 void Transfers::asked(NodeKey peer, CheckpointAsk ask) {
   const auto at = sending_.find(peer);
   if (at == sending_.end() || at->second.transfer != ask.transfer || !at->second.checkpoint ||
-      at->second.asks.size() >= kMostAsks) {
+      at->second.asks.size() + at->second.reads_in_flight >= kMostAsks) {
     return;
   }
   at->second.last_sign = node_.now();
@@ -126,6 +126,8 @@ void Transfers::serve_asks(NodeKey peer, Sending& sending) {
     CheckpointAsk ask = std::move(sending.asks.front());
     sending.asks.pop_front();
     tokens_ -= ask.max_bytes;
+    // The thread may spend hours on another checkpoint, while the receiver keeps asking.
+    ++sending.reads_in_flight;
     thread_.post([this, peer, ask = std::move(ask), handle = sending.checkpoint->handle] {
       auto bytes = machine_.checkpoint_read(handle, ask.file, ask.offset, ask.max_bytes);
       auto chunk = std::make_shared<CheckpointChunk>();
@@ -137,9 +139,10 @@ void Transfers::serve_asks(NodeKey peer, Sending& sending) {
         chunk->checksum = crc32c(*bytes);
         chunk->bytes = std::move(*bytes);
       }
-      on_loop([this, peer, chunk, failure] {
+      on_loop([this, peer, chunk, failure, transfer = ask.transfer] {
         const auto at = sending_.find(peer);
-        if (at == sending_.end()) return;
+        if (at == sending_.end() || at->second.transfer != transfer) return;
+        --at->second.reads_in_flight;
         if (failure.is_ok()) return node_.send(peer, std::move(*chunk));
         log_.warning("cannot send a checkpoint to " + node_.replica.name_of(peer) + ": " +
                      failure.message());

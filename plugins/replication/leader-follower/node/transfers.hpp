@@ -59,6 +59,7 @@ class Transfers {
     uint64_t transfer = 0;
     std::optional<StateMachine::Checkpoint> checkpoint;
     std::deque<CheckpointAsk> asks;
+    std::size_t reads_in_flight = 0;
     uint64_t asked_bytes = 0;
     Nanos last_sign = 0;  // of the receiver
   };

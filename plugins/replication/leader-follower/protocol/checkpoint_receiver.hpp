@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <string>
 #include <utility>
@@ -35,7 +36,7 @@ class CheckpointReceiver {
   std::vector<CheckpointAsk> asks(Nanos now);
   // Pieces that follow what was written.
   std::vector<Write> receive(CheckpointChunk chunk, Nanos now);
-  bool is_complete() const { return expected_ == pieces_.size(); }
+  bool is_complete() const { return pieces_.empty(); }
   uint64_t transfer() const { return transfer_; }
   Nanos last_progress() const { return last_progress_; }
 
@@ -45,9 +46,12 @@ class CheckpointReceiver {
     uint64_t offset = 0;
     uint32_t bytes = 0;
   };
+  void fill_window();
+
   const uint64_t transfer_;
-  const std::vector<WantedFile> wanted_;
-  std::vector<Piece> pieces_;
+  std::vector<WantedFile> wanted_;  // the offsets are where the window ends
+  std::size_t next_file_ = 0;
+  std::deque<Piece> pieces_;  // the window, which begins with the piece expected_
   std::size_t expected_ = 0;  // the next piece to write
   std::map<std::size_t, Nanos> asked_;
   std::map<std::size_t, std::string> early_;

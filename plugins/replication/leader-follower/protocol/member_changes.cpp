@@ -133,6 +133,12 @@ void MemberChanges::tick(bool is_serving, Nanos now, Actions& out) {
     change_->match = match;
     change_->deadline = now + kJoinTimeouts * settings_.promotion_timeout;
   }
+  // Both ends read the whole checkpoint before or after it travels, which shows no progress.
+  const Nanos last_tick = std::exchange(change_->last_tick, now);
+  if (change_->index == 0 && last_tick != 0 && peer != nullptr && peer->is_up &&
+      peer->awaits_checkpoint && change_->copies <= kMostCopies) {
+    change_->deadline += now - last_tick;
+  }
   if (now >= change_->deadline) {
     return end_change(
         change_->index == 0

@@ -55,6 +55,7 @@ class MemberChanges {
     uint64_t match = 0;
     uint64_t copied_bytes = 0;  // of the copy under way
     uint32_t copies = 0;
+    Nanos last_tick = 0;
   };
 
   std::string change_under_way() const;
