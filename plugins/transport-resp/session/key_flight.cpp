@@ -212,14 +212,15 @@ void KeyFlight::release_turns() {
 // Only transactions and scripts come here: other listings have coroutines of their own.
 kvhost::Task KeyFlight::list_spaces() {
   for (const uint32_t space : listed_spaces_) {
-    std::vector<std::string> keys;
+    ListedKeys listed(session_.server());
     SpaceWalk walk(flight_);
     KVHOST_CO_TRY(walk.open({space, {}, std::nullopt, false}));
     do {
       KVHOST_CO_TRY(co_await walk.next(kListRows));
-      for (const auto& row : walk.rows()) keys.push_back(row.key);
+      for (const auto& row : walk.rows()) listed.add(row.key);
+      KVHOST_CO_TRY(listed.status());
     } while (!walk.rows().empty());
-    view_.add_listing(space, std::move(keys));
+    view_.add_listing(space, std::move(listed.keys()));
   }
   co_return {};
 }

@@ -18,7 +18,8 @@ namespace {
 
 class KeysListing final : public Listing {
  public:
-  KeysListing(uint32_t space, std::string_view pattern) : space_(space), pattern_(pattern) {}
+  KeysListing(const Server& server, uint32_t space, std::string_view pattern)
+      : space_(space), pattern_(pattern), found_(server) {}
 
   std::optional<SpaceWalk::Range> next_range() override {
     if (std::exchange(is_begun_, true)) return std::nullopt;
@@ -28,20 +29,21 @@ class KeysListing final : public Listing {
   }
   bool on_page(const std::vector<SpaceWalk::Row>& rows) override {
     for (const auto& row : rows) {
-      if (glob_matches(pattern_, row.key)) found_.push_back(row.key);
+      if (glob_matches(pattern_, row.key)) found_.add(row.key);
     }
-    return true;
+    return found_.status().is_ok();
   }
   void reply(ReplyWriter& reply) override {
-    reply.array(found_.size());
-    for (const auto& key : found_) reply.bulk(key);
+    if (const Status fits = found_.status(); !fits) return reply.error("ERR " + fits.message());
+    reply.array(found_.keys().size());
+    for (const auto& key : found_.keys()) reply.bulk(key);
   }
 
  private:
   const uint32_t space_;
   const std::string pattern_;
   bool is_begun_ = false;
-  std::vector<std::string> found_;
+  ListedKeys found_;
 };
 
 class CountListing final : public Listing {
@@ -121,8 +123,8 @@ struct ScanRequest {
 
 class ScanListing final : public Listing {
  public:
-  ScanListing(ScanCursors& cursors, uint32_t space, ScanRequest request)
-      : cursors_(cursors), space_(space), request_(std::move(request)) {}
+  ScanListing(Server& server, uint32_t space, ScanRequest request)
+      : cursors_(server.cursors), space_(space), request_(std::move(request)), found_(server) {}
 
   uint64_t page_rows() const override { return std::min<uint64_t>(request_.count, 10'000) + 1; }
   std::optional<SpaceWalk::Range> next_range() override {
@@ -136,21 +138,21 @@ class ScanListing final : public Listing {
   }
   bool on_page(const std::vector<SpaceWalk::Row>& rows) override {
     for (const auto& row : rows) {
-      if (examined_ == request_.count) {
+      if (examined_ == request_.count || !found_.status()) {
         next_ = cursors_.keep(space_, row.key, request_.cursor);
         return false;
       }
       ++examined_;
       const bool matches = request_.pattern.empty() || glob_matches(request_.pattern, row.key);
-      if (matches && request_.matches_type) found_.push_back(row.key);
+      if (matches && request_.matches_type) found_.add(row.key);
     }
     return true;
   }
   void reply(ReplyWriter& reply) override {
     reply.array(2);
     reply.bulk(std::to_string(next_));
-    reply.array(found_.size());
-    for (const auto& key : found_) reply.bulk(key);
+    reply.array(found_.keys().size());
+    for (const auto& key : found_.keys()) reply.bulk(key);
   }
 
  private:
@@ -160,7 +162,7 @@ class ScanListing final : public Listing {
   bool is_begun_ = false;
   uint64_t examined_ = 0;
   uint64_t next_ = 0;
-  std::vector<std::string> found_;
+  ListedKeys found_;
 };
 
 class InfoListing final : public Listing {
@@ -281,9 +283,21 @@ std::vector<SpaceWalk::Row> rows_in(const KeyView& view, const SpaceWalk::Range&
 
 }  // namespace
 
+ListedKeys::ListedKeys(const Server& server)
+    : max_bytes_(server.settings.output_limit + server.settings.max_bulk_bytes) {}
+
+Status ListedKeys::status() const {
+  if (bytes_ <= max_bytes_) return {};
+  return {StatusCode::TOO_LARGE,
+          "the list of keys needs more than " + std::to_string(max_bytes_) +
+              " bytes; use SCAN outside of transactions and scripts, or raise output_limit"};
+}
+
 std::unique_ptr<Listing> make_listing(Session& session, const Command& command, Arguments words,
                                       uint32_t space, ReplyWriter& reply) {
-  if (command.name == "keys") return std::make_unique<KeysListing>(space, words[1]);
+  if (command.name == "keys") {
+    return std::make_unique<KeysListing>(session.server(), space, words[1]);
+  }
   if (command.name == "dbsize") return std::make_unique<CountListing>(space);
   if (command.name == "randomkey") return std::make_unique<RandomKeyListing>(space);
   if (command.name == "info") return std::make_unique<InfoListing>(session, words);
@@ -298,7 +312,7 @@ std::unique_ptr<Listing> make_listing(Session& session, const Command& command, 
                 " was not issued by this node: send a whole SCAN to one node, or start it again");
     return nullptr;
   }
-  return std::make_unique<ScanListing>(session.server().cursors, space, std::move(*request));
+  return std::make_unique<ScanListing>(session.server(), space, std::move(*request));
 }
 
 void start_listing(Session& session, const Command& command, Arguments words) {

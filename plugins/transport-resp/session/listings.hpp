@@ -17,6 +17,25 @@
 
 namespace kvhost::resp {
 
+// The keys that a command holds in memory. A database can have far more than fit.
+class ListedKeys {
+ public:
+  explicit ListedKeys(const Server& server);
+
+  void add(const std::string& key) {
+    bytes_ += sizeof(std::string) + key.size();
+    keys_.push_back(key);
+  }
+  // TOO_LARGE once they need more memory than the replies of one client may.
+  Status status() const;
+  std::vector<std::string>& keys() { return keys_; }
+
+ private:
+  const uint64_t max_bytes_;
+  uint64_t bytes_ = 0;
+  std::vector<std::string> keys_;
+};
+
 // What one such command wants to see, and what it makes of it.
 class Listing {
  public:
