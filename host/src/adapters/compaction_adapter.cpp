@@ -1,5 +1,6 @@
 #include "adapters/compaction_adapter.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -67,6 +68,7 @@ class AbiTree {
              view.honors_drop_bytes ? KVH_TREE_HONORS_DROP_BYTES : 0};
   }
   const kvh_tree& abi() const { return tree_; }
+  uint64_t file_count() const { return files_.size(); }
 
  private:
   std::vector<kvh_file> files_;
@@ -74,7 +76,7 @@ class AbiTree {
   kvh_tree tree_{};
 };
 
-std::string check_job(const kvh_job& raw) {
+std::string check_job(const kvh_job& raw, uint64_t max_inputs) {
   if (!KVH_COVERS(&raw, kvh_job, reason)) {
     return "the struct size is " + std::to_string(raw.size) + " bytes, at least " +
            std::to_string(offsetof(kvh_job, reason) + sizeof(kvh_bytes)) + " are required";
@@ -84,9 +86,9 @@ std::string check_job(const kvh_job& raw) {
   }
   if (raw.codec > KVH_CODEC_ZSTD) return "unknown codec " + std::to_string(raw.codec);
   if (raw.input_count == 0 || raw.inputs == nullptr) return "it has no input files";
-  if (raw.input_count > kMaxInputsPerJob) {
-    return std::to_string(raw.input_count) + " inputs, at most " +
-           std::to_string(kMaxInputsPerJob) + " are allowed";
+  if (raw.input_count > max_inputs) {
+    return std::to_string(raw.input_count) + " inputs, at most " + std::to_string(max_inputs) +
+           " are allowed";
   }
   if (raw.policy_state.size > KVH_MAX_POLICY_STATE) {
     return "policy_state of " + std::to_string(raw.policy_state.size) + " bytes, at most " +
@@ -124,6 +126,7 @@ Job to_job(const kvh_job& raw) {
 }
 
 struct Collector {
+  uint64_t max_inputs = 0;
   Plan plan;
   std::string fault;
 
@@ -131,7 +134,8 @@ struct Collector {
     return detail::guarded(nullptr, "plan", [&]() -> int32_t {
       auto& mine = *static_cast<Collector*>(ctx);
       if (!mine.fault.empty()) return 1;
-      std::string why = raw == nullptr ? "the job pointer is null" : check_job(*raw);
+      std::string why =
+          raw == nullptr ? "the job pointer is null" : check_job(*raw, mine.max_inputs);
       if (why.empty() && mine.plan.jobs.size() >= kMaxJobsPerPlan) {
         why = "more than " + std::to_string(kMaxJobsPerPlan) + " jobs in one plan";
       }
@@ -165,6 +169,7 @@ Result<Plan> CompactionAdapter::plan(const TreeView& tree, std::span<const TreeE
                           to_bytes(event.start), to_bytes(event.end)});
   }
   Collector collector;
+  collector.max_inputs = std::max(kMaxInputsPerJob, abi.file_count());
   kvh_error error = detail::make_error();
   const int32_t code =
       table_->plan(self_, &abi.abi(), raw_events.data(), raw_events.size(), sizeof(kvh_event),

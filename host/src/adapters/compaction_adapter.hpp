@@ -17,7 +17,7 @@ namespace kvhost::host {
 
 // What a policy may hand over at most; more is PLUGIN_ERROR.
 inline constexpr std::size_t kMaxJobsPerPlan = 1'024;
-inline constexpr uint64_t kMaxInputsPerJob = 100'000;
+inline constexpr uint64_t kMaxInputsPerJob = 100'000;  // or all files, if the tree has more
 inline constexpr uint64_t kMaxJobTextBytes = 128 << 10;
 
 class CompactionAdapter final : public CompactionPolicy {

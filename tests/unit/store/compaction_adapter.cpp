@@ -112,6 +112,19 @@ TEST_CASE("the tree goes out and the jobs come back whole") {
   CHECK(plugin.script->seen_report == "no-space: full");
 }
 
+TEST_CASE("a job may merge all files of any tree") {
+  Plugin plugin;
+  const std::vector<FileView> files(kMaxInputsPerJob + 1);
+  const RunView run{7, 0, 100, files};
+  TreeView tree;
+  tree.runs = {&run, 1};
+  Job job;
+  job.type = JobType::kMerge;
+  job.inputs.resize(files.size());
+  plugin.script->answer = Plan{{job}};
+  CHECK(plugin.adapter.plan(tree, {}, Deadline::max()).has_value());
+}
+
 TEST_CASE("a policy that throws or refuses is told by its name and words") {
   Plugin plugin;
   plugin.script->throws = true;
