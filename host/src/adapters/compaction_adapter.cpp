@@ -4,9 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "crash/code_map.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "plugin/plugin_words.hpp"
-#include "crash/code_map.hpp"
 
 namespace kvhost::host {
 namespace {

@@ -115,7 +115,7 @@ Status order_cluster(Invocation& call, const std::string& name, json::object arg
   const auto usual = is_led || name == "promote" ? std::chrono::seconds(60) : call.timeout;
   options.timeout = call.has("timeout") ? time_until(deadline) : usual;
   auto text = member->client->command("cluster-" + name, json::serialize(arguments), options);
-  if (text.status().code() == StatusCode::OUTCOME_UNKNOWN && name == "add" &&
+  if (text.status().code() == StatusCode::OUTCOME_UNKNOWN && name == "add" && is_led &&
       !call.has("timeout") && await_join(call, call.arguments[0])) {
     text = std::string("{}");
   }
