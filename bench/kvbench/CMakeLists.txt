@@ -26,9 +26,14 @@ function(kvbench_worker name adapter)
   target_link_libraries(kvbench_worker_${name} PRIVATE kvbench_driver ${ARGN} ${KVHOST_ALLOCATOR})
   add_executable(kvbench_records_${name} EXCLUDE_FROM_ALL records_main.cpp ${adapter})
   target_link_libraries(kvbench_records_${name} PRIVATE ${ARGN} ${KVHOST_ALLOCATOR})
+  add_executable(kvbench_scale_${name} EXCLUDE_FROM_ALL scale_main.cpp ${adapter})
+  # The linker drops the allocator as unneeded if a peer's libstdc++ comes before it.
+  target_link_libraries(kvbench_scale_${name} PRIVATE ${KVHOST_ALLOCATOR} ${ARGN})
 endfunction()
 
 kvbench_worker(kvhost kvhost_database.cpp kvhost::core)
+# The tests run both programs.
+add_dependencies(kvbench_worker_kvhost kvbench_scale_kvhost)
 
 if(NOT KVHOST_BUILD_BENCH)
   return()
@@ -46,8 +51,9 @@ set(KVBENCH_ROCKSDB_NEWEST "" CACHE PATH "Prefix of the newest RocksDB, as a sha
 if(KVBENCH_ROCKSDB_NEWEST)
   kvbench_worker(rocksdb_newest rocksdb_database.cpp ${KVBENCH_ROCKSDB_NEWEST}/lib/librocksdb.so
     ${KVBENCH_ROCKSDB_NEWEST}/lib/libstdc++.so.6)
-  foreach(program kvbench_worker_rocksdb_newest kvbench_records_rocksdb_newest)
-    target_include_directories(${program} BEFORE PRIVATE ${KVBENCH_ROCKSDB_NEWEST}/include)
+  foreach(kind worker records scale)
+    target_include_directories(kvbench_${kind}_rocksdb_newest
+      BEFORE PRIVATE ${KVBENCH_ROCKSDB_NEWEST}/include)
   endforeach()
 endif()
 set(KVBENCH_ROCKSDB "" CACHE PATH "Prefix of a RocksDB built for release")
@@ -55,7 +61,8 @@ if(KVBENCH_ROCKSDB)
   find_library(ROCKSDB_RELEASE rocksdb PATHS ${KVBENCH_ROCKSDB}/lib NO_DEFAULT_PATH NO_CACHE REQUIRED)
   kvbench_worker(rocksdb_release rocksdb_database.cpp ${ROCKSDB_RELEASE} lz4 zstd snappy z bz2 gflags
     jemalloc)
-  foreach(program kvbench_worker_rocksdb_release kvbench_records_rocksdb_release)
-    target_include_directories(${program} BEFORE PRIVATE ${KVBENCH_ROCKSDB}/include)
+  foreach(kind worker records scale)
+    target_include_directories(kvbench_${kind}_rocksdb_release
+      BEFORE PRIVATE ${KVBENCH_ROCKSDB}/include)
   endforeach()
 endif()

@@ -21,11 +21,15 @@ struct Settings {
   bool compress = false;  // LZ4
   bool sync = false;      // every write is durable when it returns
   uint32_t writers = 1;   // threads that will write at the same time
+  // RocksDB keeps its memtables, indexes and filters in a cache of memory_bytes().
+  bool has_one_budget = false;
 
   // The cache and four memtables.
   uint64_t memory_bytes() const { return cache_bytes + 4 * memtable_bytes; }
   // kvhost's cache takes what its memtables leave, so where nobody writes a peer's has it, too.
-  uint64_t peer_cache_bytes() const { return writers == 0 ? memory_bytes() : cache_bytes; }
+  uint64_t peer_cache_bytes() const {
+    return writers == 0 || has_one_budget ? memory_bytes() : cache_bytes;
+  }
 };
 
 class Cursor {

@@ -5,6 +5,7 @@
 #include <rocksdb/slice.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
+#include <rocksdb/write_buffer_manager.h>
 
 #include <chrono>
 #include <cstdlib>
@@ -45,6 +46,16 @@ rocksdb::Options best_options(const Settings& settings) {
       rocksdb::BlockBasedTableOptions::PrepopulateBlockCache::kFlushOnly;
 
   rocksdb::Options options;
+  if (settings.has_one_budget) {
+    table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+    table.partition_filters = true;
+    table.cache_index_and_filter_blocks = true;
+    table.pin_top_level_index_and_filter = true;
+    table.pin_l0_filter_and_index_blocks_in_cache = true;
+    // A size of 0 charges the memtables to the cache, and never flushes them early.
+    options.write_buffer_manager =
+        std::make_shared<rocksdb::WriteBufferManager>(0, table.block_cache);
+  }
   options.create_if_missing = true;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   options.max_open_files = -1;
