@@ -129,7 +129,6 @@ std::optional<RecordHeader> decode_record_header(std::string_view bytes, LogPosi
                                                  uint64_t incarnation) {
   if (bytes.size() < kRecordHeaderSize) return std::nullopt;
   const char* const raw = bytes.data();
-  // The cheap test first: recovery tries every place behind the end of the log.
   const auto kind = static_cast<RecordKind>(raw[kKindAt]);
   if (kind != RecordKind::kPayload && kind != RecordKind::kMark) return std::nullopt;
   if (load_fixed32(raw + kCheckAt) != header_check(raw, at, incarnation)) return std::nullopt;
@@ -143,6 +142,15 @@ std::optional<RecordHeader> decode_record_header(std::string_view bytes, LogPosi
         LogPosition{at.segment - back, uint64_t{load_fixed32(raw + kDurableAt)} * kRecordAlignment};
   }
   return header;
+}
+
+std::size_t find_header_candidate(std::string_view bytes) {
+  std::size_t offset = 0;
+  for (; offset + kRecordHeaderSize <= bytes.size(); offset += kRecordAlignment) {
+    const auto kind = static_cast<RecordKind>(bytes[offset + kKindAt]);
+    if (kind == RecordKind::kPayload || kind == RecordKind::kMark) break;
+  }
+  return offset;
 }
 
 uint64_t record_checksum(std::string_view record, LogPosition at, uint64_t incarnation) {

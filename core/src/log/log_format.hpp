@@ -70,6 +70,9 @@ void append_record_header(std::string& out, RecordKind kind, std::string_view pa
 // Nullopt when the bytes are no record header written at `at` in this incarnation.
 std::optional<RecordHeader> decode_record_header(std::string_view bytes, LogPosition at,
                                                  uint64_t incarnation);
+// Returns the first aligned offset in `bytes` that may hold a record header. If there is none, it
+// is the first one at which a header no longer fits.
+std::size_t find_header_candidate(std::string_view bytes);
 // The checksum that a record at `at` should carry; `record` begins with its header and ends with
 // the payload, without padding.
 uint64_t record_checksum(std::string_view record, LogPosition at, uint64_t incarnation);

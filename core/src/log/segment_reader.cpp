@@ -96,11 +96,16 @@ Result<SegmentEntry> SegmentReader::read_body(SegmentEntry entry, const RecordHe
 }
 
 Result<std::optional<SegmentEntry>> SegmentReader::find_good(uint64_t offset) {
-  for (; offset + kRecordHeaderSize <= file_bytes_; offset += kRecordAlignment) {
+  while (offset + kRecordHeaderSize <= file_bytes_) {
+    // Every start tries each place behind the end of the log, so it takes a window at a time.
     KVHOST_TRY_ASSIGN(const std::string_view raw, view(offset, kRecordHeaderSize));
-    if (!decode_record_header(raw, {header_.number, offset}, header_.incarnation)) continue;
-    KVHOST_TRY_ASSIGN(SegmentEntry entry, read(offset));
-    if (entry.good()) return std::optional<SegmentEntry>(std::move(entry));
+    const std::size_t skipped =
+        find_header_candidate(std::string_view(window_).substr(offset - window_offset_));
+    if (skipped == 0 && decode_record_header(raw, {header_.number, offset}, header_.incarnation)) {
+      KVHOST_TRY_ASSIGN(SegmentEntry entry, read(offset));
+      if (entry.good()) return std::optional<SegmentEntry>(std::move(entry));
+    }
+    offset += std::max<uint64_t>(skipped, kRecordAlignment);
   }
   return std::optional<SegmentEntry>();
 }
