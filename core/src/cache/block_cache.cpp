@@ -57,15 +57,29 @@ FileCache::FileCache(CacheFrames& frames, std::size_t block_count, MemoryBudget*
       slots_(std::make_unique<CacheSlot[]>(block_count)),
       slots_charge_(budget, MemoryCategory::kFences, block_count * sizeof(CacheSlot)) {}
 
-FileCache::~FileCache() { frames_.abandon(slots_.get(), block_count_); }
+FileCache::FileCache(CacheFrames& frames, std::size_t block_count)
+    : frames_(frames), block_count_(block_count), first_key_(frames.reserve_keys(block_count)) {}
+
+FileCache::~FileCache() {
+  if (slots_ != nullptr) {
+    frames_.abandon(slots_.get(), block_count_);
+  } else {
+    frames_.abandon(first_key_, block_count_);
+  }
+}
+
+const CacheSlot* FileCache::shared_slot_of(std::size_t block_index) const {
+  return frames_.find(first_key_ + block_index);
+}
 
 void FileCache::prefetch_block(std::size_t block_index) const {
-  CacheFrames::prefetch(slots_[block_index]);
+  if (const CacheSlot* const slot = slot_of(block_index)) CacheFrames::prefetch(*slot);
 }
 
 PinnedBlock FileCache::get(std::size_t block_index) {
   KVHOST_ASSERT(block_index < block_count_, "a block cache index is out of bounds");
-  PinnedBlock block = frames_.try_pin(slots_[block_index]);
+  PinnedBlock block = slots_ != nullptr ? frames_.try_pin(slots_[block_index])
+                                        : frames_.try_pin(first_key_ + block_index);
   frames_.count_lookup(static_cast<bool>(block));
   return block;
 }
@@ -73,19 +87,22 @@ PinnedBlock FileCache::get(std::size_t block_index) {
 CachedBlocks FileCache::cached_blocks() const {
   CachedBlocks blocks;
   for (std::size_t i = 0; i < block_count_; ++i) {
+    const CacheSlot* const slot = slot_of(i);
+    if (slot == nullptr) continue;
     // A frame is never freed.
-    const CacheFrame* const frame = slots_[i].frame.load(std::memory_order_acquire);
+    const CacheFrame* const frame = slot->frame.load(std::memory_order_acquire);
     if (frame == nullptr) continue;
     ++blocks.all;
-    blocks.referenced += frame->referenced.load(std::memory_order_relaxed) ? 1 : 0;
+    blocks.referenced += frame->credit.load(std::memory_order_relaxed) != 0 ? 1 : 0;
   }
   return blocks;
 }
 
 bool FileCache::has_room(uint64_t bytes) const { return frames_.has_room(bytes); }
 
-PinnedBlock FileCache::insert(std::size_t block_index, BlockBuffer block) {
+PinnedBlock FileCache::insert(std::size_t block_index, BlockBuffer block, BlockRole role) {
   KVHOST_ASSERT(block_index < block_count_, "a block cache index is out of bounds");
+  if (slots_ == nullptr) return frames_.insert(first_key_ + block_index, std::move(block), role);
   return frames_.insert(slots_[block_index], std::move(block));
 }
 
@@ -101,6 +118,10 @@ BlockCache::~BlockCache() {
 
 std::shared_ptr<FileCache> BlockCache::attach(std::size_t block_count) {
   return std::make_shared<FileCache>(*frames_, block_count, budget_);
+}
+
+std::shared_ptr<FileCache> BlockCache::attach_shared(std::size_t block_count) {
+  return std::make_shared<FileCache>(*frames_, block_count);
 }
 
 BlockCacheStats BlockCache::stats() const { return frames_->stats(); }

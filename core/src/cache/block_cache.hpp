@@ -1,6 +1,7 @@
 // Keeps blocks of open files in memory, up to a number of bytes. Each file has an array with one
 // slot per block (the translation array), so a hit is an array access and a pin, no hash and no
-// lock. What goes is decided by a CLOCK over all frames.
+// lock. A file that cannot afford its array uses the SharedSlots instead. What goes is decided by a
+// CLOCK over all frames.
 //
 // Threads:   any; hits take no lock, inserts and evictions take one.
 // Lifetime:  the cache outlives its FileCaches and every PinnedBlock. A PinnedBlock keeps its bytes
@@ -101,6 +102,8 @@ struct CacheSlot {
   std::atomic<const char*> bytes{nullptr};
 };
 
+enum class BlockRole : uint8_t { kData, kPage };
+
 // How many blocks of a file the cache holds.
 struct CachedBlocks {
   std::size_t all = 0;
@@ -111,6 +114,8 @@ struct CachedBlocks {
 class FileCache {
  public:
   FileCache(CacheFrames& frames, std::size_t block_count, MemoryBudget* budget);
+  // Uses the SharedSlots.
+  FileCache(CacheFrames& frames, std::size_t block_count);
   ~FileCache();
   FileCache(const FileCache&) = delete;
   FileCache& operator=(const FileCache&) = delete;
@@ -118,11 +123,14 @@ class FileCache {
   std::size_t block_count() const { return block_count_; }
   // Bring near what get() and a search of the block will touch: the slot first, then, when that has
   // had time to arrive, what it leads to. Require block_index < block_count().
-  void prefetch_slot(std::size_t block_index) const { prefetch_line(&slots_[block_index]); }
+  void prefetch_slot(std::size_t block_index) const {
+    if (slots_ != nullptr) prefetch_line(&slots_[block_index]);
+  }
   void prefetch_block(std::size_t block_index) const;
   // Whether get() would have found it a moment ago; counts neither hit nor miss.
   bool seems_cached(std::size_t block_index) const {
-    return slots_[block_index].frame.load(std::memory_order_relaxed) != nullptr;
+    const CacheSlot* const slot = slot_of(block_index);
+    return slot != nullptr && slot->frame.load(std::memory_order_relaxed) != nullptr;
   }
   // The block, pinned; empty when it is not here. Requires block_index < block_count().
   PinnedBlock get(std::size_t block_index);
@@ -131,12 +139,20 @@ class FileCache {
   bool has_room(uint64_t bytes) const;
   // Hands the block to the cache and pins it. When another thread was faster its block is returned;
   // when everything else is pinned the block stays the caller's own.
-  PinnedBlock insert(std::size_t block_index, BlockBuffer block);
+  PinnedBlock insert(std::size_t block_index, BlockBuffer block, BlockRole role = BlockRole::kData);
 
  private:
+  // Null if the block has none.
+  const CacheSlot* slot_of(std::size_t block_index) const {
+    return slots_ != nullptr ? &slots_[block_index] : shared_slot_of(block_index);
+  }
+  const CacheSlot* shared_slot_of(std::size_t block_index) const;
+
   CacheFrames& frames_;
   std::size_t block_count_;
+  // If it is null, the blocks have the keys from first_key_ on.
   std::unique_ptr<CacheSlot[]> slots_;
+  uint64_t first_key_ = 0;
   BudgetCharge slots_charge_;
 };
 
@@ -160,6 +176,8 @@ class BlockCache final : public MemoryReclaimer {
   BlockCache& operator=(const BlockCache&) = delete;
 
   std::shared_ptr<FileCache> attach(std::size_t block_count);
+  // The same without memory for each block of the file. A hit then costs a search of one bucket.
+  std::shared_ptr<FileCache> attach_shared(std::size_t block_count);
 
   BlockCacheStats stats() const;
   void set_capacity(uint64_t capacity_bytes);

@@ -9,6 +9,9 @@ namespace kvhost::engine {
 
 namespace {
 
+// A page of a filter or of fences serves many data blocks, so it stays for longer than one of them.
+constexpr uint8_t kPageLives = 8;
+
 // The header, tags, lengths and numbers of an ordinary block: the reader's search would fetch these
 // lines one after the other, and only after the frame's.
 void prefetch_front(const char* block) {
@@ -38,17 +41,21 @@ PinnedBlock CacheFrames::try_pin(CacheSlot& slot) {
     frame->pins.fetch_sub(1, std::memory_order_release);
     return {};
   }
-  if (!frame->referenced.load(std::memory_order_relaxed)) {
-    frame->referenced.store(true, std::memory_order_relaxed);
+  if (frame->credit.load(std::memory_order_relaxed) != frame->lives) {
+    frame->credit.store(frame->lives, std::memory_order_relaxed);
   }
   return {frame, frame->block.view()};
 }
 
 PinnedBlock CacheFrames::insert(CacheSlot& slot, BlockBuffer block) {
-  const uint64_t size = block.footprint();
   MutexLock lock(mutex_);
   // Nothing is evicted while the mutex is held, so a block that is here can be pinned.
   if (PinnedBlock present = try_pin(slot)) return present;
+  return fill(slot, 0, std::move(block), BlockRole::kData);
+}
+
+PinnedBlock CacheFrames::fill(CacheSlot& slot, uint64_t key, BlockBuffer block, BlockRole role) {
+  const uint64_t size = block.footprint();
   fit(size);
   if (bytes_ + size > allowance()) return PinnedBlock(std::move(block));
   if (empty_.empty()) empty_.push_back(&frames_.emplace_back());
@@ -56,7 +63,9 @@ PinnedBlock CacheFrames::insert(CacheSlot& slot, BlockBuffer block) {
   empty_.pop_back();
   frame->block = std::move(block);
   frame->slot = &slot;
-  frame->referenced.store(false, std::memory_order_relaxed);
+  frame->key = key;
+  frame->lives = role == BlockRole::kPage ? kPageLives : 1;
+  frame->credit.store(frame->lives - 1, std::memory_order_relaxed);
   // From empty to held once; late readers of the frame's former block may have counts in it.
   frame->pins.fetch_sub(CacheFrame::kEvicting - 1, std::memory_order_acq_rel);
   bytes_ += size;
@@ -73,6 +82,61 @@ void CacheFrames::abandon(CacheSlot* slots, std::size_t count) {
     CacheFrame* frame = slots[i].frame.load(std::memory_order_relaxed);
     if (frame == nullptr) continue;
     if (!try_evict(*frame)) frame->slot = nullptr;
+  }
+}
+
+uint64_t CacheFrames::reserve_keys(std::size_t count) {
+  MutexLock lock(mutex_);
+  const uint64_t first = std::exchange(next_key_, next_key_ + count);
+  if (shared_ != nullptr) return first;
+  shared_ = std::make_unique<SharedSlots>(capacity_);
+  // A charge can shrink the cache, which takes the mutex.
+  lock.unlock();
+  shared_charge_ = BudgetCharge(budget_, MemoryCategory::kOther, shared_->memory_bytes());
+  return first;
+}
+
+PinnedBlock CacheFrames::try_pin(uint64_t key) {
+  CacheSlot* const slot = find(key);
+  if (slot == nullptr) return {};
+  PinnedBlock block = try_pin(*slot);
+  // The slot may have gone to another key since find().
+  if (block && block.frame_->key != key) block.reset();
+  return block;
+}
+
+PinnedBlock CacheFrames::insert(uint64_t key, BlockBuffer block, BlockRole role) {
+  MutexLock lock(mutex_);
+  if (PinnedBlock present = try_pin(key)) return present;
+  CacheSlot* const slot = vacate(key);
+  if (slot == nullptr) return PinnedBlock(std::move(block));
+  shared_->assign(*slot, key);
+  return fill(*slot, key, std::move(block), role);
+}
+
+CacheSlot* CacheFrames::vacate(uint64_t key) {
+  if (CacheSlot* const former = find(key)) return former;
+  const std::span<CacheSlot> slots = shared_->candidates(key);
+  for (CacheSlot& slot : slots) {
+    if (slot.frame.load(std::memory_order_relaxed) == nullptr) return &slot;
+  }
+  // As with the CLOCK's hand, all rounds but the last may only spend credit.
+  for (std::size_t step = 0; step < (kPageLives + 1) * slots.size(); ++step) {
+    CacheSlot& slot = slots[(key + step) % slots.size()];
+    CacheFrame& frame = *slot.frame.load(std::memory_order_relaxed);
+    if (!frame.spend_credit() && try_evict(frame)) return &slot;
+  }
+  return nullptr;
+}
+
+// A block that a reader still holds stays until the hand finds it unused.
+void CacheFrames::abandon(uint64_t first_key, std::size_t count) {
+  for (uint64_t key = first_key; key < first_key + count; ++key) {
+    const CacheSlot* const slot = find(key);
+    if (slot == nullptr) continue;
+    MutexLock lock(mutex_);
+    CacheFrame* const frame = slot->frame.load(std::memory_order_relaxed);
+    if (frame != nullptr && frame->key == key) try_evict(*frame);
   }
 }
 
@@ -143,13 +207,12 @@ bool CacheFrames::try_evict(CacheFrame& frame) {
   return true;
 }
 
-// Two rounds of the hand: the first may only clear marks.
+// All rounds of the hand but the last may only spend credit.
 bool CacheFrames::evict_one() {
-  for (std::size_t steps = 2 * frames_.size(); steps > 0; --steps) {
+  for (std::size_t steps = (kPageLives + 1) * frames_.size(); steps > 0; --steps) {
     CacheFrame& frame = frames_[hand_];
     hand_ = hand_ + 1 == frames_.size() ? 0 : hand_ + 1;
-    const bool spared =
-        frame.slot != nullptr && frame.referenced.exchange(false, std::memory_order_relaxed);
+    const bool spared = frame.slot != nullptr && frame.spend_credit();
     if (!spared && try_evict(frame)) return true;
   }
   return false;
