@@ -10,27 +10,64 @@ namespace kvhost::engine {
 
 void FenceBuilder::add_block(std::string_view first_key, std::string_view last_key,
                              uint64_t stored_bytes) {
-  if (blocks_ > 0) {
-    KVHOST_ASSERT(last_key_ <= first_key, "data blocks were added out of order");
-    const bool continues = last_key_ == first_key;
-    const std::string_view fence =
-        continues ? first_key : first_key.substr(0, shared_prefix(last_key_, first_key) + 1);
+  KVHOST_ASSERT(last_key_ <= first_key, "data blocks were added out of order");
+  const bool continues = last_key_ == first_key;
+  add_fence(continues ? first_key : first_key.substr(0, shared_prefix(last_key_, first_key) + 1),
+            continues, stored_bytes);
+  last_key_.assign(last_key);
+}
+
+void FenceBuilder::add_fence(std::string_view fence, bool continues, uint64_t stored_bytes) {
+  if (blocks_++ > 0) {
     const std::size_t shared = shared_prefix(last_fence_, fence);
     append_varint64(bytes_, (uint64_t{shared} << 1) | (continues ? 1 : 0));
     append_length_prefixed(bytes_, fence.substr(shared));
     last_fence_.assign(fence);
+    key_bytes_ += fence.size();
   }
   append_varint64(bytes_, stored_bytes);
-  last_key_.assign(last_key);
-  ++blocks_;
 }
 
 std::string FenceBuilder::finish(uint64_t first_offset) const {
   std::string block;
+  block.reserve(block_bytes() + kBlockTrailerBytes);
   append_varint64(block, blocks_);
   append_varint64(block, first_offset);
   block.append(bytes_);
   return block;
+}
+
+std::string FenceReader::next() {
+  const std::size_t block = next_block_++;
+  if (block > 0) {
+    const uint64_t shared = decoder_.varint64();
+    const std::string_view rest = decoder_.length_prefixed();
+    if (!decoder_.ok() || (shared >> 1) > fence_.size()) {
+      return "entry " + std::to_string(block) +
+             " has a shared prefix longer than the previous key: " +
+             expected_found(fence_.size(), shared >> 1);
+    }
+    if (rest < std::string_view(fence_).substr(shared >> 1)) {
+      return "entry " + std::to_string(block) + " is out of order";
+    }
+    fence_.resize(shared >> 1);
+    fence_.append(rest);
+    continues_ = (shared & 1) != 0;
+  }
+  handle_ = {handle_.offset + handle_.size, decoder_.varint64()};
+  if (!decoder_.ok() || handle_.offset > data_end_ || handle_.size > data_end_ - handle_.offset ||
+      handle_.size < kBlockTrailerBytes) {
+    return "block " + std::to_string(block) + " at " + std::to_string(handle_.offset) + " of " +
+           std::to_string(handle_.size) + " bytes lies outside the data section, which ends at " +
+           std::to_string(data_end_);
+  }
+  return {};
+}
+
+std::string FenceReader::check_end() const {
+  if (decoder_.finished() && handle_.offset + handle_.size == data_end_) return {};
+  return "the last block does not end where the data section ends: " +
+         expected_found(data_end_, handle_.offset + handle_.size);
 }
 
 Result<Fences> Fences::load(std::string_view bytes, uint64_t data_end, uint64_t block_offset,
@@ -40,7 +77,7 @@ Result<Fences> Fences::load(std::string_view bytes, uint64_t data_end, uint64_t 
   };
   Decoder decoder(bytes);
   const uint64_t blocks = decoder.varint64();
-  uint64_t offset = decoder.varint64();
+  const uint64_t offset = decoder.varint64();
   // A block takes at least one byte here.
   if (!decoder.ok() || blocks > decoder.remaining()) {
     return damaged("blocks: at most " + expected_found(decoder.remaining(), blocks));
@@ -50,39 +87,16 @@ Result<Fences> Fences::load(std::string_view bytes, uint64_t data_end, uint64_t 
   std::vector<std::string> keys;
   keys.reserve(blocks - 1);
   fences.offsets_.reserve(blocks + 1);
-  std::string key;
+  FenceReader reader(bytes.substr(decoder.position()), 0, offset, data_end);
   for (uint64_t i = 0; i < blocks; ++i) {
-    if (i > 0) {
-      const uint64_t shared = decoder.varint64();
-      const std::string_view rest = decoder.length_prefixed();
-      if (!decoder.ok() || (shared >> 1) > key.size()) {
-        return damaged("entry " + std::to_string(i) +
-                       " has a shared prefix longer than the previous key: " +
-                       expected_found(key.size(), shared >> 1));
-      }
-      const std::string last = key;
-      key.resize(shared >> 1);
-      key.append(rest);
-      const bool continues = (shared & 1) != 0;
-      if (i > 1 && key < last) return damaged("entry " + std::to_string(i) + " is out of order");
-      fences.continues_.push_back(continues);
-      keys.push_back(key);
-    }
-    const uint64_t size = decoder.varint64();
-    if (!decoder.ok() || offset > data_end || size > data_end - offset ||
-        size < kBlockTrailerBytes) {
-      return damaged("block " + std::to_string(i) + " at " + std::to_string(offset) + " of " +
-                     std::to_string(size) + " bytes lies outside the data section, which ends at " +
-                     std::to_string(data_end));
-    }
-    fences.offsets_.push_back(offset);
-    offset += size;
+    if (const std::string wrong = reader.next(); !wrong.empty()) return damaged(wrong);
+    fences.offsets_.push_back(reader.handle().offset);
+    if (i == 0) continue;
+    fences.continues_.push_back(reader.continues());
+    keys.push_back(reader.fence());
   }
-  fences.offsets_.push_back(offset);
-  if (!decoder.finished() || offset != data_end) {
-    return damaged("the last block does not end where the data section ends: " +
-                   expected_found(data_end, offset));
-  }
+  fences.offsets_.push_back(data_end);
+  if (const std::string wrong = reader.check_end(); !wrong.empty()) return damaged(wrong);
   uint64_t key_bytes = 0;
   for (const std::string& one : keys) key_bytes += one.size();
   if (key_bytes > UINT32_MAX) return damaged("the keys exceed 4 GiB in total");

@@ -13,8 +13,10 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "base/coding.hpp"
 #include "kvhost/result.hpp"
 #include "sstable/block_envelope.hpp"
 #include "sstable/fence_index.hpp"
@@ -25,7 +27,11 @@ class FenceBuilder {
  public:
   // The blocks in order. `stored_bytes` is the block's size in the file.
   void add_block(std::string_view first_key, std::string_view last_key, uint64_t stored_bytes);
+  // The same for a caller that knows the block's fence. That of the first block is ignored.
+  void add_fence(std::string_view fence, bool continues, uint64_t stored_bytes);
   std::size_t blocks() const { return blocks_; }
+  // Of all fences at their full length.
+  uint64_t key_bytes() const { return key_bytes_; }
   // Bytes that finish() will yield, within a few.
   std::size_t block_bytes() const { return bytes_.size() + 16; }
   std::string finish(uint64_t first_offset) const;
@@ -35,6 +41,38 @@ class FenceBuilder {
   std::string last_key_;
   std::string last_fence_;
   std::size_t blocks_ = 0;
+  uint64_t key_bytes_ = 0;
+};
+
+// Decodes the entries of the fences one after the other. It borrows their bytes.
+class FenceReader {
+ public:
+  // Begins with the entry of `block`, which lies at `offset` in the file and has this fence.
+  FenceReader(std::string_view entries, std::size_t block, uint64_t offset, uint64_t data_end,
+              std::string fence = {})
+      : decoder_(entries),
+        next_block_(block),
+        handle_{offset, 0},
+        data_end_(data_end),
+        fence_(std::move(fence)) {}
+
+  // Returns what is wrong with the next entry, or an empty string.
+  std::string next();
+  // Returns what is wrong if this was the last entry, or an empty string.
+  std::string check_end() const;
+  std::size_t position() const { return decoder_.position(); }
+
+  const std::string& fence() const { return fence_; }
+  bool continues() const { return continues_; }
+  const BlockHandle& handle() const { return handle_; }
+
+ private:
+  Decoder decoder_;
+  std::size_t next_block_;
+  BlockHandle handle_;
+  const uint64_t data_end_;
+  std::string fence_;
+  bool continues_ = false;
 };
 
 class Fences {

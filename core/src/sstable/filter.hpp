@@ -10,9 +10,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/prefetch.hpp"
 
@@ -35,7 +35,7 @@ class FilterBuilder {
   uint64_t lines() const;
 
   uint32_t bits_per_key_;
-  std::vector<uint64_t> hashes_;
+  std::deque<uint64_t> hashes_;  // a vector would need three times as much while it grows
 };
 
 class Filter {
@@ -52,12 +52,15 @@ class Filter {
 
   // Without a filter, always.
   bool may_contain(uint64_t hash) const {
-    if (lines_ == 0) return true;
-    const char* line = bytes_ + line_of(hash, lines_) * kLineBytes;
+    return lines_ == 0 ||
+           line_may_contain(bytes_ + line_of(hash, lines_) * kLineBytes, probes_, hash);
+  }
+  // The same for a caller that has only the line of this hash.
+  static bool line_may_contain(const char* line, uint32_t probes, uint64_t hash) {
     uint64_t places = places_of(hash);
     // All bits are looked at: which one is the first to be missing cannot be predicted.
     unsigned are_set = 1;
-    for (uint32_t i = 0; i < probes_; ++i, places >>= 9) {
+    for (uint32_t i = 0; i < probes; ++i, places >>= 9) {
       const unsigned bit = places & 511;
       are_set &= static_cast<uint8_t>(line[bit / 8]) >> (bit % 8);
     }
@@ -66,11 +69,13 @@ class Filter {
   void prefetch(uint64_t hash) const {
     if (lines_ != 0) prefetch_line(bytes_ + line_of(hash, lines_) * kLineBytes);
   }
+  uint64_t lines() const { return lines_; }
+  uint32_t probes() const { return probes_; }
+  // The high half of the hash picks the line, the whole of it, mixed, the bits.
+  static uint64_t line_of(uint64_t hash, uint64_t lines) { return ((hash >> 32) * lines) >> 32; }
 
  private:
   friend class FilterBuilder;
-  // The high half of the hash picks the line, the whole of it, mixed, the bits.
-  static uint64_t line_of(uint64_t hash, uint64_t lines) { return ((hash >> 32) * lines) >> 32; }
   static uint64_t places_of(uint64_t hash) {
     return ((hash ^ (hash >> 32)) * 0x9E3779B97F4A7C15u) >> 1;
   }

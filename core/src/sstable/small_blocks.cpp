@@ -4,6 +4,7 @@
 
 #include "base/coding.hpp"
 #include "sstable/block_envelope.hpp"
+#include "sstable/page_directory.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -30,6 +31,7 @@ enum class Property : uint64_t {
   kMinExpiresAtMs = 18,
   kMaxExpiresAtMs = 19,
   kEntriesHash = 20,
+  kPageDirectory = 21,
 };
 
 struct Numbers {
@@ -62,7 +64,7 @@ void for_each_number(Properties& p, Numbers& numbers, Visitor&& visit) {
 
 }  // namespace
 
-std::string encode_properties(const TableProperties& properties) {
+std::string encode_properties(const TableProperties& properties, std::string_view page_directory) {
   std::string payload;
   Numbers numbers{static_cast<uint64_t>(properties.codec),
                   properties.largest_is_exclusive ? 1u : 0u};
@@ -75,7 +77,21 @@ std::string encode_properties(const TableProperties& properties) {
   append_length_prefixed(payload, properties.smallest_key);
   append_varint64(payload, static_cast<uint64_t>(Property::kLargestKey));
   append_length_prefixed(payload, properties.largest_key);
+  if (!page_directory.empty()) {
+    append_varint64(payload, static_cast<uint64_t>(Property::kPageDirectory));
+    append_length_prefixed(payload, page_directory);
+  }
   return payload;
+}
+
+std::string_view page_directory_in(std::string_view properties) {
+  for (Decoder decoder(properties); decoder.remaining() > 0;) {
+    const auto number = static_cast<Property>(decoder.varint64());
+    const std::string_view bytes = decoder.length_prefixed();
+    if (number == Property::kPageDirectory && bytes.starts_with(PageDirectory::kVersion))
+      return bytes;
+  }
+  return {};
 }
 
 Result<TableProperties> decode_properties(std::string_view payload, uint64_t offset,

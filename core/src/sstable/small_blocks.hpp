@@ -18,7 +18,10 @@ namespace kvhost::engine {
 
 // Each property has a number and a length, so that a reader passes over those it does not know.
 // file_bytes is not among them: the footer states it.
-std::string encode_properties(const TableProperties& properties);
+std::string encode_properties(const TableProperties& properties,
+                              std::string_view page_directory = {});
+// Returns the encoded PageDirectory; empty if there is none of a known version.
+std::string_view page_directory_in(std::string_view properties);
 Result<TableProperties> decode_properties(std::string_view payload, uint64_t offset,
                                           const std::string& path);
 
