@@ -137,6 +137,13 @@ std::string BlockSealer::seal(std::string payload, BlockKind kind, Codec codec, 
   return stored;
 }
 
+std::string BlockSealer::reseal(std::string_view stored, uint64_t offset) const {
+  std::string copy(stored);
+  const std::string_view summed = stored.substr(0, stored.size() - 8);
+  store_fixed64(copy.data() + summed.size(), checksum64(summed, block_seed(identity_, offset)));
+  return copy;
+}
+
 Result<OpenedBlock> open_block(std::string_view stored, BlockKind kind, uint64_t offset,
                                const FileIdentity& identity, const std::string& path) {
   if (stored.size() < kBlockTrailerBytes) {

@@ -58,6 +58,8 @@ class BlockSealer {
   // is more than it needs.
   std::string seal(std::string payload, BlockKind kind, Codec codec, uint64_t offset,
                    uint64_t stored_bytes = 0);
+  // The same for a block that another file stores as `stored`.
+  std::string reseal(std::string_view stored, uint64_t offset) const;
 
  private:
   bool compress(std::string_view payload, Codec codec);

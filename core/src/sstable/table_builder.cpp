@@ -10,6 +10,7 @@
 #include "sstable/data_block_v1_builder.hpp"
 #include "sstable/fences.hpp"
 #include "sstable/filter.hpp"
+#include "sstable/page_directory.hpp"
 #include "sstable/small_blocks.hpp"
 #include "sstable/table_frame.hpp"
 
@@ -69,6 +70,12 @@ class TableBuilder::Impl {
     return offset_ + block_->block_bytes() + filter_.block_bytes() + fences_.block_bytes() +
            tombstone_bytes_ + 2 * kTableFooterBytes + 6 * kBlockTrailerBytes;
   }
+  uint64_t index_memory_bytes() const {
+    // Fences::load() holds each fence as a string beside the index that it builds.
+    constexpr uint64_t kBytesPerBlock = 96;
+    return properties_.distinct_keys * sizeof(uint64_t) + filter_.block_bytes() +
+           fences_.blocks() * kBytesPerBlock + 2 * fences_.key_bytes();
+  }
 
  private:
   struct OwnedTombstone {
@@ -81,7 +88,7 @@ class TableBuilder::Impl {
   void count_sequence(SequenceNumber sequence);
   Status write_data_block(bool is_last);
   Status write(std::string_view bytes);
-  Result<BlockHandle> write_block(std::string_view payload, BlockKind kind);
+  Result<BlockHandle> write_block(std::string payload, BlockKind kind);
   Status write_range_tombstones(TableFooter& footer);
   void note_bounds();
   Status flush_and_close();
@@ -148,7 +155,9 @@ Status TableBuilder::Impl::add(const Record& record) {
   }
   last_sequence_ = record.sequence;
   count(record);
-  if (!is_borrowed) return Status::ok();
+  // No other record can join such a block. Its input still offers it now, but not after this call.
+  const bool is_full = starts_block && !is_aligned_ && block_->block_bytes() > options_.block_bytes;
+  if (!is_borrowed && !is_full) return Status::ok();
   failed_ = write_data_block(false);
   return failed_;
 }
@@ -199,8 +208,15 @@ Status TableBuilder::Impl::write_data_block(bool is_last) {
   const uint64_t end = offset_ + payload.size() + kBlockTrailerBytes;
   const bool is_padded = is_aligned_ && !is_last && block_end_ <= end + options_.block_bytes / 8;
   const uint64_t stored_bytes = is_padded ? block_end_ - offset_ : 0;
-  const std::string stored =
-      sealer_.seal(std::move(payload), BlockKind::kData, options_.codec, offset_, stored_bytes);
+  std::string_view original;
+  if (options_.input_blocks != nullptr && options_.codec != Codec::kNone) {
+    original = options_.input_blocks->find(payload, options_.codec);
+  }
+  // A large payload must not stay in memory beside the copy.
+  if (!original.empty()) std::string().swap(payload);
+  const std::string stored = original.empty() ? sealer_.seal(std::move(payload), BlockKind::kData,
+                                                             options_.codec, offset_, stored_bytes)
+                                              : sealer_.reseal(original, offset_);
   KVHOST_ASSERT(stored_bytes == 0 || stored.size() == stored_bytes,
                 "a data block is larger than the space reserved for it");
   fences_.add_block(first, last, stored.size());
@@ -219,9 +235,9 @@ Status TableBuilder::Impl::write(std::string_view bytes) {
   return written && is_large ? file_->append(bytes) : written;
 }
 
-Result<BlockHandle> TableBuilder::Impl::write_block(std::string_view payload, BlockKind kind) {
+Result<BlockHandle> TableBuilder::Impl::write_block(std::string payload, BlockKind kind) {
   const BlockHandle handle{offset_, payload.size() + kBlockTrailerBytes};
-  KVHOST_TRY(write(sealer_.seal(std::string(payload), kind, Codec::kNone, offset_)));
+  KVHOST_TRY(write(sealer_.seal(std::move(payload), kind, Codec::kNone, offset_)));
   return handle;
 }
 
@@ -260,16 +276,23 @@ Result<TableProperties> TableBuilder::Impl::finish() {
   footer.identity = options_.identity;
   footer.version = version_;
   footer.data_end = offset_;
-  if (const std::string filter = filter_.finish(); !filter.empty()) {
+  const std::string filter = filter_.finish();
+  if (!filter.empty()) {
     KVHOST_TRY(write(std::string(round_up(offset_, Filter::kLineBytes) - offset_, '\0')));
     KVHOST_TRY_ASSIGN(footer.filter, write_block(filter, BlockKind::kFilter));
   }
   if (!tombstones_.empty()) KVHOST_TRY(write_range_tombstones(footer));
-  KVHOST_TRY_ASSIGN(footer.fences,
-                    write_block(fences_.finish(kTableHeaderBytes), BlockKind::kFences));
+  std::string fences = fences_.finish(kTableHeaderBytes);
+  footer.fences.offset = offset_;
   note_bounds();
+  // A reader derives the directory of a small table about as fast as it would read it.
+  std::string directory;
+  if (std::exchange(fences_, {}).blocks() > PageDirectory::kBlocksPerFencePage) {
+    KVHOST_TRY_ASSIGN(directory, PageDirectory::encode(fences, filter, footer, path_));
+  }
+  KVHOST_TRY_ASSIGN(footer.fences, write_block(std::move(fences), BlockKind::kFences));
   KVHOST_TRY_ASSIGN(footer.properties,
-                    write_block(encode_properties(properties_), BlockKind::kProperties));
+                    write_block(encode_properties(properties_, directory), BlockKind::kProperties));
   footer.file_size = offset_ + kTableFooterBytes;
   KVHOST_TRY(write(footer.encode()));
   KVHOST_TRY(flush_and_close());
@@ -296,6 +319,7 @@ void TableBuilder::add_range_tombstone(const RangeTombstone& tombstone) {
   impl_->add_range_tombstone(tombstone);
 }
 Result<TableProperties> TableBuilder::finish() { return impl_->finish(); }
+uint64_t TableBuilder::index_memory_bytes() const { return impl_->index_memory_bytes(); }
 uint64_t TableBuilder::entries() const { return impl_->entries(); }
 uint64_t TableBuilder::estimated_file_size() const { return impl_->estimated_file_size(); }
 

@@ -40,6 +40,8 @@ class TableBuilder {
   uint64_t entries() const;
   // Of the file if it were finished now, within a few KiB.
   uint64_t estimated_file_size() const;
+  // About the memory that it takes to build the filter and the fences so far, or to verify them.
+  uint64_t index_memory_bytes() const;
 
  private:
   class Impl;

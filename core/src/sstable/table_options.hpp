@@ -7,6 +7,7 @@
 
 #include "format/codec.hpp"
 #include "format/file_identity.hpp"
+#include "sstable/input_blocks.hpp"
 
 namespace kvhost::engine {
 
@@ -27,6 +28,8 @@ struct TableOptions {
   uint32_t version = kTableFormatVersion;
   // If set, it is asked at the start of each table for the newest version that is allowed.
   std::function<uint32_t()> version_limit{};
+  // Of the merge that writes the table, if any.
+  const InputBlocks* input_blocks = nullptr;
 };
 
 }  // namespace kvhost::engine
