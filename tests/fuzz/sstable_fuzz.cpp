@@ -113,9 +113,9 @@ uint64_t touch(std::string_view bytes) {
   return sum;
 }
 
-void read_everything(std::string file) {
-  const auto reader =
-      TableReader::open(std::make_unique<BytesFile>(std::move(file)), "fuzz.sst", {});
+void read_everything(std::string file, uint64_t max_resident_bytes) {
+  const auto reader = TableReader::open(std::make_unique<BytesFile>(std::move(file)), "fuzz.sst",
+                                        {.max_resident_bytes = max_resident_bytes});
   if (!reader) return;
   volatile uint64_t sum = 0;
   const auto iterator = (*reader)->iterator();
@@ -133,7 +133,7 @@ void read_everything(std::string file) {
     const auto hit = (*reader)->get_past_filter(key, kMaxSequence, key_hash(key));
     if (hit && *hit) sum = sum + touch((*hit)->record.value);
     sum = sum + (*reader)->range_tombstones()->covering_sequence(key, kMaxSequence);
-    sum = sum + ((*reader)->may_contain(key_hash(key)) ? 1 : 0);
+    sum = sum + ((*reader)->may_contain(key_hash(key)).value_or(false) ? 1 : 0);
   }
   static_cast<void>((*reader)->verify_all());
 }
@@ -144,6 +144,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
   const std::string_view rest(reinterpret_cast<const char*>(data) + 1, size - 1);
   const auto role = static_cast<Role>(data[0] % kRoles);
-  read_everything(role == kFile ? std::string(rest) : table_with(role, rest));
+  const std::string file = role == kFile ? std::string(rest) : table_with(role, rest);
+  read_everything(file, UINT64_MAX);
+  read_everything(file, 0);
   return 0;
 }

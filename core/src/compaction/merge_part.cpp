@@ -8,6 +8,7 @@
 
 #include "base/assert.hpp"
 #include "base/thread_name.hpp"
+#include "sstable/index_cursor.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -32,7 +33,8 @@ Result<std::vector<std::string>> merge_borders(std::span<const TableFilePtr> fil
     KVHOST_TRY_ASSIGN(const TableReader* reader, tables.reader(*file));
     const uint64_t bytes = file->metadata().bytes / kPiecesPerFile;
     for (uint64_t i = 0; i < kPiecesPerFile; ++i) {
-      pieces.push_back({reader->key_at(i * bytes), bytes});
+      KVHOST_TRY_ASSIGN(std::string start, reader->index().key_at(i * bytes));
+      pieces.push_back({std::move(start), bytes});
     }
     total += bytes * kPiecesPerFile;
   }

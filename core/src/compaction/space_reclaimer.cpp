@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "sstable/index_cursor.hpp"
 #include "sstable/table_reader.hpp"
 
 namespace kvhost::engine {
@@ -69,9 +70,10 @@ double SpaceReclaimer::garbage_share(const TableFile& file, const NewerData& new
   double last_share = 0;
   double sum = 0;
   for (uint64_t i = 0; i < kSamplesPerTable; ++i) {
-    const std::string key = (*table)->key_at(file.metadata().bytes * i / kSamplesPerTable);
-    if (std::exchange(last_key, key) != key)
-      last_share = sample_garbage(*records, key, newer, now_ms);
+    const auto key = (*table)->index().key_at(file.metadata().bytes * i / kSamplesPerTable);
+    if (!key) return 0;
+    if (std::exchange(last_key, *key) != *key)
+      last_share = sample_garbage(*records, *key, newer, now_ms);
     if (!records->status()) return 0;
     sum += last_share;
   }

@@ -37,9 +37,10 @@ SequenceNumber KeyLookup::covered_by(const TableReader& table) const {
   return ranges && !ranges->empty() ? ranges->covering_sequence(key_, snapshot_) : 0;
 }
 
-bool KeyLookup::passes_filter(const TableFile& file, const TableReader& table,
-                              ReadCounters& counters) {
-  if (table.may_contain(hash())) {
+Result<bool> KeyLookup::passes_filter(const TableFile& file, const TableReader& table,
+                                      const TableReadOptions& options, ReadCounters& counters) {
+  KVHOST_TRY_ASSIGN(const bool may_be_here, table.may_contain(hash(), options.cache_only));
+  if (may_be_here) {
     count(counters.filter_passed);
     return true;
   }

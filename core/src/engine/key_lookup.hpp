@@ -49,12 +49,14 @@ class KeyLookup {
   void stop_for_disk();
   Status look_into(const TableFile& file, const TableReader& table, const TableReadOptions& options,
                    ReadCounters& counters) {
-    if (!passes_filter(file, table, counters)) return Status::ok();
+    KVHOST_TRY_ASSIGN(const bool passes, passes_filter(file, table, options, counters));
+    if (!passes) return Status::ok();
     return look_into_block(file, table, table.locate(key_), options, counters);
   }
   // The same in two steps, so that many keys can wait for memory together. False: nothing of the
   // key is in the table.
-  bool passes_filter(const TableFile& file, const TableReader& table, ReadCounters& counters);
+  Result<bool> passes_filter(const TableFile& file, const TableReader& table,
+                             const TableReadOptions& options, ReadCounters& counters);
   Status look_into_block(const TableFile& file, const TableReader& table, LocatedBlock&& block,
                          const TableReadOptions& options, ReadCounters& counters);
 

@@ -9,6 +9,7 @@
 #include "engine/iterator_source.hpp"
 #include "engine/live_records.hpp"
 #include "format/space_key.hpp"
+#include "sstable/index_cursor.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -66,10 +67,11 @@ class KeySampler {
       for (const TableFilePtr& file : run->overlapping(start_, end_)) {
         KVHOST_TRY_ASSIGN(const TableReader* const table, tables.reader(*file));
         if (table->blocks() == 0) continue;
-        const uint64_t first = table->locate(start_).index;
+        KVHOST_TRY_ASSIGN(const uint64_t first, table->index().find(start_));
+        KVHOST_TRY_ASSIGN(const uint64_t last, table->index().find(end_));
         spans.push_back({table, blocks, first,
                          1 + file->metadata().entries / table->blocks() / kSamplesPerBlock});
-        blocks += table->locate(end_).index + 1 - first;
+        blocks += last + 1 - first;
       }
     }
     // Steps of the golden ratio visit every block once, and are evenly spread at any time.
@@ -84,13 +86,16 @@ class KeySampler {
       const BlockSpan& span = *std::prev(std::ranges::partition_point(
           spans, [at](const BlockSpan& one) { return one.blocks_before <= at; }));
       const uint64_t block = span.first_block + at - span.blocks_before;
-      const bool is_last = block + 1 == span.table->blocks();
+      IndexCursor index = span.table->index();
+      KVHOST_TRY_ASSIGN(const std::string begin, index.fence(block));
+      KVHOST_TRY_ASSIGN(const std::string end, block + 1 == span.table->blocks()
+                                                   ? Result<std::string>(end_)
+                                                   : index.fence(block + 1));
       // If few blocks exist, the sample needs more of their records.
       const uint64_t one_in = 1 + (span.one_in - 1) * std::min(blocks, kWantedLiveSamples * 4) /
                                       (kWantedLiveSamples * 4);
-      KVHOST_TRY(add_records(
-          *span.table->iterator({.fill_cache = false}), std::max(start_, span.table->fence(block)),
-          is_last ? end_ : std::min(end_, span.table->fence(block + 1)), one_in, sum));
+      KVHOST_TRY(add_records(*span.table->iterator({.fill_cache = false}), std::max(start_, begin),
+                             std::min(end_, end), one_in, sum));
     }
     const double scale = static_cast<double>(blocks) / static_cast<double>(std::max(visited, 1UL));
     return Sum{sum.keys * scale, sum.keys_with_ttl * scale};

@@ -235,9 +235,13 @@ Result<std::vector<GetResult>> ReadPath::get_together(
       table->prefetch_filter(lookup.hash());
       probes.push_back({&lookup, file, table});
     }
-    std::erase_if(probes, [&](const Probe& probe) {
-      return !probe.lookup->passes_filter(*probe.file, *probe.table, counters);
-    });
+    std::size_t passed = 0;
+    for (const Probe probe : probes) {
+      KVHOST_TRY_ASSIGN(const bool passes,
+                        probe.lookup->passes_filter(*probe.file, *probe.table, how, counters));
+      if (passes) probes[passed++] = probe;
+    }
+    probes.resize(passed);
     KVHOST_TRY(look_into_blocks(probes, how, counters, limit));
   }
 

@@ -10,6 +10,7 @@
 #include "engine/iterator_source.hpp"
 #include "engine/live_records.hpp"
 #include "format/space_key.hpp"
+#include "sstable/index_cursor.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -30,8 +31,17 @@ uint64_t user_bytes_of(const Record& record) {
 
 // The versions of a key may span blocks. They belong to the block with the newest one, because that
 // one is usually the live one, and its size has decided how often the block is drawn.
-std::string first_own_key(const TableReader& table, std::size_t block) {
-  return table.continues_key(block) ? table.fence(block) + '\0' : table.fence(block);
+Result<std::string> first_own_key(IndexCursor& index, std::size_t block) {
+  KVHOST_TRY_ASSIGN(const bool continues, index.continues(block));
+  KVHOST_TRY_ASSIGN(std::string fence, index.fence(block));
+  if (continues) fence.push_back('\0');
+  return fence;
+}
+
+Result<BlockHandle> block_of(const TableReader& table, std::string_view key) {
+  IndexCursor index = table.index();
+  KVHOST_TRY_ASSIGN(const std::size_t block, index.find(key));
+  return index.handle(block);
 }
 
 class SizeSampler {
@@ -58,9 +68,10 @@ class SizeSampler {
       for (const TableFilePtr& file : run->overlapping(start_, end_)) {
         KVHOST_TRY_ASSIGN(const TableReader* const table, tables.reader(*file));
         if (table->blocks() == 0) continue;
-        const uint64_t first = table->offset_of(table->locate(start_).index);
-        spans.push_back({table, first, total});
-        total += table->offset_of(table->locate(end_).index + 1) - first;
+        KVHOST_TRY_ASSIGN(const BlockHandle first, block_of(*table, start_));
+        KVHOST_TRY_ASSIGN(const BlockHandle last, block_of(*table, end_));
+        spans.push_back({table, first.offset, total});
+        total += last.offset + last.size - first.offset;
       }
     }
     KVHOST_TRY_ASSIGN(Sum sum, of_spans(spans, total, kSampledOffsets));
@@ -95,8 +106,9 @@ class SizeSampler {
       const uint64_t length = std::min(stretch, total - begin);
       const uint64_t at = begin + random_.below(length);
       while (span + 1 != spans.end() && (span + 1)->bytes_before <= at) ++span;
-      const std::pair block(span->table,
-                            span->table->block_at(span->first_offset + at - span->bytes_before));
+      const uint64_t offset = span->first_offset + at - span->bytes_before;
+      KVHOST_TRY_ASSIGN(const std::size_t number, span->table->index().block_at(offset));
+      const std::pair block(span->table, number);
       if (last_block != block) {
         KVHOST_TRY_ASSIGN(live_share, per_stored_byte(*block.first, block.second, stretch));
         last_block = block;
@@ -109,13 +121,17 @@ class SizeSampler {
 
   // Returns the block's live bytes for each byte that it takes in its file.
   Result<double> per_stored_byte(const TableReader& table, std::size_t block, uint64_t stretch) {
-    const bool is_last = block + 1 == table.blocks();
-    KVHOST_TRY_ASSIGN(const double live,
-                      of_records(*table.iterator({.fill_cache = false}),
-                                 std::max(start_, first_own_key(table, block)),
-                                 is_last ? end_ : std::min(end_, first_own_key(table, block + 1)),
-                                 std::min(1 + stretch / 2, kMostBytesPerSample)));
-    return live / static_cast<double>(table.offset_of(block + 1) - table.offset_of(block));
+    IndexCursor index = table.index();
+    KVHOST_TRY_ASSIGN(const BlockHandle stored, index.handle(block));
+    KVHOST_TRY_ASSIGN(const std::string begin, first_own_key(index, block));
+    KVHOST_TRY_ASSIGN(const std::string end, block + 1 == table.blocks()
+                                                 ? Result<std::string>(end_)
+                                                 : first_own_key(index, block + 1));
+    KVHOST_TRY_ASSIGN(
+        const double live,
+        of_records(*table.iterator({.fill_cache = false}), std::max(start_, begin),
+                   std::min(end_, end), std::min(1 + stretch / 2, kMostBytesPerSample)));
+    return live / static_cast<double>(stored.size);
   }
 
   // A record of at least `sample_bytes` is always checked. A smaller one is checked with a

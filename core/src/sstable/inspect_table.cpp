@@ -35,7 +35,8 @@ Status describe_data_blocks(const OpenTable& table, InspectedTable& report) {
   for (std::size_t i = 0; i < table.fences().blocks(); ++i) {
     const BlockHandle handle = table.fences().handle(i);
     KVHOST_TRY_ASSIGN(const BlockBuffer stored, table.read(handle));
-    KVHOST_TRY_ASSIGN(const OpenedBlock opened, table.open_data_block(stored.view(), i));
+    KVHOST_TRY_ASSIGN(const OpenedBlock opened,
+                      table.open_data_block(stored.view(), handle.offset));
     const DataBlock block(opened.payload);
     // A converted block has another size than the one in the file.
     const uint64_t payload_bytes =

@@ -8,13 +8,14 @@
 
 namespace kvhost::engine {
 
-Result<std::unique_ptr<const OpenTable>> OpenTable::open(std::unique_ptr<RandomAccessFile> file,
+Result<std::unique_ptr<const OpenTable>> OpenTable::open(std::shared_ptr<RandomAccessFile> file,
                                                          std::string path, BlockCache* cache,
                                                          MemoryBudget* budget,
-                                                         std::optional<FileIdentity> identity) {
+                                                         std::optional<FileIdentity> identity,
+                                                         uint64_t max_resident_bytes) {
   auto table = std::make_unique<OpenTable>(std::move(file), std::move(path));
   KVHOST_TRY(table->read_frame(identity));
-  KVHOST_TRY(table->load_residents());
+  KVHOST_TRY(table->load_residents(max_resident_bytes));
   table->account(cache, budget);
   return std::unique_ptr<const OpenTable>(std::move(table));
 }
@@ -39,57 +40,95 @@ Status OpenTable::read_frame(std::optional<FileIdentity> identity) {
   return Status::ok();
 }
 
-Status OpenTable::load_residents() {
-  const auto load = [this](const BlockHandle& handle, BlockKind kind, auto&& take) -> Status {
-    KVHOST_TRY_ASSIGN(BlockBuffer stored, read(handle));
-    KVHOST_TRY_ASSIGN(const OpenedBlock block,
-                      open_block(stored.view(), kind, handle.offset, footer_.identity, path_));
-    return take(block.payload, stored);
-  };
-  KVHOST_TRY(load(footer_.properties, BlockKind::kProperties,
-                  [this](std::string_view payload, BlockBuffer&) -> Status {
-                    KVHOST_TRY_ASSIGN(properties_,
-                                      decode_properties(payload, footer_.properties.offset, path_));
-                    properties_.file_bytes = footer_.file_size;
-                    properties_.format_version = footer_.version;
-                    return Status::ok();
-                  }));
-  KVHOST_TRY(load(
-      footer_.fences, BlockKind::kFences, [this](std::string_view payload, BlockBuffer&) -> Status {
-        KVHOST_TRY_ASSIGN(fences_,
-                          Fences::load(payload, footer_.data_end, footer_.fences.offset, path_));
-        return Status::ok();
-      }));
-  if (footer_.filter.size != 0) {
-    KVHOST_TRY(load(footer_.filter, BlockKind::kFilter,
-                    [this](std::string_view payload, BlockBuffer& stored) -> Status {
-                      if (std::string wrong = Filter::check(payload); !wrong.empty()) {
-                        return table_corruption(path_, footer_.filter.offset, wrong);
-                      }
-                      // The filter is never compressed: its payload begins the stored bytes.
-                      filter_ = Filter(payload);
-                      filter_bytes_ = std::move(stored);
-                      return Status::ok();
-                    }));
+Result<OpenedBlock> OpenTable::read_payload(const BlockHandle& handle, BlockKind kind) const {
+  if (handle.size == 0) return OpenedBlock();
+  KVHOST_TRY_ASSIGN(BlockBuffer stored, read(handle));
+  KVHOST_TRY_ASSIGN(OpenedBlock block,
+                    open_block(stored.view(), kind, handle.offset, footer_.identity, path_));
+  if (block.owned.size() == 0) block.owned = std::move(stored);
+  return block;
+}
+
+Result<OpenedBlock> OpenTable::read_filter() const {
+  KVHOST_TRY_ASSIGN(OpenedBlock block, read_payload(footer_.filter, BlockKind::kFilter));
+  if (footer_.filter.size == 0) return block;
+  if (std::string wrong = Filter::check(block.payload); !wrong.empty()) {
+    return table_corruption(path_, footer_.filter.offset, wrong);
+  }
+  return block;
+}
+
+Result<std::string> OpenTable::derive_directory() const {
+  KVHOST_TRY_ASSIGN(const OpenedBlock fences, read_payload(footer_.fences, BlockKind::kFences));
+  KVHOST_TRY_ASSIGN(const OpenedBlock filter, read_filter());
+  return PageDirectory::encode(fences.payload, filter.payload, footer_, path_);
+}
+
+Status OpenTable::check_directory() const {
+  KVHOST_TRY_ASSIGN(const OpenedBlock properties,
+                    read_payload(footer_.properties, BlockKind::kProperties));
+  const std::string_view stored = page_directory_in(properties.payload);
+  if (stored.empty()) return Status::ok();
+  KVHOST_TRY_ASSIGN(const std::string derived, derive_directory());
+  if (stored == derived) return Status::ok();
+  return table_corruption(path_, footer_.properties.offset,
+                          "the page directory does not match the filter and the index");
+}
+
+Result<bool> OpenTable::load_filter_and_fences(uint64_t max_bytes) {
+  // Loading holds the fences three times: as they are stored, as strings, and indexed.
+  if (footer_.filter.size + 3 * footer_.fences.size > max_bytes) return false;
+  KVHOST_TRY_ASSIGN(const OpenedBlock stored, read_payload(footer_.fences, BlockKind::kFences));
+  KVHOST_TRY_ASSIGN(Fences fences,
+                    Fences::load(stored.payload, footer_.data_end, footer_.fences.offset, path_));
+  if (footer_.filter.size + fences.memory_bytes() + fences.blocks() * sizeof(CacheSlot) >
+      max_bytes) {
+    return false;
+  }
+  KVHOST_TRY_ASSIGN(OpenedBlock filter, read_filter());
+  if (!filter.payload.empty()) filter_ = Filter(filter.payload);
+  filter_bytes_ = std::move(filter.owned);
+  fences_ = std::move(fences);
+  blocks_ = fences_.blocks();
+  return true;
+}
+
+Status OpenTable::load_residents(uint64_t max_resident_bytes) {
+  KVHOST_TRY_ASSIGN(const OpenedBlock properties,
+                    read_payload(footer_.properties, BlockKind::kProperties));
+  KVHOST_TRY_ASSIGN(properties_,
+                    decode_properties(properties.payload, footer_.properties.offset, path_));
+  properties_.file_bytes = footer_.file_size;
+  properties_.format_version = footer_.version;
+  KVHOST_TRY_ASSIGN(const bool fits, load_filter_and_fences(max_resident_bytes));
+  if (!fits) {
+    std::string encoded(page_directory_in(properties.payload));
+    if (encoded.empty()) {
+      KVHOST_TRY_ASSIGN(encoded, derive_directory());
+    }
+    KVHOST_TRY_ASSIGN(PageDirectory directory, PageDirectory::decode(encoded, footer_, path_));
+    directory_ = std::make_unique<const PageDirectory>(std::move(directory));
+    blocks_ = directory_->blocks();
   }
   if (footer_.range_tombstones.size == 0) {
     range_tombstones_ = std::make_shared<const FragmentedRangeTombstones>();
     return Status::ok();
   }
-  return load(footer_.range_tombstones, BlockKind::kRangeTombstones,
-              [this](std::string_view payload, BlockBuffer&) -> Status {
-                KVHOST_TRY_ASSIGN(
-                    range_tombstones_,
-                    decode_range_tombstones(payload, footer_.range_tombstones.offset, path_));
-                return Status::ok();
-              });
+  KVHOST_TRY_ASSIGN(const OpenedBlock ranges,
+                    read_payload(footer_.range_tombstones, BlockKind::kRangeTombstones));
+  KVHOST_TRY_ASSIGN(range_tombstones_, decode_range_tombstones(
+                                           ranges.payload, footer_.range_tombstones.offset, path_));
+  return Status::ok();
 }
 
 void OpenTable::account(BlockCache* cache, MemoryBudget* budget) {
+  const std::size_t index_bytes = is_paged() ? directory_->memory_bytes() : fences_.memory_bytes();
   filter_charge_ = BudgetCharge(budget, MemoryCategory::kFilters, filter_bytes_.size());
   fences_charge_ = BudgetCharge(budget, MemoryCategory::kFences,
-                                fences_.memory_bytes() + range_tombstones_->memory_bytes());
-  if (cache != nullptr) cache_ = cache->attach(fences_.blocks());
+                                index_bytes + range_tombstones_->memory_bytes());
+  if (cache == nullptr) return;
+  cache_ = is_paged() ? cache->attach_shared(filter_slot(directory_->filter_pages()))
+                      : cache->attach(blocks_);
 }
 
 std::size_t OpenTable::resident_bytes() const {
@@ -108,8 +147,7 @@ Result<BlockBuffer> OpenTable::read(const BlockHandle& handle) const {
   return bytes;
 }
 
-Result<OpenedBlock> OpenTable::open_data_block(std::string_view stored, std::size_t index) const {
-  const uint64_t offset = fences_.handle(index).offset;
+Result<OpenedBlock> OpenTable::open_data_block(std::string_view stored, uint64_t offset) const {
   KVHOST_TRY_ASSIGN(OpenedBlock block,
                     open_block(stored, BlockKind::kData, offset, footer_.identity, path_));
   if (std::string wrong = check_and_upgrade(block); !wrong.empty()) {
@@ -118,57 +156,11 @@ Result<OpenedBlock> OpenTable::open_data_block(std::string_view stored, std::siz
   return block;
 }
 
-Result<std::size_t> OpenTable::skip_newer_versions(std::size_t first, std::string_view key,
-                                                   SequenceNumber sequence, bool fill_cache) const {
-  for (std::size_t last = fences_.find_last(key); first < last;) {
-    const std::size_t middle = last - (last - first) / 2;
-    KVHOST_TRY_ASSIGN(const PinnedBlock pin, load_block(middle, fill_cache));
-    if (DataBlock(pin.view()).sequence(0) > sequence) {
-      first = middle;
-    } else {
-      last = middle - 1;
-    }
-  }
-  return first;
-}
-
-Result<PinnedBlock> OpenTable::load_block(std::size_t index, bool fill_cache) const {
-  if (cache_ != nullptr) {
-    if (PinnedBlock cached = cache_->get(index)) return cached;
-  }
-  KVHOST_TRY_ASSIGN(BlockBuffer stored, read(fences_.handle(index)));
-  return keep_block(std::move(stored), index, fill_cache);
-}
-
-Result<PinnedBlock> OpenTable::load_block_at_once(std::size_t index, bool fill_cache) const {
-  if (PinnedBlock cached = cached_block(index)) return cached;
-  const BlockHandle& handle = fences_.handle(index);
-  BlockBuffer stored(handle.size);
-  if (!file_->read_at_once(handle.offset, {stored.data(), stored.size()})) return PinnedBlock();
-  return keep_block(std::move(stored), index, fill_cache);
-}
-
-bool OpenTable::keep_in_cache(std::size_t index) const {
-  // Unpacked, a block takes a few times what it takes in the file.
-  constexpr uint64_t kUnpacked = 4;
-  if (cache_ == nullptr || !cache_->has_room(kUnpacked * fences_.handle(index).size)) return false;
-  return load_block(index, /*fill_cache=*/true).has_value();
-}
-
-Result<PinnedBlock> OpenTable::load_block_from(std::string_view stored, std::size_t index,
-                                               bool fill_cache) const {
-  if (PinnedBlock cached = cached_block(index)) return cached;
-  BlockBuffer copy(stored.size());
-  stored.copy(copy.data(), copy.size());
-  return keep_block(std::move(copy), index, fill_cache);
-}
-
-Result<PinnedBlock> OpenTable::keep_block(BlockBuffer stored, std::size_t index,
+Result<PinnedBlock> OpenTable::keep_block(BlockBuffer stored, std::size_t index, uint64_t offset,
                                           bool fill_cache) const {
-  KVHOST_TRY_ASSIGN(OpenedBlock opened, open_data_block(stored.view(), index));
+  KVHOST_TRY_ASSIGN(OpenedBlock opened, open_data_block(stored.view(), offset));
   BlockBuffer& bytes = opened.owned.size() == 0 ? stored : opened.owned;
-  if (cache_ != nullptr && fill_cache) return cache_->insert(index, std::move(bytes));
-  return PinnedBlock(std::move(bytes));
+  return fill_cache ? keep(index, std::move(bytes)) : PinnedBlock(std::move(bytes));
 }
 
 }  // namespace kvhost::engine

@@ -1,5 +1,8 @@
 // An open table: its file, what of it is resident, and its data blocks, checked.
 //
+// Its filter and fences are either resident, or paged: then only their PageDirectory stays in
+// memory, and IndexCursor reads their pages through the cache. The choice is made when it opens.
+//
 // Threads:   immutable after open(); any.
 // Lifetime:  owns the file; borrows cache and budget.
 // Errors:    CORRUPTION, FORMAT_UNSUPPORTED, IO_ERROR; messages name path, offset, expected, found.
@@ -20,6 +23,7 @@
 #include "sstable/data_block.hpp"
 #include "sstable/fences.hpp"
 #include "sstable/filter.hpp"
+#include "sstable/page_directory.hpp"
 #include "sstable/table_frame.hpp"
 #include "sstable/table_properties.hpp"
 
@@ -27,13 +31,19 @@ namespace kvhost::engine {
 
 class OpenTable {
  public:
-  static Result<std::unique_ptr<const OpenTable>> open(std::unique_ptr<RandomAccessFile> file,
+  // The table is paged if it would otherwise keep more than `max_resident_bytes`.
+  static Result<std::unique_ptr<const OpenTable>> open(std::shared_ptr<RandomAccessFile> file,
                                                        std::string path, BlockCache* cache,
                                                        MemoryBudget* budget,
-                                                       std::optional<FileIdentity> identity);
+                                                       std::optional<FileIdentity> identity,
+                                                       uint64_t max_resident_bytes = UINT64_MAX);
+  // Opens the same file as a resident table without a cache.
+  Result<std::unique_ptr<const OpenTable>> open_resident() const {
+    return open(file_, path_, nullptr, nullptr, footer_.identity);
+  }
 
   // For open() alone: a table that is not loaded yet.
-  OpenTable(std::unique_ptr<RandomAccessFile> file, std::string path)
+  OpenTable(std::shared_ptr<RandomAccessFile> file, std::string path)
       : file_(std::move(file)), path_(std::move(path)) {}
   OpenTable(const OpenTable&) = delete;
   OpenTable& operator=(const OpenTable&) = delete;
@@ -42,34 +52,43 @@ class OpenTable {
   const RandomAccessFile& file() const { return *file_; }
   const TableFooter& footer() const { return footer_; }
   const TableProperties& properties() const { return properties_; }
+  std::size_t blocks() const { return blocks_; }
+  bool is_paged() const { return directory_ != nullptr; }
+  // Both are empty if the table is paged.
   const Fences& fences() const { return fences_; }
   const Filter& filter() const { return filter_; }
+  // These require a paged table. In the cache, its pages follow its data blocks.
+  const PageDirectory& directory() const { return *directory_; }
+  std::size_t fence_slot(std::size_t page) const { return blocks_ + page; }
+  std::size_t filter_slot(std::size_t page) const {
+    return fence_slot(directory_->spans().blocks()) + page;
+  }
+  // Fails if the table stores a PageDirectory that differs from its filter and fences.
+  Status check_directory() const;
   const std::shared_ptr<const FragmentedRangeTombstones>& range_tombstones() const {
     return range_tombstones_;
   }
   std::size_t resident_bytes() const;
 
-  // A data block, from the cache or the file; its payload is where the view begins. Kept in the
-  // cache when asked.
-  Result<PinnedBlock> load_block(std::size_t index, bool fill_cache) const;
-  // The same without waiting for the disk; an empty pin where that is not possible.
-  Result<PinnedBlock> load_block_at_once(std::size_t index, bool fill_cache) const;
-  // The same for a block whose stored bytes the caller has read.
-  Result<PinnedBlock> load_block_from(std::string_view stored, std::size_t index,
-                                      bool fill_cache) const;
-  // The versions of `key` continue into block `first`. Returns the block from which to look for the
-  // newest one that is not above `sequence`, after a binary search of those blocks.
-  Result<std::size_t> skip_newer_versions(std::size_t first, std::string_view key,
-                                          SequenceNumber sequence, bool fill_cache) const;
+  // Checks the stored bytes of data block `index`, which lay at `offset`. Its payload is where the
+  // view begins. Kept in the cache when asked.
+  Result<PinnedBlock> keep_block(BlockBuffer stored, std::size_t index, uint64_t offset,
+                                 bool fill_cache) const;
+  // Hands checked bytes to the cache, if there is one.
+  PinnedBlock keep(std::size_t slot, BlockBuffer bytes) const {
+    if (cache_ == nullptr) return PinnedBlock(std::move(bytes));
+    return cache_->insert(slot, std::move(bytes),
+                          slot < blocks_ ? BlockRole::kData : BlockRole::kPage);
+  }
   // As in FileCache; nothing without a cache, or past the last block.
   void prefetch_slot(std::size_t index) const {
-    if (cache_ != nullptr && index < fences_.blocks()) cache_->prefetch_slot(index);
+    if (cache_ != nullptr && index < blocks_) cache_->prefetch_slot(index);
   }
   void prefetch_block(std::size_t index) const {
-    if (cache_ != nullptr && index < fences_.blocks()) cache_->prefetch_block(index);
+    if (cache_ != nullptr && index < blocks_) cache_->prefetch_block(index);
   }
   bool seems_cached(std::size_t index) const {
-    return cache_ != nullptr && index < fences_.blocks() && cache_->seems_cached(index);
+    return cache_ != nullptr && index < blocks_ && cache_->seems_cached(index);
   }
   // The block if the cache holds it, else an empty pin.
   PinnedBlock cached_block(std::size_t index) const {
@@ -78,24 +97,30 @@ class OpenTable {
   CachedBlocks cached_blocks() const {
     return cache_ == nullptr ? CachedBlocks() : cache_->cached_blocks();
   }
-  // As TableReader has it.
-  bool keep_in_cache(std::size_t index) const;
+  bool has_cache_room(uint64_t bytes) const { return cache_ != nullptr && cache_->has_room(bytes); }
   // The stored bytes of a place in the file, unchecked.
   Result<BlockBuffer> read(const BlockHandle& handle) const;
-  // Checks the stored bytes of data block `index`, envelope and structure. The payload has the
-  // current format.
-  Result<OpenedBlock> open_data_block(std::string_view stored, std::size_t index) const;
+  // Checks the stored bytes of the data block at `offset`, envelope and structure. The payload has
+  // the current format.
+  Result<OpenedBlock> open_data_block(std::string_view stored, uint64_t offset) const;
 
  private:
-  Result<PinnedBlock> keep_block(BlockBuffer stored, std::size_t index, bool fill_cache) const;
+  // The payload lies in `owned`. It is empty for a block that the table does not have.
+  Result<OpenedBlock> read_payload(const BlockHandle& handle, BlockKind kind) const;
+  Result<OpenedBlock> read_filter() const;
+  Result<std::string> derive_directory() const;
   Status read_frame(std::optional<FileIdentity> identity);
-  Status load_residents();
+  Status load_residents(uint64_t max_resident_bytes);
+  // Leaves the table without them if they exceed `max_bytes`, and returns whether they fit.
+  Result<bool> load_filter_and_fences(uint64_t max_bytes);
   void account(BlockCache* cache, MemoryBudget* budget);
 
-  std::unique_ptr<RandomAccessFile> file_;
+  std::shared_ptr<RandomAccessFile> file_;
   std::string path_;
   TableFooter footer_;
   TableProperties properties_;
+  std::size_t blocks_ = 0;
+  std::unique_ptr<const PageDirectory> directory_;
   Fences fences_;
   BlockBuffer filter_bytes_;
   Filter filter_;

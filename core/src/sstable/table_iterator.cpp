@@ -30,6 +30,16 @@ void prefetch_values(const DataBlock& block, BlockPosition at) {
 
 }  // namespace
 
+TableIterator::TableIterator(const OpenTable& table, const TableReadOptions& options)
+    : table_(table), options_(options), index_(table) {
+  if (options_.input_blocks == nullptr) return;
+  offered_ = options_.input_blocks->blocks.emplace(options_.input_blocks->blocks.end());
+}
+
+TableIterator::~TableIterator() {
+  if (options_.input_blocks != nullptr) options_.input_blocks->blocks.erase(offered_);
+}
+
 void TableIterator::seek_to_first() {
   status_ = Status::ok();
   if (go_to_block(0)) show({}, 0);
@@ -37,7 +47,7 @@ void TableIterator::seek_to_first() {
 
 void TableIterator::seek_to_last() {
   status_ = Status::ok();
-  const std::size_t blocks = table_.fences().blocks();
+  const std::size_t blocks = table_.blocks();
   if (go_to_block(blocks == 0 ? kNoBlock : blocks - 1)) show_last();
 }
 
@@ -48,21 +58,28 @@ void TableIterator::seek(std::string_view key, SequenceNumber sequence) {
 
 void TableIterator::prepare_seek(std::string_view key) {
   current_ = nullptr;
-  prepared_index_ = table_.fences().blocks() == 0 ? kNoBlock : table_.fences().find(key);
+  status_ = Status::ok();
+  prepared_index_ = kNoBlock;
+  if (table_.blocks() == 0) return;
+  const Result<std::size_t> found = index_.find(key);
+  if (!found) {
+    status_ = found.error();
+    return;
+  }
+  prepared_index_ = *found;
   table_.prefetch_slot(prepared_index_);
 }
 
 void TableIterator::prefetch_seek() {
   if (prepared_index_ == kNoBlock || prepared_index_ == block_index_) return;
   if (table_.seems_cached(prepared_index_)) return table_.prefetch_block(prepared_index_);
-  const BlockHandle handle = table_.fences().handle(prepared_index_);
-  if (chunk_holds(handle) || try_read_chunk(handle, handle.size)) return;
+  const Result<BlockHandle> handle = index_.handle(prepared_index_);
+  if (!handle || chunk_holds(*handle) || try_read_chunk(*handle, handle->size)) return;
   // The device then reads the blocks of all runs at the same time.
-  table_.file().will_need(handle.offset, handle.size);
+  table_.file().will_need(handle->offset, handle->size);
 }
 
 void TableIterator::finish_seek(std::string_view key, SequenceNumber sequence) {
-  status_ = Status::ok();
   walked_ = 0;
   for (std::size_t index = prepared_index_; go_to_block(index); ++index) {
     const BlockPosition at = block_.lower_bound(key, sequence);
@@ -81,9 +98,10 @@ void TableIterator::finish_seek(std::string_view key, SequenceNumber sequence) {
 
 bool TableIterator::skip_newer_versions(std::size_t& index, std::string_view key,
                                         SequenceNumber sequence) {
-  const Fences& fences = table_.fences();
-  if (index + 1 == fences.blocks() || !fences.continues(index + 1)) return true;
-  const auto next = table_.skip_newer_versions(index + 1, key, sequence, options_.fill_cache);
+  const Result<bool> continues = index_.continues(index + 1);
+  if (!continues) status_ = continues.error();
+  if (!continues || !*continues) return status_.is_ok();
+  const auto next = index_.skip_newer_versions(index + 1, key, sequence, options_.fill_cache);
   status_ = next.status();
   if (next) index = *next - 1;
   return status_.is_ok();
@@ -151,7 +169,7 @@ void TableIterator::prev() {
 
 bool TableIterator::go_to_block(std::size_t index) {
   current_ = nullptr;
-  if (index >= table_.fences().blocks()) return false;
+  if (index >= table_.blocks()) return false;
   if (index == block_index_) return true;
   status_ = load(index);
   block_index_ = status_.is_ok() ? index : kNoBlock;
@@ -169,9 +187,9 @@ std::size_t TableIterator::steps_before(std::optional<std::string_view> bound) c
 Status TableIterator::load(std::size_t index) {
   if (options_.readahead_bytes > 0) {
     if (!options_.fill_cache) return load_from_chunk(index);
-    read_ahead(index);
+    KVHOST_TRY(read_ahead(index));
   }
-  KVHOST_TRY_ASSIGN(pin_, table_.seems_cached(index) ? table_.load_block(index, options_.fill_cache)
+  KVHOST_TRY_ASSIGN(pin_, table_.seems_cached(index) ? index_.load_block(index, options_.fill_cache)
                                                      : load_uncached(index));
   block_ = DataBlock(pin_.view());
   return Status::ok();
@@ -180,12 +198,15 @@ Status TableIterator::load(std::size_t index) {
 // A system call costs as much as decompressing a block, so a scan that has covered half a block
 // reads the next few with one call.
 Result<PinnedBlock> TableIterator::load_uncached(std::size_t index) {
-  const BlockHandle handle = table_.fences().handle(index);
+  KVHOST_TRY_ASSIGN(const BlockHandle handle, index_.handle(index));
   const bool is_scanning = index == block_index_ + 1 && 2 * (walked_ + 1) >= block_.entries();
   if (chunk_holds(handle) || (is_scanning && try_read_chunk(handle, kScanChunkBytes))) {
-    return table_.load_block_from(in_chunk(handle), index, options_.fill_cache);
+    if (PinnedBlock cached = table_.cached_block(index)) return cached;
+    BlockBuffer stored(handle.size);
+    in_chunk(handle).copy(stored.data(), stored.size());
+    return table_.keep_block(std::move(stored), index, handle.offset, options_.fill_cache);
   }
-  return table_.load_block(index, options_.fill_cache);
+  return index_.load_block(index, options_.fill_cache);
 }
 
 // It never waits for the device, so a slow or unreadable block does not hold up or fail a scan that
@@ -202,7 +223,8 @@ bool TableIterator::try_read_chunk(const BlockHandle& first, uint64_t bytes) {
 
 // Whole runs of blocks are read at once while the walk goes forward.
 Status TableIterator::load_from_chunk(std::size_t index) {
-  const BlockHandle handle = table_.fences().handle(index);
+  if (options_.input_blocks != nullptr) *offered_ = {};
+  KVHOST_TRY_ASSIGN(const BlockHandle handle, index_.handle(index));
   if (!chunk_holds(handle)) {
     const bool goes_forward = block_index_ == kNoBlock || index == block_index_ + 1;
     const uint64_t left = table_.footer().data_end - handle.offset;
@@ -214,20 +236,27 @@ Status TableIterator::load_from_chunk(std::size_t index) {
     KVHOST_TRY_ASSIGN(chunk_, table_.read({handle.offset, std::max(handle.size, ahead)}));
     chunk_begin_ = handle.offset;
   }
-  KVHOST_TRY_ASSIGN(OpenedBlock opened, table_.open_data_block(in_chunk(handle), index));
+  KVHOST_TRY_ASSIGN(OpenedBlock opened, table_.open_data_block(in_chunk(handle), handle.offset));
   // The payload stays where it is when its buffer moves.
   if (opened.owned.size() != 0) pin_ = PinnedBlock(std::move(opened.owned));
   block_ = DataBlock(opened.payload);
+  // The payload of an older format has been converted, and is not what the stored bytes hold.
+  if (options_.input_blocks != nullptr && table_.footer().version == kTableFormatVersion) {
+    *offered_ = {opened.payload, in_chunk(handle), table_.properties().codec};
+  }
   return Status::ok();
 }
 
-void TableIterator::read_ahead(std::size_t index) {
-  const uint64_t offset = table_.fences().handle(index).offset;
+Status TableIterator::read_ahead(std::size_t index) {
+  KVHOST_TRY_ASSIGN(const BlockHandle handle, index_.handle(index));
+  const uint64_t offset = handle.offset;
   const uint64_t end = table_.footer().data_end;
-  if (index != block_index_ + 1 || offset < asked_until_ || asked_until_ >= end) return;
+  if (index != block_index_ + 1 || offset < asked_until_ || asked_until_ >= end)
+    return Status::ok();
   const uint64_t length = std::min<uint64_t>(options_.readahead_bytes, end - offset);
   table_.file().will_need(offset, length);
   asked_until_ = offset + length;
+  return Status::ok();
 }
 
 void TableIterator::show(const BlockPosition& at, std::size_t known) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <list>
 #include <string>
 #include <string_view>
 
@@ -14,6 +15,7 @@
 #include "format/record_iterator.hpp"
 #include "sstable/block_batch.hpp"
 #include "sstable/data_block.hpp"
+#include "sstable/index_cursor.hpp"
 #include "sstable/open_table.hpp"
 #include "sstable/table_reader.hpp"
 
@@ -21,8 +23,10 @@ namespace kvhost::engine {
 
 class TableIterator final : public RecordIterator {
  public:
-  TableIterator(const OpenTable& table, const TableReadOptions& options)
-      : table_(table), options_(options) {}
+  TableIterator(const OpenTable& table, const TableReadOptions& options);
+  ~TableIterator() override;
+  TableIterator(const TableIterator&) = delete;
+  TableIterator& operator=(const TableIterator&) = delete;
 
   void seek_to_first() override;
   void seek_to_last() override;
@@ -59,7 +63,7 @@ class TableIterator final : public RecordIterator {
     return chunk_.view().substr(block.offset - chunk_begin_, block.size);
   }
   bool try_read_chunk(const BlockHandle& first, uint64_t bytes);
-  void read_ahead(std::size_t index);
+  Status read_ahead(std::size_t index);
   // The first `known` bytes of key_ are those of the entry's key already.
   void show(const BlockPosition& at, std::size_t known);
   void show_record(std::size_t key_size, uint64_t head);
@@ -67,6 +71,7 @@ class TableIterator final : public RecordIterator {
 
   const OpenTable& table_;
   const TableReadOptions options_;
+  IndexCursor index_;
   Status status_;
   std::size_t block_index_ = kNoBlock;
   // Where the seek that was prepared begins.
@@ -84,6 +89,8 @@ class TableIterator final : public RecordIterator {
   uint64_t chunk_begin_ = 0;
   // Up to here the kernel was asked to read.
   uint64_t asked_until_ = 0;
+  // In options_.input_blocks, if that is set.
+  std::list<InputBlocks::Block>::iterator offered_;
 };
 
 }  // namespace kvhost::engine

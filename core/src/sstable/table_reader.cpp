@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "sstable/index_cursor.hpp"
 #include "sstable/open_table.hpp"
 #include "sstable/table_iterator.hpp"
 #include "sstable/verify_table.hpp"
@@ -23,20 +24,22 @@ TableReader::~TableReader() = default;
 Result<std::shared_ptr<TableReader>> TableReader::open(std::unique_ptr<RandomAccessFile> file,
                                                        std::string path, Dependencies dependencies,
                                                        std::optional<FileIdentity> identity) {
-  KVHOST_TRY_ASSIGN(auto table, OpenTable::open(std::move(file), std::move(path),
-                                                dependencies.cache, dependencies.budget, identity));
+  KVHOST_TRY_ASSIGN(
+      auto table, OpenTable::open(std::move(file), std::move(path), dependencies.cache,
+                                  dependencies.budget, identity, dependencies.max_resident_bytes));
   return std::make_shared<TableReader>(std::move(table));
 }
 
 Result<std::optional<TableHit>> TableReader::get(std::string_view key, SequenceNumber max_sequence,
                                                  uint64_t hash,
                                                  const TableReadOptions& options) const {
-  if (!may_contain(hash)) return std::optional<TableHit>();
+  KVHOST_TRY_ASSIGN(const bool may_be_here, may_contain(hash, options.cache_only));
+  if (!may_be_here) return std::optional<TableHit>();
   return get_past_filter(key, max_sequence, hash, options);
 }
 
 LocatedBlock TableReader::locate(std::string_view key) const {
-  if (blocks() == 0) return {};
+  if (blocks() == 0 || is_paged()) return {};
   const std::size_t index = file_->fences().find(key);
   file_->prefetch_slot(index);
   return {index, {}};
@@ -60,15 +63,21 @@ void TableReader::prefetch_entry(const LocatedBlock& block, uint64_t hash) {
 Result<std::optional<TableHit>> TableReader::get_at(LocatedBlock&& located, std::string_view key,
                                                     SequenceNumber max_sequence, uint64_t hash,
                                                     const TableReadOptions& options) const {
-  const Fences& fences = file_->fences();
-  if (fences.blocks() == 0) return std::optional<TableHit>();
+  if (blocks() == 0) return std::optional<TableHit>();
+  IndexCursor cursor(*file_, options.cache_only);
+  const auto stop = [&cursor](const Status& failure) -> Result<std::optional<TableHit>> {
+    if (cursor.needs_disk()) return needs_disk();
+    return failure;
+  };
+  if (is_paged()) {
+    const Result<std::size_t> found = cursor.find(key);
+    if (!found) return stop(found.error());
+    located.index = *found;
+  }
   for (std::size_t index = located.index;; ++index) {
     Result<PinnedBlock> pin = located.pin ? Result<PinnedBlock>(std::move(located.pin))
-                              : options.cache_only
-                                  ? file_->load_block_at_once(index, options.fill_cache)
-                                  : file_->load_block(index, options.fill_cache);
-    if (!pin) return pin.error();
-    if (!*pin) return needs_disk();
+                                          : cursor.load_block(index, options.fill_cache);
+    if (!pin) return stop(pin.error());
     const DataBlock block(pin->view());
     const DataBlock::Match match = block.find(key, key_tag(hash), max_sequence);
     if (match.position) {
@@ -77,26 +86,40 @@ Result<std::optional<TableHit>> TableReader::get_at(LocatedBlock&& located, std:
                                                block.expires_at_ms(entry), block.type(entry)},
                                               std::move(*pin)});
     }
-    if (!match.at_end || index + 1 == fences.blocks() || !fences.continues(index + 1)) {
-      return std::optional<TableHit>();
-    }
+    if (!match.at_end) return std::optional<TableHit>();
+    const Result<bool> continues = cursor.continues(index + 1);
+    if (!continues) return stop(continues.error());
+    if (!*continues) return std::optional<TableHit>();
     if (index != located.index) continue;
-    if (options.cache_only && fences.find_last(key) > index + 1) return needs_disk();
-    KVHOST_TRY_ASSIGN(const std::size_t next,
-                      file_->skip_newer_versions(index + 1, key, max_sequence, options.fill_cache));
-    index = next - 1;
+    const auto next = cursor.skip_newer_versions(index + 1, key, max_sequence, options.fill_cache);
+    if (!next) return stop(next.error());
+    index = *next - 1;
   }
 }
 
 void TableReader::prefetch_filter(uint64_t hash) const { file_->filter().prefetch(hash); }
 
-bool TableReader::may_contain(uint64_t hash) const {
-  return properties().entries > 0 && file_->filter().may_contain(hash);
+Result<bool> TableReader::may_contain(uint64_t hash, bool cache_only) const {
+  if (!is_paged()) return properties().entries > 0 && file_->filter().may_contain(hash);
+  IndexCursor cursor(*file_, cache_only);
+  Result<bool> answer = cursor.paged_filter_may_contain(hash);
+  if (cursor.needs_disk()) return true;
+  return answer;
 }
 
-std::size_t TableReader::blocks() const { return file_->fences().blocks(); }
+bool TableReader::is_paged() const { return file_->is_paged(); }
+IndexCursor TableReader::index() const { return IndexCursor(*file_); }
+std::size_t TableReader::blocks() const { return file_->blocks(); }
 CachedBlocks TableReader::cached_blocks() const { return file_->cached_blocks(); }
-bool TableReader::keep_in_cache(std::size_t block) const { return file_->keep_in_cache(block); }
+
+bool TableReader::keep_in_cache(std::size_t block) const {
+  // Unpacked, a block takes a few times what it takes in the file.
+  constexpr uint64_t kUnpacked = 4;
+  IndexCursor cursor = index();
+  const Result<BlockHandle> handle = cursor.handle(block);
+  return handle && file_->has_cache_room(kUnpacked * handle->size) &&
+         cursor.load_block(block, /*fill_cache=*/true).has_value();
+}
 
 std::unique_ptr<RecordIterator> TableReader::iterator(const TableReadOptions& options) const {
   return std::make_unique<TableIterator>(*file_, options);
@@ -108,21 +131,6 @@ const std::shared_ptr<const FragmentedRangeTombstones>& TableReader::range_tombs
 
 const TableProperties& TableReader::properties() const { return file_->properties(); }
 const std::string& TableReader::path() const { return file_->path(); }
-
-std::string TableReader::key_at(uint64_t offset) const {
-  const Fences& fences = file_->fences();
-  return fences.blocks() == 0 ? std::string() : fences.fence(fences.block_at(offset));
-}
-
-std::string TableReader::fence(std::size_t block) const { return file_->fences().fence(block); }
-
-bool TableReader::continues_key(std::size_t block) const {
-  return file_->fences().continues(block);
-}
-uint64_t TableReader::offset_of(std::size_t block) const { return file_->fences().offset(block); }
-std::size_t TableReader::block_at(uint64_t offset) const {
-  return file_->fences().block_at(offset);
-}
 
 std::size_t TableReader::resident_bytes() const { return file_->resident_bytes(); }
 Status TableReader::verify_all() const { return verify_table(*file_); }

@@ -1,5 +1,6 @@
-// Reads one finished table. Filter, fences, range tombstones and properties stay in memory for as
-// long as the reader lives; data blocks come through the block cache.
+// Reads one finished table. Range tombstones and properties stay in memory for as long as the
+// reader lives, and so do the filter and the fences unless the table is paged. Data blocks and
+// pages come through the block cache.
 //
 // Threads:   any; iterators one each.
 // Lifetime:  owns its file; borrows cache and budget. Iterators and hits outlive the reader only as
@@ -22,10 +23,12 @@
 #include "format/record_iterator.hpp"
 #include "kvhost/engine/file_system.hpp"
 #include "kvhost/result.hpp"
+#include "sstable/input_blocks.hpp"
 #include "sstable/table_properties.hpp"
 
 namespace kvhost::engine {
 
+class IndexCursor;
 class OpenTable;
 
 // What a lookup in one table found. `record.value` lives as long as `block`.
@@ -36,9 +39,9 @@ struct TableHit {
   bool needs_disk = false;
 };
 
-// The block that a key begins in.
+// The block that a key begins in. A paged table leaves the search to get_at().
 struct LocatedBlock {
-  std::size_t index = 0;
+  std::size_t index = SIZE_MAX;
   PinnedBlock pin;  // where prefetch_tags() found it in the cache
 };
 
@@ -49,6 +52,8 @@ struct TableReadOptions {
   std::size_t readahead_bytes = 0;
   // get() only: a block that is not in the cache is not read; the hit says needs_disk.
   bool cache_only = false;
+  // If set, an iterator that reads ahead past the cache offers its current block there.
+  InputBlocks* input_blocks = nullptr;
 };
 
 class TableReader {
@@ -56,6 +61,8 @@ class TableReader {
   struct Dependencies {
     BlockCache* cache = nullptr;     // null: every block is read from the file
     MemoryBudget* budget = nullptr;  // null: not counted
+    // The table is paged if its filter and fences would take more memory than this.
+    uint64_t max_resident_bytes = UINT64_MAX;
   };
 
   // `path` is for messages. With `identity` the file must carry it.
@@ -90,9 +97,13 @@ class TableReader {
   static void prefetch_entry(const LocatedBlock& block, uint64_t hash);
   // Brings the filter line of a key near, ahead of may_contain() or get().
   void prefetch_filter(uint64_t hash) const;
-  // False: no version of the key is here. get() asks this itself.
-  bool may_contain(uint64_t hash) const;
+  // False: no version of the key is here. get() asks this itself. With `cache_only`, a filter that
+  // would have to be read from the disk excludes nothing.
+  Result<bool> may_contain(uint64_t hash, bool cache_only = false) const;
 
+  bool is_paged() const;
+  // Requires index_cursor.hpp.
+  IndexCursor index() const;
   std::size_t blocks() const;
   CachedBlocks cached_blocks() const;
   // Loads a block into the cache. False when there is no room without evicting, or it cannot be
@@ -105,16 +116,6 @@ class TableReader {
 
   const TableProperties& properties() const;
   const std::string& path() const;
-  // A key that about `offset` bytes of the data lie below; empty for the very first.
-  std::string key_at(uint64_t offset) const;
-  // Keys from this block on are at or above the result. Empty for the first block.
-  std::string fence(std::size_t block) const;
-  // Whether the block begins with older versions of the key that ends the previous block.
-  bool continues_key(std::size_t block) const;
-  // Where a block begins in the file. With block == blocks(), where the last one ends.
-  uint64_t offset_of(std::size_t block) const;
-  // The block that holds this offset of the file. Requires a block.
-  std::size_t block_at(uint64_t offset) const;
   // Filter, fences, range tombstones.
   std::size_t resident_bytes() const;
 

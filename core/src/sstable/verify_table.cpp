@@ -40,6 +40,7 @@ class Verifier {
       }
     }
     KVHOST_TRY(check_gaps());
+    KVHOST_TRY(table_.check_directory());
     return compare_properties();
   }
 
@@ -189,6 +190,10 @@ class Verifier {
 
 }  // namespace
 
-Status verify_table(const OpenTable& table) { return Verifier(table).run(); }
+Status verify_table(const OpenTable& table) {
+  if (!table.is_paged()) return Verifier(table).run();
+  KVHOST_TRY_ASSIGN(const auto resident, table.open_resident());
+  return Verifier(*resident).run();
+}
 
 }  // namespace kvhost::engine
