@@ -79,6 +79,24 @@ TEST_CASE("tables of every format version are read for ever") {
   }
 }
 
+TEST_CASE("a page directory of version 1 is read for ever") {
+  RecordModel model;
+  Random random(1);
+  for (SequenceNumber i = 1; i <= 1700; ++i) {
+    model.add({"key" + std::to_string(random.next()), std::string(100, 'v'), i});
+  }
+  TableOptions options = options_for_test();
+  options.block_bytes = 1000;
+  const std::string path = kvhost::testing::test_data() + "/sstable/v2-page-directory-1.sst";
+  if (testing::is_rewriting() && !std::filesystem::exists(path)) {
+    std::ofstream(path, std::ios::binary) << build_table(options, model).bytes;
+  }
+  const auto reader = try_open(read_file(path), {.max_resident_bytes = 0});
+  REQUIRE(reader.status().to_string() == "ok");
+  CHECK((*reader)->verify_all().to_string() == "ok");
+  for (const auto& [place, record] : model.records()) REQUIRE(get(**reader, record.key) == record);
+}
+
 std::vector<std::string> corpus() {
   std::vector<std::string> inputs;
   for (const Codec codec : {Codec::kNone, Codec::kLz4, Codec::kZstd}) {
