@@ -198,6 +198,8 @@ void EngineImpl::add_memory(Statistics& into) const {
   into.cache_evictions = cache.evictions;
   into.filter_and_fence_bytes =
       budget_.used(MemoryCategory::kFilters) + budget_.used(MemoryCategory::kFences);
+  into.pages_indexes = tables_->pages_tables();
+  into.open_tables = tables_->open_files();
 }
 
 void EngineImpl::add_tree(Statistics& into) const {

@@ -174,6 +174,7 @@ bool EngineImpl::is_flush_urgent() {
 }
 
 void EngineImpl::tree_changed() {
+  tables_->follow_size(*versions_, options_.block_size);
   memtables_->refresh();
   level0_runs_.store(versions_->current()->level0_runs(), std::memory_order_relaxed);
 }

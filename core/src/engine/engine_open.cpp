@@ -79,8 +79,9 @@ EngineImpl::EngineImpl(Options options, Environment environment)
 
 Status EngineImpl::start(const std::string& directory) {
   KVHOST_TRY_ASSIGN(versions_, VersionSet::open(files_, directory, {}, logger_));
-  tables_ =
-      std::make_unique<TableCache>(files_, directory, TableReader::Dependencies{&cache_, &budget_});
+  tables_ = std::make_unique<TableCache>(
+      files_, directory, TableReader::Dependencies{&cache_, &budget_}, options_.max_open_tables);
+  tables_->follow_size(*versions_, options_.block_size);
   memtables_ =
       std::make_unique<MemtableSet>(super_versions_, *versions_, budget_, options_.memtable_size);
   reserve_ = std::make_unique<SequenceReserve>(*versions_, may_lose_acknowledged());

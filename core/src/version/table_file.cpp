@@ -15,11 +15,20 @@ std::vector<uint64_t> ObsoleteFiles::take() {
 }
 
 TableFile::TableFile(FileMetadata metadata, std::shared_ptr<ObsoleteFiles> obsolete_files)
-    : metadata_(std::move(metadata)), obsolete_files_(std::move(obsolete_files)) {}
+    : metadata_(std::move(metadata)) {
+  presence_->number = metadata_.number;
+  presence_->obsolete_files = std::move(obsolete_files);
+}
 
-TableFile::~TableFile() {
+TableFile::Presence::~Presence() {
   // The last owner may be a reader's thread: it only leaves a note, the disk work is not its own.
-  if (is_obsolete_.load(std::memory_order_acquire)) obsolete_files_->add(metadata_.number);
+  if (is_obsolete.load(std::memory_order_acquire)) obsolete_files->add(number);
+}
+
+TableFilePtr TableFile::unopened_twin() const {
+  auto twin = std::make_shared<TableFile>(metadata_, nullptr);
+  twin->presence_ = presence_;
+  return twin;
 }
 
 }  // namespace kvhost::engine

@@ -32,9 +32,12 @@ class ObsoleteFiles {
 class TableFile {
  public:
   TableFile(FileMetadata metadata, std::shared_ptr<ObsoleteFiles> obsolete_files);
-  ~TableFile();
   TableFile(const TableFile&) = delete;
   TableFile& operator=(const TableFile&) = delete;
+
+  // Returns another object for the same table, without a reader. The table stays on disk until both
+  // are gone.
+  std::shared_ptr<const TableFile> unopened_twin() const;
 
   const FileMetadata& metadata() const { return metadata_; }
   uint64_t number() const { return metadata_.number; }
@@ -51,18 +54,26 @@ class TableFile {
   uint64_t read_touches() const { return read_touches_.load(std::memory_order_relaxed); }
 
   // The MANIFEST has durably forgotten the table.
-  void mark_obsolete() const { is_obsolete_.store(true, std::memory_order_release); }
+  void mark_obsolete() const { presence_->is_obsolete.store(true, std::memory_order_release); }
 
  private:
   friend class TableCache;
 
+  // The table's file on the disk.
+  struct Presence {
+    ~Presence();
+
+    uint64_t number = 0;
+    std::shared_ptr<ObsoleteFiles> obsolete_files;
+    std::atomic<bool> is_obsolete{false};
+  };
+
   const FileMetadata metadata_;
-  const std::shared_ptr<ObsoleteFiles> obsolete_files_;
+  std::shared_ptr<Presence> presence_ = std::make_shared<Presence>();
   mutable std::atomic<const TableReader*> reader_{nullptr};
   mutable std::shared_ptr<TableReader> owned_reader_;  // set once, before reader_
   // Apart from what every reader needs.
   alignas(64) mutable std::atomic<uint64_t> read_touches_{0};
-  mutable std::atomic<bool> is_obsolete_{false};
 };
 
 using TableFilePtr = std::shared_ptr<const TableFile>;

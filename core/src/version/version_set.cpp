@@ -68,6 +68,19 @@ Result<VersionPtr> VersionSet::log_and_apply(const EditMaker& make_edit) {
   return std::move(applied->version);
 }
 
+void VersionSet::close_tables(const std::function<bool(const TableFile&)>& is_chosen) {
+  const MutexLock lock(edit_mutex_);
+  std::vector<SortedRunPtr> runs = current()->runs();
+  for (SortedRunPtr& run : runs) {
+    std::vector<TableFilePtr> files = run->files();
+    for (TableFilePtr& file : files) {
+      if (is_chosen(*file)) file = file->unopened_twin();
+    }
+    run = std::make_shared<SortedRun>(run->id(), run->level(), std::move(files));
+  }
+  publish(std::make_shared<Version>(std::move(runs)), VersionEdit());
+}
+
 Status VersionSet::append(const std::string& payload) {
   if (manifest_->bytes() > options_.manifest_rollover_bytes + fresh_bytes_) {
     KVHOST_TRY(switch_manifest());

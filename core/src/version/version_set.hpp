@@ -72,6 +72,10 @@ class VersionSet {
   Result<VersionPtr> log_and_apply(const EditMaker& make_edit);
   Result<VersionPtr> log_and_apply(const VersionEdit& edit);
 
+  // Publishes the same tree, in which the chosen tables have no reader yet. Their old readers end
+  // with the last Version that has them.
+  void close_tables(const std::function<bool(const TableFile&)>& is_chosen);
+
   // OK, or the failure of the MANIFEST that keeps edits from being made.
   Status status() const;
   // Lifts that: writes the whole state to a fresh MANIFEST and switches to it.
