@@ -169,9 +169,7 @@ uint64_t EngineImpl::write_bytes_per_second() {
   return write_rate_.load(std::memory_order_relaxed);
 }
 
-bool EngineImpl::is_flush_urgent() {
-  return memtables_->immutable_count() >= options_.max_immutable_memtables && !errors_.any();
-}
+bool EngineImpl::is_flush_urgent() { return is_on_last_memtable() && !errors_.any(); }
 
 void EngineImpl::tree_changed() {
   tables_->follow_size(*versions_, options_.block_size);

@@ -134,7 +134,9 @@ class EngineImpl final : public Engine, public VersionSkipper, private Compactio
   void look_after_writes();
   // False: the leader's own request was refused meanwhile.
   bool make_room(WriteRequest* mine);
-  bool may_switch_memtable() const;
+  bool may_switch_memtable(uint64_t active_bytes) const;
+  // No other memtable can follow the active one before a flush has ended.
+  bool is_on_last_memtable() const { return !may_switch_memtable(options_.memtable_size); }
   void switch_memtable();
   // The leader, after a strategy's batch.
   void bound_log(std::size_t batch_bytes);

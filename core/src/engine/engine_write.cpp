@@ -118,7 +118,9 @@ bool EngineImpl::is_at_ease() const {
 }
 
 void EngineImpl::look_after_writes() {
-  if (memtables_->is_active_full() && may_switch_memtable()) switch_memtable();
+  if (memtables_->is_active_full() &&
+      may_switch_memtable(memtables_->active().table.approximate_bytes()))
+    switch_memtable();
   if (log_sync_ != nullptr) log_sync_->nudge();
   if (log_window_ != nullptr && wal_->writer().needs_window_moved()) log_window_->nudge();
   const bool needs_segment = wal_ != nullptr && wal_->writer().needs_next();
@@ -128,10 +130,13 @@ void EngineImpl::look_after_writes() {
 }
 
 // Large values overfill memtables, so their number alone does not bound the memory.
-bool EngineImpl::may_switch_memtable() const {
+bool EngineImpl::may_switch_memtable(uint64_t active_bytes) const {
   const std::size_t waiting = memtables_->immutable_count();
-  return waiting == 0 || (waiting < options_.max_immutable_memtables &&
-                          memtables_->usage().bytes + options_.memtable_size <= options_.memory);
+  if (waiting == 0) return true;
+  const uint64_t needed = memtables_->immutable_bytes() + active_bytes + options_.memtable_size +
+                          budget_.used(MemoryCategory::kFilters) +
+                          budget_.used(MemoryCategory::kFences);
+  return waiting < options_.max_immutable_memtables && needed <= options_.memory;
 }
 
 // Without the memory for another one the memtable grows for now; the next group tries again.
@@ -149,7 +154,7 @@ bool EngineImpl::make_room(WriteRequest* mine) {
     const std::size_t waiting = memtables_->immutable_count();
     if (!is_very_large || waiting == 0) {
       if (!memtables_->is_active_full()) break;
-      if (may_switch_memtable()) {
+      if (may_switch_memtable(memtables_->active().table.approximate_bytes())) {
         switch_memtable();
         if (!is_very_large || memtables_->immutable_count() == 0) break;
         continue;
@@ -169,8 +174,12 @@ bool EngineImpl::make_room(WriteRequest* mine) {
 }
 
 WritePressure EngineImpl::pressure() const {
+  // A small budget runs out before the number of memtables does. Writes must slow down then too, or
+  // they would run into a wait for a whole flush.
+  const uint64_t waiting =
+      is_on_last_memtable() ? options_.max_immutable_memtables : memtables_->immutable_count();
   return {debt_bytes_.load(std::memory_order_relaxed), level0_runs_.load(std::memory_order_relaxed),
-          memtables_->immutable_count(), memtables_->active_fill(), flusher_->bytes_per_s()};
+          waiting, memtables_->active_fill(), flusher_->bytes_per_s()};
 }
 
 void EngineImpl::run_commit_thread() {

@@ -37,6 +37,7 @@ void MemtableSet::switch_active(LogPosition log_end) {
   ++next_id_;
   active_->log_end = log_end;
   active_->charge.resize(active_->table.approximate_bytes());
+  immutable_bytes_ += active_->charge.bytes();
   immutables_.insert(immutables_.begin(), std::move(active_));
   active_ = std::move(fresh);
   immutable_count_.store(immutables_.size(), std::memory_order_release);
@@ -52,6 +53,7 @@ std::shared_ptr<MemtableUnit> MemtableSet::oldest_immutable() const {
 void MemtableSet::drop_oldest() {
   MutexLock lock(mutex_);
   KVHOST_ASSERT(!immutables_.empty(), "a flush finished, but there is no immutable memtable");
+  immutable_bytes_ -= immutables_.back()->charge.bytes();
   immutables_.pop_back();
   immutable_count_.store(immutables_.size(), std::memory_order_release);
   install();

@@ -46,6 +46,7 @@ class MemtableSet {
   void refresh();
 
   std::size_t immutable_count() const { return immutable_count_.load(std::memory_order_acquire); }
+  uint64_t immutable_bytes() const { return immutable_bytes_.load(std::memory_order_relaxed); }
   // Id of the newest unit that was flushed; ids start at 1.
   uint64_t flushed_id() const;
   // No unit waits for its flush or for what follows from it.
@@ -94,6 +95,7 @@ class MemtableSet {
   std::vector<std::shared_ptr<MemtableUnit>> immutables_ KVHOST_GUARDED_BY(mutex_);  // newest first
   uint64_t flushed_id_ KVHOST_GUARDED_BY(mutex_) = 0;
   std::atomic<std::size_t> immutable_count_{0};
+  std::atomic<uint64_t> immutable_bytes_{0};
 };
 
 }  // namespace kvhost::engine

@@ -86,6 +86,30 @@ TEST_CASE("writers wait while no memtable has room, but not beyond their deadlin
   CHECK(engine.wait_until_idle().is_ok());
 }
 
+TEST_CASE("writes slow down before they wait, also if the budget allows few memtables") {
+  CrashFileSystem disk;
+  Gate gate(disk);
+  Environment environment;
+  environment.file_system = &gate;
+  Options options = small_options();
+  options.wal_sync = WalSync::kNever;
+  options.memtable_size = 2 << 20;
+  const auto engine = Engine::open("db", options, environment).value();
+  Status refused;
+  for (int i = 0; i < 2000 && refused.is_ok(); ++i) {
+    WriteBatch batch;
+    batch.put(0, std::to_string(i), std::string(10'000, 'v'));
+    WriteOptions how;
+    how.deadline_ns = in_ms(200);
+    refused = engine->write(how, batch).status();
+  }
+  const Statistics stalled = engine->statistics();
+  gate.open();
+  CHECK(refused.code() == StatusCode::DEADLINE_EXCEEDED);
+  CHECK(stalled.immutable_memtables < options.max_immutable_memtables);
+  CHECK(stalled.slowdown_debt_ns > 0);
+}
+
 TEST_CASE("writes slow down smoothly with what is behind") {
   constexpr double kUnlimited = WriteController::kUnlimited;
   constexpr double kMiddle = 32.0 * 1024 * 1024;  // as far from the fastest as from the slowest
