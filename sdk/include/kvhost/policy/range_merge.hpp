@@ -21,6 +21,30 @@ inline bool holds(const RunView& run, std::string_view start, std::string_view e
                      [start, end](const FileView& file) { return reaches(file, start, end); });
 }
 
+// A rewrite would remove records from the file, if nothing older lies below it.
+inline bool has_removable_records(const TreeView& tree, const FileView& file) {
+  const bool expired = file.ttl_entries > 0 && file.min_expires_at_ms <= tree.now_ms;
+  const bool hidden =
+      (file.tombstones > 0 || file.range_deletes > 0 || file.estimated_garbage_bytes > 0) &&
+      is_free_of_snapshots(tree, file);
+  return expired || hidden;
+}
+
+// Merges the files, and all that overlaps them in their runs and between those, into the oldest
+// run.
+inline void merge_into_oldest(PlanBuilder& plan, Selection selection, uint64_t split_file_bytes,
+                              uint32_t priority, const char* reason) {
+  if (!plan.gather(selection.newest_run, selection.oldest_run + 1, selection)) return;
+  const RunView& oldest = plan.tree().runs[selection.oldest_run];
+  Job job;
+  job.target_level = oldest.level;
+  job.target_run = oldest.id;
+  job.split_file_bytes = split_file_bytes;
+  job.priority = priority;
+  job.reason = reason;
+  plan.add(std::move(job), selection);
+}
+
 // The one run that holds the range: files whose records could be fewer are rewritten.
 inline void clean_range(PlanBuilder& plan, std::size_t run, std::string_view start,
                         std::string_view end, uint32_t priority = kAskedFor,
@@ -28,11 +52,7 @@ inline void clean_range(PlanBuilder& plan, std::size_t run, std::string_view sta
   const TreeView& tree = plan.tree();
   for (const FileView& file : tree.runs[run].files) {
     if (!plan.has_room()) return;
-    const bool expired = file.ttl_entries > 0 && file.min_expires_at_ms <= tree.now_ms;
-    const bool hidden =
-        (file.tombstones > 0 || file.range_deletes > 0 || file.estimated_garbage_bytes > 0) &&
-        is_free_of_snapshots(tree, file);
-    if (!reaches(file, start, end) || !(expired || hidden)) continue;
+    if (!reaches(file, start, end) || !has_removable_records(tree, file)) continue;
     if (plan.is_taken(file) || !plan.is_bottommost(run, file)) continue;
     rewrite_in_place(plan, run, file, priority, reason);
   }
@@ -57,15 +77,7 @@ inline void merge_range(PlanBuilder& plan, std::string_view start, std::string_v
   }
   if (holders == 0) return;
   if (holders == 1) return clean_range(plan, selection.oldest_run, start, end, priority, reason);
-  if (!plan.gather(selection.newest_run, selection.oldest_run + 1, selection)) return;
-  const RunView& oldest = tree.runs[selection.oldest_run];
-  Job job;
-  job.target_level = oldest.level;
-  job.target_run = oldest.id;
-  job.split_file_bytes = split_file_bytes;
-  job.priority = priority;
-  job.reason = reason;
-  plan.add(std::move(job), selection);
+  merge_into_oldest(plan, std::move(selection), split_file_bytes, priority, reason);
 }
 
 // Merges the whole tree when writes have almost stopped and most of its records are deleted,
