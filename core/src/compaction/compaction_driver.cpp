@@ -19,6 +19,8 @@ LeveledOptions built_in_options(const CompactionSettings& settings) {
 // Events beyond this are as good as one that says: look at the tree.
 constexpr std::size_t kMaxEvents = 256;
 
+constexpr uint64_t kLeastIndexBytes = uint64_t{4} << 20;
+
 }  // namespace
 
 CompactionDriver::Impl::Impl(CompactionSettings settings, Dependencies dependencies,
@@ -28,7 +30,8 @@ CompactionDriver::Impl::Impl(CompactionSettings settings, Dependencies dependenc
       executor_({.table = settings_.table,
                  .target_file_bytes = settings_.target_file_bytes,
                  .allow_lossy_drop = settings_.allow_lossy_drop,
-                 .min_free_bytes = settings_.min_free_bytes},
+                 .min_free_bytes = settings_.min_free_bytes,
+                 .max_index_bytes = std::max(settings_.memtable_bytes / 4, kLeastIndexBytes)},
                 {dependencies.files, dependencies.versions, dependencies.tables, dependencies.clock,
                  dependencies.host}),
       built_in_(built_in_options(settings_)),
@@ -86,9 +89,8 @@ void CompactionDriver::Impl::notify(TreeEventType type, uint64_t file_id) {
 }
 
 Status CompactionDriver::Impl::compact_range(std::string_view start, std::string_view end) {
-  const auto request = std::make_shared<ManualRequest>();
-  request->start = start;
-  request->end = end;
+  const auto request =
+      std::make_shared<ManualRequest>(start, end, *dependencies_.versions.current());
   const MutexLock lock(mutex_);
   if (!started_) return {StatusCode::CANCELLED, "compaction has not been started"};
   manuals_.push_back(request);
@@ -158,6 +160,11 @@ CompactionStatistics CompactionDriver::Impl::statistics() const {
   CompactionStatistics statistics = counters_;
   statistics.pending_bytes = pending_bytes();
   statistics.running_jobs = active_.size();
+  for (const auto& active : active_) {
+    if (const uint64_t bytes = active->control->output_bytes(); bytes != 0) {
+      statistics.output_bytes[active->job.target_level] += bytes;
+    }
+  }
   const Time now = std::chrono::steady_clock::now();
   // Range deletes take tables out of the tree without a job, excluded ones too.
   dependencies_.versions.current()->for_each_file([&](const SortedRun&, const TableFilePtr& file) {

@@ -15,6 +15,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -32,7 +33,10 @@
 namespace kvhost::engine {
 
 struct CompactionSettings {
+  // As Options::compaction_workers.
   uint32_t workers = 1;
+  // The memory that the range tombstones of the open tables may take before they are merged away.
+  uint64_t max_range_tombstone_bytes = UINT64_MAX;
   // What tables are written with where a job does not say; the identity is not used.
   TableOptions table;
   uint64_t target_file_bytes = uint64_t{64} << 20;
@@ -77,6 +81,7 @@ struct CompactionStatistics {
   uint64_t pending_bytes = 0;
   uint64_t running_jobs = 0;
   uint64_t excluded_tables = 0;  // damaged ones, and those that could not be read lately
+  std::map<uint32_t, uint64_t> output_bytes;  // of the running merges, by target level
   // The policy that decides now; `built-in` while another one is quarantined.
   std::string policy_name;
   // Who is quarantined and why; empty when nobody is.
@@ -109,8 +114,8 @@ class CompactionDriver {
 
   // Something happened that a policy may want to know. Never blocks; equal events are merged.
   void notify(TreeEventType type, uint64_t file_id = 0);
-  // Merges the engine keys of [start, end) down; an empty `end` stands for no end. Returns when the
-  // policy has nothing more to do for it.
+  // Merges the engine keys of [start, end) down; an empty `end` stands for no end. Returns when
+  // that has finished or failed; see ManualCompaction.
   Status compact_range(std::string_view start, std::string_view end);
   // Returns when no job is running and the policy, asked anew, has none. Also when paused or
   // closed.

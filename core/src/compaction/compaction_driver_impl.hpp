@@ -19,10 +19,12 @@
 
 #include "base/mutex.hpp"
 #include "compaction/compaction_driver.hpp"
+#include "compaction/expiry_samples.hpp"
 #include "compaction/file_watch.hpp"
 #include "compaction/job_admission.hpp"
 #include "compaction/job_control.hpp"
 #include "compaction/job_executor.hpp"
+#include "compaction/manual_compaction.hpp"
 #include "compaction/policy_progress.hpp"
 #include "compaction/policy_runner.hpp"
 #include "compaction/space_reclaimer.hpp"
@@ -67,11 +69,10 @@ class CompactionDriver::Impl {
 
   // A call of compact_range() that waits.
   struct ManualRequest {
-    std::string start;
-    std::string end;
-    // Rounds that found something to do for it.
-    uint32_t rounds = 0;
-    bool is_built_in = false;
+    ManualRequest(std::string_view start, std::string_view end, const Version& version)
+        : progress(std::string(start), std::string(end), version) {}
+
+    ManualCompaction progress;  // used by the deciding thread alone
     bool is_done = false;
     Status status;
   };
@@ -84,10 +85,15 @@ class CompactionDriver::Impl {
     std::string policy_name;
     std::vector<OwnedEvent> events;
     std::shared_ptr<ManualRequest> manual;
+    // A job of a manual request was active when it began, and its own jobs are such.
+    bool had_manual_job = false;
+    bool is_manual = false;
     // No job was active when it began.
     bool began_quiet = false;
     // Another policy came while this one was asked: nobody has answered.
     bool is_void = false;
+    // The policy has seen an estimate for every table with expired records.
+    bool has_all_expiries = true;
     std::size_t proposed = 0;
     std::size_t admitted = 0;
     // Refused in a way that no other moment would have made good.
@@ -100,10 +106,13 @@ class CompactionDriver::Impl {
   void wait_for_reason() KVHOST_REQUIRES(mutex_);
   // Opens the mutex meanwhile.
   void watch_files() KVHOST_REQUIRES(mutex_);
+  // Returns a request that removes range tombstones, if they take too much memory.
+  std::shared_ptr<ManualRequest> limit_range_tombstones(const Version& version);
   // Returns whether it has admitted a job. Releases the mutex meanwhile.
   bool reclaim_space() KVHOST_REQUIRES(mutex_);
   Round begin_round() KVHOST_REQUIRES(mutex_);
   void decide(Round& round);
+  static void serve_manual(Round& round, const TreeView& tree);
   std::optional<PolicyAnswer> ask(Round& round, const std::shared_ptr<const OwnedTree>& tree);
   bool is_over(const Round& round) const;
   PolicyAnswer ask_built_in(const Round& round, const OwnedTree& tree);
@@ -148,6 +157,8 @@ class CompactionDriver::Impl {
   SpaceReclaimer reclaimer_{{dependencies_.files, dependencies_.versions, dependencies_.tables,
                              dependencies_.clock, dependencies_.host}};
   FileWatch watch_;
+  ExpirySamples expiries_{dependencies_.tables};
+  uint64_t last_limited_table_ = 0;
   uint64_t last_write_bytes_per_s_ = 0;  // as the last round was told
 
   mutable Mutex mutex_;

@@ -27,6 +27,7 @@ void CompactionCounts::add(const CompactionCounts& other) {
   dropped_shadowed += other.dropped_shadowed;
   dropped_deleted += other.dropped_deleted;
   dropped_expired += other.dropped_expired;
+  dropped_lossy += other.dropped_lossy;
   rewritten_expired += other.rewritten_expired;
   hash_removed += other.hash_removed;
   hash_added += other.hash_added;
@@ -109,6 +110,7 @@ CompactionIterator::Verdict CompactionIterator::judge(const Record& record) {
       inputs_.tombstones.covering_sequence(record.key, stripe) > record.sequence) {
     return Verdict::kDeleted;
   }
+  if (inputs_.cut != nullptr && inputs_.cut->drops(record)) return Verdict::kLost;
   if (inputs_.newer != nullptr && inputs_.newer->hides(record)) return Verdict::kShadowed;
   const bool has_expired = record.type == RecordType::kPut && record.expires_at_ms != 0 &&
                            record.expires_at_ms <= inputs_.now_ms;
@@ -139,6 +141,9 @@ void CompactionIterator::count_drop(Verdict verdict, const Record& record) {
       break;
     case Verdict::kExpired:
       ++counts_.dropped_expired;
+      break;
+    case Verdict::kLost:
+      ++counts_.dropped_lossy;
       break;
     case Verdict::kKeep:
       break;

@@ -25,6 +25,7 @@
 #include <string>
 #include <vector>
 
+#include "compaction/lossy_cut.hpp"
 #include "compaction/newer_data.hpp"
 #include "compaction/older_data.hpp"
 #include "format/range_tombstones.hpp"
@@ -40,12 +41,15 @@ struct CompactionCounts {
   uint64_t dropped_shadowed = 0;
   uint64_t dropped_deleted = 0;
   uint64_t dropped_expired = 0;
+  uint64_t dropped_lossy = 0;
   // Kept as tombstones; part of entries_out.
   uint64_t rewritten_expired = 0;
   uint64_t hash_removed = 0;
   uint64_t hash_added = 0;
 
-  uint64_t dropped() const { return dropped_shadowed + dropped_deleted + dropped_expired; }
+  uint64_t dropped() const {
+    return dropped_shadowed + dropped_deleted + dropped_expired + dropped_lossy;
+  }
   void add(const CompactionCounts& other);
 };
 
@@ -63,6 +67,8 @@ class CompactionIterator {
     SequenceNumber floor = kMaxSequence;
     // If it is set, the records that it hides are dropped as shadowed too.
     const NewerData* newer = nullptr;
+    // If it is set, the records that it drops are lost, even to snapshots.
+    const LossyCut* cut = nullptr;
   };
 
   explicit CompactionIterator(Inputs inputs);
@@ -83,7 +89,7 @@ class CompactionIterator {
   std::vector<RangeTombstone> range_tombstones() const;
 
  private:
-  enum class Verdict { kKeep, kShadowed, kDeleted, kExpired };
+  enum class Verdict { kKeep, kShadowed, kDeleted, kExpired, kLost };
 
   // The number of the oldest snapshot that sees `sequence`; kMaxSequence when only later readers
   // do.

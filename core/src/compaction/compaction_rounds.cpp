@@ -10,11 +10,6 @@
 namespace kvhost::engine {
 namespace {
 
-// Rounds with work for one compact_range() until the built-in decision takes it over, and until it
-// counts as done as far as it went.
-constexpr uint32_t kManualPolicyRounds = 64;
-constexpr uint32_t kManualRounds = 128;
-
 // Free space for fewer flushes than this is told to the policy.
 constexpr uint64_t kLowSpaceMemtables = 8;
 
@@ -32,6 +27,12 @@ void CompactionDriver::Impl::decide_loop() {
       continue;
     }
     if (reclaim_space()) continue;
+    if (manuals_.empty()) {
+      lock.unlock();
+      auto request = limit_range_tombstones(*dependencies_.versions.current());
+      lock.lock();
+      if (request != nullptr) manuals_.push_back(std::move(request));
+    }
     Round round = begin_round();
     lock.unlock();
     decide(round);
@@ -94,6 +95,34 @@ void CompactionDriver::Impl::watch_files() {
   if (!seen.empty() || has_burst_ended) is_asked_ = true;
 }
 
+// Range tombstones stay in memory while their table is open, and a merge drops them only when
+// nothing older is left below them. No policy knows that cost.
+std::shared_ptr<CompactionDriver::Impl::ManualRequest>
+CompactionDriver::Impl::limit_range_tombstones(const Version& version) {
+  const SequenceNumber oldest_reader = oldest_reader_of(dependencies_.host);
+  uint64_t total = 0;
+  const TableFile* largest = nullptr;
+  version.for_each_file([&](const SortedRun&, const TableFilePtr& file) {
+    const FileMetadata& table = file->metadata();
+    const TableReader* const reader = file->reader_if_open();
+    if (table.range_deletes == 0 || reader == nullptr || table.max_sequence > oldest_reader) return;
+    total += reader->range_tombstones()->memory_bytes();
+    if (largest == nullptr || table.range_deletes > largest->metadata().range_deletes) {
+      largest = file.get();
+    }
+  });
+  // A request that has failed is not repeated.
+  if (total <= settings_.max_range_tombstone_bytes ||
+      std::exchange(last_limited_table_, largest->number()) == largest->number()) {
+    return nullptr;
+  }
+  log(LogLevel::kInfo, "range deletes take " + rounded_size_text(total) +
+                           " of memory, so the keys of table " + std::to_string(largest->number()) +
+                           " will be compacted");
+  return std::make_shared<ManualRequest>(largest->range().smallest, largest->range().largest + '\0',
+                                         version);
+}
+
 CompactionDriver::Impl::Round CompactionDriver::Impl::begin_round() {
   Round round;
   round.number = ++rounds_begun_;
@@ -102,14 +131,8 @@ CompactionDriver::Impl::Round CompactionDriver::Impl::begin_round() {
   round.began_quiet = active_.empty();
   for (const auto& [type, file] : std::exchange(events_, {}))
     round.events.push_back({type, file, {}, {}});
-  if (!manuals_.empty()) {
-    round.manual = manuals_.front();
-    round.events.push_back({TreeEventType::kManual, 0, round.manual->start, round.manual->end});
-    if (round.manual->is_built_in) {
-      round.runner.reset();
-      round.policy_name = kBuiltInName;
-    }
-  }
+  if (!manuals_.empty()) round.manual = manuals_.front();
+  round.had_manual_job = std::ranges::any_of(active_, &ActiveJob::is_manual);
   is_asked_ = false;
   last_round_ = std::chrono::steady_clock::now();
   return round;
@@ -159,8 +182,13 @@ void CompactionDriver::Impl::decide(Round& round) {
     round.events.push_back({TreeEventType::kLowSpace, 0, {}, {}});
   }
   last_write_bytes_per_s_ = seen.write_bytes_per_s;
-  const auto tree =
-      std::make_shared<const OwnedTree>(*dependencies_.versions.current(), std::move(seen));
+  VersionPtr version = dependencies_.versions.current();
+  ExpirySamples::Estimates expiries = expiries_.estimate(*version, seen.now_ms);
+  seen.expired_bytes = std::move(expiries.expired_bytes);
+  round.has_all_expiries = expiries.is_complete;
+  const auto tree = std::make_shared<const OwnedTree>(*version, std::move(seen));
+  version.reset();
+  if (round.manual != nullptr) serve_manual(round, tree->view());
   std::optional<PolicyAnswer> answer = ask(round, tree);
   if (!answer) {
     round.is_void = true;
@@ -170,6 +198,18 @@ void CompactionDriver::Impl::decide(Round& round) {
   admit_all(round, std::move(answer->plan.jobs));
   judge_policy(round);
   step_in_where_nothing_happens(round, tree);
+}
+
+// While a job that the engine has taken over runs, the policy plans for the other workers as usual.
+void CompactionDriver::Impl::serve_manual(Round& round, const TreeView& tree) {
+  ManualCompaction& manual = round.manual->progress;
+  manual.look(tree);
+  round.is_manual = !manual.has_reached_goal() && !(manual.is_taken_over() && round.had_manual_job);
+  if (!round.is_manual) return;
+  round.events.push_back({TreeEventType::kManual, 0, manual.start(), manual.end()});
+  if (!manual.is_taken_over()) return;
+  round.runner.reset();
+  round.policy_name = kBuiltInName;
 }
 
 std::optional<PolicyAnswer> CompactionDriver::Impl::ask(
@@ -196,7 +236,9 @@ PolicyAnswer CompactionDriver::Impl::ask_built_in(const Round& round, const Owne
     events.push_back({event.type, event.file_id, event.start, event.end});
   }
   PolicyAnswer answer;
-  if (Result<Plan> plan = built_in_.plan(tree.view(), events, Deadline::max())) {
+  if (round.is_manual && round.manual->progress.is_taken_over()) {
+    answer.plan = round.manual->progress.plan(tree.view());
+  } else if (Result<Plan> plan = built_in_.plan(tree.view(), events, Deadline::max())) {
     answer.plan = std::move(*plan);
   }
   answer.pressure = built_in_.pressure(tree.view());
@@ -238,7 +280,14 @@ Status CompactionDriver::Impl::admit(const Version& version, const AdmissionRule
   KVHOST_TRY_ASSIGN(const JobPlacement placement, place_job(version, job, rules));
   std::vector<JobPlacement> running;
   for (const auto& active : active_) {
-    Result<JobPlacement> other = place_job(version, retarget(version, active->job), rules);
+    Job rest = retarget(version, active->job);
+    // A lossy drop takes its inputs out of the tree one by one.
+    if (rest.type == JobType::kDropOldestLossy) {
+      std::erase_if(rest.inputs, [&version](uint64_t number) {
+        return version.find_file(number).run == Version::kNowhere;
+      });
+    }
+    Result<JobPlacement> other = place_job(version, rest, rules);
     // Its result is being installed at this moment; what it leaves behind will be seen next time.
     if (!other) return {StatusCode::CONFLICT, "another job is being installed"};
     running.push_back(std::move(*other));
@@ -252,7 +301,7 @@ Status CompactionDriver::Impl::admit(const Version& version, const AdmissionRule
   active->job = std::move(job);
   active->runner = round.runner;
   active->policy_name = round.policy_name;
-  active->is_manual = round.manual != nullptr;
+  active->is_manual = round.is_manual;
   active->control =
       std::make_unique<JobControl>([&host = dependencies_.host] { return host.is_flush_urgent(); });
   const auto at = std::find_if(active_.begin(), active_.end(), [&active](const auto& other) {
@@ -332,7 +381,11 @@ void CompactionDriver::Impl::end_round(const Round& round) {
     is_asked_ = true;
     return;
   }
-  if (round.admitted == 0 && round.began_quiet && active_.empty()) quiet_round_ = round.number;
+  if (!round.has_all_expiries) {
+    is_asked_ = true;
+  } else if (round.admitted == 0 && round.began_quiet && active_.empty()) {
+    quiet_round_ = round.number;
+  }
   if (round.admitted > 0 && round.runner == nullptr && policy_name_ != kBuiltInName) {
     ++counters_.built_in_rounds;
   }
@@ -343,22 +396,20 @@ void CompactionDriver::Impl::end_round(const Round& round) {
 void CompactionDriver::Impl::advance_manual(const Round& round) {
   ManualRequest& manual = *round.manual;
   if (manual.is_done) return;
-  if (round.admitted > 0) {
-    ++manual.rounds;
-    if (manual.rounds == kManualPolicyRounds && !manual.is_built_in) {
-      manual.is_built_in = true;
-      log(LogLevel::kWarning,
-          "the policy \"" + round.policy_name +
-              "\" did not finish a manual compaction; the built-in policy finishes it");
-    }
-    if (manual.rounds < kManualRounds) return;
-    log(LogLevel::kWarning, "a manual compaction stopped after 128 rounds with work remaining");
-  } else if (!round.began_quiet) {
-    return;
-  } else if (round.proposed > 0 && !manual.is_built_in) {
-    manual.is_built_in = true;
-    is_asked_ = true;
-    return;
+  switch (manual.progress.next({round.began_quiet, round.had_manual_job, round.admitted})) {
+    case ManualCompaction::Next::kContinue:
+      return;
+    case ManualCompaction::Next::kTakeOver:
+      log(LogLevel::kInfo, "the policy \"" + round.policy_name +
+                               "\" did not finish a manual compaction; the engine finishes it");
+      is_asked_ = true;
+      return;
+    case ManualCompaction::Next::kFail:
+      manual.status = manual.progress.failure();
+      log(LogLevel::kError, manual.status.message());
+      break;
+    case ManualCompaction::Next::kFinish:
+      break;
   }
   manual.is_done = true;
   std::erase(manuals_, round.manual);

@@ -1,4 +1,6 @@
 // The running half of CompactionDriver: workers take jobs by priority and report how they ended.
+#include <sched.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -20,12 +22,20 @@ bool is_harmless(StatusCode code) {
          code == StatusCode::INVALID_ARGUMENT;
 }
 
+// std::thread::hardware_concurrency() would also count the processors that this process may not
+// use.
+uint32_t default_threads() {
+  cpu_set_t allowed;
+  return ::sched_getaffinity(0, sizeof allowed, &allowed) == 0 && CPU_COUNT(&allowed) < 2 ? 1 : 2;
+}
+
 std::string summary(const Job& job, const JobResult& result) {
   const std::string reason = "; reason: " + (job.reason.empty() ? "none given" : job.reason);
   if (job.type == JobType::kMove) {
     return "level " + std::to_string(job.target_level) + " receives " +
            count_text(result.files_in, "table") + " without rewriting them" + reason;
   }
+  const uint64_t lost = result.counts.dropped_lossy;
   return "level " + std::to_string(job.target_level) + ", " + count_text(result.files_in, "table") +
          " (" + rounded_size_text(result.bytes_read) + ") merged into " +
          count_text(result.files_out, "table") + " (" + rounded_size_text(result.bytes_written) +
@@ -33,7 +43,8 @@ std::string summary(const Job& job, const JobResult& result) {
          std::to_string(result.counts.entries_out) + " out, " +
          std::to_string(result.counts.dropped_shadowed) + " shadowed, " +
          std::to_string(result.counts.dropped_deleted) + " deleted, " +
-         std::to_string(result.counts.dropped_expired) + " expired" + reason;
+         std::to_string(result.counts.dropped_expired) + " expired" +
+         (lost == 0 ? "" : ", " + std::to_string(lost) + " dropped for space") + reason;
 }
 
 }  // namespace
@@ -49,8 +60,8 @@ void CompactionDriver::Impl::work_loop() {
     }
     active->is_running = true;
     // Idle workers leave their processors to the large merges at hand.
-    const std::size_t threads =
-        std::max<std::size_t>(std::max(settings_.workers, 1u) / active_.size(), 1);
+    const uint32_t processors = settings_.workers != 0 ? settings_.workers : default_threads();
+    const std::size_t threads = std::max<std::size_t>(processors / active_.size(), 1);
     lock.unlock();
     run(*active, threads);
     lock.lock();
@@ -107,6 +118,13 @@ void CompactionDriver::Impl::finish(const ActiveJob& active, const Result<JobRes
     report.entries_in = result->counts.entries_in;
     report.entries_out = result->counts.entries_out;
     log(LogLevel::kInfo, "done: " + summary(active.job, *result));
+    if (!result->excess_loss) {
+      log(LogLevel::kWarning,
+          "the size cap dropped all keys of a table, also recent ones, because it could not "
+          "rewrite "
+          "the table: " +
+              result->excess_loss.to_string());
+    }
   } else if (is_harmless(result.error().code())) {
     log(LogLevel::kInfo, "abandoned: " + result.error().to_string());
   } else {
@@ -156,7 +174,10 @@ void CompactionDriver::Impl::judge_progress(const ActiveJob& active,
   {
     const MutexLock lock(mutex_);
     if (runner_ == nullptr) return;
-    if (active.runner != runner_ || active.is_manual) {
+    // How soon expired records must leave the disk is the policy's choice, whatever that costs.
+    const bool removes_expired =
+        result && result->counts.dropped_expired + result->counts.rewritten_expired > 0;
+    if (active.runner != runner_ || active.is_manual || removes_expired) {
       progress_.note_other(bytes_in, bytes_out);
       return;
     }
@@ -182,7 +203,7 @@ void CompactionDriver::Impl::note_outcome(const Result<JobResult>& result) {
     counters_.dropped_shadowed += result->counts.dropped_shadowed;
     counters_.dropped_deleted += result->counts.dropped_deleted;
     counters_.dropped_expired += result->counts.dropped_expired;
-    counters_.dropped_lossy += result->dropped_lossy;
+    counters_.dropped_lossy += result->counts.dropped_lossy;
     counters_.rewritten_expired += result->counts.rewritten_expired;
     return;
   }

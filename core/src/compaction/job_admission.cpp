@@ -262,6 +262,14 @@ Result<JobPlacement> place_job(const Version& version, const Job& job,
   return Placer(version, job, rules).place();
 }
 
+Result<JobPlacement> place_again(const Version& version, const Job& job,
+                                 const AdmissionRules& rules) {
+  Result<JobPlacement> placed = place_job(version, job, rules);
+  if (placed || placed.error().code() != StatusCode::INVALID_ARGUMENT) return placed;
+  return Status(StatusCode::CONFLICT,
+                "the LSM tree changed during the compaction: " + placed.error().message());
+}
+
 Job retarget(const Version& version, Job job) {
   if (job.target_run != 0 && version.find_run(job.target_run) == Version::kNowhere) {
     job.target_run = 0;

@@ -51,6 +51,11 @@ struct JobPlacement {
 // Finds the place of a job, or says why it can have none.
 Result<JobPlacement> place_job(const Version& version, const Job& job, const AdmissionRules& rules);
 
+// The same for a job that was admitted earlier. It can only be refused because the tree has changed
+// since, so the error is CONFLICT.
+Result<JobPlacement> place_again(const Version& version, const Job& job,
+                                 const AdmissionRules& rules);
+
 // An admitted job as it fits `version` now: when other jobs have emptied the run that its outputs
 // were to join, they make a new run of that level; where runs of a higher level have come to stand
 // in front of it, of theirs.

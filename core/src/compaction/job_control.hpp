@@ -3,7 +3,9 @@
 // Threads:   any.
 #pragma once
 
+#include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <utility>
 
@@ -22,6 +24,9 @@ class JobControl {
     cancelled_ = true;
     changed_.notify_all();
   }
+
+  // What the job has written and not yet installed.
+  std::atomic<uint64_t>& output_bytes() { return output_bytes_; }
 
   // Called by the job at the border of a block. CANCELLED when it has to stop.
   Status at_block_border() {
@@ -42,6 +47,7 @@ class JobControl {
   static constexpr int kMaxYields = 500;
 
   const std::function<bool()> must_yield_;
+  std::atomic<uint64_t> output_bytes_{0};
   Mutex mutex_;
   CondVar changed_;
   bool cancelled_ KVHOST_GUARDED_BY(mutex_) = false;

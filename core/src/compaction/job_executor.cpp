@@ -1,12 +1,14 @@
 #include "compaction/job_executor.hpp"
 
 #include <algorithm>
+#include <list>
 #include <map>
 #include <utility>
 
 #include "base/assert.hpp"
 #include "compaction/cache_warmth.hpp"
 #include "compaction/input_merge.hpp"
+#include "compaction/lossy_cut.hpp"
 #include "compaction/merge_part.hpp"
 #include "kvhost/size_text.hpp"
 #include "version/run_iterator.hpp"
@@ -142,17 +144,16 @@ VersionEdit edit_of(const Version& base, const Job& job, const JobPlacement& pla
   return edit;
 }
 
-// What was allowed when the job was admitted can only be refused because the tree has changed
-// since.
-Result<JobPlacement> place_again(const Version& version, const Job& job,
-                                 const AdmissionRules& rules) {
-  Result<JobPlacement> placed = place_job(version, job, rules);
-  if (placed || placed.error().code() != StatusCode::INVALID_ARGUMENT) return placed;
-  return Status(StatusCode::CONFLICT,
-                "the LSM tree changed during the compaction: " + placed.error().message());
-}
-
 }  // namespace
+
+void JobResult::add(const JobResult& other) {
+  bytes_read += other.bytes_read;
+  bytes_written += other.bytes_written;
+  bytes_dropped += other.bytes_dropped;
+  counts.add(other.counts);
+  files_in += other.files_in;
+  files_out += other.files_out;
+}
 
 AdmissionRules JobExecutor::rules() const {
   return {dependencies_.host.durable_log_time_ms(), settings_.allow_lossy_drop};
@@ -160,11 +161,12 @@ AdmissionRules JobExecutor::rules() const {
 
 Result<JobResult> JobExecutor::run(const Job& job, const std::string& policy_name,
                                    JobControl& control, std::size_t threads) {
+  if (job.type == JobType::kDropOldestLossy) return drop_oldest(job, policy_name, control);
   if (job.type != JobType::kMerge) return change_metadata(job, policy_name);
-  Result<JobResult> result = merge(job, policy_name, control, threads);
+  Result<JobResult> result = merge(job, policy_name, control, {.threads = threads});
   // Now that nobody needs the inputs any more, their blocks make room.
-  if (result && !result->warm_tables.empty()) {
-    warm_up(*dependencies_.versions.current(), result->warm_tables, dependencies_.tables, control);
+  if (result && result->were_inputs_warm) {
+    warm_up(*dependencies_.versions.current(), result->tables, dependencies_.tables, control);
   }
   return result;
 }
@@ -186,13 +188,13 @@ Result<JobResult> JobExecutor::change_metadata(const Job& job, const std::string
     }
     result.bytes_dropped += file->metadata().bytes;
     if (job.type == JobType::kDropExpired) result.counts.dropped_expired += entries;
-    if (job.type == JobType::kDropOldestLossy) result.dropped_lossy += entries;
+    if (job.type == JobType::kDropOldestLossy) result.counts.dropped_lossy += entries;
   }
   return result;
 }
 
 Result<JobResult> JobExecutor::merge(const Job& job, const std::string& policy_name,
-                                     JobControl& control, std::size_t threads, bool is_reclaiming) {
+                                     JobControl& control, const MergeMode& mode) {
   // Nothing can be installed, however good it is.
   KVHOST_TRY(dependencies_.versions.status());
   // The Version before the snapshots: what a later reader sees is newer than all of these tables.
@@ -204,31 +206,49 @@ Result<JobResult> JobExecutor::merge(const Job& job, const std::string& policy_n
                     place_again(*version, retarget(*version, job), admission));
   const uint64_t bytes_in = total_bytes(placement);
   const SpaceReservation reservation(reserved_bytes_, bytes_in);
-  if (!is_reclaiming) KVHOST_TRY(check_space());
+  // Only the store's own records are read and written, so neither a full disk nor a corrupt block
+  // of the clients' records stops the drop.
+  const bool is_carrying = mode.lossy != nullptr && mode.lossy->below == UINT64_MAX;
+  // A lossy drop may use the space that is kept for the logs, because it gives back more.
+  const uint64_t kept_free = mode.lossy != nullptr ? 0 : settings_.min_free_bytes;
+  if (!mode.is_reclaiming && !is_carrying) KVHOST_TRY(check_space(kept_free));
 
   KVHOST_TRY_ASSIGN(const auto tombstones, InputTombstones::read(placement, dependencies_.tables));
   const OlderData older(*version, placement.first_older(), placement.numbers);
   const NewerData newer{*version, dependencies_.tables, oldest_reader_of(dependencies_.host)};
+  std::optional<LossyCut> cut;
+  if (mode.lossy != nullptr) {
+    cut.emplace(LossyCut{*version, dependencies_.tables, mode.lossy->inputs, mode.lossy->below});
+  }
   // Each part holds a record twice, so very large records are merged by one thread.
   const bool has_large_records = std::ranges::any_of(placement.files, [](const TableFilePtr& file) {
     return file->metadata().bytes / (file->metadata().entries + 1) >= kVeryLargeValueBytes / 2;
   });
   const std::size_t most = std::clamp<std::size_t>(bytes_in / settings_.least_part_bytes, 1,
-                                                   has_large_records ? 1 : threads);
+                                                   has_large_records ? 1 : mode.threads);
   KVHOST_TRY_ASSIGN(auto borders, merge_borders(placement.files, dependencies_.tables, most));
+  std::vector<KeyStretch> stretches = stretches_between(std::move(borders));
+  if (is_carrying) stretches = {{first_store_key(), std::nullopt}};
+  // A policy tells a table's age by this time, and dropping records does not make it younger.
+  const uint64_t created_at_ms =
+      cut ? placement.files.front()->metadata().created_at_ms : dependencies_.clock.wall_ms();
   const OutputWriter::Target target{dependencies_.files, dependencies_.versions,
-                                    table_options(job, settings_.table),
-                                    dependencies_.clock.wall_ms()};
-  const SplitRules splits = SplitRules::of_job(job, settings_.target_file_bytes);
+                                    table_options(job, settings_.table), created_at_ms,
+                                    &control.output_bytes()};
+  SplitRules splits = SplitRules::of_job(job, settings_.target_file_bytes);
+  splits.index_bytes = settings_.max_index_bytes;
+  std::list<InputBlocks> input_blocks;
   std::vector<std::unique_ptr<MergePart>> parts;
-  for (KeyStretch& stretch : stretches_between(std::move(borders))) {
-    KVHOST_TRY_ASSIGN(auto inputs, open_inputs(placement));
+  for (KeyStretch& stretch : stretches) {
+    OutputWriter::Target own = target;
+    own.table.input_blocks = &input_blocks.emplace_back();
+    KVHOST_TRY_ASSIGN(auto inputs, open_inputs(placement, input_blocks.back()));
     parts.push_back(std::make_unique<MergePart>(
         std::move(stretch),
         CompactionIterator::Inputs{std::move(inputs), tombstones->all(), snapshots,
                                    admission.now_ms, older, floor,
-                                   is_reclaiming ? &newer : nullptr},
-        target, OutputSplitter(splits, run_below(*version, placement))));
+                                   mode.is_reclaiming ? &newer : nullptr, cut ? &*cut : nullptr},
+        own, OutputSplitter(splits, run_below(*version, placement))));
   }
   KVHOST_TRY(run_together(parts, [&control] { return control.at_block_border(); }));
 
@@ -239,11 +259,17 @@ Result<JobResult> JobExecutor::merge(const Job& job, const std::string& policy_n
     result.bytes_written += part->bytes_written();
     outputs.insert(outputs.end(), part->tables().begin(), part->tables().end());
   }
-  KVHOST_TRY(check_books(placement, result.counts, outputs));
-  if (is_any_warm(placement.files)) {
-    for (const FileMetadata& table : outputs) result.warm_tables.push_back(table.number);
+  if (is_carrying) {
+    const uint64_t unread = placement.files.front()->metadata().entries - result.counts.entries_in;
+    result.counts.entries_in += unread;
+    result.counts.dropped_lossy += unread;
+  } else {
+    KVHOST_TRY(check_books(placement, result.counts, outputs));
   }
+  result.were_inputs_warm = is_any_warm(placement.files);
+  for (const FileMetadata& table : outputs) result.tables.push_back(table.number);
   const Installed installed = install(job, policy_name, outputs);
+  control.output_bytes() = 0;
   // After a failed write the MANIFEST may or may not name them: then they stay until it is whole.
   const bool is_doubtful = installed.was_tried && !dependencies_.versions.status().is_ok();
   if (installed.status.is_ok() || is_doubtful) {
@@ -256,8 +282,8 @@ Result<JobResult> JobExecutor::merge(const Job& job, const std::string& policy_n
   return result;
 }
 
-Status JobExecutor::check_space() const {
-  const uint64_t reserved = reserved_bytes_.load() + settings_.min_free_bytes;
+Status JobExecutor::check_space(uint64_t kept_free) const {
+  const uint64_t reserved = reserved_bytes_.load() + kept_free;
   KVHOST_TRY_ASSIGN(const uint64_t free,
                     dependencies_.files.free_bytes(dependencies_.versions.directory()));
   if (free >= reserved) return {};
@@ -268,7 +294,8 @@ Status JobExecutor::check_space() const {
               " is free; the compaction will be retried when there is more space"};
 }
 
-Result<std::unique_ptr<RecordIterator>> JobExecutor::open_inputs(const JobPlacement& placement) {
+Result<std::unique_ptr<RecordIterator>> JobExecutor::open_inputs(const JobPlacement& placement,
+                                                                 InputBlocks& blocks) {
   // Files of one run follow each other, so they make one source.
   std::map<std::size_t, std::vector<TableFilePtr>> by_run;
   for (std::size_t i = 0; i < placement.files.size(); ++i) {
@@ -276,7 +303,8 @@ Result<std::unique_ptr<RecordIterator>> JobExecutor::open_inputs(const JobPlacem
     by_run[placement.inputs[i].run].push_back(placement.files[i]);
   }
   std::vector<OpenRun> runs;
-  const TableReadOptions options{.fill_cache = false, .readahead_bytes = kReadaheadBytes};
+  const TableReadOptions options{
+      .fill_cache = false, .readahead_bytes = kReadaheadBytes, .input_blocks = &blocks};
   for (auto& [run, files] : by_run) {
     std::sort(files.begin(), files.end(), [](const TableFilePtr& a, const TableFilePtr& b) {
       return a->range().smallest < b->range().smallest;

@@ -1,4 +1,5 @@
-// Carries out one admitted job and installs its result in one edit of the MANIFEST.
+// Executes one admitted job and installs its result in one edit of the MANIFEST. Only a lossy drop
+// takes several, and can fail between them; see lossy_drop.cpp.
 //
 // Threads:   any; several jobs at the same time.
 // Lifetime:  borrows everything in Dependencies.
@@ -12,6 +13,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "compaction/compaction_host.hpp"
@@ -22,6 +24,7 @@
 #include "kvhost/compaction.hpp"
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/engine/file_system.hpp"
+#include "sstable/input_blocks.hpp"
 #include "version/table_cache.hpp"
 #include "version/version_set.hpp"
 
@@ -34,11 +37,16 @@ struct JobResult {
   // Of tables that went without being read.
   uint64_t bytes_dropped = 0;
   CompactionCounts counts;
-  uint64_t dropped_lossy = 0;
   std::size_t files_in = 0;
   std::size_t files_out = 0;
-  // Written by a merge whose inputs were read from the cache.
-  std::vector<uint64_t> warm_tables;
+  // What a merge has written, and whether its inputs were being read from the cache.
+  std::vector<uint64_t> tables;
+  bool were_inputs_warm = false;
+  // Why a lossy drop could not keep the newer records of a table.
+  Status excess_loss;
+
+  // Adds the figures of another step of the same job.
+  void add(const JobResult& other);
 };
 
 class JobExecutor {
@@ -59,6 +67,8 @@ class JobExecutor {
     uint64_t least_part_bytes = uint64_t{8} << 20;
     // A merge leaves this much free for the logs, which carry the deletes on a full disk.
     uint64_t min_free_bytes = 0;
+    // See SplitRules::index_bytes.
+    uint64_t max_index_bytes = UINT64_MAX;
   };
 
   JobExecutor(Settings settings, Dependencies dependencies)
@@ -69,22 +79,37 @@ class JobExecutor {
                         std::size_t threads = 1);
   // Runs a job of SpaceReclaimer, which has already checked that the output fits.
   Result<JobResult> reclaim(const Job& job, JobControl& control) {
-    return merge(job, {}, control, 1, /*is_reclaiming=*/true);
+    return merge(job, {}, control, {.is_reclaiming = true});
   }
 
  private:
+  struct LossyPlan {
+    std::vector<uint64_t> runs;  // their ids, the oldest first
+    std::unordered_set<uint64_t> inputs;
+    SequenceNumber below = 0;
+  };
+  struct MergeMode {
+    std::size_t threads = 1;
+    bool is_reclaiming = false;
+    const LossyPlan* lossy = nullptr;
+  };
+
   AdmissionRules rules() const;
+  Result<LossyPlan> plan_lossy_drop(const Job& job) const;
+  Result<JobResult> drop_oldest(const Job& job, const std::string& policy_name,
+                                JobControl& control);
   Result<JobResult> merge(const Job& job, const std::string& policy_name, JobControl& control,
-                          std::size_t threads, bool is_reclaiming = false);
+                          const MergeMode& mode);
   Result<JobResult> change_metadata(const Job& job, const std::string& policy_name);
-  Status check_space() const;
+  Status check_space(uint64_t kept_free) const;
   struct Installed {
     Status status;
     bool was_tried = false;  // an edit went to the MANIFEST
   };
   Installed install(const Job& job, const std::string& policy_name,
                     const std::vector<FileMetadata>& outputs);
-  Result<std::unique_ptr<RecordIterator>> open_inputs(const JobPlacement& placement);
+  Result<std::unique_ptr<RecordIterator>> open_inputs(const JobPlacement& placement,
+                                                      InputBlocks& blocks);
 
   const Settings settings_;
   const Dependencies dependencies_;

@@ -31,9 +31,9 @@ void OutputSplitter::start_file(const Record& first) {
   window_ = window_of(first);
 }
 
-bool OutputSplitter::ends_before(const Record& next, uint64_t file_bytes) {
+bool OutputSplitter::ends_before(const Record& next, uint64_t file_bytes, uint64_t index_bytes) {
   pass_files_below(next.key);
-  if (file_bytes >= rules_.file_bytes) return true;
+  if (file_bytes >= rules_.file_bytes || index_bytes >= rules_.index_bytes) return true;
   // Both rules below may cut often; none of them makes files that are all overhead.
   if (file_bytes < std::min(rules_.file_bytes, kMinFileBytes)) return false;
   if (rules_.overlap_bytes != 0 && passed_bytes_ > rules_.overlap_bytes) return true;

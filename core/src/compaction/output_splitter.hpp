@@ -18,6 +18,9 @@ struct SplitRules {
   // 0 = never.
   uint64_t overlap_bytes = 0;
   uint64_t window_ms = 0;
+  // The most memory that building and checking one table's filter and fences may take. Tiny or very
+  // compressible records reach it long before file_bytes.
+  uint64_t index_bytes = UINT64_MAX;
 
   // A job's wishes within what the engine can bear.
   static SplitRules of_job(const Job& job, uint64_t default_file_bytes);
@@ -31,7 +34,7 @@ class OutputSplitter {
   // `first` opens a new output.
   void start_file(const Record& first);
   // Whether the output that now has `file_bytes` ends before `next`, the first record of a key.
-  bool ends_before(const Record& next, uint64_t file_bytes);
+  bool ends_before(const Record& next, uint64_t file_bytes, uint64_t index_bytes);
 
  private:
   uint64_t window_of(const Record& record) const;

@@ -32,14 +32,23 @@ uint64_t OutputWriter::bytes_written() const {
 }
 
 Status OutputWriter::add(const Record& record) {
-  if (builder_ != nullptr && record.key != last_key_ &&
-      splitter_.ends_before(record, builder_->estimated_file_size())) {
-    const std::string end(record.key);
-    KVHOST_TRY(end_table(&end));
+  if (builder_ != nullptr && record.key != last_key_) {
+    constexpr uint64_t kReportBytes = uint64_t{256} << 10;
+    const uint64_t bytes = builder_->estimated_file_size();
+    if (bytes >= reported_bytes_ + kReportBytes) report_progress(bytes);
+    if (splitter_.ends_before(record, bytes, builder_->index_memory_bytes())) {
+      const std::string end(record.key);
+      KVHOST_TRY(end_table(&end));
+    }
   }
   if (builder_ == nullptr) KVHOST_TRY(start_table(&record));
   last_key_.assign(record.key);
   return builder_->add(record);
+}
+
+void OutputWriter::report_progress(uint64_t table_bytes) {
+  const uint64_t added = table_bytes - std::exchange(reported_bytes_, table_bytes);
+  if (target_.written_bytes != nullptr) target_.written_bytes->fetch_add(added);
 }
 
 Status OutputWriter::start_table(const Record* first) {
@@ -75,6 +84,8 @@ Status OutputWriter::end_table(const std::string* end) {
   Result<TableProperties> properties = builder_->finish();
   builder_.reset();
   if (!properties) return properties.error();
+  report_progress(properties->file_bytes);
+  reported_bytes_ = 0;
   tables_.push_back(FileMetadata::of_table(number_, *properties, target_.created_at_ms));
   if (end != nullptr) lower_bound_ = *end;
   return {};

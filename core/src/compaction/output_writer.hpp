@@ -7,6 +7,7 @@
 // Errors:    NO_SPACE, IO_ERROR; CORRUPTION when a table does not read back as it was written.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -29,6 +30,8 @@ class OutputWriter {
     VersionSet& versions;
     TableOptions table;
     uint64_t created_at_ms = 0;
+    // If it is set, the writer adds its progress to it.
+    std::atomic<uint64_t>* written_bytes = nullptr;
   };
 
   // `tombstones` ascend by start and live as long as the writer.
@@ -52,6 +55,7 @@ class OutputWriter {
   Status start_table(const Record* first);
   // Ends the current table, which may hold keys below `end`; no `end` for the last one.
   Status end_table(const std::string* end);
+  void report_progress(uint64_t table_bytes);
   void add_tombstones(const std::string* end);
   Status verify(const FileMetadata& table) const;
 
@@ -62,6 +66,7 @@ class OutputWriter {
   std::size_t first_tombstone_ = 0;
   std::unique_ptr<TableBuilder> builder_;
   uint64_t number_ = 0;
+  uint64_t reported_bytes_ = 0;  // of the table at hand
   // Where the table at hand begins, keys below were the ones before's; empty for the first.
   std::string lower_bound_;
   std::string last_key_;

@@ -8,7 +8,7 @@
 //               twice more
 // and once, when the policy comes, eight times the tree, so that it can give it another shape. When
 // the account is overdrawn, the policy writes without end and the tree's shape does not improve: it
-// makes no progress.
+// makes no progress. A job that removes expired records is free.
 //
 // Threads:   one at a time.
 #pragma once
@@ -36,7 +36,7 @@ class PolicyProgress {
   // A job of the policy's has ended; look() comes next. Jobs that write little cost a least amount,
   // so that moves in a circle are noticed, too.
   void pay(uint64_t bytes_in, uint64_t bytes_out);
-  // A job of somebody else's has ended.
+  // A job has ended that is somebody else's, or free.
   void note_other(uint64_t bytes_in, uint64_t bytes_out);
 
   bool is_overdrawn() const { return balance_ < 0; }

@@ -23,7 +23,12 @@ FileView view_of(const TableFile& file, const TreeFacts& facts) {
   view.min_expires_at_ms = metadata.min_expires_at_ms;
   view.max_expires_at_ms = metadata.max_expires_at_ms;
   view.created_at_ms = metadata.created_at_ms;
-  view.estimated_garbage_bytes = metadata.estimated_garbage_bytes(facts.now_ms);
+  const auto sampled = facts.expired_bytes.find(metadata.number);
+  view.expired_bytes = sampled != facts.expired_bytes.end()
+                           ? sampled->second
+                           : evenly_expired_bytes(view, facts.now_ms);
+  view.estimated_garbage_bytes =
+      std::min(view.bytes, metadata.estimated_garbage_bytes() + view.expired_bytes);
   view.read_touches = file.read_touches();
   view.busy = facts.busy.contains(metadata.number);
   return view;
@@ -68,6 +73,7 @@ OwnedTree::OwnedTree(const Version& version, TreeFacts facts) : facts_(std::move
   view_.max_workers = facts_.max_workers;
   view_.idle_workers = facts_.idle_workers;
   view_.policy_state = facts_.policy_state;
+  view_.honors_drop_bytes = true;
 }
 
 TreeSnapshot tree_snapshot(const Version& version, const TreeFacts& facts) {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <unordered_map>
 #include <unordered_set>
 #include <vector>
 
@@ -31,6 +32,8 @@ struct TreeFacts {
   std::string policy_state;
   // Inputs of running jobs.
   std::unordered_set<uint64_t> busy;
+  // Of the tables that were sampled, by number.
+  std::unordered_map<uint64_t, uint64_t> expired_bytes;
 };
 
 class OwnedTree {

@@ -217,6 +217,7 @@ void EngineImpl::add_tree(Statistics& into) const {
   into.table_bytes = version->bytes();
   const CompactionStatistics compaction = compaction_->statistics();
   into.pending_compaction_bytes = compaction.pending_bytes;
+  into.merge_output_bytes = compaction.output_bytes;
   into.compactions = compaction.jobs_done;
   into.compactions_failed = compaction.jobs_failed;
   into.compaction_excluded_tables = compaction.excluded_tables;
@@ -227,6 +228,8 @@ void EngineImpl::add_tree(Statistics& into) const {
   into.entries_dropped_expired = compaction.dropped_expired;
   into.entries_expired_reclaimed = compaction.dropped_expired + compaction.rewritten_expired;
   version->for_each_file([&](const SortedRun&, const TableFilePtr& file) {
+    const TableReader* const reader = file->reader_if_open();
+    into.pages_indexes = into.pages_indexes || (reader != nullptr && reader->is_paged());
     const FileMetadata& metadata = file->metadata();
     if (metadata.ttl_entries == 0 || metadata.min_expires_at_ms >= into.now_ms) return;
     into.expiry_lag_ms = std::max(into.expiry_lag_ms, into.now_ms - metadata.min_expires_at_ms);

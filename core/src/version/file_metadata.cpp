@@ -29,18 +29,11 @@ FileMetadata FileMetadata::of_table(uint64_t number, const TableProperties& prop
   return metadata;
 }
 
-uint64_t FileMetadata::estimated_garbage_bytes(uint64_t now_ms) const {
+uint64_t FileMetadata::estimated_garbage_bytes() const {
   if (entries == 0) return 0;
   const double shadowed = static_cast<double>(entries - std::min(entries, distinct_keys));
-  double expired = 0;
-  if (ttl_entries > 0 && now_ms >= min_expires_at_ms) {
-    // Expiries are taken to be spread evenly between the earliest and the latest.
-    const double span = static_cast<double>(max_expires_at_ms - min_expires_at_ms) + 1;
-    const double gone = static_cast<double>(now_ms - min_expires_at_ms) + 1;
-    expired = static_cast<double>(ttl_entries) * std::min(1.0, gone / span);
-  }
   // A tombstone is garbage once it has met what it hides, which is garbage too.
-  const double garbage = shadowed + expired + 2.0 * static_cast<double>(tombstones);
+  const double garbage = shadowed + 2.0 * static_cast<double>(tombstones);
   const double share = std::min(1.0, garbage / static_cast<double>(entries));
   return static_cast<uint64_t>(share * static_cast<double>(bytes));
 }

@@ -43,7 +43,7 @@ struct FileMetadata {
                                uint64_t created_at_ms);
 
   // Shadowed versions and tombstones with what they hide, as far as the figures tell, bytes.
-  uint64_t estimated_garbage_bytes(uint64_t now_ms) const;
+  uint64_t estimated_garbage_bytes() const;
 
   friend bool operator==(const FileMetadata&, const FileMetadata&) = default;
 };

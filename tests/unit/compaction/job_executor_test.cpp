@@ -200,7 +200,7 @@ TEST_CASE("drop oldest: live data goes, but nothing deleted comes back") {
   job.inputs = {first};
   const auto dropped = database.run(job);
   REQUIRE(dropped);
-  CHECK(dropped->dropped_lossy == 1);
+  CHECK(dropped->counts.dropped_lossy == 1);
   CHECK(database.all_files() == std::vector<uint64_t>{second});
 }
 
