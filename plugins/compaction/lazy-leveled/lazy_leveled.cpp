@@ -24,11 +24,11 @@ class LazyLeveled final : public kvhost::LazyLeveledPolicy {
                           .min("64KiB")
                           .max("4GiB")
                           .doc("the target size of each output file"),
-                      kvhost::duration("expiry_lag", "1h")
+                      kvhost::duration("expiry_lag", "168h")
                           .min("1s")
                           .max("8760h")
-                          .doc("how long an expired value can stay on disk before its file is "
-                               "rewritten to remove it"));
+                          .doc("the longest time that an expired record stays in its file. The "
+                               "file is rewritten earlier if a quarter of it has expired"));
 
   using LazyLeveledPolicy::LazyLeveledPolicy;
 

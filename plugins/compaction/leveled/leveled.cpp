@@ -27,11 +27,11 @@ class Leveled final : public kvhost::LeveledPolicy {
           .min("64KiB")
           .max("4GiB")
           .doc("the target size of each output file"),
-      kvhost::duration("expiry_lag", "1h")
+      kvhost::duration("expiry_lag", "168h")
           .min("1s")
           .max("8760h")
-          .doc("how long an expired value can stay on disk before its file is "
-               "rewritten to remove it"),
+          .doc("the longest time that an expired record stays in its file. The "
+               "file is rewritten earlier if a quarter of it has expired"),
       kvhost::duration("burst", "30s")
           .min("0s")
           .max("1h")

@@ -30,7 +30,13 @@ class TimeWindow final : public kvhost::TimeWindowPolicy {
       kvhost::size("target_file", "64MiB")
           .min("64KiB")
           .max("4GiB")
-          .doc("the target size of each output file"));
+          .doc("the target size of each output file"),
+      kvhost::duration("expiry_lag", "168h")
+          .min("1s")
+          .max("8760h")
+          .doc("the longest time that an expired record stays in its file. The file is rewritten "
+               "after "
+               "two windows if a quarter of it has expired"));
 
   TimeWindow(kvhost::TimeWindowOptions options, kvhost::Log log)
       : TimeWindowPolicy(options), log_(std::move(log)) {}
@@ -43,6 +49,8 @@ class TimeWindow final : public kvhost::TimeWindowPolicy {
     options.max_windows = static_cast<uint32_t>(config.integer("max_windows"));
     options.max_bytes = config.bytes("max_size");
     options.target_file_bytes = config.bytes("target_file");
+    options.expiry_lag_ms =
+        static_cast<uint64_t>(config.duration("expiry_lag").count()) / 1'000'000;
     return std::make_unique<TimeWindow>(options, context.log());
   }
 

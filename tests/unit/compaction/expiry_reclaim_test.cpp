@@ -38,6 +38,7 @@ std::shared_ptr<CompactionPolicy> policy_with_lag(int which) {
     default: {
       TimeWindowOptions options;
       options.window_ms = kLagMs / 2;
+      options.expiry_lag_ms = kLagMs;
       return std::make_shared<TimeWindowPolicy>(options);
     }
   }

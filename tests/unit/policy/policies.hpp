@@ -82,6 +82,7 @@ inline std::shared_ptr<CompactionPolicy> make_policy(const std::string& name,
         .take("fanout", options.fanout)
         .take("max_windows", options.max_windows)
         .take("max_size", options.max_bytes)
+        .take("expiry_lag", options.expiry_lag_ms)
         .take("target_file", options.target_file_bytes)
         .end();
     return std::make_shared<TimeWindowPolicy>(options);

@@ -38,9 +38,12 @@ class PolicyTree {
   const TreeView& view() {
     run_views_.clear();
     tree.total_bytes = 0;
-    for (const Run& run : runs_) {
+    for (Run& run : runs_) {
       RunView view{run.id, run.level, 0, run.files};
-      for (const FileView& file : run.files) view.bytes += file.bytes;
+      for (FileView& file : run.files) {
+        view.bytes += file.bytes;
+        file.expired_bytes = evenly_expired_bytes(file, tree.now_ms);
+      }
       tree.total_bytes += view.bytes;
       run_views_.push_back(view);
     }

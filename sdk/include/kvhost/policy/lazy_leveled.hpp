@@ -33,9 +33,11 @@
 #include <vector>
 
 #include "kvhost/compaction.hpp"
+#include "kvhost/policy/expiry.hpp"
 #include "kvhost/policy/plan_builder.hpp"
 #include "kvhost/policy/range_merge.hpp"
 #include "kvhost/policy/run_sizes.hpp"
+#include "kvhost/policy/small_files.hpp"
 #include "kvhost/policy/upkeep.hpp"
 
 namespace kvhost {
@@ -48,7 +50,7 @@ struct LazyLeveledOptions {
   // A file is rewritten when this share of it is known to be garbage, percent.
   uint32_t garbage_percent = 50;
   // How long an expired value may stay on the disk until a file is rewritten for it.
-  uint64_t expiry_lag_ms = 3'600'000;
+  uint64_t expiry_lag_ms = policy::kDefaultExpiryLagMs;
 };
 
 // One call of plan() or pressure().
@@ -81,9 +83,10 @@ class LazyLeveledRound {
       if (is_space_exceeded()) send_down(0, "the newer runs exceed max_space");
     }
     merge_full_tiers();
-    policy::rewrite_overdue(plan_, options_.expiry_lag_ms);
+    policy::rewrite_expired(plan_, {.lag_ms = options_.expiry_lag_ms});
     policy::rewrite_garbage(plan_, options_.garbage_percent);
     policy::merge_if_mostly_deleted(plan_, options_.target_file_bytes);
+    policy::merge_small_files(plan_, options_.target_file_bytes);
     return plan_.take();
   }
 

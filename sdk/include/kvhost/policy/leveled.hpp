@@ -22,10 +22,12 @@
 #include "kvhost/compaction.hpp"
 #include "kvhost/policy/burst.hpp"
 #include "kvhost/policy/early_merge.hpp"
+#include "kvhost/policy/expiry.hpp"
 #include "kvhost/policy/plan_builder.hpp"
 #include "kvhost/policy/range_merge.hpp"
 #include "kvhost/policy/run_sizes.hpp"
 #include "kvhost/policy/selection.hpp"
+#include "kvhost/policy/small_files.hpp"
 #include "kvhost/policy/upkeep.hpp"
 
 namespace kvhost {
@@ -47,7 +49,7 @@ struct LeveledOptions {
   // A file is rewritten when this share of it is known to be garbage, percent.
   uint32_t garbage_percent = 50;
   // How long an expired value may stay on the disk until a file is rewritten for it.
-  uint64_t expiry_lag_ms = 3'600'000;
+  uint64_t expiry_lag_ms = policy::kDefaultExpiryLagMs;
   // Level 0 may hold what writers bring within this time, seconds, up to what lies below; 0 = never
   // more than its trigger.
   uint32_t burst_seconds = 30;
@@ -85,10 +87,11 @@ class LeveledRound {
     }
     policy::drop_expired(plan_);
     plan_by_score();
-    policy::rewrite_overdue(plan_, options_.expiry_lag_ms);
+    policy::rewrite_expired(plan_, {.lag_ms = options_.expiry_lag_ms});
     rewrite_garbage();
     merge_where_it_pays();
     policy::merge_if_mostly_deleted(plan_, options_.target_file_bytes);
+    policy::merge_small_files(plan_, options_.target_file_bytes);
     return plan_.take();
   }
 
@@ -115,6 +118,8 @@ class LeveledRound {
  private:
   // The base level holds up to a fifth of the next one. More would save writes and cost space.
   static constexpr uint64_t kBaseShare = 5;
+  // A level of more than this many times level_base_bytes is too large for one merge.
+  static constexpr uint64_t kWholeMergeBases = 4;
 
   using Level = leveled_detail::Level;
   using Selection = policy::Selection;
@@ -189,12 +194,21 @@ class LeveledRound {
   // with all that is there: its bytes are written once and not twice.
   uint32_t level0_target() const {
     const uint32_t label = level0_end() == 0 ? base_ : label_below(levels_[0]);
+    // A merge holds its inputs and its outputs until it ends, so a large level is only rewritten
+    // file by file. Level 0 then becomes a new level above it.
+    const Level* const first = find_level(label);
+    if (first != nullptr && is_large(first->bytes) && label > 1) return label - 1;
     const Level* const next = below_base();
     if (label != base_ || next == nullptr) return label;
     const Level* const base = find_level(base_);
     const uint64_t upper = level0_bytes() + (base == nullptr ? 0 : base->bytes);
     const bool has_space = tree_.free_bytes / 2 >= upper + next->bytes;
-    return upper > base_target_ && has_space ? next->label : label;
+    if (upper <= base_target_ || !has_space) return label;
+    if (!is_large(next->bytes)) return next->label;
+    return base == nullptr ? next->label - 1 : label;
+  }
+  bool is_large(uint64_t bytes) const {
+    return bytes > kWholeMergeBases * options_.level_base_bytes;
   }
 
   // Writes pour in, and level 0 may pile up for a while: see burst.hpp. Reads look into each of its
@@ -363,11 +377,28 @@ class LeveledRound {
       if (!plan_.has_room() || level.bytes - leaving <= level.target_bytes) return;
       Selection one;
       one.add(*file, level.first_run);
-      if (push_down(std::move(one), level.end_run, label, value,
+      const Level& last = take_along(level, one);
+      if (push_down(std::move(one), last.end_run, label_below(last), value,
                     "level " + std::to_string(level.label) + " exceeds its target size")) {
         leaving += file->bytes;
       }
     }
+  }
+
+  // A level that is too large itself would only pass on what it receives. So while the job stays
+  // small, it takes that level's overlap along, and goes further down. Returns the last such level.
+  const Level& take_along(const Level& from, Selection& selection) const {
+    const Level* last = &from;
+    for (; last + 2 < levels_.data() + levels_.size(); ++last) {
+      const Level& next = last[1];
+      if (next.runs() > 1 || next.bytes <= next.target_bytes) break;
+      Selection wider = selection;
+      if (!plan_.gather(next.first_run, next.end_run, wider)) break;
+      Selection whole = wider;
+      if (!plan_.gather(next.end_run, last[2].end_run, whole) || is_large(whole.bytes / 2)) break;
+      selection = std::move(wider);
+    }
+    return *last;
   }
 
   // Bytes rewritten per byte that goes down; garbage makes a file cheaper.

@@ -29,9 +29,11 @@
 #include <utility>
 
 #include "kvhost/compaction.hpp"
+#include "kvhost/policy/expiry.hpp"
 #include "kvhost/policy/plan_builder.hpp"
 #include "kvhost/policy/range_merge.hpp"
 #include "kvhost/policy/run_sizes.hpp"
+#include "kvhost/policy/small_files.hpp"
 #include "kvhost/policy/upkeep.hpp"
 
 namespace kvhost {
@@ -46,7 +48,7 @@ struct TieredOptions {
   // A file is rewritten when this share of it is known to be garbage, percent.
   uint32_t garbage_percent = 50;
   // How long an expired value may stay on the disk until a file is rewritten for it.
-  uint64_t expiry_lag_ms = 3'600'000;
+  uint64_t expiry_lag_ms = policy::kDefaultExpiryLagMs;
 };
 
 class TieredPolicy : public CompactionPolicy {
@@ -63,9 +65,10 @@ class TieredPolicy : public CompactionPolicy {
     }
     policy::drop_expired(plan);
     reshape(plan);
-    policy::rewrite_overdue(plan, options_.expiry_lag_ms);
+    policy::rewrite_expired(plan, {.lag_ms = options_.expiry_lag_ms});
     policy::rewrite_garbage(plan, options_.garbage_percent);
     policy::merge_if_mostly_deleted(plan, options_.target_file_bytes);
+    policy::merge_small_files(plan, options_.target_file_bytes);
     return plan.take();
   }
 

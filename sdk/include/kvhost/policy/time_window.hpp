@@ -15,8 +15,8 @@
 //   2. Has the open window `fanout` runs of like size? Then they are merged within level 0.
 //   3. Are there more than max_windows runs that have passed? Then the cheapest two neighbours are
 //      merged, so that data without expiry does not make runs without end.
-//   4. With max_bytes: is the tree larger? Then the oldest run goes with everything in it, if the
-//      owner of the data allows loss. The newest run always stays.
+//   4. With max_bytes: is the tree larger? Then the oldest records go, if the owner of the data
+//      allows loss: the oldest run, or only its oldest part if it is much larger than the excess.
 //
 // Threads:   as CompactionPolicy.
 // Source:    Cassandra's TimeWindowCompactionStrategy (Jirsa); FIFO compaction of RocksDB.
@@ -29,9 +29,11 @@
 #include <utility>
 
 #include "kvhost/compaction.hpp"
+#include "kvhost/policy/expiry.hpp"
 #include "kvhost/policy/plan_builder.hpp"
 #include "kvhost/policy/range_merge.hpp"
 #include "kvhost/policy/run_sizes.hpp"
+#include "kvhost/policy/small_files.hpp"
 #include "kvhost/policy/upkeep.hpp"
 
 namespace kvhost {
@@ -40,10 +42,12 @@ struct TimeWindowOptions {
   uint64_t window_ms = 3'600'000;
   uint32_t fanout = 4;
   uint32_t max_windows = 32;
-  // Above this the oldest run is dropped; 0 = never.
+  // Above this the oldest records are dropped; 0 = never.
   uint64_t max_bytes = 0;
   // Outputs are cut at about this size, bytes.
   uint64_t target_file_bytes = uint64_t{64} << 20;
+  // How long an expired value may stay on the disk until a file is rewritten for it.
+  uint64_t expiry_lag_ms = policy::kDefaultExpiryLagMs;
 };
 
 // One call of plan() or pressure().
@@ -65,10 +69,12 @@ class TimeWindowRound {
     merge_within_open_window();
     merge_old_windows();
     // Within two windows the whole table is usually gone; then the rewrite is not needed.
-    policy::rewrite_overdue(plan_, 2 * options_.window_ms);
+    policy::rewrite_expired(
+        plan_, {.lag_ms = options_.expiry_lag_ms, .patience_ms = 2 * options_.window_ms});
     // A window's only merge keeps the versions that a snapshot or the history's floor still needs.
     if (!tree_.snapshots.empty()) policy::rewrite_garbage(plan_, /*percent=*/50);
     policy::merge_if_mostly_deleted(plan_, options_.target_file_bytes);
+    policy::merge_small_files(plan_, options_.target_file_bytes);
     return plan_.take();
   }
 
@@ -129,9 +135,15 @@ class TimeWindowRound {
 
   void drop_oldest() {
     if (options_.max_bytes == 0 || tree_.total_bytes <= options_.max_bytes) return;
-    if (tree_.runs.size() < 2) return;
     const std::size_t last = tree_.runs.size() - 1;
+    // Dropping part of a run rewrites the rest, so it frees a margin too. It is not done to save
+    // less than another margin.
+    const uint64_t margin = options_.max_bytes / 16;
+    const uint64_t wanted = tree_.total_bytes - options_.max_bytes + margin;
     Job job;
+    if (tree_.honors_drop_bytes && tree_.runs[last].bytes > wanted + margin)
+      job.drop_bytes = wanted;
+    if (last == 0 && job.drop_bytes == 0) return;
     job.type = JobType::kDropOldestLossy;
     job.target_level = tree_.runs[last].level;
     job.priority = 250;
@@ -153,7 +165,14 @@ class TimeWindowPolicy : public CompactionPolicy {
 
   Result<Plan> plan(const TreeView& tree, std::span<const TreeEvent> events,
                     Deadline /*deadline*/) override {
-    return TimeWindowRound(options_, tree).plan(events, !was_refused_);
+    // The store's own records cannot be dropped. If they alone exceed the cap, every try rewrites
+    // them, so the next one waits until the tree's size has changed by a quarter.
+    const uint64_t change =
+        std::max(tree.total_bytes, fruitless_bytes_) - std::min(tree.total_bytes, fruitless_bytes_);
+    if (change > fruitless_bytes_ / 4) fruitless_bytes_ = 0;
+    const bool may_drop = !was_refused_ && fruitless_bytes_ == 0;
+    lone_run_bytes_ = tree.runs.size() == 1 ? tree.total_bytes : 0;
+    return TimeWindowRound(options_, tree).plan(events, may_drop);
   }
   Pressure pressure(const TreeView& tree) override {
     return TimeWindowRound(options_, tree).pressure();
@@ -162,6 +181,9 @@ class TimeWindowPolicy : public CompactionPolicy {
   void job_done(const JobReport& report) override {
     if (report.type != JobType::kDropOldestLossy) return;
     if (report.status.code() == StatusCode::INVALID_ARGUMENT) was_refused_ = true;
+    if (report.status.is_ok() && report.entries_out == report.entries_in) {
+      fruitless_bytes_ = lone_run_bytes_;
+    }
   }
 
  protected:
@@ -170,6 +192,8 @@ class TimeWindowPolicy : public CompactionPolicy {
  private:
   TimeWindowOptions options_;
   bool was_refused_ = false;
+  uint64_t lone_run_bytes_ = 0;  // of the last tree, if it had only one run
+  uint64_t fruitless_bytes_ = 0;
 };
 
 }  // namespace kvhost

@@ -96,6 +96,7 @@ inline bool rewrite_in_place(PlanBuilder& plan, std::size_t run, const FileView&
 }
 
 // Expired values that no merge came by to drop. Where older data may lie below, a tombstone stays.
+// One record is enough to rewrite its file, so rewrite_expired() in expiry.hpp usually costs less.
 inline void rewrite_overdue(PlanBuilder& plan, uint64_t lag_ms) {
   const TreeView& tree = plan.tree();
   for (std::size_t run = 0; run < tree.runs.size(); ++run) {
