@@ -136,6 +136,11 @@ void memory_families(const Statistics& all, std::vector<MetricFamily>& out) {
         all.block_cache_capacity_bytes);
   gauge("kvhost_filter_and_fence_bytes",
         "Memory used by table filters and block indexes, in bytes.", all.filter_and_fence_bytes);
+  gauge("kvhost_filter_and_fence_paged",
+        "1 if the filters and block indexes are too large to stay in memory, and are read through "
+        "the block cache.",
+        all.pages_indexes ? 1 : 0);
+  gauge("kvhost_open_tables", "Tables that hold a file descriptor.", all.open_tables);
 }
 
 void log_families(const Statistics& all, std::vector<MetricFamily>& out) {
@@ -154,19 +159,22 @@ void tree_families(const Statistics& all, std::vector<MetricFamily>& out) {
   MetricFamily tables{
       "kvhost_lsm_tables", "Number of tables, by level.", kGauge, {"level"}, {}, {}};
   MetricFamily bytes{"kvhost_lsm_size_bytes",
-                     "Total size of the tables in bytes, by level.",
+                     "Total size of the tables in bytes, by level, including the output of running "
+                     "compactions.",
                      kGauge,
                      {"level"},
                      {},
                      {}};
   MetricFamily runs{
       "kvhost_lsm_runs", "Number of sorted runs, by level.", kGauge, {"level"}, {}, {}};
+  std::map<uint32_t, uint64_t> level_bytes = all.merge_output_bytes;
   for (const auto& level : all.levels) {
     const std::string label = std::to_string(level.level);
     tables.add(number(level.files), {label});
-    bytes.add(number(level.bytes), {label});
+    level_bytes[level.level] += level.bytes;
     runs.add(number(level.runs), {label});
   }
+  for (const auto& [level, size] : level_bytes) bytes.add(number(size), {std::to_string(level)});
   for (MetricFamily* each : {&tables, &bytes, &runs}) out.push_back(std::move(*each));
   family(out, kGauge, "kvhost_lsm_snapshots",
          "Open snapshots, which keep compaction from dropping old versions.")
@@ -223,7 +231,7 @@ void compaction_families(const Statistics& all, std::vector<MetricFamily>& out) 
   counter("kvhost_expiry_reclaimed_entries_total",
           "Expired values that compaction removed from disk.", all.entries_expired_reclaimed);
   family(out, kGauge, "kvhost_expiry_lag_seconds",
-         "How long ago the oldest expired value that is still on disk expired.")
+         "How long ago the oldest expired record that is still in a table expired.")
       .add(static_cast<double>(all.expiry_lag_ms) / 1e3);
   family(out, kGauge, "kvhost_compaction_policy_quarantined",
          "1 while the configured policy is quarantined and the built-in policy is used instead.")

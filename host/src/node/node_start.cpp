@@ -140,6 +140,11 @@ Status Node::run_up() {
   KVHOST_TRY(open_engine());
   KVHOST_TRY(start_replication());
   note_bootstrap(settings_);
+  if (replication_ != nullptr && settings_.engine.allow_lossy_drop) {
+    node_log_.warning(
+        "[compaction] allow_lossy_drop is not safe in a cluster: each member drops other keys, so "
+        "conditional writes and counters can differ between members. Use TTLs instead");
+  }
   const auto post_look = [this] {
     if (!is_look_posted_.exchange(true)) control_.post([this] { look_after_parts(); });
   };

@@ -38,6 +38,7 @@ class Examination {
     look_at_writes(status, stats);
     look_at_clock(status);
     look_at_disk(status);
+    look_at_memory(stats);
     look_at_data(stats);
     look_at_history(status);
     look_at_compaction(status, stats);
@@ -107,6 +108,18 @@ class Examination {
         free < std::min(kLeastFreeShare * size, kLeastFreeBytes)
             ? "free some space on the disk of the data directory"
             : "");
+  }
+  // Memtables that wait for their flush take the cache's memory only for a moment.
+  void look_at_memory(const NodeStats& stats) {
+    const uint64_t indexes = stats.engine.filter_and_fence_bytes;
+    if (indexes == 0 || stats.engine.block_cache_capacity_bytes != 0 ||
+        stats.engine.immutable_memtables != 0) {
+      return;
+    }
+    findings_.push_back({"memory",
+                         "the memtables and " + rounded_size_text(indexes) +
+                             " of filters and indexes leave nothing for the block cache",
+                         "raise [engine] memory, or lower memtable_size", true, true});
   }
   void look_at_data(const NodeStats& stats) {
     const uint64_t damaged = stats.engine.scrub_damaged_tables;

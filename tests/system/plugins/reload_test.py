@@ -129,8 +129,10 @@ class Editions(SecureFieldTest):
         for key in "ab":
             self.one.put_all({"a": key, "z": key})
             self.one.kvctl("flush")
-        self.assertRegex(self.one.kvctl("compact").stdout,
-                         "nothing.*live-merge|live-merge.*nothing")
+        self.assertNotIn("nothing", self.one.kvctl("compact").stdout)
+        wait_until(lambda: len(self.one.tables()) == 1, "the engine has merged the tables")
+        self.assertIn('"live-merge" did not finish a manual compaction', self.one.log())
+        self.assertIn("already compact", self.one.kvctl("compact").stdout)
 
 
 class Sections(SecureFieldTest):
