@@ -73,9 +73,7 @@ Answer compact(CommandScope scope, std::string_view text) {
                       {"table_bytes_after", after.table_bytes},
                       {"jobs", after.compactions - before.compactions}};
   if (after.compactions == before.compactions) {
-    answer["note"] = "nothing was compacted: the policy " + after.policy_name +
-                     " planned no job, so the range is already compact or the policy ignores "
-                     "manual compactions";
+    answer["note"] = "nothing was compacted, because the range is already compact";
   }
   return answer;
 }
