@@ -6,6 +6,7 @@
 
 using namespace kvhost::leader_follower;
 using namespace kvhost::leader_follower::testing;
+using kvhost::StatusCode;
 
 TEST_CASE("recovery: a leader that cannot apply an entry hands over and is rebuilt") {
   Cluster cluster;
