@@ -18,16 +18,16 @@ add_executable(kvbench main.cpp profile.cpp calibration.cpp worker_process.cpp r
 kvhost_unity(kvbench)
 target_link_libraries(kvbench PRIVATE kvbench_server Boost::program_options)
 
-# Every engine gets the allocator that the node runs with.
+# Every engine gets the allocator that the node runs with. The linker drops it as unneeded if a
+# peer's libstdc++ comes before it.
 add_library(kvbench_driver OBJECT data_set.cpp worker_main.cpp workload.cpp)
 target_link_libraries(kvbench_driver PUBLIC kvhost::support Boost::json Threads::Threads)
 function(kvbench_worker name adapter)
   add_executable(kvbench_worker_${name} ${adapter})
-  target_link_libraries(kvbench_worker_${name} PRIVATE kvbench_driver ${ARGN} ${KVHOST_ALLOCATOR})
+  target_link_libraries(kvbench_worker_${name} PRIVATE kvbench_driver ${KVHOST_ALLOCATOR} ${ARGN})
   add_executable(kvbench_records_${name} EXCLUDE_FROM_ALL records_main.cpp ${adapter})
-  target_link_libraries(kvbench_records_${name} PRIVATE ${ARGN} ${KVHOST_ALLOCATOR})
+  target_link_libraries(kvbench_records_${name} PRIVATE ${KVHOST_ALLOCATOR} ${ARGN})
   add_executable(kvbench_scale_${name} EXCLUDE_FROM_ALL scale_main.cpp ${adapter})
-  # The linker drops the allocator as unneeded if a peer's libstdc++ comes before it.
   target_link_libraries(kvbench_scale_${name} PRIVATE ${KVHOST_ALLOCATOR} ${ARGN})
 endfunction()
 
