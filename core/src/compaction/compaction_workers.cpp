@@ -121,8 +121,7 @@ void CompactionDriver::Impl::finish(const ActiveJob& active, const Result<JobRes
     if (!result->excess_loss) {
       log(LogLevel::kWarning,
           "the size cap dropped all keys of a table, also recent ones, because it could not "
-          "rewrite "
-          "the table: " +
+          "rewrite the table: " +
               result->excess_loss.to_string());
     }
   } else if (is_harmless(result.error().code())) {

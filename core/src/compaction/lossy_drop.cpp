@@ -13,6 +13,7 @@
 #include "compaction/job_executor.hpp"
 #include "compaction/lossy_cut.hpp"
 #include "compaction/older_data.hpp"
+#include "version/file_names.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -50,6 +51,12 @@ RunSteps steps_for_run(const Version& version, const Job& job, uint64_t run_id,
     }
   }
   return steps;
+}
+
+// A corrupt output does not count, because the next attempt can succeed.
+bool prevents_rewriting(const Status& failure, const std::string& input_path) {
+  return failure.code() == StatusCode::NO_SPACE || (failure.code() == StatusCode::CORRUPTION &&
+                                                    failure.detail(KVH_DETAIL_PATH) == input_path);
 }
 
 // Returns a job without inputs if there are no tables, or no newer run.
@@ -107,9 +114,9 @@ Result<JobResult> JobExecutor::drop_oldest(const Job& job, const std::string& po
       Result<JobResult> result = execute(rewrite, &plan);
       // The disk would fill if the drop stopped here, so this table gives up its newer records too.
       // Only in the oldest run can that uncover nothing.
-      const StatusCode code = result.status().code();
-      if ((code == StatusCode::NO_SPACE || code == StatusCode::CORRUPTION) &&
-          run == plan.runs.front()) {
+      const std::string input =
+          table_path(dependencies_.versions.directory(), rewrite.inputs.front());
+      if (prevents_rewriting(result.status(), input) && run == plan.runs.front()) {
         total.excess_loss = result.error();
         const LossyPlan whole{{}, {rewrite.inputs.front()}, UINT64_MAX};
         result = execute(rewrite, &whole);

@@ -151,6 +151,19 @@ TEST_CASE("size cap: a corrupt block in the oldest table does not stop it") {
   CHECK(story.get("user", nullptr, kStoreSpaces[3]) == "kept");
 }
 
+TEST_CASE("size cap: a rewrite whose output is corrupt loses no further key") {
+  Story story(lossy_options());
+  story.engine().set_policy(shipped_policy("tiered", 64 << 20), "tiered");
+  write_scattered(story, 0, 2000);
+  story.compact();
+  const uint64_t input = story.engine().tree().runs.at(0).files.at(0).view.id;
+  story.faults.fail("read " + table_path("db", input + 1) + " nth=1 once short");
+  story.engine().set_policy(capped_policy(), "time-window");
+  CHECK(pass_time(story, kHourMs).table_bytes <= kCapBytes);
+  CHECK(story.faults.faults() == 1);
+  CHECK(oldest_survivor(story, 2000) < 1150);
+}
+
 TEST_CASE("size cap: side records go with their keys, and only with them") {
   Story story(lossy_options());
   story.engine().set_policy(capped_policy(), "time-window");
