@@ -10,6 +10,7 @@
 #include "plugin/open_calls.hpp"
 #include "plugin/plugin_words.hpp"
 #include "request/pending_call.hpp"
+#include "support/json_path.hpp"
 #include "support/released_strategies.hpp"
 
 namespace kvhost::host {
@@ -191,6 +192,16 @@ struct Command {
     });
   }
 };
+
+// Other commands could change the members or discard the seal. A plain promotion is needed, because
+// only a leader can abort a change of the strategy.
+bool spares_seal(std::string_view command, std::string_view arguments) {
+  if (command != "promote") return command == "status" || command == "transfer-leader";
+  boost::system::error_code ignored;
+  const auto parsed = boost::json::parse({arguments.data(), arguments.size()}, ignored);
+  const auto* const force = support::member_of(parsed, {"force"});
+  return parsed.is_object() && (force == nullptr || *force == false);
+}
 
 // Ends a call that the strategy answered at once, as its `done` would have.
 template <typename Call>
@@ -385,7 +396,7 @@ void ReplicationAdapter::command(const kvh_call& call, std::string_view name,
                 "the replication strategy " + name_ + " has no commands"));
     return;
   }
-  if (Status sealed = state_machine_->seal().admit_command(name, arguments); !sealed) {
+  if (Status sealed = state_machine_->seal().refusal(); !sealed && !spares_seal(name, arguments)) {
     return done(sealed);
   }
   void* const command = open_call(Command{calls_.get(), std::move(done), name_, {}});

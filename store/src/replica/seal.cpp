@@ -1,14 +1,11 @@
 #include "replica/seal.hpp"
 
 #include <algorithm>
-#include <boost/json.hpp>
 #include <utility>
 
 #include "kvhost/assert.hpp"
 #include "kvhost/byte_reader.hpp"
 #include "kvhost/byte_writer.hpp"
-#include "replica/skip_entry.hpp"
-#include "support/json_path.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -134,10 +131,7 @@ Result<engine::WriteResult> Seal::apply_one(const engine::ReplicationPosition& p
   if (next.change != 0) batch.now_ms = 0;
   Result<engine::WriteBatch> step = engine::WriteBatch();
   Status refused = refusal();
-  if (const auto target = target_of_skip(batch.bytes)) {
-    if (refused.is_ok()) KVHOST_TRY(engine::skip_versions(engine_, *target));
-    batch.bytes = step->bytes();
-  } else if (is_seal_entry(batch)) {
+  if (is_seal_entry(batch)) {
     step = resolve_seal_entry(batch.bytes, next);
     refused = step.status();
     if (refused.code() == StatusCode::CORRUPTION) return refused;
@@ -181,16 +175,6 @@ Status Seal::refusal() const {
   return {StatusCode::DRAINING,
           "the cluster is changing its replication strategy; if this lasts, repeat `kvctl cluster "
           "change-strategy` with the endpoints of all members"};
-}
-
-Status Seal::admit_command(std::string_view name, std::string_view arguments) const {
-  if (!is_sealed_ || name == "status" || name == "transfer-leader") return {};
-  // Only a leader can abort the change.
-  boost::system::error_code ignored;
-  const auto parsed = boost::json::parse({arguments.data(), arguments.size()}, ignored);
-  const auto* const force = support::member_of(parsed, {"force"});
-  const bool is_plain = parsed.is_object() && (force == nullptr || *force == false);
-  return name == "promote" && is_plain ? Status() : refusal();
 }
 
 }  // namespace kvhost::host

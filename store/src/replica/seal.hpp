@@ -46,7 +46,7 @@ class Seal {
 
   explicit Seal(engine::Engine& engine) : engine_(engine) { static_cast<void>(reload()); }
 
-  // Like Engine::apply(), but it knows the entries of batch version 6. While the state is sealed,
+  // Like Engine::apply(), but it knows seal entries. While the state is sealed,
   // it executes only seal entries.
   Results apply(engine::ReplicationPosition first, std::span<const engine::OrderedBatch> batches);
   // Call it after the state was replaced. After a failure, apply() tries again.
@@ -55,8 +55,6 @@ class Seal {
   SealState state() const;
   // OK unless the state is sealed.
   Status refusal() const;
-  // Refuses those commands of a strategy that could change the members or discard the seal.
-  Status admit_command(std::string_view name, std::string_view arguments) const;
 
  private:
   Result<engine::WriteResult> apply_one(const engine::ReplicationPosition& position,

@@ -6,31 +6,18 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
+#include <span>
 #include <string>
-#include <string_view>
 
-#include "kvhost/byte_reader.hpp"
-#include "kvhost/byte_writer.hpp"
-#include "kvhost/engine/version_skip.hpp"
+#include "replica/seal.hpp"
 
 namespace kvhost::host {
 
-// The batch version 6, and the step that follows those of a seal.
-inline constexpr std::string_view kSkipEntryPrefix = "\6\5";
+std::string skip_entry(uint64_t version);
 
-inline std::string skip_entry(uint64_t version) {
-  std::string entry(kSkipEntryPrefix);
-  ByteWriter(entry).u64(version);
-  return entry;
-}
-
-inline std::optional<uint64_t> target_of_skip(std::string_view entry) {
-  if (!entry.starts_with(kSkipEntryPrefix)) return std::nullopt;
-  ByteReader in(entry.substr(kSkipEntryPrefix.size()));
-  const uint64_t version = in.u64("version");
-  const bool is_valid = in.finish("a skip entry").is_ok() && version <= engine::kHighestSkipTarget;
-  return is_valid ? std::optional(version) : std::nullopt;
-}
+// Like Seal::apply(), but it also knows skip entries. A sealed state refuses them like any write.
+Seal::Results apply_with_skips(Seal& seal, engine::Engine& engine,
+                               engine::ReplicationPosition first,
+                               std::span<const engine::OrderedBatch> batches);
 
 }  // namespace kvhost::host

@@ -12,6 +12,7 @@
 #include "kvhost/engine/clock.hpp"
 #include "kvhost/engine/side_records.hpp"
 #include "kvhost/engine/write_batch.hpp"
+#include "replica/skip_entry.hpp"
 #include "request/request_checks.hpp"
 #include "request/write_outcome.hpp"
 
@@ -144,7 +145,7 @@ Status StateMachine::apply_some(engine::ReplicationPosition position,
   if (log_keeper_ == LogKeeper::kEngine) return write_some(position, batches, first_index, sink);
   const bool is_first = place_.members != nullptr && applied_index() == 0;
   if (!batches.front().bytes.empty()) KVHOST_TRY(base_.end());
-  auto outcome = seal_.apply(position, batches);
+  auto outcome = apply_with_skips(seal_, engine_, position, batches);
   if (!outcome) {
     wake_waiters(applied().index);
     return outcome.error();

@@ -33,8 +33,9 @@ struct SealedState {
   // Each entry meets a new Seal, as after a restart.
   StatusCode apply(std::string_view bytes) {
     const engine::OrderedBatch batch{40, bytes};
-    const auto results =
-        Seal(*engine).apply({"old", 1, 1, engine->applied_position().index + 1}, {&batch, 1});
+    Seal seal(*engine);
+    const auto results = apply_with_skips(
+        seal, *engine, {"old", 1, 1, engine->applied_position().index + 1}, {&batch, 1});
     REQUIRE(results.has_value());
     log_time_ms = results->front().now_ms;
     return results->front().outcome.code();
