@@ -14,7 +14,7 @@ namespace {
 // The sections of the components that read certificates themselves. Each may be null.
 struct TlsSections {
   const OptionValues* replication = nullptr;
-  const OptionValues* sharding = nullptr;
+  const OptionValues* shards = nullptr;
 };
 
 std::string text_option(const OptionValues* options, const std::string& name) {
@@ -35,7 +35,7 @@ ComponentTlsOptions tls_options_of(const NodeSettings& settings, const TlsSectio
           text_option(sections.replication, "address"),
           text_option(sections.replication, "listen"),
           tls_files_in(sections.replication, "[replication.options]"),
-          tls_files_in(sections.sharding, "[service.options]")};
+          tls_files_in(sections.shards, "[service.options]")};
 }
 
 ComponentInstance& instance_of(const ConfiguredAuthenticator& authenticator) {
@@ -68,7 +68,7 @@ SourcePlace place_of_named_option(const Status& error, const OptionValues& secur
                                   const TlsSections& components) {
   const std::string_view full_name = error.detail(KVH_DETAIL_OPTION).value_or("");
   const std::string name(full_name.substr(full_name.find(' ') + 1));
-  const OptionValues* const section = full_name.starts_with("[service") ? components.sharding
+  const OptionValues* const section = full_name.starts_with("[service") ? components.shards
                                       : full_name.starts_with("[replication")
                                           ? components.replication
                                           : &security;
@@ -123,7 +123,10 @@ std::unique_ptr<SecurityState> SecurityLoader::load(
   const OptionValues& values = settings.sections.find("security")->second;
   TlsSections components{replication};
   for (const PlannedComponent& service : services) {
-    if (service.component.name == "sharding") components.sharding = &service.values;
+    // The option names are customary: such a service presents tls_cert to the other shards.
+    if (service.values.find("shard") != nullptr && service.values.find("tls_cert") != nullptr) {
+      components.shards = &service.values;
+    }
   }
   if (auto loaded =
           NodeCertificates::load(settings.security, tls_options_of(settings, components))) {
