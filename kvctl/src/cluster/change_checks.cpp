@@ -26,11 +26,10 @@ bool addresses_differ(const std::string& listed, const std::string& own) {
 
 // Each member has checked its own files, but not against the others' authorities and addresses.
 Status check_trusts(const Participant& one, const Participant& other, const std::string& dialed) {
-  const std::string chain = text_at(other.section, {"tls_cert"});
-  const std::string authorities = text_at(one.section, {"tls_ca"});
+  const std::string chain = other.section.tls_cert.value_or("");
+  const std::string authorities = one.section.tls_ca.value_or("");
   if (chain.empty() || authorities.empty()) return {};
-  const bool verifies_host =
-      support::released_strategy(text_at(one.section, {"shared", "plugin"})).tls_is_go;
+  const bool verifies_host = support::released_strategy(one.section.shared.plugin).tls_is_go;
   const std::string host = verifies_host ? Address::parse(dialed).value_or(Address()).host : "";
   const std::string flaw = tls::flaw_for_peer(chain, authorities, host);
   if (flaw.empty()) return {};
@@ -41,15 +40,19 @@ Status check_trusts(const Participant& one, const Participant& other, const std:
 }
 
 Status check_pair_agrees(const Participant& one, const Participant& other) {
-  for (const char* const name : {"plugin", "cluster_id", "tls", "write_quorum", "read_quorum"}) {
-    const auto shown = [&](const Participant& of) { return text_at(of.section, {"shared", name}); };
+  const boost::json::value options = support::to_json(one.section.shared);
+  for (const auto& option : options.as_object()) {
+    const char* const name = option.key_c_str();
+    const auto shown = [&](const Participant& of) {
+      return text_at(support::to_json(of.section.shared), {name});
+    };
     if (shown(one) == shown(other)) continue;
     return {StatusCode::CONFIG_ERROR, std::string("the new [replication] sections differ: ") +
                                           name + " is \"" + shown(one) + "\" on " + one.name() +
                                           ", but \"" + shown(other) + "\" on " + other.name()};
   }
-  const std::string listed = text_at(one.section, {"peers", other.name().c_str()});
-  const std::string own = text_at(other.section, {"address"});
+  const std::string listed = support::value_named(one.section.peers, other.name());
+  const std::string& own = other.section.address;
   if (!addresses_differ(listed, own)) return check_trusts(one, other, listed);
   return {StatusCode::CONFIG_ERROR,
           one.name() + " lists " + other.name() + " at " + listed + ", but that member will use " +
@@ -58,39 +61,25 @@ Status check_pair_agrees(const Participant& one, const Participant& other) {
 
 }  // namespace
 
-uint64_t whole_number_at(const boost::json::value& object, const char* name) {
-  const auto* const found = support::member_of(object, {name});
-  boost::system::error_code ignored;
-  return found == nullptr ? 0 : found->to_number<uint64_t>(ignored);
-}
-
 std::string id_list(const std::vector<std::string>& ids) {
   std::string list;
   for (const std::string& id : ids) list += (list.empty() ? "" : ", ") + id;
   return list;
 }
 
-std::vector<std::string> Participant::members() const {
-  std::vector<std::string> ids;
-  for (const auto& id : array_at(state, {"members"})) ids.push_back(prose_of(id));
-  return ids;
-}
-
 std::string Participant::name() const {
-  if (!state.is_null()) return text_at(state, {"node"});
+  if (has_answered()) return state.node;
   return member.node().empty() ? member.endpoint : member.node();
 }
-
-bool Participant::is(const char* field) const { return text_at(state, {field}) == "true"; }
 
 void drop_surplus(std::vector<Participant>& all) {
   std::set<std::string> answered;
   for (const Participant& one : all) {
-    if (!one.state.is_null()) answered.insert(one.name());
+    if (one.has_answered()) answered.insert(one.name());
   }
   std::erase_if(all, [&](const Participant& one) {
     const bool is_stale = one.member.client == nullptr && one.member.node().empty();
-    return is_stale || (one.state.is_null() && answered.contains(one.name()));
+    return is_stale || (!one.has_answered() && answered.contains(one.name()));
   });
 }
 
@@ -110,14 +99,14 @@ Result<Participant*> leader_of_whole_cluster(std::vector<Participant>& all) {
   }
   std::ranges::sort(found);
   for (const Participant& one : all) {
-    if (one.members() == found) continue;
+    if (one.state.members == found) continue;
     return Status(StatusCode::INVALID_ARGUMENT,
                   "the endpoints lead to " + id_list(found) + ", but the cluster of " + one.name() +
-                      " consists of " + id_list(one.members()) +
+                      " consists of " + id_list(one.state.members) +
                       "; list exactly the members of one cluster with --endpoint");
   }
   for (Participant& one : all) {
-    if (one.is("leads")) return &one;
+    if (one.state.leads) return &one;
   }
   return Status(StatusCode::NO_QUORUM, "the cluster has no leader");
 }

@@ -5,30 +5,25 @@
 // Errors:    each names the member that is at fault.
 #pragma once
 
-#include <boost/json.hpp>
 #include <chrono>
-#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "cluster/cluster_view.hpp"
+#include "support/change_steps.hpp"
 
 namespace kvhost::kvctl {
 
-// 0 if the member is missing.
-uint64_t whole_number_at(const boost::json::value& object, const char* name);
 std::string id_list(const std::vector<std::string>& ids);
 
 struct Participant {
   Member member;
-  boost::json::value state;    // its last answer to "status", or null
-  boost::json::value section;  // its answer to "prepare", or null
+  support::ChangeStatus state{};       // its last answer
+  support::PreparedSection section{};  // its answer to "prepare"
 
+  bool has_answered() const { return !state.node.empty(); }
+  bool is_prepared() const { return !section.shared.plugin.empty(); }
   std::string name() const;
-  // These read `state`.
-  uint64_t number(const char* field) const { return whole_number_at(state, field); }
-  bool is(const char* field) const;
-  std::vector<std::string> members() const;
 };
 
 // Drops dead endpoints that no member names, and the second entry of a member. In the middle of a

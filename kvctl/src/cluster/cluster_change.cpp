@@ -16,6 +16,11 @@ namespace json = boost::json;
 
 namespace {
 
+using support::ChangeRequest;
+using support::ChangeStatus;
+using support::ChangeStep;
+using support::OrderedStep;
+
 class ChangeDriver {
  public:
   explicit ChangeDriver(Invocation& call) : call_(call) {}
@@ -27,10 +32,11 @@ class ChangeDriver {
   static constexpr std::chrono::seconds kStepTimeout{5};
   static constexpr std::chrono::milliseconds kPollPause{100};
 
-  Result<json::value> send(Participant& to, const char* step, json::object arguments,
-                           std::chrono::milliseconds timeout = kStepTimeout) const;
+  template <typename Answer>
+  Result<Answer> send(Participant& to, ChangeStep step, ChangeRequest request,
+                      std::chrono::milliseconds timeout = kStepTimeout) const;
   // Sends the step to all members concurrently, and returns the first failure.
-  Status send_to_all(const char* step, const json::object& arguments,
+  Status send_to_all(ChangeStep step, const ChangeRequest& request,
                      std::chrono::milliseconds timeout = kStepTimeout);
   Status prepare(const std::string& leader);
   Status seal_and_commit(Participant& leader);
@@ -50,28 +56,29 @@ Status with_suffix(const Status& failure, const std::string& sentence) {
   return failure.with_message(message + ". " + sentence);
 }
 
-Result<json::value> ChangeDriver::send(Participant& to, const char* step, json::object arguments,
-                                       std::chrono::milliseconds timeout) const {
+template <typename Answer>
+Result<Answer> ChangeDriver::send(Participant& to, ChangeStep step, ChangeRequest request,
+                                  std::chrono::milliseconds timeout) const {
   if (to.member.client == nullptr) return to.member.failure.with_context(to.name());
-  arguments["step"] = step;
-  if (id_ != 0) arguments["id"] = id_;
+  request.step = name_of(step);
+  if (id_ != 0) request.id = id_;
   client::CallOptions options;
   options.timeout = timeout;
-  const auto text =
-      to.member.client->command("change-strategy", json::serialize(arguments), options);
+  const auto text = to.member.client->command("change-strategy",
+                                              json::serialize(support::to_json(request)), options);
   if (text.status().code() == StatusCode::UNKNOWN_ROUTE) {
     return Status(StatusCode::NOT_SUPPORTED,
                   to.name() + " is too old for this command; upgrade it to kvhost 0.4.0");
   }
   if (!text) return text.error().with_context(to.name());
   boost::system::error_code ignored;
-  return json::parse(*text, ignored);
+  return from_json<Answer>(json::parse(*text, ignored));
 }
 
-Status ChangeDriver::send_to_all(const char* step, const json::object& arguments,
+Status ChangeDriver::send_to_all(ChangeStep step, const ChangeRequest& request,
                                  std::chrono::milliseconds timeout) {
   const auto ask = [&](Participant* one) -> Status {
-    KVHOST_TRY_ASSIGN(one->state, send(*one, step, arguments, timeout));
+    KVHOST_TRY_ASSIGN(one->state, send<ChangeStatus>(*one, step, request, timeout));
     return {};
   };
   std::vector<std::future<Status>> answers;
@@ -82,26 +89,26 @@ Status ChangeDriver::send_to_all(const char* step, const json::object& arguments
 }
 
 Status ChangeDriver::prepare(const std::string& leader) {
-  json::object arguments{{"leader", leader}};
   const auto keep = call_.option("keep");
-  if (keep) arguments["keep"] = *keep;
+  const ChangeRequest request{.leader = leader, .keep = keep};
   const auto prepare_all = [&]() -> Status {
     for (Participant& one : all_) KVHOST_TRY(check_is_ready(one, call_.timeout));
     // The step loads new plugins, so one that crashes must cost only one follower.
     for (const bool is_leader : {false, true}) {
       for (Participant& one : all_) {
-        if (one.is("leads") != is_leader) continue;
-        KVHOST_TRY_ASSIGN(one.section, send(one, "prepare", arguments, wait_));
+        if (one.state.leads != is_leader) continue;
+        KVHOST_TRY_ASSIGN(
+            one.section, send<support::PreparedSection>(one, ChangeStep::kPrepare, request, wait_));
       }
     }
     return check_sections_agree(all_);
   };
   KVHOST_TRY(prepare_all());
   if (!call_.streams.in_is_terminal || call_.has("yes")) return {};
-  const auto target = [this] { return text_at(all_.front().section, {"shared", "plugin"}); };
+  const auto target = [this] { return all_.front().section.shared.plugin; };
   const std::string shown = target();
-  KVHOST_TRY(call_.confirm("Change " + id_list(all_.front().members()) + " from " +
-                           text_at(all_.front().state, {"strategy"}) + " to " + shown +
+  KVHOST_TRY(call_.confirm("Change " + id_list(all_.front().state.members) + " from " +
+                           all_.front().state.strategy + " to " + shown +
                            (keep ? ", and retire every member except " + *keep : "") +
                            "? Clients pause briefly."));
   // The operator may have taken long to answer.
@@ -122,16 +129,17 @@ Status uncommitted(const Status& failure, const std::string& suffix) {
 Status ChangeDriver::seal_and_commit(Participant& leader) {
   const std::string unchanged = "The strategy was not changed";
   const std::string unsure = unchanged + ", and a leader ends any pause within 5 s";
-  const auto sealed = send(leader, "seal", {});
+  const auto sealed = send<OrderedStep>(leader, ChangeStep::kSeal, {});
   if (!sealed) return uncommitted(sealed.error(), unsure);
-  const json::object seal{{"version", whole_number_at(*sealed, "version")}};
-  if (const Status confirmed = send_to_all("confirm", seal); !confirmed) {
-    return uncommitted(confirmed, send(leader, "abort", seal) ? unchanged : unsure);
+  const ChangeRequest seal{.version = sealed->version};
+  if (const Status confirmed = send_to_all(ChangeStep::kConfirm, seal); !confirmed) {
+    return uncommitted(confirmed,
+                       send<OrderedStep>(leader, ChangeStep::kAbort, seal) ? unchanged : unsure);
   }
-  const Status committed = send(leader, "commit", {}).status();
+  const Status committed = send<OrderedStep>(leader, ChangeStep::kCommit, {}).status();
   if (committed) return {};
   if (committed.code() == StatusCode::CONFLICT) return with_suffix(committed, unsure);
-  if (send(leader, "abort", seal)) return uncommitted(committed, unchanged);
+  if (send<OrderedStep>(leader, ChangeStep::kAbort, seal)) return uncommitted(committed, unchanged);
   return Status(StatusCode::OUTCOME_UNKNOWN,
                 "the change may or may not have been committed: " + committed.message())
       .with_reason(kCanBeContinued);
@@ -140,7 +148,7 @@ Status ChangeDriver::seal_and_commit(Participant& leader) {
 // Only a member that has applied the commit, or has converted its data, proves the commit.
 Status ChangeDriver::continue_change() {
   const bool is_committed = std::ranges::any_of(all_, [&](const Participant& one) {
-    return one.number("completed") == id_ || (one.number("sealed") == id_ && one.is("committed"));
+    return one.state.completed == id_ || (one.state.sealed == id_ && one.state.committed);
   });
   if (is_committed) return finish();
   return {StatusCode::CONFLICT,
@@ -151,26 +159,26 @@ Status ChangeDriver::continue_change() {
 }
 
 Status ChangeDriver::check_has_finished(Participant& one) const {
-  auto state = send(one, "status", {});
-  if (one.is("retires") && state.status().code() == StatusCode::CONNECTION_FAILED) return {};
+  auto state = send<ChangeStatus>(one, ChangeStep::kStatus, {});
+  if (one.state.retires && state.status().code() == StatusCode::CONNECTION_FAILED) return {};
   KVHOST_TRY_ASSIGN(one.state, std::move(state));
-  if (one.number("completed") != id_) {
-    KVHOST_TRY(send(one, "leave", {}).status());
+  if (one.state.completed != id_) {
+    KVHOST_TRY(send<ChangeStatus>(one, ChangeStep::kLeave, {}).status());
     return {StatusCode::STARTING, one.name() + " has not restarted yet"};
   }
   KVHOST_TRY(check_is_ready(one, kStepTimeout));
-  if (!one.is("forming")) return {};
+  if (!one.state.forming) return {};
   return {StatusCode::STARTING, one.name() + " has not applied a write of the new strategy yet"};
 }
 
 Status ChangeDriver::finish() {
-  Status relayed = send_to_all("leave", {});
+  Status relayed = send_to_all(ChangeStep::kLeave, {});
   // On a sole node, this step is the decision. Otherwise it is repeated below.
-  const bool is_decision = all_.size() == 1 && !all_.front().section.is_null();
+  const bool is_decision = all_.size() == 1 && all_.front().is_prepared();
   if (is_decision && relayed.code() == StatusCode::CONFLICT) return relayed;
   // A member that this command never reached cannot hold up the others.
   std::stable_partition(all_.begin(), all_.end(),
-                        [](const Participant& one) { return !one.state.is_null(); });
+                        [](const Participant& one) { return one.has_answered(); });
   const auto deadline = Time::now() + wait_;
   std::vector<std::string> kept;
   std::vector<std::string> retired;
@@ -185,15 +193,15 @@ Status ChangeDriver::finish() {
       }
       pause_until(Time::now() + kPollPause);
     }
-    (one.is("retires") ? retired : kept).push_back(one.name());
-    if (!one.is("retires")) strategy = text_at(one.state, {"strategy"});
+    (one.state.retires ? retired : kept).push_back(one.name());
+    if (!one.state.retires) strategy = one.state.strategy;
   }
   std::ranges::sort(kept);
   std::ranges::sort(retired);
-  const json::value* const listed = support::member_of(all_.front().section, {"peers"});
   const bool lists_others =
-      all_.size() == 1 && listed != nullptr &&
-      listed->as_object().size() > listed->as_object().count(all_.front().name());
+      all_.size() == 1 && std::ranges::any_of(all_.front().section.peers, [&](const auto& peer) {
+        return peer.first != all_.front().name();
+      });
   call_.print(
       "The replication strategy is now " + strategy + " on " + id_list(kept) + "." +
           (lists_others ? " Its peers are not members yet; add each with `kvctl cluster add`."
@@ -214,11 +222,11 @@ Status ChangeDriver::run() {
   const Status is_one_cluster = check_one_cluster(members);
   for (Member& member : members) all_.push_back({std::move(member), {}, {}});
   drop_surplus(all_);
-  const Status answered = send_to_all("status", {}, call_.timeout);
+  const Status answered = send_to_all(ChangeStep::kStatus, {}, call_.timeout);
   drop_surplus(all_);
   for (const Participant& one : all_) {
-    if (one.number("sealed") != 0) id_ = one.number("sealed");
-    if (id_ == 0 && one.is("forming")) id_ = one.number("completed");
+    if (one.state.sealed != 0) id_ = one.state.sealed;
+    if (id_ == 0 && one.state.forming) id_ = one.state.completed;
   }
   if (id_ != 0) return continue_change();
 

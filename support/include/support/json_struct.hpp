@@ -25,6 +25,15 @@ struct Nullable : std::optional<T> {};
 template <typename T>
 using ByName = std::vector<std::pair<std::string, T>>;
 
+// Returns an empty value if the name is missing.
+template <typename T>
+T value_named(const ByName<T>& all, const std::string& name) {
+  for (const auto& one : all) {
+    if (one.first == name) return one.second;
+  }
+  return {};
+}
+
 // JSON from a plugin. The node writes `verbatim`, and a reader gets the members that T knows.
 template <typename T>
 struct FromPlugin : T {

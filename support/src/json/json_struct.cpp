@@ -4,6 +4,7 @@
 #include <boost/mp11/algorithm.hpp>
 #include <type_traits>
 
+#include "support/change_steps.hpp"
 #include "support/json_path.hpp"
 #include "support/node_parts.hpp"
 #include "support/node_stats.hpp"
@@ -145,6 +146,15 @@ template json::value to_json(const LsmTree&);
 template LsmTree from_json(const json::value&);
 template json::value to_json(const Quarantine&);
 template Quarantine from_json(const json::value&);
+template json::value to_json(const ChangeRequest&);
+template ChangeRequest from_json(const json::value&);
+template json::value to_json(const ChangeStatus&);
+template ChangeStatus from_json(const json::value&);
+template json::value to_json(const PreparedSection&);
+template PreparedSection from_json(const json::value&);
+template json::value to_json(const OrderedStep&);
+template OrderedStep from_json(const json::value&);
+template json::value to_json(const SharedOptions&);
 template StrategyStatus from_json(const json::value&);
 template uint64_t from_json(const json::value&);
 
