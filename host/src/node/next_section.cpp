@@ -19,13 +19,13 @@ OptionValue option_or_empty(const OptionValues& options, const char* name) {
 }
 
 // The addresses by node id. The id defaults to the host.
-boost::json::object listed_peers(const OptionValues& options) {
-  boost::json::object peers;
+support::ByName<std::string> listed_peers(const OptionValues& options) {
+  support::ByName<std::string> peers;
   const OptionValue list = option_or_empty(options, "peers");
   for (const OptionValues& peer : list.tables) {
     const std::string id = option_or_empty(peer, "id").string;
     const std::string address = option_or_empty(peer, "address").string;
-    peers[id.empty() ? Address::parse(address).value_or(Address()).host : id] = address;
+    peers.emplace_back(id.empty() ? Address::parse(address).value_or(Address()).host : id, address);
   }
   return peers;
 }
@@ -59,14 +59,13 @@ Status NextSection::check_members(const std::vector<std::string>& members,
   const OptionValue list = option_or_empty(options, "peers");
   const bool has_ids = list.tables.empty() || list.tables.front().find("id") != nullptr;
   if (list.type != OptionType::kTables || !has_ids) return {};
-  const boost::json::object peers = listed_peers(options);
+  const auto peers = listed_peers(options);
   for (const std::string& id : members) {
-    if (id == self || peers.contains(id)) continue;
+    if (id == self || !support::value_named(peers, id).empty()) continue;
     return {StatusCode::CONFIG_ERROR, "[replication.options] peers does not list the member " + id};
   }
   // A sole node may already list the peers that `cluster add` will bring.
-  for (const auto& peer : peers) {
-    const std::string id = peer.key();
+  for (const auto& [id, address] : peers) {
     if (members.size() == 1 || std::ranges::count(members, id) != 0) continue;
     return {StatusCode::CONFIG_ERROR,
             "[replication.options] peers lists " + id + ", which is not a member"};
@@ -74,22 +73,20 @@ Status NextSection::check_members(const std::vector<std::string>& members,
   return {};
 }
 
-Result<boost::json::object> NextSection::describe() const {
-  boost::json::object shared{{"plugin", strategy},
-                             {"cluster_id", option_or_empty(options, "cluster_id").string},
-                             {"tls", has_peer_tls(options)}};
-  for (const char* const name : kQuorumOptions) {
-    shared[name] = option_or_empty(options, name).integer;
-  }
-  const std::string address = option_or_empty(options, "address").string;
-  boost::json::object all{
-      {"shared", shared},
-      {"address", address.empty() ? option_or_empty(options, "listen").string : address},
-      {"peers", listed_peers(options)}};
-  for (const char* const name : {"tls_cert", "tls_ca"}) {
+Result<support::PreparedSection> NextSection::describe() const {
+  support::PreparedSection all;
+  all.shared = {.plugin = strategy,
+                .cluster_id = option_or_empty(options, "cluster_id").string,
+                .tls = has_peer_tls(options),
+                .write_quorum = option_or_empty(options, "write_quorum").integer,
+                .read_quorum = option_or_empty(options, "read_quorum").integer};
+  all.address = option_or_empty(options, "address").string;
+  if (all.address.empty()) all.address = option_or_empty(options, "listen").string;
+  all.peers = listed_peers(options);
+  for (const auto& [name, pem] : {std::pair("tls_cert", &all.tls_cert), {"tls_ca", &all.tls_ca}}) {
     const std::string path = option_or_empty(options, name).string;
     if (path.empty()) continue;
-    KVHOST_TRY_ASSIGN(all[name], tls::certificates_as_pem({name, path}));
+    KVHOST_TRY_ASSIGN(*pem, tls::certificates_as_pem({name, path}));
   }
   return all;
 }

@@ -6,26 +6,24 @@
 // Errors:    CONFIG_ERROR.
 #pragma once
 
-#include <boost/json.hpp>
-#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "config/option_values.hpp"
 #include "kvhost/result.hpp"
 #include "node/node_plan.hpp"
+#include "support/change_steps.hpp"
 
 namespace kvhost::host {
 
 struct NextSection {
   std::string strategy;
-  uint64_t traits = 0;
   OptionValues options;
 
   // Requires that the options suit a cluster of these members.
   Status check_members(const std::vector<std::string>& members, const std::string& self) const;
   // What kvctl compares between the members.
-  Result<boost::json::object> describe() const;
+  Result<support::PreparedSection> describe() const;
 };
 
 // Requires that the components can listen on their addresses, once the node has closed its own,

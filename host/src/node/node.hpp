@@ -17,9 +17,11 @@
 #include <vector>
 
 #include "adapters/replication_adapter.hpp"
+#include "entry/store_facade.hpp"
+#include "kvhost/datadir/data_directory.hpp"
+#include "kvhost/datadir/strategy_change.hpp"
 #include "kvhost/engine/change_history.hpp"
 #include "kvhost/engine/engine.hpp"
-#include "kvhost/engine/replaceable_engine.hpp"
 #include "logging/log.hpp"
 #include "metrics/engine_metrics.hpp"
 #include "metrics/node_metrics.hpp"
@@ -29,9 +31,7 @@
 #include "node/node_watch.hpp"
 #include "node/part_changes.hpp"
 #include "node/security_loader.hpp"
-#include "node/strategy_change.hpp"
 #include "request/node_view.hpp"
-#include "entry/store_facade.hpp"
 #include "services/host_services.hpp"
 #include "services/journal_service.hpp"
 
@@ -100,23 +100,9 @@ class Node final : public NodeView {
   Status create_parts(NodePlan plan, Diagnostics& diagnostics);
   Status start_security();
   Status open_engine();
-  // The data, as the strategy needs it: replaceable where there is one.
-  Result<std::unique_ptr<engine::Engine>> open_data(engine::Options options,
-                                                    engine::Environment environment);
-  Result<std::unique_ptr<engine::Engine>> open_fixed(const engine::Options& options,
-                                                     engine::Environment environment);
-  Status adopt_level();
-  // Reads DATA_DIR/CHANGE, and refuses a strategy `name` that contradicts it.
-  Result<bool> must_convert(const std::string& name);
-  Result<std::unique_ptr<engine::Engine>> open_converted(const engine::Options& options,
-                                                         engine::Environment environment,
-                                                         bool has_own_log);
-  Status convert(engine::Engine& engine, ChangeRecord change, bool has_own_log);
+  std::optional<RunningStrategy> running_strategy() const;
   void attach_change();
-  Result<NextSection> read_next_section();
-  void begin_replication();
-  void judge_log(TimePoint deadline);
-  void end_replication();
+  Result<NextStrategy> read_next_strategy();
   Status start_replication();
   Status start_parts(std::string_view kind);
   // Puts the running filters in force.
@@ -171,18 +157,11 @@ class Node final : public NodeView {
   RunningParts running_;
   const CompactionPolicy* engine_policy_ = nullptr;
   std::atomic<bool> is_look_posted_{false};
-  // Of the data directory, where the engine's own is that of a state in it.
-  std::unique_ptr<engine::FileLock> data_lock_;
+  DataDirectory data_{
+      {engine::posix_file_system(), settings_.data_dir, node_id_, members_, node_log_}};
   std::unique_ptr<engine::Engine> engine_;
-  // The same engine where a strategy may replace the state.
-  engine::ReplaceableEngine* replaceable_ = nullptr;
   bool is_attached_ = false;
-  // The strategy's log held more than the tables when the node was started, perhaps.
-  bool has_to_replay_ = false;
-  // It holds nothing now that the state lacks.
-  bool is_log_done_ = false;
   std::unique_ptr<ReplicationAdapter> ordering_;
-  std::optional<ChangeRecord> unfinished_change_;  // as the start found or left it
   std::unique_ptr<StrategyChange> change_;
   std::unique_ptr<EngineMetrics> engine_metrics_;
   std::unique_ptr<NodeMetrics> node_metrics_;

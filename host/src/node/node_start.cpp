@@ -12,9 +12,10 @@
 #include "kvhost/size_text.hpp"
 #include "kvhost/version.h"
 #include "node/backup_stamp.hpp"
+#include "node/kept_history.hpp"
 #include "node/limited_users.hpp"
 #include "node/node.hpp"
-#include "node/strategy_record.hpp"
+#include "node/running_section.hpp"
 #include "services/process_memory.hpp"
 
 namespace kvhost::host {
@@ -223,7 +224,7 @@ void Node::look_after_parts() {
   running_.set_leader(ordering_ == nullptr || ordering_->state_machine().role() == KVH_ROLE_LEADER);
   running_.advance_retired();
   if (!is_down_) security_.follow_stored_users(*engine_, facade_);
-  if (!is_down_) change_->look();
+  if (!is_down_) change_->look(std::chrono::steady_clock::now());
   reread_backup_stamp();
 }
 
@@ -239,11 +240,14 @@ Status Node::start_security() {
 Status Node::open_engine() {
   engine::Options options = settings_.engine;
   log_lowered_budget(settings_, node_log_);
-  if (replication_ != nullptr && (traits_of(*replication_) & KVH_TRAIT_OWN_LOG) != 0) {
-    options.wal_sync = engine::WalSync::kOff;
+  StrategyChoice choice{.is_explicit = names_a_strategy(settings_.replication)};
+  if (replication_ != nullptr) {
+    choice = {replication_->instance->name(), traits_of(*replication_), true};
   }
+  if (choice.has_own_log()) options.wal_sync = engine::WalSync::kOff;
   options.starts_at_wall_clock = false;
   plan_space_reserve(settings_.data_dir, options);
+  if (!request_.file) KVHOST_TRY(keep_unconfigured_history(settings_, options, node_log_));
   reserve_bytes_ = options.reserve_bytes;
   engine::Environment environment;
   environment.clock = &clock_;
@@ -260,7 +264,7 @@ Status Node::open_engine() {
     environment.policy_name = part->plan.component.name;
     engine_policy_ = part->policy.get();
   }
-  auto engine = open_data(options, std::move(environment));
+  auto engine = data_.open(choice, options, std::move(environment));
   if (!engine) {
     const auto& error = engine.error();
     // A directory that cannot hold the data is the configuration's mistake.
@@ -313,16 +317,15 @@ Status Node::start_replication() {
   if (replication_ != nullptr) {
     auto& instance = *replication_->instance;
     auto& files = engine::posix_file_system();
-    KVHOST_TRY_ASSIGN(bool is_seed, files.exists(settings_.data_dir + "/" + kSeedFile));
-    // A strategy that knows no common base takes over a sole node as a seed.
-    is_seed = is_seed || (unfinished_change_ && unfinished_change_->members.size() == 1 &&
-                          (traits_of(*replication_) & KVH_TRAIT_COMMON_BASE) == 0);
+    KVHOST_TRY_ASSIGN(const bool is_seed, data_.is_seed());
     ordering_ = std::make_unique<ReplicationAdapter>(
         instance.table<kvh_replication>(), instance.self(), instance.name(), *engine_,
-        StatePlace{replaceable_, &files, settings_.data_dir, &members_, settings_.engine.memory,
-                   is_seed, request_memory_},
+        StatePlace{data_.replaceable(), &files, settings_.data_dir, &members_,
+                   settings_.engine.memory, is_seed, request_memory_},
         instance.calls(), services_.timer().table(), settings_.id);
-    begin_replication();
+    journals_.unlock();
+    replication_metrics_ = std::make_unique<ReplicationMetrics>(*ordering_);
+    services_.metrics().add_source(replication_metrics_.get());
     KVHOST_TRY(factory_.start(*replication_));
     if (!settings_.security.allow_insecure && replication_->plan.exposed_option() != nullptr &&
         !has_peer_tls(replication_->plan.values)) {

@@ -46,7 +46,9 @@ Status Node::shut_down(TimePoint deadline) {
   }
   watch_.reset();
   security_.stop();
-  judge_log(deadline);
+  if (change_ == nullptr || change_->needs_log()) {
+    data_.judge_log(is_attached_ ? running_strategy() : std::nullopt, deadline);
+  }
   if (is_up_) change_->stopping();
   if (ordering_ != nullptr) ordering_->stopping();
   if (replication_ != nullptr) {
@@ -66,7 +68,7 @@ Status Node::shut_down(TimePoint deadline) {
   // Ends a manual compaction that may still run on the executor's threads, which are joined next.
   Status closed = engine_ == nullptr ? Status() : engine_->close();
   if (closed && is_up_) closed = change_->stopped();
-  if (closed) end_replication();
+  if (closed) data_.end_replication();
   services_.stop();
   // The policies go after the engine, which may still ask them; components after their adapters.
   replication_metrics_.reset();

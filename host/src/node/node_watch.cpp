@@ -6,8 +6,8 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "kvhost/datadir/strategy_record.hpp"
 #include "kvhost/detail/boundary.hpp"
-#include "node/strategy_record.hpp"
 
 namespace kvhost::host {
 
@@ -124,7 +124,8 @@ void NodeWatch::check_members(ReplicationAdapter& ordering, bool is_leader) {
     may_have_seed_marker_ = static_cast<bool>(failure);
   }
   const uint64_t level = with_.members.reachable_level(is_leader);
-  if (level > with_.members.level() && write_feature_level(with_.data_dir, level)) {
+  if (level > with_.members.level() &&
+      write_feature_level(engine::posix_file_system(), with_.data_dir, level)) {
     with_.members.set_level(level);
     with_.log.info("the cluster's feature level is now " + std::to_string(level) +
                    "; versions of kvhost that lack this level can no longer join");

@@ -13,7 +13,7 @@
 #include "node/offline.hpp"
 #include "node/own_program.hpp"
 #include "node/reload_request.hpp"
-#include "node/saved_section.hpp"
+#include "node/running_section.hpp"
 #include "node/service_manager.hpp"
 #include "node/signals.hpp"
 #include "node/start_extension.hpp"

@@ -4,10 +4,10 @@
 #include <numeric>
 
 #include "config/node_settings.hpp"
+#include "kvhost/datadir/change_record.hpp"
+#include "kvhost/datadir/strategy_record.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/engine/state_directory.hpp"
-#include "node/change_record.hpp"
-#include "node/strategy_record.hpp"
 #include "plugin/plugin_registry.hpp"
 #include "plugin/plugin_words.hpp"
 #include "replica/state_machine.hpp"
@@ -20,7 +20,7 @@ namespace {
 // After the commit of a strategy change, the tables hold all of the old log, and the new log counts
 // only when the state has a position in it.
 Result<bool> is_between_logs(const std::string& data_dir, uint64_t applied_index) {
-  KVHOST_TRY_ASSIGN(const auto change, read_change_record(data_dir));
+  KVHOST_TRY_ASSIGN(const auto change, read_change_record(engine::posix_file_system(), data_dir));
   return change && (change->phase == ChangePhase::kCommitted ||
                     (change->phase == ChangePhase::kConverted && applied_index == 0));
 }
@@ -75,12 +75,12 @@ Result<std::optional<ReplicaLog>> ReplicaLog::find(const std::string& data_dir,
   if (record && *record) {
     log.strategy_ = (*record)->strategy;
     if (log.strategy_ == kNoStrategy) return std::optional<ReplicaLog>();
-    log.paths_ = log_folders(data_dir, log.strategy_);
+    log.paths_ = log_folders(files, data_dir, log.strategy_);
     log.paths_.push_back(data_dir + "/STRATEGY");
   } else {
     KVHOST_TRY_ASSIGN(const auto position, engine::stored_position(files, state));
     log.strategy_ = position.strategy;
-    log.paths_ = log_folders(data_dir, log.strategy_);
+    log.paths_ = log_folders(files, data_dir, log.strategy_);
     if (log.strategy_.empty() || log.paths_.empty()) {
       // Nothing else says whose log the directory holds.
       KVHOST_TRY(record.status());
@@ -160,10 +160,11 @@ Result<std::optional<std::string>> strategy_left_open(const std::string& data_di
 }
 
 Status make_seed(const std::string& data_dir, const std::string& old_strategy) {
-  KVHOST_TRY(write_seed_marker(data_dir));
+  auto& files = engine::posix_file_system();
+  KVHOST_TRY(write_seed_marker(files, data_dir));
   // From here on, no strategy takes the old log for its own.
-  KVHOST_TRY(write_strategy_record(engine::posix_file_system(), data_dir, {kNoStrategy, true}));
-  return remove_strategy_files(data_dir, old_strategy);
+  KVHOST_TRY(write_strategy_record(files, data_dir, {kNoStrategy, true}));
+  return remove_strategy_files(files, data_dir, old_strategy);
 }
 
 Result<engine::RewindReport> rewind_store_time(const std::string& state) {

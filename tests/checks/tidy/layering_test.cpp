@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -32,10 +33,11 @@ const std::vector<Layer>& layers() {
       {"core", {sdk}, {"boost/", "openssl/"}},
       {"support", {sdk}, {"openssl/"}},
       {"store", {sdk, support, core}, {"boost/asio", "openssl/"}},
+      {"datadir", {sdk, support, core, "store/src"}, {"boost/asio", "openssl/"}},
       {"tls", {sdk}, {"boost/"}},
       {"net", {sdk, support, tls}, {"openssl/"}},
       {"host",
-       {sdk, support, core, tls, "store/src", "net/include", "security/include"},
+       {sdk, support, core, tls, "store/src", "net/include", "security/include", "datadir/include"},
        {"openssl/"}},
       {"security",
        {sdk, support, core, tls, "store/src", "net/include", "plugins/auth/static"},
@@ -177,6 +179,26 @@ TEST_CASE("layering: inside the store, includes go to the left only") {
       {"runtime", 0}, {"request", 1}, {"access", 2}, {"idempotency", 2}, {"replica", 2},
       {"shard", 2},   {"lease", 3},   {"watch", 3},  {"admin", 3},       {"entry", 4}};
   check_folder_order("store/src", rank);
+}
+
+TEST_CASE("layering: other libraries include only these headers of the store") {
+  const std::set<std::string> offered = {
+      "access/access_policy.hpp",   "admin/backup_sources.hpp",       "admin/command_arguments.hpp",
+      "entry/store_facade.hpp",     "idempotency/request_record.hpp", "replica/members.hpp",
+      "replica/proposal_gate.hpp",  "replica/state_machine.hpp",      "request/activity_count.hpp",
+      "request/filter_chain.hpp",   "request/node_view.hpp",          "request/ordering.hpp",
+      "request/pending_call.hpp",   "request/permissions.hpp",        "request/request_checks.hpp",
+      "request/store_counters.hpp", "runtime/executor_service.hpp",   "runtime/timer_service.hpp"};
+  std::set<std::string> paths;
+  for (const auto& file : sources()) paths.insert(file.path);
+  std::set<std::string> used;
+  for (const auto& file : sources()) {
+    if (file.is_under("store") || file.is_under("tests") || file.is_under("plugins")) continue;
+    for (const auto& line : file.lines) {
+      if (paths.contains("store/src/" + included(line))) used.insert(included(line));
+    }
+  }
+  CHECK(used == offered);
 }
 
 TEST_CASE("layering: the libraries that one file alone may know") {

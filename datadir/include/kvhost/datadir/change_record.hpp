@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "kvhost/result.hpp"
+#include "kvhost/engine/file_system.hpp"
 
 namespace kvhost::host {
 
@@ -33,11 +33,13 @@ struct ChangeRecord {
   bool includes(const std::string& node) const;
 };
 
-Result<std::optional<ChangeRecord>> read_change_record(const std::string& data_dir);
-Status write_change_record(const std::string& data_dir, const ChangeRecord& record);
-Status remove_change_record(const std::string& data_dir);
+Result<std::optional<ChangeRecord>> read_change_record(engine::FileSystem& files,
+                                                       const std::string& data_dir);
+Status write_change_record(engine::FileSystem& files, const std::string& data_dir,
+                           const ChangeRecord& record);
+Status remove_change_record(engine::FileSystem& files, const std::string& data_dir);
 
 // Reads a JSON object whose member "format" is 1. Returns null if the file does not exist.
-Result<boost::json::value> read_json_record(const std::string& path);
+Result<boost::json::value> read_json_record(engine::FileSystem& files, const std::string& path);
 
 }  // namespace kvhost::host

@@ -1,15 +1,13 @@
-// The node's data directory, and what changes hands with the replication strategy.
+#include "kvhost/datadir/data_directory.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <future>
 #include <memory>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "kvhost/shell_text.hpp"
-#include "node/kept_history.hpp"
-#include "node/node.hpp"
-#include "node/saved_section.hpp"
-#include "node/strategy_record.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -30,9 +28,9 @@ bool wait_for_log(Ordering& ordering, uint64_t index, std::chrono::steady_clock:
 }
 
 // A replica that has lost one of the files that lead to its data must not pass for a new node.
-Status check_replica_files(const std::string& data_dir, const std::optional<StrategyRecord>& record,
+Status check_replica_files(engine::FileSystem& files, const std::string& data_dir,
+                           const std::optional<StrategyRecord>& record,
                            const std::string& strategy) {
-  auto& files = engine::posix_file_system();
   const auto missing = [&](const std::string& what) {
     return Status(StatusCode::CORRUPTION, what +
                                               " is missing. If the cluster still works, replace "
@@ -45,7 +43,7 @@ Status check_replica_files(const std::string& data_dir, const std::optional<Stra
     return missing(active + (active == data_dir ? "/CURRENT or STATE" : "/CURRENT"));
   }
   const bool is_named = record && (record->strategy == strategy || record->strategy == kNoStrategy);
-  if (is_named || !has_current || log_folders(data_dir, strategy).empty()) return {};
+  if (is_named || !has_current || log_folders(files, data_dir, strategy).empty()) return {};
   // Otherwise this would count as a change of strategy, which deletes the log.
   KVHOST_TRY_ASSIGN(const auto position, engine::stored_position(files, active));
   const bool is_its_log = position.strategy == strategy || (!record && position.strategy.empty());
@@ -55,22 +53,22 @@ Status check_replica_files(const std::string& data_dir, const std::optional<Stra
 }
 
 // Converting a member to a standalone node deletes its log, so the operator has to ask for it.
-Status check_conversion_is_wanted(const NodeSettings& settings,
+Status check_conversion_is_wanted(engine::FileSystem& files, const std::string& data_dir,
+                                  const StrategyChoice& choice,
                                   const std::optional<StrategyRecord>& record) {
-  if (!settings.replication.is_none() || names_a_strategy(settings.replication)) return {};
-  auto& files = engine::posix_file_system();
+  if (choice.name != kNoStrategy || choice.is_explicit) return {};
   std::string strategy = record ? record->strategy : kNoStrategy;
   // A node whose strategy never got as far as a first entry is not a member.
   if (!record || (record->is_clean && strategy != kNoStrategy)) {
-    KVHOST_TRY_ASSIGN(const auto active, engine::active_state_directory(files, settings.data_dir));
+    KVHOST_TRY_ASSIGN(const auto active, engine::active_state_directory(files, data_dir));
     KVHOST_TRY_ASSIGN(const auto position, engine::stored_position(files, active));
     const bool is_member = !position.strategy.empty() &&
-                           (record || !log_folders(settings.data_dir, position.strategy).empty());
+                           (record || !log_folders(files, data_dir, position.strategy).empty());
     strategy = is_member ? position.strategy : kNoStrategy;
   }
   if (strategy == kNoStrategy) return {};
   return {StatusCode::CONFIG_ERROR,
-          settings.data_dir + " belongs to a " + strategy +
+          data_dir + " belongs to a " + strategy +
               " cluster, but the configuration names no [replication] plugin. To keep the node in "
               "its cluster, start it with its [replication] section. To make it a standalone node "
               "and delete its replication log, set [replication] plugin = \"none\"."};
@@ -78,23 +76,24 @@ Status check_conversion_is_wanted(const NodeSettings& settings,
 
 }  // namespace
 
-Result<std::unique_ptr<engine::Engine>> Node::open_data(engine::Options options,
-                                                        engine::Environment environment) {
-  auto& files = engine::posix_file_system();
-  const std::string& data_dir = settings_.data_dir;
-  const std::string name = replication_ == nullptr ? kNoStrategy : replication_->instance->name();
-  // One that leaves the log to the engine leaves nothing that another would have to know of.
-  const bool has_own_log = replication_ != nullptr && options.wal_sync == engine::WalSync::kOff;
-  const std::string strategy = has_own_log ? name : kNoStrategy;
+DataDirectory::Opened DataDirectory::open(StrategyChoice choice, engine::Options options,
+                                          engine::Environment environment) {
+  auto& files = with_.files;
+  const std::string& data_dir = with_.path;
+  choice_ = std::move(choice);
+  const std::string& name = choice_.name;
+  const bool has_own_log = choice_.has_own_log();
+  const std::string strategy = choice_.recorded();
+  KVHOST_ASSERT(!has_own_log || options.wal_sync == engine::WalSync::kOff, "the data has two logs");
+  environment.file_system = &files;
   KVHOST_TRY_ASSIGN(const auto record, read_strategy_record(files, data_dir));
-  if (!request_.file) KVHOST_TRY(keep_unconfigured_history(settings_, options, node_log_));
-  KVHOST_TRY_ASSIGN(const bool converts, must_convert(name));
+  KVHOST_TRY_ASSIGN(const bool converts, must_convert());
   if (converts) {
-    KVHOST_TRY(check_replica_files(data_dir, StrategyRecord{kNoStrategy}, strategy));
-    return open_converted(options, std::move(environment), has_own_log);
+    KVHOST_TRY(check_replica_files(files, data_dir, StrategyRecord{kNoStrategy}, strategy));
+    return open_converted(options, std::move(environment));
   }
-  KVHOST_TRY(check_conversion_is_wanted(settings_, record));
-  if (has_own_log || record) KVHOST_TRY(check_replica_files(data_dir, record, strategy));
+  KVHOST_TRY(check_conversion_is_wanted(files, data_dir, choice_, record));
+  if (has_own_log || record) KVHOST_TRY(check_replica_files(files, data_dir, record, strategy));
   KVHOST_TRY(check_strategy_change(record, name));
   if (record && record->strategy == name && !has_own_log && !record->is_clean) {
     return Status(StatusCode::CONFIG_ERROR,
@@ -106,7 +105,8 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(engine::Options options,
   const bool is_other = record ? record->strategy != strategy : has_own_log;
   if (is_other) unfinished_change_.reset();
   if (is_other && record && record->strategy != kNoStrategy) {
-    node_log_.warning("changing the replication strategy from " + record->strategy + " to " + name +
+    with_.log.log(engine::LogLevel::kWarning,
+                  "changing the replication strategy from " + record->strategy + " to " + name +
                       "; the old log is deleted, and this node cannot rejoin its old cluster");
   }
   // Nobody will replace the state: reads need not ask which one it is.
@@ -114,10 +114,10 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(engine::Options options,
     KVHOST_TRY_ASSIGN(auto engine, open_fixed(options, std::move(environment)));
     if (is_other) KVHOST_TRY(write_strategy_record(files, data_dir, {strategy, true}));
     // What lies under the name of the strategy that is at work is its own.
-    if (replication_ == nullptr || (is_other && record->strategy != name)) {
+    if (name == kNoStrategy || (is_other && record->strategy != name)) {
       const std::string before = record ? record->strategy : strategy;
-      if (const Status removed = remove_strategy_files(data_dir, before); !removed) {
-        node_log_.warning(removed.message());
+      if (const Status removed = remove_strategy_files(files, data_dir, before); !removed) {
+        with_.log.log(engine::LogLevel::kWarning, removed.message());
       }
     }
     return engine;
@@ -129,19 +129,19 @@ Result<std::unique_ptr<engine::Engine>> Node::open_data(engine::Options options,
   if (is_other && is_seed && engine->identity().incarnations.size() == 1) {
     KVHOST_TRY(engine->advance_sequence());
   }
-  if (is_other) KVHOST_TRY(begin_strategy(*engine, data_dir, strategy));
+  if (is_other) KVHOST_TRY(begin_strategy(files, *engine, data_dir, strategy));
   KVHOST_TRY(write_strategy_record(files, data_dir, {strategy, false}));
-  if (is_other && record) KVHOST_TRY(remove_strategy_files(data_dir, record->strategy));
+  if (is_other && record) KVHOST_TRY(remove_strategy_files(files, data_dir, record->strategy));
   KVHOST_TRY(adopt_level());
   has_to_replay_ = !is_other && !record->is_clean;
   replaceable_ = engine.get();
   return std::unique_ptr<engine::Engine>(std::move(engine));
 }
 
-Result<std::unique_ptr<engine::Engine>> Node::open_fixed(const engine::Options& options,
-                                                         engine::Environment environment) {
-  auto& files = engine::posix_file_system();
-  const std::string& data_dir = settings_.data_dir;
+DataDirectory::Opened DataDirectory::open_fixed(const engine::Options& options,
+                                                engine::Environment environment) {
+  auto& files = with_.files;
+  const std::string& data_dir = with_.path;
   KVHOST_TRY_ASSIGN(const std::string active, engine::active_state_directory(files, data_dir));
   if (active != data_dir) {
     KVHOST_TRY_ASSIGN(data_lock_, files.lock(data_dir + "/LOCK"));
@@ -151,51 +151,52 @@ Result<std::unique_ptr<engine::Engine>> Node::open_fixed(const engine::Options& 
   return engine;
 }
 
-Status Node::adopt_level() {
-  const std::string& data_dir = settings_.data_dir;
-  const uint64_t level = read_feature_level(data_dir);
+Status DataDirectory::adopt_level() {
+  const std::string& data_dir = with_.path;
+  const uint64_t level = read_feature_level(with_.files, data_dir);
   if (level > kFeatureLevel) {
     return Status(StatusCode::FORMAT_UNSUPPORTED,
                   data_dir + "/LEVEL: the cluster requires feature level " + std::to_string(level) +
                       ", but this version of kvhost supports only level " +
                       std::to_string(kFeatureLevel) + "; upgrade kvhost");
   }
-  members_.set_level(level);
+  with_.members.set_level(level);
   return {};
 }
 
-void Node::begin_replication() {
-  journals_.unlock();
-  replication_metrics_ = std::make_unique<ReplicationMetrics>(*ordering_);
-  services_.metrics().add_source(replication_metrics_.get());
+Result<bool> DataDirectory::is_seed() const {
+  KVHOST_TRY_ASSIGN(const bool is_marked, with_.files.exists(with_.path + "/" + kSeedFile));
+  // A strategy that knows no common base takes over a sole node as a seed.
+  return is_marked || (unfinished_change_ && unfinished_change_->members.size() == 1 &&
+                       (choice_.traits & KVH_TRAIT_COMMON_BASE) == 0);
 }
 
 // Asked while the strategy still runs, after the last request. What its log holds at that moment is
 // to be in the state, whoever has ordered it; what comes later is another node's.
-void Node::judge_log(TimePoint deadline) {
-  if (replaceable_ == nullptr || (change_ != nullptr && !change_->needs_log())) return;
-  const support::ClusterView view = is_attached_ ? ordering_->view() : support::ClusterView();
-  if (!is_attached_ || !view.describes_log()) {
+void DataDirectory::judge_log(const std::optional<RunningStrategy>& running,
+                              std::chrono::steady_clock::time_point deadline) {
+  if (replaceable_ == nullptr) return;
+  const support::ClusterView view = running ? running->ordering.view() : support::ClusterView();
+  if (!running || !view.describes_log()) {
     is_log_done_ = !has_to_replay_;
   } else {
-    is_log_done_ =
-        wait_for_log(*ordering_, view.last_batch_index, std::min(deadline, later(kLogPatience))) &&
-        ordering_->state_machine().failure().code() != StatusCode::FORMAT_UNSUPPORTED;
+    is_log_done_ = wait_for_log(running->ordering, view.last_batch_index,
+                                std::min(deadline, later(kLogPatience))) &&
+                   running->state.failure().code() != StatusCode::FORMAT_UNSUPPORTED;
   }
   if (is_log_done_) return;
-  node_log_.warning("cannot change the replication strategy: the log of " +
-                    replication_->instance->name() +
+  with_.log.log(engine::LogLevel::kWarning,
+                "cannot change the replication strategy: the log of " + choice_.name +
                     " holds writes that this node has not applied. They may have been "
                     "acknowledged, and a leader must confirm them first");
 }
 
 // Everything that was applied is in the tables: another strategy may take over. But not where the
 // log of this one holds more.
-void Node::end_replication() {
+void DataDirectory::end_replication() {
   if (replaceable_ == nullptr || !is_log_done_) return;
-  const Status written = write_strategy_record(engine::posix_file_system(), settings_.data_dir,
-                                               {replication_->instance->name(), true});
-  if (!written) node_log_.warning(written.message());
+  const Status written = write_strategy_record(with_.files, with_.path, {choice_.name, true});
+  if (!written) with_.log.log(engine::LogLevel::kWarning, written.message());
 }
 
 }  // namespace kvhost::host

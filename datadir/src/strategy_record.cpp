@@ -1,30 +1,36 @@
-#include "node/strategy_record.hpp"
+#include "kvhost/datadir/strategy_record.hpp"
 
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <filesystem>
-#include <fstream>
 #include <span>
-#include <system_error>
-
-#include "support/line_text.hpp"
+#include <sstream>
 
 #include "kvhost/engine/write_batch.hpp"
 #include "request/request_checks.hpp"
+#include "support/line_text.hpp"
 
 namespace kvhost::host {
 namespace {
 
 constexpr std::string_view kHead = "kvhost-strategy 1\n";
 constexpr std::string_view kName = "STRATEGY";
-constexpr uint64_t kMaxBytes = 4096;
+constexpr uint64_t kMaxBytes = 1 << 20;
 
 std::string encode(const StrategyRecord& record) {
   return std::string(kHead) + record.strategy + (record.is_clean ? " clean\n" : " open\n");
 }
 
 }  // namespace
+
+Result<std::string> read_small_file(engine::FileSystem& files, const std::string& path) {
+  KVHOST_TRY_ASSIGN(const auto file, files.open_for_reading(path));
+  KVHOST_TRY_ASSIGN(const uint64_t size, file->size());
+  std::string text(std::min(size, kMaxBytes), '\0');
+  KVHOST_TRY_ASSIGN(const std::size_t count, file->read_at(0, text));
+  text.resize(count);
+  return text;
+}
 
 Status replace_file(engine::FileSystem& files, const std::string& data_dir, std::string_view name,
                     const std::string& text) {
@@ -47,10 +53,7 @@ Result<std::optional<StrategyRecord>> read_strategy_record(engine::FileSystem& f
   const std::string path = data_dir + "/" + std::string(kName);
   KVHOST_TRY_ASSIGN(const bool exists, files.exists(path));
   if (!exists) return std::optional<StrategyRecord>();
-  KVHOST_TRY_ASSIGN(const auto file, files.open_for_reading(path));
-  std::string text(kMaxBytes, '\0');
-  KVHOST_TRY_ASSIGN(const std::size_t count, file->read_at(0, text));
-  text.resize(count);
+  KVHOST_TRY_ASSIGN(const std::string text, read_small_file(files, path));
   const std::size_t space = text.find(' ', kHead.size());
   StrategyRecord record;
   if (text.starts_with(kHead) && space != std::string::npos) {
@@ -73,30 +76,29 @@ Status write_strategy_record(engine::FileSystem& files, const std::string& data_
   return replace_file(files, data_dir, kName, encode(record));
 }
 
-Status write_seed_marker(const std::string& data_dir) {
-  return replace_file(engine::posix_file_system(), data_dir, kSeedFile, "kvhost-seed 1\n");
+Status write_seed_marker(engine::FileSystem& files, const std::string& data_dir) {
+  return replace_file(files, data_dir, kSeedFile, "kvhost-seed 1\n");
 }
 
-uint64_t read_feature_level(const std::string& data_dir) {
-  std::ifstream file(data_dir + "/LEVEL");
+uint64_t read_feature_level(engine::FileSystem& files, const std::string& data_dir) {
+  std::istringstream file(read_small_file(files, data_dir + "/LEVEL").value_or(std::string()));
   std::string head;
   uint64_t level = 0;
   return std::getline(file, head) && head == "kvhost-level 1" && file >> level ? level : 1;
 }
 
-Status write_feature_level(const std::string& data_dir, uint64_t level) {
-  return replace_file(engine::posix_file_system(), data_dir, "LEVEL",
-                      "kvhost-level 1\n" + std::to_string(level) + "\n");
+Status write_feature_level(engine::FileSystem& files, const std::string& data_dir, uint64_t level) {
+  return replace_file(files, data_dir, "LEVEL", "kvhost-level 1\n" + std::to_string(level) + "\n");
 }
 
-std::vector<std::string> log_folders(const std::string& data_dir, const std::string& strategy) {
+std::vector<std::string> log_folders(engine::FileSystem& files, const std::string& data_dir,
+                                     const std::string& strategy) {
   std::vector<std::string> folders;
   for (const std::string& name : {std::string("journals"), strategy}) {
     // Never the engine's folders, nor anything beyond the data directory, whatever the record says.
     const bool is_plain = !name.empty() && name.find_first_of("/.") == std::string::npos;
     const bool is_engines = name == "tables" || name == "wal" || name.starts_with("state-");
-    std::error_code failure;
-    if (is_plain && !is_engines && std::filesystem::exists(data_dir + "/" + name, failure)) {
+    if (is_plain && !is_engines && files.exists(data_dir + "/" + name).value_or(false)) {
       folders.push_back(data_dir + "/" + name);
     }
   }
@@ -115,8 +117,8 @@ Status check_strategy_change(const std::optional<StrategyRecord>& record,
               "edit the file and run `kvctl cluster change-strategy`"};
 }
 
-Status begin_strategy(engine::Engine& engine, const std::string& data_dir,
-                      const std::string& strategy) {
+Status begin_strategy(engine::FileSystem& files, engine::Engine& engine,
+                      const std::string& data_dir, const std::string& strategy) {
   if (!engine.applied_position().strategy.empty()) {
     // A record of its own makes the position durable with the flush.
     engine::WriteBatch batch;
@@ -128,22 +130,31 @@ Status begin_strategy(engine::Engine& engine, const std::string& data_dir,
       return {StatusCode::INTERNAL, "cannot reset the replication position"};
     }
   }
-  return remove_strategy_files(data_dir, strategy);
+  return remove_strategy_files(files, data_dir, strategy);
 }
 
-Status remove_strategy_files(const std::string& data_dir, const std::string& strategy) {
-  std::vector<std::string> paths = log_folders(data_dir, strategy);
+Status remove_strategy_files(engine::FileSystem& files, const std::string& data_dir,
+                             const std::string& strategy) {
+  std::vector<std::string> paths = log_folders(files, data_dir, strategy);
   for (const char* const name : {"LEVEL", kSectionFile, kChangeFile}) {
     paths.push_back(data_dir + "/" + name);
   }
-  return remove_paths(paths);
+  return remove_paths(files, paths);
 }
 
-Status remove_paths(const std::vector<std::string>& paths) {
+Status remove_paths(engine::FileSystem& files, const std::vector<std::string>& paths) {
   for (const std::string& path : paths) {
-    std::error_code failure;
-    std::filesystem::remove_all(path, failure);
-    if (failure) return {StatusCode::IO_ERROR, path + ": remove: " + failure.message()};
+    KVHOST_TRY_ASSIGN(const bool exists, files.exists(path));
+    const bool is_link = files.is_symbolic_link(path).value_or(false);
+    if (!exists && !is_link) continue;
+    auto inside = files.list(path);
+    if (is_link || !inside) {
+      KVHOST_TRY(files.remove(path));
+      continue;
+    }
+    for (std::string& name : *inside) name.insert(0, path + "/");
+    KVHOST_TRY(remove_paths(files, *inside));
+    KVHOST_TRY(files.remove_directory(path));
   }
   return {};
 }

@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 #include <filesystem>
 
-#include "node/strategy_record.hpp"
+#include "kvhost/datadir/strategy_record.hpp"
 #include "support/temporary_directory.hpp"
 
 namespace fs = std::filesystem;
@@ -14,7 +14,9 @@ TEST_CASE("a strategy's own folder goes, the engine's never do") {
     fs::create_directories(data / name);
   }
   for (const char* const name : {"raft", "tables", "wal", "state-2", "..", ".", ""}) {
-    CHECK(kvhost::host::remove_strategy_files(data.string(), name).is_ok());
+    CHECK(kvhost::host::remove_strategy_files(kvhost::engine::posix_file_system(), data.string(),
+                                              name)
+              .is_ok());
   }
   CHECK_FALSE(fs::exists(data / "journals"));
   CHECK_FALSE(fs::exists(data / "raft"));

@@ -1,10 +1,10 @@
-#include "node/change_record.hpp"
+#include "kvhost/datadir/change_record.hpp"
 
 #include <algorithm>
 #include <array>
 #include <string_view>
 
-#include "node/strategy_record.hpp"
+#include "kvhost/datadir/strategy_record.hpp"
 #include "support/json_path.hpp"
 
 namespace kvhost::host {
@@ -13,8 +13,7 @@ namespace {
 constexpr std::array<const char*, 3> kPhaseNames = {"confirmed", "committed", "converted"};
 
 // `cluster recover` supersedes a change, even if it was interrupted before it deleted the record.
-Result<bool> was_recovered(const std::string& data_dir) {
-  auto& files = engine::posix_file_system();
+Result<bool> was_recovered(engine::FileSystem& files, const std::string& data_dir) {
   KVHOST_TRY_ASSIGN(const bool is_seed, files.exists(data_dir + "/" + kSeedFile));
   if (!is_seed) return false;
   KVHOST_TRY_ASSIGN(const auto record, read_strategy_record(files, data_dir));
@@ -27,29 +26,27 @@ bool ChangeRecord::includes(const std::string& node) const {
   return std::ranges::count(members, node) != 0;
 }
 
-Result<boost::json::value> read_json_record(const std::string& path) {
-  auto& files = engine::posix_file_system();
+Result<boost::json::value> read_json_record(engine::FileSystem& files, const std::string& path) {
   KVHOST_TRY_ASSIGN(const bool exists, files.exists(path));
   if (!exists) return boost::json::value();
-  KVHOST_TRY_ASSIGN(const auto file, files.open_for_reading(path));
-  std::string text(std::size_t{1} << 20, '\0');
-  KVHOST_TRY_ASSIGN(const std::size_t count, file->read_at(0, text));
+  KVHOST_TRY_ASSIGN(const std::string text, read_small_file(files, path));
   boost::system::error_code ignored;
-  boost::json::value record = boost::json::parse({text.data(), count}, ignored);
+  boost::json::value record = boost::json::parse(text, ignored);
   const double format = support::number_at(record, {"format"});
   if (format == 1) return record;
   return Status(format > 1 ? StatusCode::FORMAT_UNSUPPORTED : StatusCode::CORRUPTION,
                 path + ": expected a JSON object of format 1");
 }
 
-Result<std::optional<ChangeRecord>> read_change_record(const std::string& data_dir) {
+Result<std::optional<ChangeRecord>> read_change_record(engine::FileSystem& files,
+                                                       const std::string& data_dir) {
   const std::string path = data_dir + "/" + kChangeFile;
   const Status corrupt(StatusCode::CORRUPTION,
                        path +
                            ": the record of a strategy change is corrupt. If the cluster works, "
                            "replace this node; otherwise run `kvctl cluster recover` on another "
                            "member. On a sole node, delete the file");
-  const auto read = read_json_record(path);
+  const auto read = read_json_record(files, path);
   if (!read) return read.error().code() == StatusCode::CORRUPTION ? corrupt : read.error();
   const boost::json::value& fields = *read;
   if (fields.is_null()) return std::optional<ChangeRecord>();
@@ -72,11 +69,12 @@ Result<std::optional<ChangeRecord>> read_change_record(const std::string& data_d
   if (record.id == 0 || phase == kPhaseNames.end() || !record.includes(record.leader)) {
     return corrupt;
   }
-  KVHOST_TRY_ASSIGN(const bool is_superseded, was_recovered(data_dir));
+  KVHOST_TRY_ASSIGN(const bool is_superseded, was_recovered(files, data_dir));
   return is_superseded && record.seal_version != 0 ? std::nullopt : std::optional(record);
 }
 
-Status write_change_record(const std::string& data_dir, const ChangeRecord& record) {
+Status write_change_record(engine::FileSystem& files, const std::string& data_dir,
+                           const ChangeRecord& record) {
   const boost::json::object fields{{"format", 1},
                                    {"id", record.id},
                                    {"phase", kPhaseNames.at(static_cast<uint8_t>(record.phase))},
@@ -84,13 +82,12 @@ Status write_change_record(const std::string& data_dir, const ChangeRecord& reco
                                    {"leader", record.leader},
                                    {"members", boost::json::value_from(record.members)},
                                    {"seal_version", record.seal_version}};
-  return replace_file(engine::posix_file_system(), data_dir, kChangeFile,
-                      boost::json::serialize(fields) + "\n");
+  return replace_file(files, data_dir, kChangeFile, boost::json::serialize(fields) + "\n");
 }
 
-Status remove_change_record(const std::string& data_dir) {
-  KVHOST_TRY(remove_paths({data_dir + "/" + kChangeFile}));
-  return engine::posix_file_system().sync_directory(data_dir);
+Status remove_change_record(engine::FileSystem& files, const std::string& data_dir) {
+  KVHOST_TRY(remove_paths(files, {data_dir + "/" + kChangeFile}));
+  return files.sync_directory(data_dir);
 }
 
 }  // namespace kvhost::host
