@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "archiver.hpp"
+#include "kvhost/writable_directory.hpp"
 #include "schedule.hpp"
 
 namespace kvhost::backup {
@@ -145,6 +146,14 @@ class BackupService final : public Service {
       settings.log.warning(directory +
                            " is inside the data directory, so its backups would be lost with the "
                            "data; set directory to a path on another disk");
+    }
+    // As in Schedule::start(), a known target may be on a disk that is not mounted.
+    if (const TargetState state(context.node().data_dir, directory);
+        !state.is_marked() && !state.is_restored()) {
+      if (const std::error_code error = check_writable_directory(directory)) {
+        return {StatusCode::IO_ERROR,
+                "cannot write backups to " + directory + ": " + error.message()};
+      }
     }
     return add_target(context, store, settings, "directory", directory,
                       [&](NodeLink& link, const TargetState&) {

@@ -89,6 +89,14 @@ Result<ShardNode> describe_own_node(const Settings& settings, const Store& store
       "shards reach each other over the transport tcp; add a [[transport]] section for it");
 }
 
+Status check_planned_node(const Settings& settings, const Store& store) {
+  // A host before 0.5.0 describes nothing until it has opened the data.
+  const Result<json::value> status = read_section(store, "status");
+  if (!status || string_at(*status, "/node/id").empty() || !is_starting(store)) return {};
+  const Status suits = describe_own_node(settings, store).status();
+  return suits.code() == StatusCode::CONFIG_ERROR ? suits : Status();
+}
+
 Result<NodeStatus> read_node_status(const Store& store) {
   KVHOST_TRY_ASSIGN(const json::value section, read_section(store, "status"));
   NodeStatus status;

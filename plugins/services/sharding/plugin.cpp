@@ -58,6 +58,7 @@ class ShardingService final : public Service {
         !KVH_HAS(store.table()->shard, kvh_shard, set_hold)) {
       return Status(StatusCode::NOT_SUPPORTED, "this host's store does not support shards");
     }
+    KVHOST_TRY(check_planned_node(settings, store));
     const kvh_shard& table = *store.table()->shard;
     kvh_error error = detail::make_error();
     KVHOST_TRY(detail::read_status(table.enable(table.self, detail::to_bytes(settings.shard),
