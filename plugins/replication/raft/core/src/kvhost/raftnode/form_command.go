@@ -10,6 +10,7 @@ import (
 type formAnswer struct {
 	IsFormed bool   `json:"formed"` // by this command
 	Founder  string `json:"bootstrap_node,omitempty"`
+	HasData  *bool  `json:"has_data,omitempty"` // the bootstrap node
 }
 
 // form founds the cluster of waiting nodes. Concurrent commands cannot make two clusters:
@@ -39,7 +40,7 @@ func (n *Node) form(patience time.Duration) ([]byte, error) {
 	}
 	switch err := n.found(append(others, mine)); {
 	case err == nil:
-		return json.Marshal(formAnswer{true, founder})
+		return json.Marshal(formAnswer{true, founder, &mine.HasData})
 	case codeOf(err) == CodeConflict: // A concurrent command was faster.
 		return json.Marshal(formAnswer{})
 	default:

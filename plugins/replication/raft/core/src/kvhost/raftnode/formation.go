@@ -184,6 +184,9 @@ func (n *Node) peerHellos() (others []hello, missing []string) {
 }
 
 func (n *Node) judge(mine hello, others []hello, missing []string) (waits string, refused error) {
+	if advice := staleMemberAdvice(others); advice != "" && !mine.HasData {
+		return advice, nil
+	}
 	// Not everybody knows of a removal yet; who does is right.
 	removed := map[string]bool{}
 	for _, other := range others {
@@ -210,7 +213,7 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 			if member.RaftID == mine.RaftID {
 				return "the cluster already exists; " + other.NodeID + " is about to add this node", nil
 			}
-			return "refused", lostData(&mine, member.RaftID)
+			return "refused", lostData(&mine, member.RaftID, &other)
 		}
 		if removed[mine.RaftID] {
 			return "refused", &Error{CodeConfigError, "this node was removed from the cluster: empty its data directory and add it again"}
@@ -254,13 +257,20 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 	return "", n.found(all)
 }
 
-func lostData(mine *hello, known string) error {
+// lostData is the error of a node that `witness` knows with another data directory.
+func lostData(mine *hello, known string, witness *hello) error {
+	advice := fmt.Sprintf("`kvctl cluster replace %s --address HOST:PORT` on a running node, and start this node "+
+		"with an empty data directory when that command waits for it", shellWord(mine.NodeID))
+	if witness.HasLeader {
+		advice = "Run " + advice
+	} else {
+		advice = fmt.Sprintf("If you are restoring or recovering the cluster on another node, restart %s with its data "+
+			"directory moved aside, and start this node again. If a majority of the members still have their data, start "+
+			"them, run %s. Otherwise stop a remaining member, and run `kvctl cluster recover` on it", witness.NodeID, advice)
+	}
 	return &Error{CodeConfigError, fmt.Sprintf("the data of %s was lost or replaced, including its votes and "+
-		"acknowledged writes (cluster %q knows it as member %s, but this data directory belongs to member %s). "+
-		"Run `kvctl cluster replace %s --address HOST:PORT` on a running node, and start this node again when "+
-		"that command waits for it. If a majority "+
-		"of the nodes has lost its data, run `kvctl cluster recover` on a remaining node instead",
-		mine.NodeID, mine.ClusterID, known, mine.RaftID, shellWord(mine.NodeID))}
+		"acknowledged writes (cluster %q knows it as member %s, but this data directory belongs to member %s). %s",
+		mine.NodeID, mine.ClusterID, known, mine.RaftID, advice)}
 }
 
 // shellWord quotes an argument of a suggested command, unless a shell would leave it unchanged.
@@ -275,7 +285,8 @@ func shellWord(text string) string {
 // refuseSecondCluster ends what a node has begun that lost its data, had nobody to ask and formed a cluster
 // of its own, while members of the first one still look for it.
 func (n *Node) refuseSecondCluster(mine, caller *hello) {
-	if mine.Formation == "" || caller.Formation == "" || mine.Formation == caller.Formation || mine.ClusterID != caller.ClusterID {
+	// The operator has chosen a seed's data over that of the caller.
+	if !mine.isRivalOf(caller) || mine.isFromSeed() {
 		return
 	}
 	// Several have agreed on the new cluster: then it is the caller who comes from the past.
@@ -284,7 +295,7 @@ func (n *Node) refuseSecondCluster(mine, caller *hello) {
 	}
 	for _, member := range caller.Members {
 		if member.ID == mine.NodeID && member.RaftID != mine.RaftID {
-			n.refuse(lostData(mine, member.RaftID).Error())
+			n.refuse(lostData(mine, member.RaftID, caller).Error())
 		}
 	}
 }
@@ -335,7 +346,11 @@ func (n *Node) found(all []hello) error {
 		members = append(members, Member{ID: h.NodeID, RaftID: h.RaftID, Address: h.Address, Advertise: h.Advertise})
 	}
 	n.host.Log(LogInfo, fmt.Sprintf("forming cluster %q with %s", n.config.ClusterID, countText(len(members), "node")))
-	return n.belong(adoption{ClusterID: n.config.ClusterID, Formation: randomName(), Members: members}, true)
+	formation := randomName()
+	if n.host.Facts().IsSeed {
+		formation = seedPrefix + formation
+	}
+	return n.belong(adoption{ClusterID: n.config.ClusterID, Formation: formation, Members: members}, true)
 }
 
 // belong binds this data directory to a formation, for good, and starts raft.

@@ -11,8 +11,8 @@ import (
 // A guest is a member that joined while this node was behind. It may lead, and then only it can send
 // the entry that added it, so its messages and snapshots must be accepted first.
 //
-// A caller is a member of an existing cluster that contacts a node which belongs to none. It may be
-// missing from the peers option, and it still forbids forming a second cluster.
+// A caller has data or a cluster, and contacts a node which belongs to none. It is missing from the
+// peers option, and it still forbids forming a cluster without it.
 
 const (
 	maxUnlisted = 64
@@ -80,9 +80,11 @@ func (n *Node) noteCaller(caller *hello) {
 			return // this node asks it directly
 		}
 	}
+	// A seed's peers are the operator's choice, and a node that waits with other data is no obstacle.
+	isObstacle := caller.Formation != "" || caller.HasData && !n.host.Facts().IsSeed
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.formed || caller.Formation == "" {
+	if n.formed || !isObstacle {
 		delete(n.callers, caller.NodeID)
 	} else if len(n.callers) < maxUnlisted {
 		n.callers[caller.NodeID] = &peerView{hello: caller, at: time.Now()}

@@ -77,8 +77,9 @@ type Node struct {
 	callers        map[string]*peerView // members of a cluster that contact this node while it has none, by node id
 	soughtAt       time.Time            // when such a member last asked for raft's messages
 	guests         map[uint64]Member
-	confirmed      map[uint64]bool // the members that have reported since their link came up
-	tooOld         map[uint64]bool // the members whose last report the host has refused
+	rivals         map[string]rival // by node id
+	confirmed      map[uint64]bool  // the members that have reported since their link came up
+	tooOld         map[uint64]bool  // the members whose last report the host has refused
 	lastProblem    string
 	lead           uint64
 	role           int
@@ -125,7 +126,7 @@ type runningRaft struct {
 func New(configText []byte, host Host) (*Node, error) {
 	n := &Node{host: &guardedHost{Host: host}, inbox: newInbox(host), stopc: make(chan struct{}), wakec: make(chan struct{}, 1),
 		hellos: map[string]*peerView{}, looking: map[string]bool{}, callers: map[string]*peerView{}, guests: map[uint64]Member{},
-		confirmed: map[uint64]bool{}, tooOld: map[uint64]bool{}, role: roleFollower}
+		confirmed: map[uint64]bool{}, tooOld: map[uint64]bool{}, rivals: map[string]rival{}, role: roleFollower}
 	if err := json.Unmarshal(configText, &n.config); err != nil {
 		return nil, &Error{CodeInternal, "the configuration passed to the raft core is not valid JSON: " + err.Error()}
 	}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -52,6 +53,7 @@ type hello struct {
 	IsSeed    bool   `json:"seed,omitempty"`
 	IsCorrupt bool   `json:"corrupt,omitempty"`
 	CanForm   bool   `json:"can_form,omitempty"` // it has no cluster, and knows the command form
+	HasLeader bool   `json:"has_leader,omitempty"`
 }
 
 // peerView is what is known of the node at an address.
@@ -76,7 +78,7 @@ func (n *Node) introduce() hello {
 	if n.formed {
 		// The copy may predate the formation, which does not change once raft runs.
 		h.Formation, h.IsCorrupt = n.identity.Formation, n.fault.isCorrupt()
-		h.Members = n.conf.members.list()
+		h.Members, h.HasLeader = n.conf.members.list(), n.lead != 0 && n.refusal == nil
 		for id := range n.conf.members.Removed {
 			h.Removed = append(h.Removed, raftIDText(id))
 		}
@@ -295,16 +297,19 @@ func (n *Node) post(node, address, path string, what, into interface{}, patience
 		return err
 	}
 	if reply.StatusCode != http.StatusOK {
-		return &refusal{strings.TrimSpace(string(words))}
+		return &refusal{strings.TrimSpace(string(words)), reply.Header.Get(rivalHeader)}
 	}
 	if err := json.Unmarshal(words, into); err != nil {
-		return &refusal{"its response does not follow the raft peer protocol"}
+		return &refusal{words: "its response does not follow the raft peer protocol"}
 	}
 	return nil
 }
 
 // refusal is a peer's own words.
-type refusal struct{ words string }
+type refusal struct {
+	words string
+	rival string // the value of rivalHeader
+}
 
 func (r *refusal) Error() string { return r.words }
 
@@ -316,6 +321,10 @@ func (n *Node) serveHello(w http.ResponseWriter, r *http.Request) {
 	mine := n.introduce()
 	if why := misfit(&mine, &caller); why != "" {
 		n.refuseSecondCluster(&mine, &caller)
+		if mine.isRivalOf(&caller) && n.isFrom(r, caller.NodeID) {
+			n.noteRival(caller.NodeID, caller.HasLeader)
+			w.Header().Set(rivalHeader, strconv.FormatBool(mine.HasLeader))
+		}
 		n.problem(caller.Address, "the node at "+r.RemoteAddr+": "+why)
 		http.Error(w, why, http.StatusConflict)
 		return
@@ -349,9 +358,8 @@ func misfit(mine, other *hello) string {
 			other.ClusterID, mine.NodeID, mine.ClusterID)
 	case other.NodeID == mine.NodeID && other.Birth != mine.Birth:
 		return fmt.Sprintf("two nodes have the id %q: give one of them a different [node] id", mine.NodeID)
-	case other.Formation != "" && mine.Formation != "" && other.Formation != mine.Formation:
-		return fmt.Sprintf("it belongs to a separately formed cluster that is also named %q (instance %s, while %s has instance %s): empty the data directory "+
-			"of one node and add it to the other's cluster", mine.ClusterID, other.Formation, mine.NodeID, mine.Formation)
+	case mine.isRivalOf(other):
+		return rivalText(mine, other)
 	}
 	return ""
 }
@@ -437,9 +445,12 @@ func (n *Node) lookAt(address, node string) {
 	switch refused := (*refusal)(nil); {
 	case errors.As(err, &refused):
 		view.problem = fmt.Sprintf("peer %s at %s refused this node: %s", node, address, refused.words)
+		if refused.rival != "" {
+			n.noteRival(node, refused.rival == "true")
+		}
 	case errors.As(err, new(notHTTP)):
 		view.problem = fmt.Sprintf("peer %s at %s does not speak the raft peer protocol; check that it uses the raft "+
-			"strategy (%v)", node,
+			"strategy, by running `kvctl doctor` on it (%v)", node,
 			address, err)
 	case err != nil:
 		view.problem = fmt.Sprintf("peer %s at %s cannot be reached: %s", node, address, unreachableCause(err))

@@ -54,6 +54,7 @@ type nodeStatus struct {
 	Corruption        string       `json:"corruption,omitempty"` // of this replica's tables
 	LacksQuorum       bool         `json:"lacks_quorum"`
 	Peers             []peerStatus `json:"peers"`
+	Rivals            []rival      `json:"rivals,omitempty"`
 
 	LogSyncs syncHistogram `json:"log_syncs"`
 }
@@ -98,7 +99,7 @@ func (n *Node) status(patience time.Duration) []byte {
 	n.mu.Lock()
 	isRefused, formed := n.refusal != nil, n.formed
 	_, s.Obstacle = n.unfitLocked()
-	s.Corruption = n.fault.cause
+	s.Corruption, s.Rivals = n.fault.cause, n.recentRivals()
 	n.mu.Unlock()
 	switch {
 	case isRefused:
