@@ -29,6 +29,7 @@ void ClusterNode::advance_form(uint64_t request, PendingForm& pending) {
   const auto end = [this, request](const Status& status, const std::string& answer) {
     if (const auto command = commands_.extract(request)) command.mapped().end(status, answer);
   };
+  if (pending.founder == 0) pending.has_data = replica_->would_form_with_data();
   const Result<NodeKey> founder = replica_->form(now(), actions_);
   if (!founder) {
     // Once the founder was asked, only its answer or the deadline can fail the command.
@@ -42,7 +43,10 @@ void ClusterNode::advance_form(uint64_t request, PendingForm& pending) {
   }
   if (*founder == 0) {
     boost::json::object answer{{"formed", pending.founder != 0}};
-    if (pending.founder != 0) answer["bootstrap_node"] = replica_->name_of(pending.founder);
+    if (pending.founder != 0) {
+      answer["bootstrap_node"] = replica_->name_of(pending.founder);
+      answer["has_data"] = pending.has_data;
+    }
     return end({}, boost::json::serialize(answer));
   }
   if (std::exchange(pending.founder, *founder) != 0 || *founder == replica_->self()) return;

@@ -237,6 +237,9 @@ void ClusterNode::make_mesh(const std::shared_ptr<boost::asio::ssl::context>& tl
             Hello hello;
             hello.cluster_id = options_.cluster_id;
             hello.peer = replica_->own_hello(options_.advertise);
+            hello.peer.details->has_leader =
+                replica_->leader() != 0 &&
+                (replica_->role() != Role::kLeader || !replica_->lacks_quorum(now()));
             hello.report = machine_.report();
             return hello;
           },
@@ -244,6 +247,9 @@ void ClusterNode::make_mesh(const std::shared_ptr<boost::asio::ssl::context>& tl
             // A mistyped cluster_id must not hide the data of a configured peer.
             const bool is_listed = options_.members.contains(hello.peer.key());
             if (hello.cluster_id != options_.cluster_id && !is_listed) return;
+            if (hello.cluster_id == options_.cluster_id) {
+              rivals_.greeted(hello.peer, replica_->state().incarnation, now());
+            }
             replica_->greeted(hello.peer, now(), actions_);
             touch();
           },

@@ -31,6 +31,7 @@
 #include "node/journal_driver.hpp"
 #include "node/mesh.hpp"
 #include "node/options.hpp"
+#include "node/rivals.hpp"
 #include "node/transfers.hpp"
 #include "protocol/replica.hpp"
 
@@ -78,6 +79,7 @@ class ClusterNode {
   struct PendingForm {
     Nanos fails_after = 0;
     NodeKey founder = 0;  // 0: no node was asked yet
+    bool has_data = false;  // the founder
   };
   struct Owner {
     uint64_t index = 0;
@@ -171,6 +173,7 @@ class ClusterNode {
   std::map<uint64_t, BarrierDone> barriers_;
   std::map<uint64_t, PendingCommand> commands_;
   std::map<uint64_t, PendingForm> forms_;  // by their keys in commands_
+  Rivals rivals_;
   std::deque<Owner> owners_;
   uint64_t journal_done_ = 0;
   std::multimap<uint64_t, std::function<void()>> when_durable_;

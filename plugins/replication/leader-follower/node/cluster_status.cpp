@@ -127,6 +127,8 @@ void ClusterNode::refresh_view() {
     peers.push_back(peer_json(replica, member, *mesh_));
   }
   view["peers"] = std::move(peers);
+  if (json::array rivals = rivals_.to_json(last_view_); !rivals.empty())
+    view["rivals"] = std::move(rivals);
   view["listen"] = mesh_->address();
 
   std::optional<std::string> hint;

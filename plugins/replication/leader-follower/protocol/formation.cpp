@@ -12,6 +12,10 @@ void Formation::greeted(const PeerHello& hello, Nanos now) {
     return;
   }
   holders_.erase(hello.key());
+  if (has_data) {
+    unlisted_holder_ = hello.id;
+    unlisted_at_ = now;
+  }
   if (is_listed) cleared_at_[hello.key()] = now;
 }
 
@@ -64,9 +68,16 @@ Status Formation::check_agrees(const Member& member, const Peer* peer) const {
           "the option `leader` differs between " + member.id + " and " + settings_.node_id};
 }
 
-Result<NodeKey> Formation::choose_founder(const Peers& peers) const {
+Result<NodeKey> Formation::choose_founder(const Peers& peers, Nanos now) const {
   for (const auto& [key, peer] : peers.all()) {
     if (peer.is_up && !peer.is_newcomer()) return NodeKey{0};
+  }
+  // A node that is refused dials again within a second.
+  if (!unlisted_holder_.empty() && now - unlisted_at_ < 5000 * kMillisecond) {
+    return Status(StatusCode::CONFLICT, unlisted_holder_ + " holds data and contacts " +
+                                            settings_.node_id +
+                                            ", which is configured with the nodes " +
+                                            settings_.members.ids() + "; the lists must match");
   }
   std::set<std::string> with_data;
   if (settings_.data_version != 0 || settings_.is_seed) with_data.insert(settings_.node_id);

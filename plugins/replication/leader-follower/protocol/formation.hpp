@@ -29,7 +29,11 @@ class Formation {
   bool is_ready(const std::set<NodeKey>& linked, Nanos now);
   // The node that the command `form` chooses, or 0 if an existing cluster has admitted this node.
   // Every peer must be linked and agree on the configuration, so all nodes choose the same one.
-  Result<NodeKey> choose_founder(const Peers& peers) const;
+  Result<NodeKey> choose_founder(const Peers& peers, Nanos now) const;
+  // Whether this node or one of its peers holds data.
+  bool has_data() const {
+    return settings_.data_version != 0 || settings_.is_seed || !holders_.empty();
+  }
   // Names a peer whose data prevents the formation, and the remedy. Empty if there is none.
   std::string conflict() const;
   // Adds conflict() to `warnings` if it is new.
@@ -42,6 +46,9 @@ class Formation {
 
   const ReplicaSettings& settings_;
   std::map<NodeKey, PeerHello> holders_;
+  // The last node with data that has greeted this one although `peers` does not list it.
+  std::string unlisted_holder_;
+  Nanos unlisted_at_ = 0;
   // When each peer was last known to be empty or unreachable.
   std::map<NodeKey, Nanos> cleared_at_;
   Nanos quorum_since_ = 0;  // 0: too few empty peers are connected

@@ -95,11 +95,6 @@ Status Peers::admit(const PeerHello& hello, NodeKey leader) const {
                                       "\": give each node of the cluster its own [node] id"};
   }
   const auto peer = peers_.find(key);
-  if (!is_welcome(hello, leader)) {
-    return {StatusCode::NOT_SUPPORTED, "\"" + hello.id +
-                                           "\" is not a member of the cluster according to " +
-                                           settings_.node_id + ": add it with `kvctl cluster add`"};
-  }
   if (hello.incarnation != 0 && state_.incarnation != 0 &&
       hello.incarnation != state_.incarnation) {
     return {StatusCode::CONFLICT,
@@ -107,6 +102,11 @@ Status Peers::admit(const PeerHello& hello, NodeKey leader) const {
                 " belong to different clusters with the same cluster_id, because the cluster was "
                 "formed again or a node was promoted with --force. Decide whose data to discard, "
                 "and restart that node with an empty data directory"};
+  }
+  if (!is_welcome(hello, leader)) {
+    return {StatusCode::NOT_SUPPORTED, "\"" + hello.id +
+                                           "\" is not a member of the cluster according to " +
+                                           settings_.node_id + ": add it with `kvctl cluster add`"};
   }
   if (hello.incarnation == 0 && hello.data_version != 0 && state_.incarnation != 0) {
     return {StatusCode::CONFLICT,
@@ -121,11 +121,16 @@ Status Peers::admit(const PeerHello& hello, NodeKey leader) const {
   const bool may_differ =
       known != state_.known.end() && has_joined && (known->second == 0 || is_ahead(hello));
   if (known != state_.known.end() && known->second != hello.identity && !may_differ) {
-    return {StatusCode::CONFLICT,
-            "\"" + hello.id +
-                "\" has a different data directory than before: either it lost its data, or two "
-                "nodes share its id. To replace a lost node, run `kvctl cluster replace " +
-                shell_word(hello.id) + " --address HOST:PORT`"};
+    return {
+        StatusCode::CONFLICT,
+        "\"" + hello.id +
+            "\" has a different data directory than before: either it lost its data, or two "
+            "nodes share its id. To replace a lost node, run `kvctl cluster replace " +
+            shell_word(hello.id) + " --address HOST:PORT`" +
+            (leader != 0 ? ""
+                         : " once there is a leader. If you are restoring or recovering the "
+                           "cluster on another node, restart " +
+                               settings_.node_id + " with its data directory moved aside instead")};
   }
   if (peer != peers_.end() && peer->second.is_up && peer->second.hello.identity != hello.identity) {
     return {StatusCode::CONFLICT, "two nodes have the id \"" + hello.id + "\""};

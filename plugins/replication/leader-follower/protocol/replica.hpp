@@ -73,6 +73,7 @@ class Replica {
   // One attempt of the command `form`. Returns 0 if the cluster exists, and otherwise the node that
   // must found it. If that is this node, it has begun to do so.
   Result<NodeKey> form(Nanos now, Actions& out) { return roles_.form(now, out); }
+  bool would_form_with_data() { return roles_.formation().has_data(); }
   // Administrators' commands; each ends in an Answer of kind kCommand.
   void promote(Origin origin, bool is_forced, Nanos now, Actions& out) {
     roles_.promote(origin, is_forced, now, out);

@@ -232,7 +232,7 @@ Result<NodeKey> Roles::form(Nanos now, Actions& out) {
     const bool is_founding = role() == Role::kLeader && applier_.applied_index() == 0;
     return is_founding ? peers_.self() : NodeKey{0};
   }
-  KVHOST_TRY_ASSIGN(const NodeKey founder, formation_.choose_founder(peers_));
+  KVHOST_TRY_ASSIGN(const NodeKey founder, formation_.choose_founder(peers_, now));
   if (founder == peers_.self()) begin_cluster(now, out);
   return founder;
 }

@@ -58,6 +58,7 @@ std::string Hello::encode_ping() const {
   for (const NodeKey member : peer.details->members) out.u64(member);
   out.counted32(peer.details->configured_ids);
   out.u64(peer.details->first_leader);
+  out.u8(peer.details->has_leader ? 1 : 0);
   return bytes;
 }
 
@@ -79,6 +80,7 @@ Status Hello::decode_ping(std::string_view payload) {
     details.configured_ids = in.text("configured ids");
     details.first_leader = in.u64("first leader");
   }
+  if (in.left() != 0) details.has_leader = in.u8("has leader") == 1;
   in.raw("fields of later releases", in.left());
   return in.finish("ping");
 }
