@@ -17,9 +17,11 @@ using support::Finding;
 // Compares the members of one group with each other.
 void look_at_group(const std::vector<Member>& members, std::vector<Finding>& findings);
 
-// Compares the plugins of all nodes, including other shards. One of `group` must have answered.
-void look_at_differences(Invocation& call, const std::vector<Member>& group,
-                         std::vector<Finding>& findings);
+// Compares the releases and plugins of a group and of the `others`, which belong to other shards.
+void look_at_differences(const std::vector<Member>& group, const std::vector<Member>& others,
+                         std::chrono::milliseconds timeout, std::vector<Finding>& findings);
+// Compares the limits of the write filters within a group. Each shard may have its own.
+void look_at_quotas(const std::vector<Member>& group, std::vector<Finding>& findings);
 
 // Asks every shard of the sharded cluster that the endpoint belongs to.
 void look_at_all_shards(Invocation& call, std::vector<Finding>& findings);

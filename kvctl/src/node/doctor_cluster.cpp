@@ -36,7 +36,8 @@ void look_at_identities(const std::vector<Member>& members, std::vector<Finding>
   }
   if (identities.size() < 2) return;
   findings.push_back({"database", "the ids or incarnations differ: " + found,
-                      "replace the members that differ from the majority"});
+                      "decide whose data to keep, stop the other members, and run `kvctl cluster "
+                      "replace` for each"});
 }
 
 // An interrupted replacement leaves a cluster of three in this state.
@@ -67,6 +68,7 @@ void look_at_group(const std::vector<Member>& members, std::vector<Finding>& fin
   look_at_size(members, findings);
   look_at_identities(members, findings);
   look_at_bootstrap(members, findings);
+  look_at_quotas(members, findings);
 }
 
 void look_at_all_shards(Invocation& call, std::vector<Finding>& findings) {

@@ -1,9 +1,10 @@
 // doctor: what is wrong with a node, in the order in which one would look, and what to do about it.
 #include <algorithm>
+#include <map>
 #include <string>
 #include <vector>
 
-#include "cluster/cluster_view.hpp"
+#include "cluster/all_nodes.hpp"
 #include "json_path.hpp"
 #include "node/commands.hpp"
 #include "node/doctor.hpp"
@@ -59,9 +60,8 @@ Result<std::vector<Finding>> examine_member(const Member& member, Deadline deadl
 
 // Returns the problems of a member other than the one that was asked first, or one line if it has
 // none.
-std::vector<Finding> findings_of_other(const Member& member,
-                                       std::chrono::steady_clock::time_point deadline) {
-  const std::string name = member.node().empty() ? member.endpoint : member.node();
+std::vector<Finding> findings_of_other(const Member& member, const std::string& name,
+                                       Deadline deadline) {
   const auto findings = examine_member(member, deadline);
   const Status examined = findings.status();
   if (examined.reason() == KVH_REASON_CERTIFICATE_REJECTED ||
@@ -72,12 +72,28 @@ std::vector<Finding> findings_of_other(const Member& member,
   // "peers".
   if (!examined.is_ok()) return {{name, "not examined: " + examined.message(), {}, false}};
   std::vector<Finding> problems;
-  for (const Finding& finding : *findings) {
-    if (!finding.remedy.empty())
-      problems.push_back({name + " " + finding.check, finding.found, finding.remedy});
+  for (Finding finding : *findings) {
+    finding.check.insert(0, name + " ");
+    if (!finding.remedy.empty()) problems.push_back(std::move(finding));
   }
   if (problems.empty()) problems.push_back({name, "the same checks found no problem", {}});
   return problems;
+}
+
+// The other shards get the same checks as the first one.
+void look_at_other_groups(std::vector<Member> others, Deadline deadline,
+                          std::vector<Finding>& findings) {
+  std::map<std::string, std::vector<Member>> groups;
+  for (Member& member : others) {
+    std::ranges::move(findings_of_other(member, name_with_shard(member), deadline),
+                      std::back_inserter(findings));
+    if (member.reached()) groups[member.status.shard.value_or("")].push_back(std::move(member));
+  }
+  for (const auto& [shard, group] : groups) {
+    const std::size_t first = findings.size();
+    look_at_group(group, findings);
+    for (std::size_t i = first; i < findings.size(); ++i) findings[i].check.insert(0, shard + " ");
+  }
 }
 
 }  // namespace
@@ -90,12 +106,18 @@ Status run_doctor(Invocation& call) {
   if (first == members.end()) return nobody_answers(members);
   KVHOST_TRY_ASSIGN(std::vector<Finding> findings, examine_member(*first, deadline));
   for (const Member& member : members) {
-    if (&member != &*first)
-      std::ranges::move(findings_of_other(member, deadline), std::back_inserter(findings));
+    if (&member == &*first) continue;
+    const std::string name = member.node().empty() ? member.endpoint : member.node();
+    std::ranges::move(findings_of_other(member, name, deadline), std::back_inserter(findings));
   }
   look_at_group(members, findings);
   call.timeout /= 3;
-  look_at_differences(call, members, findings);
+  std::vector<Member> others;
+  if (auto found = look_at_other_shards(call, *first)) others = std::move(*found);
+  look_at_differences(members, others, call.timeout, findings);
+  look_at_other_groups(std::move(others),
+                       std::max(deadline, std::chrono::steady_clock::now() + call.timeout),
+                       findings);
   if (first->status.shard) {
     call.endpoints = {first->endpoint};
     call.timeout = std::max(time_until(deadline), call.timeout);

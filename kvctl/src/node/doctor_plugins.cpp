@@ -1,4 +1,4 @@
-// doctor: the nodes whose release, plugins or compaction policy differ.
+// doctor: the nodes whose release, plugins, compaction policy or quotas differ.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -19,6 +19,7 @@ struct Inventory {
   ByNode policies;
   std::map<std::string, ByNode> plugins;  // the versions that run, by plugin id
   std::set<std::string> expected;         // the ids of the plugins that have more than policies
+  std::set<std::string> strategies;       // the ids of those that a reload cannot replace
 
   // A node that does not answer has a finding of its own.
   void add(const Member& member, std::chrono::milliseconds timeout) {
@@ -33,6 +34,7 @@ struct Inventory {
       plugins[*plugin.id][name] = plugin.version.value_or("");
       for (const support::ListedComponent& component : *plugin.components) {
         if (component.kind != KVH_KIND_COMPACTION) expected.insert(*plugin.id);
+        if (component.kind == KVH_KIND_REPLICATION) strategies.insert(*plugin.id);
       }
     }
   }
@@ -58,26 +60,54 @@ void compare_nodes(const std::string& subject, const ByNode& values, const char*
 
 }  // namespace
 
-void look_at_differences(Invocation& call, const std::vector<Member>& group,
-                         std::vector<Finding>& findings) {
-  Inventory all;
-  for (const Member& member : group) all.add(member, call.timeout);
-  if (const auto others =
-          look_at_other_shards(call, *std::ranges::find_if(group, &Member::reached))) {
-    for (const Member& member : *others) all.add(member, call.timeout);
+void look_at_quotas(const std::vector<Member>& group, std::vector<Finding>& findings) {
+  std::map<std::string, ByNode> limits;
+  std::map<std::string, std::vector<std::string>> nodes_by_filter;
+  for (const Member& member : group) {
+    for (const support::FilterSummary& filter : member.status.filters) {
+      nodes_by_filter[filter.name].push_back(member.node());
+    }
   }
+  for (const Member& member : group) {
+    for (const support::FilterSummary& filter : member.status.filters) {
+      for (const support::LimitSummary& limit : filter.limits) {
+        ByNode& values = limits["the limit of " + filter.name + " for the " + limit.scope + " \"" +
+                                limit.name + "\" in " + limit.unit];
+        for (const std::string& node : nodes_by_filter[filter.name])
+          values.try_emplace(node, "none");
+        values[member.node()] = std::to_string(limit.limit);
+      }
+    }
+  }
+  for (const auto& [subject, values] : limits) {
+    compare_nodes(subject, values,
+                  "give the members the same [[filter]] sections, and send them SIGHUP", findings);
+  }
+}
+
+void look_at_differences(const std::vector<Member>& group, const std::vector<Member>& others,
+                         std::chrono::milliseconds timeout, std::vector<Finding>& findings) {
+  Inventory all;
+  for (const Member& member : group) all.add(member, timeout);
+  for (const Member& member : others) all.add(member, timeout);
   compare_nodes("the release", all.releases, "finish the upgrade", findings);
   compare_nodes("the compaction policy", all.policies,
                 "run `kvctl compaction use NAME --all`, and compare [compaction] in the files",
                 findings);
   for (auto& [id, versions] : all.plugins) {
     if (versions == all.releases) continue;  // The plugin comes with the release.
+    const bool is_missing = all.expected.contains(id) && versions.size() < all.releases.size();
     for (const auto& node : all.releases) {
-      if (all.expected.contains(id)) versions.try_emplace(node.first, "not running");
+      if (is_missing) versions.try_emplace(node.first, "not running");
     }
-    compare_nodes("the plugin " + id, versions,
-                  "give the nodes the same file and sections, and run `kvctl plugin reload --all`",
-                  findings);
+    const bool is_strategy = all.strategies.contains(id);
+    compare_nodes(
+        "the plugin " + id, versions,
+        is_strategy
+            ? "give the nodes the same file and [replication] plugin, and restart one at a time"
+        : is_missing ? "give the nodes the same file and sections, and send them SIGHUP"
+                     : "give the nodes the same file, and run `kvctl plugin reload --all`",
+        findings);
   }
 }
 

@@ -108,7 +108,15 @@ BOOST_DESCRIBE_STRUCT(PeerStatus, (),
                       (id, address, connected, lag, match_index, role, state, problem, raft_id,
                        stays_learner, self))
 
-// The JSON of a strategy without a typed view. Only the conversion to a ClusterView reads it.
+// A node of a separately formed cluster with the same cluster_id, which was recently in contact.
+struct RivalStatus {
+  std::string id;
+  bool has_leader = false;
+};
+BOOST_DESCRIBE_STRUCT(RivalStatus, (), (id, has_leader))
+
+// The JSON of a strategy without a typed view. Apart from `rivals`, which only `doctor` reports,
+// only the conversion to a ClusterView reads it.
 struct StrategyStatus {
   std::string role;
   std::optional<std::string> leader;
@@ -131,17 +139,20 @@ struct StrategyStatus {
   uint64_t write_quorum = 0;
   std::optional<bool> is_write_quorum_fixed;
   std::vector<PeerStatus> peers;  // may include the node itself
+  std::vector<RivalStatus> rivals;
 };
 BOOST_DESCRIBE_STRUCT(StrategyStatus, (),
                       (role, leader, term, epoch, commit_index, last_index, last_batch_index,
                        leader_commit_index, applied_index, member, serves_reads, cluster_id,
                        incarnation, raft_id, listen, obstacle, corruption, lacks_quorum,
-                       write_quorum, is_write_quorum_fixed, peers))
+                       write_quorum, is_write_quorum_fixed, peers, rivals))
 
-// The strategy "none" has only the first two members.
+// The strategy "none" has only the first three members.
 struct ReplicationSummary {
   std::string strategy;
   std::optional<uint64_t> strategy_changes;  // absent before the first
+  // What the configuration named when it was last read, if that is another strategy.
+  std::optional<std::string> configured_strategy;
   std::optional<std::string> role;
   std::optional<std::string> leader;
   std::optional<bool> own_log;
@@ -158,9 +169,10 @@ struct ReplicationSummary {
   std::optional<ClusterView> view;
 };
 BOOST_DESCRIBE_STRUCT(ReplicationSummary, (),
-                      (strategy, strategy_changes, role, leader, own_log, applied_index,
-                       durable_index, may_bootstrap, feature_level, members_with_other_limits,
-                       members_with_other_access, member_endpoints, status, traits, view))
+                      (strategy, strategy_changes, configured_strategy, role, leader, own_log,
+                       applied_index, durable_index, may_bootstrap, feature_level,
+                       members_with_other_limits, members_with_other_access, member_endpoints,
+                       status, traits, view))
 
 // `trait` is one or more of KVH_TRAIT_….
 bool has_trait(const ReplicationSummary& replication, uint64_t trait);

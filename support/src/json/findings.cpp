@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "kvhost/size_text.hpp"
+#include "support/cluster_findings.hpp"
 #include "support/json_path.hpp"
 
 namespace kvhost::support {
@@ -43,6 +44,7 @@ class Examination {
     look_at_history(status);
     look_at_compaction(status, stats);
     look_at_replication(status);
+    std::ranges::move(examine_membership(status), std::back_inserter(findings_));
     if (status.shard) look_at_shard(shards);
     look_at_security(status);
     look_at_filters(status);
@@ -177,34 +179,6 @@ class Examination {
     if (!others.empty()) {
       add("limits", "size limits differ on " + others,
           "give all members the same [engine] max_key_size and max_value_size");
-    }
-    if (!leader_of(status).empty()) {
-      add("leader", leader_of(status), {});
-    } else if (view.leader) {
-      add("leader", "none is known",
-          !has_trait(status.replication, KVH_TRAIT_ELECTS)
-              ? "start the leader, or run `kvctl cluster promote NODE` for a running member"
-              : "start a majority of the members; if they are lost for good, see `kvctl help "
-                "cluster "
-                "recover`");
-    }
-    look_at_peers(view);
-  }
-  void look_at_peers(const ClusterView& view) {
-    std::string away;
-    bool is_complete = true;
-    for (const ViewPeer& peer : view.peers) {
-      is_complete = is_complete && peer.connected.has_value();
-      if (peer.connected == false) away += (away.empty() ? "" : ", ") + peer.id;
-    }
-    if (!away.empty()) {
-      add("peers", "not connected: " + away,
-          "check that they are running and reachable; see `kvctl cluster status`");
-    } else if (!is_complete || view.peers.empty()) {
-      findings_.push_back(
-          {"peers", "not examined: the node reports no connections to peers", {}, false});
-    } else {
-      add("peers", "all connected", {});
     }
   }
   void look_at_shard(const NodeShards& shards) {

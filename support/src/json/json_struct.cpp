@@ -155,6 +155,8 @@ template PreparedSection from_json(const json::value&);
 template json::value to_json(const OrderedStep&);
 template OrderedStep from_json(const json::value&);
 template json::value to_json(const SharedOptions&);
+template json::value to_json(const LastReplacement&);
+template LastReplacement from_json(const json::value&);
 template StrategyStatus from_json(const json::value&);
 template uint64_t from_json(const json::value&);
 

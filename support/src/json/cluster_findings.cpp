@@ -1,0 +1,110 @@
+#include "support/cluster_findings.hpp"
+
+namespace kvhost::support {
+namespace {
+
+constexpr const char* kRejoin = "with its data directory moved aside and bootstrap = \"existing\"";
+
+Finding rival_finding(const RivalStatus& rival, bool does_cluster_work) {
+  const std::string found = rival.id + " belongs to another cluster with the same cluster_id";
+  if (rival.has_leader && does_cluster_work) {
+    return {"split", found + ", and both clusters have a leader and accept writes",
+            std::string("stop the clients, and decide which cluster to keep. Export what you need "
+                        "from the other, and restart each of its nodes ") +
+                kRejoin};
+  }
+  if (rival.has_leader) {
+    return {"split", found + ", and only that cluster has a leader",
+            std::string("to join that cluster, restart this node ") + kRejoin +
+                "; its log then names the command that adds it"};
+  }
+  return {.check = "split",
+          .found = found + ", and that cluster has no leader",
+          .remedy = "stop " + rival.id +
+                    " before other members of its cluster return, or restart it " + kRejoin,
+          .is_warning = does_cluster_work};
+}
+
+std::string remedy_without_leader(const NodeStatus& status, const ClusterView& view) {
+  if (view.membership != "member") {
+    return "this node is not a member of a cluster; follow the advice under \"readiness\"";
+  }
+  if (!has_trait(status.replication, KVH_TRAIT_ELECTS)) {
+    return "start the leader, or run `kvctl cluster promote NODE` for a running member";
+  }
+  return "start a majority of the members; if they are lost for good, see `kvctl help cluster "
+         "recover`";
+}
+
+Finding peers_finding(const ClusterView& view) {
+  std::string away;
+  std::string problem;
+  bool is_complete = !view.peers.empty();
+  for (const ViewPeer& peer : view.peers) {
+    is_complete = is_complete && peer.connected.has_value();
+    if (peer.connected != false) continue;
+    away += (away.empty() ? "" : ", ") + peer.id;
+    if (problem.empty()) problem = peer.problem;
+  }
+  if (!away.empty()) {
+    return {"peers", "not connected: " + away,
+            problem.empty()
+                ? "check that they are running and reachable; see `kvctl cluster status`"
+                : "start them, or correct the cause: " + problem};
+  }
+  if (is_complete) return {"peers", "all connected", {}};
+  return {"peers", "not examined: the node reports no connections to peers", {}, false};
+}
+
+}  // namespace
+
+bool is_leaderless(const ClusterView& view) {
+  return view.leader &&
+         (view.leader->empty() || view.lacks_quorum || view.is_cut_off_from_leader());
+}
+
+Finding other_strategy_finding(const std::string& running, const std::string& configured,
+                               bool does_cluster_work) {
+  Finding finding{
+      .check = "strategy",
+      .found = "the node runs " + running + ", but its configuration names " + configured,
+      .remedy = "run `kvctl cluster change-strategy`, or correct the file and send SIGHUP",
+      .is_warning = does_cluster_work};
+  if (does_cluster_work) return finding;
+  finding.remedy =
+      "if the other members still have their " + running +
+      " data, start them, and run `kvctl cluster change-strategy` once they have a leader. If you "
+      "have emptied them, or want only this node's data, stop this node, run `kvctl cluster "
+      "recover "
+      "DATA_DIR`, and start it again. If another member's data is to be kept, restart this node "
+      "with "
+      "its data directory moved aside";
+  return finding;
+}
+
+std::vector<Finding> examine_membership(const NodeStatus& status) {
+  const ReplicationSummary& replication = status.replication;
+  const ClusterView view = view_of(status);
+  const bool works = !is_leaderless(view);
+  std::vector<Finding> findings;
+  if (replication.configured_strategy) {
+    findings.push_back(
+        other_strategy_finding(replication.strategy, *replication.configured_strategy, works));
+  }
+  if (replication.strategy.empty() || replication.strategy == "none") return findings;
+  for (const RivalStatus& rival : replication.status.rivals) {
+    findings.push_back(rival_finding(rival, works));
+  }
+  if (const std::string leader = leader_of(status); !leader.empty()) {
+    findings.push_back({"leader", leader, {}});
+  } else if (view.leader) {
+    findings.push_back({"leader", "none is known",
+                        findings.empty()
+                            ? remedy_without_leader(status, view)
+                            : "follow the advice under \"" + findings.back().check + "\""});
+  }
+  findings.push_back(peers_finding(view));
+  return findings;
+}
+
+}  // namespace kvhost::support
