@@ -15,6 +15,7 @@
 #include "admin/command_arguments.hpp"
 #include "admin/continue_command.hpp"
 #include "admin/current_data.hpp"
+#include "admin/replacement_record.hpp"
 #include "admin/track_command.hpp"
 #include "admin/users_commands.hpp"
 #include "request/store_core.hpp"
@@ -100,6 +101,7 @@ Answer checkpoint(CommandScope scope, std::string_view text) {
                   "backup_dir; use `kvctl backup create` for a remote");
   }
   KVHOST_TRY(check_checkpoint_name(name));
+  KVHOST_TRY(scope.core.check_has_joined(scope.call.facts().session));
   if (scope.core.settings.backup_dir.empty()) {
     return Status(StatusCode::NOT_SUPPORTED, "checkpoint: this node has no [node] backup_dir");
   }
@@ -168,7 +170,7 @@ Answer change_strategy(CommandScope scope, std::string_view text) {
   if (scope.core.node == nullptr) return not_attached("change-strategy");
   if (scope.admin.router.is_enabled()) {
     return Status(StatusCode::NOT_SUPPORTED,
-                  "a sharded node cannot change its replication strategy while it runs");
+                  "a sharded node cannot change its replication strategy");
   }
   boost::system::error_code ignored;
   // A sole node has no seal, so only a barrier shows that it has replayed its log.
@@ -190,7 +192,7 @@ struct Command {
   std::string_view name;
   Answer (*run)(CommandScope scope, std::string_view arguments);
 };
-constexpr std::array<Command, 23> kCommands = {{{"backup", &run_backup_command},
+constexpr std::array<Command, 24> kCommands = {{{"backup", &run_backup_command},
                                                 {"backup-check", &run_backup_check},
                                                 {"backup-close", &run_backup_close},
                                                 {"backup-done", &run_backup_done},
@@ -206,6 +208,7 @@ constexpr std::array<Command, 23> kCommands = {{{"backup", &run_backup_command},
                                                 {"compaction-use", &use_compaction},
                                                 {"flush", &flush},
                                                 {"plugin-reload", &reload_plugins},
+                                                {"replacement", &run_replacement_command},
                                                 {"resume", &resume},
                                                 {"scrub", &scrub},
                                                 {"sync", &sync},

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <mutex>
+#include <optional>
 
 #include "access/authorizer.hpp"
 #include "admin/backup_sources.hpp"
@@ -22,6 +23,7 @@ struct AdminParts {
   StoreCore& core;
   const Authorizer& authorizer;
   Router& router;
+  std::optional<PlannedNode> planned;
   CatchUp catch_up;
   RecentRates rates;
   std::mutex backup_mutex;

@@ -18,6 +18,7 @@ Result<boost::json::object> run_backup_open(CommandScope scope, std::string_view
                     CommandArguments::parse("backup-open", text, {"name", "wait_ms"}));
   KVHOST_TRY_ASSIGN(const std::string name, arguments.required_text("name"));
   KVHOST_TRY(engine::check_backup_name(name));
+  KVHOST_TRY(scope.core.check_has_joined(scope.call.facts().session));
   const auto longest =
       std::chrono::ceil<std::chrono::milliseconds>(scope.core.settings.request_timeout);
   KVHOST_TRY_ASSIGN(const uint64_t wait_ms, arguments.number("wait_ms", INT64_MAX, INT64_MAX));

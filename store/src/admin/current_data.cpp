@@ -10,14 +10,15 @@ namespace kvhost::host {
 
 Status pass_read_barrier(CommandScope scope, std::chrono::nanoseconds patience) {
   StoreCore& core = scope.core;
+  const uint64_t session = scope.call.facts().session;
   // This level also fails on a node that its cluster has removed.
-  KVHOST_TRY(core.resolve_level(KVH_READ_LOCAL).status());
-  KVHOST_TRY_ASSIGN(const uint32_t level, core.resolve_level(KVH_READ_DEFAULT));
+  KVHOST_TRY(core.resolve_level(KVH_READ_LOCAL, session).status());
+  KVHOST_TRY_ASSIGN(const uint32_t level, core.resolve_level(KVH_READ_DEFAULT, session));
   if (!core.needs_barrier(level)) return {};
   KVHOST_TRY(core.check_serving());
   kvh_call call = internal_call(monotonic_ns() + static_cast<uint64_t>(patience.count()));
   call.read_level = level;
-  call.session = scope.call.facts().session;
+  call.session = session;
   const auto passed = std::make_shared<std::promise<Status>>();
   core.ordering->read_barrier(call, core.work.counted([passed](const Result<ReadBarrier>& barrier) {
     passed->set_value(barrier.status());

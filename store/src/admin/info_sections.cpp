@@ -85,6 +85,7 @@ support::ReplicationSummary replication_summary(StoreCore& core) {
   out.strategy = core.ordering == nullptr ? "none" : core.ordering->name();
   const NodeFindings found = core.node == nullptr ? NodeFindings() : core.node->findings();
   if (found.strategy_changes != 0) out.strategy_changes = found.strategy_changes;
+  out.configured_strategy = found.configured_strategy;
   if (core.ordering == nullptr) return out;
   const ReplicaFacts facts = core.ordering->facts();
   constexpr std::array<std::string_view, 5> kRoles = {"none", "leader", "follower", "candidate",
@@ -130,10 +131,10 @@ support::SecuritySummary security_summary(StoreCore& core) {
           .stored_users_revision = found.stored_users_revision};
 }
 
-std::vector<support::TransportSummary> transport_summaries(StoreCore& core) {
+std::vector<support::TransportSummary> transport_summaries(
+    const std::vector<TransportFacts>& transports) {
   std::vector<support::TransportSummary> out;
-  if (core.node == nullptr) return out;
-  for (const auto& transport : core.node->transports()) {
+  for (const auto& transport : transports) {
     support::TransportSummary& one = out.emplace_back();
     one.name = transport.name;
     for (const auto& address : transport.addresses) one.addresses.push_back(foreign_text(address));
@@ -174,7 +175,14 @@ Result<json::value> status(AdminParts& admin, engine::Engine* engine) {
   }
   out.replication = replication_summary(admin.core);
   if (admin.router.is_enabled()) out.shard = admin.router.cached()->record.shard;
-  out.transports = transport_summaries(admin.core);
+  if (admin.core.node != nullptr) {
+    out.transports = transport_summaries(admin.core.node->transports());
+  } else if (admin.planned) {
+    out.node.id = admin.planned->id;
+    out.replication.strategy = admin.planned->strategy;
+    out.replication.traits = support::trait_names(admin.planned->traits);
+    out.transports = transport_summaries(admin.planned->transports);
+  }
   out.security = security_summary(admin.core);
   if (admin.core.node != nullptr) out.filters = admin.core.node->filters();
   out.sessions = admin.core.counters->sessions.load();
@@ -211,8 +219,8 @@ Result<json::value> plugins(AdminParts& admin, engine::Engine*) {
 }
 
 Result<json::value> config(AdminParts& admin, engine::Engine*) {
-  return admin.core.node == nullptr ? json::value(json::object())
-                                    : embedded(admin.core.node->config_json());
+  if (admin.core.node != nullptr) return embedded(admin.core.node->config_json());
+  return admin.planned ? embedded(admin.planned->config_json) : json::value(json::object());
 }
 
 Result<json::value> findings(AdminParts& admin, engine::Engine* engine) {

@@ -76,6 +76,7 @@ class CommandCall final : public StepCall {
   Status run_cluster_command() {
     const std::string_view name = std::string_view(name_).substr(kClusterPrefix.size());
     if (name == kDigestCommand) {
+      KVHOST_TRY(parts_.check_has_joined(facts().session));
       return deliver(run_digest_command(*parts_.ordering, engine(), arguments_));
     }
     kvh_call timed = call();

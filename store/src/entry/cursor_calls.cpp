@@ -121,6 +121,7 @@ int32_t open_snapshot(StoreParts& core, const kvh_call* call, uint64_t* snapshot
       return {StatusCode::NOT_SUPPORTED,
               "on a replicated node, a snapshot shows only this node's data; use read level local"};
     }
+    KVHOST_TRY(core.check_has_joined(call->session));
     engine::Engine& engine = *core.engine.load(std::memory_order_acquire);
     KVHOST_TRY_ASSIGN(
         *snapshot, core.sessions.add_snapshot(
@@ -138,7 +139,7 @@ int32_t open_cursor(StoreParts& core, const kvh_call* call, const kvh_range* ran
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY(check_range(core.settings, range));
     KVHOST_TRY_ASSIGN(auto ranges, permitted_ranges(core, *call, *range));
-    KVHOST_TRY_ASSIGN(const uint32_t level, core.resolve_level(call->read_level));
+    KVHOST_TRY_ASSIGN(const uint32_t level, core.resolve_level(call->read_level, call->session));
     KVHOST_TRY_ASSIGN(auto key_bytes, core.reserve_keys(2 * (range->start.size + range->end.size)));
     ReadState state;
     KVHOST_TRY(name_state(core.sessions, *call, state));
@@ -161,7 +162,7 @@ int32_t start_page(StoreParts& core, const kvh_call* call, uint64_t cursor, uint
   CallTime time;
   auto request = [&]() -> Result<PageRequest> {
     KVHOST_TRY(core.admit(call, time));
-    KVHOST_TRY(core.resolve_level(call->read_level).status());
+    KVHOST_TRY(core.resolve_level(call->read_level, call->session).status());
     return check_page(core, *call, cursor, max_rows, max_bytes);
   }();
   if (!request) return core.answer(RequestKind::kScan, time, request.error(), error);

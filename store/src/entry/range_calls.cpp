@@ -145,7 +145,7 @@ int32_t open_watch(StoreParts& core, const kvh_call* call, const kvh_range* rang
       return {StatusCode::INVALID_ARGUMENT,
               "the range of the watch is empty: its end must come after its start"};
     }
-    KVHOST_TRY(core.resolve_level(KVH_READ_LOCAL).status());
+    KVHOST_TRY(core.resolve_level(KVH_READ_LOCAL, call->session).status());
     if (is_tracked(*call) && from != KVH_WATCH_NOW) {
       KVHOST_TRY(check_not_compacted(*core.engine.load(), call->space, from + 1));
     }
@@ -163,6 +163,7 @@ int32_t start_estimate(StoreParts& core, const kvh_call* call, const kvh_range* 
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY(check_range(core.settings, range));
     KVHOST_TRY_ASSIGN(auto ranges, permitted_ranges(core, *call, *range));
+    KVHOST_TRY(core.check_has_joined(call->session));
     KVHOST_TRY_ASSIGN(auto key_bytes, core.reserve_keys(range->start.size + range->end.size));
     kvh_call own = *call;
     // By the ABI, only a tracked count takes a snapshot.

@@ -224,7 +224,7 @@ int32_t start_read(StoreParts& core, const kvh_call* call, const kvh_bytes* keys
     KVHOST_TRY(check_read(core.settings, keys, count));
     KVHOST_TRY(core.authorizer.check_read(*call, keys, count));
     KVHOST_TRY(name_state(core.sessions, *call, state));
-    KVHOST_TRY_ASSIGN(level, core.resolve_level(call->read_level));
+    KVHOST_TRY_ASSIGN(level, core.resolve_level(call->read_level, call->session));
     if (!core.router.is_enabled() || call->space == KVH_SERVICE_SPACE) return {};
     return fence.emplace(core.router, *call)
         .admit(*core.engine.load(std::memory_order_acquire), {keys, count},

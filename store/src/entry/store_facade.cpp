@@ -4,9 +4,10 @@
 #include <utility>
 
 #include "admin/readiness.hpp"
-#include "kvhost/assert.hpp"
+#include "admin/replacement_record.hpp"
 #include "entry/store_parts.hpp"
 #include "entry/store_table.hpp"
+#include "kvhost/assert.hpp"
 #include "request/step_call.hpp"
 
 namespace kvhost::host {
@@ -33,6 +34,8 @@ StoreFacade::~StoreFacade() {
   core_->commands.wait();
 }
 
+void StoreFacade::announce(PlannedNode node) { core_->admin.planned = std::move(node); }
+
 void StoreFacade::attach(engine::Engine& engine, Ordering* ordering, NodeView* node) {
   core_->ordering = ordering;
   core_->node = node;
@@ -45,6 +48,8 @@ void StoreFacade::attach_history(engine::ChangeHistory& history) {
   if (core_->ordering != nullptr) obstacle = [this] { return obstacle_of(*core_->ordering); };
   core_->watches.start(core_->history.emplace(history, *core_->engine.load()), std::move(obstacle));
 }
+
+void StoreFacade::watch_replacement() { host::watch_replacement(*core_); }
 
 Status StoreFacade::refresh_routing() { return core_->router.refresh(*core_->engine.load()); }
 

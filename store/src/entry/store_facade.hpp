@@ -54,6 +54,9 @@ class StoreFacade {
   // The control thread. See FilterGate.
   void set_filters(FilterChain chain);
 
+  // Until attach(), the sections "status" and "config" describe this node. Call it before any
+  // component starts.
+  void announce(PlannedNode node);
   // `ordering` is null without a replication strategy; `node` may be null in tests.
   void attach(engine::Engine& engine, Ordering* ordering, NodeView* node);
   // Enables watches. `history` is the engine's, and must outlive the facade.
@@ -63,6 +66,8 @@ class StoreFacade {
   Status refresh_routing();
   // Call it from one thread, at least once a second. See RecentRates.
   void sample_rates();
+  // Call it regularly on the leader. It may block. See replacement_record.hpp.
+  void watch_replacement();
   // Any thread. See SpaceGate.
   void set_cluster_refusal(Status refusal);
   void serve();

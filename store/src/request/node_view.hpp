@@ -26,6 +26,15 @@ struct TransportFacts {
   bool uses_tls = false;
 };
 
+// What the configuration says about a node that has not started.
+struct PlannedNode {
+  std::string id;
+  std::string strategy;
+  uint64_t traits = 0;
+  std::vector<TransportFacts> transports;
+  std::string config_json;
+};
+
 struct CertificateExpiry {
   std::string use;  // server, client_ca, peer, peer_ca or shard
   std::string file;
@@ -51,6 +60,7 @@ struct NodeFindings {
   // The revision that is in force. None without [security] stored_users.
   std::optional<uint64_t> stored_users_revision{};
   uint64_t strategy_changes = 0;
+  std::optional<std::string> configured_strategy{};  // if it is not the running one
 };
 
 struct UsersEdit {

@@ -74,7 +74,7 @@ int32_t StepCall::launch(const AdmittedCall& admitted, const Step& first) {
 }
 
 Status StepCall::after_barrier(Step next) {
-  KVHOST_TRY_ASSIGN(call_.read_level, core_.resolve_level(call_.read_level));
+  KVHOST_TRY_ASSIGN(call_.read_level, core_.resolve_level(call_.read_level, call_.session));
   if (!core_.needs_barrier(call_.read_level)) return next(*this);
   kvh_call traced = call_;
   traced.trace = trace_;

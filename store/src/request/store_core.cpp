@@ -59,17 +59,36 @@ int32_t StoreCore::answer(RequestKind kind, const CallTime& time, const Status& 
   return detail::write_status(error, status);
 }
 
-Result<uint32_t> StoreCore::resolve_level(uint32_t asked) const {
+Status StoreCore::check_has_joined(uint64_t session) const {
+  if (ordering == nullptr || has_joined.load(std::memory_order_relaxed)) return {};
+  constexpr uint64_t kReplica = KVH_TRAIT_OWN_LOG | KVH_TRAIT_PEERS;
+  if ((ordering->traits() & kReplica) != kReplica || ordering->facts().applied_index != 0 ||
+      engine.load(std::memory_order_acquire)->last_sequence() != 0) {
+    has_joined = true;
+    return {};
+  }
+  // A service must be able to prepare a node that waits.
+  if (is_service_session(session)) return {};
+  // Only a strategy that reports the leader's commit index has an entry in an empty cluster.
+  const support::ClusterView view = ordering->view();
+  if (view.membership == "member" && !view.leader_commit_index) return {};
+  return {StatusCode::STARTING, "this node has not received its cluster's data yet" +
+                                    (view.obstacle.empty() ? "" : ": " + view.obstacle)};
+}
+
+Result<uint32_t> StoreCore::resolve_level(uint32_t asked, uint64_t session) const {
   if (ordering == nullptr) return uint32_t{KVH_READ_LOCAL};
   // The strategy refuses the other levels itself.
   if (asked == KVH_READ_LOCAL && node != nullptr && node->is_expelled()) {
     return Status(StatusCode::NO_QUORUM,
                   "this node is not a member of the cluster; use another node");
   }
+  if (asked == KVH_READ_LOCAL) KVHOST_TRY(check_has_joined(session));
   const uint64_t traits = ordering->traits();
   const bool linearizable = (traits & KVH_TRAIT_LINEARIZABLE) != 0;
   const bool leader = (traits & KVH_TRAIT_LEADER_READS) != 0;
   if (asked == KVH_READ_DEFAULT) {
+    if (!linearizable && !leader) KVHOST_TRY(check_has_joined(session));
     return linearizable ? KVH_READ_LINEARIZABLE : leader ? KVH_READ_LEADER : KVH_READ_LOCAL;
   }
   if ((asked == KVH_READ_LINEARIZABLE && !linearizable) || (asked == KVH_READ_LEADER && !leader)) {

@@ -71,7 +71,10 @@ class StoreCore {
                  kvh_error* error) const;
 
   // The level that a read is served at: DEFAULT becomes the strongest that there is.
-  Result<uint32_t> resolve_level(uint32_t asked) const;
+  Result<uint32_t> resolve_level(uint32_t asked, uint64_t session) const;
+  // Refuses a client whose request has no barrier, while the store is empty only because the node
+  // has not received its cluster's data.
+  Status check_has_joined(uint64_t session) const;
   bool needs_barrier(uint32_t level) const {
     return ordering != nullptr && level != KVH_READ_LOCAL;
   }
@@ -107,6 +110,7 @@ class StoreCore {
   std::atomic<engine::Engine*> engine{nullptr};
   Ordering* ordering = nullptr;
   NodeView* node = nullptr;
+  mutable std::atomic<bool> has_joined{false};
   bool has_retention = false;  // past states can be read
 };
 
