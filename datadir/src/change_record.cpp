@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "kvhost/datadir/strategy_record.hpp"
+#include "kvhost/engine/clock.hpp"
 #include "support/json_path.hpp"
 
 namespace kvhost::host {
@@ -88,6 +89,22 @@ Status write_change_record(engine::FileSystem& files, const std::string& data_di
 Status remove_change_record(engine::FileSystem& files, const std::string& data_dir) {
   KVHOST_TRY(remove_paths(files, {data_dir + "/" + kChangeFile}));
   return files.sync_directory(data_dir);
+}
+
+Status finish_change_record(engine::FileSystem& files, const std::string& data_dir, uint64_t id) {
+  const boost::json::object fields{
+      {"format", 1}, {"id", id}, {"finished_ms", engine::system_clock().wall_ms()}};
+  static_cast<void>(replace_file(files, data_dir, kChangedFile, serialize(fields) + "\n"));
+  return remove_change_record(files, data_dir);
+}
+
+std::optional<uint64_t> change_finished_ms(engine::FileSystem& files, const std::string& data_dir,
+                                           uint64_t id) {
+  const auto fields = read_json_record(files, data_dir + "/" + kChangedFile);
+  if (!fields || id == 0 || support::text_at(*fields, {"id"}) != std::to_string(id)) {
+    return std::nullopt;
+  }
+  return static_cast<uint64_t>(support::number_at(*fields, {"finished_ms"}));
 }
 
 }  // namespace kvhost::host

@@ -96,7 +96,7 @@ Status DataDirectory::convert(engine::Engine& engine, engine::ChangeHistory* his
   KVHOST_TRY(complete_change(engine, change, has_own_log));
   const std::string strategy = choice_.recorded();
   KVHOST_TRY_ASSIGN(const auto old, read_strategy_record(files, data_dir));
-  if (old) KVHOST_TRY(remove_paths(files, log_folders(files, data_dir, old->strategy)));
+  if (old) KVHOST_TRY(old_.set_aside(log_folders(files, data_dir, old->strategy)));
   KVHOST_TRY(remove_paths(files, log_folders(files, data_dir, strategy)));
   KVHOST_TRY(remove_paths(files, {data_dir + "/" + kSectionFile, data_dir + "/" + kSeedFile}));
   KVHOST_TRY(write_strategy_record(files, data_dir, {strategy, !has_own_log}));
@@ -105,7 +105,7 @@ Status DataDirectory::convert(engine::Engine& engine, engine::ChangeHistory* his
   change.phase = ChangePhase::kConverted;
   unfinished_change_ = has_own_log ? std::optional(change) : std::nullopt;
   return has_own_log ? write_change_record(files, data_dir, change)
-                     : remove_change_record(files, data_dir);
+                     : finish_change_record(files, data_dir, change.id);
 }
 
 }  // namespace kvhost::host

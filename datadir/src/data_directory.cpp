@@ -86,6 +86,12 @@ DataDirectory::Opened DataDirectory::open(StrategyChoice choice, engine::Options
   const std::string strategy = choice_.recorded();
   KVHOST_ASSERT(!has_own_log || options.wal_sync == engine::WalSync::kOff, "the data has two logs");
   environment.file_system = &files;
+  KVHOST_TRY_ASSIGN(const bool has_returned, old_.restore(strategy, options, environment));
+  if (has_returned) {
+    with_.log.log(
+        engine::LogLevel::kInfo,
+        "the change of the strategy was reverted, because the new configuration never started");
+  }
   KVHOST_TRY_ASSIGN(const auto record, read_strategy_record(files, data_dir));
   KVHOST_TRY_ASSIGN(const bool converts, must_convert());
   if (converts) {
@@ -105,9 +111,11 @@ DataDirectory::Opened DataDirectory::open(StrategyChoice choice, engine::Options
   const bool is_other = record ? record->strategy != strategy : has_own_log;
   if (is_other) unfinished_change_.reset();
   if (is_other && record && record->strategy != kNoStrategy) {
+    if (record->strategy != name) KVHOST_TRY(old_.keep(record->strategy, options, environment));
     with_.log.log(engine::LogLevel::kWarning,
                   "changing the replication strategy from " + record->strategy + " to " + name +
-                      "; the old log is deleted, and this node cannot rejoin its old cluster");
+                      "; once the node has started, the old log is deleted, and this node cannot "
+                      "rejoin its old cluster");
   }
   // Nobody will replace the state: reads need not ask which one it is.
   if (!has_own_log) {
@@ -115,8 +123,9 @@ DataDirectory::Opened DataDirectory::open(StrategyChoice choice, engine::Options
     if (is_other) KVHOST_TRY(write_strategy_record(files, data_dir, {strategy, true}));
     // What lies under the name of the strategy that is at work is its own.
     if (name == kNoStrategy || (is_other && record->strategy != name)) {
-      const std::string before = record ? record->strategy : strategy;
-      if (const Status removed = remove_strategy_files(files, data_dir, before); !removed) {
+      auto paths = strategy_files(files, data_dir, record ? record->strategy : strategy);
+      if (!is_other) std::erase(paths, data_dir + "/" + kChangedFile);
+      if (const Status removed = remove_paths(files, paths); !removed) {
         with_.log.log(engine::LogLevel::kWarning, removed.message());
       }
     }
@@ -162,6 +171,18 @@ Status DataDirectory::adopt_level() {
   }
   with_.members.set_level(level);
   return {};
+}
+
+bool DataDirectory::would_leave_strategy(const StrategyChoice& choice) const {
+  const auto record =
+      read_strategy_record(with_.files, with_.path).value_or(std::optional<StrategyRecord>());
+  return record && record->strategy != kNoStrategy && record->strategy != choice.recorded();
+}
+
+void DataDirectory::started() {
+  if (const Status removed = old_.discard(); !removed) {
+    with_.log.log(engine::LogLevel::kWarning, removed.message());
+  }
 }
 
 Result<bool> DataDirectory::is_seed() const {

@@ -7,7 +7,9 @@
 
 #include "admin/command_arguments.hpp"
 #include "kvhost/assert.hpp"
+#include "kvhost/datadir/peer_probe.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
+#include "kvhost/engine/clock.hpp"
 #include "request/pending_call.hpp"
 
 namespace kvhost::host {
@@ -80,10 +82,11 @@ StrategyChange::StrategyChange(Parts parts, const std::optional<ChangeRecord>& r
     move_to(ChangeState::kConfirmed);
     return;
   }
-  with_.running->state.base().set(record->id, record->leader, record->members,
-                                  [&files = with_.files, data_dir = with_.data_dir] {
-                                    return remove_change_record(files, data_dir);
-                                  });
+  with_.running->state.base().set(
+      record->id, record->leader, record->members,
+      [&files = with_.files, data_dir = with_.data_dir, id = record->id] {
+        return finish_change_record(files, data_dir, id);
+      });
   owes_begin_ = record->members.size() > 1;
   move_to(ChangeState::kForming);
 }
@@ -132,15 +135,18 @@ std::vector<std::string> StrategyChange::member_ids() const {
 
 StrategyChange::Answer StrategyChange::status() const {
   const SealState state = seal();
-  const support::ChangeStatus status{.node = with_.node_id,
-                                     .strategy = strategy(),
-                                     .members = member_ids(),
-                                     .leads = leads(),
-                                     .sealed = state.change,
-                                     .committed = state.is_committed,
-                                     .retires = has_confirmed() && !change_.includes(with_.node_id),
-                                     .completed = state.last_completed,
-                                     .forming = state_ == ChangeState::kForming};
+  support::ChangeStatus status{.node = with_.node_id,
+                               .strategy = strategy(),
+                               .members = member_ids(),
+                               .leads = leads(),
+                               .sealed = state.change,
+                               .committed = state.is_committed,
+                               .retires = has_confirmed() && !change_.includes(with_.node_id),
+                               .completed = state.last_completed,
+                               .forming = state_ == ChangeState::kForming};
+  if (const auto time = change_finished_ms(with_.files, with_.data_dir, state.last_completed)) {
+    status.finished = support::FinishTime::at(*time, engine::system_clock().wall_ms());
+  }
   return support::to_json(status);
 }
 
@@ -214,7 +220,7 @@ StrategyChange::Answer StrategyChange::prepare(const support::ChangeRequest& req
   if (seal().change != 0 || !is_transition(state_, ChangeState::kPrepared)) {
     return change_conflict("another change of the strategy is in progress");
   }
-  KVHOST_TRY_ASSIGN(const NextStrategy next, with_.read_next());
+  KVHOST_TRY_ASSIGN(NextStrategy next, with_.read_next());
   const std::vector<std::string> present = member_ids();
   ChangeRecord change{request.id.value_or(0), ChangePhase::kConfirmed, next.section.shared.plugin,
                       request.keep.value_or(request.leader.value_or("")), present};
@@ -224,6 +230,9 @@ StrategyChange::Answer StrategyChange::prepare(const support::ChangeRequest& req
   if (request.keep) change.members = {*request.keep};
   if (with_.running) KVHOST_TRY(check_cluster(next, request.keep.has_value()));
   if (change.includes(with_.node_id)) KVHOST_TRY(next.check_members(change.members));
+  if (change.members.size() > 1) {
+    KVHOST_TRY(examine_peers(with_.running->ordering.view().peers, next.listen, next.section));
+  }
   if (section_) {
     section_->forget();
     KVHOST_TRY(section_->save());

@@ -7,7 +7,6 @@
 #include <sstream>
 
 #include "kvhost/engine/write_batch.hpp"
-#include "request/request_checks.hpp"
 #include "support/line_text.hpp"
 
 namespace kvhost::host {
@@ -120,9 +119,7 @@ Status check_strategy_change(const std::optional<StrategyRecord>& record,
 Status begin_strategy(engine::FileSystem& files, engine::Engine& engine,
                       const std::string& data_dir, const std::string& strategy) {
   if (!engine.applied_position().strategy.empty()) {
-    // A record of its own makes the position durable with the flush.
-    engine::WriteBatch batch;
-    batch.erase(kRequestIdSpace, "strategy");
+    const engine::WriteBatch batch;
     const engine::OrderedBatch ordered{engine.now_ms(), batch.bytes()};
     KVHOST_TRY(engine.apply({}, std::span(&ordered, 1)).status());
     KVHOST_TRY(engine.flush());
@@ -133,13 +130,18 @@ Status begin_strategy(engine::FileSystem& files, engine::Engine& engine,
   return remove_strategy_files(files, data_dir, strategy);
 }
 
-Status remove_strategy_files(engine::FileSystem& files, const std::string& data_dir,
-                             const std::string& strategy) {
+std::vector<std::string> strategy_files(engine::FileSystem& files, const std::string& data_dir,
+                                        const std::string& strategy) {
   std::vector<std::string> paths = log_folders(files, data_dir, strategy);
-  for (const char* const name : {"LEVEL", kSectionFile, kChangeFile}) {
+  for (const char* const name : {"LEVEL", kSectionFile, kChangeFile, kChangedFile}) {
     paths.push_back(data_dir + "/" + name);
   }
-  return remove_paths(files, paths);
+  return paths;
+}
+
+Status remove_strategy_files(engine::FileSystem& files, const std::string& data_dir,
+                             const std::string& strategy) {
+  return remove_paths(files, strategy_files(files, data_dir, strategy));
 }
 
 Status remove_paths(engine::FileSystem& files, const std::vector<std::string>& paths) {

@@ -68,6 +68,12 @@ Status check_state_blocks(FileSystem& files, const std::string& directory) {
   return found;
 }
 
+Result<std::string> next_state_directory(FileSystem& files, const std::string& data_dir) {
+  KVHOST_TRY_ASSIGN(const std::string active, active_state_directory(files, data_dir));
+  const auto number = parse_state_name(active.substr(active.find_last_of('/') + 1));
+  return data_dir + "/" + state_name(active == data_dir ? 2 : number.value_or(1) + 1);
+}
+
 Status activate_state(FileSystem& files, const std::string& data_dir, const std::string& state) {
   const std::string name = state.substr(state.find_last_of('/') + 1);
   return write_file_atomically(files, data_dir, std::string(kStateMarkerName),

@@ -41,8 +41,7 @@ Status check_ports(const NodePlan& plan, const std::vector<std::string>& held) {
     }
     const Status bound = listen_on(address->to_string()).status();
     if (bound) continue;
-    return {StatusCode::CONFIG_ERROR,
-            "[" + component.section + ".options] listen: " + bound.message()};
+    return bound.with_message("[" + component.section + ".options] listen: " + bound.message());
   }
   return {};
 }

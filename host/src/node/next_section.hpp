@@ -27,7 +27,7 @@ struct NextSection {
 };
 
 // Requires that the components can listen on their addresses, once the node has closed its own,
-// which are `held`.
+// which are `held`. The error has the code of the failed call.
 Status check_ports(const NodePlan& plan, const std::vector<std::string>& held);
 
 }  // namespace kvhost::host

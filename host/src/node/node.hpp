@@ -99,6 +99,9 @@ class Node final : public NodeView {
   Status run_up();
   Status create_parts(NodePlan plan, Diagnostics& diagnostics);
   Status start_security();
+  StrategyChoice strategy_choice() const;
+  // With the addresses that their options name.
+  std::vector<TransportFacts> configured_transports() const;
   Status open_engine();
   std::optional<RunningStrategy> running_strategy() const;
   void attach_change();
@@ -175,6 +178,7 @@ class Node final : public NodeView {
   mutable std::mutex pages_mutex_;
   PluginRegistry shown_registry_;
   std::vector<LoadedComponent> shown_components_;
+  std::optional<std::string> configured_strategy_;  // if it is not the running one
   std::string config_json_;
   std::vector<PluginMetric> plugin_metrics_;
   // Faults that the engine had counted when the policy at work came: those of others.

@@ -34,7 +34,8 @@ Result<NextStrategy> Node::read_next_strategy() {
                          planned ? planned->values : OptionValues()};
   if (next.strategy == (ordering_ == nullptr ? kNoStrategy : ordering_->name())) {
     return refuse("[replication] names " + next.strategy +
-                  ", which the node already runs; name the new strategy on every member");
+                  ", which the node already runs; name the new strategy on every member")
+        .with_reason(support::kStrategyIsUnchanged);
   }
   if (!names_a_strategy(parts->settings.replication)) {
     return refuse("the configuration names no [replication] plugin; set it to \"none\" explicitly");
@@ -47,11 +48,15 @@ Result<NextStrategy> Node::read_next_strategy() {
     if (const OptionValue* const listen = part->plan.values.find("listen"))
       held.push_back(listen->string);
   }
-  KVHOST_TRY(check_ports(parts->plan, held));
+  if (const Status bound = check_ports(parts->plan, held); !bound) {
+    return Status(StatusCode::CONFIG_ERROR, bound.message());
+  }
   const auto quiet = Log::to_stderr(LogLevel::kError, settings_.log_format);
   NextStrategy checked;
   KVHOST_TRY(check(std::move(*parts), *quiet, diagnostics, &checked.traits));
   KVHOST_TRY_ASSIGN(checked.section, next.describe());
+  if (const OptionValue* const listen = next.options.find("listen"))
+    checked.listen = listen->string;
   checked.check_members = [this, next](const std::vector<std::string>& members) {
     return next.check_members(members, node_id_);
   };

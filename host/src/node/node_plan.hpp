@@ -75,6 +75,8 @@ struct NodeParts {
   NodeSettings settings;
   NodePlan plan;
   PluginRegistry registry;
+  // The plugin that the configuration names, if the node runs its saved section instead.
+  std::optional<std::string> configured_strategy{};
 };
 
 // Everything that can be known before anything is opened. None when the text is no TOML.

@@ -190,6 +190,7 @@ Result<std::string> Node::reload() {
   rescan_plugins();
   std::optional<NodeSettings> next = read_node_settings(request_, diagnostics);
   if (next) note_bootstrap(*next);
+  const std::string configured = next ? next->replication.plugin : "";
   const bool has_new_path = next && next->plugin_path != settings_.plugin_path;
   if (next) next = plan_reload(*next, changes, diagnostics);
   auto security = diagnostics.empty() ? load_security(*next, changes, diagnostics) : nullptr;
@@ -210,6 +211,11 @@ Result<std::string> Node::reload() {
     const std::string failure = "reloading the configuration failed; nothing was changed";
     node_log_.error(failure);
     return diagnostics.to_status().with_context(failure);
+  }
+  {
+    const std::lock_guard lock(pages_mutex_);
+    configured_strategy_ =
+        configured != settings_.replication.plugin ? std::optional(configured) : std::nullopt;
   }
   security_.apply(std::move(security), facade_);
   security_.audit({.event = "reload", .detail = joined(changes.applied)});

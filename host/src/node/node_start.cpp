@@ -14,9 +14,11 @@
 #include "node/backup_stamp.hpp"
 #include "node/kept_history.hpp"
 #include "node/limited_users.hpp"
+#include "node/next_section.hpp"
 #include "node/node.hpp"
 #include "node/running_section.hpp"
 #include "services/process_memory.hpp"
+#include "support/released_strategies.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -106,7 +108,8 @@ Node::Node(NodeParts parts, Log& log, ControlQueue& control)
       history_(settings_.history_bytes),
       facade_(store_settings(settings_, request_memory_), services_.timer(), services_.executor()),
       factory_(settings_, services_, facade_, journals_.table(), node_log_),
-      running_(settings_, node_log_) {}
+      running_(settings_, node_log_),
+      configured_strategy_(std::move(parts.configured_strategy)) {}
 
 Result<std::unique_ptr<Node>> Node::start(NodeParts parts, Log& log, ControlQueue& control) {
   std::unique_ptr<Node> node(new Node(std::move(parts), log, control));
@@ -134,7 +137,11 @@ Status Node::check(NodeParts parts, Log& log, Diagnostics& diagnostics, uint64_t
 
 Status Node::run_up() {
   Diagnostics diagnostics;
-  KVHOST_TRY(create_parts(std::move(plan_), diagnostics));
+  KVHOST_TRY(create_parts(plan_, diagnostics));
+  // The new strategy would contact its peers before a transport could find its port in use.
+  if (data_.would_leave_strategy(strategy_choice())) {
+    if (const Status bound = check_ports(plan_, {}); !bound) return start_failure(bound);
+  }
   for (const Diagnostic& warning : diagnostics.warnings()) node_log_.warning(warning.to_string());
   KVHOST_TRY(start_security());
   publish_pages();
@@ -166,6 +173,7 @@ Status Node::run_up() {
   look_after_parts();
   publish_pages();
   is_up_ = true;
+  data_.started();
   return {};
 }
 
@@ -181,9 +189,18 @@ Status Node::create_parts(NodePlan plan, Diagnostics& diagnostics) {
   first_security_ = security_loader_.load(settings_, plan.authenticators,
                                           plan.replication ? &plan.replication->values : nullptr,
                                           plan.services, diagnostics);
+  std::string config = config_as_json(settings_, plan.pages());
   if (plan.compaction) create(*plan.compaction);
   if (plan.replication) create(*plan.replication);
-  for (auto* const list : {&plan.transports, &plan.exporters, &plan.services, &plan.filters}) {
+  std::ranges::for_each(plan.transports, create);
+  // A service can then refuse a node that does not suit it, before the data is opened.
+  if (first) {
+    const StrategyChoice choice = strategy_choice();
+    facade_.announce({node_id_, choice.name,
+                      choice.traits | support::released_strategy(choice.name).traits,
+                      configured_transports(), std::move(config)});
+  }
+  for (auto* const list : {&plan.exporters, &plan.services, &plan.filters}) {
     std::ranges::for_each(*list, create);
   }
   if (!diagnostics.empty()) return diagnostics.to_status();
@@ -237,13 +254,27 @@ Status Node::start_security() {
   return {};
 }
 
+StrategyChoice Node::strategy_choice() const {
+  if (replication_ == nullptr) return {.is_explicit = names_a_strategy(settings_.replication)};
+  return {replication_->instance->name(), traits_of(*replication_), true};
+}
+
+std::vector<TransportFacts> Node::configured_transports() const {
+  std::vector<TransportFacts> configured;
+  for (const auto& transport : unstarted_) {
+    if (!transport->is(KVH_KIND_TRANSPORT)) continue;
+    const OptionValue* const listen = transport->plan.values.find("listen");
+    if (listen == nullptr) continue;
+    configured.push_back(
+        {transport->plan.component.name, {listen->string}, {}, transport->needs_tls});
+  }
+  return configured;
+}
+
 Status Node::open_engine() {
   engine::Options options = settings_.engine;
   log_lowered_budget(settings_, node_log_);
-  StrategyChoice choice{.is_explicit = names_a_strategy(settings_.replication)};
-  if (replication_ != nullptr) {
-    choice = {replication_->instance->name(), traits_of(*replication_), true};
-  }
+  const StrategyChoice choice = strategy_choice();
   if (choice.has_own_log()) options.wal_sync = engine::WalSync::kOff;
   options.starts_at_wall_clock = false;
   plan_space_reserve(settings_.data_dir, options);
@@ -305,14 +336,8 @@ Status Node::open_engine() {
 
 Status Node::start_replication() {
   // The first reports go out before the transports listen, so they carry the configured addresses.
-  std::vector<TransportFacts> configured;
-  for (const auto& transport : unstarted_) {
-    if (!transport->is(KVH_KIND_TRANSPORT)) continue;
-    const OptionValue* const listen = transport->plan.values.find("listen");
-    if (listen == nullptr || listen->string.ends_with(":0")) continue;
-    configured.push_back(
-        {transport->plan.component.name, {listen->string}, {}, transport->needs_tls});
-  }
+  std::vector<TransportFacts> configured = configured_transports();
+  std::erase_if(configured, [](const auto& one) { return one.addresses.front().ends_with(":0"); });
   members_.set_transports(configured);
   if (replication_ != nullptr) {
     auto& instance = *replication_->instance;

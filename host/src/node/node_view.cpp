@@ -10,6 +10,7 @@
 #include "node/service_commands.hpp"
 #include "plugin/plugin_report.hpp"
 #include "request/pending_call.hpp"
+#include "support/cluster_findings.hpp"
 
 namespace kvhost::host {
 
@@ -34,7 +35,13 @@ std::vector<std::string> Node::not_ready_reasons() const {
   if (const Status refusal = state.install_refusal(); !refusal) return {refusal.message()};
   if (const Status sealed = state.seal().refusal(); !sealed) return {sealed.message()};
   if (state.is_installing()) return {"this node is copying a checkpoint from another member"};
-  return {};
+  std::unique_lock lock(pages_mutex_);
+  const std::optional<std::string> configured = configured_strategy_;
+  lock.unlock();
+  if (!configured || !support::is_leaderless(ordering_->view())) return {};
+  const support::Finding cause =
+      support::other_strategy_finding(ordering_->name(), *configured, false);
+  return {cause.found + "; " + cause.remedy};
 }
 
 NodeFindings Node::findings() const {
@@ -47,6 +54,8 @@ NodeFindings Node::findings() const {
   found.last_backup_ms = found_.last_backup_ms;
   if (change_ != nullptr) found.strategy_changes = change_->seal().completed_changes;
   security_.add_findings(found);
+  const std::lock_guard lock(pages_mutex_);
+  found.configured_strategy = configured_strategy_;
   return found;
 }
 

@@ -123,6 +123,7 @@ void NodeWatch::check_members(ReplicationAdapter& ordering, bool is_leader) {
     std::filesystem::remove(with_.data_dir + "/" + kSeedFile, failure);
     may_have_seed_marker_ = static_cast<bool>(failure);
   }
+  if (is_leader) with_.store.watch_replacement();
   const uint64_t level = with_.members.reachable_level(is_leader);
   if (level > with_.members.level() &&
       write_feature_level(engine::posix_file_system(), with_.data_dir, level)) {

@@ -5,6 +5,7 @@
 
 #include "config/embedded_texts.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
+#include "support/cluster_findings.hpp"
 #include "support/json_path.hpp"
 
 namespace kvhost::host {
@@ -78,10 +79,9 @@ Status prefer_saved_section(NodeParts& parts, Diagnostics& diagnostics) {
   const std::string path = settings.data_dir + "/" + kSectionFile;
   diagnostics.warn(settings.replication.place,
                    "[replication] names " + named + ", but this node keeps running " +
-                       kept->strategy + ", because " + kept->reason +
-                       ". Run `kvctl cluster change-strategy` to change the whole cluster. To take "
-                       "only this node out of it, stop the node and delete " +
-                       path + ".");
+                       kept->strategy + ", because " + kept->reason + ". To change the strategy: " +
+                       support::other_strategy_finding(kept->strategy, named, false).remedy);
+  parts.configured_strategy = settings.replication.plugin;
   const SourcePlace place{std::make_shared<const std::string>(path)};
   settings.replication = {"[replication]", kept->section.plugin, place,
                           restored_form(kept->section.options, place), place};

@@ -49,7 +49,11 @@ struct StateManifest {
 // The folder that holds the database of `data_dir`: itself, or a state-NNNNNN in it.
 Result<std::string> active_state_directory(FileSystem& files, const std::string& data_dir);
 
-// The same for a repair: if the marker is missing or corrupt, the newest state that is there.
+// The path that the state after the active one gets.
+Result<std::string> next_state_directory(FileSystem& files, const std::string& data_dir);
+
+// Like active_state_directory(), for a repair: if the marker is missing or corrupt, the newest
+// state that is there.
 Result<std::string> likely_state_directory(FileSystem& files, const std::string& data_dir);
 
 // The position that the MANIFEST in `directory` records, or its last readable part.

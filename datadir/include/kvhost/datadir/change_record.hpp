@@ -39,6 +39,12 @@ Status write_change_record(engine::FileSystem& files, const std::string& data_di
                            const ChangeRecord& record);
 Status remove_change_record(engine::FileSystem& files, const std::string& data_dir);
 
+// Removes the record, and notes the time in DATA_DIR/CHANGED if the disk has space for that.
+Status finish_change_record(engine::FileSystem& files, const std::string& data_dir, uint64_t id);
+// The Unix time at which this node finished the change `id`, if it is known.
+std::optional<uint64_t> change_finished_ms(engine::FileSystem& files, const std::string& data_dir,
+                                           uint64_t id);
+
 // Reads a JSON object whose member "format" is 1. Returns null if the file does not exist.
 Result<boost::json::value> read_json_record(engine::FileSystem& files, const std::string& path);
 

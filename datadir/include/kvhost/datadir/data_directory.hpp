@@ -13,6 +13,7 @@
 #include <string>
 
 #include "kvhost/datadir/change_record.hpp"
+#include "kvhost/datadir/old_strategy.hpp"
 #include "kvhost/datadir/saved_section.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
 #include "kvhost/engine/replaceable_engine.hpp"
@@ -44,6 +45,8 @@ class DataDirectory {
 
   explicit DataDirectory(Parts parts) : with_(std::move(parts)) {}
 
+  // Whether open() would take the data from another strategy. It changes nothing.
+  bool would_leave_strategy(const StrategyChoice& choice) const;
   // The data, as the strategy needs it: replaceable where there is one. Call it once.
   Opened open(StrategyChoice choice, engine::Options options, engine::Environment environment);
   // The same engine where a strategy may replace the state.
@@ -52,6 +55,9 @@ class DataDirectory {
   const std::optional<ChangeRecord>& unfinished_change() const { return unfinished_change_; }
   // Whether the strategy is to form a new cluster from this data.
   Result<bool> is_seed() const;
+
+  // Call it when every part of the node runs. It deletes what a conversion has set aside.
+  void started();
 
   // `running` is empty if the strategy was never attached.
   void judge_log(const std::optional<RunningStrategy>& running,
@@ -68,6 +74,7 @@ class DataDirectory {
   Status convert(engine::Engine& engine, engine::ChangeHistory* history, ChangeRecord change);
 
   const Parts with_;
+  OldStrategy old_{with_.files, with_.path};
   StrategyChoice choice_;
   // Of the data directory, where the engine's own is that of a state in it.
   std::unique_ptr<engine::FileLock> data_lock_;

@@ -25,6 +25,7 @@ namespace kvhost::host {
 struct NextStrategy {
   uint64_t traits = 0;
   support::PreparedSection section;
+  std::string listen;
   // Requires that the options suit a cluster of these members.
   std::function<Status(const std::vector<std::string>& members)> check_members;
 };

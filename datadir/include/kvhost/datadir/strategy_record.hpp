@@ -23,6 +23,7 @@ inline constexpr const char* kNoStrategy = "none";
 // This file marks a restored or recovered directory as the seed of a new cluster.
 inline constexpr const char* kSeedFile = "SEED";
 inline constexpr const char* kChangeFile = "CHANGE";    // see change_record.hpp
+inline constexpr const char* kChangedFile = "CHANGED";  // see change_record.hpp
 inline constexpr const char* kSectionFile = "SECTION";  // see saved_section.hpp
 
 // Returns at most the first MiB.
@@ -53,6 +54,9 @@ Status write_feature_level(engine::FileSystem& files, const std::string& data_di
 // The folders of the strategy's log that exist.
 std::vector<std::string> log_folders(engine::FileSystem& files, const std::string& data_dir,
                                      const std::string& strategy);
+// Those, and the records that describe its cluster, which may not exist.
+std::vector<std::string> strategy_files(engine::FileSystem& files, const std::string& data_dir,
+                                        const std::string& strategy);
 
 // CONFIG_ERROR when the data was last written under another strategy and not put down in order.
 Status check_strategy_change(const std::optional<StrategyRecord>& record,
