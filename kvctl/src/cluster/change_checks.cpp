@@ -24,6 +24,18 @@ bool addresses_differ(const std::string& listed, const std::string& own) {
          (is_exact(first->host) && is_exact(second->host) && first->host != second->host);
 }
 
+// Whether the host at which `one` lists `other` is known to be another machine or interface.
+bool lists_wrong_host(const Participant& one, const Participant& other) {
+  const auto listed = support::value_named(one.section.moved_peers, other.name());
+  const auto is_own = [&](const std::string& host) {
+    return std::ranges::any_of(other.section.own_hosts, [&](const std::string& own) {
+      return own == host || (own == support::kAnyLoopbackHost && Address{host, 0}.is_loopback());
+    });
+  };
+  return !listed.empty() && !other.section.own_hosts.empty() &&
+         std::ranges::none_of(listed, is_own);
+}
+
 // Each member has checked its own files, but not against the others' authorities and addresses.
 Status check_trusts(const Participant& one, const Participant& other, const std::string& dialed) {
   const std::string chain = other.section.tls_cert.value_or("");
@@ -53,7 +65,15 @@ Status check_pair_agrees(const Participant& one, const Participant& other) {
   }
   const std::string listed = support::value_named(one.section.peers, other.name());
   const std::string& own = other.section.address;
-  if (!addresses_differ(listed, own)) return check_trusts(one, other, listed);
+  if (!addresses_differ(listed, own) && !lists_wrong_host(one, other)) {
+    return check_trusts(one, other, listed);
+  }
+  if (!addresses_differ(listed, own)) {
+    return {StatusCode::CONFIG_ERROR,
+            one.name() + " lists " + other.name() + " at " + listed +
+                ", which is not an address on which that member will listen; correct the option "
+                "peers. Behind NAT, keep the present host until the strategy has changed"};
+  }
   return {StatusCode::CONFIG_ERROR,
           one.name() + " lists " + other.name() + " at " + listed + ", but that member will use " +
               own + "; correct the option peers, or that member's listen or address"};

@@ -9,6 +9,7 @@
 #include "cluster/commands.hpp"
 #include "cluster/one_cluster.hpp"
 #include "json_path.hpp"
+#include "kvhost/time_text.hpp"
 
 namespace kvhost::kvctl {
 
@@ -43,11 +44,13 @@ class ChangeDriver {
   Status continue_change();
   Status check_has_finished(Participant& one) const;
   Status finish();
+  Status report_earlier_change(const Status& refusal);
 
   Invocation& call_;
   std::vector<Participant> all_;
   std::chrono::milliseconds wait_{};
   uint64_t id_ = 0;
+  bool is_unedited_ = false;  // every member's file names the strategy that it runs
 };
 
 Status with_suffix(const Status& failure, const std::string& sentence) {
@@ -93,14 +96,21 @@ Status ChangeDriver::prepare(const std::string& leader) {
   const ChangeRequest request{.leader = leader, .keep = keep};
   const auto prepare_all = [&]() -> Status {
     for (Participant& one : all_) KVHOST_TRY(check_is_ready(one, call_.timeout));
+    std::vector<Status> unchanged;
     // The step loads new plugins, so one that crashes must cost only one follower.
     for (const bool is_leader : {false, true}) {
       for (Participant& one : all_) {
         if (one.state.leads != is_leader) continue;
-        KVHOST_TRY_ASSIGN(
-            one.section, send<support::PreparedSection>(one, ChangeStep::kPrepare, request, wait_));
+        auto section = send<support::PreparedSection>(one, ChangeStep::kPrepare, request, wait_);
+        if (section.status().reason() == support::kStrategyIsUnchanged) {
+          unchanged.push_back(section.error());
+          continue;
+        }
+        KVHOST_TRY_ASSIGN(one.section, std::move(section));
       }
     }
+    is_unedited_ = unchanged.size() == all_.size();
+    if (!unchanged.empty()) return unchanged.front();
     return check_sections_agree(all_);
   };
   KVHOST_TRY(prepare_all());
@@ -213,6 +223,27 @@ Status ChangeDriver::finish() {
   return {};
 }
 
+// Unedited files mean either that the command is a repetition, or that the operator forgot them.
+Status ChangeDriver::report_earlier_change(const Status& refusal) {
+  const ChangeStatus& last = std::ranges::max_element(all_, {}, [](const Participant& one) {
+                               return one.state.finished ? one.state.finished->unix_ms : 0;
+                             })->state;
+  if (!last.finished) return with_suffix(refusal, "Nothing was changed");
+  const std::string time = utc_time_text(last.finished->unix_ms);
+  const auto keep = call_.option("keep");
+  if (!last.finished->is_recent() || (keep && last.members != std::vector{*keep})) {
+    return with_suffix(refusal, "The last change finished at " + time + ". Nothing was changed");
+  }
+  call_.print("The replication strategy is now " + last.strategy + " on " + id_list(last.members) +
+                  ". That change had already finished at " + time +
+                  "; to make another, edit [replication] first.",
+              {{"strategy", last.strategy},
+               {"members", json::value_from(last.members)},
+               {"retired", json::array()},
+               {"finished_at", time}});
+  return {};
+}
+
 Status ChangeDriver::run() {
   KVHOST_TRY_ASSIGN(const auto wait, call_.duration_option("wait"));
   wait_ = wait.value_or(std::chrono::minutes(1));
@@ -220,6 +251,7 @@ Status ChangeDriver::run() {
   if (best_member(members, {}) == nullptr)
     return with_suffix(nobody_answers(members), "Nothing was changed");
   const Status is_one_cluster = check_one_cluster(members);
+  const std::string cause = is_one_cluster ? stranded_member_advice(members) : "";
   for (Member& member : members) all_.push_back({std::move(member), {}, {}});
   drop_surplus(all_);
   const Status answered = send_to_all(ChangeStep::kStatus, {}, call_.timeout);
@@ -241,7 +273,11 @@ Status ChangeDriver::run() {
     return prepare(leader->name());
   }();
   if (prepared.code() == StatusCode::CANCELLED) return prepared;
-  if (!prepared) return with_suffix(prepared, "Nothing was changed");
+  if (!prepared && is_unedited_) return report_earlier_change(prepared);
+  if (!prepared) {
+    return with_suffix(prepared,
+                       cause.empty() ? "Nothing was changed" : "Nothing was changed. " + cause);
+  }
   if (all_.size() > 1) KVHOST_TRY(seal_and_commit(*leader));
   return finish();
 }

@@ -122,9 +122,12 @@ Status order_cluster(Invocation& call, const std::string& name, json::object arg
   if (!text) {
     // A change that waits for a quorum fails with a timeout, which does not name the cause.
     const std::string& obstacle = member->view().obstacle;
-    if (text.error().code() != StatusCode::OUTCOME_UNKNOWN || obstacle.empty()) return text.error();
-    return {StatusCode::OUTCOME_UNKNOWN,
-            text.error().message() + ". The node was not ready: " + obstacle};
+    if (text.error().code() != StatusCode::OUTCOME_UNKNOWN || obstacle.empty()) {
+      return with_stranded_member(text.error(), members);
+    }
+    return with_stranded_member({StatusCode::OUTCOME_UNKNOWN,
+                                 text.error().message() + ". The node was not ready: " + obstacle},
+                                members);
   }
   boost::system::error_code failure;
   json::value answer = json::parse(*text, failure);
@@ -157,7 +160,10 @@ Status run_cluster_status(Invocation& call) {
     show_status(call, members);
   }
   if (!is_replicated) return nobody_replicates();
-  if (!is_led) return {StatusCode::NO_QUORUM, "none of the reachable nodes knows of a leader"};
+  if (!is_led) {
+    return with_stranded_member(
+        {StatusCode::NO_QUORUM, "none of the reachable nodes knows of a leader"}, members);
+  }
   // A leader that has lost its quorum may keep its role.
   Status quorum;
   for (const Member& member : members) {
@@ -166,7 +172,7 @@ Status run_cluster_status(Invocation& call) {
     if (!member.view().lacks_quorum) return {};
     quorum = {StatusCode::NO_QUORUM, member.node() + ": " + or_dash(obstacle)};
   }
-  return quorum;
+  return with_stranded_member(quorum, members);
 }
 
 Status run_cluster_promote(Invocation& call) {
@@ -224,9 +230,9 @@ std::vector<CommandSpec> cluster_commands() {
        0,
        {{"wait", "DURATION", "how long to wait for the nodes to answer and join (default: 30s)"}},
        &run_cluster_form,
-       "For nodes with bootstrap = \"existing\". Any one of them can be the endpoint. All its "
-       "peers "
-       "must run, and at most one node may hold data, which the others copy. A cluster that has "
+       "For nodes with bootstrap = \"existing\". Any one of them can be the endpoint, and further "
+       "endpoints must be its peers. All its peers must run, and at most one node may hold data, "
+       "which the others copy. A cluster that has "
        "already formed does not change."},
       {kGroup,
        "cluster promote",
@@ -279,7 +285,8 @@ std::vector<CommandSpec> cluster_commands() {
        &run_cluster_replace,
        "Removes NODE and adds the new node, in the order that keeps the write quorum, and waits "
        "until the new node has caught up. Refuses if NODE is healthy, or if the other members have "
-       "no quorum. After an interruption or exit code 4, repeat the command to continue."},
+       "no quorum. After an interruption or exit code 4, repeat the command to continue. It also "
+       "succeeds if the same replacement has finished in the last 15 minutes."},
       {kGroup,
        "cluster change-strategy",
        "",
@@ -293,7 +300,8 @@ std::vector<CommandSpec> cluster_commands() {
        &run_cluster_change_strategy,
        "Edit [replication] on every member first. All members must be ready. They restart "
        "themselves and keep their data, and clients pause briefly. After an interruption or exit "
-       "code 4, repeat the command with the endpoints of all members."},
+       "code 4, repeat the command with the endpoints of all members. It also succeeds if the "
+       "change has finished in the last 15 minutes."},
       {kGroup,
        "cluster recover",
        "DATA_DIR",

@@ -7,9 +7,12 @@
 #include "cluster/commands.hpp"
 #include "cluster/one_cluster.hpp"
 #include "cluster/replacement_plan.hpp"
+#include "json_path.hpp"
 #include "kvhost/address.hpp"
+#include "kvhost/time_text.hpp"
 #include "kvhost/transport_address.hpp"
 #include "shard/shard_access.hpp"
+#include "support/change_steps.hpp"
 
 namespace kvhost::kvctl {
 namespace {
@@ -39,12 +42,13 @@ class ReplaceJob {
   Status run(std::chrono::milliseconds wait) {
     auto start = std::chrono::steady_clock::now();
     while (true) {
-      const std::vector<Member> members = look();
+      std::vector<Member> members = look();
       if (const Status mixed = check_one_cluster(members); !mixed) return failure(mixed);
       const Result<ReplacementStep> step = plan(members);
+      if (!step && is_repetition(step.error(), members)) continue;
       if (!step) return failure(step.error());
       confirm_changes(*step);
-      if (step->action == ReplacementStep::Action::kFinish) return report_success();
+      if (step->action == ReplacementStep::Action::kFinish) return finish(*step->leader);
       const bool is_blocked = step->action == ReplacementStep::Action::kLookAgain;
       has_begun_ = has_begun_ || !is_blocked;
       if (const Status executed = execute(*step); !executed) return failure(executed);
@@ -52,6 +56,7 @@ class ReplaceJob {
       // A copy takes as long as the database demands, so by default only other waits count.
       if (step->is_receiving && !call_.has("wait")) start = next;
       if (!has_begun_ && next - start >= std::min(wait, std::max(call_.timeout, kSettlingTime))) {
+        if (is_repetition(step->obstacle, members)) continue;
         return failure(step->obstacle);
       }
       if (next - start >= wait) {
@@ -93,6 +98,44 @@ class ReplaceJob {
                            .obstacle = nobody_answers(members)};
   }
 
+  Result<support::LastReplacement> ask_for_record(const Member& leader,
+                                                  const boost::json::object& arguments = {}) const {
+    client::CallOptions options;
+    options.timeout = call_.timeout;
+    KVHOST_TRY_ASSIGN(const auto text,
+                      leader.client->command("replacement", serialize(arguments), options));
+    boost::system::error_code ignored;
+    auto last = from_json<support::LastReplacement>(boost::json::parse(text, ignored));
+    if (last.old_id != state_.old_id || last.new_id != state_.new_id) last.finished.reset();
+    return last;
+  }
+
+  static bool is_too_old(const Status& failure) {
+    return failure.code() == StatusCode::UNKNOWN_ROUTE ||
+           failure.code() == StatusCode::NOT_SUPPORTED;
+  }
+
+  // Under the same id, only the record shows that a healthy member is the new one.
+  bool is_repetition(const Status& refusal, std::vector<Member>& members) {
+    if (refusal.reason() != kMemberIsHealthy || state_.old_id != state_.new_id) return false;
+    finished_ =
+        ask_for_record(*best_member(members, {})).value_or(support::LastReplacement()).finished;
+    state_.is_old_gone = finished_ && finished_->is_recent();
+    return state_.is_old_gone;
+  }
+
+  Status finish(const Member& leader) {
+    if (removal_ != Change::kNotMade || addition_ != Change::kNotMade) return report_success();
+    const auto last = ask_for_record(leader);
+    if (is_too_old(last.status())) return report_success();
+    if (!last) return failure(last.error());
+    finished_ = last->finished;
+    if (finished_ && finished_->is_recent()) return report_success();
+    return failure({StatusCode::CONFLICT,
+                    state_.new_id + " is already a member, but the cluster has not just replaced " +
+                        state_.old_id + " with it; check the ids with `kvctl cluster status`"});
+  }
+
   void confirm_changes(const ReplacementStep& step) {
     if (removal_ == Change::kUnknown && state_.is_old_gone) removal_ = Change::kMade;
     if (addition_ == Change::kUnknown && state_.goal_index) addition_ = Change::kMade;
@@ -113,6 +156,13 @@ class ReplaceJob {
       case ReplacementStep::Action::kAdd:
         say("Adding " + state_.new_id + " at " + state_.address +
             ". If it is not running, start it now with an empty data directory.");
+        // A failure costs only the answer to a later repetition, so it does not delay the repair.
+        if (!is_recorded_) {
+          const Status recorded =
+              ask_for_record(*step.leader, {{"old_id", state_.old_id}, {"new_id", state_.new_id}})
+                  .status();
+          is_recorded_ = recorded.is_ok() || is_too_old(recorded);
+        }
         return order(step, "add", {{"node", state_.new_id}, {"address", state_.address}},
                      addition_);
       case ReplacementStep::Action::kAwaitCopy:
@@ -169,6 +219,10 @@ class ReplaceJob {
       done += (done.empty() ? "" : ", and ") + id +
               (change == Change::kMade ? " was" : " may have been") + verb;
     }
+    if (done.empty() && finished_) {
+      return why.with_message(why.message() + ". The last such replacement finished at " +
+                              utc_time_text(finished_->unix_ms) + ". Nothing was changed");
+    }
     if (done.empty() && has_begun_ && !state_.is_old_seen) {
       return why.with_message(why.message() + ". " + state_.old_id +
                               " is not a member, and this run has changed nothing");
@@ -190,10 +244,17 @@ class ReplaceJob {
             " is mistyped, `kvctl cluster status` shows the member that is left to remove.");
       }
     }
-    call_.print(text, {{"old", state_.old_id},
-                       {"new", state_.new_id},
-                       {"removed", has_removed},
-                       {"added", has_added}});
+    boost::json::object answer{{"old", state_.old_id},
+                               {"new", state_.new_id},
+                               {"removed", has_removed},
+                               {"added", has_added}};
+    if (finished_ && !has_removed && !has_added) {
+      const std::string time = utc_time_text(finished_->unix_ms);
+      text = "OK, the replacement of " + state_.old_id + " with " + state_.new_id +
+             " had already finished at " + time + ".";
+      answer["finished_at"] = time;
+    }
+    call_.print(text, answer);
     return {};
   }
 
@@ -202,6 +263,8 @@ class ReplaceJob {
   Change removal_ = Change::kNotMade;
   Change addition_ = Change::kNotMade;
   bool has_begun_ = false;  // all checks have passed once
+  bool is_recorded_ = false;
+  std::optional<support::FinishTime> finished_;  // of an earlier run with the same ids
   std::set<std::string> said_;
 };
 

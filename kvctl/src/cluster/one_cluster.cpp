@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "support/cluster_findings.hpp"
+
 namespace kvhost::kvctl {
 
 bool are_in_different_clusters(const Member& one, const Member& other) {
@@ -13,14 +15,32 @@ bool are_in_different_clusters(const Member& one, const Member& other) {
          differ(one.view().cluster, other.view().cluster);
 }
 
+std::string stranded_member_advice(const std::vector<Member>& members) {
+  for (const Member& member : members) {
+    const auto& configured = member.status.replication.configured_strategy;
+    if (!member.reached() || !configured || !support::is_leaderless(member.view())) continue;
+    const auto finding = support::other_strategy_finding(member.strategy(), *configured, false);
+    return "On " + member.node() + ", " + finding.found + ": " + finding.remedy;
+  }
+  return {};
+}
+
+Status with_stranded_member(const Status& error, const std::vector<Member>& members) {
+  const std::string advice = stranded_member_advice(members);
+  return advice.empty() || error.is_ok() ? error
+                                         : error.with_message(error.message() + ". " + advice);
+}
+
 Status check_one_cluster(const std::vector<Member>& members) {
   for (const Member& one : members) {
     for (const Member& other : members) {
       if (!are_in_different_clusters(one, other)) continue;
-      return {StatusCode::INVALID_ARGUMENT,
-              one.endpoint + " and " + other.endpoint +
-                  " belong to different clusters; list the members of only one with --endpoint, "
-                  "or stop the node that does not belong there"};
+      const Status mixed{
+          StatusCode::INVALID_ARGUMENT,
+          one.endpoint + " and " + other.endpoint +
+              " belong to different clusters; list the members of only one with --endpoint, "
+              "or stop the node that does not belong there"};
+      return with_stranded_member(mixed, members);
     }
   }
   return {};

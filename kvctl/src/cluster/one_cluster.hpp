@@ -17,4 +17,10 @@ bool are_in_different_clusters(const Member& one, const Member& other);
 // Fails with INVALID_ARGUMENT if two of the nodes are in different clusters.
 Status check_one_cluster(const std::vector<Member>& members);
 
+// Explains why a member that runs its saved section has no leader. Empty if there is no such
+// member.
+std::string stranded_member_advice(const std::vector<Member>& members);
+// Appends that explanation to the error.
+Status with_stranded_member(const Status& error, const std::vector<Member>& members);
+
 }  // namespace kvhost::kvctl

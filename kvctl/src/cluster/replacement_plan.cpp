@@ -174,12 +174,10 @@ Status check_is_replaceable(const Roster& roster, const Seat& old, const Replace
                 shell_word(old.id) + "`, and then `kvctl cluster add` with --learner"};
   }
   if (old.is_healthy()) {
-    return {StatusCode::CONFLICT,
-            old.id + " is running and reports no corruption. " +
-                (state.old_id == state.new_id
-                     ? "If it is already the new node, the replacement is complete. "
-                     : "") +
-                "To replace it anyway, stop it first"};
+    return Status(StatusCode::CONFLICT,
+                  old.id +
+                      " is running and reports no corruption. To replace it anyway, stop it first")
+        .with_reason(kMemberIsHealthy);
   }
   if (old.node == roster.leader) {
     return {StatusCode::CONFLICT,

@@ -19,6 +19,9 @@
 
 namespace kvhost::kvctl {
 
+// The reason of the refusal to replace a member that works.
+inline constexpr std::string_view kMemberIsHealthy = "member-healthy";
+
 struct Replacement {
   std::string old_id;
   std::string new_id;
