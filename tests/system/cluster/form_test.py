@@ -4,7 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from cluster.only_copy_test import BOOTSTRAP, DATA, wait_for_reason
 from upgrade.mixed_releases_test import THIRD, use_release
-from nodes import PATIENCE_S, FieldTest, wait_until
+from nodes import PATIENCE_S, FieldTest, kvctl, wait_until
 
 
 def form(node):
@@ -59,15 +59,48 @@ class Form:
         nodes[1].stop()
         nodes[1].wipe()
         nodes[1].start()
-        self.assertEqual(form(nodes[0]), {"formed": True, "bootstrap_node": "node3"})
+        self.assertEqual(form(nodes[0]),
+                         {"formed": True, "bootstrap_node": "node3", "has_data": True})
         self.assertEqual([node.wait_ready().get_all() for node in nodes], [DATA] * 3)
 
     def test_an_empty_node_that_may_bootstrap_yields_to_the_data(self):
         empty, holder = self.waiting(2, holders=(1,))
         empty.config[BOOTSTRAP] = "new"
         holder.start()
-        self.assertEqual(form(empty.start()), {"formed": True, "bootstrap_node": "node2"})
+        self.assertEqual(form(empty.start()),
+                         {"formed": True, "bootstrap_node": "node2", "has_data": True})
         self.assertEqual(empty.wait_ready().get_all(), DATA)
+
+    def test_the_node_with_the_data_is_not_left_out(self):
+        *empty, holder = nodes = self.waiting(3, holders=(2,))
+        for node in empty:
+            wait_until(self.make_member(node, empty).start().status, "the empty node runs")
+
+        def form_all():
+            return kvctl("--endpoint", ",".join(node.endpoint for node in nodes), "cluster", "form",
+                         "--wait", "2s", check=False)
+        self.assertIn(f"{holder.endpoint} does not answer", form_all().stderr)
+        member, holder.config = holder.config, {
+            name: value for name, value in holder.config.items() if "replication" not in name}
+        holder.start().wait_ready()
+        self.assertIn("is a standalone node, so its data would be left out", form_all().stderr)
+        holder.stop()
+        holder.config = member
+        wait_until(holder.start().status, "the node with the data runs")
+        self.assertIn("node3 at", form_all().stderr)
+        # The nodes notice it themselves, once the node with the data has contacted them.
+        if self.strategy == "leader-follower":  # A raft node greets its peers before it answers.
+            wait_until(lambda: "node3" in empty[0].log(), "it has contacted the first node")
+        self.assert_refused(empty[0], "the lists must match")
+        for node in empty:
+            node.stop()
+            wait_until(self.make_member(node, nodes).start().status, "the corrected node runs")
+        wait_until(lambda: "from the data of node3" in form_all().stdout, "the cluster forms")
+        self.assertEqual(empty[0].wait_ready().get_all(), DATA)
+
+    def test_an_empty_cluster_is_called_empty(self):
+        node, _ = [node.start() for node in self.waiting(2)]
+        self.assertIn("It is empty", node.kvctl("cluster", "form").stdout)
 
     def test_a_misconfigured_peer_is_named(self):
         node, peer = self.waiting(2)

@@ -110,12 +110,8 @@ class Replace:
         lost.wipe()
         wait_until(lost.start().status, "the empty node runs")
         # With leader-follower, the interrupted join may finish before the command is repeated.
-        done = leader.kvctl(*self.arguments(lost, lost), check=False)
-        if done.returncode == 0:
-            self.assertFalse(json.loads(done.stdout)["removed"])
-        else:
-            self.assertEqual((self.strategy, "is running" in done.stderr),
-                             ("leader-follower", True))
+        self.assertFalse(json.loads(leader.kvctl(*self.arguments(lost, lost)).stdout)["removed"])
+        self.assertIn("finished_at", leader.kvctl(*self.arguments(lost, lost)).stdout)
         self.assertEqual(lost.get("during"), "v")
         self.assertNotEqual(strategy_status(lost).get("raft_id"), old_raft_id)
         self.check_replicas(self.nodes)
@@ -135,6 +131,10 @@ class Replace:
         self.leader(survivors).put("key0")
         self.assertEqual(self.replace(survivors[1], dead, new), (True, True))
         self.assertEqual(self.replace(survivors[1], dead, new), (False, False))
+        self.assertIn("finished_at", survivors[0].kvctl(*self.arguments(dead, new)).stdout)
+        dead.id = "mistyped"
+        self.check_refused(survivors[0], dead, new, "has not just replaced mistyped")
+        self.check_refused(survivors[0], new, new, "stop it first")
         self.check_replicas(survivors + [new])
 
     def test_the_command_outlasts_a_moment_in_which_no_member_answers(self):
