@@ -1,0 +1,102 @@
+"""A learner at another site, behind a slow link: the procedures of docs/STANDBY.md."""
+import itertools
+import json
+import sys
+import threading
+from pathlib import Path
+
+from nodes import FieldTest, kvctl, wait_until
+
+sys.path.append(str(Path(__file__).parents[3] / "bench"))
+from wan_link import WanLink  # noqa: E402
+
+PEERS = "replication.options.peers"
+
+
+class Raft(FieldTest):
+    strategy = "raft"
+
+    def setUp(self):
+        super().setUp()
+        self.link = WanLink()
+        self.link.delay_s = 0.1
+        self.addCleanup(self.link.close)
+        self.voters = self.cluster(3)
+        self.voters[0].put("before")
+        far = {node.id: self.link.relay((node.host, 20002), (node.host, 20001))
+               for node in [*self.voters, self.joiner(self.voters)]}
+        self.standby = self.nodes[3]
+        address = self.standby.config["replication.options.address"] = far.pop(self.standby.id)
+        self.standby.config[PEERS] = [{"id": id, "address": at} for id, at in far.items()]
+        wait_until(self.standby.start().status, "the standby runs")
+        self.add(self.voters[0], self.standby.id, "--address", address, "--learner")
+        self.standby.wait_ready()
+
+    def add(self, member, *arguments):
+        wait_until(lambda: (done := member.kvctl("cluster", "add", *arguments, check=False))
+                   .returncode == 0 or "already a member" in done.stderr, "the node is added")
+
+    def lag(self):
+        return self.leader(self.voters).metric(
+            f'kvhost_replication_peer_lag_entries{{peer="{self.standby.id}"}}')
+
+    def test_the_voters_do_not_need_it(self):
+        self.link.is_up.clear()
+        for number in range(20):
+            self.voters[0].put(f"k{number}")
+        wait_until(lambda: (self.lag() or 0) >= 20, "the lag shows")
+        # Two of three voters are a quorum, also after a restart of all of them.
+        for node in self.voters:
+            node.kill()
+        self.start(self.voters[:2])[0].put("alone", ttl=3600)
+        self.assertIsNone(self.standby.get("k0", "local"))
+        self.link.is_up.set()
+        wait_until(lambda: self.standby.get("alone", "local") == "v", "the standby catches up")
+        wait_until(lambda: self.lag() == 0, "the lag has gone")
+
+    def test_a_failover_keeps_a_prefix_and_the_site_moves_back(self):
+        versions, stop = [], threading.Event()
+
+        def write():
+            for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
+                versions.append(self.voters[0].put(f"k{number:06}"))
+        (writer := threading.Thread(target=write)).start()
+        try:
+            wait_until(lambda: self.standby.get("k000020", "local"), "the standby follows")
+            self.link.is_up.clear()
+            count = len(versions)
+            wait_until(lambda: len(versions) > count + 20, "the old site continues")
+        finally:
+            stop.set()
+            writer.join()
+        for node in self.voters:
+            node.kill()
+
+        standby = self.standby
+        standby.stop()
+        kvctl("cluster", "recover", standby.data)
+        standby.config[PEERS] = []
+        del standby.config["replication.options.address"]
+        keys = [key for key in standby.start().wait_ready().get_all() if key != "before"]
+        self.assertTrue(20 < len(keys) < len(versions))
+        self.assertEqual(keys, [f"k{number:06}" for number in range(len(keys))])
+        self.assertGreater(standby.put("after"), max(versions))
+
+        for node in self.voters:
+            node.wipe()
+            node.config["replication.options.bootstrap"] = "existing"
+            self.make_member(node, self.nodes)
+            wait_until(node.start().status, "the empty node runs")
+            self.add(standby, node.id, "--address", node.peer_address)
+            wait_until(lambda: node.status()["replication"]["status"]["role"] == "follower",
+                       f"{node.id} votes")
+        self.make_leader(self.voters[0], self.nodes)
+        self.voters[0].kvctl("cluster", "remove", standby.id)
+        standby.stop()
+        standby.wipe()
+        wait_until(self.make_member(standby, self.voters).start().status, "the standby runs")
+        self.add(self.voters[0], standby.id, "--address", standby.peer_address, "--learner")
+        self.assertEqual(standby.wait_ready().get("after", "local"), "v")
+        self.check_replicas(self.nodes)
+        wait_until(lambda: json.loads(standby.kvctl("--output", "json", "doctor", check=False)
+                                      .stdout)["healthy"], "doctor passes")
