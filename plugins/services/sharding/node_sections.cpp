@@ -102,6 +102,9 @@ Result<NodeStatus> read_node_status(const Store& store) {
   NodeStatus status;
   status.leader = string_at(section, "/replication/view/leader");
   for (const json::value& peer : items_at(section, "/replication/view/peers")) {
+    // If the map listed a standby, clients would use it, and its recovery would be admitted
+    // unasked.
+    if (string_at(peer, "/vote") == "never") continue;
     status.members.push_back(
         {string_at(peer, "/id"), {}, member_at(peer, "/connected") != json::value(false)});
   }
