@@ -111,7 +111,7 @@ BOOST_DESCRIBE_STRUCT(PeerStatus, (),
 // A node of a separately formed cluster with the same cluster_id, which was recently in contact.
 struct RivalStatus {
   std::string id;
-  bool has_leader = false;
+  std::optional<bool> has_leader;  // absent if its release does not say
 };
 BOOST_DESCRIBE_STRUCT(RivalStatus, (), (id, has_leader))
 
@@ -131,6 +131,7 @@ struct StrategyStatus {
   bool serves_reads = false;
   std::string cluster_id;
   std::string incarnation;
+  std::string formation;
   std::string raft_id;
   std::string listen;
   std::string obstacle;
@@ -144,7 +145,7 @@ struct StrategyStatus {
 BOOST_DESCRIBE_STRUCT(StrategyStatus, (),
                       (role, leader, term, epoch, commit_index, last_index, last_batch_index,
                        leader_commit_index, applied_index, member, serves_reads, cluster_id,
-                       incarnation, raft_id, listen, obstacle, corruption, lacks_quorum,
+                       incarnation, formation, raft_id, listen, obstacle, corruption, lacks_quorum,
                        write_quorum, is_write_quorum_fixed, peers, rivals))
 
 // The strategy "none" has only the first three members.

@@ -6,6 +6,7 @@
 
 #include <boost/json.hpp>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "protocol/replica_settings.hpp"
@@ -19,7 +20,7 @@ class Rivals {
     if (hello.incarnation == 0 || own_incarnation == 0 || hello.incarnation == own_incarnation)
       return;
     if (rivals_.size() < kMostRivals)
-      rivals_[hello.id] = {hello.details && hello.details->has_leader, now};
+      rivals_[hello.id] = {hello.details ? hello.details->has_leader : std::nullopt, now};
   }
 
   // Also forgets those that have fallen silent.
@@ -28,7 +29,9 @@ class Rivals {
                   [now](const auto& one) { return now - one.second.greeted_at > kPatience; });
     boost::json::array all;
     for (const auto& [id, rival] : rivals_) {
-      all.push_back(boost::json::object{{"id", id}, {"has_leader", rival.has_leader}});
+      boost::json::object one{{"id", id}};
+      if (rival.has_leader) one["has_leader"] = *rival.has_leader;
+      all.push_back(std::move(one));
     }
     return all;
   }
@@ -39,7 +42,7 @@ class Rivals {
   static constexpr Nanos kPatience = 5000 * kMillisecond;
 
   struct Rival {
-    bool has_leader = false;
+    std::optional<bool> has_leader;
     Nanos greeted_at = 0;
   };
   std::map<std::string, Rival> rivals_;

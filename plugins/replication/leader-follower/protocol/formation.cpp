@@ -137,7 +137,10 @@ void Formation::warn_of_conflict(std::vector<std::string>& warnings) {
 
 std::string Formation::awaited() const {
   return "waiting for the other nodes to form a new cluster" +
-         (missing_.empty() ? "" : "; not connected to " + missing_);
+         (missing_.empty() ? "" : "; not connected to " + missing_) +
+         (settings_.is_seed
+              ? "; start each peer with an empty data directory, or remove it from the peers option"
+              : "");
 }
 
 }  // namespace kvhost::leader_follower

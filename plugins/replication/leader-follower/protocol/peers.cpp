@@ -109,10 +109,12 @@ Status Peers::admit(const PeerHello& hello, NodeKey leader) const {
                                            settings_.node_id + ": add it with `kvctl cluster add`"};
   }
   if (hello.incarnation == 0 && hello.data_version != 0 && state_.incarnation != 0) {
-    return {StatusCode::CONFLICT,
-            "\"" + hello.id +
-                "\" holds data from outside this cluster. To discard that data and let the node "
-                "join, start it with an empty data directory"};
+    return {
+        StatusCode::CONFLICT,
+        "\"" + hello.id +
+            "\" holds data from outside this cluster. To discard that data and let the node "
+            "join, start it with an empty data directory. Only to give up the cluster's data for "
+            "it, move the other nodes' directories aside instead, and run `kvctl cluster form`"};
   }
   const auto known = state_.known.find(key);
   // Who was replaced while this node was away has joined by a leader's checkpoint; one that has not

@@ -72,7 +72,8 @@ struct PeerDetails {
   // The cluster that the node would form. Empty if it has one, or lacks the command `form`.
   std::string configured_ids;
   NodeKey first_leader = 0;
-  bool has_leader = false;  // it follows a leader, or leads a quorum
+  // Whether it follows a leader, or leads a quorum. Releases before 0.5.0 do not say.
+  std::optional<bool> has_leader = std::nullopt;
 };
 
 // What a peer says of itself when a link is made.

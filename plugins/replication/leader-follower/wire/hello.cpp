@@ -58,7 +58,7 @@ std::string Hello::encode_ping() const {
   for (const NodeKey member : peer.details->members) out.u64(member);
   out.counted32(peer.details->configured_ids);
   out.u64(peer.details->first_leader);
-  out.u8(peer.details->has_leader ? 1 : 0);
+  if (const auto has_leader = peer.details->has_leader) out.u8(*has_leader ? 1 : 0);
   return bytes;
 }
 

@@ -139,8 +139,13 @@ func (n *Node) lead_(ctx context.Context, name string, arguments []byte) (answer
 
 func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byte, bool, error) {
 	n.mu.Lock()
-	_, _, exists := n.conf.members.byName(id)
+	_, known, exists := n.conf.members.byName(id)
 	n.mu.Unlock()
+	if exists && (learner || known.StaysLearner) {
+		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: %s is already a member (permanent learner: %t); to change that or "+
+			"to replace it, run `kvctl cluster remove %s`, restart it with an empty data directory, and add it again",
+			id, known.StaysLearner, shellWord(id))}
+	}
 	if exists {
 		return nil, false, &Error{CodeConflict, fmt.Sprintf("add: %s is already a member; to replace it, run `kvctl cluster replace`", id)}
 	}
@@ -154,6 +159,9 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 	var other hello
 	mine := n.introduce()
 	if err := n.post(id, address, helloPath, mine, &other, helloPatience); err != nil {
+		if refused := (*refusal)(nil); errors.As(err, &refused) && refused.rival != "" {
+			return nil, false, &Error{CodeConflict, fmt.Sprintf("add: cannot add the node at %s: %v", address, err)}
+		}
 		return nil, false, &Error{CodeConnectionFailed, fmt.Sprintf("add: the node at %s does not answer: %v. It must be running, with the same "+
 			"cluster_id, bootstrap = \"existing\" and, with TLS, its own certificate; nothing was changed", address, err)}
 	}
@@ -193,7 +201,7 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 	n.hellos[address] = &peerView{node: id, hello: &other, at: time.Now()}
 	n.mu.Unlock()
 	n.goRun("peers", n.bringIn)
-	return []byte(fmt.Sprintf(`{"id":%q,"raft_id":%q,"role":"learner"}`, id, other.RaftID)), false, nil
+	return []byte(fmt.Sprintf(`{"id":%q,"raft_id":%q,"role":"learner","becomes_voter":%t}`, id, other.RaftID, !learner)), false, nil
 }
 
 func (n *Node) remove(ctx context.Context, id string, keepQuorum bool) ([]byte, bool, error) {

@@ -16,7 +16,7 @@ const (
 	lookAfterwards   = time.Second
 )
 
-const removedText = "this node was removed from the cluster. To rejoin, give it a new id and an empty data directory, " +
+const removedText = "this node was removed from the cluster. To rejoin, restart it with an empty data directory, " +
 	"and run `kvctl cluster add`"
 
 const soughtText = "members of an existing cluster are contacting this node, so it will not form a new one"
@@ -218,7 +218,7 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 		if removed[mine.RaftID] {
 			return "refused", &Error{CodeConfigError, "this node was removed from the cluster: empty its data directory and add it again"}
 		}
-		return fmt.Sprintf("cluster %q exists, but this node is not a member; on one of its nodes, run: kvctl cluster add %s --address %s", mine.ClusterID,
+		return fmt.Sprintf("cluster %q exists, but this node is not a member (a standby needs --learner); on one of its nodes, run: kvctl cluster add %s --address %s", mine.ClusterID,
 			shellWord(mine.NodeID), shellWord(mine.Address)), nil
 	}
 	if mine.Bootstrap != "new" && mine.HasData {
@@ -261,7 +261,13 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 func lostData(mine *hello, known string, witness *hello) error {
 	advice := fmt.Sprintf("`kvctl cluster replace %s --address HOST:PORT` on a running node, and start this node "+
 		"with an empty data directory when that command waits for it", shellWord(mine.NodeID))
-	if witness.HasLeader {
+	for _, member := range witness.Members {
+		if member.RaftID == known && member.StaysLearner {
+			advice = fmt.Sprintf("`kvctl cluster remove %s` on a running node, start this node with an empty data "+
+				"directory, and add it again with --learner", shellWord(mine.NodeID))
+		}
+	}
+	if witness.isKnownToBeLed() {
 		advice = "Run " + advice
 	} else {
 		advice = fmt.Sprintf("If you are restoring or recovering the cluster on another node, restart %s with its data "+

@@ -16,7 +16,7 @@ func TestSuggestedCommandsCanBePasted(t *testing.T) {
 		if !strings.HasSuffix(advice, "cluster add "+c.quotedID+" --address "+c.quotedAddress) {
 			t.Error(advice)
 		}
-		if err := lostData(&mine, "old", &hello{HasLeader: true}); !strings.Contains(err.Error(), "replace "+c.quotedID+" --address") {
+		if err := lostData(&mine, "old", &hello{}); !strings.Contains(err.Error(), "replace "+c.quotedID+" --address") {
 			t.Error(err)
 		}
 	}

@@ -52,8 +52,8 @@ type hello struct {
 	Report    []byte `json:"report,omitempty"`
 	IsSeed    bool   `json:"seed,omitempty"`
 	IsCorrupt bool   `json:"corrupt,omitempty"`
-	CanForm   bool   `json:"can_form,omitempty"` // it has no cluster, and knows the command form
-	HasLeader bool   `json:"has_leader,omitempty"`
+	CanForm   bool   `json:"can_form,omitempty"`   // it has no cluster, and knows the command form
+	HasLeader *bool  `json:"has_leader,omitempty"` // nil without a cluster, and before 0.5.0
 }
 
 // peerView is what is known of the node at an address.
@@ -78,7 +78,10 @@ func (n *Node) introduce() hello {
 	if n.formed {
 		// The copy may predate the formation, which does not change once raft runs.
 		h.Formation, h.IsCorrupt = n.identity.Formation, n.fault.isCorrupt()
-		h.Members, h.HasLeader = n.conf.members.list(), n.lead != 0 && n.refusal == nil
+		// A learner never forgets its leader, so only a recent answer counts.
+		isLed := n.role == roleLeader || n.leaderCommit.within(leaderCommitInterval+2*n.config.ElectionTimeout) != 0
+		hasLeader := isLed && n.refusal == nil
+		h.Members, h.HasLeader = n.conf.members.list(), &hasLeader
 		for id := range n.conf.members.Removed {
 			h.Removed = append(h.Removed, raftIDText(id))
 		}
@@ -323,13 +326,14 @@ func (n *Node) serveHello(w http.ResponseWriter, r *http.Request) {
 		n.refuseSecondCluster(&mine, &caller)
 		if mine.isRivalOf(&caller) && n.isFrom(r, caller.NodeID) {
 			n.noteRival(caller.NodeID, caller.HasLeader)
-			w.Header().Set(rivalHeader, strconv.FormatBool(mine.HasLeader))
+			w.Header().Set(rivalHeader, strconv.FormatBool(*mine.HasLeader))
 		}
 		n.problem(caller.Address, "the node at "+r.RemoteAddr+": "+why)
 		http.Error(w, why, http.StatusConflict)
 		return
 	}
 	if n.isFrom(r, caller.NodeID) && caller.NodeID != mine.NodeID {
+		n.forgetRival(caller.NodeID)
 		n.noteCaller(&caller)
 		n.admitGuest(r.Context(), &mine, &caller)
 		if err := n.takeReport(&caller); err != nil {
@@ -446,7 +450,8 @@ func (n *Node) lookAt(address, node string) {
 	case errors.As(err, &refused):
 		view.problem = fmt.Sprintf("peer %s at %s refused this node: %s", node, address, refused.words)
 		if refused.rival != "" {
-			n.noteRival(node, refused.rival == "true")
+			hasLeader := refused.rival == "true"
+			n.noteRival(node, &hasLeader)
 		}
 	case errors.As(err, new(notHTTP)):
 		view.problem = fmt.Sprintf("peer %s at %s does not speak the raft peer protocol; check that it uses the raft "+
@@ -467,6 +472,7 @@ func (n *Node) lookAt(address, node string) {
 			view.problem = fmt.Sprintf("not replicating to peer %s at %s: %v", node, address, err)
 		} else {
 			view.hello = &other
+			n.forgetRival(node)
 		}
 	}
 	n.mu.Lock()

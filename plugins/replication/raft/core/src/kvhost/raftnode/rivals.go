@@ -22,22 +22,30 @@ const rivalHeader = "X-Kvhost-Rival-Has-Leader"
 
 type rival struct {
 	ID        string `json:"id"`
-	HasLeader bool   `json:"has_leader"`
+	HasLeader *bool  `json:"has_leader,omitempty"` // nil if its release does not say
 	at        time.Time
 }
 
 func (h *hello) isFromSeed() bool { return strings.HasPrefix(h.Formation, seedPrefix) }
 
+func (h *hello) isKnownToBeLed() bool { return h.HasLeader != nil && *h.HasLeader }
+
 func (h *hello) isRivalOf(other *hello) bool {
 	return h.ClusterID == other.ClusterID && h.Formation != "" && other.Formation != "" && h.Formation != other.Formation
 }
 
-func (n *Node) noteRival(node string, hasLeader bool) {
+func (n *Node) noteRival(node string, hasLeader *bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if _, isKnown := n.rivals[node]; isKnown || len(n.recentRivals()) < maxUnlisted {
 		n.rivals[node] = rival{node, hasLeader, time.Now()}
 	}
+}
+
+func (n *Node) forgetRival(node string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.rivals, node)
 }
 
 // recentRivals also forgets the others. The caller holds n.mu.
@@ -53,19 +61,12 @@ func (n *Node) recentRivals() (all []rival) {
 	return all
 }
 
-// rivalText is logged on both sides, so it names both nodes.
-func rivalText(one, other *hello) string {
-	if other.isFromSeed() {
-		one, other = other, one
-	}
-	if !one.isFromSeed() || other.isFromSeed() {
-		return fmt.Sprintf("%s belongs to a separately formed cluster that is also named %q (instance %s, while %s has "+
-			"instance %s): decide whose data to keep, and restart the other cluster's nodes with their data "+
-			"directories moved aside", other.NodeID, one.ClusterID, other.Formation, one.NodeID, one.Formation)
-	}
-	return fmt.Sprintf("%s belongs to the cluster %q as it was before a recovery or restore, and %s to the new one: "+
-		"to keep the new cluster's writes, stop %s, or restart it with its data directory moved aside",
-		other.NodeID, one.ClusterID, one.NodeID, other.NodeID)
+// rivalText is logged on both sides, so it names both nodes. Neither can know which cluster is newer.
+func rivalText(mine, other *hello) string {
+	return fmt.Sprintf("%s belongs to a separately formed cluster that is also named %q (instance %s, while %s has "+
+		"instance %s): decide whose data to keep, which after a recovery is the recovered node's, and restart the "+
+		"other cluster's nodes with their data directories moved aside",
+		other.NodeID, mine.ClusterID, other.Formation, mine.NodeID, mine.Formation)
 }
 
 // staleMemberAdvice is for an empty node that hears from both a seed and a member of the cluster
@@ -73,9 +74,11 @@ func rivalText(one, other *hello) string {
 func staleMemberAdvice(others []hello) string {
 	for _, seed := range others {
 		for _, stale := range others {
-			if (seed.IsSeed || seed.isFromSeed()) && stale.Formation != "" && stale.Formation != seed.Formation && !stale.HasLeader {
-				return fmt.Sprintf("%s has restored or recovered data, but %s still holds the data of the old cluster: "+
-					"restart %s with its data directory moved aside", seed.NodeID, stale.NodeID, stale.NodeID)
+			isNewer := seed.IsSeed || seed.isFromSeed() && !stale.isFromSeed()
+			if isNewer && stale.Formation != "" && !stale.isKnownToBeLed() {
+				return fmt.Sprintf("%s has restored or recovered data, but %s holds the data of another cluster. To keep "+
+					"the data of %s, restart %s with its data directory moved aside", seed.NodeID, stale.NodeID,
+					seed.NodeID, stale.NodeID)
 			}
 		}
 	}
