@@ -86,6 +86,7 @@ DataDirectory::Opened DataDirectory::open(StrategyChoice choice, engine::Options
   const std::string strategy = choice_.recorded();
   KVHOST_ASSERT(!has_own_log || options.wal_sync == engine::WalSync::kOff, "the data has two logs");
   environment.file_system = &files;
+  if (environment.logger == nullptr) environment.logger = &with_.log;
   KVHOST_TRY_ASSIGN(const bool has_returned, old_.restore(strategy, options, environment));
   if (has_returned) {
     with_.log.log(
@@ -179,7 +180,12 @@ bool DataDirectory::would_leave_strategy(const StrategyChoice& choice) const {
   return record && record->strategy != kNoStrategy && record->strategy != choice.recorded();
 }
 
-void DataDirectory::started() {
+void DataDirectory::started(const std::optional<RunningStrategy>& running) {
+  if (has_started_) return;
+  const bool is_waiting = running && choice_.has_own_log() && running->state.applied_index() == 0 &&
+                          running->ordering.view().membership == "waiting";
+  if (is_waiting) return;
+  has_started_ = true;
   if (const Status removed = old_.discard(); !removed) {
     with_.log.log(engine::LogLevel::kWarning, removed.message());
   }

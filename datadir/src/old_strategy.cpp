@@ -72,7 +72,15 @@ Status OldStrategy::keep(const std::string& strategy, const engine::Options& opt
     KVHOST_TRY(discard());
     KVHOST_TRY_ASSIGN(const auto active, engine::active_state_directory(files_, data_dir_));
     KVHOST_TRY_ASSIGN(const auto next, engine::next_state_directory(files_, data_dir_));
-    KVHOST_TRY(link_state(files_, active, folder_ + "/" + kOldStateFolder));
+    // The tables may be on another file system, where a copy could fill the disk.
+    const Status linked = link_state(files_, active, folder_ + "/" + kOldStateFolder);
+    if (linked.code() == StatusCode::IO_ERROR) {
+      environment.logger->log(
+          engine::LogLevel::kWarning,
+          "the node cannot return to its cluster if this start fails: " + linked.message());
+      return discard();
+    }
+    KVHOST_TRY(linked);
     KVHOST_TRY(files_.sync_directory(data_dir_));
     const boost::json::object fields{{"format", 1},
                                      {"strategy", strategy},
@@ -101,9 +109,8 @@ Result<bool> OldStrategy::is_unchanged(const Record& record, const engine::Optio
                                        const engine::Environment& environment) const {
   KVHOST_TRY_ASSIGN(const auto present, read_strategy_record(files_, data_dir_));
   KVHOST_TRY_ASSIGN(const auto active, engine::active_state_directory(files_, data_dir_));
-  KVHOST_TRY_ASSIGN(const bool is_seed, files_.exists(data_dir_ + "/" + kSeedFile));
   // The log of a strategy that did not stop cleanly may hold writes.
-  if (!present || !present->is_clean || is_seed || active != data_dir_ + record.replaces) {
+  if (!present || !present->is_clean || active != data_dir_ + record.replaces) {
     return false;
   }
   KVHOST_TRY_ASSIGN(const uint64_t version, read_version(options, environment));
@@ -117,9 +124,18 @@ Result<bool> OldStrategy::restore(const std::string& strategy, const engine::Opt
   const std::string saved = folder_ + "/" + kOldStateFolder;
   KVHOST_TRY_ASSIGN(const bool is_saved, files_.exists(saved));
   if (is_saved) {
-    if (record->strategy != strategy) return false;
+    KVHOST_TRY_ASSIGN(const bool is_seed, files_.exists(data_dir_ + "/" + kSeedFile));
+    if (record->strategy != strategy || is_seed) return false;
     KVHOST_TRY_ASSIGN(const bool may_return, is_unchanged(*record, options, environment));
-    if (!may_return) return false;
+    if (!may_return) {
+      return Status(
+          StatusCode::CONFIG_ERROR,
+          "this node cannot return to its " + strategy +
+              " cluster, because it has accepted writes or has crashed under the new "
+              "configuration. Correct that configuration, and start the node with it. To join the "
+              "old cluster instead, replace the node with `kvctl cluster replace`. To form a new " +
+              strategy + " cluster from its data, delete " + folder_);
+    }
   }
   KVHOST_TRY_ASSIGN(const auto lock, files_.lock(data_dir_ + "/LOCK"));
   if (is_saved) {

@@ -33,6 +33,7 @@ AddressList resolve_peer(const std::string& peer) {
 // Returns 0 or an errno. A timeout is EINPROGRESS.
 int try_connecting(const addrinfo& to) {
   const ScopedFd socket(::socket(to.ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  if (!socket.is_open()) return errno;
   const timeval patience{1, 0};
   ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
   return ::connect(socket.get(), to.ai_addr, to.ai_addrlen) == 0 ? 0 : errno;
@@ -85,6 +86,8 @@ std::string why_unreachable(const std::string& address) {
   int error = 0;
   for (const addrinfo* at = list.get(); at != nullptr; at = at->ai_next) {
     error = try_connecting(*at);
+    // One lost packet or a signal must not refuse the change.
+    if (error == EINPROGRESS || error == EINTR) error = try_connecting(*at);
     if (error == 0 || error == ECONNREFUSED) return {};
   }
   if (list == nullptr) return "this member cannot resolve that name";
@@ -116,7 +119,10 @@ Status examine_peers(const std::vector<support::ViewPeer>& running, const std::s
     const Hosts working = hosts_of(peer.address);
     // A running peer would log the probe.
     std::string problem = listed == peer.address && !hosts.empty() ? "" : why_unreachable(listed);
-    if (are_loopback(hosts) && !working.empty() && !are_loopback(working)) {
+    const Hosts local = hosts_of_listener(":0");
+    const bool is_elsewhere = !working.empty() && !are_loopback(working) &&
+                              std::ranges::find_first_of(working, local) == working.end();
+    if (are_loopback(hosts) && is_elsewhere) {
       problem = "that is this member's own machine";
     }
     if (!problem.empty()) {

@@ -211,7 +211,8 @@ Status StrategyChange::check_cluster(const NextStrategy& next, bool keeps_one) c
   }
   for (const auto& peer : view.peers) {
     if (keeps_one || peer.is_voter()) continue;
-    return refuse(peer.id + " has no vote; wait until it has joined, or remove it");
+    return refuse(peer.id + " has no vote; " +
+                  (peer.vote == "never" ? "remove it" : "wait until it has joined, or remove it"));
   }
   return {};
 }

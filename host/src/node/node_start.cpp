@@ -173,7 +173,7 @@ Status Node::run_up() {
   look_after_parts();
   publish_pages();
   is_up_ = true;
-  data_.started();
+  data_.started(running_strategy());
   return {};
 }
 
@@ -242,6 +242,7 @@ void Node::look_after_parts() {
   running_.advance_retired();
   if (!is_down_) security_.follow_stored_users(*engine_, facade_);
   if (!is_down_) change_->look(std::chrono::steady_clock::now());
+  if (is_up_ && !is_down_) data_.started(running_strategy());
   reread_backup_stamp();
 }
 

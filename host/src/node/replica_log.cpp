@@ -149,7 +149,8 @@ Result<ReplicaLog::Replayed> ReplicaLog::apply_to(const std::string& directory,
   // The common base is index 1.
   if (is_base)
     replayed.stored_index = replayed.last_index = std::max<uint64_t>(replayed.last_index, 1);
-  KVHOST_TRY(engine->advance_sequence());
+  // An empty node that the caller refuses must not look as if it held data.
+  if (!must_be_whole || replayed.last_index != 0) KVHOST_TRY(engine->advance_sequence());
   KVHOST_TRY(engine->close());
   return replayed;
 }

@@ -1,7 +1,9 @@
 """An operator's slips are found before the commit, and a failed start deletes nothing."""
 import json
+import shutil
 import socket
 import subprocess
+import tempfile
 
 from change_refusals_test import RefusalFieldTest
 from changes import LEADER_FOLLOWER, NONE, OTHER, RAFT, change, command
@@ -79,6 +81,28 @@ class Slips:
                 self.check_serves(nodes, old)
                 wait_until(lambda: not (node.data / "strategy.old").exists(), "the copy is gone")
                 self.assertLess(node.status()["history"]["floor_version"], version)
+
+    def test_the_other_members_were_not_emptied(self):
+        nodes = self.running(self.strategy, 3)
+        old, node = self.strategy, nodes[2]
+        node.stop()
+        (node.data / "SECTION").unlink(missing_ok=True)
+        good = dict(node.config)
+        self.edit(nodes, OTHER[old])
+        wait_until(node.start().status, "the converted node waits for its peers")
+        nodes[0].put("newer")
+        node.stop()
+        node.config = good
+        self.assertEqual(node.start().wait_ready().get("newer"), "v")
+
+    def test_the_tables_are_on_another_file_system(self):
+        node, = self.running(self.strategy, 1)
+        node.stop()
+        with tempfile.TemporaryDirectory(dir=BUILD) as elsewhere:
+            moved = shutil.move(node.data / "tables", elsewhere)
+            (node.data / "tables").symlink_to(moved)
+            self.check_serves(self.start(self.configure([node], NONE)), NONE)
+            node.stop()
 
 
 class FromRaft(Slips, RefusalFieldTest):

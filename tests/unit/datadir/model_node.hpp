@@ -86,7 +86,7 @@ struct ModelNode {
 
   void start(const std::string& name) {
     REQUIRE(open(name).to_string() == "ok");
-    data->started();
+    data->started(std::nullopt);
     if (name != kNoStrategy) REQUIRE(disk.create_directories("data/" + name).is_ok());
     REQUIRE(disk.sync_directory("data").is_ok());
   }

@@ -46,9 +46,14 @@ TEST_CASE_METHOD(StoppedMember, "old strategy: a start or a write ends the way b
   if (writes) {
     REQUIRE(node.put("later") == StatusCode::OK);
   } else {
-    node.data->started();
+    node.data->started(std::nullopt);
   }
   node.stop();
+  if (writes) {
+    CHECK(node.open("old").code() == StatusCode::CONFIG_ERROR);
+    CHECK(node.has_file("strategy.old/old/log"));
+    REQUIRE(remove_paths(node.disk, {"data/strategy.old"}).is_ok());
+  }
   node.start("old");
   CHECK((node.has_key("k") && node.has_key("later") == writes));
   CHECK((node.state->applied_index() == 0 && !node.has_file("old/log")));

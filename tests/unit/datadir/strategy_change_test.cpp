@@ -50,7 +50,7 @@ TEST_CASE_METHOD(ChangingPair, "change: the members pass through each state") {
     CHECK(node->change->state() == ChangeState::kForming);
     CHECK(node->step(kPrepare).status().code() == StatusCode::CONFLICT);
     CHECK(node->has_file("strategy.old/old"));
-    node->data->started();
+    node->data->started(std::nullopt);
     CHECK_FALSE(node->has_file("strategy.old"));
   }
   CHECK(leader.engine->last_sequence() == follower.engine->last_sequence());

@@ -56,8 +56,9 @@ class DataDirectory {
   // Whether the strategy is to form a new cluster from this data.
   Result<bool> is_seed() const;
 
-  // Call it when every part of the node runs. It deletes what a conversion has set aside.
-  void started();
+  // Call it regularly once every part of the node runs. It deletes what a conversion has set aside,
+  // but not while the new strategy is still waiting for its cluster.
+  void started(const std::optional<RunningStrategy>& running);
 
   // `running` is empty if the strategy was never attached.
   void judge_log(const std::optional<RunningStrategy>& running,
@@ -75,6 +76,7 @@ class DataDirectory {
 
   const Parts with_;
   OldStrategy old_{with_.files, with_.path};
+  bool has_started_ = false;
   StrategyChoice choice_;
   // Of the data directory, where the engine's own is that of a state in it.
   std::unique_ptr<engine::FileLock> data_lock_;

@@ -7,8 +7,8 @@
 // Threads:   the control thread, while the node has no open engine, except for set_aside() and
 //            discard(), which require the data directory's lock.
 // Lifetime:  borrows the file system.
-// Errors:    those of the file system and the engine. Every call can be repeated after a crash.
-// Format:    docs/formats/strategy-change.md
+// Errors:    CONFIG_ERROR if a return would lose writes; those of the file system and the engine.
+// Every call can be repeated after a crash. Format:    docs/formats/strategy-change.md
 #pragma once
 
 #include <optional>

@@ -1,7 +1,7 @@
 // Examines a peer's address without speaking its strategy's protocol.
 //
-// Threads:   any. A call blocks for the name's resolution, and for up to a second per IP address.
-// Errors:    CONFIG_ERROR, which names the option.
+// Threads:   any. A call blocks for the name's resolution, and for up to two seconds per IP
+// address. Errors:    CONFIG_ERROR, which names the option.
 #pragma once
 
 #include <string>
