@@ -22,6 +22,10 @@ using support::ChangeStatus;
 using support::ChangeStep;
 using support::OrderedStep;
 
+constexpr const char* kMayBeUnfinished =
+    "Nothing was changed by this run. An earlier one may be unfinished, so start all members, and "
+    "repeat the command with all their endpoints";
+
 class ChangeDriver {
  public:
   explicit ChangeDriver(Invocation& call) : call_(call) {}
@@ -249,7 +253,7 @@ Status ChangeDriver::run() {
   wait_ = wait.value_or(std::chrono::minutes(1));
   std::vector<Member> members = look_at_cluster(call_, call_.timeout);
   if (best_member(members, {}) == nullptr)
-    return with_suffix(nobody_answers(members), "Nothing was changed");
+    return with_suffix(nobody_answers(members), kMayBeUnfinished);
   const Status is_one_cluster = check_one_cluster(members);
   const std::string cause = is_one_cluster ? stranded_member_advice(members) : "";
   for (Member& member : members) all_.push_back({std::move(member), {}, {}});
@@ -273,6 +277,10 @@ Status ChangeDriver::run() {
     return prepare(leader->name());
   }();
   if (prepared.code() == StatusCode::CANCELLED) return prepared;
+  if (!answered && cause.empty())
+    return with_suffix(answered, answered.code() == StatusCode::CONNECTION_FAILED
+                                     ? kMayBeUnfinished
+                                     : "Nothing was changed");
   if (!prepared && is_unedited_) return report_earlier_change(prepared);
   if (!prepared) {
     return with_suffix(prepared,

@@ -36,7 +36,7 @@ std::vector<std::vector<std::string>> peer_rows(const Member& member) {
   for (const auto* const peer : member.peers()) {
     const char* const connected = !peer->connected ? "-" : *peer->connected ? "true" : "false";
     rows.push_back({or_dash(peer->id), or_dash(peer->address), connected,
-                    peer->connected == false ? "-" : or_dash(peer->lag)});
+                    peer->connected == false && peer->vote != "never" ? "-" : or_dash(peer->lag)});
   }
   return rows;
 }
@@ -71,6 +71,12 @@ void show_status(Invocation& call, const std::vector<Member>& members) {
     if (member.view().obstacle.empty()) continue;
     call.streams.out << "\nwarning: " << member.node()
                      << " refuses writes: " << member.view().obstacle << "\n";
+  }
+  for (const Member& member : members) {
+    for (const support::RivalStatus& rival : member.status.replication.status.rivals) {
+      call.streams.out << "\nwarning: " << member.node() << " and " << rival.id
+                       << " belong to different clusters; run `kvctl doctor`\n";
+    }
   }
   for (const Member& member : members) {
     const std::string others = member.members_with_other_access();

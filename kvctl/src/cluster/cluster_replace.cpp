@@ -125,12 +125,15 @@ class ReplaceJob {
   }
 
   Status finish(const Member& leader) {
-    if (removal_ != Change::kNotMade || addition_ != Change::kNotMade) return report_success();
+    if (removal_ != Change::kNotMade || addition_ != Change::kNotMade || state_.was_new_joining)
+      return report_success();
     const auto last = ask_for_record(leader);
     if (is_too_old(last.status())) return report_success();
     if (!last) return failure(last.error());
     finished_ = last->finished;
-    if (finished_ && finished_->is_recent()) return report_success();
+    // Two different ids cannot mean a later replacement, so their record counts at any age.
+    if (finished_ && (state_.old_id != state_.new_id || finished_->is_recent()))
+      return report_success();
     return failure({StatusCode::CONFLICT,
                     state_.new_id + " is already a member, but the cluster has not just replaced " +
                         state_.old_id + " with it; check the ids with `kvctl cluster status`"});

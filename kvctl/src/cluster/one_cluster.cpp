@@ -11,7 +11,12 @@ bool are_in_different_clusters(const Member& one, const Member& other) {
   const auto differ = [](const std::string& first, const std::string& second) {
     return !first.empty() && !second.empty() && first != second;
   };
-  return differ(one.strategy(), other.strategy()) ||
+  // Separately formed clusters can have one cluster_id, as after a recovery.
+  const auto origin = [](const Member& member) {
+    const support::StrategyStatus& status = member.status.replication.status;
+    return status.incarnation == "0" ? "" : status.formation + status.incarnation;
+  };
+  return differ(one.strategy(), other.strategy()) || differ(origin(one), origin(other)) ||
          differ(one.view().cluster, other.view().cluster);
 }
 

@@ -232,6 +232,14 @@ Result<ReplacementStep> plan_replacement(const std::vector<Member>& members, Rep
   const Seat* const old = find_old(roster, state);
   const Seat* const found = roster.find(state.new_id);
   const Seat* const successor = found == old ? nullptr : found;
+  if (successor != nullptr && successor->stays_learner) {
+    return Status(StatusCode::CONFLICT,
+                  state.new_id +
+                      " is a learner, which never gets a vote. Run `kvctl cluster remove " +
+                      shell_word(state.new_id) +
+                      "`, restart it with an empty data directory, and repeat this command");
+  }
+  if (successor != nullptr && !successor->is_voter) state.was_new_joining = true;
   KVHOST_TRY(check_address(roster, state));
   if (old != nullptr) {
     const Status refusal = check_is_replaceable(roster, *old, state);

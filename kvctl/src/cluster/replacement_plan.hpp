@@ -29,6 +29,7 @@ struct Replacement {
   // Whether the command has seen the old member in the cluster, and whether it has left since.
   bool is_old_seen = false;
   bool is_old_gone = false;
+  bool was_new_joining = false;  // the command has seen the new member without a vote
   // The commit index at the time when the new member was first seen as a voter.
   std::optional<uint64_t> goal_index;
 };

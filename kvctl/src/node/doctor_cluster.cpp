@@ -36,8 +36,9 @@ void look_at_identities(const std::vector<Member>& members, std::vector<Finding>
   }
   if (identities.size() < 2) return;
   findings.push_back({"database", "the ids or incarnations differ: " + found,
-                      "decide whose data to keep, stop the other members, and run `kvctl cluster "
-                      "replace` for each"});
+                      "decide whose data to keep, and restart the other nodes with their data "
+                      "directories moved aside. If no quorum remains, first run `kvctl cluster "
+                      "recover` on a stopped node that you keep"});
 }
 
 // An interrupted replacement leaves a cluster of three in this state.

@@ -58,6 +58,17 @@ void compare_nodes(const std::string& subject, const ByNode& values, const char*
       {.check = "differences", .found = found, .remedy = remedy, .is_warning = true});
 }
 
+// A plugin reload replaces only running components whose files have changed, and never a strategy.
+const char* remedy_for_plugin(bool is_strategy, bool is_missing) {
+  if (is_strategy) {
+    return is_missing
+               ? "run `kvctl cluster status`, which explains why the nodes run different strategies"
+               : "give the nodes the same file, and restart them one at a time";
+  }
+  return is_missing ? "give the nodes the same file and sections, and send them SIGHUP"
+                    : "give the nodes the same file, and run `kvctl plugin reload --all`";
+}
+
 }  // namespace
 
 void look_at_quotas(const std::vector<Member>& group, std::vector<Finding>& findings) {
@@ -100,14 +111,8 @@ void look_at_differences(const std::vector<Member>& group, const std::vector<Mem
     for (const auto& node : all.releases) {
       if (is_missing) versions.try_emplace(node.first, "not running");
     }
-    const bool is_strategy = all.strategies.contains(id);
-    compare_nodes(
-        "the plugin " + id, versions,
-        is_strategy
-            ? "give the nodes the same file and [replication] plugin, and restart one at a time"
-        : is_missing ? "give the nodes the same file and sections, and send them SIGHUP"
-                     : "give the nodes the same file, and run `kvctl plugin reload --all`",
-        findings);
+    compare_nodes("the plugin " + id, versions,
+                  remedy_for_plugin(all.strategies.contains(id), is_missing), findings);
   }
 }
 

@@ -1,5 +1,7 @@
 #include "support/cluster_findings.hpp"
 
+#include <algorithm>
+
 namespace kvhost::support {
 namespace {
 
@@ -7,22 +9,28 @@ constexpr const char* kRejoin = "with its data directory moved aside and bootstr
 
 Finding rival_finding(const RivalStatus& rival, bool does_cluster_work) {
   const std::string found = rival.id + " belongs to another cluster with the same cluster_id";
-  if (rival.has_leader && does_cluster_work) {
-    return {"split", found + ", and both clusters have a leader and accept writes",
-            std::string("stop the clients, and decide which cluster to keep. Export what you need "
-                        "from the other, and restart each of its nodes ") +
-                kRejoin};
+  if (!does_cluster_work) {
+    return {"split",
+            found + (rival.has_leader == true ? ", and only that cluster has a leader" : ""),
+            "decide whose data to keep. To keep that of " + rival.id + ", restart this node " +
+                kRejoin + ", and add it there. To keep this node's, stop " + rival.id +
+                ", and run this command again"};
   }
-  if (rival.has_leader) {
-    return {"split", found + ", and only that cluster has a leader",
-            std::string("to join that cluster, restart this node ") + kRejoin +
-                "; its log then names the command that adds it"};
+  if (rival.has_leader == false) {
+    return {.check = "split",
+            .found = found + ", and that cluster has no leader",
+            .remedy = "stop " + rival.id +
+                      " before other members of its cluster return. If you do not need its data, "
+                      "restart it " +
+                      kRejoin,
+            .is_warning = true};
   }
-  return {.check = "split",
-          .found = found + ", and that cluster has no leader",
-          .remedy = "stop " + rival.id +
-                    " before other members of its cluster return, or restart it " + kRejoin,
-          .is_warning = does_cluster_work};
+  return {"split",
+          found + (rival.has_leader ? ", and both clusters have a leader and accept writes"
+                                    : ", and both clusters may accept writes"),
+          std::string("stop the clients, and decide which cluster to keep. Export what you need "
+                      "from the other, and restart each of its nodes ") +
+              kRejoin};
 }
 
 std::string remedy_without_leader(const NodeStatus& status, const ClusterView& view) {
@@ -47,10 +55,13 @@ Finding peers_finding(const ClusterView& view) {
     if (problem.empty()) problem = peer.problem;
   }
   if (!away.empty()) {
-    return {"peers", "not connected: " + away,
-            problem.empty()
-                ? "check that they are running and reachable; see `kvctl cluster status`"
-                : "start them, or correct the cause: " + problem};
+    std::string remedy =
+        problem.empty() ? "check that they are running and reachable; see `kvctl cluster status`"
+                        : "start them, or correct the cause: " + problem;
+    if (view.lacks_quorum && view.membership == "member" && !view.leader.value_or("").empty()) {
+      remedy += ". If they are lost for good, see `kvctl help cluster recover`";
+    }
+    return {"peers", "not connected: " + away, remedy};
   }
   if (is_complete) return {"peers", "all connected", {}};
   return {"peers", "not examined: the node reports no connections to peers", {}, false};
@@ -71,14 +82,12 @@ Finding other_strategy_finding(const std::string& running, const std::string& co
       .remedy = "run `kvctl cluster change-strategy`, or correct the file and send SIGHUP",
       .is_warning = does_cluster_work};
   if (does_cluster_work) return finding;
-  finding.remedy =
-      "if the other members still have their " + running +
-      " data, start them, and run `kvctl cluster change-strategy` once they have a leader. If you "
-      "have emptied them, or want only this node's data, stop this node, run `kvctl cluster "
-      "recover "
-      "DATA_DIR`, and start it again. If another member's data is to be kept, restart this node "
-      "with "
-      "its data directory moved aside";
+  finding.remedy = "if the other members still have their " + running +
+                   " data, start them, promote one if the strategy does not elect a leader, and "
+                   "run `kvctl cluster change-strategy`. If you have emptied them, this node may "
+                   "lack writes unless it was the last leader; to accept that, stop it, run `kvctl "
+                   "cluster recover DATA_DIR`, and start it again. If another member's data is to "
+                   "be kept, restart this node with its data directory moved aside";
   return finding;
 }
 
@@ -90,6 +99,13 @@ std::vector<Finding> examine_membership(const NodeStatus& status) {
   if (replication.configured_strategy) {
     findings.push_back(
         other_strategy_finding(replication.strategy, *replication.configured_strategy, works));
+    if (works && std::ranges::any_of(
+                     view.peers, [](const ViewPeer& peer) { return peer.connected == false; })) {
+      findings.back().remedy.insert(
+          0,
+          "this cluster still accepts writes, so keep its data. Start the missing members with "
+          "their old [replication] section, or replace them. Then ");
+    }
   }
   if (replication.strategy.empty() || replication.strategy == "none") return findings;
   for (const RivalStatus& rival : replication.status.rivals) {

@@ -75,6 +75,9 @@ class Advice:
         for node in (recovered, first):
             finding(node, "split", "both clusters have a leader")
             self.assertEqual(node.kvctl("doctor", check=False).returncode, 1)
+        mixed = kvctl("--endpoint", f"{recovered.endpoint},{first.endpoint}", "cluster", "remove",
+                      second.id, check=False)
+        self.assertIn("belong to different clusters", mixed.stderr)
 
         second.kill()
         restart_empty(first)

@@ -6,11 +6,12 @@ import threading
 from pathlib import Path
 
 from nodes import FieldTest, kvctl, wait_until
+from shards import ShardedFieldTest
 
 sys.path.append(str(Path(__file__).parents[3] / "bench"))
 from wan_link import WanLink  # noqa: E402
 
-PEERS = "replication.options.peers"
+PEERS, CLUSTER_ID = "replication.options.peers", "replication.options.cluster_id"
 
 
 class Raft(FieldTest):
@@ -53,6 +54,38 @@ class Raft(FieldTest):
         self.link.is_up.set()
         wait_until(lambda: self.standby.get("alone", "local") == "v", "the standby catches up")
         wait_until(lambda: self.lag() == 0, "the lag has gone")
+
+    def test_advice_about_it_can_be_followed(self):
+        leader, standby = self.leader(self.voters), self.standby
+        dead = next(node for node in self.voters if node is not leader)
+        dead.kill()
+        address = standby.config["replication.options.address"]
+        self.assertIn("never gets a vote", leader.kvctl(
+            "cluster", "replace", dead.id, "--with", standby.id, "--address", address,
+            check=False).stderr)
+        standby.kill()
+        standby.wipe()
+        self.assertEqual(standby.start().exit_code(), 78)
+        self.assertIn(f"kvctl cluster remove {standby.id}", standby.log())
+        leader.kvctl("cluster", "remove", standby.id)
+        wait_until(standby.start().status, "the empty standby runs")
+        # A refused recovery leaves it empty.
+        standby.stop()
+        self.assertIn("never joined", kvctl("cluster", "recover", standby.data, check=False).stderr)
+        wait_until(standby.start().status, "the empty standby runs")
+        self.add(leader, standby.id, "--address", address, "--learner")
+        self.assertEqual(standby.get("before", "local"), "v")
+
+    def test_it_is_no_rival_of_a_recovered_voter(self):
+        for node in self.voters:
+            node.kill()
+        self.link.is_up.clear()
+        kvctl("cluster", "recover", (recovered := self.voters[0]).data)
+        recovered.config[PEERS] = []
+        recovered.start().wait_ready()
+        self.link.is_up.set()
+        wait_until(lambda: recovered.status()["replication"]["status"].get("rivals") ==
+                   [{"id": self.standby.id, "has_leader": False}], "the standby has no leader")
 
     def test_a_failover_keeps_a_prefix_and_the_site_moves_back(self):
         versions, stop = [], threading.Event()
@@ -100,3 +133,19 @@ class Raft(FieldTest):
         self.check_replicas(self.nodes)
         wait_until(lambda: json.loads(standby.kvctl("--output", "json", "doctor", check=False)
                                       .stdout)["healthy"], "doctor passes")
+
+
+class RaftShard(ShardedFieldTest):
+    def test_the_map_does_not_list_a_standby(self):
+        node, = self.start(self.plan_shards(1))
+        standby, voter = (self.joiner([node], {"service": node.config["service"]})
+                          for _ in range(2))
+        for new, options in ((standby, ["--learner"]), (voter, [])):
+            new.config[CLUSTER_ID] = node.config[CLUSTER_ID]
+            wait_until(new.start().status, "the new node runs")
+            node.kvctl("cluster", "add", new.id, "--address", new.peer_address, *options)
+            new.wait_ready()
+        listed = wait_until(lambda: voter.endpoint in (
+            text := node.kvctl("--output", "json", "shard", "status").stdout) and text,
+            "the map lists the later voter")
+        self.assertNotIn(standby.endpoint, listed)
