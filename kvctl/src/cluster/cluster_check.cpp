@@ -174,7 +174,11 @@ Status run_cluster_check(Invocation& call) {
   auto round_began = std::chrono::steady_clock::now();
   // Without writes, all nodes reach the newest index. With writes, they pass one that lies ahead.
   for (int round = 0; round < kRounds; ++round) {
-    KVHOST_TRY(check_one_cluster(members));
+    const Status mixed = check_one_cluster(members);
+    if (mixed.reason() == kFormedSeparately) {
+      return {StatusCode::CORRUPTION, "the replicas differ, because " + mixed.message()};
+    }
+    KVHOST_TRY(mixed);
     uint64_t now_ms = 0;
     const uint64_t previous = newest;
     for (const Member& member : members) {

@@ -5,19 +5,28 @@
 #include "support/cluster_findings.hpp"
 
 namespace kvhost::kvctl {
+namespace {
+
+bool known_to_differ(const std::string& first, const std::string& second) {
+  return !first.empty() && !second.empty() && first != second;
+}
+
+bool have_different_names(const Member& one, const Member& other) {
+  return known_to_differ(one.strategy(), other.strategy()) ||
+         known_to_differ(one.view().cluster, other.view().cluster);
+}
+
+// Separately formed clusters can have one cluster_id, as after a recovery.
+std::string origin_of(const Member& member) {
+  const support::StrategyStatus& status = member.status.replication.status;
+  return status.incarnation == "0" ? "" : status.formation + status.incarnation;
+}
+
+}  // namespace
 
 bool are_in_different_clusters(const Member& one, const Member& other) {
   if (one.strategy() == "none" || other.strategy() == "none") return false;
-  const auto differ = [](const std::string& first, const std::string& second) {
-    return !first.empty() && !second.empty() && first != second;
-  };
-  // Separately formed clusters can have one cluster_id, as after a recovery.
-  const auto origin = [](const Member& member) {
-    const support::StrategyStatus& status = member.status.replication.status;
-    return status.incarnation == "0" ? "" : status.formation + status.incarnation;
-  };
-  return differ(one.strategy(), other.strategy()) || differ(origin(one), origin(other)) ||
-         differ(one.view().cluster, other.view().cluster);
+  return have_different_names(one, other) || known_to_differ(origin_of(one), origin_of(other));
 }
 
 std::string stranded_member_advice(const std::vector<Member>& members) {
@@ -45,7 +54,8 @@ Status check_one_cluster(const std::vector<Member>& members) {
           one.endpoint + " and " + other.endpoint +
               " belong to different clusters; list the members of only one with --endpoint, "
               "or stop the node that does not belong there"};
-      return with_stranded_member(mixed, members);
+      return have_different_names(one, other) ? with_stranded_member(mixed, members)
+                                              : mixed.with_reason(kFormedSeparately);
     }
   }
   return {};

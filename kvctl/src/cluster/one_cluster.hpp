@@ -10,6 +10,9 @@
 
 namespace kvhost::kvctl {
 
+// The reason of check_one_cluster() for clusters with the same strategy and cluster_id.
+inline constexpr std::string_view kFormedSeparately = "formed-separately";
+
 // True if both nodes replicate, and report different strategies or cluster ids. A strategy need
 // not report a cluster id.
 bool are_in_different_clusters(const Member& one, const Member& other);

@@ -138,8 +138,8 @@ class Raft(FieldTest):
 class RaftShard(ShardedFieldTest):
     def test_the_map_does_not_list_a_standby(self):
         node, = self.start(self.plan_shards(1))
-        standby, voter = (self.joiner([node], {"service": node.config["service"]})
-                          for _ in range(2))
+        service = [{"plugin": "sharding", "options": {"cluster": "field", "shard": "shard1"}}]
+        standby, voter = (self.joiner([node], {"service": service}) for _ in range(2))
         for new, options in ((standby, ["--learner"]), (voter, [])):
             new.config[CLUSTER_ID] = node.config[CLUSTER_ID]
             wait_until(new.start().status, "the new node runs")
