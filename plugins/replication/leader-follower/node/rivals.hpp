@@ -2,6 +2,8 @@
 // one. The status lists them, so that `kvctl doctor` can show whether both clusters accept writes.
 //
 // Threads:   the node's loop.
+// Lifetime:  it owns its entries, and forgets a node that has been silent for 5 s.
+// Errors:    none. It ignores nodes beyond the first 64.
 #pragma once
 
 #include <boost/json.hpp>
