@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "file/fault_records.hpp"
 #include "file/posix_error.hpp"
 
 namespace kvhost::engine {
@@ -142,6 +143,7 @@ class PosixPositionedFile final : public PositionedFile {
     advise_will_need(fd_.get(), offset, length);
   }
   Status write_at(uint64_t offset, std::string_view data) override {
+    const LogWait wait;
     while (!data.empty()) {
       const ssize_t count = uninterrupted([&] {
         return ::pwrite(fd_.get(), data.data(), data.size(), static_cast<off_t>(offset));
@@ -152,7 +154,10 @@ class PosixPositionedFile final : public PositionedFile {
     }
     return Status::ok();
   }
-  Status sync() override { return sync_data(path_, fd_.get()); }
+  Status sync() override {
+    const LogWait wait;
+    return sync_data(path_, fd_.get());
+  }
   Status close() override { return close_once(path_, fd_); }
 
  private:

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/prefetch.hpp"
+#include "file/fault_records.hpp"
 #include "file/mapped_copy.hpp"
 #include "file/posix_error.hpp"
 #include "file/posix_file.hpp"
@@ -113,6 +114,7 @@ class PosixMappedFile final : public PositionedFile {
     let_go_of_written(written);
     // What a sync of the whole file does, without the pages that are ready for the next writes: the
     // kernel would write-protect them.
+    const LogWait wait;
     while (::msync(mapping_.begin(), written, MS_SYNC) != 0) {
       if (errno != EINTR) return posix_error(path_, "msync", errno);
     }

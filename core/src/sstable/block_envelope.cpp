@@ -10,6 +10,7 @@
 #include "base/assert.hpp"
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "file/fault_records.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -192,6 +193,7 @@ Result<OpenedBlock> open_block(std::string_view stored, BlockKind kind, uint64_t
 }
 
 Status table_corruption(const std::string& path, uint64_t offset, const std::string& what) {
+  note_corrupt_table(path);
   return Status(StatusCode::CORRUPTION, path + ": offset " + std::to_string(offset) + ": " + what)
       .with(KVH_DETAIL_PATH, path);
 }
