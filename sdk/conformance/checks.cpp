@@ -132,6 +132,8 @@ const std::vector<Check>& all_checks() {
        KVH_KIND_REPLICATION, seconds(400), &check_common_base},
       {"form", "waiting nodes found one cluster, and only when all of them answer",
        KVH_KIND_REPLICATION, seconds(400), &check_form},
+      {"healing", "a corrupt node copies a state, and a rejected or an emptied one only reports",
+       KVH_KIND_REPLICATION, seconds(400), &check_healing},
   };
   return all;
 }

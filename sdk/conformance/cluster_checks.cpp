@@ -39,7 +39,63 @@ std::string neglected_duty_in(Cluster& cluster, const std::string& round) {
   return found;
 }
 
+bool expect_reports(Cluster& cluster, std::size_t leader, std::size_t other,
+                    const std::string& round, Report& report) {
+  const auto missing = [&] {
+    const bool has_heard = cluster.node(leader).has_report(Cluster::name_of(other), round);
+    const bool is_heard = cluster.node(other).has_report(Cluster::name_of(leader), round);
+    return has_heard && is_heard ? std::string()
+                                 : "reports do not travel in both directions between the leader "
+                                   "and a member that is " +
+                                       round;
+  };
+  return expect_soon(missing, report);
+}
+
+// Both sides reject each other, as after a rollback.
+bool expect_rejection(Cluster& cluster, std::size_t leader, std::size_t rejected, Report& report) {
+  for (std::size_t i = 0; i < kNodes; ++i) {
+    cluster.node(i).reject(Cluster::name_of(i == rejected ? leader : rejected));
+  }
+  if (!expect_reports(cluster, leader, rejected, "being-rejected", report) ||
+      !expect_reports(cluster, leader, rejected, "rejected", report)) {
+    return false;
+  }
+  const std::vector<std::string> before = cluster.node(rejected).applied();
+  if (!expect_writes(cluster, {leader}, "without", "of rejecting a follower", report)) return false;
+  pause_ms(1000);
+  return report.expect(cluster.node(rejected).applied() == before,
+                       "a member got entries although peer_report rejects it");
+}
+
 }  // namespace
+
+void check_healing(const Subject& subject, Report& report) {
+  Cluster cluster(subject, report);
+  if (!has_trait_or_skip(cluster, KVH_TRAIT_HEALS, "KVH_TRAIT_HEALS", report)) return;
+  if (!cluster.start() || !expect_writes(cluster, {0, 1, 2}, "first", "of the start", report)) {
+    return;
+  }
+  cluster.expect_agreement();
+  std::size_t leader = 0;
+  while (leader + 1 < kNodes && !cluster.node(leader).leads()) ++leader;
+  const std::size_t other = (leader + 1) % kNodes;
+  cluster.node(other).corrupt();
+  const auto corruption = [&] {
+    return std::string(cluster.node(other).is_corrupt()
+                           ? "a follower with KVH_STATE_CORRUPT installed no checkpoint"
+                           : "");
+  };
+  if (!expect_soon(corruption, report) || !expect_rejection(cluster, leader, other, report)) return;
+  cluster.node(other).empty();
+  if (!cluster.start_nodes(other, other + 1) ||
+      !expect_reports(cluster, leader, other, "rejoining", report)) {
+    return;
+  }
+  report.expect(cluster.node(other).applied().empty(),
+                "a node with KVH_STATE_REJOINING got entries before it was added");
+  cluster.stop();
+}
 
 void check_members(const Subject& subject, Report& report) {
   Cluster cluster(subject, report);

@@ -65,6 +65,8 @@ void check_traits(const Subject& subject, Report& report) {
   const auto has = [traits = node.traits()](uint64_t some) { return (traits & some) == some; };
   report.expect(!has(KVH_TRAIT_ELECTS) || has(KVH_TRAIT_PEERS),
                 "KVH_TRAIT_ELECTS requires KVH_TRAIT_PEERS");
+  report.expect(!has(KVH_TRAIT_HEALS) || has(KVH_TRAIT_PEERS | KVH_TRAIT_OWN_LOG),
+                "KVH_TRAIT_HEALS requires KVH_TRAIT_PEERS and KVH_TRAIT_OWN_LOG");
   report.expect(!has(KVH_TRAIT_COMMON_BASE) || has(KVH_TRAIT_PEERS | KVH_TRAIT_OWN_LOG),
                 "KVH_TRAIT_COMMON_BASE requires KVH_TRAIT_PEERS and KVH_TRAIT_OWN_LOG");
   if (!has(KVH_TRAIT_PEERS)) {

@@ -59,5 +59,6 @@ void check_replay_log(const Subject&, Report&);
 void check_members(const Subject&, Report&);
 void check_common_base(const Subject&, Report&);
 void check_form(const Subject&, Report&);
+void check_healing(const Subject&, Report&);
 
 }  // namespace kvhost::conformance

@@ -76,6 +76,27 @@ std::string ObservedMember::cluster_text(const testing::ReplicationUnderTest& st
          " and the incarnation " + std::to_string(machine.applied().incarnation);
 }
 
+std::optional<std::string> ObservedMember::healing_answer(const std::string& what,
+                                                          const std::string& peer,
+                                                          std::istream& rest) {
+  bool answer = true;
+  if (what == "leads") {
+    answer = machine.role() == KVH_ROLE_LEADER;
+  } else if (what == "corrupt") {
+    machine.set_conditions(KVH_STATE_CORRUPT);
+  } else if (what == "is-corrupt") {
+    answer = (StateMachine(machine.table()).facts().conditions & KVH_STATE_CORRUPT) != 0;
+  } else if (what == "reject") {
+    machine.reject_peers({peer});
+  } else if (std::string round; what == "reported" && rest >> round) {
+    machine.set_report(id_ + " " + round);
+    answer = machine.peer_reports()[peer] == peer + " " + round;
+  } else {
+    return std::nullopt;
+  }
+  return answer ? "1" : "0";
+}
+
 std::string ObservedMember::base_fault() const {
   if (machine.installs() != 0) return "it installed a checkpoint, although it had the common base";
   if (!has_applied_base_) return "it did not apply index 1 as an empty batch with now_ms 0";

@@ -6,6 +6,8 @@
 #pragma once
 
 #include <atomic>
+#include <istream>
+#include <optional>
 #include <string>
 
 #include "kvhost/testing/under_test.hpp"
@@ -23,6 +25,9 @@ class ObservedMember {
   // What all members must agree on.
   std::string cluster_text(const testing::ReplicationUnderTest& strategy) const;
   std::string base_fault() const;
+  // Executes a request of NodeProcess about healing, and returns none for any other.
+  std::optional<std::string> healing_answer(const std::string& what, const std::string& peer,
+                                            std::istream& rest);
 
   testing::FakeStateMachine machine;
 

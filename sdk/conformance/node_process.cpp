@@ -30,9 +30,11 @@ constexpr std::size_t kMaxAnswer = 128 << 10;
 // The process's side.
 class Node {
  public:
-  Node(Subject subject, const std::string& id) : subject_(std::move(subject)), id_(id) {
+  Node(Subject subject, const std::string& id, uint64_t conditions = 0)
+      : subject_(std::move(subject)), id_(id), conditions_(conditions) {
     host_.node().node_id = detail::to_bytes(id_);
   }
+  const Subject& subject() const { return subject_; }
   // Nothing where no answer is waited for.
   std::optional<std::string> answer(const std::string& words) {
     std::istringstream in(words);
@@ -64,6 +66,7 @@ class Node {
     if (what == "cluster") return member_->cluster_text(*strategy_);
     if (what == "incarnation") return std::to_string(member_->machine.applied().incarnation);
     if (what == "base-fault") return member_->base_fault();
+    if (auto healing = member_->healing_answer(what, batch, in)) return healing;
     if (what == "form") {
       const Status formed = strategy_->command("form", "{}", milliseconds(limit_ms)).status();
       return std::to_string(static_cast<int>(formed.code())) + " " + formed.message();
@@ -115,6 +118,7 @@ class Node {
   std::string start() {
     strategy_.reset();
     member_.emplace(id_, has_base_);
+    member_->machine.set_conditions(conditions_);
     Report report;
     const kvh_component* const descriptor = load_subject(subject_, report);
     if (descriptor != nullptr) {
@@ -152,6 +156,7 @@ class Node {
 
   Subject subject_;
   std::string id_;
+  uint64_t conditions_;
   testing::FakeHost host_;
   bool has_base_ = false;
   std::optional<ObservedMember> member_;
@@ -168,7 +173,13 @@ class Node {
       node.reset();  // its folder goes with it
       ::_exit(0);
     }
-    const auto told = node->answer(words.substr(0, static_cast<std::size_t>(count)));
+    const std::string request = words.substr(0, static_cast<std::size_t>(count));
+    if (request == "empty") {
+      const Subject introduced = node->subject();
+      node.reset();
+      node = std::make_unique<Node>(introduced, id, KVH_STATE_REJOINING);
+    }
+    const auto told = node->answer(request);
     if (!told) continue;
     const std::string& answer = *told;
     if (::send(socket, answer.data(), std::min(answer.size(), kMaxAnswer), MSG_NOSIGNAL) < 0) {

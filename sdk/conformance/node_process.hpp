@@ -67,6 +67,19 @@ class NodeProcess {
   std::string cluster_text() { return ask("cluster"); }
   std::string base_fault() { return ask("base-fault"); }
   std::string incarnation() { return ask("incarnation"); }
+  // The next six are for the duties of KVH_TRAIT_HEALS.
+  bool leads() { return ask("leads") == "1"; }
+  // Sets KVH_STATE_CORRUPT, until an install clears it.
+  void corrupt() { ask("corrupt"); }
+  bool is_corrupt() { return ask("is-corrupt") != "0"; }
+  // From now on the state machine rejects the reports of this peer, or of none if it is empty.
+  void reject(const std::string& peer) { ask("reject 0 " + peer); }
+  // Makes `round` part of this node's report. Returns whether that of `peer` has it too.
+  bool has_report(const std::string& peer, const std::string& round) {
+    return ask("reported 0 " + peer + " " + round) == "1";
+  }
+  // Stops the node and deletes its data. It then starts with KVH_STATE_REJOINING.
+  void empty() { ask("empty"); }
   Status form() { return status_of(ask("form 5000")); }
   // Stops the component; empty when that went well.
   std::string stop() { return ask("stop", std::chrono::seconds(30)); }

@@ -79,7 +79,15 @@ typedef struct kvh_state_facts {
   kvh_bytes base_leader;         /* the id of the member that led before the change */
   const kvh_bytes* base_members; /* the sorted ids of all members, including this node */
   uint64_t base_member_count;
+
+  /* Since ABI 1.4: KVH_STATE_…. The caller sets it to 0, which an older host leaves. */
+  uint64_t conditions;
 } kvh_state_facts;
+
+/* The host has found a corrupt table. It clears this flag in install_commit. */
+#define KVH_STATE_CORRUPT 1u
+/* This empty node takes the place of a member with the same id. The flag is constant in a run. */
+#define KVH_STATE_REJOINING 2u
 
 /* state_machine/1 */
 typedef struct kvh_state_machine {
@@ -159,7 +167,8 @@ typedef struct kvh_state_machine {
    * it calls now_ms as their leader. */
   void (*report)(void* self, kvh_bytes_sink sink) KVH_NOEXCEPT;
   /* Records the report of the node `id`; an empty one stands for a peer whose release sends none.
-   * KVH_FORMAT_UNSUPPORTED: the peer is too old for this cluster. Do not add it or send it entries. */
+   * After any error, do not add the peer or send it entries. KVH_FORMAT_UNSUPPORTED: the peer is too
+   * old for this cluster. KVH_CONFLICT, since ABI 1.4: its data or this node's cannot be trusted. */
   int32_t (*peer_report)(void* self, kvh_bytes id, kvh_bytes report, kvh_error* error) KVH_NOEXCEPT;
   /* The node ids of the other members, including those that are joining. Call it in attach, with the
    * configured peers if the membership is not known yet, and after every change. */
@@ -174,6 +183,11 @@ typedef struct kvh_state_machine {
    * queues, such as those that other nodes have forwarded. They count against the node's budget for
    * requests, which holds back this node's clients. Leave out caches, which never drain. */
   void (*set_held)(void* self, uint64_t bytes) KVH_NOEXCEPT;
+
+  /* Since ABI 1.4, optional; any thread. Reports that this node's log lacks entries that it has
+   * acknowledged. After KVH_OK the host replaces the member; until it stops the strategy, exchange
+   * only reports. After KVH_NOT_SUPPORTED the node needs an operator. */
+  int32_t (*log_lost)(void* self, kvh_bytes cause) KVH_NOEXCEPT;
 } kvh_state_machine;
 
 #define KVH_TRAIT_OWN_LOG 1u        /* the strategy keeps the log: the engine's is off */
@@ -194,6 +208,19 @@ typedef struct kvh_state_machine {
  * quorum runs. After a restart the base may be offered again, and an existing log then prevails.
  * Requires KVH_TRAIT_PEERS and KVH_TRAIT_OWN_LOG. */
 #define KVH_TRAIT_COMMON_BASE 64u
+/* Since ABI 1.4. The host may replace a member with a bad disk by itself, because the strategy
+ * fulfills these duties. It requires KVH_TRAIT_PEERS, KVH_TRAIT_OWN_LOG, and the commands add and
+ * remove.
+ * 1. While peer_report rejects a peer, its votes, acknowledgements and entries do not count, and it
+ *    gets none. A vote counts only with a report from the same run of its sender.
+ * 2. Reports still travel in both directions between nodes that reject each other, and between the
+ *    members and an empty node that has the id of a current or a removed member.
+ * 3. With KVH_STATE_REJOINING, attach succeeds although the cluster knows this id with other data.
+ *    The node waits to be added, as with bootstrap = "existing".
+ * 4. Within a few seconds of KVH_STATE_CORRUPT, the node installs a checkpoint of a healthy member.
+ * 5. attach returns KVH_CORRUPTION only for corrupt or missing files, and KVH_FORMAT_UNSUPPORTED for
+ *    files that are too new. */
+#define KVH_TRAIT_HEALS 128u
 
 #define KVH_MEMBERSHIP_MEMBER 0u
 #define KVH_MEMBERSHIP_WAITING 1u /* it has not opened its log, or belongs to no cluster yet */

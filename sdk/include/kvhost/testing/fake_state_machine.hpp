@@ -59,6 +59,16 @@ class FakeStateMachine {
     const std::lock_guard lock(mutex_);
     feature_level_ = level;
   }
+  // KVH_STATE_…. An install clears KVH_STATE_CORRUPT.
+  void set_conditions(uint64_t conditions) {
+    const std::lock_guard lock(mutex_);
+    conditions_ = conditions;
+  }
+  // From now on, peer_report records the reports of these nodes, but fails with KVH_CONFLICT.
+  void reject_peers(std::vector<std::string> ids) {
+    const std::lock_guard lock(mutex_);
+    rejected_ = std::move(ids);
+  }
   void set_now_ms(uint64_t now_ms) {
     const std::lock_guard lock(mutex_);
     now_ms_ = now_ms;
@@ -109,6 +119,8 @@ class FakeStateMachine {
   FakeCheckpoints checkpoints_;
   uint64_t installs_ = 0;
   uint64_t feature_level_ = 1;
+  uint64_t conditions_ = 0;
+  std::vector<std::string> rejected_;
   std::optional<std::vector<std::string>> members_;
   std::string report_;
   std::map<std::string, std::string> peer_reports_;
@@ -223,6 +235,7 @@ inline void FakeStateMachine::fill_member_slots() {
     out->base_leader = detail::to_bytes(mine.base_.leader);
     out->base_members = mine.base_ids_.data();
     out->base_member_count = mine.base_ids_.size();
+    if (KVH_COVERS(out, kvh_state_facts, conditions)) out->conditions = mine.locked(mine.conditions_);
   };
   table_.report = [](void* self, kvh_bytes_sink sink) noexcept {
     detail::swallowed([&] { detail::send(sink, of(self).locked(of(self).report_)); });
@@ -231,7 +244,10 @@ inline void FakeStateMachine::fill_member_slots() {
                           kvh_error* error) noexcept -> int32_t {
     return answered(self, error, "peer_report", [&](FakeStateMachine& mine) {
       mine.peer_reports_[std::string(detail::to_view(id))] = detail::to_view(report);
-      return Status();
+      if (std::count(mine.rejected_.begin(), mine.rejected_.end(), detail::to_view(id)) == 0) {
+        return Status();
+      }
+      return Status(StatusCode::CONFLICT, "injected rejection of a peer");
     });
   };
   table_.set_members = [](void* self, const kvh_bytes* ids, uint64_t count) noexcept {
@@ -272,6 +288,7 @@ inline Status FakeStateMachine::commit(uint64_t install) {
   KVHOST_TRY_ASSIGN(const std::string state, checkpoints_.commit(install));
   decode(state);
   ++installs_;
+  conditions_ &= ~uint64_t{KVH_STATE_CORRUPT};
   applied_ = checkpoints_.position();
   durable_ = applied_;
   return {};
