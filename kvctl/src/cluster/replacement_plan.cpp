@@ -51,6 +51,9 @@ Seat seat_of(const support::ViewPeer& peer, const std::vector<Member>& members) 
     if (member.view().instance != peer.instance) continue;
     seat.node = &member;
     seat.is_corrupt = !member.view().corruption.empty() || member.view().has_failed == true;
+    if (const auto& disk = member.status.disk) {
+      seat.is_corrupt = seat.is_corrupt || disk->is_withdrawn || !disk->refused_by.empty();
+    }
   }
   return seat;
 }

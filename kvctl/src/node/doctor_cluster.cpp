@@ -4,6 +4,7 @@
 #include "cluster/one_cluster.hpp"
 #include "node/doctor.hpp"
 #include "shard/shard_access.hpp"
+#include "support/cluster_findings.hpp"
 
 namespace kvhost::kvctl {
 namespace {
@@ -53,6 +54,34 @@ void look_at_size(const std::vector<Member>& members, std::vector<Finding>& find
   pair.is_warning = true;
 }
 
+// Members that were restored from snapshots of different moments refuse each other.
+void look_at_rollbacks(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  std::set<std::string> refused;
+  std::vector<const Member*> candidates;
+  for (const Member& member : members) {
+    if (!has_joined(member) || !member.status.disk) continue;
+    refused.insert(member.status.disk->refused_members.begin(),
+                   member.status.disk->refused_members.end());
+    candidates.push_back(&member);
+  }
+  const auto lacks_leader = [](const Member* member) {
+    return support::is_leaderless(support::view_of(member->status));
+  };
+  if (refused.empty() || !std::ranges::all_of(candidates, lacks_leader)) return;
+  // A member's term also rises without writes, so it says less than being refused by nobody.
+  const Member* const newest = std::ranges::max(candidates, {}, [&](const Member* member) {
+    return std::pair(!refused.contains(member->node()),
+                     support::view_of(member->status).last_index);
+  });
+  const bool are_all = candidates.size() > support::view_of(newest->status).peers.size();
+  findings.push_back(
+      {"newest data",
+       newest->node() + " has the newest data" + (are_all ? "" : " of the members that answer"),
+       std::string(are_all ? "" : "first start the other members. If no quorum returns, ") +
+           "stop all members, run `kvctl cluster recover DATA_DIR` on " + newest->node() +
+           ", and start the others with their data directories moved aside"});
+}
+
 void look_at_endpoints(const std::vector<Member>& members, std::vector<Finding>& findings) {
   const Status mixed = check_one_cluster(members);
   if (mixed.is_ok()) return;
@@ -66,6 +95,7 @@ void look_at_endpoints(const std::vector<Member>& members, std::vector<Finding>&
 
 void look_at_group(const std::vector<Member>& members, std::vector<Finding>& findings) {
   look_at_endpoints(members, findings);
+  look_at_rollbacks(members, findings);
   look_at_size(members, findings);
   look_at_identities(members, findings);
   look_at_bootstrap(members, findings);

@@ -184,7 +184,10 @@ Result<json::value> status(AdminParts& admin, engine::Engine* engine) {
     out.transports = transport_summaries(admin.planned->transports);
   }
   out.security = security_summary(admin.core);
-  if (admin.core.node != nullptr) out.filters = admin.core.node->filters();
+  if (admin.core.node != nullptr) {
+    out.filters = admin.core.node->filters();
+    out.disk = admin.core.node->disk_health();
+  }
   out.sessions = admin.core.counters->sessions.load();
   out.pending_calls = admin.core.pending.size();
   return support::to_json(out);

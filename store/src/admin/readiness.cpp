@@ -32,6 +32,10 @@ Readiness readiness_of(AdminParts& admin) {
     found.serves_reads = found.serves_reads && spares_reads;
   };
   if (const Status serving = admin.core.check_serving(); !serving) add(serving.message());
+  if (admin.core.node != nullptr) {
+    if (auto disk = admin.core.node->disk_obstacle())
+      add(std::move(disk->reason), disk->spares_reads);
+  }
   if (engine::Engine* const engine = admin.core.engine.load()) {
     if (const Status fault = admin.core.space.refusal(*engine); !fault) {
       add("writes are refused: " + fault.to_string(), /*spares_reads=*/true);

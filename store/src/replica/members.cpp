@@ -17,13 +17,13 @@ namespace {
 constexpr int64_t kReportLifetimeMs = 10'000;
 // Nodes that are not members report too, for example before they are added.
 constexpr std::size_t kMostStrangers = 256;
-// A report may have 1 KiB.
+constexpr std::size_t kMostReportBytes = 1024;
 constexpr std::size_t kMostEndpointBytes = 600;
 
 // A batch version that is not listed here needs the newest level.
 uint64_t level_of_batch(std::string_view batch) {
   if (batch.empty() || batch[0] == 1 || batch[0] == 2) return 1;
-  return batch[0] >= 3 && batch[0] <= 5 ? static_cast<uint64_t>(batch[0]) : kFeatureLevel;
+  return batch[0] >= 3 && batch[0] <= 6 ? static_cast<uint64_t>(batch[0]) : kFeatureLevel;
 }
 
 Status check_member_limit(const std::string& id, const char* what, uint64_t size, uint64_t limit) {
@@ -86,23 +86,30 @@ std::string Members::report() const {
     const std::lock_guard lock(mutex_);
     for (const auto& [transport, address] : own_endpoints_) endpoints[transport] = address;
   }
-  return boost::json::serialize(boost::json::object{{"level", kFeatureLevel},
-                                                    {"cluster_level", level()},
-                                                    {"wall_ms", engine::system_clock().wall_ms()},
-                                                    {"max_key", limits_.key},
-                                                    {"max_value", limits_.value},
-                                                    {"max_batch", limits_.batch},
-                                                    {"access", access_digest_.load()},
-                                                    {"full", is_full_ ? 1 : 0},
-                                                    {"endpoints", endpoints}});
+  boost::json::object fields{{"level", kFeatureLevel},
+                             {"cluster_level", level()},
+                             {"wall_ms", engine::system_clock().wall_ms()},
+                             {"max_key", limits_.key},
+                             {"max_value", limits_.value},
+                             {"max_batch", limits_.batch},
+                             {"access", access_digest_.load()},
+                             {"full", is_full_ ? 1 : 0}};
+  if (const ReplicaMonitor* const own = monitor()) fields["disk"] = own->report();
+  // Only kvctl needs the endpoints, so they give way.
+  for (;; endpoints.erase(std::prev(endpoints.end()))) {
+    fields["endpoints"] = endpoints;
+    std::string text = boost::json::serialize(fields);
+    if (text.size() <= kMostReportBytes || endpoints.empty()) return text;
+  }
 }
 
 Status Members::take_report(std::string_view id, std::string_view report) {
   Peer peer;
   peer.heard_ms = boot_ms();
+  boost::json::value fields;
   if (!report.empty()) {
     boost::system::error_code failure;
-    const boost::json::value fields = boost::json::parse({report.data(), report.size()}, failure);
+    fields = boost::json::parse({report.data(), report.size()}, failure);
     bool is_valid = fields.is_object();
     const auto number = [&](const char* name) -> uint64_t {
       const auto* const found = is_valid ? fields.get_object().if_contains(name) : nullptr;
@@ -129,7 +136,7 @@ Status Members::take_report(std::string_view id, std::string_view report) {
                 ", but this cluster requires level " + std::to_string(level()) +
                 "; upgrade kvhost on that node"};
   }
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (peers_.size() > kMostStrangers + (others_ ? others_->size() : 0)) {
     std::erase_if(peers_, [&](const auto& one) {
       return !others_ || std::find(others_->begin(), others_->end(), one.first) == others_->end();
@@ -137,7 +144,11 @@ Status Members::take_report(std::string_view id, std::string_view report) {
   }
   peers_.insert_or_assign(std::string(id), peer);
   compare_limits();
-  return {};
+  const bool is_member = others_ && std::ranges::count(*others_, id) != 0;
+  lock.unlock();
+  ReplicaMonitor* const own = monitor();
+  if (own == nullptr) return {};
+  return own->take_report(id, support::member_of(fields, {"disk"}), is_member);
 }
 
 void Members::set_others(std::vector<std::string> ids) {

@@ -18,12 +18,13 @@
 
 #include "kvhost/status.hpp"
 #include "replica/guarded_clock.hpp"
+#include "replica/replica_monitor.hpp"
 #include "request/node_view.hpp"
 
 namespace kvhost::host {
 
 // Raise this with every new operation or format that members send to each other.
-inline constexpr uint64_t kFeatureLevel = 6;
+inline constexpr uint64_t kFeatureLevel = 7;
 // From this level on, the leader stores the uptime by which leases age.
 inline constexpr uint64_t kLeaseUptimeLevel = 6;
 // From this level on, members read SSTables of version 2, which travel in checkpoints.
@@ -47,6 +48,10 @@ class Members {
   std::string report() const;
   Status take_report(std::string_view id, std::string_view report);
   void set_others(std::vector<std::string> ids);
+  // Call it before the strategy is attached.
+  void set_monitor(ReplicaMonitor* monitor) { monitor_ = monitor; }
+  // May be null.
+  ReplicaMonitor* monitor() const { return monitor_.load(std::memory_order_acquire); }
 
   // The time to stamp batches and judge reads with, or 0 if this node cannot know it.
   uint64_t agreed_time_ms(bool is_leader);
@@ -102,6 +107,7 @@ class Members {
 
   GuardedClock& clock_;
   const MemberLimits limits_;
+  std::atomic<ReplicaMonitor*> monitor_{nullptr};
   std::atomic<uint64_t> level_{1};
   std::atomic<uint64_t> access_digest_{0};
   std::atomic<bool> is_assumed_alone_{false};

@@ -126,13 +126,19 @@ int32_t StateMachine::apply(const kvh_position& first, const kvh_ordered_batch* 
   engine::ReplicationPosition position{strategy_, first.incarnation, first.term, first.index};
   for (std::span<const engine::OrderedBatch> rest = ordered; !rest.empty();) {
     // The base must be durable as index 1 before a write ends its offer.
-    const uint64_t some = digest_points_.begin(position.index, base_.is_open() ? 1 : rest.size());
+    uint64_t some = digest_points_.begin(position.index, base_.is_open() ? 1 : rest.size());
+    const auto before_comparison = static_cast<uint64_t>(
+        std::ranges::find(rest.first(some), comparison_entry(), &engine::OrderedBatch::bytes) -
+        rest.begin());
+    const bool compares = before_comparison < some;
+    if (compares) some = before_comparison + 1;
     const Status applied = apply_some(position, rest.first(some), first.index, sink);
     digest_points_.passed(this->applied().index);
     // Newer members have applied this batch, so none may follow it here. NodeWatch ends the node.
     if (applied.code() == StatusCode::FORMAT_UNSUPPORTED) fail(applied);
     if (!applied) return detail::write_status(error, applied);
     position.index += some;
+    if (compares) begin_comparison(position.index - 1, rest[some - 1].now_ms);
     rest = rest.subspan(some);
   }
   return KVH_OK;
@@ -253,9 +259,7 @@ void StateMachine::detach() {
   for (const auto& waiter : left) waiter.second();
 }
 
-Result<engine::StateDigest> StateMachine::digest(const std::string& start,
-                                                 const std::optional<std::string>& end,
-                                                 uint64_t index, uint64_t now_ms) {
+std::vector<uint32_t> StateMachine::compared_spaces() const {
   // The side spaces are empty until all members know them.
   std::vector<uint32_t> spaces = engine::side_spaces();
   for (uint32_t space = 0; space < kClientSpaces; ++space) spaces.push_back(space);
@@ -267,8 +271,24 @@ Result<engine::StateDigest> StateMachine::digest(const std::string& start,
   if (place_.members == nullptr || place_.members->level() >= kSealLevel) {
     spaces.push_back(kSealSpace);
   }
+  return spaces;
+}
+
+Result<engine::StateDigest> StateMachine::digest(const std::string& start,
+                                                 const std::optional<std::string>& end,
+                                                 uint64_t index, uint64_t now_ms) {
+  const std::vector<uint32_t> spaces = compared_spaces();
   KVHOST_TRY_ASSIGN(const auto snapshot, digest_points_.snapshot_at(index, kDigestPatience));
   return engine::digest_state(engine_, *snapshot, spaces, start, end, now_ms, &is_detached_);
+}
+
+// No later batch has been applied, so no merge can have dropped a record that is live at `now_ms`.
+// A member that has yet to learn the level would cover other spaces than the rest.
+void StateMachine::begin_comparison(uint64_t index, uint64_t now_ms) {
+  if (monitor() == nullptr || members()->level() < kSealLevel) return;
+  monitor()->compare(
+      index, now_ms,
+      engine::DigestScan::open(engine_, *engine_.snapshot(), compared_spaces(), {}, {}, now_ms));
 }
 
 int32_t StateMachine::commit_install(uint64_t install, kvh_error* error) {
@@ -279,6 +299,7 @@ int32_t StateMachine::commit_install(uint64_t install, kvh_error* error) {
   const auto position = transfer_.commit_install(install);
   if (!position) return detail::write_status(error, position.error());
   static_cast<void>(seal_.reload());
+  if (monitor() != nullptr) monitor()->installed();
   digest_points_.passed(position->index);
   wake_waiters(position->index);
   return KVH_OK;

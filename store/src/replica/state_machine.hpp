@@ -68,6 +68,8 @@ class StateMachine {
   Status failure() const;
   // Null if the host keeps none.
   Members* members() const { return place_.members; }
+  // Null if the host has none.
+  ReplicaMonitor* monitor() const { return members() == nullptr ? nullptr : members()->monitor(); }
   StateTransfer::Counts transfers() const { return transfer_.counts(); }
   void interrupt_transfers() { transfer_.interrupt(); }
   bool is_installing() const { return transfer_.is_installing(); }
@@ -86,6 +88,8 @@ class StateMachine {
   Status write_some(engine::ReplicationPosition position,
                     std::span<const engine::OrderedBatch> batches, uint64_t first_index,
                     kvh_results_sink sink);
+  std::vector<uint32_t> compared_spaces() const;
+  void begin_comparison(uint64_t index, uint64_t now_ms);
   void tell_durable(const kvh_position& position);
   void wake_waiters(uint64_t applied_index);
   int32_t commit_install(uint64_t install, kvh_error* error);

@@ -77,6 +77,16 @@ void StateMachine::fill_member_slots() {
     out->feature_level = place.members->level();
     out->memory_bytes = place.memory_bytes;
     of(self).base_.fill(out);
+    const ReplicaMonitor* const monitor = of(self).monitor();
+    if (monitor != nullptr && KVH_COVERS(out, kvh_state_facts, conditions)) {
+      out->conditions = monitor->conditions();
+    }
+  };
+  table_.log_lost = [](void* self, kvh_bytes cause) noexcept -> int32_t {
+    return detail::guarded(nullptr, "log_lost", [&]() -> int32_t {
+      ReplicaMonitor* const monitor = of(self).monitor();
+      return monitor != nullptr && monitor->log_lost(to_view(cause)) ? KVH_OK : KVH_NOT_SUPPORTED;
+    });
   };
   table_.report = [](void* self, kvh_bytes_sink sink) noexcept {
     detail::swallowed([&] { detail::send(sink, of(self).place_.members->report()); });

@@ -14,6 +14,7 @@
 
 #include "kvhost/abi/store.h"
 #include "kvhost/result.hpp"
+#include "support/disk_health.hpp"
 #include "support/filter_summary.hpp"
 #include "support/reply_account.hpp"
 
@@ -63,6 +64,11 @@ struct NodeFindings {
   std::optional<std::string> configured_strategy{};  // if it is not the running one
 };
 
+struct DiskObstacle {
+  std::string reason;
+  bool spares_reads = false;
+};
+
 struct UsersEdit {
   std::optional<std::string> record;  // none if nothing changes
   std::string answer;                 // a JSON object
@@ -108,6 +114,9 @@ class NodeView {
     return Status(StatusCode::NOT_SUPPORTED, "this store is not attached to a node");
   }
   virtual NodeFindings findings() const { return {}; }
+  virtual support::DiskHealth disk_health() const { return {}; }
+  // Why a bad disk keeps the node from being ready.
+  virtual std::optional<DiskObstacle> disk_obstacle() const { return std::nullopt; }
   // The cluster has removed or rejected this node, so its data is not kept up to date.
   virtual bool is_expelled() const { return false; }
   // Makes the store follow the system clock after a leap.

@@ -5,6 +5,7 @@
 
 #include "kvhost/abi/replication.h"
 #include "support/cluster_view.hpp"
+#include "support/disk_health.hpp"
 #include "support/filter_summary.hpp"
 #include "support/json_struct.hpp"
 
@@ -208,6 +209,11 @@ struct SecuritySummary {
 BOOST_DESCRIBE_STRUCT(SecuritySummary, (),
                       (mode, certificates, dropped_audit_events, stored_users_revision))
 
+BOOST_DESCRIBE_STRUCT(DiskHealth, (),
+                      (hangs, hanging_members, pulse_failure, refused_members, refused_by,
+                       replacement, replacing_members, damaged_directory, corrupt_table, rebuilds,
+                       last_comparison_ms, differing_members, is_withdrawn, withdrawn_members))
+
 struct NodeStatus {
   NodeSummary node;
   Nullable<EngineSummary> engine;
@@ -220,10 +226,11 @@ struct NodeStatus {
   uint64_t sessions = 0;
   uint64_t pending_calls = 0;
   std::vector<FilterSummary> filters;
+  std::optional<DiskHealth> disk;  // absent before 0.5.0
 };
 BOOST_DESCRIBE_STRUCT(NodeStatus, (),
                       (node, engine, database, history, replication, shard, transports, security,
-                       sessions, pending_calls, filters))
+                       sessions, pending_calls, filters, disk))
 
 ClusterView view_of(const NodeStatus& status);
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "support/disk_findings.hpp"
+
 namespace kvhost::support {
 namespace {
 
@@ -95,7 +97,8 @@ std::vector<Finding> examine_membership(const NodeStatus& status) {
   const ReplicationSummary& replication = status.replication;
   const ClusterView view = view_of(status);
   const bool works = !is_leaderless(view);
-  std::vector<Finding> findings;
+  std::vector<Finding> findings = examine_disks(status);
+  const std::size_t disk_findings = findings.size();
   if (replication.configured_strategy) {
     findings.push_back(
         other_strategy_finding(replication.strategy, *replication.configured_strategy, works));
@@ -114,10 +117,14 @@ std::vector<Finding> examine_membership(const NodeStatus& status) {
   if (const std::string leader = leader_of(status); !leader.empty()) {
     findings.push_back({"leader", leader, {}});
   } else if (view.leader) {
+    const bool has_other_cause = findings.size() > disk_findings;
+    const Finding* const cause = has_other_cause ? &findings.back()
+                                 : disk_findings != 0 && !findings.front().is_warning
+                                     ? &findings.front()
+                                     : nullptr;
     findings.push_back({"leader", "none is known",
-                        findings.empty()
-                            ? remedy_without_leader(status, view)
-                            : "follow the advice under \"" + findings.back().check + "\""});
+                        cause == nullptr ? remedy_without_leader(status, view)
+                                         : "follow the advice under \"" + cause->check + "\""});
   }
   findings.push_back(peers_finding(view));
   return findings;

@@ -12,9 +12,9 @@ namespace kvhost::support {
 namespace {
 
 // In the order of their bits.
-constexpr std::array<std::string_view, 7> kTraitNames = {
-    "own-log", "leader-reads", "linearizable", "groups", "peers", "elects", "common-base"};
-static_assert(KVH_TRAIT_COMMON_BASE == 1U << (kTraitNames.size() - 1));
+constexpr std::array<std::string_view, 8> kTraitNames = {
+    "own-log", "leader-reads", "linearizable", "groups", "peers", "elects", "common-base", "heals"};
+static_assert(KVH_TRAIT_HEALS == 1U << (kTraitNames.size() - 1));
 
 std::string membership_in(const StrategyStatus& status) {
   if (status.role == "starting") return "waiting";

@@ -40,7 +40,7 @@ class Examination {
     look_at_clock(status);
     look_at_disk(status);
     look_at_memory(stats);
-    look_at_data(stats);
+    look_at_data(status, stats);
     look_at_history(status);
     look_at_compaction(status, stats);
     look_at_replication(status);
@@ -123,7 +123,7 @@ class Examination {
                              " of filters and indexes leave nothing for the block cache",
                          "raise [engine] memory, or lower memtable_size", true, true});
   }
-  void look_at_data(const NodeStats& stats) {
+  void look_at_data(const NodeStatus& status, const NodeStats& stats) {
     const uint64_t damaged = stats.engine.scrub_damaged_tables;
     if (damaged == 0 && stats.engine.scrub_runs == 0) {
       findings_.push_back(
@@ -138,8 +138,12 @@ class Examination {
         if (code == "corruption") corrupt_requests += count;
       }
     }
+    const bool is_rebuilt =
+        status.disk && status.disk->rebuilds != 0 && status.disk->corrupt_table.empty();
     add_count("requests", corrupt_requests, "request", "failed on corrupt data",
-              "run `kvctl scrub` to find the corrupt tables");
+              is_rebuilt ? "check the disk; the node has rebuilt its data from a peer"
+                         : "run `kvctl scrub` to find the corrupt tables");
+    findings_.back().is_warning = is_rebuilt && corrupt_requests != 0;
     add_count("tables", stats.engine.compaction_excluded_tables, "table",
               "excluded from compaction", "see the node's log for what is wrong with them");
     add_count("jobs", stats.engine.compactions_failed, "compaction", "failed",

@@ -1,0 +1,24 @@
+// What `kvctl doctor` and the console say about bad disks.
+//
+// Threads:   any.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "support/findings.hpp"
+
+namespace kvhost::support {
+
+inline constexpr const char* kDiskHangs =
+    "the disk hangs: a write or a sync of a log has taken more than 10 s";
+inline constexpr const char* kDataIsOutvoted =
+    "this member has withdrawn, because its data differs from that of a majority";
+
+// Only the problems, the most urgent first.
+std::vector<Finding> examine_disks(const NodeStatus& status);
+
+// "a, b, c"
+std::string list_of(const std::vector<std::string>& ids);
+
+}  // namespace kvhost::support

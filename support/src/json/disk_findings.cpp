@@ -1,0 +1,130 @@
+#include "support/disk_findings.hpp"
+
+#include <algorithm>
+
+#include "kvhost/shell_text.hpp"
+#include "support/cluster_findings.hpp"
+
+namespace kvhost::support {
+namespace {
+
+constexpr const char* kRecoverNewest =
+    "if no quorum returns, run `kvctl doctor` with the endpoints of all members, which names the "
+    "one with the newest data; stop that member, and run `kvctl cluster recover` on it";
+
+std::string replace_advice(const std::string& id) {
+  return "run `kvctl cluster replace " + shell_word(id) +
+         " --address HOST:PORT`, and restart that member with its data directory moved aside";
+}
+
+void add_hangs(const NodeStatus& status, const DiskHealth& disk, std::vector<Finding>& findings) {
+  const std::string leader = view_of(status).leader.value_or("");
+  const bool elects = has_trait(status.replication, KVH_TRAIT_ELECTS);
+  const std::string promote =
+      "; to move the leadership, run `kvctl cluster promote NODE` on a "
+      "member whose disk works";
+  if (disk.hangs) {
+    const bool may_lead = status.replication.view && (leader.empty() || leader == status.node.id);
+    findings.push_back({"hang", kDiskHangs,
+                        "check the device and the kernel's log" +
+                            (may_lead && !elects ? promote : std::string())});
+  }
+  if (disk.hanging_members.empty()) return;
+  const bool has_leader = std::ranges::count(disk.hanging_members, leader) != 0;
+  findings.push_back({"hang", "the disk hangs on " + list_of(disk.hanging_members),
+                      "check the device and the kernel's log there" +
+                          (has_leader && !elects ? promote : std::string())});
+}
+
+void add_rollbacks(const NodeStatus& status, const DiskHealth& disk,
+                   std::vector<Finding>& findings) {
+  const bool works = !is_leaderless(view_of(status));
+  const auto remedy = [&](const std::string& id) {
+    if (!works) return std::string("start the other members; ") + kRecoverNewest;
+    return "a member that the leader refuses replaces itself. If this lasts, " + replace_advice(id);
+  };
+  if (!disk.refused_members.empty()) {
+    findings.push_back({"rollback",
+                        "refused, because the disk was rolled back: " +
+                            list_of(disk.refused_members) + ". This node may hold newer writes",
+                        remedy(disk.refused_members.front())});
+  }
+  if (!disk.refused_by.empty() && disk.replacement.empty()) {
+    findings.push_back(
+        {"rollback",
+         "this node's disk was rolled back, so it is refused by " + list_of(disk.refused_by),
+         remedy(status.node.id)});
+  }
+}
+
+void add_replacements(const DiskHealth& disk, std::vector<Finding>& findings) {
+  if (!disk.replacement.empty()) {
+    findings.push_back(
+        {"replacement", disk.replacement,
+         "wait, or remove the cause of the wait. To replace the member yourself, restart it with "
+         "its data directory moved aside, and run `kvctl cluster replace` or, if it was removed, "
+         "`kvctl cluster add`. If no member has usable data, see `kvctl help repair`"});
+  }
+  if (!disk.replacing_members.empty()) {
+    findings.push_back({"replacement", "replacing itself: " + list_of(disk.replacing_members),
+                        "wait; if this lasts, run `kvctl doctor` on that member"});
+  }
+}
+
+void add_differences(const NodeStatus& status, const DiskHealth& disk,
+                     std::vector<Finding>& findings) {
+  constexpr const char* kKeep =
+      ". Keep that directory, because it may hold the only copy of "
+      "some writes";
+  if (disk.is_withdrawn) {
+    findings.push_back({"comparison", kDataIsOutvoted, replace_advice(status.node.id) + kKeep});
+  } else if (!disk.differing_members.empty()) {
+    findings.push_back({"comparison",
+                        "this node's data differs from that of " + list_of(disk.differing_members),
+                        "run `kvctl cluster check`, decide whose data to keep, and replace the "
+                        "other members with `kvctl cluster replace`"});
+  }
+  for (const std::string& id : disk.withdrawn_members) {
+    findings.push_back({"comparison",
+                        id + " has withdrawn, because its data differs from that of a majority",
+                        replace_advice(id) + kKeep});
+  }
+}
+
+}  // namespace
+
+std::vector<Finding> examine_disks(const NodeStatus& status) {
+  std::vector<Finding> findings;
+  if (!status.disk) return findings;
+  const DiskHealth& disk = *status.disk;
+  add_hangs(status, disk, findings);
+  add_rollbacks(status, disk, findings);
+  add_replacements(disk, findings);
+  add_differences(status, disk, findings);
+  if (!disk.corrupt_table.empty()) {
+    findings.push_back({"corruption", disk.corrupt_table + " is corrupt",
+                        "wait while a member of a cluster copies the data of a healthy peer. "
+                        "Without one, restore a backup, or stop the node and run `kvctl repair`"});
+  }
+  if (!disk.pulse_failure.empty()) {
+    findings.push_back({"pulse", "cannot be written: " + disk.pulse_failure,
+                        "fix the cause; until then, a rollback of this disk goes unnoticed", true,
+                        true});
+  }
+  if (!disk.damaged_directory.empty()) {
+    findings.push_back({"old files",
+                        disk.damaged_directory + " holds the files from before a replacement",
+                        "check the disk, then delete that directory. Until then, the member cannot "
+                        "replace itself again",
+                        true, true});
+  }
+  return findings;
+}
+
+std::string list_of(const std::vector<std::string>& ids) {
+  std::string text;
+  for (const std::string& id : ids) text += (text.empty() ? "" : ", ") + id;
+  return text;
+}
+
+}  // namespace kvhost::support
