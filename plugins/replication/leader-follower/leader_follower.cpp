@@ -26,7 +26,7 @@ uint64_t LeaderFollower::traits() const {
   const bool is_linearizable =
       node_ ? node_->reads_are_linearizable() : options_.members.reads_are_linearizable();
   return KVH_TRAIT_OWN_LOG | KVH_TRAIT_GROUPS | KVH_TRAIT_LEADER_READS | KVH_TRAIT_PEERS |
-         KVH_TRAIT_COMMON_BASE | (is_linearizable ? KVH_TRAIT_LINEARIZABLE : 0u);
+         KVH_TRAIT_COMMON_BASE | KVH_TRAIT_HEALS | (is_linearizable ? KVH_TRAIT_LINEARIZABLE : 0u);
 }
 
 Status LeaderFollower::attach(StateMachine machine) {

@@ -98,7 +98,11 @@ void CoreHost::fill_log(kvr_host& host) {
 void CoreHost::fill_members(kvr_host& host) {
   host.facts = [](void* self, kvr_facts* out) {
     const kvh_state_facts facts = of(self).state_->facts();
-    *out = {facts.is_seed, facts.memory_bytes};
+    *out = {facts.is_seed, facts.memory_bytes, facts.conditions & KVH_STATE_CORRUPT,
+            facts.conditions & KVH_STATE_REJOINING};
+  };
+  host.log_lost = [](void* self, const char* cause, uint64_t size) -> int32_t {
+    return of(self).state_->log_lost(view(cause, size)) ? KVH_OK : KVH_NOT_SUPPORTED;
   };
   host.common_base = [](void* self, kvr_buffer* out) {
     boost::json::value offered;

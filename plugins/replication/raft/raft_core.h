@@ -33,6 +33,8 @@ typedef struct kvr_buffer {
 typedef struct kvr_facts {
   uint64_t is_seed;
   uint64_t memory_bytes;
+  uint64_t is_corrupt;
+  uint64_t is_rejoining;
 } kvr_facts;
 
 /* What the core calls; on threads of Go's, any number at once. */
@@ -51,6 +53,7 @@ typedef struct kvr_host {
   int32_t (*peer_report)(void* self, const char* id, uint64_t id_size, const char* report,
                          uint64_t size, kvr_error* error);
   void (*set_members)(void* self, const char* ids, uint64_t size);
+  int32_t (*log_lost)(void* self, const char* cause, uint64_t size);
 
   /* Bytes that take_proposals needs; 0: nothing waits. */
   uint64_t (*waiting_proposals)(void* self);

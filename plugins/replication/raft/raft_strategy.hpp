@@ -35,7 +35,7 @@ class RaftStrategy final : public Replication {
 
   uint64_t traits() const override {
     return KVH_TRAIT_OWN_LOG | KVH_TRAIT_LEADER_READS | KVH_TRAIT_LINEARIZABLE | KVH_TRAIT_GROUPS |
-           KVH_TRAIT_PEERS | KVH_TRAIT_ELECTS | KVH_TRAIT_COMMON_BASE;
+           KVH_TRAIT_PEERS | KVH_TRAIT_ELECTS | KVH_TRAIT_COMMON_BASE | KVH_TRAIT_HEALS;
   }
   Status attach(StateMachine state_machine) override;
   void stop(Deadline deadline) override;

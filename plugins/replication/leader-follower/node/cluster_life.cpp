@@ -145,6 +145,7 @@ ReplicaSettings ClusterNode::replica_settings() const {
   }
   const kvh_state_facts facts = machine_.facts();
   settings.is_seed = facts.is_seed != 0;
+  if ((facts.conditions & KVH_STATE_REJOINING) != 0) settings.is_first_leader = false;
   const uint64_t budget = facts.memory_bytes / 4;
   settings.memory_bytes = std::min(settings.memory_bytes, budget / 4);
   settings.max_waiting_bytes = std::min(settings.max_waiting_bytes, budget - budget / 4);

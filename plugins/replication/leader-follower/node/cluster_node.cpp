@@ -220,6 +220,12 @@ void ClusterNode::drop_former_members() {
 
 Status ClusterNode::admit(const Hello& hello) {
   if (Status refusal = replica_->admit(hello.peer); !refusal) {
+    // A member that replaces itself asks through its report, and gets the answer through ours.
+    const uint64_t own = replica_->state().incarnation;
+    const bool is_rival = own != 0 && hello.peer.incarnation != 0 && hello.peer.incarnation != own;
+    if (!is_rival && hello.peer.key() != replica_->self()) {
+      static_cast<void>(machine_.peer_report(hello.peer.id, hello.report));
+    }
     // Waiting cannot help a node that has other data.
     if (hello.peer.data_version != 0 && hello.peer.incarnation != replica_->state().incarnation) {
       replica_->cancel_join(hello.peer.key(), refusal, actions_);
@@ -407,8 +413,19 @@ void ClusterNode::tick() {
                                   "the batch is in the leader's log, but did not reach "
                                   "write_quorum nodes before the deadline"));
   }
-  if (time - last_view_ >= kViewAge) refresh_view();
+  if (time - last_view_ >= kViewAge) {
+    heed_host();
+    refresh_view();
+  }
   touch();
+}
+
+void ClusterNode::heed_host() {
+  if ((machine_.facts().conditions & KVH_STATE_CORRUPT) == 0 || !failure_.is_ok()) return;
+  if (replica_->members().count() == 1 || replica_->state().installing) return;
+  replica_->state_corrupt(
+      {StatusCode::CORRUPTION, "a read has found a corrupt table, which the node's log names"},
+      actions_);
 }
 
 // ---- the end

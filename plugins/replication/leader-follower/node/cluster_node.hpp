@@ -118,6 +118,8 @@ class ClusterNode {
   // Not OK: this node leads, and its disk is full.
   Status check_room() const;
   void tick();
+  // Starts a rebuild if the host has found a corrupt table.
+  void heed_host();
   void fail(const Status& why);
   void refuse_all(const Status& why);
 

@@ -18,6 +18,7 @@ static int32_t host_peer_report(kvr_host* h, const char* id, uint64_t id_size, c
   return h->peer_report(h->self, id, id_size, report, size, e);
 }
 static void host_set_members(kvr_host* h, const char* ids, uint64_t size) { h->set_members(h->self, ids, size); }
+static int32_t host_log_lost(kvr_host* h, const char* cause, uint64_t size) { return h->log_lost(h->self, cause, size); }
 static void host_set_held(kvr_host* h, uint64_t bytes) { h->set_held(h->self, bytes); }
 static uint64_t host_waiting_proposals(kvr_host* h) { return h->waiting_proposals(h->self); }
 static uint64_t host_take_proposals(kvr_host* h, char* buffer, uint64_t capacity) {
@@ -111,7 +112,13 @@ func (h *cHost) FatalData(text string) {
 func (h *cHost) Facts() raftnode.Facts {
 	var facts C.kvr_facts
 	C.host_facts(h.host, &facts)
-	return raftnode.Facts{IsSeed: facts.is_seed != 0, MemoryBytes: uint64(facts.memory_bytes)}
+	return raftnode.Facts{IsSeed: facts.is_seed != 0, MemoryBytes: uint64(facts.memory_bytes),
+		IsCorrupt: facts.is_corrupt != 0, IsRejoining: facts.is_rejoining != 0}
+}
+
+func (h *cHost) LogLost(cause string) bool {
+	data, size := lend([]byte(cause))
+	return C.host_log_lost(h.host, data, size) == 0
 }
 
 func (h *cHost) CommonBase() (base *raftnode.Base) {

@@ -136,6 +136,8 @@ func (h *fakeHost) Fatal(text string) { panic(h.name + " is told to stop: " + te
 
 func (h *fakeHost) FatalData(text string) { h.Fatal(text) }
 
+func (h *fakeHost) LogLost(string) bool { return false }
+
 // with runs a function under the host's lock.
 func (h *fakeHost) with(run func()) {
 	h.mu.Lock()

@@ -49,6 +49,7 @@ func (n *Node) watchPeers() {
 		pause := lookWhileForming
 		if formed {
 			pause = lookAfterwards
+			n.heedHost()
 			for address, node := range n.targets() {
 				n.lookSoon(address, node)
 			}
@@ -197,6 +198,9 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 	for _, other := range others {
 		if other.Formation == "" {
 			continue
+		}
+		if n.host.Facts().IsRejoining {
+			return "waiting for the leader to replace this member", nil
 		}
 		if mine.IsSeed {
 			return fmt.Sprintf("this node was restored or recovered to start a new cluster, but %s still holds the "+

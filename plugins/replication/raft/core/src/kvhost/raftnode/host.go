@@ -77,6 +77,8 @@ type Position struct {
 type Facts struct {
 	IsSeed      bool   // the operator wants a new cluster to be formed from this state
 	MemoryBytes uint64 // the budget of the whole node
+	IsCorrupt   bool   // the host has found a corrupt table
+	IsRejoining bool   // this empty node takes the place of a member with the same id
 }
 
 // Host is what the node asks of the program around it. All methods may be called from any goroutine.
@@ -92,8 +94,10 @@ type Host interface {
 	CommonBase() *Base
 	// Report returns what the peers' hosts need to know about this one. The bytes are opaque.
 	Report() []byte
-	// PeerReport fails if the peer is too old for this cluster.
+	// PeerReport fails if the peer is too old for this cluster, or if either side's data cannot be trusted.
 	PeerReport(node string, report []byte) error
+	// LogLost reports that the log lacks acknowledged entries, and returns whether the host replaces this member.
+	LogLost(cause string) bool
 	// SetMembers names the other members.
 	SetMembers(nodes []string)
 	// SetHeld reports the bytes of the entries that wait in this node's queues.

@@ -93,7 +93,7 @@ func readIdentity(dir string, applied Position) (*identity, error) {
 	}
 	i := &identity{}
 	if json.Unmarshal(text, i) == nil && i.Format > baseIdentityFormat {
-		return nil, &Error{CodeCorruption, fmt.Sprintf("%s has format version %d, but this program supports version %d", path, i.Format, baseIdentityFormat)}
+		return nil, &Error{CodeFormatUnsupported, fmt.Sprintf("%s has format version %d, but this program supports version %d", path, i.Format, baseIdentityFormat)}
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()

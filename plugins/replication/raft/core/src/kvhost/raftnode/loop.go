@@ -69,7 +69,7 @@ func (n *Node) tick(r *runningRaft) {
 	n.mu.Lock()
 	isRemoved := n.isRemoved
 	n.mu.Unlock()
-	if !isRemoved { // raft lets a removed leader go on leading
+	if !isRemoved && !r.hasLostEntries { // raft lets a removed leader go on leading
 		r.node.Tick()
 	}
 	n.campaignForBase(r)
@@ -99,6 +99,9 @@ func servedIndex(r *runningRaft) uint64 {
 // receive takes a message from the queue of the loop.
 func (n *Node) receive(r *runningRaft, m raftpb.Message) {
 	n.inbox.release(&m)
+	if r.hasLostEntries || !n.admits(&m) {
+		return
+	}
 	switch m.Type {
 	case raftpb.MsgAppResp:
 		r.windows.answered(m)
@@ -108,15 +111,15 @@ func (n *Node) receive(r *runningRaft, m raftpb.Message) {
 			r.heartbeatReplies[m.From] = m
 		}
 		return
-	case raftpb.MsgVote, raftpb.MsgPreVote, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp:
-		if !n.admitsElection(m) {
-			return
-		}
 	case raftpb.MsgHeartbeat:
 		// A heartbeat commits only what this node has acknowledged. Raft would panic.
 		if last, _ := r.log.LastIndex(); m.Commit > last && m.Term >= r.node.BasicStatus().Term {
-			n.host.FatalData(fmt.Sprintf("the raft log in %s ends at entry %d, but this node had already acknowledged entry %d. %s",
-				n.config.dir(), last, m.Commit, corruptLogAdvice))
+			cause := fmt.Sprintf("the raft log in %s ends at entry %d, but this node had already acknowledged entry %d",
+				n.config.dir(), last, m.Commit)
+			if r.hasLostEntries = n.host.LogLost(cause); !r.hasLostEntries {
+				n.host.FatalData(cause + ". " + corruptLogAdvice)
+			}
+			return
 		}
 	}
 	n.step(r, m)
@@ -222,10 +225,11 @@ func (n *Node) sendMessages(r *runningRaft, messages []raftpb.Message) {
 			}
 		case raftpb.MsgAppResp:
 			shortenProbing(m, r.node.BasicStatus().Commit)
-		case raftpb.MsgVoteResp:
-			m.Context = n.host.Report() // raft ignores this field of a vote
+		case raftpb.MsgVote, raftpb.MsgVoteResp:
+			n.attachReport(m)
 		}
 	}
+	n.dropRejected(messages)
 	r.links.send(messages)
 }
 

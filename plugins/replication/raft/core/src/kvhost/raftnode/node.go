@@ -79,7 +79,7 @@ type Node struct {
 	guests         map[uint64]Member
 	rivals         map[string]rival // by node id
 	confirmed      map[uint64]bool  // the members that have reported since their link came up
-	tooOld         map[uint64]bool  // the members whose last report the host has refused
+	rejected       map[uint64]bool  // the members whose last report the host has refused
 	lastProblem    string
 	lead           uint64
 	role           int
@@ -110,6 +110,7 @@ type runningRaft struct {
 	windows   sendWindows
 
 	heartbeatReplies map[uint64]raftpb.Message // the newest of each follower in this round
+	hasLostEntries   bool                      // raft gets no ticks and no messages any more
 	openedAt         uint64                    // the last index when the log was opened
 	history          confHistory
 	commit           uint64 // the configuration is known up to here
@@ -126,7 +127,7 @@ type runningRaft struct {
 func New(configText []byte, host Host) (*Node, error) {
 	n := &Node{host: &guardedHost{Host: host}, inbox: newInbox(host), stopc: make(chan struct{}), wakec: make(chan struct{}, 1),
 		hellos: map[string]*peerView{}, looking: map[string]bool{}, callers: map[string]*peerView{}, guests: map[uint64]Member{},
-		confirmed: map[uint64]bool{}, tooOld: map[uint64]bool{}, rivals: map[string]rival{}, role: roleFollower}
+		confirmed: map[uint64]bool{}, rejected: map[uint64]bool{}, rivals: map[string]rival{}, role: roleFollower}
 	if err := json.Unmarshal(configText, &n.config); err != nil {
 		return nil, &Error{CodeInternal, "the configuration passed to the raft core is not valid JSON: " + err.Error()}
 	}
@@ -150,6 +151,9 @@ func (n *Node) Start() error {
 		if err := n.adoptBase(); err != nil {
 			return err
 		}
+	}
+	if n.host.Facts().IsRejoining {
+		n.config.Bootstrap = "existing"
 	}
 	applied := n.host.Applied()
 	if n.host.Facts().IsSeed {

@@ -2,10 +2,11 @@ package raftnode
 
 import "kvhost/etcd/raftpb"
 
-// The hosts of the members compare their clocks, feature levels and limits through reports. A report
-// travels with every hello, in both directions, and with every vote, so that a new leader has those
-// of its electors. A member gets entries only after the host has accepted a report that it sent since
-// its link came up: it may have been restarted with an older release.
+// The hosts of the members compare their clocks, feature levels and disks through reports. A report
+// travels with every hello, in both directions, and with every vote and every request for one. A new
+// leader therefore has those of its electors, and a member that was restarted on a rolled-back disk
+// neither gives nor gets a vote. A member gets entries only after the host has accepted a report that it
+// sent since its link came up. While the host rejects a member's reports, only hellos pass between them.
 
 // shareMembers gives the host the other members, or the configured peers while there is no membership.
 func (n *Node) shareMembers() {
@@ -27,7 +28,7 @@ func (n *Node) shareMembers() {
 	n.inbox.setPeers(len(others))
 }
 
-// takeReport passes on the report in a hello, and fails if its sender is too old for this cluster.
+// takeReport passes on the report in a hello, and fails if the host rejects its sender.
 func (n *Node) takeReport(from *hello) error {
 	return n.takeReportOf(hash64(from.ClusterID, from.NodeID, from.Birth), from.NodeID, from.Report)
 }
@@ -37,21 +38,44 @@ func (n *Node) takeReportOf(id uint64, node string, report []byte) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if _, known := n.member(id); known {
-		n.confirmed[id], n.tooOld[id] = err == nil, err != nil
+		n.confirmed[id], n.rejected[id] = err == nil, err != nil
 	}
 	return err
 }
 
-// admitsElection takes the report in a vote. It returns false for a member that is too old to take part.
-func (n *Node) admitsElection(m raftpb.Message) bool {
+// admits takes the report in a vote or a request for one, and returns whether raft may see the message.
+func (n *Node) admits(m *raftpb.Message) bool {
 	n.mu.Lock()
 	member, known := n.member(m.From)
-	isTooOld := n.tooOld[m.From]
+	isRejected := n.rejected[m.From]
 	n.mu.Unlock()
-	if known && m.Type == raftpb.MsgVoteResp {
+	switch {
+	case known && m.Type == raftpb.MsgVoteResp:
 		return n.takeReportOf(m.From, member.ID, m.Context) == nil
+	case known && m.Type == raftpb.MsgVote && len(m.Entries) == 1: // Releases before 0.5.0 send none.
+		return n.takeReportOf(m.From, member.ID, m.Entries[0].Data) == nil
 	}
-	return !isTooOld
+	return !isRejected
+}
+
+// attachReport uses fields that raft ignores in these messages.
+func (n *Node) attachReport(m *raftpb.Message) {
+	if m.Type == raftpb.MsgVote {
+		m.Entries = []raftpb.Entry{{Data: n.host.Report()}}
+	} else {
+		m.Context = n.host.Report()
+	}
+}
+
+// dropRejected removes the receiver from the messages to rejected members.
+func (n *Node) dropRejected(messages []raftpb.Message) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for i := range messages {
+		if n.rejected[messages[i].To] {
+			messages[i].To = 0
+		}
+	}
 }
 
 // doubt withholds entries from a member until its next report.
@@ -64,9 +88,9 @@ func (n *Node) doubt(id uint64) {
 // mayReceiveEntries does not block. It asks for the member's report if that is missing.
 func (n *Node) mayReceiveEntries(id uint64) bool {
 	n.mu.Lock()
-	isConfirmed, isTooOld := n.confirmed[id], n.tooOld[id]
+	isConfirmed, isRejected := n.confirmed[id], n.rejected[id]
 	n.mu.Unlock()
-	if !isConfirmed && !isTooOld {
+	if !isConfirmed && !isRejected {
 		n.lookAtMember(id)
 	}
 	return isConfirmed

@@ -107,11 +107,21 @@ func (n *Node) clearFault() {
 	}
 }
 
-// isSound is false for a member that has reported corrupt tables or is too old.
+// heedHost starts a rebuild if the host has found a corrupt table.
+func (n *Node) heedHost() {
+	n.mu.Lock()
+	r, isKnown := n.raft, n.fault.isCorrupt() || len(n.conf.members.Members) == 1
+	n.mu.Unlock()
+	if !isKnown && n.host.Facts().IsCorrupt {
+		n.noteFault(r, stateFault{cause: "a read has found a corrupt table, which the node's log names"})
+	}
+}
+
+// isSound is false for a member that has reported corrupt tables, or whose report the host has rejected.
 func (n *Node) isSound(id uint64) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	member, _ := n.member(id)
 	view := n.hellos[n.addressOf(member)]
-	return !n.tooOld[id] && (view == nil || view.hello == nil || !view.hello.IsCorrupt)
+	return !n.rejected[id] && (view == nil || view.hello == nil || !view.hello.IsCorrupt)
 }
