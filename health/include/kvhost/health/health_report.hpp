@@ -1,0 +1,98 @@
+// The field "disk" of a member report. Everything that the members do about bad disks is decided
+// from these reports, so it works with any strategy and survives a change of the leader.
+//
+// Threads:   values.
+// Errors:    PROTOCOL_ERROR.
+// Format:    docs/protocols/member-reports.md
+#pragma once
+
+#include <boost/json/value.hpp>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kvhost/result.hpp"
+
+namespace kvhost::host {
+
+// The counts of a run reach from its `first` to the next run's.
+struct PulseRun {
+  uint64_t id = 0;
+  uint64_t first = 0;
+
+  friend bool operator==(const PulseRun&, const PulseRun&) = default;
+};
+
+inline constexpr std::size_t kPulseRuns = 4;
+
+// How far a data directory has come.
+struct PulseMark {
+  uint64_t directory = 0;
+  // The log index at which the directory joined its cluster; 0 if it is older than its pulse.
+  uint64_t joined_at = 0;
+  uint64_t count = 0;
+  std::vector<PulseRun> runs;  // the oldest first, and at least one
+
+  friend bool operator==(const PulseMark&, const PulseMark&) = default;
+};
+
+struct RejoinRequest {
+  // Before that, the member only asks whether it may give up its files.
+  bool has_moved_files = false;
+  bool is_learner = false;
+  std::string address;
+  std::string instance;  // as in kvh_view
+  uint64_t cluster = 0;  // to which its old files belong; 0: unknown
+};
+
+struct RejoinAnswer {
+  uint64_t process = 0;  // that asks
+  bool is_agreed = false;
+  bool is_learner = false;
+  std::string text;  // the member's address if agreed, and otherwise the reason
+};
+
+struct Comparison {
+  uint64_t index = 0;  // 0: none has finished
+  uint64_t digest = 0;
+};
+
+struct HealthReport {
+  uint64_t process = 0;  // random, for each start
+  uint64_t cluster = 0;  // the incarnation of the log; 0 before the node has joined
+  std::string release;
+  std::optional<PulseMark> pulse;
+
+  bool hangs = false;
+  bool leads = false;         // it is a leader that serves
+  bool is_withdrawn = false;  // its data differs from that of a majority
+  bool may_be_lossy = false;
+  std::vector<uint64_t> refused;  // the processes whose disks it knows to be rolled back
+
+  std::optional<RejoinRequest> rejoin;
+  std::vector<RejoinAnswer> answers;
+
+  Comparison compared;
+  uint64_t comparison_ms = 0;  // the stamp of the last comparison entry that it has applied
+  bool is_comparing = false;
+  bool wants_comparison = false;  // when the last one is an hour old
+  bool wants_repetition = false;  // immediately
+
+  bool asks_to_rejoin() const { return rejoin && !rejoin->has_moved_files; }
+  boost::json::value to_json() const;
+  static Result<HealthReport> from_json(const boost::json::value& fields);
+};
+
+struct PeerHealth : HealthReport {
+  bool is_rolled_back = false;  // by this node's records
+  int64_t heard_ms = 0;
+};
+// By node id.
+using PeerReports = std::map<std::string, PeerHealth, std::less<>>;
+
+// A number of 48 bits that is not 0.
+uint64_t random_health_id();
+
+}  // namespace kvhost::host
