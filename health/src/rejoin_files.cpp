@@ -1,0 +1,226 @@
+#include "kvhost/health/rejoin_files.hpp"
+
+#include <algorithm>
+#include <array>
+#include <sstream>
+#include <vector>
+
+#include "kvhost/datadir/strategy_record.hpp"
+#include "kvhost/engine/state_directory.hpp"
+#include "kvhost/health/pulse_file.hpp"
+#include "kvhost/size_text.hpp"
+
+namespace kvhost::host {
+namespace {
+
+constexpr std::string_view kRejoinHead = "kvhost-rejoin 1";
+constexpr std::string_view kMoving = "moving";
+constexpr std::string_view kMoved = "moved";
+constexpr std::string_view kJoining = "joining";
+// For the new log and the reserve.
+constexpr uint64_t kSpareBytes = uint64_t{64} << 20;
+// A loop of symbolic links ends here.
+constexpr int kDeepestFolder = 8;
+
+bool is_replica_file(const std::string& name, const std::string& strategy) {
+  constexpr std::array kNames = {"CURRENT",    "CURRENT.tmp",  "STATE",    "tables", "wal",
+                                 "history",    "journals",     "STRATEGY", "LEVEL",  kSectionFile,
+                                 kChangedFile, "strategy.old", kPulseFile};
+  return name == strategy || std::ranges::count(kNames, name) != 0 ||
+         name.starts_with("MANIFEST-") || name.starts_with("state-") ||
+         name.starts_with("transfer-");
+}
+
+Result<std::vector<std::string>> replica_files(engine::FileSystem& files,
+                                               const std::string& data_dir,
+                                               const std::string& strategy) {
+  KVHOST_TRY_ASSIGN(std::vector<std::string> names, files.list(data_dir));
+  std::erase_if(names, [&](const std::string& name) { return !is_replica_file(name, strategy); });
+  return names;
+}
+
+std::string child_of(const std::string& folder, const std::string& name) {
+  return folder + "/" + name;
+}
+
+// Fails for a dangling link, behind which a disk may merely not be mounted.
+Result<uint64_t> tree_bytes(engine::FileSystem& files, const std::string& path, int depth) {
+  const auto names = files.list(path);
+  if (!names || depth == kDeepestFolder) {
+    Result<uint64_t> bytes = files.file_size(path);
+    // A running engine deletes files.
+    const bool has_vanished = !bytes && !files.exists(path).value_or(true) &&
+                              !files.is_symbolic_link(path).value_or(true);
+    return has_vanished ? Result<uint64_t>(0) : bytes;
+  }
+  uint64_t sum = 0;
+  for (const std::string& name : *names) {
+    if (name == "lost+found") continue;
+    KVHOST_TRY_ASSIGN(const uint64_t bytes, tree_bytes(files, child_of(path, name), depth + 1));
+    sum += bytes;
+  }
+  return sum;
+}
+
+// For a file on another disk.
+Status copy_durably(engine::FileSystem& files, const std::string& from, const std::string& to) {
+  KVHOST_TRY_ASSIGN(const auto source, files.open_for_reading(from));
+  KVHOST_TRY(remove_paths(files, {to}));
+  KVHOST_TRY_ASSIGN(const auto target, files.create(to));
+  std::string buffer(std::size_t{1} << 20, '\0');
+  for (uint64_t offset = 0;; offset += buffer.size()) {
+    KVHOST_TRY_ASSIGN(const std::size_t count, source->read_at(offset, buffer));
+    KVHOST_TRY(target->append(std::string_view(buffer).substr(0, count)));
+    if (count < buffer.size()) break;
+  }
+  KVHOST_TRY(target->sync());
+  return target->close();
+}
+
+// Moves these entries of one folder into another. Symbolic links to folders and mount points stay,
+// and only lose their content. A file has its new name durably before it loses the old one.
+Status move_entries(engine::FileSystem& files, const std::string& from, const std::string& to,
+                    const std::vector<std::string>& names) {
+  KVHOST_TRY(files.create_directories(to));
+  KVHOST_TRY(files.sync_directory(to.substr(0, to.rfind('/'))));
+  std::vector<std::string> moved;
+  for (const std::string& name : names) {
+    if (name == "lost+found") continue;
+    const std::string source = child_of(from, name);
+    const std::string target = child_of(to, name);
+    if (const auto inside = files.list(source)) {
+      KVHOST_TRY(move_entries(files, source, target, *inside));
+      if (!files.is_symbolic_link(source).value_or(true)) {
+        static_cast<void>(files.remove_directory(source));
+      }
+      continue;
+    }
+    KVHOST_TRY(remove_paths(files, {target}));
+    if (!files.link(source, target)) KVHOST_TRY(copy_durably(files, source, target));
+    moved.push_back(source);
+  }
+  KVHOST_TRY(files.sync_directory(to));
+  KVHOST_TRY(remove_paths(files, moved));
+  return files.sync_directory(from);
+}
+
+// The engine creates a database only in an empty directory, so this one gets a folder of its own.
+Status create_empty_replica(engine::FileSystem& files, const std::string& data_dir,
+                            const std::string& strategy) {
+  KVHOST_TRY_ASSIGN(const std::string active, engine::active_state_directory(files, data_dir));
+  if (active == data_dir) {
+    KVHOST_TRY_ASSIGN(const std::string state, engine::next_state_directory(files, data_dir));
+    KVHOST_TRY(remove_paths(files, {state}));
+    engine::Options options;
+    options.wal_sync = engine::WalSync::kOff;
+    options.starts_at_wall_clock = false;
+    engine::Environment environment;
+    environment.file_system = &files;
+    KVHOST_TRY_ASSIGN(const auto engine, engine::Engine::open(state, options, environment));
+    KVHOST_TRY(engine->close());
+    KVHOST_TRY(files.sync_directory(data_dir));
+    KVHOST_TRY(engine::activate_state(files, data_dir, state));
+  }
+  return write_strategy_record(files, data_dir, {strategy, false});
+}
+
+Status write_marker(engine::FileSystem& files, const std::string& data_dir, std::string_view step,
+                    const RejoinMarker& marker) {
+  std::ostringstream text;
+  text << kRejoinHead << '\n'
+       << step << ' ' << marker.strategy << ' ' << marker.cluster << ' '
+       << (marker.is_learner ? "learner " : "voter ") << marker.address << '\n';
+  return replace_file(files, data_dir, kRejoinFile, text.str());
+}
+
+Result<RejoinMarker> read_marker(engine::FileSystem& files, const std::string& path,
+                                 std::string& step) {
+  KVHOST_TRY_ASSIGN(const std::string bytes, read_small_file(files, path));
+  std::istringstream text(bytes);
+  std::string head;
+  std::string role;
+  RejoinMarker marker;
+  std::getline(text, head);
+  text >> step >> marker.strategy >> marker.cluster >> role >> marker.address;
+  marker.is_learner = role == "learner";
+  const bool is_step = step == kMoving || step == kMoved || step == kJoining;
+  if (text && head == kRejoinHead && is_step && (marker.is_learner || role == "voter")) {
+    return marker;
+  }
+  return Status(head.starts_with("kvhost-rejoin ") && head != kRejoinHead
+                    ? StatusCode::FORMAT_UNSUPPORTED
+                    : StatusCode::CORRUPTION,
+                path +
+                    " is corrupt or from a newer release. Move the data directory aside, and run "
+                    "`kvctl cluster replace` for this node");
+}
+
+}  // namespace
+
+std::string replacement_obstacle(engine::FileSystem& files, const std::string& data_dir,
+                                 const std::string& strategy) {
+  const auto has = [&](const char* name) {
+    return files.exists(child_of(data_dir, name)).value_or(true);
+  };
+  if (has(kDamagedDirectory)) {
+    return child_of(data_dir, kDamagedDirectory) +
+           " holds the files from an earlier replacement; check the disk, then delete that "
+           "directory";
+  }
+  if (has(kSeedFile)) return "it is the seed of a new cluster";
+  const auto record = read_strategy_record(files, data_dir).value_or(std::nullopt);
+  if (has(kChangeFile) || (record && record->strategy != strategy)) {
+    return "it is changing its replication strategy";
+  }
+  const auto names = replica_files(files, data_dir, strategy);
+  if (!names) return names.error().message();
+  uint64_t needed = kSpareBytes;
+  for (const std::string& name : *names) {
+    const auto bytes = tree_bytes(files, child_of(data_dir, name), 0);
+    if (!bytes) return bytes.error().message();
+    needed += *bytes;
+  }
+  const auto free = files.free_bytes(data_dir);
+  if (!free) return free.error().message();
+  if (*free >= needed) return {};
+  return "a second copy of its data needs " + rounded_size_text(needed) + ", but only " +
+         rounded_size_text(*free) + " are free";
+}
+
+Status begin_rejoin(engine::FileSystem& files, const std::string& data_dir,
+                    const RejoinMarker& marker) {
+  return write_marker(files, data_dir, kMoving, marker);
+}
+
+Result<std::optional<RejoinMarker>> resume_rejoin(engine::FileSystem& files,
+                                                  const std::string& data_dir) {
+  const std::string path = child_of(data_dir, kRejoinFile);
+  const std::string scratch = child_of(data_dir, kScratchDirectory);
+  // Opening the data explains a directory that cannot be read.
+  const bool has_marker = files.exists(path).value_or(false);
+  if (!has_marker && !files.exists(scratch).value_or(false)) return std::optional<RejoinMarker>();
+  KVHOST_TRY_ASSIGN(const auto lock, files.lock(child_of(data_dir, "LOCK")));
+  KVHOST_TRY(remove_paths(files, {scratch}));
+  if (!has_marker) return std::optional<RejoinMarker>();
+  std::string step;
+  KVHOST_TRY_ASSIGN(RejoinMarker marker, read_marker(files, path, step));
+  if (step == kMoving) {
+    KVHOST_TRY_ASSIGN(const auto names, replica_files(files, data_dir, marker.strategy));
+    const auto active = engine::active_state_directory(files, data_dir);
+    KVHOST_TRY(remove_paths(files, {child_of(active.value_or(data_dir), "RESERVE")}));
+    KVHOST_TRY(move_entries(files, data_dir, child_of(data_dir, kDamagedDirectory), names));
+    KVHOST_TRY(write_marker(files, data_dir, kMoved, marker));
+  }
+  if (step != kJoining) {
+    KVHOST_TRY(create_empty_replica(files, data_dir, marker.strategy));
+    KVHOST_TRY(write_marker(files, data_dir, kJoining, marker));
+  }
+  return std::optional(std::move(marker));
+}
+
+Status end_rejoin(engine::FileSystem& files, const std::string& data_dir) {
+  KVHOST_TRY(remove_paths(files, {child_of(data_dir, kRejoinFile)}));
+  return files.sync_directory(data_dir);
+}
+
+}  // namespace kvhost::host

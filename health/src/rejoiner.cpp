@@ -1,0 +1,124 @@
+#include "kvhost/health/rejoiner.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace kvhost::host {
+namespace {
+
+constexpr const char* kNoLeaderAnswers = "no leader that serves has answered";
+
+}  // namespace
+
+Status replacement_refusal(const std::string& cause, const std::string& obstacle) {
+  return {StatusCode::CORRUPTION, cause + (cause.ends_with('.') ? "" : ".") +
+                                      " The node does not replace itself, because " + obstacle};
+}
+
+Rejoiner::Rejoiner(Parts parts, RejoinStart start)
+    : with_(std::move(parts)),
+      starts_empty_(!start.corruption.empty() || start.marker),
+      old_cluster_(start.cluster),
+      marker_(std::move(start.marker)),
+      awaited_(kNoLeaderAnswers) {
+  if (!start.corruption.empty()) ask(start.corruption);
+}
+
+void Rejoiner::ask(const std::string& cause) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!cause_.empty()) return;
+    cause_ = cause;
+  }
+  // An empty node has nothing that its peers could trust, and it needs their answers.
+  if (!starts_empty_) with_.board.distrust_own_data();
+  if (with_.obstacle.empty()) {
+    const RejoinRequest request{false, false, {}, {}, cluster()};
+    with_.board.update([&](HealthReport& own) { own.rejoin = request; });
+  }
+  with_.log.log(engine::LogLevel::kError, "this member cannot use its data: " + cause);
+}
+
+void Rejoiner::look(const Ordering& ordering, const PeerReports& peers) {
+  if (is_stopping_) return;
+  const uint64_t process = with_.board.own().process;
+  const RejoinAnswer* answer = nullptr;
+  std::string awaited = kNoLeaderAnswers;
+  for (const auto& [id, peer] : peers) {
+    if (!peer.leads) continue;
+    if (std::ranges::count(peer.refused, process) != 0) {
+      ask("its disk was rolled back, so the leader " + id + " refuses it");
+    }
+    const auto found = std::ranges::find(peer.answers, process, &RejoinAnswer::process);
+    if (found == peer.answers.end()) continue;
+    answer = &*found;
+    awaited = "the leader " + id + (answer->is_agreed ? " has agreed" : " says: " + answer->text);
+  }
+  std::unique_lock lock(mutex_);
+  const std::string cause = cause_;
+  if (cause.empty() && !marker_) return;
+  const bool has_changed = std::exchange(awaited_, awaited) != awaited;
+  lock.unlock();
+  if (has_changed) with_.log.log(engine::LogLevel::kInfo, "replacing this member: " + awaited);
+  cause.empty() ? look_while_joining(ordering) : look_while_asking(cause, answer);
+}
+
+void Rejoiner::look_while_asking(const std::string& cause, const RejoinAnswer* answer) {
+  const bool is_agreed = answer != nullptr && answer->is_agreed;
+  std::string obstacle = with_.obstacle;
+  if (obstacle.empty() && (is_agreed || !std::exchange(has_checked_files_, true))) {
+    obstacle = replacement_obstacle(with_.files, with_.data_dir, with_.strategy);
+  }
+  if (!obstacle.empty()) return stop({false, replacement_refusal(cause, obstacle)});
+  if (!is_agreed) return;
+  const Status begun = begin_rejoin(with_.files, with_.data_dir,
+                                    {with_.strategy, cluster(), answer->is_learner, answer->text});
+  if (!begun) return stop({false, replacement_refusal(cause, begun.message())});
+  with_.log.log(engine::LogLevel::kWarning,
+                "this member restarts to replace itself, and keeps its old files in " +
+                    with_.data_dir + "/" + kDamagedDirectory);
+  stop({true, {}});
+}
+
+void Rejoiner::look_while_joining(const Ordering& ordering) {
+  const support::ClusterView view = ordering.view();
+  const bool has_joined = view.membership == "member" && ordering.facts().applied_index != 0 &&
+                          end_rejoin(with_.files, with_.data_dir);
+  const std::lock_guard lock(mutex_);
+  if (has_joined) {
+    marker_.reset();
+    with_.log.log(engine::LogLevel::kInfo, "this member has replaced itself");
+  }
+  with_.board.update([&](HealthReport& own) {
+    own.rejoin.reset();
+    if (!marker_) return;
+    own.rejoin = {true, marker_->is_learner, marker_->address, view.instance, marker_->cluster};
+  });
+}
+
+void Rejoiner::stop(RejoinEnd end) {
+  is_stopping_ = true;
+  const std::lock_guard lock(mutex_);
+  // The operator's own stop prevails, and the marker then waits for the next start.
+  if (with_.stop()) end_ = std::move(end);
+}
+
+bool Rejoiner::asks() const {
+  const std::lock_guard lock(mutex_);
+  return !cause_.empty();
+}
+
+std::string Rejoiner::state() const {
+  const std::lock_guard lock(mutex_);
+  if (!cause_.empty()) {
+    return "it waits to be replaced, and " + awaited_ + ". It cannot use its data: " + cause_;
+  }
+  return marker_ ? "it has moved its old files aside and is joining again; " + awaited_ : "";
+}
+
+RejoinEnd Rejoiner::end() const {
+  const std::lock_guard lock(mutex_);
+  return end_;
+}
+
+}  // namespace kvhost::host

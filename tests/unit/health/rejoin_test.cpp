@@ -1,0 +1,117 @@
+// When a leader lets a member go, and how the member moves its files on a disk that loses power.
+#include <catch2/catch.hpp>
+
+#include "kvhost/datadir/strategy_record.hpp"
+#include "kvhost/engine/state_directory.hpp"
+#include "kvhost/health/rejoin_desk.hpp"
+#include "kvhost/health/rejoin_files.hpp"
+#include "support/crash_file_system.hpp"
+
+namespace kvhost::host {
+namespace {
+
+// The view of a leader whose peer "a" is not connected.
+support::ClusterView leader_view(const std::string& peers) {
+  support::ClusterView view;
+  for (const char id : peers) {
+    support::ViewPeer& peer = view.peers.emplace_back();
+    peer.id = {id};
+    peer.connected = id != 'a';
+  }
+  return view;
+}
+
+std::vector<std::string> old_files() {
+  return {"CURRENT", "MANIFEST-000001", "PULSE", "raft/wal/0.wal", "state-000002/tables/1.sst"};
+}
+
+void fill_member(engine::FileSystem& files) {
+  for (const char* const folder : {"/d/raft/wal", "/d/state-000002/tables"}) {
+    REQUIRE(files.create_directories(folder).is_ok());
+  }
+  for (const char* const folder : {"/", "/d", "/d/raft", "/d/state-000002"}) {
+    REQUIRE(files.sync_directory(folder).is_ok());
+  }
+  for (const std::string& name : old_files()) {
+    const std::string path = "/d/" + name;
+    const std::size_t slash = path.rfind('/');
+    REQUIRE(replace_file(files, path.substr(0, slash), path.substr(slash + 1), name).is_ok());
+  }
+  REQUIRE(replace_file(files, "/d", "audit.log", "kept").is_ok());
+}
+
+}  // namespace
+
+TEST_CASE("a member is removed only if the other voters hold every committed write") {
+  support::ClusterView view = leader_view("abcd");
+  CHECK(removal_obstacle(view, "a").empty());
+  CHECK_THAT(removal_obstacle(view, "b"), Catch::Contains("is connected"));
+  CHECK_THAT(removal_obstacle(view, "x"), Catch::Contains("not a member"));
+  CHECK_THAT(removal_obstacle(leader_view("abc"), "a"), Catch::Contains("even"));
+  view.write_quorum = 2;
+  CHECK_THAT(removal_obstacle(view, "a"), Catch::Contains("below a majority"));
+  view.write_quorum = 5;
+  CHECK_THAT(removal_obstacle(view, "a"), Catch::Contains("do not form a quorum"));
+  view.write_quorum = 0;
+  view.peers[1].connected = false;
+  CHECK(removal_obstacle(view, "a").empty());
+  view.peers[2].connected = false;
+  CHECK_THAT(removal_obstacle(view, "a"), Catch::Contains("do not form a quorum"));
+}
+
+TEST_CASE("a leader adopts a follower's refusal only if its majority survives") {
+  support::ClusterView view = leader_view("abcd");
+  PeerReports peers;
+  peers["b"].process = 2;
+  peers["c"].refused = {2};
+  CHECK(refusal_to_adopt(view, peers) == 2U);
+  SECTION("too few would be left") { view.peers[3].connected = false; }
+  SECTION("the witness is cut off, and may be the stale one") {
+    view.peers[0].connected = true;
+    view.peers[2].connected = false;
+  }
+  CHECK_FALSE(refusal_to_adopt(view, peers).has_value());
+}
+
+TEST_CASE("a power cut at any call of a replacement loses no old file") {
+  for (uint64_t call = 1;; ++call) {
+    engine::testing::CrashFileSystem files;
+    fill_member(files);
+    REQUIRE(begin_rejoin(files, "/d", {"raft", 9, true, "host:1"}).is_ok());
+    files.set_crash_after(call, call);
+    static_cast<void>(resume_rejoin(files, "/d"));
+    const bool has_died = files.is_dead();
+    files.crash({call % 2 == 0, call});
+    INFO("call " << call);
+    const auto marker = resume_rejoin(files, "/d");
+    REQUIRE(marker.status().to_string() == Status().to_string());
+    CHECK(marker->value_or(RejoinMarker()).address == "host:1");
+    for (const std::string& name : old_files()) {
+      CHECK(read_small_file(files, "/d/damaged/" + name).value_or("") == name);
+      CHECK_FALSE(*files.exists("/d/" + name));
+    }
+    CHECK(*files.exists("/d/audit.log"));
+    CHECK(engine::stored_position(files, *engine::active_state_directory(files, "/d"))->index == 0);
+    if (!has_died) break;
+  }
+}
+
+TEST_CASE("a member keeps its files if it cannot hold a second copy, or has replaced itself") {
+  engine::testing::CrashFileSystem files;
+  fill_member(files);
+  CHECK(replacement_obstacle(files, "/d", "raft").empty());
+  SECTION("space") {
+    files.set_capacity(1 << 20);
+    CHECK_THAT(replacement_obstacle(files, "/d", "raft"), Catch::Contains("second copy"));
+  }
+  SECTION("earlier files") {
+    REQUIRE(files.create_directories("/d/damaged").is_ok());
+    CHECK_THAT(replacement_obstacle(files, "/d", "raft"), Catch::Contains("earlier replacement"));
+  }
+  SECTION("a seed") {
+    REQUIRE(write_seed_marker(files, "/d").is_ok());
+    CHECK_THAT(replacement_obstacle(files, "/d", "raft"), Catch::Contains("seed"));
+  }
+}
+
+}  // namespace kvhost::host
