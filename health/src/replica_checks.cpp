@@ -1,0 +1,54 @@
+#include "kvhost/health/replica_checks.hpp"
+
+#include "request/pending_call.hpp"
+#include "support/disk_findings.hpp"
+
+namespace kvhost::host {
+
+bool ReplicaChecks::can_compare(const ClusterHealth& cluster) const {
+  return (strategy_.ordering.traits() & KVH_TRAIT_OWN_LOG) != 0 && !cluster.view.peers.empty() &&
+         strategy_.state.members()->level() >= kHealingLevel && !cluster.own.may_be_lossy;
+}
+
+void ReplicaChecks::look(const ClusterHealth& cluster, bool is_due, uint64_t now_ms) {
+  const HealthReport& own = cluster.own;
+  evaluate(cluster);
+  const uint64_t commit = cluster.view.leader_commit_index.value_or(0);
+  if (caught_up_at_ == 0 && strategy_.state.applied_index() >= commit) caught_up_at_ = commit;
+  const bool is_new_run = own.pulse && own.pulse->runs.size() > 1 && caught_up_at_ != 0 &&
+                          own.compared.index <= caught_up_at_;
+  board_.update([&](HealthReport& report) {
+    report.wants_comparison = is_new_run || !differences_.members().empty();
+    report.wants_repetition = differences_.wants_repetition();
+  });
+  if (is_due) due_after_ms_ = own.comparison_ms;
+  if (due_after_ms_ != own.comparison_ms || !can_compare(cluster)) due_after_ms_.reset();
+  const bool may_propose = own.leads && can_compare(cluster) && strategy_.state.seal().refusal();
+  if (!may_propose || !starter_.may_begin(cluster, due_after_ms_.has_value(), now_ms, boot_ms())) {
+    return;
+  }
+  constexpr uint64_t kPatienceNs = 3'000'000'000;
+  strategy_.ordering.propose(internal_call(monotonic_ns() + kPatienceNs), comparison_entry(),
+                             [](const WriteOutcome& /*outcome*/) {});
+}
+
+void ReplicaChecks::evaluate(const ClusterHealth& cluster) {
+  const std::vector<std::string> before = differences_.members();
+  // The strategy of a withdrawn member no longer knows who is connected or votes.
+  if (cluster.own.is_withdrawn) return;
+  differences_.look(cluster, strategy_.state.role() != KVH_ROLE_LEARNER);
+  const std::vector<std::string> differing = differences_.members();
+  const std::string index = std::to_string(cluster.own.compared.index);
+  if (differing != before && !differing.empty()) {
+    log_.log(engine::LogLevel::kError, "at index " + index +
+                                           ", the data of this member differs from that of " +
+                                           support::list_of(differing) + "; see `kvctl doctor`");
+  }
+  if (!differences_.must_withdraw()) return;
+  log_.log(engine::LogLevel::kError,
+           "this member withdraws from the cluster, because its data has differed from that of a "
+           "majority in two comparisons. It keeps its data until you replace it");
+  board_.change_memory([](PulseMemory& memory) { memory.is_withdrawn = true; });
+}
+
+}  // namespace kvhost::host
