@@ -254,20 +254,39 @@ void ReplicationAdapter::check_is_alone(const support::ClusterView& view) {
   members->assume_alone(leads && !has_shown_peers_);
 }
 
-void ReplicationAdapter::supervise(const support::ClusterView& view) {
+support::ClusterView ReplicationAdapter::supervise() {
+  support::ClusterView view = strategy_view();
   check_is_alone(view);
   // A node that is not ready needs no probe, which would only count as a failed request.
-  if (!view.obstacle.empty() || (view.leader && view.leader->empty())) return;
+  if (!view.obstacle.empty() || (view.leader && view.leader->empty())) {
+    failed_probes_ = 0;
+  } else {
+    probe();
+  }
+  return view;
+}
+
+void ReplicationAdapter::probe() {
   if (monotonic_ns() < next_probe_ns_ || is_probing_.exchange(true)) return;
   next_probe_ns_ = monotonic_ns() + kProbeIntervalNs;
   kvh_call call = internal_call(next_probe_ns_);
   call.read_level = (traits() & KVH_TRAIT_LINEARIZABLE) != 0   ? KVH_READ_LINEARIZABLE
                     : (traits() & KVH_TRAIT_LEADER_READS) != 0 ? KVH_READ_LEADER
                                                                : KVH_READ_LOCAL;
-  read_barrier(call, [this](const Result<ReadBarrier>& barrier) {
+  read_barrier(call, [this, due_ns = next_probe_ns_](const Result<ReadBarrier>& barrier) {
     if (barrier) has_passed_probe_ = true;
+    // A quick refusal comes from a strategy that works, and that its view describes.
+    const bool has_timed_out = !barrier && monotonic_ns() + kProbeIntervalNs / 2 > due_ns;
+    failed_probes_ = has_timed_out ? failed_probes_ + 1 : 0;
     is_probing_ = false;
   });
+}
+
+bool ReplicationAdapter::do_probes_fail() const { return failed_probes_ >= 2; }
+
+bool ReplicationAdapter::may_lead() const {
+  const ReplicaMonitor* const monitor = state_machine_->monitor();
+  return !do_probes_fail() && (monitor == nullptr || monitor->may_lead());
 }
 
 support::ClusterView ReplicationAdapter::derived_view() const {
@@ -281,12 +300,21 @@ support::ClusterView ReplicationAdapter::derived_view() const {
   return view;
 }
 
-support::ClusterView ReplicationAdapter::view() const {
+support::ClusterView ReplicationAdapter::strategy_view() const {
   const Result<StrategyView> typed = detail::ask_for_view(table_, self_);
-  support::ClusterView view = typed.status().code() == StatusCode::NOT_SUPPORTED
-                                  ? derived_view()
-                                  : from_typed_view(typed, traits(), node_id_);
+  return typed.status().code() == StatusCode::NOT_SUPPORTED
+             ? derived_view()
+             : from_typed_view(typed, traits(), node_id_);
+}
+
+support::ClusterView ReplicationAdapter::view() const {
+  support::ClusterView view = strategy_view();
+  if (view.leader == node_id_ && !view.peers.empty() && !may_lead()) view.leader = "";
   if (!view.obstacle.empty()) return view;
+  if (do_probes_fail()) {
+    view.obstacle = "two reads in a row have timed out, so the strategy or its disk may hang";
+    view.serves_reads = false;
+  }
   const bool has_hung_write = has_overdue<Proposal>(calls_.get());
   if (has_hung_write || has_overdue<Barrier>(calls_.get())) {
     view.obstacle = std::string(has_hung_write ? "a write" : "a read") +
@@ -353,6 +381,12 @@ void ReplicationAdapter::send(ProposalGroup& group) {
 }
 
 void ReplicationAdapter::read_barrier(const kvh_call& call, BarrierDone done) {
+  if (const ReplicaMonitor* const monitor = state_machine_->monitor();
+      monitor != nullptr && monitor->is_withdrawn()) {
+    return done(Status(StatusCode::NO_QUORUM,
+                       "this node's data cannot be trusted; use another node, and see `kvctl "
+                       "doctor`"));
+  }
   void* const barrier = open_call(Barrier{calls_.get(), std::move(done), name_, *this,
                                           *state_machine_, std::nullopt, due_ns_of(call)});
   kvh_error error = detail::make_error();
@@ -374,7 +408,10 @@ std::optional<std::string> ReplicationAdapter::leader_hint() const {
 
 ReplicaFacts ReplicationAdapter::facts() const {
   const StateTransfer::Counts transfers = state_machine_->transfers();
-  return {state_machine_->role(),          state_machine_->applied_index(),
+  const uint32_t role = state_machine_->role();
+  const bool is_deposed = role == KVH_ROLE_LEADER && state_machine_->members() != nullptr &&
+                          state_machine_->members()->has_others() && !may_lead();
+  return {is_deposed ? KVH_ROLE_FOLLOWER : role, state_machine_->applied_index(),
           state_machine_->durable_index(), transfers.checkpoints_opened,
           transfers.checkpoint_bytes_read, transfers.installs_begun,
           transfers.installs_committed,    transfers.install_bytes_written};

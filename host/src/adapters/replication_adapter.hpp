@@ -37,7 +37,8 @@ class ReplicationAdapter final : public Ordering {
   Status attach();
   // Reconsiders whether the node is alone, and sends the periodic barrier that reveals a hang on an
   // idle node. Call it regularly, from one thread, between attach() and stopping().
-  void supervise(const support::ClusterView& view);
+  // Returns the strategy's own view.
+  support::ClusterView supervise();
   // Before the component's stop: no write waits for others any more, and no transfer reads on.
   void stopping();
   // After the component's stop: refuses the reads that still wait for an index, and calls it no
@@ -53,7 +54,7 @@ class ReplicationAdapter final : public Ordering {
   void read_barrier(const kvh_call& call, BarrierDone done) override;
   std::optional<std::string> leader_hint() const override;
   std::string status() const override;
-  // An overdue call counts as an obstacle.
+  // An overdue call counts as an obstacle, and so do two failed probes.
   support::ClusterView view() const override;
   void command(const kvh_call& call, std::string_view name, std::string_view arguments,
                CommandDone done) override;
@@ -73,6 +74,10 @@ class ReplicationAdapter final : public Ordering {
   void send(ProposalGroup& group);
   void check_is_alone(const support::ClusterView& view);
   support::ClusterView derived_view() const;
+  support::ClusterView strategy_view() const;
+  void probe();
+  bool do_probes_fail() const;
+  bool may_lead() const;
 
   const kvh_replication* table_;
   void* self_;
@@ -83,6 +88,7 @@ class ReplicationAdapter final : public Ordering {
   uint64_t next_probe_ns_ = 0;
   std::atomic<bool> is_probing_{false};
   std::atomic<bool> has_passed_probe_{false};
+  std::atomic<int> failed_probes_{0};  // in a row
   const std::shared_ptr<CallOwner> calls_;
   std::unique_ptr<StateMachine> state_machine_;
   const std::unique_ptr<ProposalGate> gate_;

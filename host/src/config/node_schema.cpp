@@ -48,6 +48,13 @@ constexpr auto kNodeOptions = kvhost::options(
         .min("100ms")
         .doc("the largest forward jump of the system clock that a running node follows. A larger "
              "jump is reported as clock skew and does not expire keys"),
+    kvhost::duration("check_interval", "24h")
+        .min("0s")
+        .doc("how often the members of a cluster compare their data, and a standalone node scrubs "
+             "its tables; 0s turns both off"),
+    kvhost::boolean("auto_replace", true)
+        .doc("whether a member whose data is corrupt or was rolled back replaces itself with a "
+             "copy from the cluster. If false, it exits with code 65"),
     kvhost::integer("io_threads", 2)
         .min(1)
         .max(256)

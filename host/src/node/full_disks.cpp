@@ -1,7 +1,6 @@
 #include "node/full_disks.hpp"
 
 #include <algorithm>
-#include <boost/json.hpp>
 #include <filesystem>
 #include <system_error>
 
@@ -15,7 +14,6 @@ namespace {
 constexpr uint64_t kMinFreeBytes = uint64_t{32} << 20;
 // Two segments of the raft log, or four of a journal.
 constexpr uint64_t kStrategyLogBytes = uint64_t{64} << 20;
-constexpr std::chrono::seconds kHandoverInterval{3};
 // Each step of the expiry makes a small SSTable, so the pause between them doubles.
 constexpr std::chrono::seconds kFirstExpiryPause{3};
 constexpr std::chrono::seconds kLongestExpiryPause{600};
@@ -84,7 +82,8 @@ void FullDisks::look(Ordering& ordering, bool is_full) {
   // Without elections, only the operator chooses the leader.
   const bool was_elected =
       (ordering.traits() & KVH_TRAIT_ELECTS) != 0 && ordering.facts().role == KVH_ROLE_LEADER;
-  if (is_full && has_quorum && was_elected) hand_over(ordering, roomy);
+  if (is_full && has_quorum && was_elected)
+    handover_.attempt(ordering, roomy, "the disk is full", log_);
 }
 
 void FullDisks::advance_expiry(Ordering& ordering, engine::Engine& engine, bool is_full) {
@@ -101,18 +100,6 @@ void FullDisks::advance_expiry(Ordering& ordering, engine::Engine& engine, bool 
   engine::WriteBatch batch;
   batch.erase(kRequestIdSpace, "strategy");  // no request has this key
   ordering.propose(call_within(kFirstExpiryPause), batch.bytes(), [](const WriteOutcome&) {});
-}
-
-void FullDisks::hand_over(Ordering& ordering, const std::vector<std::string>& candidates) {
-  const auto now = std::chrono::steady_clock::now();
-  if (candidates.empty() || now < next_handover_) return;
-  next_handover_ = now + kHandoverInterval;
-  // A candidate may be down or lag, so they take turns.
-  const std::string& next = candidates[handovers_++ % candidates.size()];
-  log_.warning("the disk is full, so this node transfers the leadership to " + next);
-  ordering.command(call_within(kHandoverInterval), "transfer-leader",
-                   boost::json::serialize(boost::json::object{{"node", next}}),
-                   [](const Result<std::string>& /*answer*/) {});
 }
 
 }  // namespace kvhost::host

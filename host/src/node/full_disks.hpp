@@ -6,12 +6,11 @@
 #pragma once
 
 #include <chrono>
-#include <cstddef>
 #include <string>
-#include <vector>
 
 #include "entry/store_facade.hpp"
 #include "kvhost/engine/options.hpp"
+#include "kvhost/health/handover.hpp"
 #include "logging/log.hpp"
 #include "replica/members.hpp"
 #include "request/ordering.hpp"
@@ -35,13 +34,10 @@ class FullDisks {
   void advance_expiry(Ordering& ordering, engine::Engine& engine, bool is_full);
 
  private:
-  void hand_over(Ordering& ordering, const std::vector<std::string>& candidates);
-
   Members& members_;
   StoreFacade& store_;
   ComponentLog& log_;
-  std::chrono::steady_clock::time_point next_handover_;
-  std::size_t handovers_ = 0;
+  Handover handover_;
   std::chrono::steady_clock::time_point next_expiry_;
   std::chrono::seconds expiry_pause_{0};
 };

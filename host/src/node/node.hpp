@@ -22,7 +22,9 @@
 #include "kvhost/datadir/strategy_change.hpp"
 #include "kvhost/engine/change_history.hpp"
 #include "kvhost/engine/engine.hpp"
+#include "kvhost/health/disk_monitor.hpp"
 #include "logging/log.hpp"
+#include "metrics/disk_metrics.hpp"
 #include "metrics/engine_metrics.hpp"
 #include "metrics/node_metrics.hpp"
 #include "metrics/replication_metrics.hpp"
@@ -66,6 +68,8 @@ class Node final : public NodeView {
   Status shut_down(TimePoint deadline);
   // Whether the node stops in order to start again with another strategy.
   bool restarts() const { return change_->restarts(); }
+  // Whether it stops because of its disk.
+  RejoinEnd rejoin_end() const { return monitor_->end(); }
 
   std::string node_id() const override { return node_id_; }
   std::string host_version() const override;
@@ -83,7 +87,11 @@ class Node final : public NodeView {
   }
   Result<std::string> change_strategy(std::string_view arguments) override;
   NodeFindings findings() const override;
-  bool is_expelled() const override { return found_.is_expelled.load(std::memory_order_relaxed); }
+  support::DiskHealth disk_health() const override { return monitor_->health(); }
+  std::optional<DiskObstacle> disk_obstacle() const override { return monitor_->obstacle(); }
+  bool is_expelled() const override {
+    return found_.is_expelled.load(std::memory_order_relaxed) || monitor_->is_withdrawn();
+  }
   Status accept_clock() override;
   Status note_backup() override;
   std::map<std::string, std::string> member_endpoints() const override {
@@ -104,7 +112,10 @@ class Node final : public NodeView {
   std::vector<TransportFacts> configured_transports() const;
   Status open_engine();
   std::optional<RunningStrategy> running_strategy() const;
+  // Returns false if the node is stopping already.
+  bool request_stop();
   void attach_change();
+  Status open_monitor();
   Result<NextStrategy> read_next_strategy();
   Status start_replication();
   Status start_parts(std::string_view kind);
@@ -137,6 +148,7 @@ class Node final : public NodeView {
   const std::string backup_dir_;
   std::atomic<uint64_t> next_stamp_read_ns_{0};
   const std::string base_directory_;
+  RejoinStart rejoin_;  // until open_monitor()
   NodePlan plan_;
   PluginRegistry registry_;
 
@@ -166,8 +178,10 @@ class Node final : public NodeView {
   bool is_attached_ = false;
   std::unique_ptr<ReplicationAdapter> ordering_;
   std::unique_ptr<StrategyChange> change_;
+  std::unique_ptr<DiskMonitor> monitor_;
   std::unique_ptr<EngineMetrics> engine_metrics_;
   std::unique_ptr<NodeMetrics> node_metrics_;
+  std::unique_ptr<DiskMetrics> disk_metrics_;
   std::unique_ptr<ReplicationMetrics> replication_metrics_;
   std::unique_ptr<NodeWatch> watch_;
   // Every part runs. The first transports serve a moment earlier.

@@ -68,12 +68,12 @@ std::optional<RunningStrategy> Node::running_strategy() const {
   return RunningStrategy{*ordering_, ordering_->state_machine()};
 }
 
+// The signal gives this shutdown the usual time limit, and makes the operator's a second signal,
+// which ends the process instead of restarting it.
+bool Node::request_stop() { return !control_.stop_requested() && ::kill(::getpid(), SIGTERM) == 0; }
+
 void Node::attach_change() {
-  // The signal gives this shutdown the usual time limit, and makes the operator's a second signal,
-  // which ends the process instead of restarting it.
-  const auto stop = [this] {
-    return !control_.stop_requested() && ::kill(::getpid(), SIGTERM) == 0;
-  };
+  const auto stop = [this] { return request_stop(); };
   change_ = std::make_unique<StrategyChange>(
       StrategyChange::Parts{engine::posix_file_system(), settings_.data_dir, node_id_, *engine_,
                             running_strategy(), members_, node_log_,

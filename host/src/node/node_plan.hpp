@@ -12,6 +12,7 @@
 #include "config/config_pages.hpp"
 #include "config/node_settings.hpp"
 #include "config/option_values.hpp"
+#include "kvhost/health/rejoiner.hpp"
 #include "plugin/loaded_component.hpp"
 #include "plugin/plugin_registry.hpp"
 
@@ -77,6 +78,7 @@ struct NodeParts {
   PluginRegistry registry;
   // The plugin that the configuration names, if the node runs its saved section instead.
   std::optional<std::string> configured_strategy{};
+  RejoinStart rejoin{};
 };
 
 // Everything that can be known before anything is opened. None when the text is no TOML.

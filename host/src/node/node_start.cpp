@@ -17,6 +17,7 @@
 #include "node/next_section.hpp"
 #include "node/node.hpp"
 #include "node/running_section.hpp"
+#include "node/self_replacement.hpp"
 #include "services/process_memory.hpp"
 #include "support/released_strategies.hpp"
 
@@ -95,6 +96,7 @@ Node::Node(NodeParts parts, Log& log, ControlQueue& control)
       node_id_(settings_.id),
       backup_dir_(settings_.backup_dir),
       base_directory_(settings_.base_directory),
+      rejoin_(std::move(parts.rejoin)),
       plan_(std::move(parts.plan)),
       registry_(std::move(parts.registry)),
       clock_(settings_.max_clock_leap),
@@ -145,8 +147,10 @@ Status Node::run_up() {
   for (const Diagnostic& warning : diagnostics.warnings()) node_log_.warning(warning.to_string());
   KVHOST_TRY(start_security());
   publish_pages();
-  KVHOST_TRY(open_engine());
-  KVHOST_TRY(start_replication());
+  const uint64_t traits = strategy_choice().traits;
+  KVHOST_TRY(mark_if_replaceable(open_engine(), traits));
+  KVHOST_TRY(mark_if_replaceable(start_replication(), traits));
+  monitor_->start();
   note_bootstrap(settings_);
   if (replication_ != nullptr && settings_.engine.allow_lossy_drop) {
     node_log_.warning(
@@ -158,7 +162,7 @@ Status Node::run_up() {
   };
   watch_ = std::make_unique<NodeWatch>(NodeWatch::Parts{*engine_, clock_, members_, ordering_.get(),
                                                         settings_.data_dir, node_log_, found_,
-                                                        facade_, post_look, reserve_bytes_});
+                                                        facade_, *monitor_, post_look, reserve_bytes_});
   if (settings_.history_bytes != 0) facade_.attach_history(history_);
   security_.follow_stored_users(*engine_, facade_);
   facade_.serve();
@@ -335,6 +339,30 @@ Status Node::open_engine() {
   return {};
 }
 
+Status Node::open_monitor() {
+  const OptionValues& options = settings_.sections.at("node");
+  const uint64_t traits = ordering_ == nullptr ? 0 : ordering_->traits();
+  const bool has_peers = (traits & KVH_TRAIT_PEERS) != 0;
+  const bool is_on_scratch = !rejoin_.corruption.empty();
+  DiskMonitor::Parts parts{
+      engine::posix_file_system(),
+      is_on_scratch ? std::filesystem::path(settings_.data_dir).parent_path().string()
+                    : settings_.data_dir,
+      node_id_,
+      *engine_,
+      has_peers ? running_strategy() : std::nullopt,
+      node_log_,
+      std::chrono::ceil<std::chrono::milliseconds>(options.duration("check_interval")),
+      settings_.engine.allow_lossy_drop,
+      configured_obstacle(settings_, traits, configured_strategy_.has_value()),
+      [this] { return request_stop(); }};
+  KVHOST_TRY_ASSIGN(monitor_, DiskMonitor::open(std::move(parts), std::move(rejoin_)));
+  if (has_peers) members_.set_monitor(monitor_.get());
+  disk_metrics_ = std::make_unique<DiskMetrics>([this] { return disk_health(); });
+  services_.metrics().add_source(disk_metrics_.get());
+  return {};
+}
+
 Status Node::start_replication() {
   // The first reports go out before the transports listen, so they carry the configured addresses.
   std::vector<TransportFacts> configured = configured_transports();
@@ -361,6 +389,7 @@ Status Node::start_replication() {
     }
   }
   attach_change();
+  KVHOST_TRY(open_monitor());
   facade_.attach(*engine_, ordering_.get(), this);
   if (ordering_ == nullptr) return {};
   const Status attached = ordering_->attach();

@@ -44,7 +44,9 @@ Status Node::shut_down(TimePoint deadline) {
     services_.metrics().remove_source(engine_metrics_.get());
     services_.metrics().remove_source(node_metrics_.get());
   }
+  if (disk_metrics_ != nullptr) services_.metrics().remove_source(disk_metrics_.get());
   watch_.reset();
+  if (monitor_ != nullptr) monitor_->stop();
   security_.stop();
   if (change_ == nullptr || change_->needs_log()) {
     data_.judge_log(is_attached_ ? running_strategy() : std::nullopt, deadline);
@@ -61,6 +63,7 @@ Status Node::shut_down(TimePoint deadline) {
     replication_->instance->stop(deadline);
   }
   if (ordering_ != nullptr) ordering_->stopped();
+  if (monitor_ != nullptr) monitor_->release();
   journals_.close_all();
   facade_.stop();
   if (replication_metrics_ != nullptr)
@@ -72,6 +75,8 @@ Status Node::shut_down(TimePoint deadline) {
   services_.stop();
   // The policies go after the engine, which may still ask them; components after their adapters.
   replication_metrics_.reset();
+  members_.set_monitor(nullptr);
+  monitor_.reset();
   change_.reset();
   ordering_.reset();
   engine_metrics_.reset();

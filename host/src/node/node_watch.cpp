@@ -10,6 +10,13 @@
 #include "kvhost/detail/boundary.hpp"
 
 namespace kvhost::host {
+namespace {
+
+bool is_disk_low(const WatchFindings& findings) {
+  return findings.disk_free_bytes < std::min(findings.disk_size_bytes / 10, uint64_t{2} << 30);
+}
+
+}  // namespace
 
 NodeWatch::NodeWatch(Parts parts) : with_(std::move(parts)) {
   knows_time_ = with_.ordering == nullptr;
@@ -57,6 +64,7 @@ void NodeWatch::look() {
   if (with_.ordering != nullptr) static_cast<void>(with_.store.refresh_routing());
   with_.after_look();
   check_disk();
+  with_.monitor.look_at_files(is_disk_low(with_.findings));
   with_.store.sample_rates();
 }
 
@@ -68,9 +76,7 @@ void NodeWatch::check_strategy(ReplicationAdapter& ordering) {
     // An orderly stop could mark the log as applied.
     std::quick_exit(failure.info().kvhost_exit);
   }
-  const support::ClusterView view = ordering.view();
-  with_.findings.is_expelled = view.is_expelled();
-  ordering.supervise(view);
+  with_.findings.is_expelled = ordering.supervise().is_expelled();
 }
 
 void NodeWatch::check_disk() {

@@ -17,6 +17,7 @@
 #include "adapters/replication_adapter.hpp"
 #include "entry/store_facade.hpp"
 #include "kvhost/engine/path_watch.hpp"
+#include "kvhost/health/disk_monitor.hpp"
 #include "logging/log.hpp"
 #include "node/full_disks.hpp"
 #include "replica/members.hpp"
@@ -49,6 +50,7 @@ class NodeWatch {
     ComponentLog& log;
     WatchFindings& findings;
     StoreFacade& store;
+    DiskMonitor& monitor;
     std::function<void()> after_look;
     uint64_t reserve_bytes = 0;  // of the engine
   };

@@ -14,6 +14,7 @@
 #include "node/own_program.hpp"
 #include "node/reload_request.hpp"
 #include "node/running_section.hpp"
+#include "node/self_replacement.hpp"
 #include "node/service_manager.hpp"
 #include "node/signals.hpp"
 #include "node/start_extension.hpp"
@@ -133,6 +134,9 @@ int serve(const Console& console, const CommandLine& command) {
   Diagnostics diagnostics;
   auto parts = prepare_node(command.request, diagnostics);
   if (!parts || !diagnostics.empty()) return report(console, diagnostics);
+  if (const Status resumed = SelfReplacement::resume(*parts); !resumed) {
+    return report(console, resumed);
+  }
   if (const Status chosen = prefer_saved_section(*parts, diagnostics); !chosen) {
     return report(console, chosen);
   }
@@ -142,6 +146,7 @@ int serve(const Console& console, const CommandLine& command) {
   ComponentLog node_log(*log, "node");
   for (const Diagnostic& warning : diagnostics.warnings()) node_log.warning(warning.to_string());
   ControlQueue control;
+  SelfReplacement replacement;
   std::unique_ptr<Node> node;
   constexpr auto kStopGrace = std::chrono::seconds(15);
   Signals signals({
@@ -164,7 +169,7 @@ int serve(const Console& console, const CommandLine& command) {
 
   auto started = [&] {
     const StartExtension extension;
-    return Node::start(std::move(*parts), *log, control);
+    return replacement.start(std::move(*parts), *log, control);
   }();
   log->flush();
   if (!started) return report(console, started.error());
@@ -174,7 +179,8 @@ int serve(const Console& console, const CommandLine& command) {
   control.run();
 
   // After STOPPING, systemd would kill the process that has executed itself again.
-  const bool restarts = node->restarts();
+  const RejoinEnd rejoin = node->rejoin_end();
+  const bool restarts = node->restarts() || rejoin.restarts;
   notify_service_manager(restarts ? "RELOADING=1\nMONOTONIC_USEC=" +
                                         std::to_string(monotonic_ns() / 1000)
                                   : "STOPPING=1");
@@ -185,8 +191,11 @@ int serve(const Console& console, const CommandLine& command) {
   node_log.info("stopping");
   const Status stopped = node->shut_down(std::chrono::steady_clock::now() + drain);
   node.reset();
+  replacement.clean_up();
   log->flush();
-  if (!stopped) return report(console, stopped);
+  if (!rejoin.failure) return report(console, rejoin.failure);
+  // A member that replaces itself has no further use for the files that it could not close.
+  if (!stopped && !rejoin.restarts) return report(console, stopped);
   node_log.info("stopped");
   if (!restarts) return 0;
   log->flush();

@@ -1,4 +1,5 @@
 #include "kvhost/net/net_service.hpp"
+#include "metrics/disk_metrics.hpp"
 #include "metrics/engine_metrics.hpp"
 #include "metrics/metrics_reference.hpp"
 #include "metrics/metrics_registry.hpp"
@@ -51,6 +52,7 @@ struct Observed {
     });
     registry.add_source(&engine);
     registry.add_source(&process);
+    registry.add_source(&disk);
     registry.add_source(&replication);
     kvh_host host{};
     host.size = sizeof(host);
@@ -77,6 +79,7 @@ struct Observed {
   MetricsRegistry registry;
   EngineMetrics engine;
   NodeMetrics process;
+  DiskMetrics disk{[] { return support::DiskHealth(); }};
   TalkativeOrdering ordering;
   ReplicationMetrics replication{ordering};
 };
