@@ -42,13 +42,16 @@ class EachFile:
         return wait_until(settled, f"{node.id} serves or exits")[0]
 
     def roll_back(self, node, sound):
+        # With an older pulse, the peers would refuse the node for that alone.
+        shutil.copy(node.data / "PULSE", sound)
         copy_tree(sound, node.data)
 
     def try_each_file(self, node, keys):
         node.kill()
         sound = self.folder / "sound"
         copy_tree(node.data, sound)
-        for name in sorted(path.relative_to(sound) for path in sound.rglob("*")):
+        for name in sorted(path.relative_to(sound) for path in sound.rglob("*")
+                           if path.name != "PULSE"):
             for fault in [remove] if (sound / name).is_dir() else [remove, truncate, corrupt]:
                 with self.subTest(file=str(name), fault=fault.__name__):
                     self.roll_back(node, sound)
@@ -86,7 +89,7 @@ class SoleMember(EachFile):
 
 class Follower(EachFile):
     def test_each_file(self):
-        nodes = self.cluster(3)
+        nodes = self.cluster(3, {"node.auto_replace": False})
         self.make_leader(nodes[0], nodes)
         self.fill(nodes[0])
         self.check_replicas(nodes)
