@@ -150,7 +150,8 @@ Connection::Times Connection::times() const {
     due.poll = now_ns + kThrottlePollNs;
     return due;
   }
-  due.deadline = deadline_ns_;
+  if (budget().has_turn(share_)) due.poll = now_ns + kThrottlePollNs;
+  if (!budget().postpones_deadline(share_)) due.deadline = deadline_ns_;
   if (is_paused_ && !is_reading_ && !has_reported_hang_up_ && handler().hung_up != nullptr) {
     due.poll = std::min(due.poll, now_ns + kHangUpPollNs);
   }
@@ -196,6 +197,9 @@ bool Connection::evict_if_stalled() {
   MemoryBudget::Stall stall;
   if (!is_throttled_) stall.sending_ns = now_ns - std::max(read_ns_, written_ns_);
   if (is_blocked_ || waits_for_window()) stall.reading_ns = now_ns - written_ns_;
+  stall.received_bytes = std::exchange(unpolled_bytes_, 0);
+  stall.awaits_input = is_reading_ && !is_throttled_ && !is_paused_ && !stream_.may_have_input();
+  stall.is_held_back = is_throttled_ && (has_fresh_input_ || stream_.may_have_input());
   if (!budget().must_close(share_, stall, now_ns)) return false;
   const Tenant& tenant = loop_.endpoint().tenant;
   tenant.metrics.evicted.add();
@@ -292,6 +296,7 @@ void Connection::read() {
     if (input_.size() == 0) consumed_ns_ = loop_.now_ns();
     input_.commit(bytes);
     loop_.received_bytes += bytes;
+    unpolled_bytes_ += bytes;
     read_ns_ = loop_.now_ns();
     has_fresh_input_ = true;
   }

@@ -125,6 +125,7 @@ class Connection final : public kvh_net_connection,
   uint64_t held_input_bytes_ = 0;
   uint64_t held_output_bytes_ = 0;
   uint64_t unreported_bytes_ = 0;  // written, but not passed to `writable` yet
+  uint64_t unpolled_bytes_ = 0;    // received since the budget was last polled
 
   uint64_t deadline_ns_ = kNever;
   uint64_t login_deadline_ns_ = kNever;

@@ -10,6 +10,10 @@ constexpr uint64_t kReaderPatienceNs = 1'000'000'000;
 constexpr uint64_t kSenderPatienceNs = 5'000'000'000;
 constexpr uint64_t kClogPatienceNs = 5'000'000'000;
 constexpr uint64_t kBacklogPatienceNs = 3'000'000'000;
+constexpr uint64_t kShortPatienceNs = 250'000'000;
+constexpr uint64_t kTurnPatienceNs = 20'000'000;
+// A client that sends 8 MiB/s does not lag, so a link of 100 Mbit/s is fast enough.
+constexpr uint64_t kCreditPerByteNs = 1'000'000'000 / (8 << 20);
 
 }  // namespace
 
@@ -34,7 +38,11 @@ void MemoryBudget::set(Share& share, uint64_t input_bytes, uint64_t output_bytes
   }
   std::unique_lock lock(mutex_);
   if (input != 0 && share.input_ == 0) share.place_ = line_.insert(line_.end(), &share);
-  if (input == 0 && share.input_ != 0) line_.erase(share.place_);
+  if (input == 0 && share.input_ != 0) {
+    line_.erase(share.place_);
+    share.lag_ns_ = 0;
+    share.has_lagged_ = false;
+  }
   first_ = line_.empty() ? nullptr : line_.front();
   input_ += input - std::exchange(share.input_, input);
   KVHOST_INVARIANT(line_.empty() == (input_ == 0), "the budget's total does not match its shares");
@@ -51,6 +59,7 @@ void MemoryBudget::update_clog() {
     is_clogged_ = is_clogged;
     if (is_clogged) ++clogs_;
   }
+  has_excess_output_ = is_clogged && output_ > limit_;
   is_flooded_ = is_clogged && ledger_.unreserved_bytes() > 2 * limit_;
 }
 
@@ -68,9 +77,31 @@ void MemoryBudget::note_reply(Share& share) {
   const std::lock_guard lock(mutex_);
   // A connection can reply while it holds other requests. If each then gave up its turn, all would
   // fill their buffers.
-  if (share.input_ > limit_ / 32 && input_ > limit_ + limit_ / 2) return;
+  if (share.input_ > limit_ / 32 && is_overfull()) return;
+  pass_turn(share);
+}
+
+void MemoryBudget::pass_turn(Share& share) {
+  KVHOST_INVARIANT(share.input_ != 0, "a connection that is not in line passes the turn");
   line_.splice(line_.end(), line_, share.place_);
   first_ = line_.front();
+  share.lag_ns_ = 0;
+}
+
+void MemoryBudget::track_lag(Share& share, const Stall& stall, uint64_t elapsed_ns,
+                             uint64_t now_ns) {
+  if (stall.received_bytes != 0) share.received_ns_ = now_ns;
+  if (stall.is_held_back && share.input_ != 0 && first_ != &share) {
+    contended_until_ns_ = now_ns + 2 * kPollNs;
+  }
+  if (!has_turn(share)) share.lag_ns_ = 0;
+  if (!has_turn(share) || now_ns >= contended_until_ns_) return;
+  if (stall.awaits_input) share.lag_ns_ += elapsed_ns;
+  share.lag_ns_ -= std::min(share.lag_ns_, stall.received_bytes * kCreditPerByteNs);
+  if (share.lag_ns_ < kTurnPatienceNs) return;
+  share.has_lagged_ = true;
+  // A client that has stopped sending stays first, so that it is closed and its memory is freed.
+  if (!is_overfull() && now_ns - share.received_ns_ < kSenderPatienceNs) pass_turn(share);
 }
 
 bool MemoryBudget::may_read(const Share& share, uint64_t now_ns) {
@@ -104,16 +135,28 @@ bool MemoryBudget::must_close(Share& share, Stall stall, uint64_t now_ns) {
   std::unique_lock lock(mutex_);
   if (std::exchange(share.clog_, clogs_) != clogs_ || !is_clogged_) share.clogged_ns_ = 0;
   share.clogged_ns_ += std::min(elapsed_ns, 2 * kPollNs);
+  track_lag(share, stall, std::min(elapsed_ns, 2 * kPollNs), now_ns);
   const bool is_evicted = has_stalled(share);
   if (is_evicted) ledger_.note_eviction();
+  if (is_evicted && share.lag_ns_ >= kShortPatienceNs) {
+    // Slow senders tend to arrive together, and each would hold up the line for as long again.
+    impatient_until_ns_ = now_ns + kSenderPatienceNs;
+    line_.reverse();
+    line_.sort([](const Share* a, const Share* b) { return !a->has_lagged_ && b->has_lagged_; });
+    first_ = line_.front();
+  }
   ledger_.expire(now_ns);
   resume_reads(lock);
   return is_evicted;
 }
 
 bool MemoryBudget::has_stalled(const Share& share) const {
-  if (memory_->is_exceeded() && first_ == &share && line_.size() > 1 &&
-      share.not_sending_ns_ >= kSenderPatienceNs) {
+  if (has_turn(share) && line_.size() > 1 &&
+      std::max(share.not_sending_ns_, share.lag_ns_) >= kSenderPatienceNs) {
+    return true;
+  }
+  if (share.lag_ns_ >= kShortPatienceNs && share.polled_ns_ < impatient_until_ns_ &&
+      is_overfull()) {
     return true;
   }
   if (share.replies_.output == 0) return false;

@@ -6,8 +6,14 @@
 //   2. If unread replies are the cause, their connections are not read, and large reads wait in the
 //      store (reply_ledger.hpp). A client that takes none of its replies is closed. If the
 //      condition lasts, the client with the most unread bytes is closed too.
-//   3. Replies that do not come from a read cannot wait in the store. If they take twice the
-//      budget, no connection is read.
+//   3. Replies that do not come from a read cannot wait in the store. A transport can wait before
+//      it makes one: while replies alone exceed the budget, a connection with large output gets
+//      no deadline, even if it is paused. If such replies take twice the budget, no connection is
+//      read.
+//
+// The first in line *lags* while the node waits for its bytes and another request waits for the
+// turn. The bytes that it sends reduce its lag. After a short lag it goes to the back, if memory
+// allows another incomplete request. Otherwise only closing it frees memory, so a long lag does.
 //
 // The first in line and the largest reply are exempt, so a request or reply of any size can finish.
 // So is an HTTP/2 connection that must be read before it can send its replies.
@@ -48,12 +54,18 @@ class MemoryBudget {
     uint64_t not_sending_ns_ = 0;
     uint64_t not_reading_ns_ = 0;
     uint64_t clogged_ns_ = 0;
-    uint64_t clog_ = 0;  // the number of the clog that clogged_ns_ measures
+    uint64_t clog_ = 0;    // the number of the clog that clogged_ns_ measures
+    uint64_t lag_ns_ = 0;  // in this turn
+    uint64_t received_ns_ = 0;
+    bool has_lagged_ = false;  // since it joined the line; guarded by mutex_
   };
   // How long a client has been making no progress; 0 if the node is not waiting for it.
   struct Stall {
     uint64_t sending_ns = 0;
     uint64_t reading_ns = 0;
+    uint64_t received_bytes = 0;  // since the last poll
+    bool awaits_input = false;    // the node has read all that the client has sent
+    bool is_held_back = false;    // input has arrived, and may_read() withholds it
   };
 
   explicit MemoryBudget(std::shared_ptr<support::RequestMemory> memory)
@@ -71,8 +83,12 @@ class MemoryBudget {
     change(ledger_, share.replies_);
     resume_reads(lock);
   }
+  bool postpones_deadline(const Share& share) const {
+    return share.replies_.output != 0 && has_excess_output_;
+  }
   void note_reply(Share& share);
   bool may_read(const Share& share, uint64_t now_ns);
+  bool has_turn(const Share& share) const { return first_ == &share && memory_->is_exceeded(); }
   // Call it every kPollNs while the share is large. A late call counts as two intervals at most,
   // because a client cannot make progress while the node is busy or paused.
   bool must_close(Share& share, Stall stall, uint64_t now_ns);
@@ -87,20 +103,26 @@ class MemoryBudget {
   }
   // These require mutex_.
   void update_clog();
+  bool is_overfull() const { return input_ > limit_ + limit_ / 2; }
+  void pass_turn(Share& share);
+  void track_lag(Share& share, const Stall& stall, uint64_t elapsed_ns, uint64_t now_ns);
   bool has_stalled(const Share& share) const;
 
   const std::shared_ptr<support::RequestMemory> memory_;
   const uint64_t limit_;
   std::atomic<bool> is_clogged_{false};  // rule 2
   std::atomic<bool> is_flooded_{false};  // rule 3
+  std::atomic<bool> has_excess_output_{false};
   std::atomic<const Share*> first_{nullptr};
 
-  std::mutex mutex_;
+  std::mutex mutex_;  // guards the members below
   uint64_t input_ = 0;
   uint64_t output_ = 0;
   uint64_t clogs_ = 0;
   uint64_t drain_steps_ = 0;
   uint64_t backlog_patience_ns_ = 0;  // when to stop waiting if drain_steps_ stays; 0: not waiting
+  uint64_t contended_until_ns_ = 0;   // a request in line was recently seen to wait for the turn
+  uint64_t impatient_until_ns_ = 0;   // a slow sender was closed recently
   std::list<const Share*> line_;
   ReplyLedger ledger_;
   Series gauge_;

@@ -6,7 +6,7 @@ import struct
 
 from etcd_api import ETCD, EVERYTHING, EtcdFieldTest, as_dict, message
 from etcd_limits_test import Http2, framed, h2
-from memory_table import VALUE, MemoryTable, Pipelining, read_http_reply
+from memory_table import VALUE, MemoryTable, Pipelining, SlowSenders, read_http_reply
 from secure import Client
 
 HEADERS, PING, END_HEADERS = 1, 6, 4
@@ -136,9 +136,11 @@ class Interleaving(Http2):
         return [None if stream in self.failed else size for stream, size in self.sizes.items()]
 
 
-class JsonOverHttp2(MemoryTable, EtcdFieldTest):
-    def exchange(self, requests):
-        return Interleaving(self, self.one, requests).read_replies()
+class JsonOverHttp2(SlowSenders, MemoryTable, EtcdFieldTest):
+    def exchange(self, requests, wrap=lambda inner: inner):
+        connection = Interleaving(self, self.one, requests)
+        connection.socket = wrap(connection.socket)
+        return connection.read_replies()
 
     def abandon(self, requests):
         Interleaving(self, self.one, requests)

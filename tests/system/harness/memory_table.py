@@ -100,7 +100,47 @@ class MemoryTable:
         self.check_abandoned(30, [("scan",)] * 2)
 
 
-class Pipelining(MemoryTable):
+class Trickle:
+    """A socket that sends `quick_bytes` immediately, and then a few at a time until `hurry`."""
+
+    def __init__(self, inner, quick_bytes, hurry):
+        self.inner, self.quick_bytes, self.hurry = inner, quick_bytes, hurry
+
+    def __getattr__(self, name):
+        return getattr(self.inner, name)
+
+    def sendall(self, data):
+        data = memoryview(data)
+        while data:
+            size = self.quick_bytes or (len(data) if self.hurry.wait(0.1) else 16)
+            self.inner.sendall(data[:size])
+            self.quick_bytes -= min(self.quick_bytes, len(data))
+            data = data[size:]
+
+
+class SlowSenders:
+    """For a table whose exchange() takes a function that wraps its socket."""
+
+    def test_slow_senders_let_others_pass_and_finish_later(self):
+        hurry, put, slow = threading.Event(), [("put", b"k", VALUE)], []
+
+        def buffered():
+            return self.one.metric("kvhost_net_buffered_bytes")
+        with ThreadPoolExecutor(64) as pool:
+            try:
+                while (before := buffered()) <= 16 * MIB:
+                    slow.append(pool.submit(self.exchange, put,
+                                            lambda inner: Trickle(inner, 900_000, hurry)))
+                    wait_until(lambda: buffered() > min(before + 800_000, 16 * MIB),
+                               "the node has the beginning of the request")
+                self.assert_sizes(self.exchange(put), 0)
+            finally:
+                hurry.set()
+        self.assert_sizes([one.result()[0] for one in slow], 0)
+        self.assertNotIn("slow client", self.one.log())
+
+
+class Pipelining(SlowSenders, MemoryTable):
     """For a protocol on a plain socket. It needs connect(), encode() and read_reply()."""
 
     def send(self, client, requests):
@@ -109,9 +149,10 @@ class Pipelining(MemoryTable):
             for number, request in enumerate(requests, 1):
                 client.socket.sendall(self.encode(number, *request))
 
-    def exchange(self, requests):
+    def exchange(self, requests, wrap=lambda inner: inner):
         sizes = []
         with contextlib.closing(self.connect()) as client:
+            client.socket = wrap(client.socket)
             threading.Thread(target=self.send, args=(client, requests), daemon=True).start()
             with contextlib.suppress(ConnectionError):
                 while len(sizes) < len(requests) and client.input.peek(1):

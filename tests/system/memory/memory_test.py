@@ -3,14 +3,15 @@ import base64
 import os
 import socket
 import struct
+import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from memory_table import VALUE, Pipelining, read_http_reply
+from memory_table import VALUE, Pipelining, Trickle, read_http_reply
 from nodes import PATIENCE_S, SANITIZED, FieldTest, wait_until
 from requirements import denied
-from secure import HTTP, OK, RESP, Client, Tcp, counted
+from secure import HTTP, OK, RESP, Client, Redis, Tcp, counted
 
 RAW = {"Content-Type": "application/octet-stream", "Request-Timeout": "120"}
 
@@ -78,6 +79,25 @@ class HttpTable(Pipelining, FieldTest):
         self.assertEqual([(row["key"], row["value"] == VALUE.decode())
                           for row in page.body["items"] + rest.body["items"]],
                          [("k0", True), ("k1", True), ("k2", True)])
+
+
+class SlowGiant(FieldTest):
+    def test_a_slow_sender_that_leaves_no_memory_for_a_waiting_request_is_disconnected(self):
+        node = self.node({"engine.memory": "64MiB", "engine.max_value_size": "32MiB"})
+        slow, hurry = Redis(node.start().wait_ready().host), threading.Event()
+        self.addCleanup(slow.close)
+        slow.socket = Trickle(slow.socket, 26 << 20, hurry)
+        with ThreadPoolExecutor() as pool:
+            try:
+                upload = pool.submit(slow, "SET", "slow", bytes(30 << 20))
+                wait_until(lambda: node.metric('kvhost_net_received_bytes_total{transport="resp"}')
+                           > 26 << 20, "the upload has slowed down")
+                self.assertEqual(node.request("PUT", "/k", VALUE, RAW).status, 200)
+            finally:
+                hurry.set()
+        self.assertIsInstance(upload.exception(), ConnectionError)
+        self.assertEqual(node.metric('kvhost_net_connections_evicted_total{transport="resp"}'), 1)
+        wait_until(lambda: "disconnected the slow client" in node.log(), "the log names it")
 
 
 @unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")

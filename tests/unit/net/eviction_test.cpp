@@ -42,7 +42,51 @@ class Overdrawn {
   MemoryBudget budget_{std::make_shared<kvhost::support::RequestMemory>(kLimit)};
 };
 
+// The first of two senders holds twice the budget. Returns how many polls it survives, up to 1000.
+int polls_survived(MemoryBudget::Stall first, bool is_other_waiting) {
+  std::array<MemoryBudget::Share, 2> shares;
+  MemoryBudget budget(std::make_shared<kvhost::support::RequestMemory>(1 << 20));
+  uint64_t now_ns = 1'000'000'000;
+  for (auto& share : shares) budget.set(share, 2 << 20, 0, now_ns);
+  int polls = 0;
+  for (; polls < 1000; ++polls) {
+    now_ns += MemoryBudget::kPollNs;
+    REQUIRE_FALSE(budget.must_close(shares[1], {.is_held_back = is_other_waiting}, now_ns));
+    REQUIRE_FALSE(budget.may_read(shares[1], now_ns));
+    if (budget.must_close(shares[0], first, now_ns)) break;
+  }
+  return polls;
+}
+
 }  // namespace
+
+TEST_CASE("net budget: a steady sender is closed only if it is slow and delays another") {
+  CHECK(polls_survived({.received_bytes = 100, .awaits_input = true}, true) == 50);
+  CHECK(polls_survived({.received_bytes = 100, .awaits_input = true}, false) == 1000);
+  CHECK(polls_survived({.received_bytes = 1 << 20, .awaits_input = true}, true) == 1000);
+  // Here the node is too busy to read what has arrived.
+  CHECK(polls_survived({.received_bytes = 100, .awaits_input = false}, true) == 1000);
+}
+
+TEST_CASE("net budget: many slow senders do not hold up the line for five seconds each") {
+  std::array<MemoryBudget::Share, 11> shares;
+  MemoryBudget budget(std::make_shared<kvhost::support::RequestMemory>(1 << 20));
+  uint64_t now_ns = 1'000'000'000;
+  for (auto& share : shares) budget.set(share, 2 << 20, 0, now_ns);
+  int closed = 0;
+  for (int poll = 0; poll < 100; ++poll) {
+    now_ns += MemoryBudget::kPollNs;
+    for (auto& share : shares) {
+      const bool is_read = budget.may_read(share, now_ns);
+      const MemoryBudget::Stall stall{
+          .received_bytes = 1, .awaits_input = is_read, .is_held_back = !is_read};
+      if (!share.is_large() || !budget.must_close(share, stall, now_ns)) continue;
+      budget.set(share, 0, 0, now_ns);
+      ++closed;
+    }
+  }
+  CHECK(closed == 10);
+}
 
 TEST_CASE("net budget: a stalled reader has one second, and other slow clients have five") {
   CHECK(Overdrawn(Overdrawn::kStalledReader).polls_until_closed(100) == 10);
