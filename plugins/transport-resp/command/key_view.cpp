@@ -95,6 +95,7 @@ void KeyView::restart(uint64_t now_ms) {
   for (auto& each : items_) {
     each.was_found = each.is_found = each.is_written = false;
     each.version = 0;
+    std::string().swap(each.record.value);  // an assignment would keep its buffer
     each.record = {};
   }
 }

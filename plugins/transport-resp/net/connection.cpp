@@ -6,6 +6,7 @@
 
 #include "kvhost/assert.hpp"
 #include "net/loop.hpp"
+#include "session/large_script_turn.hpp"
 #include "wire/release.hpp"
 
 namespace kvhost::resp {
@@ -96,7 +97,32 @@ void Connection::on_close() {
   server().clients.remove(client().id);
   server().monitors.remove(client().id);
   abandon();
+  end_memory_wait();
   if (is_adopted_) loop().touch(*this);
+}
+
+// The host postpones the deadline of a connection with large output while it lacks memory for
+// replies. Pausing keeps the connection from also waiting for its turn to be read.
+bool Connection::wait_for_memory(Task& task, uint64_t deadline_ns) noexcept {
+  KVHOST_INVARIANT(memory_waiter_ == nullptr, "two scripts of one connection wait for memory");
+  if (is_closed_) return false;
+  memory_waiter_ = &task;
+  memory_deadline_ns_ = deadline_ns;
+  report_to_host();
+  set_deadline(net_loop().now_ns());
+  return true;
+}
+
+void Connection::end_memory_wait() {
+  if (memory_waiter_ == nullptr) return;
+  loop().mailbox.post(*std::exchange(memory_waiter_, nullptr));
+  if (!is_closed_) report_to_host();
+}
+
+void Connection::report_to_host() {
+  const bool is_waiting = memory_waiter_ != nullptr;
+  set_held(held_input_bytes(), held_output_bytes() + (is_waiting ? LargeScriptTurn::kFreeBytes : 0));
+  set_paused(is_waiting || !wants_input());
 }
 
 void Connection::send_output() {
@@ -124,8 +150,7 @@ void Connection::update_interest() {
   replies().set_unsent(unsent);
   client().output_bytes.store(unsent, std::memory_order_relaxed);
   if (is_over() && unsent == 0 && output().empty()) return close();
-  set_held(held_input_bytes(), held_output_bytes());
-  set_paused(!wants_input());
+  report_to_host();
   // What was sent just now made room; nobody else would say so.
   if (has_work()) owner_.serve_later(*this);
 }
@@ -146,6 +171,7 @@ bool Connection::cut_off_if_stuck() {
 
 void Connection::look_after() {
   ++stuck_checks_;
+  if (loop().now_ns >= memory_deadline_ns_) end_memory_wait();
   if (is_closed_ || cut_off_if_stuck()) return;
   if (silent_ns() > kTrimAfterNs && in_flight() == 0) {
     trim();

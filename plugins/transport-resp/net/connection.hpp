@@ -39,12 +39,19 @@ class Connection final : public NetConnection, public Session {
   void on_limit(NetLimit limit) override;
   void on_drain() override;
   void on_close() override;
+  void on_deadline() override { end_memory_wait(); }
+
+  bool wait_for_memory(Task& task, uint64_t deadline_ns) noexcept override;
+  void end_memory_wait();
+  void report_to_host();
 
   void send_output();
   void update_interest();
   bool cut_off_if_stuck();
 
   Loop& owner_;
+  Task* memory_waiter_ = nullptr;
+  uint64_t memory_deadline_ns_ = 0;
   unsigned stuck_checks_ = 0;  // since the client last read or was within the output limit
   bool is_adopted_ = false;
   bool is_closed_ = false;

@@ -133,7 +133,8 @@ bool ScriptRun::has_memory_for(uint64_t bytes) {
   if (bytes <= limits.memory_bytes && own_bytes + static_cast<int64_t>(bytes) <= limit) return true;
   if (stop.is_ok())
     stop = stopped_script("exceeded the memory limit of " + exact_size_text(limits.memory_bytes) +
-                          " (script_memory_limit)");
+                          " (script_memory_limit)")
+               .with_reason(kScriptMemoryExceeded);
   return false;
 }
 

@@ -20,6 +20,9 @@ struct lua_State;
 
 namespace kvhost::resp {
 
+// The reason of the failure of a script that has exceeded its `memory_bytes`.
+inline constexpr std::string_view kScriptMemoryExceeded = "script-memory-exceeded";
+
 struct ScriptLimits {
   uint64_t instructions = 0;
   uint64_t memory_bytes = 0;

@@ -118,6 +118,7 @@ class Server {
   ClientRegistry clients;
   MonitorHub monitors;
   KeyQueue keys;
+  KeyQueue large_scripts;  // see LargeScriptTurn
   KeyArrivals arrivals;
   ScanCursors cursors;
   SlowLog slow_log;

@@ -9,6 +9,7 @@
 #include "session/cluster_commands.hpp"
 #include "session/listings.hpp"
 #include "session/session_handlers.hpp"
+#include "wire/release.hpp"
 
 namespace kvhost::resp {
 
@@ -32,6 +33,20 @@ void ignore(void*, const kvh_result*) KVH_NOEXCEPT {}
 bool may_write(const KeyFlight::Step& step) {
   const Command& command = *step.command;
   return command.is_write() || (command.has(kMovableKeys) && !command.has(kReadonly));
+}
+
+uint64_t argument_bytes(std::span<const KeyFlight::Step> steps) {
+  uint64_t bytes = 0;
+  for (const KeyFlight::Step& step : steps) {
+    for (const std::string_view word : step.words()) bytes += word.size();
+  }
+  return bytes;
+}
+
+bool has_large_input(std::span<const KeyFlight::Step> steps, const KeyView& view) {
+  uint64_t bytes = argument_bytes(steps);
+  for (const KeyView::Item& item : view.items()) bytes += item.record.value.size();
+  return bytes > LargeScriptTurn::kFreeBytes;
 }
 
 // This must not unwind, because the store or a queue already refers to the coroutine.
@@ -78,8 +93,12 @@ kvhost::Task KeyFlight::execute() {
     }
     if (outcome.kind != ScriptOutcome::Kind::kDone) {
       KVHOST_CO_TRY(move_to_thread(outcome));
+      if (outcome.kind == ScriptOutcome::Kind::kNeedsMemory) {
+        KVHOST_CO_TRY(co_await wait_for_memory());
+      }
       continue;
     }
+    if (reply_.size() <= LargeScriptTurn::kFreeBytes) large_turn_.release();
 
     if (!needs_write(reads)) co_return {};
     if (has_watched_arrived()) co_return discard();
@@ -282,12 +301,19 @@ Flight::Wait KeyFlight::run_script(Step& step, ScriptOutcome& outcome) {
   const auto run = [this, &step, &outcome, deadline](Sandbox& sandbox) noexcept {
     ReplyWriter reply(reply_, protocol_);
     outcome = run_script_step({session_, view_, listed_spaces_, sandbox, !uses_thread_, deadline,
-                               kind_ != Kind::kCommand},
+                               kind_ != Kind::kCommand, large_turn_.is_held()},
                               *step.command, step.words(), reply);
     if (kind_ == Kind::kScriptBatch && reply_.size() > ScriptBatch::kMaxBytes) {
       outcome.kind = ScriptOutcome::Kind::kFailed;
+    } else if (outcome.kind == ScriptOutcome::Kind::kDone && !large_turn_.is_held() &&
+               reply_.size() > LargeScriptTurn::kFreeBytes) {
+      outcome.kind = ScriptOutcome::Kind::kNeedsMemory;
     }
   };
+  if (uses_thread_ && !large_turn_.is_held() && has_large_input(steps_, view_)) {
+    outcome.kind = ScriptOutcome::Kind::kNeedsMemory;
+    return flight_.wait_if(false);
+  }
   if (uses_thread_) {
     step.own_words();
     session_.server().script_threads.post([this, run](Sandbox& sandbox) {
@@ -305,11 +331,19 @@ Status KeyFlight::move_to_thread(const ScriptOutcome& outcome) {
   if (kind_ == Kind::kScriptBatch) return {StatusCode::CANCELLED, {}};
   if (outcome.kind == ScriptOutcome::Kind::kFailed) return outcome.failure;
   // The script may never end, so it keeps its keys only when it has proved that it does.
-  if (conflicts_ < kMaxConflicts || outcome.kind == ScriptOutcome::Kind::kNeedsListing) {
+  if (conflicts_ < kMaxConflicts || outcome.kind != ScriptOutcome::Kind::kNeedsThread) {
     want_turns(conflicts_ >= kMaxConflicts);
   }
   uses_thread_ = true;
+  release(reply_);
   return {};
+}
+
+kvhost::Task KeyFlight::wait_for_memory() {
+  KVHOST_INVARIANT(turns_taken_ == 0, "a script keeps its keys while it waits for memory");
+  view_.restart(session_.server().now_ms());
+  const auto timeout = static_cast<uint64_t>(session_.server().node.request_timeout.count());
+  return large_turn_.acquire(argument_bytes(steps_), started_ns_ + timeout);
 }
 
 // ---- the write

@@ -17,6 +17,7 @@
 
 #include "command/command.hpp"
 #include "session/key_reader.hpp"
+#include "session/large_script_turn.hpp"
 #include "session/owned_words.hpp"
 #include "session/script_step.hpp"
 
@@ -75,6 +76,7 @@ class KeyFlight {
   Flight::Wait run_script(Step& step, ScriptOutcome& outcome);
   void run_once(std::size_t index);
   Status move_to_thread(const ScriptOutcome& outcome);
+  kvhost::Task wait_for_memory();
   bool needs_write(std::size_t reads) const;
   bool has_watched_arrived();
   Flight::Wait write(bool is_repeated = false);
@@ -84,6 +86,7 @@ class KeyFlight {
 
   Session& session_;
   Flight flight_;
+  LargeScriptTurn large_turn_{flight_};
   const Kind kind_;
   const std::span<Step> steps_;
   const uint32_t space_;

@@ -21,6 +21,8 @@ constexpr std::size_t kMaxScriptBytes = 4 << 20;
 // The budget on an event loop.
 constexpr uint64_t kLoopInstructions = 20'000;
 constexpr uint64_t kLoopMemoryBytes = 1 << 20;
+// The budget on a thread without the LargeScriptTurn.
+constexpr uint64_t kThreadMemoryBytes = 4 << 20;
 // The memory of a key in the view, apart from its bytes.
 constexpr int64_t kViewItemBytes = 256;
 
@@ -112,8 +114,11 @@ class ViewHost final : public ScriptHost {
     }
     return bytes;
   }
-  Status check_size(int64_t bytes) const {
+  Status check_size(int64_t bytes) {
     const uint64_t limit = place_.session.server().settings.script_memory_bytes;
+    if (!place_.may_be_large && bytes > static_cast<int64_t>(kThreadMemoryBytes)) {
+      return interrupt(ScriptOutcome::Kind::kNeedsMemory);
+    }
     if (bytes <= static_cast<int64_t>(limit)) return {};
     return {StatusCode::TOO_LARGE,
             "the script was stopped and wrote nothing, because its values exceed " +
@@ -174,7 +179,11 @@ ScriptLimits limits_at(const ScriptPlace& place) {
   const LiveSettings& settings = place.session.server().settings;
   const ScriptLimits full{settings.script_instructions, settings.script_memory_bytes,
                           place.deadline};
-  if (!place.is_on_loop) return full;
+  KVHOST_INVARIANT(!place.may_be_large || !place.is_on_loop, "a large script runs on a loop");
+  if (place.may_be_large) return full;
+  if (!place.is_on_loop) {
+    return {full.instructions, std::min(full.memory_bytes, kThreadMemoryBytes), full.deadline};
+  }
   return {
       std::min(full.instructions, kLoopInstructions), std::min(full.memory_bytes, kLoopMemoryBytes),
       std::min(full.deadline, std::chrono::steady_clock::now() + settings.script_loop_time.load())};
@@ -221,6 +230,10 @@ ScriptOutcome run_script_step(const ScriptPlace& place, const Command& command, 
   if (!outcome.failure.is_ok() && outcome.kind == ScriptOutcome::Kind::kDone) {
     outcome.kind =
         place.is_on_loop ? ScriptOutcome::Kind::kNeedsThread : ScriptOutcome::Kind::kFailed;
+    if (!place.is_on_loop && !place.may_be_large &&
+        outcome.failure.reason() == kScriptMemoryExceeded) {
+      outcome.kind = ScriptOutcome::Kind::kNeedsMemory;
+    }
   }
   return outcome;
 }

@@ -23,7 +23,7 @@ inline constexpr std::string_view kEvictedScript = "evicted-script";
 
 struct ScriptOutcome {
   // After any outcome but kDone, the view's changes and the reply are invalid.
-  enum class Kind : uint8_t { kDone, kNeedsThread, kNeedsListing, kFailed };
+  enum class Kind : uint8_t { kDone, kNeedsThread, kNeedsListing, kNeedsMemory, kFailed };
   Kind kind = Kind::kDone;
   Status failure;
   std::size_t reads = 0;  // of keys that were not in the view
@@ -37,6 +37,7 @@ struct ScriptPlace {
   bool is_on_loop = true;
   std::chrono::steady_clock::time_point deadline;
   bool is_in_transaction = false;
+  bool may_be_large = false;  // the flight has the LargeScriptTurn
 };
 
 ScriptOutcome run_script_step(const ScriptPlace& place, const Command& command, Arguments words,

@@ -96,7 +96,7 @@ bool Session::may_take() const {
 }
 
 bool Session::wants_input() const {
-  if (is_input_over_ || is_draining_ || is_closing_) return false;
+  if (is_input_over_ || is_draining_ || is_closing_ || waiting_input_ != 0) return false;
   return (!has_command_ && may_take()) || may_read_ahead();
 }
 

@@ -70,7 +70,7 @@ class Session {
   // Replies that cannot be sent: the client is too slow.
   bool is_over_output_limit() const;
   // What counts against the node's memory budget.
-  uint64_t held_input_bytes() const { return counted_input_; }
+  uint64_t held_input_bytes() const { return counted_input_ + waiting_input_; }
   uint64_t held_output_bytes() const { return replies_.waiting_bytes(); }
   // Gives memory back while the client is quiet.
   void trim();
@@ -107,6 +107,14 @@ class Session {
   void append_part(uint64_t slot, ReplyText part);
   // More of a reply that comes in parts may be made: it is its turn, and the client takes it.
   bool has_room_for(uint64_t slot) const;
+  // Returns true if it will post `task`, which it does when the node has memory for a large reply,
+  // when the client has gone, or soon after the deadline.
+  virtual bool wait_for_memory(Task& /*task*/, uint64_t /*deadline_ns*/) noexcept { return false; }
+  // Counts the arguments of a waiting script against the node's budget.
+  void set_waiting_input(uint64_t bytes) noexcept {
+    waiting_input_ = bytes;
+    detail::swallowed([this] { loop_.touch(*this); });
+  }
   // Of the command that is carried out.
   std::size_t command_bytes() const { return parser_.command_bytes(); }
   // Writes a reply whose errors are counted already.
@@ -204,6 +212,7 @@ class Session {
   bool is_monitor_ = false;
   bool is_listed_ = false;
 
+  uint64_t waiting_input_ = 0;
   uint64_t counted_input_ = 0;
   std::function<void()> abandon_;
 };

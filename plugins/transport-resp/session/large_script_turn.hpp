@@ -1,0 +1,68 @@
+// The right to run a script that needs much memory. The size of a result is unknown until the
+// script has run, but a script has no effect before its write, so it can run again:
+//
+//   1. A flight whose script turns out to be large drops its values and its reply.
+//   2. It waits for this turn, which one flight of the transport has at a time. It must not have
+//   the
+//      turn of any key meanwhile, because the flight ahead of it may need that key.
+//   3. It waits until the node has memory for replies, and then starts again.
+//   4. It keeps the turn until the connection has the large reply, which then counts against the
+//      node's budget.
+//
+// Threads:   as Flight.
+// Lifetime:  it borrows the flight.
+// Errors:    DEADLINE_EXCEEDED.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+
+#include "kvhost/assert.hpp"
+#include "session/flight.hpp"
+
+namespace kvhost::resp {
+
+class LargeScriptTurn {
+ public:
+  // A reply of this size needs no turn, and neither does input that waits for a script thread.
+  static constexpr uint64_t kFreeBytes = uint64_t{256} << 10;
+
+  explicit LargeScriptTurn(Flight& flight) : flight_(flight) {}
+  ~LargeScriptTurn() {
+    detail::swallowed([this] { release(); });
+  }
+  LargeScriptTurn(const LargeScriptTurn&) = delete;
+  LargeScriptTurn& operator=(const LargeScriptTurn&) = delete;
+
+  bool is_held() const { return is_held_; }
+
+  // The flight's commands have `request_bytes`, which count against the budget while it waits.
+  kvhost::Task acquire(uint64_t request_bytes, uint64_t deadline_ns) {
+    KVHOST_INVARIANT(!is_held_, "a large script would wait for its own turn");
+    Session& session = flight_.session();
+    const bool is_free =
+        session.server().large_scripts.acquire(kQueueKey, flight_, session.loop().mailbox);
+    session.set_waiting_input(request_bytes);
+    co_await flight_.wait_if(!is_free);
+    is_held_ = true;
+    if (steady_ns() < deadline_ns) {
+      co_await flight_.wait_if(session.wait_for_memory(flight_, deadline_ns));
+    }
+    session.set_waiting_input(0);
+    if (steady_ns() < deadline_ns) co_return {};
+    co_return Status(StatusCode::DEADLINE_EXCEEDED,
+                     "the script wrote nothing, because its deadline passed while it waited for "
+                     "memory held by other large scripts or by unread replies");
+  }
+  void release() {
+    if (std::exchange(is_held_, false)) flight_.session().server().large_scripts.release(kQueueKey);
+  }
+
+ private:
+  static constexpr uint64_t kQueueKey = 0;
+
+  Flight& flight_;
+  bool is_held_ = false;
+};
+
+}  // namespace kvhost::resp

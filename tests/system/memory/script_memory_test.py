@@ -1,0 +1,73 @@
+"""Large results of Lua scripts wait for memory."""
+import contextlib
+import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+from nodes import PATIENCE_S, SANITIZED, FieldTest, wait_until
+from secure import Redis
+
+SIZE = 6 << 20
+COMPUTED = f"return string.rep(string.rep('x', 65536), {SIZE >> 16})"
+COUNTED = "redis.call('incr', KEYS[1]) " + COMPUTED
+
+
+def send_until_closed(client, commands):
+    with contextlib.suppress(OSError):
+        client.send(*commands)
+
+
+class LargeResults(FieldTest):
+    def start_node(self, timeout_s=PATIENCE_S):
+        self.one = self.node({"engine.memory": "64MiB", "engine.max_value_size": "6MiB",
+                              "node.request_timeout": f"{timeout_s}s"}).start().wait_ready()
+
+    def connect(self):
+        client = Redis(self.one.host)
+        self.addCleanup(client.close)
+        return client
+
+    def abandon(self, *commands, count=60):
+        clients = [self.connect() for _ in range(count)]
+        for client in clients:
+            client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        for client in clients:
+            threading.Thread(target=send_until_closed, args=(client, commands), daemon=True).start()
+        return clients
+
+    def check_unread(self, *commands, count=60):
+        self.start_node()
+        self.assertEqual(self.connect()("SET", "k", bytes(SIZE)), "OK")
+        self.abandon(*commands, count=count)
+        wait_until(lambda: self.one.log().count("disconnected the slow client") >= 4,
+                   "the node closes some clients")
+        self.assertEqual(self.connect()("EVAL", "return redis.call('incr', 'other')", 0), 1)
+        print(f"the peak was {(peak := self.one.memory_mib()):.0f} MiB")
+        if not SANITIZED:
+            self.assertLess(peak, 2 * 64 + 2 * 6)
+
+    def test_computed_results(self):
+        self.check_unread(("EVAL", COMPUTED, 0))
+
+    def test_returned_arguments(self):
+        self.check_unread(("EVAL", "return ARGV[1]", 0, bytes(SIZE)), count=30)
+
+    def test_values_of_declared_keys(self):
+        self.check_unread(("EVAL", "return redis.call('get', KEYS[1])", 1, "k"))
+
+    def test_values_of_undeclared_keys_in_a_transaction(self):
+        self.check_unread(("MULTI",), ("EVAL", "return redis.call('get', 'k')", 0), ("EXEC",))
+
+    def test_clients_that_read_get_their_results_and_each_script_writes_once(self):
+        self.start_node()
+        with ThreadPoolExecutor(8) as pool:
+            sizes = pool.map(lambda _: len(self.connect()("EVAL", COUNTED, 1, "n")), range(8))
+        self.assertEqual((set(sizes), self.connect()("GET", "n")), ({SIZE}, "8"))
+
+    def test_a_script_that_waits_too_long_fails_and_writes_nothing(self):
+        self.start_node(timeout_s=2)
+        clients = self.abandon(("EVAL", COUNTED, 1, "n"))
+        replies = [client.socket.recv(200) for client in clients]
+        refused = sum(reply.startswith(b"-TIMEOUT the script wrote nothing") for reply in replies)
+        self.assertGreater(refused, 0)
+        self.assertLessEqual(int(self.connect()("GET", "n") or 0), len(clients) - refused)
