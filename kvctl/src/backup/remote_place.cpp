@@ -83,7 +83,10 @@ class RemotePlace final : public BackupPlace {
     listing.created_at_ms = now_ms;
     listing.pool = backup::kManualPoolPrefix + listing.database;
     *active_ = &source;
-    const Result<uint64_t> uploaded = remote_.upload(listing, supply);
+    // No service verifies this pool.
+    const auto suspects = remote_.hidden_corruption(listing);
+    const Result<uint64_t> uploaded =
+        suspects ? remote_.upload(listing, supply, *suspects) : suspects.error();
     *active_ = nullptr;
     if (uploaded) return WrittenBackup{std::move(listing), *uploaded};
     return uploaded.error();

@@ -1,4 +1,4 @@
-// A local directory as a target. The node writes the backups, and this file lists and removes them.
+// A local directory as a target. The node writes the backups, and this file maintains them.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "kvhost/listen.hpp"
+#include "kvhost/read_file.hpp"
 #include "remote/remote.hpp"
 #include "remote/scratch.hpp"
 #include "target.hpp"
@@ -76,8 +77,61 @@ class FolderTarget final : public Target {
     return found;
   }
 
-  Result<boost::json::object> write(const std::string& name, bool /*is_shared*/) override {
+  // The node reads each file before it links it.
+  Result<boost::json::object> write(const std::string& name, bool /*is_shared*/,
+                                    const std::set<std::string>& /*suspects*/) override {
     return link_.command("backup", {{"directory", directory_}, {"name", name}});
+  }
+
+  Result<Listings> listings() override {
+    return with_file_errors([&]() -> Result<Listings> {
+      if (!fs::exists(marker())) return lost_marker(*this);
+      Listings found;
+      for (const fs::directory_entry& entry : fs::directory_iterator(directory_)) {
+        const std::string name = entry.path().filename();
+        if (names_.time_of(name)) found.emplace(name, read_listing(entry.path() / "BACKUP"));
+      }
+      return found;
+    });
+  }
+
+  Status check(const SharedFile& shared) override {
+    Status worst;
+    for (const auto& [path, status] : check_copies(shared)) {
+      if (!status && worst.code() != StatusCode::CORRUPTION) worst = status;
+    }
+    return worst;
+  }
+
+  Status repair(const SharedFile& shared, const std::string& source) override {
+    const auto copies = check_copies(shared);
+    std::string intact;
+    for (const auto& [path, status] : copies) {
+      if (status) intact = path;
+    }
+    if (intact.empty() && source.empty()) return no_intact_copy();
+    const fs::path partial = directory_ + "/.repair-" + names_.node() + ".unfinished";
+    const Status replaced = with_file_errors([&]() -> Status {
+      for (const auto& [path, status] : copies) {
+        if (status.code() != StatusCode::CORRUPTION) continue;
+        const fs::path folder = fs::path(path).parent_path();
+        const bool is_table = folder.filename() == "tables";
+        if (is_table && fs::create_directory(folder)) sync(folder.parent_path());
+        fs::remove(partial);
+        // A link to the node's own file would be corrupted together with it.
+        if (!is_table || intact.empty() || ::link(intact.c_str(), partial.c_str()) != 0) {
+          fs::copy_file(intact.empty() ? source : intact, partial);
+          sync(partial);
+        }
+        fs::rename(partial, path);
+        sync(folder);
+        intact = path;
+      }
+      return {};
+    });
+    std::error_code ignored;  // the next repair removes it
+    fs::remove(partial, ignored);
+    return replaced ? check(shared) : replaced;
   }
 
   // Also removes what interrupted backups and removals have left.
@@ -153,6 +207,30 @@ class FolderTarget final : public Target {
     const ScopedFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
     if (file.is_open() && ::fsync(file.get()) == 0) return;
     throw fs::filesystem_error("cannot sync", path, {errno, std::generic_category()});
+  }
+
+  static Result<Listing> read_listing(const std::string& path) {
+    if (::access(path.c_str(), F_OK) != 0 && errno == ENOENT) {
+      return Status(StatusCode::CORRUPTION, path + " is missing");
+    }
+    KVHOST_TRY_ASSIGN(const std::string text, read_file(path, kMaxListBytes));
+    return decode_folder_listing(text, path);
+  }
+
+  // The result for each path. Consecutive hard links are read once.
+  std::map<std::string, Status> check_copies(const SharedFile& shared) const {
+    std::map<std::string, Status> results;
+    std::string previous;
+    for (const std::string& name : shared.paths) {
+      const std::string path = directory_ + "/" + name;
+      std::error_code ignored;  // the read reports it
+      results[path] =
+          fs::equivalent(previous, path, ignored)
+              ? results.at(previous)
+              : check_content(path, shared.file, [this] { return link_.is_interrupted(); });
+      previous = path;
+    }
+    return results;
   }
 
   std::string marker() const { return directory_ + "/" + kMarkerPrefix + names_.node(); }

@@ -37,6 +37,10 @@ class BackupService final : public Service {
       duration("interval", "1h")
           .max("8760h")
           .doc("the time between backups; 0s makes backups only on command"),
+      duration("verify_interval", "168h")
+          .max("8760h")
+          .doc("the time between verifications, which read and repair this node's backups; 0s "
+               "verifies only on command"),
       integer("keep", 24).min(1).unit("backups").doc("the number of this node's backups to retain"),
       boolean("leader_only", false)
           .doc("make scheduled backups only while this node is the leader"));
@@ -44,9 +48,10 @@ class BackupService final : public Service {
       ServiceCommand("now", "make a backup and wait until it is complete"),
       ServiceCommand("copy-history",
                      "copy the newest changes, and wait until they can be restored"),
+      ServiceCommand("verify", "read all files of this node's backups, and repair the bad ones"),
       ServiceCommand("list", "list this node's backups, oldest first"),
       ServiceCommand("status",
-                     "show how far the history is copied, and why the latest backups failed"),
+                     "show the progress of the history and the verification, and any problems"),
       ServiceCommand("accept-target", "continue with a directory or remote whose marker is gone")};
 
   static Result<std::unique_ptr<BackupService>> create(Context& context, const Config& config) {
@@ -122,12 +127,14 @@ class BackupService final : public Service {
     for (const auto& [kind, schedule] : schedules_) {
       const Status status = command == "now"            ? back_up(*schedule, answer)
                             : command == "list"         ? list(kind, *schedule, answer)
+                            : command == "verify"       ? schedule->verifier().verify_now()
                             : command == "copy-history" ? archivers_.at(kind)->copy_now()
                                                         : schedule->accept_target();
       if (failure.is_ok()) failure = status;
     }
     KVHOST_TRY(failure);
-    return command == "copy-history" ? describe() : boost::json::serialize(answer);
+    return command == "copy-history" || command == "verify" ? describe()
+                                                            : boost::json::serialize(answer);
   }
 
  private:
@@ -155,7 +162,7 @@ class BackupService final : public Service {
                 "cannot write backups to " + directory + ": " + error.message()};
       }
     }
-    return add_target(context, store, settings, "directory", directory,
+    return add_target(context, config, store, settings, "directory", directory,
                       [&](NodeLink& link, const TargetState&) {
                         return make_folder_target(directory, settings.names, link);
                       });
@@ -177,7 +184,7 @@ class BackupService final : public Service {
                    "0 if there was none.")
             .series();
     const Status added = add_target(
-        context, store, settings, "remote", path->text,
+        context, config, store, settings, "remote", path->text,
         [&](NodeLink& link, const TargetState& state) {
           return make_remote_target(*path, settings.names, link, settings.log,
                                     milliseconds_of(config, "remote_timeout"), state.scratch());
@@ -188,7 +195,7 @@ class BackupService final : public Service {
   }
   // The backups and the history of a place do not wait for each other, so they share nothing.
   Status add_target(
-      const Context& context, Store store, const ScheduleSettings& settings,
+      const Context& context, const Config& config, Store store, const ScheduleSettings& settings,
       const std::string& kind, const std::string& place,
       const std::function<Result<std::unique_ptr<Target>>(NodeLink&, const TargetState&)>& make) {
     const TargetState state(context.node().data_dir, place);
@@ -198,7 +205,9 @@ class BackupService final : public Service {
     KVHOST_TRY_ASSIGN(auto target, make(*link, state));
     KVHOST_TRY_ASSIGN(auto history_target, make(*history_link, history_state));
     schedules_[kind] =
-        std::make_unique<Schedule>(settings, std::move(link), std::move(target), state);
+        std::make_unique<Schedule>(settings, std::move(link), std::move(target), state,
+                                   VerifierSettings{milliseconds_of(config, "verify_interval"),
+                                                    kind, settings.log, context.metrics()});
     const Family reach = context.metrics().gauge(
         "kvhost_backup_history_timestamp_seconds",
         "The Unix time up to which the backup service's target can restore every write, or 0 if "
@@ -213,16 +222,21 @@ class BackupService final : public Service {
   std::string describe() const {
     boost::json::array problems;
     boost::json::object history;
+    boost::json::object verification;
     for (const auto& [kind, schedule] : schedules_) {
       const Archiver& archiver = *archivers_.at(kind);
       for (const std::string& problem : {schedule->problem(), archiver.problem()}) {
         if (!problem.empty()) problems.emplace_back(problem);
+      }
+      if (auto progress = schedule->verifier().describe(problems); !progress.empty()) {
+        verification[kind] = std::move(progress);
       }
       if (auto progress = archiver.progress(); !progress.empty()) {
         history[kind] = std::move(progress);
       }
     }
     boost::json::object answer{{"problems", std::move(problems)}};
+    if (!verification.empty()) answer["verification"] = std::move(verification);
     if (!history.empty()) answer["history"] = std::move(history);
     return boost::json::serialize(answer);
   }

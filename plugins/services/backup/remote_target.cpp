@@ -1,4 +1,6 @@
 // A remote as a target. The node opens a checkpoint, and rclone uploads from it.
+#include <filesystem>
+
 #include "kvhost/detail/path_checks.hpp"
 #include "remote/remote.hpp"
 #include "target.hpp"
@@ -52,14 +54,33 @@ class RemoteTarget final : public Target {
     return own;
   }
 
-  Result<boost::json::object> write(const std::string& name, bool is_shared) override {
+  Result<boost::json::object> write(const std::string& name, bool is_shared,
+                                    const std::set<std::string>& suspects) override {
     KVHOST_TRY_ASSIGN(const auto source, link_.command("backup-open", {{"name", name}}));
-    Result<boost::json::object> made = upload(source, is_shared);
+    Result<boost::json::object> made = upload(source, is_shared, suspects);
     // The end of the session would close the source too.
     static_cast<void>(link_.command("backup-close"));
     // The backup is good even if the time cannot be recorded.
     if (made) static_cast<void>(link_.command("backup-done"));
     return made;
+  }
+
+  Result<Listings> listings() override {
+    KVHOST_TRY_ASSIGN(RemoteContents found, remote_.read());
+    if (!found.markers.contains(marker())) return lost_marker(*this);
+    std::erase_if(found.backups, [this](const auto& one) { return !names_.time_of(one.first); });
+    return std::move(found.backups);
+  }
+  Status check(const SharedFile& shared) override {
+    return remote_.check(shared.pool, shared.file);
+  }
+  Status repair(const SharedFile& shared, const std::string& source) override {
+    if (source.empty()) return no_intact_copy();
+    return remote_.replace(
+        shared.pool, shared.file, [&](const ListedFile& /*file*/, const std::string& path) {
+          std::filesystem::create_symlink(std::filesystem::absolute(source), path);
+          return Status();
+        });
   }
 
   Status remove(const std::vector<std::string>& names) override {
@@ -80,7 +101,8 @@ class RemoteTarget final : public Target {
  private:
   std::string marker() const { return kMarkerPrefix + names_.node(); }
 
-  Result<boost::json::object> upload(const boost::json::object& source, bool is_shared) {
+  Result<boost::json::object> upload(const boost::json::object& source, bool is_shared,
+                                     const std::set<std::string>& suspects) {
     if (const auto* const why = source.if_contains("outdated")) {
       return Status(StatusCode::CONFLICT, std::string(why->as_string()));
     }
@@ -89,8 +111,9 @@ class RemoteTarget final : public Target {
     listing.pool = "node-" + names_.node() + "-" + listing.incarnation;
     const Status swept = is_shared ? Status() : remote_.sweep(listing);
     if (!swept && swept.code() != StatusCode::CANCELLED) log_.warning(swept.message());
-    KVHOST_TRY_ASSIGN(const uint64_t copied,
-                      remote_.upload(listing, files_in(source.at("path").as_string().c_str())));
+    KVHOST_TRY_ASSIGN(
+        const uint64_t copied,
+        remote_.upload(listing, files_in(source.at("path").as_string().c_str()), suspects));
     return boost::json::object{{"path", (remote_.root() / listing.name).text},
                                {"version", listing.last_sequence},
                                {"bytes", listing.bytes()},

@@ -43,6 +43,7 @@ Status Schedule::start() {
   if (state_.prepare()) idle_at_ms_ = now_ms;
   settings_.last_success.set(state_.last_success_seconds());
   KVHOST_TRY(link_->open());
+  verifier_.start();
   if (settings_.interval.count() != 0) {
     thread_ = std::thread([this] { detail::swallowed([this] { follow_schedule(); }); });
   }
@@ -52,6 +53,7 @@ Status Schedule::start() {
 void Schedule::stop() {
   link_->interrupt();
   if (thread_.joinable()) thread_.join();
+  verifier_.join();
   link_->close();
 }
 
@@ -156,7 +158,8 @@ Result<boost::json::object> Schedule::back_up(Survey found) {
   prune(found);
   if (!state_.is_marked()) KVHOST_TRY(mark());
   made_here.add(name);
-  KVHOST_TRY_ASSIGN(boost::json::object made, target_->write(name, has_other_copy));
+  KVHOST_TRY_ASSIGN(boost::json::object made,
+                    target_->write(name, has_other_copy, verifier_.corrupt_files()));
   settings_.log.info("wrote the backup " + std::string(made.at("path").as_string()));
   if (const Status noted = state_.note_success(); !noted) settings_.log.warning(noted.message());
   settings_.last_success.set(state_.last_success_seconds());

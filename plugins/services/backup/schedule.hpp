@@ -18,6 +18,7 @@
 
 #include "target.hpp"
 #include "target_state.hpp"
+#include "verifier.hpp"
 
 namespace kvhost::backup {
 
@@ -33,11 +34,12 @@ struct ScheduleSettings {
 class Schedule {
  public:
   Schedule(ScheduleSettings settings, std::unique_ptr<NodeLink> link,
-           std::unique_ptr<Target> target, TargetState state)
+           std::unique_ptr<Target> target, TargetState state, VerifierSettings verification)
       : settings_(std::move(settings)),
         link_(std::move(link)),
         target_(std::move(target)),
-        state_(std::move(state)) {}
+        state_(std::move(state)),
+        verifier_(std::move(verification), *link_, *target_, state_) {}
   Schedule(const Schedule&) = delete;
   Schedule& operator=(const Schedule&) = delete;
   ~Schedule() { Series(settings_.last_success).retire(); }
@@ -45,6 +47,7 @@ class Schedule {
   Status start();
   void stop();
   NodeLink& link() { return *link_; }
+  Verifier& verifier() { return verifier_; }
   const TargetState& state() const { return state_; }
   const ScheduleSettings& settings() const { return settings_; }
   const std::string& place() const { return target_->place(); }
@@ -77,6 +80,7 @@ class Schedule {
   const std::unique_ptr<NodeLink> link_;
   const std::unique_ptr<Target> target_;
   const TargetState state_;
+  Verifier verifier_;
   uint64_t idle_at_ms_ = 0;
   std::atomic<uint64_t> required_version_{0};
   std::chrono::steady_clock::time_point next_extra_backup_;  // used by the thread

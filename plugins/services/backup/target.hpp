@@ -6,6 +6,7 @@
 
 #include <boost/json.hpp>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -16,6 +17,7 @@
 #include "kvhost/context.hpp"
 #include "node_link.hpp"
 #include "remote/history_layout.hpp"
+#include "remote/listing.hpp"
 #include "remote/remote_path.hpp"
 #include "retention.hpp"
 
@@ -27,6 +29,15 @@ struct TargetContents {
   Origins backups;              // this node's, as far as they can be read
   ScheduledBackups scheduled;
   std::string unreadable;  // the name of a scheduled backup that is missing from `scheduled`
+};
+
+using Listings = std::map<std::string, Result<Listing>>;
+
+// One content, which several backups may share.
+struct SharedFile {
+  std::string pool;
+  ListedFile file;
+  std::vector<std::string> paths;  // BACKUP_NAME/FILE_NAME of each use, oldest first
 };
 
 class Target {
@@ -42,7 +53,16 @@ class Target {
   virtual Result<std::vector<std::string>> names() const = 0;
   // Returns the members `path`, `version`, `bytes` and `copied_bytes`. If `is_shared`, a copy of
   // this data directory may be writing too, so the files of unfinished backups must stay.
-  virtual Result<boost::json::object> write(const std::string& name, bool is_shared) = 0;
+  // The backup does not rely on a stored file whose content_id() is among `suspects`.
+  virtual Result<boost::json::object> write(const std::string& name, bool is_shared,
+                                            const std::set<std::string>& suspects) = 0;
+  // The lists of this node's backups. It fails if the marker is missing.
+  virtual Result<Listings> listings() = 0;
+  // Reads each stored copy. Only CORRUPTION means that one is missing or corrupt.
+  virtual Status check(const SharedFile& shared) = 0;
+  // Replaces the bad copies, and reads them back. `source` is a local file with this content, or
+  // empty if the node has none.
+  virtual Status repair(const SharedFile& shared, const std::string& source) = 0;
   virtual Status remove(const std::vector<std::string>& names) = 0;
   // These paths are relative to the place. A missing folder is empty.
   virtual Result<FileSizes> files_below(const std::string& folder) = 0;
@@ -57,6 +77,11 @@ inline Status lost_marker(const Target& target) {
   return {StatusCode::IO_ERROR,
           "the target has lost this node's marker; " + std::string(target.advice()) +
               ", or run `kvctl service backup accept-target` to use it as it is"};
+}
+
+inline Status no_intact_copy() {
+  return {StatusCode::CORRUPTION,
+          "no intact copy is left, so make a new backup and remove the affected ones"};
 }
 
 std::unique_ptr<Target> make_folder_target(std::string directory, BackupNames names,

@@ -1,7 +1,7 @@
 // What the node remembers about a target across restarts. It is a folder in the data directory with
 // empty files: `marked` exists once the target has a marker, `restored` if a restore expects it to
 // have one, and the modification time of `success` is that of the last backup. Temporary files lie
-// in its subfolder `scratch`.
+// in its subfolder `scratch`. The Verifier keeps its record there too.
 //
 // Threads:   any, while holding the lock.
 // Errors:    IO_ERROR.
@@ -31,6 +31,7 @@ class TargetState {
         restore_note_(restore_note_path(data_dir)) {}
 
   std::string scratch() const { return folder_ + "/scratch"; }
+  std::string verification_path() const { return folder_ + "/verification.json"; }
   OwnBackups own_backups() const { return OwnBackups(folder_); }
   bool is_marked() const { return time_of("marked") != 0; }
   Status set_marked() const { return touch("marked"); }

@@ -168,6 +168,14 @@ class OnS3:
                           if path.is_file())
         self.assertGreater(len(stored), 500)
         self.assertNotRegex(stored, b"visible-key|BACKUP|MANIFEST")
+        # The service repairs a missing object and one that cannot be decrypted.
+        pool = sorted((path for path in copy.glob("*/*/*/*") if path.is_file()),
+                      key=lambda path: path.stat().st_size)
+        rclone("deletefile", f"{self.raw}/{pool[0].relative_to(copy)}")
+        pool[-1].write_bytes(pool[-1].read_bytes()[:-16] + bytes(16))
+        rclone("copyto", pool[-1], f"{self.raw}/{pool[-1].relative_to(copy)}")
+        progress = live.ask(node, "backup", "verify")["verification"]["remote"]
+        self.assertEqual(progress["repaired_files"], 2)
         self.assertEqual(restored(self, f"vault:kv/{name}"), {"visible-key": "v"})
         os.environ["RCLONE_CONFIG_VAULT_PASSWORD"] = rclone("obscure", "other").strip()
         self.assertIn("password", refusal(kvctl("backup", "list", "vault:kv", check=False)))

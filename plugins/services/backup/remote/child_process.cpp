@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <csignal>
 #include <system_error>
+#include <utility>
 
 #include "kvhost/listen.hpp"
 
@@ -76,9 +77,9 @@ std::vector<char*> pointers_to(std::vector<std::string>& texts) {
 
 // Returns false if it was cancelled before both streams had ended.
 bool collect_output(int out, int err, ChildResult& result,
-                    const std::function<bool()>& is_cancelled) {
+                    const std::function<bool()>& is_cancelled, const OutputSink& sink) {
   std::array<pollfd, 2> streams{{{out, POLLIN, 0}, {err, POLLIN, 0}}};
-  std::array<char, 4096> buffer{};
+  std::array<char, 32 << 10> buffer{};
   while (streams[0].fd >= 0 || streams[1].fd >= 0) {
     if (is_cancelled()) return false;
     if (::poll(streams.data(), streams.size(), 100) <= 0) continue;
@@ -89,7 +90,8 @@ bool collect_output(int out, int err, ChildResult& result,
       if (count > 0) text.append(buffer.data(), static_cast<std::size_t>(count));
       if (count == 0 || (count < 0 && errno != EINTR)) stream.fd = -1;
     }
-    if (result.err.size() > 2 * kKeptErrorBytes) result.err.erase(0, kKeptErrorBytes);
+    if (sink) sink(std::exchange(result.out, {}));
+    while (result.err.size() > 2 * kKeptErrorBytes) result.err.erase(0, kKeptErrorBytes);
   }
   return true;
 }
@@ -98,7 +100,7 @@ bool collect_output(int out, int err, ChildResult& result,
 
 Result<ChildResult> run_child(std::vector<std::string> arguments,
                               std::vector<std::string> environment,
-                              const std::function<bool()>& is_cancelled) {
+                              const std::function<bool()>& is_cancelled, const OutputSink& sink) {
   const auto failure = [&](const std::string& what) {
     return Status(StatusCode::IO_ERROR,
                   what + arguments[0] + ": " + std::generic_category().message(errno));
@@ -113,7 +115,7 @@ Result<ChildResult> run_child(std::vector<std::string> arguments,
   out.theirs.reset();
   err.theirs.reset();
   ChildResult result;
-  const bool has_ended = collect_output(out.ours.get(), err.ours.get(), result, is_cancelled);
+  const bool has_ended = collect_output(out.ours.get(), err.ours.get(), result, is_cancelled, sink);
   if (!has_ended) ::kill(child, SIGKILL);
   int state = 0;
   while (::waitpid(child, &state, 0) < 0) {

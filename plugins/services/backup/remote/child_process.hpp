@@ -7,11 +7,15 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "kvhost/result.hpp"
 
 namespace kvhost::backup {
+
+// Takes the standard output in pieces, in place of ChildResult::out. It must not throw.
+using OutputSink = std::function<void(std::string_view)>;
 
 struct ChildResult {
   int exit_code = 0;  // 128 + N after signal N, and 127 if the program could not be executed
@@ -23,6 +27,7 @@ struct ChildResult {
 // and the child is killed when it returns true.
 Result<ChildResult> run_child(std::vector<std::string> arguments,
                               std::vector<std::string> environment,
-                              const std::function<bool()>& is_cancelled);
+                              const std::function<bool()>& is_cancelled,
+                              const OutputSink& sink = {});
 
 }  // namespace kvhost::backup

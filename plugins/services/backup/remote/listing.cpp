@@ -1,18 +1,25 @@
 #include "remote/listing.hpp"
 
+#include <fcntl.h>
+#include <unistd.h>
 #include <xxhash.h>
 
 #include <algorithm>
 #include <array>
 #include <boost/json.hpp>
 #include <cctype>
+#include <cerrno>
 #include <cstdio>
-#include <fstream>
-#include <memory>
+#include <new>
+#include <sstream>
+#include <system_error>
+
+#include "kvhost/listen.hpp"
 
 namespace kvhost::backup {
 namespace {
 
+constexpr std::string_view kFolderHeader = "kvhost backup 1\n";
 constexpr std::string_view kListHeader = "kvhost backup list 1\n";
 
 std::string hex_text(uint64_t number) {
@@ -104,7 +111,7 @@ std::string encode_listing(const Listing& listing) {
 }
 
 Result<Listing> decode_listing(std::string_view text, const std::string& source) {
-  if (text.starts_with("kvhost backup 1\n")) {
+  if (text.starts_with(kFolderHeader)) {
     return Status(StatusCode::INVALID_ARGUMENT,
                   source + " belongs to a copy of a local backup; download it with `rclone copy`");
   }
@@ -119,6 +126,24 @@ Result<Listing> decode_listing(std::string_view text, const std::string& source)
   return listing_from_json(boost::json::parse(covered.substr(kListHeader.size()), ignored), source);
 }
 
+Result<Listing> decode_folder_listing(std::string_view text, const std::string& source) {
+  const Status corrupt(StatusCode::CORRUPTION, source + " is truncated or corrupt");
+  const std::string_view covered = text.substr(0, text.rfind("checksum "));
+  if (text.substr(covered.size()) != checksum_line(covered)) return corrupt;
+  if (!covered.starts_with(kFolderHeader)) {
+    return Status(StatusCode::FORMAT_UNSUPPORTED, source + " has a newer format than version 1");
+  }
+  Listing listing;
+  std::istringstream lines{std::string(covered)};
+  for (std::string field, rest; lines >> field && std::getline(lines, rest);) {
+    if (field != "file") continue;
+    ListedFile& file = listing.files.emplace_back();
+    std::istringstream(rest) >> file.bytes >> std::hex >> file.checksum >> file.name;
+    if (!is_listed_name(file.name)) return corrupt;
+  }
+  return listing;
+}
+
 bool is_plain_name(std::string_view name) {
   return !name.empty() && name.front() != '.' && std::ranges::all_of(name, [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_';
@@ -129,19 +154,41 @@ std::string checksum_text(std::string_view bytes) {
   return hex_text(XXH3_64bits(bytes.data(), bytes.size()));
 }
 
-bool has_listed_content(const std::string& path, const ListedFile& file) {
-  const std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> state(XXH3_createState(),
-                                                                       &XXH3_freeState);
-  if (XXH3_64bits_reset(state.get()) != XXH_OK) return false;
-  std::ifstream in(path, std::ios::binary);
+ContentCheck::ContentCheck() : state_(XXH3_createState(), &XXH3_freeState) {
+  if (XXH3_64bits_reset(state_.get()) != XXH_OK) throw std::bad_alloc();
+}
+
+void ContentCheck::add(std::string_view piece) {
+  XXH3_64bits_update(state_.get(), piece.data(), piece.size());
+  bytes_ += piece.size();
+}
+
+bool ContentCheck::matches(const ListedFile& file) const {
+  return bytes_ == file.bytes && XXH3_64bits_digest(state_.get()) == file.checksum;
+}
+
+Status check_content(const std::string& path, const ListedFile& file,
+                     const std::function<bool()>& is_cancelled) {
+  const auto failure = [&](int error) -> Status {
+    if (error == ENOENT) return {StatusCode::CORRUPTION, path + " is missing"};
+    return {StatusCode::IO_ERROR,
+            "cannot read " + path + ": " + std::generic_category().message(error)};
+  };
+  const ScopedFd in(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!in.is_open()) return failure(errno);
+  ContentCheck content;
   std::string piece(std::size_t{1} << 20, '\0');
-  uint64_t bytes = 0;
-  while (in) {
-    const auto count = static_cast<std::size_t>(in.read(piece.data(), std::ssize(piece)).gcount());
-    XXH3_64bits_update(state.get(), piece.data(), count);
-    bytes += count;
+  while (const ssize_t count = ::read(in.get(), piece.data(), piece.size())) {
+    if (count < 0 && errno != EINTR) return failure(errno);
+    if (count > 0) content.add({piece.data(), static_cast<std::size_t>(count)});
+    if (is_cancelled && is_cancelled()) return {StatusCode::CANCELLED, "the check was cancelled"};
   }
-  return in.eof() && bytes == file.bytes && XXH3_64bits_digest(state.get()) == file.checksum;
+  if (content.matches(file)) return {};
+  return {StatusCode::CORRUPTION, path + " has a wrong size or checksum"};
+}
+
+bool has_listed_content(const std::string& path, const ListedFile& file) {
+  return check_content(path, file).is_ok();
 }
 
 }  // namespace kvhost::backup

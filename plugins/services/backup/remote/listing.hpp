@@ -7,12 +7,16 @@
 
 #include <boost/json/fwd.hpp>
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "kvhost/result.hpp"
+
+struct XXH3_state_s;
 
 namespace kvhost::backup {
 
@@ -49,16 +53,36 @@ inline std::string member_name(const std::string& set, const std::string& shard)
 // Also reads the answer of the node's command backup-open. `source` is for errors.
 Result<Listing> listing_from_json(const boost::json::value& json, const std::string& source);
 
+inline constexpr uint64_t kMaxListBytes = uint64_t{64} << 20;
 // The first bytes of every list.
 inline constexpr std::string_view kListMagic = "kvhost backup list ";
 
 std::string encode_listing(const Listing& listing);
 Result<Listing> decode_listing(std::string_view text, const std::string& source);
+// Reads only the files from a directory's file BACKUP.
+Result<Listing> decode_folder_listing(std::string_view text, const std::string& source);
 
 // Whether `name` is a single part of a path, as the names of backups are.
 bool is_plain_name(std::string_view name);
 // XXH3-64, as 16 hexadecimal digits.
 std::string checksum_text(std::string_view bytes);
+
+// Compares bytes that arrive in pieces with a listed file.
+class ContentCheck {
+ public:
+  ContentCheck();
+  void add(std::string_view piece);
+  uint64_t bytes() const { return bytes_; }
+  bool matches(const ListedFile& file) const;
+
+ private:
+  std::shared_ptr<XXH3_state_s> state_;
+  uint64_t bytes_ = 0;
+};
+
+// Returns CORRUPTION if the local file is missing or differs, and IO_ERROR if it cannot be read.
+Status check_content(const std::string& path, const ListedFile& file,
+                     const std::function<bool()>& is_cancelled = {});
 // Whether the local file `path` has the listed size and checksum.
 bool has_listed_content(const std::string& path, const ListedFile& file);
 

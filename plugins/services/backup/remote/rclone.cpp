@@ -8,8 +8,6 @@
 #include <filesystem>
 #include <sstream>
 
-#include "remote/child_process.hpp"
-
 namespace kvhost::backup {
 namespace {
 
@@ -78,8 +76,8 @@ Result<Storage> Rclone::storage() const {
   return storage_of(variables_, remote_, remotes);
 }
 
-Result<std::string> Rclone::run(const std::string& action,
-                                std::vector<std::string> arguments) const {
+Result<std::string> Rclone::run(const std::string& action, std::vector<std::string> arguments,
+                                const OutputSink& sink) const {
   // The operator may edit the configuration while a node runs.
   KVHOST_TRY_ASSIGN(const boost::json::value remotes, configuration());
   const Storage found = storage_of(variables_, remote_, remotes);
@@ -91,7 +89,7 @@ Result<std::string> Rclone::run(const std::string& action,
   if (found.type == "s3" && found.is_direct) {
     variables["RCLONE_S3_NO_HEAD_OBJECT"] = names_object ? "false" : "true";
   }
-  Result<std::string> output = run_with(variables, action, std::move(arguments));
+  Result<std::string> output = run_with(variables, action, std::move(arguments), sink);
   if (output || !found.type.empty()) return output;
   return output.error().with_message(
       output.error().message() + "; define the remote \"" + found.name +
@@ -99,7 +97,8 @@ Result<std::string> Rclone::run(const std::string& action,
 }
 
 Result<std::string> Rclone::run_with(const Variables& variables, const std::string& action,
-                                     std::vector<std::string> arguments) const {
+                                     std::vector<std::string> arguments,
+                                     const OutputSink& sink) const {
   std::vector<std::string> environment;
   environment.reserve(variables.size());
   for (const auto& [name, value] : variables) {
@@ -107,7 +106,7 @@ Result<std::string> Rclone::run_with(const Variables& variables, const std::stri
   }
   arguments.insert(arguments.begin(), program_);
   KVHOST_TRY_ASSIGN(ChildResult child,
-                    run_child(std::move(arguments), std::move(environment), is_cancelled_));
+                    run_child(std::move(arguments), std::move(environment), is_cancelled_, sink));
   if (child.exit_code == 0) return std::move(child.out);
   const Status failure(StatusCode::IO_ERROR, "cannot " + action + ": rclone exited with code " +
                                                  std::to_string(child.exit_code) + ": " +

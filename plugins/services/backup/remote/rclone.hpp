@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "remote/child_process.hpp"
 #include "remote/rclone_environment.hpp"
 
 namespace kvhost::backup {
@@ -30,7 +31,8 @@ class Rclone {
   static Result<Rclone> find(const RemotePath& remote, RcloneSettings settings);
 
   // Returns the standard output. `action` completes the sentence "cannot …".
-  Result<std::string> run(const std::string& action, std::vector<std::string> arguments) const;
+  Result<std::string> run(const std::string& action, std::vector<std::string> arguments,
+                          const OutputSink& sink = {}) const;
   // Whether rclone's configuration or the environment defines a remote with this name.
   Result<bool> has_remote(const std::string& name) const;
   Result<Storage> storage() const;
@@ -39,7 +41,8 @@ class Rclone {
   Rclone() = default;
   Result<boost::json::value> configuration() const;
   Result<std::string> run_with(const Variables& variables, const std::string& action,
-                               std::vector<std::string> arguments) const;
+                               std::vector<std::string> arguments,
+                               const OutputSink& sink = {}) const;
 
   RemotePath remote_;
   std::string program_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cstdlib>
+#include <optional>
 #include <random>
 #include <sstream>
 
@@ -16,7 +17,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr uint64_t kMaxListBytes = uint64_t{64} << 20;
 // A supplier that copies needs this much temporary space, and one file more.
 constexpr uint64_t kBatchBytes = uint64_t{512} << 20;
 // An older claim on a name is that of a process that was killed.
@@ -108,14 +108,19 @@ Status Remote::read_one_by_one(RemoteContents& contents, const Status& failure) 
   return {};
 }
 
-// Only a missing bucket makes an object store report a missing folder.
-Status Remote::check_is_writable(const RemoteContents& contents) const {
-  if (contents.folder.is_ok()) return {};
+Result<boost::json::value> Remote::features() const {
   KVHOST_TRY_ASSIGN(
       const std::string text,
       rclone_.run("examine " + root_.text, {"backend", "features", root_.for_rclone()}));
+  boost::system::error_code ignored;
+  return boost::json::parse(text, ignored);
+}
+
+// Only a missing bucket makes an object store report a missing folder.
+Status Remote::check_is_writable(const RemoteContents& contents) const {
+  if (contents.folder.is_ok()) return {};
+  KVHOST_TRY_ASSIGN(const boost::json::value facts, features());
   boost::system::error_code ignored;  // the member is then missing
-  const boost::json::value facts = boost::json::parse(text, ignored);
   const auto* const has_buckets = facts.find_pointer("/Features/BucketBased", ignored);
   if (has_buckets != nullptr && *has_buckets == false) return {};
   return {StatusCode::IO_ERROR, root_.text + ": the bucket does not exist, so create it first"};
@@ -193,9 +198,10 @@ Result<std::map<std::string, uint64_t>> Remote::objects_in(const std::string& fo
   return sizes;
 }
 
-// rclone is offered every file. It skips those that the pool has with the same size and, where the
-// remote knows one, the same hash. So an object that was cut off or overwritten is replaced.
-Status Remote::upload_files(const Listing& listing, const FileSupplier& supply) const {
+// rclone is offered every file. With --checksum, it skips those that the pool has with the same
+// size and, where the remote knows one, the same hash. With --ignore-times, it skips none.
+Status Remote::upload_files(const Listing& listing, const FileSupplier& supply,
+                            const char* comparison) const {
   const RemotePath pool = root_ / pool_path(listing.pool);
   std::set<std::string> supplied;
   for (auto file = listing.files.begin(); file != listing.files.end();) {
@@ -211,17 +217,80 @@ Status Remote::upload_files(const Listing& listing, const FileSupplier& supply) 
     }
     KVHOST_TRY(rclone_
                    .run("upload to " + root_.text,
-                        {"copy", "--checksum", "--copy-links", batch.path(), pool.for_rclone()})
+                        {"copy", comparison, "--copy-links", batch.path(), pool.for_rclone()})
                    .status());
   }
   return {};
 }
 
-Result<uint64_t> Remote::upload(const Listing& listing, const FileSupplier& supply) const {
+Status Remote::replace(const std::string& pool, const ListedFile& file,
+                       const FileSupplier& supply) const {
+  Listing one;
+  one.pool = pool;
+  one.files = {file};
+  KVHOST_TRY(with_file_errors([&] { return upload_files(one, supply, "--ignore-times"); }));
+  return check(pool, file);
+}
+
+// rclone has the same exit code for a failed decryption as for a failed transfer. The former
+// repeats at the same offset, although the encrypted bytes can be read in between.
+Status Remote::check(const std::string& pool, const ListedFile& file) const {
+  const RemotePath path = root_ / pool_path(pool) / file.object();
+  const std::string action = "read " + path.text;
+  std::optional<uint64_t> failed_at;
+  while (true) {
+    ContentCheck content;
+    Status fetched = rclone_
+                         .run(action, {"cat", path.for_rclone()},
+                              [&](std::string_view piece) { content.add(piece); })
+                         .status();
+    if (fetched && content.matches(file)) return {};
+    KVHOST_TRY_ASSIGN(const auto sizes, objects_in(pool_path(pool)));
+    const auto size = sizes.find(file.object());
+    if (size == sizes.end()) return {StatusCode::CORRUPTION, path.text + " is missing"};
+    if (size->second != file.bytes || (fetched && content.bytes() == file.bytes)) {
+      return {StatusCode::CORRUPTION, path.text + " has a wrong size or checksum"};
+    }
+    if (fetched) return {StatusCode::IO_ERROR, "cannot " + action + ": the transfer is incomplete"};
+    if (failed_at == content.bytes())
+      return {StatusCode::CORRUPTION, path.text + " cannot be decrypted"};
+    if (failed_at) return fetched;
+    failed_at = content.bytes();
+    uint64_t raw_bytes = 0;
+    const auto raw = rclone_.run(action, {"cat", "--crypt-no-data-encryption", path.for_rclone()},
+                                 [&](std::string_view piece) { raw_bytes += piece.size(); });
+    KVHOST_TRY(raw.status());
+    // Encryption adds a header, so this object is not encrypted.
+    if (raw_bytes <= file.bytes) return fetched;
+  }
+}
+
+Result<std::set<std::string>> Remote::hidden_corruption(const Listing& next) const {
+  std::set<std::string> suspects;
+  KVHOST_TRY_ASSIGN(const boost::json::value facts, features());
+  boost::system::error_code ignored;  // the member is then missing
+  if (facts.find_pointer("/Hashes/0", ignored) != nullptr) return suspects;
+  KVHOST_TRY_ASSIGN(const auto stored, objects_in(pool_path(next.pool)));
+  for (const ListedFile& file : next.files) {
+    if (!stored.contains(file.object())) continue;
+    const Status checked = check(next.pool, file);
+    if (checked.code() != StatusCode::CORRUPTION) KVHOST_TRY(checked);
+    if (!checked) suspects.insert(content_id(next.pool, file));
+  }
+  return suspects;
+}
+
+Result<uint64_t> Remote::upload(const Listing& listing, const FileSupplier& supply,
+                                const std::set<std::string>& suspects) const {
   KVHOST_ASSERT(is_plain_name(listing.name) && is_plain_name(listing.pool),
                 "a name could lead out of the remote's folder");
   KVHOST_TRY_ASSIGN(auto before, objects_in(pool_path(listing.pool)));
-  KVHOST_TRY(with_file_errors([&] { return upload_files(listing, supply); }));
+  for (const ListedFile& file : listing.files) {
+    if (!suspects.contains(content_id(listing.pool, file))) continue;
+    KVHOST_TRY(replace(listing.pool, file, supply));
+    before.erase(file.object());
+  }
+  KVHOST_TRY(with_file_errors([&] { return upload_files(listing, supply, "--checksum"); }));
   // rclone's exit code is 0 even if it has skipped a file.
   KVHOST_TRY_ASSIGN(const auto after, objects_in(pool_path(listing.pool)));
   uint64_t new_bytes = 0;

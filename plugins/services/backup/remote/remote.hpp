@@ -36,6 +36,11 @@ inline constexpr const char* kManualPoolPrefix = "kvctl-";
 // Eight random hexadecimal digits.
 std::string random_suffix();
 
+// Identifies what the backups of a target share. The pool of a directory is empty.
+inline std::string content_id(const std::string& pool, const ListedFile& file) {
+  return pool + "/" + file.object();
+}
+
 struct RemoteContents {
   // OK, or the error of a missing folder or bucket. An object store has no folders to miss.
   Status folder;
@@ -78,7 +83,16 @@ class Remote {
   Status publish(const Listing& listing) const;
 
   // Uploads the files that the pool lacks, and then the list. Returns the size of the new files.
-  Result<uint64_t> upload(const Listing& listing, const FileSupplier& supply) const;
+  // It shares no object whose content_id() is among `suspects`, but uploads it again.
+  Result<uint64_t> upload(const Listing& listing, const FileSupplier& supply,
+                          const std::set<std::string>& suspects) const;
+  // Reads an object without storing it. Only CORRUPTION means that it is missing or corrupt.
+  Status check(const std::string& pool, const ListedFile& file) const;
+  // Uploads a file, whatever the pool has under its name.
+  Status replace(const std::string& pool, const ListedFile& file, const FileSupplier& supply) const;
+  // The suspects for upload() on a remote without hashes, where rclone compares only sizes. It
+  // reads the objects that `next` would share.
+  Result<std::set<std::string>> hidden_corruption(const Listing& next) const;
   // Puts the files into `directory`, except for those that are missing or corrupt.
   Result<std::vector<BadObject>> download(const Listing& listing,
                                           const std::string& directory) const;
@@ -114,7 +128,10 @@ class Remote {
   Status check_is_only_claim(const std::string& name, const std::string& claim) const;
   Status remove_files_of(const std::vector<Result<Listing>>& removed,
                          const RemoteContents& rest) const;
-  Status upload_files(const Listing& listing, const FileSupplier& supply) const;
+  Status upload_files(const Listing& listing, const FileSupplier& supply,
+                      const char* comparison) const;
+  // The output of `rclone backend features`, or null if it is not JSON.
+  Result<boost::json::value> features() const;
   Status remove_unlisted(std::set<std::string> paths, const RemoteContents& contents) const;
 
   RemotePath root_;
