@@ -185,6 +185,12 @@ Statistics EngineImpl::statistics() {
   return result;
 }
 
+uint64_t EngineImpl::shrink() {
+  cache_.set_capacity(options_.memory / 128);
+  // Both engines count the one ring of recent changes.
+  return budget_.used() - std::min(budget_.used(), budget_.used(MemoryCategory::kOther));
+}
+
 void EngineImpl::add_memory(Statistics& into) const {
   const MemtableSet::Usage memtables = memtables_->usage();
   into.memtable_bytes = memtables.bytes;

@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "cache/block_cache.hpp"
+#include "cache/shared_memory.hpp"
 #include "compaction/compaction_driver.hpp"
 #include "engine/directory_watch.hpp"
 #include "engine/engine_use.hpp"
@@ -35,7 +36,10 @@
 
 namespace kvhost::engine {
 
-class EngineImpl final : public Engine, public VersionSkipper, private CompactionHost {
+class EngineImpl final : public Engine,
+                         public VersionSkipper,
+                         public SharedMemory,
+                         private CompactionHost {
  public:
   EngineImpl(Options options, Environment environment);
   ~EngineImpl() override;
@@ -90,6 +94,9 @@ class EngineImpl final : public Engine, public VersionSkipper, private Compactio
   Status read_history(uint64_t version, ChangeHistory::Page& page) override;
   Result<ClosedHistory> closed_history(bool up_to_now) override;
   HistoryStatistics history_statistics() override;
+
+  uint64_t shrink() override;
+  void cede(uint64_t bytes) override { ceded_charge_.resize(bytes); }
 
  private:
   // What needs the directory holds this meanwhile; close() waits for it.
@@ -179,6 +186,7 @@ class EngineImpl final : public Engine, public VersionSkipper, private Compactio
 
   MemoryBudget budget_;
   BlockCache cache_;
+  BudgetCharge ceded_charge_{&budget_, MemoryCategory::kOther, 0};
   BudgetCharge history_charge_;
   BudgetCharge history_queue_charge_;
   BackgroundErrors errors_;

@@ -15,6 +15,7 @@ namespace kvhost::engine {
 struct HeldState {
   std::string directory;
   std::unique_ptr<Engine> engine;
+  bool is_flushed = false;  // after it was replaced; only the retiring thread uses this
 };
 using HeldStatePointer = std::shared_ptr<HeldState>;
 

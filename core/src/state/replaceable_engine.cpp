@@ -7,6 +7,7 @@
 
 #include "base/mutex.hpp"
 #include "base/thread_name.hpp"
+#include "cache/shared_memory.hpp"
 #include "file/anchored_path.hpp"
 #include "file/file_tree.hpp"
 #include "file/passing_error.hpp"
@@ -218,6 +219,7 @@ class Replaceable final : public ReplaceableEngine, public VersionSkipper {
   Status keep_identity_in(const std::string& directory);
   Status switch_to(const HeldStatePointer& next);
   void retire();
+  void share_memory() KVHOST_EXCLUDES(mutex_);
   void remove_retired(const HeldStatePointer& state);
 
   const std::string data_dir_;
@@ -320,6 +322,10 @@ Status Replaceable::switch_to(const HeldStatePointer& next) {
 void Replaceable::retire() {
   MutexLock lock(mutex_);
   while (!is_closing_) {
+    lock.unlock();
+    share_memory();
+    lock.lock();
+    if (is_closing_) break;
     if (retired_.empty()) {
       changed_.wait(mutex_);
       continue;
@@ -336,6 +342,19 @@ void Replaceable::retire() {
     state.reset();
     lock.lock();
     retired_.erase(free);
+  }
+}
+
+void Replaceable::share_memory() {
+  MutexLock lock(mutex_);
+  const std::list<HeldStatePointer> retired = retired_;
+  lock.unlock();
+  uint64_t bytes = 0;
+  for (const auto& state : retired) bytes += dynamic_cast<SharedMemory&>(*state->engine).shrink();
+  dynamic_cast<SharedMemory&>(*current()->engine).cede(bytes);
+  // Afterwards only open iterators pin the memtables.
+  for (const auto& state : retired) {
+    if (!std::exchange(state->is_flushed, true)) static_cast<void>(state->engine->flush());
   }
 }
 
