@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kvhost/engine/engine.hpp"
+#include "kvhost/engine/kept_history.hpp"
 #include "verify/manifest_rewrite.hpp"
 #include "verify/manifest_state.hpp"
 #include "version/file_names.hpp"
@@ -51,11 +52,18 @@ Result<RewindReport> rewind_log_time(const std::string& directory, std::span<con
   options.wal_segment_size = uint64_t{4} << 20;
   options.max_key_size = UINT64_MAX;
   options.table_format = 1;  // the node may have peers that read no other
-  KVHOST_TRY_ASSIGN(const auto engine, Engine::open(directory, options, environment));
+  Options keeping = options;
+  KVHOST_TRY_ASSIGN(const bool has_history, keep_stored_history(files, directory, keeping));
+  KVHOST_TRY_ASSIGN(auto engine, Engine::open(directory, keeping, environment));
   const uint64_t ahead_ms = engine->now_ms();
   const uint64_t wall_ms = clock.wall_ms();
   RewindReport report;
   if (ahead_ms <= wall_ms) return report;
+  // The history's times would be in the future, so it cannot stay.
+  if (has_history) {
+    KVHOST_TRY(engine->close());
+    KVHOST_TRY_ASSIGN(engine, Engine::open(directory, options, environment));
+  }
   report.rewound_ms = ahead_ms - wall_ms;
   for (const uint32_t space : spaces) {
     KVHOST_TRY(delete_expired_keys(*engine, space, ahead_ms, report));

@@ -118,7 +118,7 @@ constexpr auto kHistoryOptions = kvhost::options(
         .min("0s")
         .max("3650d")
         .doc("how long changes and the values that they replaced stay on disk; 0s keeps none, and "
-             "deletes an existing history"),
+             "deletes an existing history. If the option is omitted, an existing history stays"),
     kvhost::size("max_size", "4GiB")
         .min("1MiB")
         .doc("the size of the history's files at which the oldest changes are dropped early"));

@@ -1,5 +1,5 @@
-// Protects the history of a node that starts without a configuration file. The default
-// configuration has no retention, so a forgotten --config would otherwise delete the history.
+// Protects the history of a node whose configuration omits the retention. The default is 0s, so a
+// forgotten line or a forgotten --config would otherwise delete the history.
 //
 // Threads:   any, before the engine opens.
 // Lifetime:  it keeps none of its arguments.

@@ -283,7 +283,7 @@ Status Node::open_engine() {
   if (choice.has_own_log()) options.wal_sync = engine::WalSync::kOff;
   options.starts_at_wall_clock = false;
   plan_space_reserve(settings_.data_dir, options);
-  if (!request_.file) KVHOST_TRY(keep_unconfigured_history(settings_, options, node_log_));
+  KVHOST_TRY(keep_unconfigured_history(settings_, options, node_log_));
   reserve_bytes_ = options.reserve_bytes;
   engine::Environment environment;
   environment.clock = &clock_;

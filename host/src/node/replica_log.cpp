@@ -7,6 +7,7 @@
 #include "kvhost/datadir/change_record.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/engine/kept_history.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "plugin/plugin_registry.hpp"
 #include "plugin/plugin_words.hpp"
@@ -134,6 +135,7 @@ Result<ReplicaLog::Replayed> ReplicaLog::apply_to(const std::string& directory,
   options.wal_sync = engine::WalSync::kOff;
   options.starts_at_wall_clock = false;
   options.table_format = 1;  // the node may have peers that read no other
+  KVHOST_TRY(engine::keep_stored_history(engine::posix_file_system(), directory, options).status());
   KVHOST_TRY_ASSIGN(const auto engine, engine::Engine::open(directory, options, {}));
   Replayed replayed;
   if (must_be_whole) {

@@ -26,7 +26,7 @@ Status run_clock_rewind(Invocation& call) {
                  : "The store's clock was set back by " + human_duration(report.rewound_ms) +
                        ". Expired keys deleted: " + std::to_string(report.expired_keys) +
                        ". Keys whose remaining TTL grew by the same amount: " +
-                       std::to_string(report.keys_with_ttl) + ".",
+                       std::to_string(report.keys_with_ttl) + ". The history, if any, was deleted.",
              {{"rewound_ms", report.rewound_ms},
               {"expired_keys", report.expired_keys},
               {"keys_with_ttl", report.keys_with_ttl}});
@@ -89,7 +89,8 @@ std::vector<CommandSpec> offline_commands() {
       {kGroup,
        "clock rewind",
        "DATA_DIR",
-       "set the clock that a stopped node uses for key expiry back to the system time",
+       "set the clock that a stopped node uses for key expiry back to the system time. That "
+       "deletes the history",
        1,
        1,
        {},

@@ -39,7 +39,7 @@ Result<std::unique_ptr<EtcdTransport>> EtcdTransport::create(Context& context,
   }
   KVHOST_TRY_ASSIGN(const Store store, Store::from(context));
   KVHOST_TRY_ASSIGN(const Tracking tracking, Tracking::from(store));
-  // By the time of start(), a node without a retention has deleted its history. An older host
+  // By the time of start(), a retention of 0s has deleted the history. An older host
   // cannot answer any sooner.
   if (context.host_abi_minor() >= 3) KVHOST_TRY(require_history(store));
   return std::make_unique<EtcdTransport>(

@@ -1,5 +1,7 @@
 """An operator's error neither deletes the history nor passes for an undo."""
-from nodes import FieldTest
+import socket
+
+from nodes import FieldTest, kvctl
 from past_reads_test import HISTORY
 
 
@@ -31,6 +33,33 @@ class OperatorErrors(FieldTest):
             node.stop()
             self.restart_without_file(*flags)
             self.assertFalse((node.data / "history").exists())
+
+    def test_a_file_without_a_retention_keeps_it_also_if_the_start_fails(self):
+        node = self.one
+        node.stop()
+        del node.config["history.retention"]
+        with socket.create_server((node.host, 18080)):
+            self.assertNotEqual(node.start().exit_code(), 0)
+        kvctl("clock", "rewind", node.data)
+        node.start().wait_ready().kvctl("undo", "key", "--since", self.good)
+        self.assertEqual(node.get("key"), "good")
+        self.assertRegex(node.log(), r"warning .*has a history")
+        node.stop()
+        node.config["history.retention"] = "0s"
+        node.start().wait_ready()
+        self.assertFalse((node.data / "history").exists())
+
+    def test_a_change_of_strategy_and_a_recovery_keep_it(self):
+        node = self.one
+        del node.config["history.retention"]
+        self.strategy = "leader-follower"
+        self.make_member(node, [node]).write_config()
+        node.kvctl("cluster", "change-strategy", "--yes")
+        node.wait_ready().put("other")
+        node.kill()
+        kvctl("cluster", "recover", node.data)
+        node.start().wait_ready().kvctl("undo", "key", "--since", self.good)
+        self.assertEqual(node.get("key"), "good")
 
     def test_the_default_size_limit_does_not_apply_to_a_larger_history(self):
         self.one.stop()
