@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "kvhost/assert.hpp"
+#include "kvhost/datadir/checkpoint_start.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "kvhost/shell_text.hpp"
 
@@ -120,7 +121,9 @@ DataDirectory::Opened DataDirectory::open(StrategyChoice choice, engine::Options
   }
   // Nobody will replace the state: reads need not ask which one it is.
   if (!has_own_log) {
+    const bool is_copy = is_unused_copy(files, data_dir);
     KVHOST_TRY_ASSIGN(auto engine, open_fixed(options, std::move(environment)));
+    KVHOST_TRY(leave_checkpoint(files, data_dir, is_copy, *engine, with_.log));
     if (is_other) KVHOST_TRY(write_strategy_record(files, data_dir, {strategy, true}));
     // What lies under the name of the strategy that is at work is its own.
     if (name == kNoStrategy || (is_other && record->strategy != name)) {
@@ -139,6 +142,7 @@ DataDirectory::Opened DataDirectory::open(StrategyChoice choice, engine::Options
   if (is_other && is_seed && engine->identity().incarnations.size() == 1) {
     KVHOST_TRY(engine->advance_sequence());
   }
+  if (is_other) KVHOST_TRY(leave_checkpoint(files, data_dir, false, *engine, with_.log));
   if (is_other) KVHOST_TRY(begin_strategy(files, *engine, data_dir, strategy));
   KVHOST_TRY(write_strategy_record(files, data_dir, {strategy, false}));
   if (is_other && record) KVHOST_TRY(remove_strategy_files(files, data_dir, record->strategy));

@@ -18,6 +18,7 @@
 #include "admin/replacement_record.hpp"
 #include "admin/track_command.hpp"
 #include "admin/users_commands.hpp"
+#include "kvhost/engine/file_system.hpp"
 #include "request/store_core.hpp"
 #include "support/backup_paths.hpp"
 #include "support/json_path.hpp"
@@ -119,6 +120,9 @@ Answer checkpoint(CommandScope scope, std::string_view text) {
   // A checkpoint must not wait long for a quorum that it does not need.
   const bool is_current = check_is_current(scope, std::chrono::seconds(1)).is_ok();
   KVHOST_TRY(scope.engine.checkpoint(target.string()));
+  engine::FileSystem& files = engine::posix_file_system();
+  KVHOST_TRY(files.create(target / support::kCheckpointMark).status());
+  KVHOST_TRY(files.sync_directory(target));
   // `kvctl backup create --from` moves this file up into backup_dir, where it records the backup.
   if (is_current && name.find('/') == std::string::npos) {
     const std::ofstream stamp(target / support::kBackupStamp);

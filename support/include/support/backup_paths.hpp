@@ -12,6 +12,8 @@ namespace kvhost::support {
 
 // The modification time of this file in [node] backup_dir is the time of the last backup.
 inline constexpr const char* kBackupStamp = ".last-backup";
+// An empty file in a checkpoint, until a node has started on it.
+inline constexpr const char* kCheckpointMark = ".checkpoint";
 
 // Whether a part of `path` is a URL's scheme. That includes "/etc/kvhost/s3:/bucket", which is
 // what a path option makes of "s3://bucket".
