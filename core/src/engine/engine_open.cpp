@@ -78,6 +78,7 @@ EngineImpl::EngineImpl(Options options, Environment environment)
       controller_(options_) {}
 
 Status EngineImpl::start(const std::string& directory) {
+  space_ = std::make_unique<SpaceReserve>(files_, directory, options_, logger_);
   KVHOST_TRY_ASSIGN(versions_, VersionSet::open(files_, directory, {}, logger_));
   tables_ = std::make_unique<TableCache>(
       files_, directory, TableReader::Dependencies{&cache_, &budget_}, options_.max_open_tables);
@@ -93,7 +94,6 @@ Status EngineImpl::start(const std::string& directory) {
                             clock_, logger_, history_.get()},
       table_options());
   scrubber_ = std::make_unique<Scrubber>(files_, *versions_, counters_, logger_);
-  space_ = std::make_unique<SpaceReserve>(files_, directory, options_, logger_);
   space_->adopt();
   KVHOST_TRY(recover());
   KVHOST_TRY(load_tracking());

@@ -1,7 +1,8 @@
 // Space that is kept back on a disk that is getting full, as a file of zeros: when the disk is full
 // it is given up, so that flushes and compactions can go on and make room. Writes resume only when
 // it could be made again. With Options::min_free_bytes it is given up earlier, and an alarm takes
-// the place of that refusal.
+// the place of that refusal. On the operating system's file system, a ReserveFile keeps the released
+// space from other programs.
 //
 // Threads:   alarm() any; the rest one (the maintenance thread).
 // Errors:    NO_SPACE: the disk has no room for it; others of the file system.
@@ -10,8 +11,10 @@
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <string>
 
+#include "file/reserve_file.hpp"
 #include "kvhost/engine/file_system.hpp"
 #include "kvhost/engine/logger.hpp"
 #include "kvhost/engine/options.hpp"
@@ -52,6 +55,7 @@ class SpaceReserve {
   // Less free space counts as getting full.
   const uint64_t scarce_bytes_;
   Logger& logger_;
+  std::optional<ReserveFile> file_;
   std::atomic<bool> is_alarmed_{false};
   bool is_held_ = false;
   bool was_released_ = false;

@@ -12,6 +12,7 @@
 #include "base/assert.hpp"
 #include "file/fault_records.hpp"
 #include "file/posix_error.hpp"
+#include "file/reserve_file.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -98,8 +99,8 @@ class PosixWritableFile final : public WritableFile {
 
   Status append(std::string_view data) override {
     while (!data.empty()) {
-      const ssize_t count =
-          uninterrupted([&] { return ::write(fd_.get(), data.data(), data.size()); });
+      const ssize_t count = with_reserve(
+          path_, data.size(), [&] { return ::write(fd_.get(), data.data(), data.size()); });
       if (count < 0) return posix_error(path_, "write", errno);
       data.remove_prefix(static_cast<std::size_t>(count));
       size_ += count;
@@ -145,7 +146,7 @@ class PosixPositionedFile final : public PositionedFile {
   Status write_at(uint64_t offset, std::string_view data) override {
     const LogWait wait;
     while (!data.empty()) {
-      const ssize_t count = uninterrupted([&] {
+      const ssize_t count = with_reserve(path_, data.size(), [&] {
         return ::pwrite(fd_.get(), data.data(), data.size(), static_cast<off_t>(offset));
       });
       if (count < 0) return posix_error(path_, "pwrite", errno);

@@ -38,6 +38,8 @@ class Descriptor {
 std::unique_ptr<RandomAccessFile> make_posix_random_access_file(std::string path, Descriptor fd);
 std::unique_ptr<WritableFile> make_posix_writable_file(std::string path, Descriptor fd);
 std::unique_ptr<PositionedFile> make_posix_positioned_file(std::string path, Descriptor fd);
+// False on copy-on-write and remote file systems.
+bool overwrites_in_place(int fd);
 // Writes by stores into a shared mapping of the file, whose size stays what it is now.
 Result<std::unique_ptr<PositionedFile>> make_posix_mapped_file(std::string path, Descriptor fd);
 

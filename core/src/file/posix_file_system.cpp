@@ -12,6 +12,7 @@
 #include "file/posix_error.hpp"
 #include "file/posix_file.hpp"
 #include "file/posix_lock.hpp"
+#include "file/reserve_file.hpp"
 #include "kvhost/engine/file_system.hpp"
 
 namespace kvhost::engine {
@@ -23,7 +24,13 @@ constexpr std::size_t kZeroChunk = std::size_t{16} << 10;
 
 // False where the file system cannot allocate ahead; writing the zeros does it.
 Result<bool> allocate(const std::string& path, const Descriptor& fd, uint64_t size) {
-  if (size == 0 || ::fallocate(fd.get(), 0, 0, static_cast<off_t>(size)) == 0) return true;
+  const auto allocate_all = [&] {
+    if (::fallocate(fd.get(), 0, 0, static_cast<off_t>(size)) == 0) return 0;
+    // ext4 keeps the part that did fit, so the reserve would give up that much too much.
+    if (const int error = errno; ::ftruncate(fd.get(), 0) == 0) errno = error;
+    return -1;
+  };
+  if (size == 0 || with_reserve(path, size, allocate_all) == 0) return true;
   if (errno == EOPNOTSUPP || errno == ENOSYS) return false;
   return posix_error(path, "fallocate", errno);
 }
@@ -100,7 +107,8 @@ class PosixFileSystem final : public FileSystem {
   Status create_directories(const std::string& path) override {
     for (std::size_t end = path.find('/', 1);; end = path.find('/', end + 1)) {
       const std::string part = path.substr(0, end);
-      if (::mkdir(part.c_str(), 0755) != 0 && errno != EEXIST) {
+      if (with_reserve(part, 0, [&] { return ::mkdir(part.c_str(), 0755); }) != 0 &&
+          errno != EEXIST) {
         return posix_error(part, "mkdir", errno);
       }
       if (end == std::string::npos) break;
@@ -116,11 +124,11 @@ class PosixFileSystem final : public FileSystem {
     return Status::ok();
   }
   Status rename(const std::string& from, const std::string& to) override {
-    if (::rename(from.c_str(), to.c_str()) == 0) return Status::ok();
+    if (with_reserve(to, 0, [&] { return ::rename(from.c_str(), to.c_str()); }) == 0) return {};
     return posix_error(from + " -> " + to, "rename", errno);
   }
   Status link(const std::string& from, const std::string& to) override {
-    if (::link(from.c_str(), to.c_str()) == 0) return Status::ok();
+    if (with_reserve(to, 0, [&] { return ::link(from.c_str(), to.c_str()); }) == 0) return {};
     return posix_error(from + " -> " + to, "link", errno);
   }
   Status remove(const std::string& path) override {
@@ -145,7 +153,7 @@ class PosixFileSystem final : public FileSystem {
   Result<uint64_t> free_bytes(const std::string& path) override {
     struct statvfs status {};
     if (::statvfs(path.c_str(), &status) != 0) return posix_error(path, "statvfs", errno);
-    return uint64_t{status.f_bavail} * uint64_t{status.f_frsize};
+    return uint64_t{status.f_bavail} * uint64_t{status.f_frsize} + released_reserve_bytes(path);
   }
 
  private:
@@ -169,7 +177,7 @@ class PosixFileSystem final : public FileSystem {
     return file;
   }
   static Result<Descriptor> open(const std::string& path, int flags) {
-    Descriptor fd = Descriptor::open(path, flags);
+    Descriptor fd(with_reserve(path, 0, [&] { return Descriptor::open(path, flags).release(); }));
     if (!fd.is_open()) return posix_error(path, "open", errno);
     return fd;
   }

@@ -173,6 +173,8 @@ class PosixMappedFile final : public PositionedFile {
   std::atomic<uint64_t> let_go_to_{0};
 };
 
+}  // namespace
+
 // Only local file systems that overwrite in place are mapped: ext2 to ext4, XFS and tmpfs. On
 // others, a store can need new space or a server, and its failure does not say why.
 bool overwrites_in_place(int fd) {
@@ -181,8 +183,6 @@ bool overwrites_in_place(int fd) {
   const auto type = static_cast<uint32_t>(where.f_type);
   return type == 0xEF53 || type == 0x58465342 || type == 0x01021994;
 }
-
-}  // namespace
 
 Result<std::unique_ptr<PositionedFile>> make_posix_mapped_file(std::string path, Descriptor fd) {
   struct stat status {};

@@ -12,8 +12,6 @@ namespace {
 
 // Twice what the raft log needs to go on. A move between shards pauses much earlier.
 constexpr uint64_t kMinFreeBytes = uint64_t{32} << 20;
-// Two segments of the raft log, or four of a journal.
-constexpr uint64_t kStrategyLogBytes = uint64_t{64} << 20;
 // Each step of the expiry makes a small SSTable, so the pause between them doubles.
 constexpr std::chrono::seconds kFirstExpiryPause{3};
 constexpr std::chrono::seconds kLongestExpiryPause{600};

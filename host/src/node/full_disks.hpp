@@ -17,6 +17,9 @@
 
 namespace kvhost::host {
 
+// Two segments of the raft log, or four of a journal.
+inline constexpr uint64_t kStrategyLogBytes = uint64_t{64} << 20;
+
 // Sets the reserve and the minimum of free space for an engine in `data_dir`, and limits the WAL's
 // segments on a small disk.
 void plan_space_reserve(const std::string& data_dir, engine::Options& options);

@@ -8,6 +8,7 @@
 
 #include "kvhost/datadir/strategy_record.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/engine/reserved_space.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -88,8 +89,12 @@ void NodeWatch::check_disk() {
   std::error_code failure;
   const std::filesystem::space_info disk = std::filesystem::space(with_.data_dir, failure);
   if (failure) return;
-  with_.findings.disk_free_bytes =
-      disk.available - (is_full ? std::min<uint64_t>(disk.available, with_.reserve_bytes) : 0);
+  // A strategy that cannot ask for the reserve needs free space for its log in advance.
+  const uint64_t traits = with_.ordering == nullptr ? 0 : with_.ordering->traits();
+  const bool cannot_ask = (traits & (KVH_TRAIT_OWN_LOG | KVH_TRAIT_HEALS)) == KVH_TRAIT_OWN_LOG;
+  const uint64_t usable = is_full ? engine::make_room(with_.data_dir, 0) : disk.available;
+  if (is_full && cannot_ask) engine::make_room(with_.data_dir, std::min(usable, kStrategyLogBytes));
+  with_.findings.disk_free_bytes = usable - (is_full ? std::min(usable, with_.reserve_bytes) : 0);
   with_.findings.disk_size_bytes = disk.capacity;
 }
 
