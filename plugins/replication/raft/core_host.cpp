@@ -104,6 +104,9 @@ void CoreHost::fill_members(kvr_host& host) {
   host.log_lost = [](void* self, const char* cause, uint64_t size) -> int32_t {
     return of(self).state_->log_lost(view(cause, size)) ? KVH_OK : KVH_NOT_SUPPORTED;
   };
+  host.make_room = [](void* self, const char* directory, uint64_t size, uint64_t bytes) {
+    return of(self).state_->make_room(view(directory, size), bytes);
+  };
   host.common_base = [](void* self, kvr_buffer* out) {
     boost::json::value offered;
     if (const auto base = of(self).state_->common_base()) {

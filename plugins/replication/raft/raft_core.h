@@ -54,6 +54,7 @@ typedef struct kvr_host {
                          uint64_t size, kvr_error* error);
   void (*set_members)(void* self, const char* ids, uint64_t size);
   int32_t (*log_lost)(void* self, const char* cause, uint64_t size);
+  uint64_t (*make_room)(void* self, const char* directory, uint64_t size, uint64_t bytes);
 
   /* Bytes that take_proposals needs; 0: nothing waits. */
   uint64_t (*waiting_proposals)(void* self);

@@ -208,6 +208,11 @@ class StateMachine {
     return KVH_HAS(table_, kvh_state_machine, log_lost) &&
            table_->log_lost(table_->self, detail::to_bytes(cause)) == KVH_OK;
   }
+  // Since ABI 1.4. An older host frees its whole reserve by itself, and returns 0.
+  uint64_t make_room(std::string_view directory, uint64_t bytes) const {
+    if (!KVH_HAS(table_, kvh_state_machine, make_room)) return 0;
+    return table_->make_room(table_->self, detail::to_bytes(directory), bytes);
+  }
   const kvh_state_machine* table() const { return table_; }
 
  private:

@@ -1,6 +1,7 @@
 // The C table of a StateMachine: thunks that let no exception out.
 #include <exception>
 
+#include "kvhost/engine/reserved_space.hpp"
 #include "replica/state_machine.hpp"
 #include "replica/state_manifest_json.hpp"
 #include "kvhost/detail/boundary.hpp"
@@ -81,6 +82,11 @@ void StateMachine::fill_member_slots() {
     if (monitor != nullptr && KVH_COVERS(out, kvh_state_facts, conditions)) {
       out->conditions = monitor->conditions();
     }
+  };
+  table_.make_room = [](void* /*self*/, kvh_bytes directory, uint64_t bytes) noexcept {
+    uint64_t usable = 0;
+    detail::swallowed([&] { usable = engine::make_room(std::string(to_view(directory)), bytes); });
+    return usable;
   };
   table_.log_lost = [](void* self, kvh_bytes cause) noexcept -> int32_t {
     return detail::guarded(nullptr, "log_lost", [&]() -> int32_t {

@@ -555,3 +555,6 @@ FROZEN(kvh_filter, list_limits, 16);
 FROZEN(kvh_file, expired_bytes, 160);
 FROZEN(kvh_tree, flags, 120);
 FROZEN(kvh_job, drop_bytes, 144);
+FROZEN(kvh_state_facts, conditions, 64);
+FROZEN(kvh_state_machine, log_lost, 200);
+FROZEN(kvh_state_machine, make_room, 208);

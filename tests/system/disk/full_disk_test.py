@@ -21,14 +21,16 @@ def noise(number):
 
 def fill(node):
     """Gives the free space of the node's disk to another file."""
+    sizes = [0]
+
     def has_one_reserve():
         state = max(node.data.glob("state-*"), default=node.data)
+        sizes.append((state / "RESERVE").stat().st_size)
         return (list(node.data.glob("**/RESERVE")) == [state / "RESERVE"]
-                and (state / "RESERVE").stat().st_size)
+                and sizes[-5:] == [sizes[-1] or None] * 5)
     wait_until(has_one_reserve, "the node has its reserve")
 
     def is_full():
-        # The node raises its alarm before it releases the reserve, so this order leaves that free.
         free = free_bytes(node)
         if has_alarm(node):
             return True
@@ -51,7 +53,9 @@ def grow(path, count):
 
 
 def take_the_rest(node):
-    """Takes the reserve that the node has released, as a runaway log file would."""
+    """Leaves neither free space nor a reserve."""
+    for path in node.data.glob("**/RESERVE"):
+        path.rename(node.data / "rest")
     wait_until(lambda: grow(node.data / "rest", free_bytes(node)) or True, "the reserve is taken")
 
 
@@ -134,7 +138,6 @@ class AnyStrategy(SmallDisks):
         node.put("kept")
         fill(node)
         wait_for_alarm(node)
-        wait_until(lambda: not list(node.data.glob("**/RESERVE")), "the reserve is released")
         take_the_rest(node)
         node.request("DELETE", "/v1/kv/other")
         self.assertEqual(node.get("kept", "local"), "v")
@@ -152,10 +155,8 @@ class AnyStrategy(SmallDisks):
         wait_until(lambda: try_put(node, "big9999", noise(0)) == 507 and not node.is_ready()
                    and node.status()["node"]["disk_free_bytes"] < 64 * MIB, "the disk stays full")
         wait_for_alarm(node)
-        # The alarm precedes the release, and raft pauses if it finds the disk full in between.
-        wait_until(lambda: free_bytes(node) >= 16 * MIB and not list(node.data.glob("**/RESERVE"))
-                   and node.request("GET", "/v1/kv/big0000").status == 200,
-                   "the node has released its reserve", patience_s=PATIENCE_S / 3)
+        wait_until(lambda: node.request("GET", "/v1/kv/big0000").status == 200,
+                   "the node serves reads", patience_s=PATIENCE_S / 3)
         for number in range(0, count, 20):
             self.assertEqual(node.get(f"big{number:04}"), noise(number))
         delete(node, {"op": "delete_range", "start": "big0001", "end": "c"})

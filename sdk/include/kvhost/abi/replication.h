@@ -188,6 +188,11 @@ typedef struct kvh_state_machine {
    * acknowledged. After KVH_OK the host replaces the member; until it stops the strategy, exchange
    * only reports. After KVH_NOT_SUPPORTED the node needs an operator. */
   int32_t (*log_lost)(void* self, kvh_bytes cause) KVH_NOEXCEPT;
+  /* Since ABI 1.4, optional; any thread that may wait for the disk. Shrinks the node's reserve until
+   * `bytes` are free in `directory`, which is inside the data directory, unless the reserve is too
+   * small for that. Other programs can take free space, so ask just before a write, and only for what
+   * it needs. Returns the free bytes plus the rest of the reserve. Journals do this by themselves. */
+  uint64_t (*make_room)(void* self, kvh_bytes directory, uint64_t bytes) KVH_NOEXCEPT;
 } kvh_state_machine;
 
 #define KVH_TRAIT_OWN_LOG 1u        /* the strategy keeps the log: the engine's is off */
@@ -219,7 +224,8 @@ typedef struct kvh_state_machine {
  *    The node waits to be added, as with bootstrap = "existing".
  * 4. Within a few seconds of KVH_STATE_CORRUPT, the node installs a checkpoint of a healthy member.
  * 5. attach returns KVH_CORRUPTION only for corrupt or missing files, and KVH_FORMAT_UNSUPPORTED for
- *    files that are too new. */
+ *    files that are too new.
+ * 6. On a full disk, it calls make_room for the files that it writes without a journal. */
 #define KVH_TRAIT_HEALS 128u
 
 #define KVH_MEMBERSHIP_MEMBER 0u

@@ -19,6 +19,9 @@ static int32_t host_peer_report(kvr_host* h, const char* id, uint64_t id_size, c
 }
 static void host_set_members(kvr_host* h, const char* ids, uint64_t size) { h->set_members(h->self, ids, size); }
 static int32_t host_log_lost(kvr_host* h, const char* cause, uint64_t size) { return h->log_lost(h->self, cause, size); }
+static uint64_t host_make_room(kvr_host* h, const char* dir, uint64_t size, uint64_t bytes) {
+  return h->make_room(h->self, dir, size, bytes);
+}
 static void host_set_held(kvr_host* h, uint64_t bytes) { h->set_held(h->self, bytes); }
 static uint64_t host_waiting_proposals(kvr_host* h) { return h->waiting_proposals(h->self); }
 static uint64_t host_take_proposals(kvr_host* h, char* buffer, uint64_t capacity) {
@@ -119,6 +122,11 @@ func (h *cHost) Facts() raftnode.Facts {
 func (h *cHost) LogLost(cause string) bool {
 	data, size := lend([]byte(cause))
 	return C.host_log_lost(h.host, data, size) == 0
+}
+
+func (h *cHost) MakeRoom(dir string, bytes uint64) uint64 {
+	data, size := lend([]byte(dir))
+	return uint64(C.host_make_room(h.host, data, size, C.uint64_t(bytes)))
 }
 
 func (h *cHost) CommonBase() (base *raftnode.Base) {

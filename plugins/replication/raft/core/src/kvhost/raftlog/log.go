@@ -43,6 +43,7 @@ type Options struct {
 	CacheBytes  uint64 // newest entries kept in memory
 	RetainBytes uint64 // entries kept on disk below the newest mark, for followers that lag
 	Logger      *zap.Logger
+	MakeRoom    func(bytes uint64) // frees that much from the node's reserve; may be nil
 }
 
 // mark is a snapshot that the log may begin at.
@@ -63,6 +64,7 @@ type Log struct {
 	syncPoint   *os.File // nil: the log is read-only
 
 	newestSegment uint64 // the number that was last written to syncPoint
+	tail          tailClaim
 
 	mu       sync.RWMutex
 	hard     raftpb.HardState
@@ -164,7 +166,10 @@ func (l *Log) prepareWrites(lastSegment string, end int64) error {
 			}
 		}
 	}
-	if err := cutTail(lastSegment, end); err != nil {
+	if err := retryWhileFull(func() error {
+		l.makeRoom(*wal.SegmentSizeBytes + 8*slackBytes)
+		return cutTail(lastSegment, end)
+	}); err != nil {
 		return err
 	}
 	// A crash may have come between the renaming of a segment and the sync of its directory.
@@ -195,6 +200,7 @@ func (l *Log) writeMark(snapshot raftpb.Snapshot) error {
 }
 
 func (l *Log) writeMarkFile(snapshot raftpb.Snapshot) error {
+	l.makeRoom(0)
 	if err := l.snapshotter.SaveSnap(snapshot); err != nil {
 		return err
 	}
@@ -217,7 +223,7 @@ func syncDirectory(path string) error {
 // Save appends entries and makes them, the term and the vote durable. A new commit index alone is
 // only buffered; see Sync.
 func (l *Log) Save(hard raftpb.HardState, entries []raftpb.Entry) error {
-	bytes := recordBytes(entries)
+	bytes := RecordBytes(entries)
 	if len(entries) > 0 {
 		l.prewrite(bytes)
 	}
@@ -225,6 +231,9 @@ func (l *Log) Save(hard raftpb.HardState, entries []raftpb.Entry) error {
 		return fmt.Errorf("cannot write the raft log %s: %w", walDir(l.dir), err)
 	}
 	l.unseen += bytes
+	if l.tail.isUsed {
+		l.tail.bytes -= bytes
+	}
 	hasState := !raft.IsEmptyHardState(hard)
 	l.mu.Lock()
 	if hasState {
@@ -311,6 +320,7 @@ func (l *Log) SaveSnapshot(snapshot raftpb.Snapshot, hard raftpb.HardState) erro
 	if hard.Commit > m.Index { // the entries after the snapshot are not saved yet
 		hard.Commit = m.Index
 	}
+	l.makeRoom(0)
 	if err := os.WriteFile(l.receivedPath(m.Index), nil, fileutil.PrivateFileMode); err != nil {
 		return err
 	}

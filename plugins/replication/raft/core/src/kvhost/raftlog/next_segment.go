@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -40,6 +41,20 @@ func isPassing(err error) bool {
 	return false
 }
 
+// SystemError returns the error of the operating system behind err, or 0.
+func SystemError(err error) (cause syscall.Errno) {
+	if errors.As(err, &cause) {
+		return cause
+	}
+	// etcd's file locks keep only the text of their cause, in parentheses.
+	for cause = syscall.EPERM; cause <= syscall.EDQUOT; cause++ {
+		if strings.HasSuffix(err.Error(), ": "+cause.Error()+")") {
+			return cause
+		}
+	}
+	return 0
+}
+
 // Provide sees to the next segment; by the caller of Save, before it. ErrNoSegment: nothing may be saved
 // until a later call has succeeded. Other errors are as those of Save.
 func (l *Log) Provide() error {
@@ -60,8 +75,8 @@ func (l *Log) Provide() error {
 	return l.reopen()
 }
 
-// recordBytes is what a save of the entries takes in a segment, at most.
-func recordBytes(entries []raftpb.Entry) int64 {
+// RecordBytes is what a save of the entries takes in a segment, at most.
+func RecordBytes(entries []raftpb.Entry) int64 {
 	bytes := int64(recordOverhead)
 	for i := range entries {
 		bytes += int64(entries[i].Size()) + recordOverhead
@@ -126,7 +141,9 @@ func (l *Log) reopen() error {
 }
 
 // openWAL prepares etcd's wal for appending. It opens it at the last entry, so that it loads no others.
-func (l *Log) openWAL() error {
+func (l *Log) openWAL() error { return retryWhileFull(l.openWALOnce) }
+
+func (l *Log) openWALOnce() error {
 	// What an earlier run left of a next segment would pass for the one to come.
 	for _, path := range nextSegments(l.dir) {
 		if err := os.Remove(path); err != nil && !os.IsNotExist(err) {
@@ -134,10 +151,12 @@ func (l *Log) openWAL() error {
 		}
 	}
 	end := wal.Snapshot{Index: l.last, Term: l.terms.at(l.last)}
+	l.makeRoomToOpen()
 	w, err := wal.Open(l.options.Logger, walDir(l.dir), end)
 	if err != nil {
 		return err
 	}
+	runtime.Gosched() // The wal allocates its next segment in a goroutine.
 	if _, _, _, err = w.ReadAll(); err == wal.ErrSnapshotNotFound {
 		err = nil
 	}

@@ -138,6 +138,8 @@ func (h *fakeHost) FatalData(text string) { h.Fatal(text) }
 
 func (h *fakeHost) LogLost(string) bool { return false }
 
+func (h *fakeHost) MakeRoom(string, uint64) uint64 { return 0 }
+
 // with runs a function under the host's lock.
 func (h *fakeHost) with(run func()) {
 	h.mu.Lock()

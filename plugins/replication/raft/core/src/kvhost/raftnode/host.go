@@ -98,6 +98,8 @@ type Host interface {
 	PeerReport(node string, report []byte) error
 	// LogLost reports that the log lacks acknowledged entries, and returns whether the host replaces this member.
 	LogLost(cause string) bool
+	// MakeRoom frees `bytes` in dir from the node's reserve, and returns the free bytes plus the rest of it.
+	MakeRoom(dir string, bytes uint64) uint64
 	// SetMembers names the other members.
 	SetMembers(nodes []string)
 	// SetHeld reports the bytes of the entries that wait in this node's queues.

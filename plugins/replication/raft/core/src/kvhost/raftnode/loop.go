@@ -33,7 +33,7 @@ func (n *Node) loop(r *runningRaft) {
 		case <-n.wakec:
 			n.moves.take(r)
 		case <-r.notices.timer.C:
-			r.links.send(r.notices.release())
+			n.send(r, r.notices.release())
 		case <-r.errorc:
 			n.refuse(removedText)
 		}
@@ -229,8 +229,7 @@ func (n *Node) sendMessages(r *runningRaft, messages []raftpb.Message) {
 			n.attachReport(m)
 		}
 	}
-	n.dropRejected(messages)
-	r.links.send(messages)
+	n.send(r, messages)
 }
 
 // shortenProbing changes a rejection that is due to a conflicting entry. Raft's leader would step back

@@ -275,7 +275,8 @@ func (n *Node) isStopping() bool {
 // startRaft opens or makes the log of a node that belongs to a formation, and starts the loop.
 func (n *Node) startRaft() error {
 	i := n.identity
-	options := raftlog.Options{CacheBytes: n.config.LogCache, RetainBytes: n.config.LogRetention, Logger: n.zap}
+	options := raftlog.Options{CacheBytes: n.config.LogCache, RetainBytes: n.config.LogRetention, Logger: n.zap,
+		MakeRoom: func(bytes uint64) { n.host.MakeRoom(n.config.dir(), bytes) }}
 	if share := n.host.Facts().MemoryBytes / 8; share < options.CacheBytes {
 		options.CacheBytes = share
 	}
@@ -365,11 +366,11 @@ func (n *Node) makeLog(founded membership, options raftlog.Options) error {
 
 // failedLog tells damage from what the system refuses: no room, no descriptors, no permission.
 func failedLog(err error) error {
-	var refused syscall.Errno
+	refused := raftlog.SystemError(err)
 	switch {
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+	case refused == syscall.ENOSPC, refused == syscall.EDQUOT:
 		return &Error{CodeNoSpace, err.Error() + ". The log is not corrupt: free some disk space, then start the node again"}
-	case errors.Is(err, fileutil.ErrLocked), errors.As(err, &refused) && refused != syscall.ENOENT:
+	case errors.Is(err, fileutil.ErrLocked), refused != 0 && refused != syscall.ENOENT:
 		return &Error{CodeIOError, err.Error() + ". This is an operating system error, not corruption: fix the cause, then " +
 			"start the node again"}
 	}

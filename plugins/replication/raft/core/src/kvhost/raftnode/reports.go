@@ -67,7 +67,12 @@ func (n *Node) attachReport(m *raftpb.Message) {
 	}
 }
 
-// dropRejected removes the receiver from the messages to rejected members.
+// send leaves out the messages to rejected members.
+func (n *Node) send(r *runningRaft, messages []raftpb.Message) {
+	n.dropRejected(messages)
+	r.links.send(messages)
+}
+
 func (n *Node) dropRejected(messages []raftpb.Message) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What the log's disk must have free, in bytes. Segments are allocated ahead (see Provide), so this is
+// What the log's disk must have free or in the node's reserve. Segments are allocated ahead, so this is
 // only for a save that runs past the end of one. The host refuses new data well before this point, and
 // the log must go on until then to carry deletes.
 const leastRoom = 4 * saveBytes
@@ -32,15 +32,18 @@ func (n *Node) hasRoom(bytes uint64) bool {
 
 // waitForRoom holds the loop while the log's disk is full; false: the node stops. The others do not
 // hear from it meanwhile, so one of them leads. A write to the log that failed would end the process.
-func (n *Node) waitForRoom(r *runningRaft) bool {
-	why := n.mayNotWrite(r)
+func (n *Node) waitForRoom(r *runningRaft) bool { return n.waitToSave(r, 0) }
+
+// waitToSave also secures the space for a save of `bytes`.
+func (n *Node) waitToSave(r *runningRaft, bytes int64) bool {
+	why := n.mayNotWrite(r, bytes)
 	if why == "" {
 		return true
 	}
 	defer n.isWaiting(&n.logFull, "")
 	look := time.NewTicker(100 * time.Millisecond)
 	defer look.Stop()
-	for ; why != ""; why = n.mayNotWrite(r) {
+	for ; why != ""; why = n.mayNotWrite(r, bytes) {
 		n.isWaiting(&n.logFull, why)
 		select {
 		case <-n.stopc:
@@ -54,14 +57,16 @@ func (n *Node) waitForRoom(r *runningRaft) bool {
 }
 
 // mayNotWrite says why a write to the log could fail now.
-func (n *Node) mayNotWrite(r *runningRaft) string {
+func (n *Node) mayNotWrite(r *runningRaft, bytes int64) string {
+	isFull := false
 	if time.Since(r.roomSeen) >= roomLook {
-		if !n.hasRoom(leastRoom) {
+		if isFull = !n.hasRoom(leastRoom); !isFull {
+			r.roomSeen = time.Now()
+		} else if n.host.MakeRoom(n.config.dir(), 0) < leastRoom {
 			return fmt.Sprintf("the disk of %s has less than %d MiB free: this node will not participate in the cluster "+
 				"until more space is free", n.config.dir(),
 				leastRoom>>20)
 		}
-		r.roomSeen = time.Now()
 	}
 	err := r.log.Provide()
 	if errors.Is(err, raftlog.ErrNoSegment) {
@@ -69,6 +74,9 @@ func (n *Node) mayNotWrite(r *runningRaft) string {
 	}
 	if err != nil {
 		n.host.Fatal(err.Error())
+	}
+	if isFull && bytes != 0 && !r.log.Secure(bytes) {
+		return "the disk of " + n.config.dir() + " is full: this node will not participate in the cluster until space is free"
 	}
 	return ""
 }

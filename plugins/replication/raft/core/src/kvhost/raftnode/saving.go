@@ -5,6 +5,7 @@ import (
 
 	"kvhost/etcd/raft"
 	"kvhost/etcd/raftpb"
+	"kvhost/raftlog"
 )
 
 // What is written to the log and synced at once, about. A larger write of a client comes in pieces, or the
@@ -49,9 +50,10 @@ func (n *Node) save(r *runningRaft, rd raft.Ready) bool {
 	for i, piece := range savePieces(saved, rd.HardState, rd.Entries) {
 		if i > 0 {
 			n.beat(r)
-			if !n.waitForRoom(r) {
-				return false
-			}
+		}
+		isEmpty := len(piece.entries) == 0 && raft.IsEmptyHardState(piece.hard)
+		if !isEmpty && !n.waitToSave(r, raftlog.RecordBytes(piece.entries)) {
+			return false
 		}
 		began := time.Now()
 		if err := r.log.Save(piece.hard, piece.entries); err != nil {
@@ -79,5 +81,5 @@ func (n *Node) beat(r *runningRaft) {
 			beats = append(beats, raftpb.Message{Type: raftpb.MsgHeartbeat, To: id, From: n.raftID, Term: status.Term})
 		}
 	})
-	r.links.send(beats)
+	n.send(r, beats)
 }
