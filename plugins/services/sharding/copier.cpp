@@ -13,6 +13,7 @@ constexpr uint64_t kFewVersions = 2'000;
 constexpr uint64_t kMostReads = 256;
 // The timeout of a step grows with its size, at this rate.
 constexpr uint64_t kSlowestBytesPerMs = 1'000;
+constexpr uint64_t kMostClockLeadMs = 500;
 
 }  // namespace
 
@@ -34,13 +35,26 @@ Status Copier::send(std::string_view op, ImportStep& step, std::chrono::millisec
   Result<ImportState> reply = link_.call<ImportState>(endpoints_, op, step, timeout);
   if (!reply) return reply.error().with_context("the move is waiting for " + move_.to);
   state_ = std::move(*reply);
+  // The target read its clock first, so a slow reply cannot make that clock look ahead.
+  is_target_ahead_ = state_.now_ms > group_.now_ms() + kMostClockLeadMs;
   return {};
+}
+
+Status Copier::check_clock() {
+  if (!is_target_ahead_) return {};
+  // Some of the copied keys may have expired there already.
+  if (state_.copied_keys != 0 || !state_.pending) KVHOST_TRY(restart());
+  return {StatusCode::STALLED,
+          "the move is waiting, because the clock of " + move_.to +
+              " is more than 0.5 s ahead, so moved keys would expire early. `kvctl doctor` shows "
+              "how to correct a store's clock; or run `kvctl shard cancel`"};
 }
 
 Status Copier::open() {
   ImportStep step = next_step();
   KVHOST_TRY_ASSIGN(step.source_version, group_.newest_version());
-  return send("import", step, kStepTimeout);
+  KVHOST_TRY(send("import", step, kStepTimeout));
+  return check_clock();
 }
 
 Status Copier::restart() {
@@ -98,6 +112,7 @@ Result<uint64_t> Copier::advance(uint64_t page_bytes, std::chrono::milliseconds 
   }
   const std::chrono::milliseconds for_size((change_bytes + page.bytes) / kSlowestBytesPerMs);
   KVHOST_TRY(send("copy", step, timeout + for_size));
+  KVHOST_TRY(check_clock());
   return page.bytes;
 }
 

@@ -50,6 +50,8 @@ class Copier {
   ImportStep next_step() const;
   // Adds the changes after the step's source version, and returns their bytes.
   Result<uint64_t> add_changes(ImportStep& step);
+  // Fails while the target would expire the moved keys early.
+  Status check_clock();
   Status send(std::string_view op, ImportStep& step, std::chrono::milliseconds timeout);
 
   const Group& group_;
@@ -58,6 +60,7 @@ class Copier {
   const SlotMove move_;
   const std::vector<std::string> endpoints_;
   ImportState state_;
+  bool is_target_ahead_ = false;
   bool is_near_newest_ = false;
 };
 

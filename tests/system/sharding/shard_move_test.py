@@ -76,6 +76,19 @@ class RaftPreserves(ShardedFieldTest):  # also under TSan
         wait_until(lambda: self.info(one)["stage"] in ("cleaning", "idle"), "the target serves")
         self.assertIsNone(two.get(MOVING))
 
+    def test_a_move_waits_while_the_clock_of_its_target_is_ahead(self):
+        one, two = self.plan_shards()
+        one.shift_clock(-20)
+        self.start(self.nodes)
+        one.put(MOVING, ttl=3600)
+        self.move("0-4095", "shard2", "--no-wait")
+        wait_until(lambda: "ahead" in str(self.info(one)["problem"]), "the move waits")
+        self.assertEqual(self.info(one)["copied_keys"], 0)
+        self.assertEqual(one.get(MOVING), "v")
+        one.shift_clock(0)
+        self.wait_for_moves(self.nodes)
+        self.assertEqual(two.get(MOVING), "v")
+
     def test_pipelined_writes_keep_their_order_and_none_fails(self):
         one, two = self.shards()
         staying = key_in(4096, 8191)
