@@ -28,9 +28,10 @@ void Differences::look(const ClusterHealth& cluster, bool is_voter) {
       differing.insert(*known);
     }
     const auto found = cluster.peers.find(member.id);
+    if (found != cluster.peers.end()) releases_[member.id] = found->second.release;
+    has_one_release = has_one_release && releases_[member.id] == cluster.own.release;
     if (found == cluster.peers.end()) continue;
     const HealthReport& peer = found->second;
-    has_one_release = has_one_release && peer.release == cluster.own.release;
     const bool has_same_index = own.index != 0 && peer.compared.index == own.index;
     const bool is_replaced =
         differing.contains(member.id) && differing[member.id].directory != directory_of(peer);
@@ -68,7 +69,8 @@ std::vector<std::string> Differences::members() const {
 }
 
 bool CheckSchedule::has_passed(uint64_t now_ms) {
-  if (interval_ms_ == 0 || now_ms == 0) return false;
+  // The time of an empty member starts at 0.
+  if (interval_ms_ == 0 || now_ms < 24 * kHourMs) return false;
   const uint64_t interval = (now_ms + phase_ % interval_ms_) / interval_ms_;
   return std::exchange(current_, interval) < interval;
 }

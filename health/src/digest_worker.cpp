@@ -26,7 +26,7 @@ DigestWorker::DigestWorker(ReportBoard& board, engine::Logger& log)
       }) {}
 
 void DigestWorker::begin(uint64_t index, uint64_t now_ms, Result<engine::DigestScan> scan) {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   next_.emplace(Job{index, std::move(scan)});
   running_ = index;
   board_.update([&](HealthReport& own) {
@@ -37,15 +37,15 @@ void DigestWorker::begin(uint64_t index, uint64_t now_ms, Result<engine::DigestS
 }
 
 void DigestWorker::abandon(const std::string& why) {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   if (running_ == 0) return;
   next_.emplace(Job{std::exchange(running_, 0), Status(StatusCode::CANCELLED, why)});
   has_next_.notify_one();
 }
 
 void DigestWorker::run(const std::stop_token& stop) {
-  std::unique_lock lock(mutex_);
-  has_next_.wait(lock, stop, [this] { return next_.has_value(); });
+  support::CheckedLock lock(mutex_);
+  has_next_.wait(lock, stop, [this]() KVHOST_HOLDING(mutex_) { return next_.has_value(); });
   if (!next_ || stop.stop_requested()) return;
   Job job = std::move(*next_);
   next_.reset();
@@ -56,6 +56,7 @@ void DigestWorker::run(const std::stop_token& stop) {
   running_ = 0;
   board_.update([&](HealthReport& own) {
     own.is_comparing = false;
+    own.has_left_out = !done;
     if (done) own.compared = {job.index, job.scan->digest().words[0]};
   });
   if (done) return;
@@ -69,9 +70,9 @@ Status DigestWorker::compute(engine::DigestScan& scan, const std::stop_token& st
     KVHOST_TRY_ASSIGN(const bool is_complete, scan.advance(kSliceBytes));
     if (is_complete) return {};
     const std::chrono::nanoseconds work = std::chrono::steady_clock::now() - began;
-    std::unique_lock lock(mutex_);
+    support::CheckedLock lock(mutex_);
     has_next_.wait_for(lock, stop, std::clamp(kPausePerWork * work, kShortestPause, kLongestPause),
-                       [this] { return next_.has_value(); });
+                       [this]() KVHOST_HOLDING(mutex_) { return next_.has_value(); });
     if (next_ || stop.stop_requested()) return {StatusCode::CANCELLED, "it was interrupted"};
   }
 }

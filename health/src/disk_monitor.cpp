@@ -61,7 +61,7 @@ void DiskMonitor::start() {
     ::pthread_setname_np(::pthread_self(), "kvhost-health");
     while (!stop.stop_requested()) {
       detail::swallowed([this] { look(); });
-      std::unique_lock lock(mutex_);
+      support::CheckedLock lock(mutex_);
       stopping_.wait_for(lock, stop, kMonitorLook, [] { return false; });
     }
   });
@@ -117,6 +117,7 @@ void DiskMonitor::look_at_cluster(const RunningStrategy& strategy, bool is_due) 
   if (!checks_) return;
   if (is_due && !checks_->can_compare(cluster)) tables_.scrub();
   checks_->look(cluster, is_due, with_.engine.now_ms());
+  if (checks_->must_withdraw() && !own.is_withdrawn && pulse_ != nullptr) pulse_->withdraw();
 }
 
 void DiskMonitor::look_at_hang(const RunningStrategy& strategy, const ClusterHealth& cluster) {
@@ -150,7 +151,7 @@ void DiskMonitor::publish(const ClusterHealth& cluster) {
   if (pulse_ != nullptr) next.pulse_failure = pulse_->failure();
   next.is_withdrawn = cluster.own.is_withdrawn;
   const bool has_result = cluster.own.compared.index != 0 && !cluster.own.is_comparing;
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   next.last_comparison_ms = has_result ? cluster.own.comparison_ms : found_.last_comparison_ms;
   next.damaged_directory = found_.damaged_directory;
   for (const std::string& id : next.refused_members) {
@@ -167,7 +168,7 @@ void DiskMonitor::look_at_files(bool is_disk_low) {
   const std::string damaged = with_.data_dir + "/" + kDamagedDirectory;
   const bool has_damaged = with_.files.exists(damaged).value_or(false);
   {
-    const std::lock_guard lock(mutex_);
+    const support::CheckedLock lock(mutex_);
     found_.damaged_directory = has_damaged ? damaged : "";
   }
   if (!with_.strategy) return;
@@ -176,7 +177,7 @@ void DiskMonitor::look_at_files(bool is_disk_low) {
 }
 
 support::DiskHealth DiskMonitor::health() const {
-  std::unique_lock lock(mutex_);
+  support::CheckedLock lock(mutex_);
   support::DiskHealth health = found_;
   lock.unlock();
   health.hangs = does_log_hang();

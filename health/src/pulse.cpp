@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
+#include "kvhost/engine/reserved_space.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -30,6 +31,8 @@ Result<std::unique_ptr<Pulse>> Pulse::start(engine::FileSystem& files, const std
   pulse->beat(applied);
   pulse->thread_ = std::jthread([self = pulse.get()](const std::stop_token& stop) {
     ::pthread_setname_np(::pthread_self(), "kvhost-pulse");
+    // On a full copy-on-write disk, the beats would use it up.
+    engine::deny_reserve_to_thread();
     self->run(stop);
   });
   return pulse;
@@ -50,7 +53,7 @@ void Pulse::run(const std::stop_token& stop) {
   uint64_t index = 0;
   for (;;) {
     {
-      std::unique_lock lock(mutex_);
+      support::CheckedLock lock(mutex_);
       stopping_.wait_for(lock, stop, stored_.cluster == 0 ? kPulseLook : kBusyPulse,
                          [] { return false; });
     }
@@ -60,7 +63,7 @@ void Pulse::run(const std::stop_token& stop) {
     if (std::exchange(index, applied.index) != index) written = now;
     const bool has_moved = applied.incarnation != stored_.cluster;
     const bool is_busy = now - written <= kBusyFor && applied.incarnation != 0;
-    if (!has_moved && !is_busy && now - beaten < kIdlePulse) continue;
+    if (!has_moved && !is_busy && !must_withdraw_ && now - beaten < kIdlePulse) continue;
     beaten = now;
     detail::swallowed([&] { beat(applied); });
   }
@@ -71,8 +74,10 @@ void Pulse::beat(const kvh_position& applied) {
   const bool has_moved = memory.cluster != applied.incarnation;
   if (has_moved) memory = {applied.incarnation, applied.index, false, false, {}};
   memory.may_be_lossy = memory.may_be_lossy || with_.is_lossy;
+  const bool withdraws =
+      must_withdraw_.exchange(false) && !std::exchange(memory.is_withdrawn, true);
   Status written = file_.beat(memory);
-  if (written && file_.lags(memory)) written = file_.beat(memory);
+  if (written && (withdraws || file_.lags(memory))) written = file_.beat(memory);
   stored_ = memory;
   // Beside the new cluster, a mark without the joining would look like that of an old snapshot.
   const std::optional<PulseMark>& mark = file_.reportable();
@@ -81,8 +86,15 @@ void Pulse::beat(const kvh_position& applied) {
   with_.board.change_memory([&](PulseMemory& shared) {
     if (has_moved) shared = memory;
     shared.may_be_lossy = shared.may_be_lossy || memory.may_be_lossy;
+    shared.is_withdrawn = memory.is_withdrawn;
   });
-  const std::lock_guard lock(mutex_);
+  if (withdraws) {
+    with_.log.log(
+        engine::LogLevel::kError,
+        "this member withdraws from the cluster, because its data has differed from that of a "
+        "majority in two comparisons. It keeps its data until you replace it");
+  }
+  const support::CheckedLock lock(mutex_);
   if (!written && failure_.empty()) {
     with_.log.log(engine::LogLevel::kWarning,
                   "cannot write the pulse, so the other members cannot notice a rollback of this "
@@ -93,7 +105,7 @@ void Pulse::beat(const kvh_position& applied) {
 }
 
 std::string Pulse::failure() const {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   return failure_;
 }
 

@@ -107,7 +107,7 @@ RejoinAnswer RejoinDesk::answer(const support::ClusterView& view, const PeerRepo
   }
   agreed_ms_ = now_ms;
   const support::ViewPeer* const member = peer_named(view, id);
-  KVHOST_ASSERT(member != nullptr, "a stranger may replace itself");
+  KVHOST_ASSERT(member != nullptr, "an unknown peer may replace itself");
   return {process, true, member->vote == "never", member->address};
 }
 
@@ -122,7 +122,7 @@ std::string RejoinDesk::advance(const support::ClusterView& view, const std::str
   if (listed != nullptr) {
     if (std::string obstacle = removal_obstacle(view, id); !obstacle.empty()) return obstacle;
   }
-  std::unique_lock lock(command_->mutex);
+  support::CheckedLock lock(command_->mutex);
   if (command_->is_in_flight) busy_ms_ = now_ms;
   const Status failure = command_->failure;
   std::string state = failure ? "the leader is changing the members" : failure.message();
@@ -142,7 +142,7 @@ std::string RejoinDesk::advance(const support::ClusterView& view, const std::str
   ordering_.command(internal_call(monotonic_ns() + kChangePatienceNs),
                     listed != nullptr ? "remove" : "add", boost::json::serialize(arguments),
                     [command = command_](const Result<std::string>& result) {
-                      const std::lock_guard ended(command->mutex);
+                      const support::CheckedLock ended(command->mutex);
                       command->is_in_flight = false;
                       command->failure = result.status();
                     });

@@ -96,8 +96,14 @@ Status move_entries(engine::FileSystem& files, const std::string& from, const st
       continue;
     }
     KVHOST_TRY(remove_paths(files, {target}));
-    if (!files.link(source, target)) KVHOST_TRY(copy_durably(files, source, target));
-    moved.push_back(source);
+    if (files.link(source, target)) {
+      moved.push_back(source);
+      continue;
+    }
+    // Copying is slow, so a start that is interrupted must keep its progress.
+    KVHOST_TRY(copy_durably(files, source, target));
+    KVHOST_TRY(files.sync_directory(to));
+    KVHOST_TRY(files.remove(source));
   }
   KVHOST_TRY(files.sync_directory(to));
   KVHOST_TRY(remove_paths(files, moved));

@@ -26,7 +26,7 @@ Rejoiner::Rejoiner(Parts parts, RejoinStart start)
 
 void Rejoiner::ask(const std::string& cause) {
   {
-    const std::lock_guard lock(mutex_);
+    const support::CheckedLock lock(mutex_);
     if (!cause_.empty()) return;
     cause_ = cause;
   }
@@ -54,7 +54,7 @@ void Rejoiner::look(const Ordering& ordering, const PeerReports& peers) {
     answer = &*found;
     awaited = "the leader " + id + (answer->is_agreed ? " has agreed" : " says: " + answer->text);
   }
-  std::unique_lock lock(mutex_);
+  support::CheckedLock lock(mutex_);
   const std::string cause = cause_;
   if (cause.empty() && !marker_) return;
   const bool has_changed = std::exchange(awaited_, awaited) != awaited;
@@ -84,32 +84,32 @@ void Rejoiner::look_while_joining(const Ordering& ordering) {
   const support::ClusterView view = ordering.view();
   const bool has_joined = view.membership == "member" && ordering.facts().applied_index != 0 &&
                           end_rejoin(with_.files, with_.data_dir);
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   if (has_joined) {
     marker_.reset();
     with_.log.log(engine::LogLevel::kInfo, "this member has replaced itself");
   }
-  with_.board.update([&](HealthReport& own) {
-    own.rejoin.reset();
-    if (!marker_) return;
-    own.rejoin = {true, marker_->is_learner, marker_->address, view.instance, marker_->cluster};
-  });
+  std::optional<RejoinRequest> request;
+  if (marker_) {
+    request = {true, marker_->is_learner, marker_->address, view.instance, marker_->cluster};
+  }
+  with_.board.update([&](HealthReport& own) { own.rejoin = request; });
 }
 
 void Rejoiner::stop(RejoinEnd end) {
   is_stopping_ = true;
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   // The operator's own stop prevails, and the marker then waits for the next start.
   if (with_.stop()) end_ = std::move(end);
 }
 
 bool Rejoiner::asks() const {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   return !cause_.empty();
 }
 
 std::string Rejoiner::state() const {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   if (!cause_.empty()) {
     return "it waits to be replaced, and " + awaited_ + ". It cannot use its data: " + cause_;
   }
@@ -117,7 +117,7 @@ std::string Rejoiner::state() const {
 }
 
 RejoinEnd Rejoiner::end() const {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   return end_;
 }
 

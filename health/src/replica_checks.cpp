@@ -18,8 +18,9 @@ void ReplicaChecks::look(const ClusterHealth& cluster, bool is_due, uint64_t now
   const bool is_new_run = own.pulse && own.pulse->runs.size() > 1 && caught_up_at_ != 0 &&
                           own.compared.index <= caught_up_at_;
   board_.update([&](HealthReport& report) {
-    report.wants_comparison = is_new_run || !differences_.members().empty();
-    report.wants_repetition = differences_.wants_repetition();
+    // A member that cannot compute digests must not keep the others busy.
+    report.wants_comparison = !own.has_left_out && (is_new_run || !differences_.members().empty());
+    report.wants_repetition = !own.has_left_out && differences_.wants_repetition();
   });
   if (is_due) due_after_ms_ = own.comparison_ms;
   if (due_after_ms_ != own.comparison_ms || !can_compare(cluster)) due_after_ms_.reset();
@@ -44,11 +45,6 @@ void ReplicaChecks::evaluate(const ClusterHealth& cluster) {
                                            ", the data of this member differs from that of " +
                                            support::list_of(differing) + "; see `kvctl doctor`");
   }
-  if (!differences_.must_withdraw()) return;
-  log_.log(engine::LogLevel::kError,
-           "this member withdraws from the cluster, because its data has differed from that of a "
-           "majority in two comparisons. It keeps its data until you replace it");
-  board_.change_memory([](PulseMemory& memory) { memory.is_withdrawn = true; });
 }
 
 }  // namespace kvhost::host

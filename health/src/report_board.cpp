@@ -21,7 +21,7 @@ ReportBoard::ReportBoard(std::string node_id) : node_id_(std::move(node_id)) {
 }
 
 HealthReport ReportBoard::own() const {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   HealthReport report = own_;
   report.cluster = memory_.cluster;
   report.is_withdrawn = memory_.is_withdrawn;
@@ -34,22 +34,22 @@ HealthReport ReportBoard::own() const {
 }
 
 void ReportBoard::update(const std::function<void(HealthReport&)>& change) {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   change(own_);
 }
 
 PulseMemory ReportBoard::memory() const {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   return memory_;
 }
 
 void ReportBoard::change_memory(const std::function<void(PulseMemory&)>& change) {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   change(memory_);
 }
 
 void ReportBoard::distrust_own_data() {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   distrusts_own_data_ = true;
 }
 
@@ -61,7 +61,7 @@ Status ReportBoard::take(const Sender& sender, const boost::json::value* report)
     if (!decoded) return decoded.error().with_context(sender.id);
     static_cast<HealthReport&>(peer) = std::move(*decoded);
   }
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   peers_.erase(sender.id);
   // An older release may replace its data directory without this node noticing.
   if (report == nullptr && !sender.may_be_refused) memory_.peers.erase(sender.id);
@@ -110,7 +110,7 @@ Status ReportBoard::rejection(const std::string& id, const PeerHealth& peer) con
 }
 
 PeerReports ReportBoard::peers(int64_t now_ms) {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   std::erase_if(
       peers_, [&](const auto& peer) { return now_ms - peer.second.heard_ms > kHealthLifetimeMs; });
   return peers_;

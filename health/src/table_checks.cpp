@@ -15,7 +15,7 @@ namespace kvhost::host {
 void TableChecks::look() {
   const std::vector<std::string> paths = engine::take_corrupt_tables();
   if (paths.empty()) return;
-  std::unique_lock lock(mutex_);
+  support::CheckedLock lock(mutex_);
   const uint64_t installs = installs_;
   lock.unlock();
   // The other tables belong to a replaced database, or to one that is being received.
@@ -45,19 +45,19 @@ void TableChecks::scrub() {
 }
 
 void TableChecks::installed() {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   ++installs_;
   if (!corrupt_table_.empty()) ++rebuilds_;
   corrupt_table_.clear();
 }
 
 std::string TableChecks::corrupt_table() const {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   return corrupt_table_;
 }
 
 uint64_t TableChecks::rebuilds() const {
-  const std::lock_guard lock(mutex_);
+  const support::CheckedLock lock(mutex_);
   return rebuilds_;
 }
 

@@ -6,6 +6,7 @@
 #include "kvhost/datadir/peer_probe.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
 #include "node/node.hpp"
+#include "node/start_extension.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -42,6 +43,10 @@ std::string configured_obstacle(const NodeSettings& settings, uint64_t traits,
 SelfReplacement::~SelfReplacement() { clean_up(); }
 
 Status SelfReplacement::resume(NodeParts& parts) {
+  // Files on another disk are copied, which can take long.
+  std::optional<StartExtension> extension;
+  const std::string marker = parts.settings.data_dir + "/" + kRejoinFile;
+  if (engine::posix_file_system().exists(marker).value_or(false)) extension.emplace();
   KVHOST_TRY_ASSIGN(parts.rejoin.marker,
                     resume_rejoin(engine::posix_file_system(), parts.settings.data_dir));
   return {};

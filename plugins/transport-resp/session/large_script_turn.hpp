@@ -3,8 +3,7 @@
 //
 //   1. A flight whose script turns out to be large drops its values and its reply.
 //   2. It waits for this turn, which one flight of the transport has at a time. It must not have
-//   the
-//      turn of any key meanwhile, because the flight ahead of it may need that key.
+//      the turn of any key meanwhile, because the flight ahead of it may need that key.
 //   3. It waits until the node has memory for replies, and then starts again.
 //   4. It keeps the turn until the connection has the large reply, which then counts against the
 //      node's budget.

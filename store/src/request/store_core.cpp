@@ -81,7 +81,8 @@ Result<uint32_t> StoreCore::resolve_level(uint32_t asked, uint64_t session) cons
   // The strategy refuses the other levels itself.
   if (asked == KVH_READ_LOCAL && node != nullptr && node->is_expelled()) {
     return Status(StatusCode::NO_QUORUM,
-                  "this node is not a member of the cluster; use another node");
+                  "this node is not a member of the cluster, or cannot trust its data; use another "
+                  "node");
   }
   if (asked == KVH_READ_LOCAL) KVHOST_TRY(check_has_joined(session));
   const uint64_t traits = ordering->traits();

@@ -32,11 +32,11 @@ class Members:
 
     def test_the_feature_level_rises_and_is_remembered(self):
         nodes = self.cluster(3)
-        wait_until(lambda: all(level(node) == 6 for node in nodes), "the level is 6")
+        wait_until(lambda: all(level(node) == 7 for node in nodes), "the level is 7")
         for node in nodes:
             node.kill()
         nodes[2].start()
-        self.assertEqual(wait_until(lambda: level(nodes[2]), "it answers"), 6)
+        self.assertEqual(wait_until(lambda: level(nodes[2]), "it answers"), 7)
         nodes[2].kill()
         (nodes[2].data / "LEVEL").write_text("kvhost-level 1\n7\n")
         self.assertEqual(nodes[2].start().exit_code(), 65)

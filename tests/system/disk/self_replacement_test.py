@@ -1,4 +1,5 @@
 """A member with corrupt files replaces itself, but only when the cluster can do without them."""
+import os
 import shutil
 import struct
 import time
@@ -184,7 +185,7 @@ class Refusals:
 
 
 class Kills:
-    def test_the_member_dies_after_each_sync(self):
+    def test_the_member_dies_at_its_syncs(self):
         if not FATAL_SYNC.exists():
             raise unittest.SkipTest("this build cannot preload a library")
         _, victim, _ = nodes = self.filled_cluster()
@@ -197,11 +198,14 @@ class Kills:
         def is_replaced():
             return (victim.data / "damaged").exists() and not (victim.data / "REJOIN").exists()
 
-        # A run repeats the syncs of the step in which the last one died, so it needs one more.
+        # A run repeats the syncs of the step in which the last one died, so it needs more. Each
+        # start also adds a segment to a journal, which the next one syncs.
         marker, syncs, kills = None, 0, 0
         while not is_replaced():
             step = (victim.data / "REJOIN").exists() and (victim.data / "REJOIN").read_text()
-            syncs, marker, kills = syncs + 1 if step == marker else 1, step, kills + 1
+            syncs = syncs + 1 + syncs // 12 if step == marker else 1
+            marker, kills = step, kills + 1
+            self.assertLess(kills, 200)
             overwrite(counter, 0, struct.pack("q", syncs))
             victim.start()
             wait_until(lambda: not victim.is_running() or is_replaced(), "it dies or finishes")
@@ -287,6 +291,16 @@ class RaftOnly(DiskFieldTest):
         victim.start()
         self.await_replacement(victim, nodes)
         self.assertIn("had already acknowledged", victim.log())
+
+    def test_a_log_that_cannot_be_opened_is_not_corruption(self):
+        _, victim, _ = self.filled_cluster()
+        victim.stop()
+        for path in own_files(victim, "raft/wal/*.wal"):
+            path.chmod(0o400)
+        if os.geteuid() == 0:
+            victim.wrapper = ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-dac_override"]
+        self.assertEqual(victim.start().exit_code(), 74)
+        self.assertNotIn("cannot use its data", victim.log())
 
     def test_a_newer_file_is_not_corruption(self):
         _, victim, _ = self.filled_cluster()

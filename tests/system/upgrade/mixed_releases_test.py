@@ -3,7 +3,7 @@ from nodes import BUILD, PATIENCE_S, FieldTest, wait_until
 from requirements import release
 
 FIRST, SECOND, THIRD, FOURTH = "0.1.0", "0.2.0", "0.3.0", "0.4.0"
-LEVEL = 6
+LEVEL = 7
 
 
 def level(node):

@@ -51,6 +51,10 @@ TEST_CASE("a difference is only reported if the majority's data cannot be truste
   uint64_t of_b = 2;
   SECTION("no majority") { of_b = 3; }
   SECTION("another release") { cluster.peers["a"].release = "9.9.9"; }
+  SECTION("a silent member of an unknown release") {
+    cluster.own.release = cluster.peers["a"].release = cluster.peers["b"].release = "1.0.0";
+    cluster.view.peers.emplace_back().vote = "never";
+  }
   SECTION("a small write quorum") { cluster.view.write_quorum = 1; }
   SECTION("a learner does not count") { cluster.view.peers[0].vote = "never"; }
   for (int i = 0; i < 3; ++i) cluster.compare(1, 2, of_b);

@@ -8,6 +8,7 @@
 #include "kvhost/datadir/strategy_record.hpp"
 #include "kvhost/health/report_board.hpp"
 #include "support/crash_file_system.hpp"
+#include "support/places.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -156,7 +157,8 @@ TEST_CASE("the board refuses only members of its own cluster, from the feature l
 }
 
 TEST_CASE("a pulse of format 1 is read") {
-  std::ifstream fixture(KVHOST_SOURCE_DIR "/tests/data/pulse/PULSE", std::ios::binary);
+  std::ifstream fixture(kvhost::testing::source_dir() + "/tests/data/pulse/PULSE",
+                        std::ios::binary);
   PulseDisk disk;
   disk.restore({std::istreambuf_iterator<char>(fixture), {}});
   const PulseFile pulse = *PulseFile::open(disk.files, kFolder);

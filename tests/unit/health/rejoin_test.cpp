@@ -6,6 +6,7 @@
 #include "kvhost/health/rejoin_desk.hpp"
 #include "kvhost/health/rejoin_files.hpp"
 #include "support/crash_file_system.hpp"
+#include "support/places.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -94,6 +95,20 @@ TEST_CASE("a power cut at any call of a replacement loses no old file") {
     CHECK(engine::stored_position(files, *engine::active_state_directory(files, "/d"))->index == 0);
     if (!has_died) break;
   }
+}
+
+TEST_CASE("a marker of format 1 is read, and one of a later format moves nothing") {
+  engine::testing::CrashFileSystem files;
+  fill_member(files);
+  REQUIRE(replace_file(files, "/d", kRejoinFile, "kvhost-rejoin 2\n").is_ok());
+  CHECK(resume_rejoin(files, "/d").status().code() == StatusCode::FORMAT_UNSUPPORTED);
+  CHECK(*files.exists("/d/CURRENT"));
+  const auto fixture = read_small_file(engine::posix_file_system(),
+                                       kvhost::testing::source_dir() + "/tests/data/pulse/REJOIN");
+  REQUIRE(replace_file(files, "/d", kRejoinFile, *fixture).is_ok());
+  const RejoinMarker marker = resume_rejoin(files, "/d")->value_or(RejoinMarker());
+  CHECK(marker.cluster == 7);
+  CHECK(marker.address == "127.0.0.1:10001");
 }
 
 TEST_CASE("a member keeps its files if it cannot hold a second copy, or has replaced itself") {

@@ -39,6 +39,7 @@ class Differences {
     uint64_t first_index = 0;
   };
   std::map<std::string, Difference> differing_;
+  std::map<std::string, std::string> releases_;  // as each member has last reported
   uint64_t first_outvoted_at_ = 0;
   bool wants_repetition_ = false;
   bool must_withdraw_ = false;

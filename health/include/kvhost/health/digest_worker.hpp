@@ -6,7 +6,6 @@
 #pragma once
 
 #include <condition_variable>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
@@ -14,6 +13,7 @@
 #include "kvhost/engine/digest_scan.hpp"
 #include "kvhost/engine/logger.hpp"
 #include "kvhost/health/report_board.hpp"
+#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -37,10 +37,10 @@ class DigestWorker {
 
   ReportBoard& board_;
   engine::Logger& log_;
-  std::mutex mutex_;
+  support::CheckedMutex mutex_;
   std::condition_variable_any has_next_;
-  std::optional<Job> next_;  // guarded by mutex_
-  uint64_t running_ = 0;     // the index; guarded by mutex_
+  std::optional<Job> next_ KVHOST_UNDER(mutex_);
+  uint64_t running_ KVHOST_UNDER(mutex_) = 0;  // the index
   std::jthread thread_;
 };
 

@@ -18,7 +18,6 @@
 #include <condition_variable>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
@@ -32,6 +31,7 @@
 #include "kvhost/health/replica_checks.hpp"
 #include "kvhost/health/table_checks.hpp"
 #include "request/node_view.hpp"
+#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -96,8 +96,8 @@ class DiskMonitor final : public ReplicaMonitor {
 
   std::atomic<bool> is_withdrawn_{false};
   std::atomic<bool> do_all_hang_{false};
-  mutable std::mutex mutex_;
-  support::DiskHealth found_;  // guarded by mutex_
+  mutable support::CheckedMutex mutex_;
+  support::DiskHealth found_ KVHOST_UNDER(mutex_);
   std::condition_variable_any stopping_;
   std::jthread thread_;
 };

@@ -75,6 +75,7 @@ struct HealthReport {
   std::vector<RejoinAnswer> answers;
 
   Comparison compared;
+  bool has_left_out = false;   // the last comparison; it is not sent
   uint64_t comparison_ms = 0;  // the stamp of the last comparison entry that it has applied
   bool is_comparing = false;
   bool wants_comparison = false;  // when the last one is an hour old

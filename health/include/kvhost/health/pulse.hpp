@@ -1,20 +1,21 @@
 // Keeps DATA_DIR/PULSE beating, and its content in step with the report board.
 //
-// Threads:   its own, which may hang on the disk; failure() on any.
+// Threads:   its own, which may hang on the disk; the methods on any.
 // Lifetime:  borrows its parts.
 // Errors:    start() fails if the file cannot be read. A write that fails is logged and repeated.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <thread>
 
 #include "kvhost/abi/replication.h"
 #include "kvhost/engine/logger.hpp"
 #include "kvhost/health/report_board.hpp"
+#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -34,6 +35,8 @@ class Pulse {
   Pulse(const Pulse&) = delete;
   Pulse& operator=(const Pulse&) = delete;
 
+  // The board learns of it after the next beat, so a crash cannot bring a withdrawn member back.
+  void withdraw() { must_withdraw_ = true; }
   // Empty if the last write has succeeded.
   std::string failure() const;
 
@@ -45,9 +48,10 @@ class Pulse {
   const Parts with_;
   PulseFile file_;
   PulseMemory stored_;
-  mutable std::mutex mutex_;
+  std::atomic<bool> must_withdraw_{false};
+  mutable support::CheckedMutex mutex_;
   std::condition_variable_any stopping_;
-  std::string failure_;  // guarded by mutex_
+  std::string failure_ KVHOST_UNDER(mutex_);
   std::jthread thread_;
 };
 

@@ -14,7 +14,6 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -22,6 +21,7 @@
 #include "kvhost/engine/logger.hpp"
 #include "kvhost/health/health_report.hpp"
 #include "request/ordering.hpp"
+#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -43,9 +43,9 @@ class RejoinDesk {
 
  private:
   struct Command {
-    std::mutex mutex;
-    bool is_in_flight = false;  // guarded by mutex
-    Status failure;             // guarded by mutex
+    support::CheckedMutex mutex;
+    bool is_in_flight KVHOST_UNDER(mutex) = false;
+    Status failure KVHOST_UNDER(mutex);
   };
   RejoinAnswer answer(const support::ClusterView& view, const PeerReports& peers,
                       const std::string& id, int64_t now_ms);

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <string>
 
@@ -14,6 +13,7 @@
 #include "kvhost/health/rejoin_files.hpp"
 #include "kvhost/health/report_board.hpp"
 #include "request/ordering.hpp"
+#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -75,11 +75,11 @@ class Rejoiner {
   const uint64_t old_cluster_;
   bool is_stopping_ = false;
   bool has_checked_files_ = false;
-  mutable std::mutex mutex_;
-  std::optional<RejoinMarker> marker_;  // guarded by mutex_
-  std::string cause_;                   // guarded by mutex_
-  std::string awaited_;                 // guarded by mutex_
-  RejoinEnd end_;                       // guarded by mutex_
+  mutable support::CheckedMutex mutex_;
+  std::optional<RejoinMarker> marker_ KVHOST_UNDER(mutex_);
+  std::string cause_ KVHOST_UNDER(mutex_);
+  std::string awaited_ KVHOST_UNDER(mutex_);
+  RejoinEnd end_ KVHOST_UNDER(mutex_);
 };
 
 }  // namespace kvhost::host

@@ -25,6 +25,7 @@ class ReplicaChecks {
   // `is_due`: a new interval has begun. `now_ms` is the store's time.
   void look(const ClusterHealth& cluster, bool is_due, uint64_t now_ms);
   std::vector<std::string> differing_members() const { return differences_.members(); }
+  bool must_withdraw() const { return differences_.must_withdraw(); }
 
  private:
   void evaluate(const ClusterHealth& cluster);

@@ -5,12 +5,12 @@
 #pragma once
 
 #include <functional>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "kvhost/health/witness.hpp"
+#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -39,17 +39,16 @@ class ReportBoard {
   PeerReports peers(int64_t now_ms);
 
  private:
-  // These require the mutex.
-  bool is_rolled_back(const Sender& sender, const HealthReport& report);
-  Status rejection(const std::string& id, const PeerHealth& peer) const;
+  bool is_rolled_back(const Sender& sender, const HealthReport& report) KVHOST_HOLDING(mutex_);
+  Status rejection(const std::string& id, const PeerHealth& peer) const KVHOST_HOLDING(mutex_);
 
   const std::string node_id_;
-  mutable std::mutex mutex_;
-  HealthReport own_;                 // guarded by mutex_
-  PulseMemory memory_;               // guarded by mutex_
-  Witness witness_;                  // guarded by mutex_
-  PeerReports peers_;                // guarded by mutex_
-  bool distrusts_own_data_ = false;  // guarded by mutex_
+  mutable support::CheckedMutex mutex_;
+  HealthReport own_ KVHOST_UNDER(mutex_);
+  PulseMemory memory_ KVHOST_UNDER(mutex_);
+  Witness witness_ KVHOST_UNDER(mutex_);
+  PeerReports peers_ KVHOST_UNDER(mutex_);
+  bool distrusts_own_data_ KVHOST_UNDER(mutex_) = false;
 };
 
 }  // namespace kvhost::host

@@ -7,13 +7,13 @@
 
 #include <atomic>
 #include <cstdint>
-#include <mutex>
 #include <string>
 #include <thread>
 
 #include "kvhost/engine/engine.hpp"
 #include "kvhost/engine/file_system.hpp"
 #include "kvhost/engine/logger.hpp"
+#include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
@@ -39,10 +39,10 @@ class TableChecks {
   const std::string data_dir_;
   engine::Engine& engine_;
   engine::Logger& log_;
-  mutable std::mutex mutex_;
-  std::string corrupt_table_;  // guarded by mutex_
-  uint64_t installs_ = 0;      // guarded by mutex_
-  uint64_t rebuilds_ = 0;      // guarded by mutex_
+  mutable support::CheckedMutex mutex_;
+  std::string corrupt_table_ KVHOST_UNDER(mutex_);
+  uint64_t installs_ KVHOST_UNDER(mutex_) = 0;
+  uint64_t rebuilds_ KVHOST_UNDER(mutex_) = 0;
   std::atomic<bool> is_scrubbing_{false};
   std::jthread scrubber_;
 };
