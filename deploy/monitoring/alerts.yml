@@ -61,11 +61,44 @@ groups:
         expr: >-
           kvhost_scrub_damaged_tables_total > 0
           or kvhost_compaction_excluded_tables > 0
-          or on (job, instance) sum by (job, instance) (kvhost_store_requests_total{status="corruption"}) > 0
+          or kvhost_disk_corrupt_table == 1
+          or on (job, instance) (sum by (job, instance) (kvhost_store_requests_total{status="corruption"}) > 0
+            unless on (job, instance) kvhost_disk_rebuilds_total > 0)
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has corrupt data."
           runbook: RUNBOOK.md#kvhostcorruption
+      - alert: KvhostDiskHangs
+        expr: kvhost_disk_hanging == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} hangs."
+          runbook: RUNBOOK.md#kvhostdiskhangs
+      - alert: KvhostMemberRolledBack
+        expr: kvhost_disk_rolled_back_members > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses a member whose disk was rolled back."
+          runbook: RUNBOOK.md#kvhostmemberrolledback
+      - alert: KvhostMemberReplacing
+        expr: kvhost_disk_replacing == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its data, and is replacing itself."
+          runbook: RUNBOOK.md#kvhostmemberreplacing
+      - alert: KvhostMemberHealed
+        expr: kvhost_disk_damaged_directory == 1 or increase(kvhost_disk_rebuilds_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has replaced bad data; check its disk."
+          runbook: RUNBOOK.md#kvhostmemberhealed
+      - alert: KvhostReplicasDiffer
+        expr: kvhost_comparison_differing_members > 0 or kvhost_comparison_withdrawn == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The data of {{ $labels.instance }} differs from that of another member."
+          runbook: RUNBOOK.md#kvhostreplicasdiffer
       - alert: KvhostHistoryGap
         expr: increase(kvhost_history_gaps_total[15m]) > 0
         labels: {severity: warning}
@@ -143,6 +176,19 @@ groups:
         annotations:
           summary: "The history that {{ or $labels.shard $labels.job }} copies to its {{ $labels.target }} is over 15 minutes old."
           runbook: RUNBOOK.md#kvhostbackuphistoryold
+      - alert: KvhostBackupCorrupt
+        expr: kvhost_backup_corrupt_files > 0 or increase(kvhost_backup_corruptions_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found corrupt backup files in its {{ $labels.target }}."
+          runbook: RUNBOOK.md#kvhostbackupcorrupt
+      - alert: KvhostBackupUnverified
+        expr: kvhost_backup_verification_failing == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot verify the backups in its {{ $labels.target }}."
+          runbook: RUNBOOK.md#kvhostbackupunverified
       - alert: KvhostCertificateExpiring
         expr: kvhost_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         for: 1h

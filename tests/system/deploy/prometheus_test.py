@@ -33,6 +33,11 @@ CASES = {
     "DiskAlmostFull": [("disk_free_bytes", "11+0", "9+0"), ("disk_size_bytes", "100+0", "100+0")],
     "DiskFull": [("disk_free_bytes", "999999999+0", "4096+0"), ("node_ready", "0+0", "0+0")],
     "Corruption": [('store_requests_total{status="corruption"', "0+0", "1+0")],
+    "DiskHangs": [("disk_hanging", "0+0", "1+0")],
+    "MemberRolledBack": [("disk_rolled_back_members", "0+0", "1+0")],
+    "MemberReplacing": [("disk_replacing", "0+0", "1+0")],
+    "MemberHealed": [("disk_damaged_directory", "0+0", "1+0")],
+    "ReplicasDiffer": [("comparison_withdrawn", "0+0", "1+0")],
     "HistoryGap": [("history_gaps_total", "2+0", "0+1")],
     "SlowSyncs": [('wal_sync_duration_seconds_bucket{le="0.1"', "0+100", "0+90"),
                   ('wal_sync_duration_seconds_bucket{le="1"', "0+100", "0+100"),
@@ -45,6 +50,8 @@ CASES = {
     "BackupOld": [("backup_last_success_timestamp_seconds", "0+0", "-200000+0")],
     "BackupUploadOld": [("backup_last_upload_timestamp_seconds", "0+0", "-200000+0")],
     "BackupHistoryOld": [("backup_history_timestamp_seconds", "0+60", "0+0")],
+    "BackupCorrupt": [("backup_corrupt_files", "0+0", "1+0")],
+    "BackupUnverified": [("backup_verification_failing", "0+0", "1+0")],
     "CertificateExpiring": [("certificate_expiry_timestamp_seconds", "9000000+0", "900000+0")],
     "AuditEventsDropped": [("audit_dropped_events_total", "5+0", "0+1")],
     "QuotaNear": [("filter_usage_ratio", "0.8+0", "0.95+0")],
@@ -167,6 +174,7 @@ class Scraped(Prometheus):
         self.assertGreater(leader.metric('kvhost_transport_requests_total{'), 0)
         page = leader.request("GET", "/metrics", port=12112).body.decode()
         reference = (SOURCE / "docs/reference/metrics.md").read_text()
+        reference += (SOURCE / "docs/SERVICES.md").read_text()
         for name in METRICS - SHARD_METRICS - {UPLOAD, "kvhost_backup_history_timestamp_seconds"}:
             self.assertTrue(name in page or f"`{name}`" in reference, name)
         wait_until(lambda: not self.firing(), "a healthy cluster raises no alert")
