@@ -26,7 +26,7 @@ def host_of(number: int) -> str:
 
 
 def start_node(build: Path, folder: Path, number: int,
-               peers: dict[int, str], address: str) -> subprocess.Popen[bytes]:
+               peers: dict[int, str], address: str, *flags: str) -> subprocess.Popen[bytes]:
     host = host_of(number)
     listed = ", ".join(f'{{ id = "node{n}", address = "{at}" }}' for n, at in peers.items())
     config = folder / f"node{number}.toml"
@@ -43,7 +43,8 @@ address = "{address}"
 peers = [{listed}]
 """)
     with (folder / f"node{number}.log").open("wb") as log:
-        return subprocess.Popen([build / "bin/kvhost", "--config", config], stdout=log, stderr=log)
+        return subprocess.Popen([build / "bin/kvhost", "--config", config, *flags],
+                                stdout=log, stderr=log)
 
 
 def wait_until(condition: Callable[[], bool]) -> None:
