@@ -32,10 +32,18 @@ Result<std::size_t> read_fully(const std::string& path, int fd, uint64_t offset,
                                std::span<char> out) {
   std::size_t done = 0;
   while (done < out.size()) {
-    const ssize_t count = uninterrupted([&] {
+    const auto read = [&] {
       return ::pread(fd, out.data() + done, out.size() - done, static_cast<off_t>(offset + done));
-    });
-    if (count < 0) return posix_error(path, "pread", errno);
+    };
+    ssize_t count = uninterrupted(read);
+    // A bad sector, and a bad checksum on btrfs or ZFS, fail every read instead of returning bytes.
+    const bool may_be_corrupt = count < 0 && errno == EIO && path.ends_with(".sst");
+    if (may_be_corrupt) count = uninterrupted(read);
+    if (count < 0) {
+      const int error = errno;
+      if (may_be_corrupt && error == EIO) note_corrupt_table(path);
+      return posix_error(path, "pread", error);
+    }
     if (count == 0) break;
     done += static_cast<std::size_t>(count);
   }

@@ -146,6 +146,7 @@ class PosixMappedFile final : public PositionedFile {
     const uint64_t first = std::max(known, offset) / page_size() * page_size();
     const uint64_t last = std::min(mapping_.size(), (end + kPrefault - 1) / kPrefault * kPrefault);
     if (last <= known) return 0;
+    const LogWait wait;
     while (::madvise(mapping_.begin() + first, last - first, MADV_POPULATE_WRITE) != 0) {
       if (errno == EINTR) continue;
       // A kernel before 5.14 does not know the advice: the stores take the faults.

@@ -1,5 +1,6 @@
 #include "log/segment_writer.hpp"
 
+#include "file/fault_records.hpp"
 #include "log/newest_segment.hpp"
 
 namespace kvhost::engine {
@@ -47,8 +48,11 @@ Result<std::shared_ptr<SegmentWriter>> SegmentWriter::begin(
     static_cast<void>(files.remove(spare.path));
     return named;
   }
-  KVHOST_TRY(files.sync_directory(directory));
-  KVHOST_TRY(record_newest_segment(files, directory, header.number));
+  {
+    const LogWait wait;
+    KVHOST_TRY(files.sync_directory(directory));
+    KVHOST_TRY(record_newest_segment(files, directory, header.number));
+  }
   if (spare.is_blank) {
     KVHOST_TRY_ASSIGN(const auto blank, files.open_positioned(path));
     KVHOST_TRY_ASSIGN(const uint64_t end, blank->size());

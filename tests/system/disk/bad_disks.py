@@ -59,13 +59,22 @@ def file_contents(folder):
     return {path.relative_to(folder): path.read_bytes() for path in folder.rglob("*.sst")}
 
 
-@contextlib.contextmanager
 def slow_syncs(node, seconds):
     """Delays each sync of the node. The delays end with the context."""
+    return injected(node, "fsync,fdatasync,msync", f"delay_enter={int(seconds * 1e6)}")
+
+
+def failing_reads(node, path):
+    """Imitates a bad checksum on btrfs or ZFS."""
+    return injected(node, "pread64", "error=EIO", "-P", path)
+
+
+@contextlib.contextmanager
+def injected(node, calls, fault, *options):
     tracer = subprocess.Popen(
-        [requirements.program("strace"), "-f", "-o", os.devnull, "-e", "trace=fsync,fdatasync",
-         "-e", f"inject=fsync,fdatasync:delay_enter={int(seconds * 1e6)}",
-         "-p", str(node.process.pid)], stderr=subprocess.DEVNULL)
+        [requirements.program("strace"), "-f", "-o", os.devnull, "-e", f"trace={calls}",
+         "-e", f"inject={calls}:{fault}", *options, "-p", str(node.process.pid)],
+        stderr=subprocess.DEVNULL)
 
     def is_attached():
         if tracer.poll() is not None:
