@@ -150,7 +150,8 @@ void DiskMonitor::publish(const ClusterHealth& cluster) {
   if (checks_) next.differing_members = checks_->differing_members();
   if (pulse_ != nullptr) next.pulse_failure = pulse_->failure();
   next.is_withdrawn = cluster.own.is_withdrawn;
-  const bool has_result = cluster.own.compared.index != 0 && !cluster.own.is_comparing;
+  const bool has_result =
+      cluster.own.compared.index != 0 && !cluster.own.is_comparing && !cluster.own.has_left_out;
   const support::CheckedLock lock(mutex_);
   next.last_comparison_ms = has_result ? cluster.own.comparison_ms : found_.last_comparison_ms;
   next.damaged_directory = found_.damaged_directory;

@@ -62,6 +62,25 @@ Result<uint64_t> tree_bytes(engine::FileSystem& files, const std::string& path, 
   return sum;
 }
 
+// Returns a link at or directly below `path` that leads to an empty directory, as a mount point is
+// while its disk is not mounted.
+std::string empty_link(engine::FileSystem& files, const std::string& path) {
+  const auto content = [&](const std::string& folder) {
+    auto names = files.list(folder);
+    if (names) std::erase(*names, "lost+found");
+    return names;
+  };
+  std::vector<std::string> paths = content(path).value_or(std::vector<std::string>());
+  for (std::string& name : paths) name = child_of(path, name);
+  paths.push_back(path);
+  const auto found = std::ranges::find_if(paths, [&](const std::string& one) {
+    if (!files.is_symbolic_link(one).value_or(false)) return false;
+    const auto names = content(one);
+    return names && names->empty();
+  });
+  return found == paths.end() ? "" : *found;
+}
+
 // For a file on another disk.
 Status copy_durably(engine::FileSystem& files, const std::string& from, const std::string& to) {
   KVHOST_TRY_ASSIGN(const auto source, files.open_for_reading(from));
@@ -182,9 +201,16 @@ std::string replacement_obstacle(engine::FileSystem& files, const std::string& d
   if (!names) return names.error().message();
   uint64_t needed = kSpareBytes;
   for (const std::string& name : *names) {
-    const auto bytes = tree_bytes(files, child_of(data_dir, name), 0);
+    const std::string path = child_of(data_dir, name);
+    const bool is_needed = name == strategy || name == "journals" || name == "tables";
+    if (const std::string link = is_needed ? empty_link(files, path) : ""; !link.empty()) {
+      return link + " leads to an empty directory; mount its disk, or remove the link";
+    }
+    const auto bytes = tree_bytes(files, path, 0);
     if (!bytes) return bytes.error().message();
-    needed += *bytes;
+    // Both the old tables and the new ones then end up on the data directory's disk.
+    const bool is_elsewhere = name == "tables" && files.is_symbolic_link(path).value_or(false);
+    needed += is_elsewhere ? 2 * *bytes : *bytes;
   }
   const auto free = files.free_bytes(data_dir);
   if (!free) return free.error().message();

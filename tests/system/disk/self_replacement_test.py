@@ -5,7 +5,7 @@ import struct
 import time
 import unittest
 
-from bad_disks import KEYS, DiskFieldTest, disk, doctor, file_contents
+from bad_disks import KEYS, DiskFieldTest, disk, doctor, failing_reads, file_contents
 from nodes import BUILD, find, flip_bytes, kvctl, overwrite, wait_until
 
 FATAL_SYNC = BUILD / "tests/system/strategy_change/libkvhost_fatal_sync.so"
@@ -78,7 +78,11 @@ class OneMember:
         link.rename(self.folder / "unmounted")
         link.symlink_to(self.folder / "fast")
         self.assertNotEqual(victim.start().exit_code(), 0)
+        (self.folder / "fast").mkdir()
+        self.assertNotEqual(victim.start().exit_code(), 0)
+        self.assertIn("mount its disk", victim.log())
         self.assertFalse((victim.data / "damaged").exists())
+        shutil.rmtree(self.folder / "fast")
         (self.folder / "unmounted").rename(self.folder / "fast")
         corrupt_manifest(victim)
         victim.start()
@@ -105,6 +109,15 @@ class OneMember:
             self.assertEqual(victim.get_all(), KEYS)
             wait_until(lambda: doctor(*nodes)[0] == 0, "the cluster is healthy")
             self.assertFalse((victim.data / "damaged").exists())
+
+    def test_a_table_whose_reads_fail_is_rebuilt(self):
+        _, victim, _ = nodes = self.filled_cluster()
+        victim.kvctl("flush")
+        with failing_reads(victim, victim.tables()[0]):
+            victim.kvctl("scrub", check=False)
+            wait_until(lambda: victim.metric("kvhost_disk_rebuilds_total") == 1, "it is rebuilt")
+        self.assertEqual(victim.get_all(), KEYS)
+        self.check_replicas(nodes)
 
 
 class Refusals:
