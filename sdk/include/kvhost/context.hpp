@@ -83,7 +83,7 @@ class Executor {
         executor_->self, lane,
         [](void* ctx) noexcept {
           std::unique_ptr<std::function<void()>> mine(static_cast<std::function<void()>*>(ctx));
-          detail::swallowed(*mine);
+          detail::swallowed(*mine, "a task of the executor");
         },
         owned.get());
     if (code != KVH_OK) return {static_cast<StatusCode>(code), "the host's executor queue is full"};

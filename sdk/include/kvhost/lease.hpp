@@ -55,6 +55,7 @@ void call_lease(Store store, const Call& call, const LeaseRequest& request, OnDo
   }
   struct State {
     OnDone on_done;
+    detail::CallOrigin origin;
     std::vector<LeaseInfo> leases{};
     Status thrown{};
 
@@ -68,17 +69,16 @@ void call_lease(Store store, const Call& call, const LeaseRequest& request, OnDo
       });
     }
     static void done(void* ctx, int32_t code, const kvh_error* error) noexcept {
-      const std::unique_ptr<State> self(static_cast<State*>(ctx));
-      detail::swallowed([&] {
-        self->on_done(self->thrown.is_ok() ? detail::read_status(code, error) : self->thrown,
-                      std::move(self->leases));
+      detail::finish_call<State>(ctx, [&](State& self) {
+        self.on_done(self.thrown.is_ok() ? detail::read_status(code, error) : self.thrown,
+                     std::move(self.leases));
       });
     }
   };
   const kvh_call raw_call = call.to_abi();
   const kvh_lease_request raw{sizeof(raw), static_cast<uint32_t>(request.action), request.id,
                               request.ttl_ms};
-  detail::start_call(std::unique_ptr<State>(new State{std::move(on_done)}),
+  detail::start_call(std::unique_ptr<State>(new State{std::move(on_done), {table, call.session}}),
                      [&](State& state, kvh_error* error) {
                        return table->lease(table->self, &raw_call, &raw, {&State::take, &state},
                                            {&State::done, &state}, error);

@@ -142,9 +142,12 @@ class NetTransport : public Transport {
         detail::to_view(raw->address), detail::to_view(raw->local_address), raw->descriptor,
         raw->is_over_limit != 0,       detail::to_view(raw->refusal),       handle};
     std::shared_ptr<NetConnection> made;
-    detail::swallowed([&] {
-      made = static_cast<NetTransport*>(self)->make_connection(*static_cast<NetLoop*>(loop), peer);
-    });
+    detail::swallowed(
+        [&] {
+          made =
+              static_cast<NetTransport*>(self)->make_connection(*static_cast<NetLoop*>(loop), peer);
+        },
+        "make_connection");
     if (made == nullptr) return nullptr;
     made->loop_ = static_cast<NetLoop*>(loop);
     made->handle_ = handle;

@@ -4,7 +4,7 @@
 // Threads:   the connection's loop, unless a function says "any thread".
 // Lifetime:  a connection is shared. A store callback that holds it keeps the loop alive, and
 //            stop() waits until the last copy is gone.
-// Errors:    an exception from a callback aborts that connection and no other.
+// Errors:    an exception from a callback is logged, and aborts that connection and no other.
 #pragma once
 
 #include <atomic>
@@ -83,7 +83,7 @@ class NetLoop {
     do {
       turn_group_.begin();
       next_ns = 1;  // after an exception, try again immediately
-      detail::swallowed([&] { next_ns = on_turn_end(); });
+      detail::swallowed([&] { next_ns = on_turn_end(); }, "on_turn_end");
     } while (turn_group_.submit());
     return next_ns;
   }
@@ -168,6 +168,7 @@ class NetConnection : public std::enable_shared_from_this<NetConnection> {
     try {
       std::forward<Step>(step)();
     } catch (...) {
+      detail::report_exception("a callback of a connection");
       abort();
     }
   }

@@ -16,8 +16,11 @@
 // Threads:   the connection's loop, but a Reply may be called on any thread.
 // Lifetime:  owns a store session, which closes when the last Reply is gone.
 // Errors:    a refused client, an oversized request or a timeout gets error_reply(), then the end.
+//            So does a request for which on_request() throws. A Reply that is dropped without a
+//            call sends error_reply(), and the connection continues.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -28,6 +31,7 @@
 #include <string_view>
 #include <utility>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/detail/conflicts.hpp"
 #include "kvhost/detail/slot_ring.hpp"
 #include "kvhost/net.hpp"
@@ -36,21 +40,27 @@
 namespace kvhost {
 
 class PipelinedConnection : public NetConnection {
+  struct Answer;
+
  public:
   // What a request does. kExclusive runs alone, which suits a request for several keys or a range.
   enum class Access : uint8_t { kNone, kRead, kWrite, kExclusive };
 
-  // The place of one reply. Call it exactly once; an empty text sends nothing.
+  // The place of one reply. Call it, or one of its copies, exactly once; an empty text sends
+  // nothing. A further call is logged and ignored.
   class Reply {
    public:
-    void operator()(std::string text) const { connection_->finish(number_, std::move(text)); }
+    void operator()(std::string text) const {
+      if (answer_ != nullptr && !answer_->is_given.exchange(true)) {
+        return answer_->connection->finish(answer_->number, std::move(text));
+      }
+      detail::report_fault("a Reply was called twice; the second text was not sent");
+    }
 
    private:
     friend class PipelinedConnection;
-    Reply(std::shared_ptr<PipelinedConnection> connection, uint64_t number)
-        : connection_(std::move(connection)), number_(number) {}
-    std::shared_ptr<PipelinedConnection> connection_;
-    uint64_t number_;
+    explicit Reply(std::shared_ptr<Answer> answer) : answer_(std::move(answer)) {}
+    std::shared_ptr<Answer> answer_;
   };
 
   // `transport` names the store session. NetLimits::max_input_bytes must be at least
@@ -74,11 +84,13 @@ class PipelinedConnection : public NetConnection {
       is_waiting_ = must_wait(touch);
       if (is_waiting_) return std::nullopt;
     }
+    auto answer = std::make_shared<Answer>();
+    answer->number = next_number();
     const std::lock_guard lock(mutex_);
     slots_.push_back().touch = touch;
     conflicts_.begin(touch);
-    return Reply(std::static_pointer_cast<PipelinedConnection>(shared_from_this()),
-                 first_ + slots_.size() - 1);
+    answer->connection = std::static_pointer_cast<PipelinedConnection>(shared_from_this());
+    return Reply(std::move(answer));
   }
   // Takes no more requests, and closes after the replies to those that have started.
   void close_after_replies() { is_ending_ = true; }
@@ -92,8 +104,21 @@ class PipelinedConnection : public NetConnection {
   struct Slot {
     detail::Touch touch;
     bool is_ready = false;
+    bool is_dropped = false;
     std::string text;
-    void recycle() { is_ready = false; }
+    void recycle() { is_ready = is_dropped = false; }
+  };
+  // What the copies of a Reply share.
+  struct Answer {
+    Answer() = default;
+    Answer(const Answer&) = delete;
+    Answer& operator=(const Answer&) = delete;
+    ~Answer() {
+      if (connection != nullptr && !is_given) connection->finish(number, std::nullopt);
+    }
+    std::shared_ptr<PipelinedConnection> connection;
+    uint64_t number = 0;
+    std::atomic<bool> is_given{false};
   };
 
   // Starts the first request in `input`, and returns its length, or 0 if it is incomplete.
@@ -108,7 +133,8 @@ class PipelinedConnection : public NetConnection {
     if (peer.is_over_limit) {
       return refuse({StatusCode::OVERLOADED, "the node has reached its connection limit"});
     }
-    const auto session = store_.open_session(transport_, peer.address, peer.connection);
+    const auto session = store_.open_session(transport_, peer.address, peer.connection,
+                                             KVH_SESSION_ANSWERS_FAILURES);
     if (!session) return refuse(session.error());
     call_.session = *session;
   }
@@ -118,10 +144,11 @@ class PipelinedConnection : public NetConnection {
     is_waiting_ = false;
     while (consumed < bytes.size() && !is_ending_) {
       const std::string_view input = bytes.substr(consumed, max_request_bytes_);
-      const std::size_t length = on_request(input);
+      const std::size_t length = try_request(input);
       consumed += length;
       if (length != 0) continue;
-      if (!is_waiting_ && input.size() == max_request_bytes_) on_limit(NetLimit::kInputTooLong);
+      if (!is_waiting_ && !is_ending_ && input.size() == max_request_bytes_)
+        on_limit(NetLimit::kInputTooLong);
       break;
     }
     set_receiving(false);
@@ -148,6 +175,24 @@ class PipelinedConnection : public NetConnection {
                         "a request can have at most " + exact_size_text(max_request_bytes_)));
   }
 
+  // After an exception the request's length is unknown, so no further request can be parsed.
+  std::size_t try_request(std::string_view input) {
+    const uint64_t number = next_number();
+    try {
+      return on_request(input);
+    } catch (...) {
+      detail::report_exception("on_request");
+    }
+    if (next_number() == number) last_reply_ = failure_reply();
+    is_ending_ = true;
+    return 0;
+  }
+  std::string failure_reply() {
+    return error_reply({StatusCode::PLUGIN_ERROR,
+                        "the transport has failed, and the request may or may not have been "
+                        "executed; see the node's log"});
+  }
+  uint64_t next_number() const { return first_ + slots_.size(); }
   void refuse(const Status& why) {
     last_reply_ = error_reply(why);
     on_drain();
@@ -171,7 +216,12 @@ class PipelinedConnection : public NetConnection {
     const uint64_t before = first_;
     for (; !slots_.empty() && slots_.front().is_ready; ++first_) {
       const std::string text = std::move(slots_.front().text);
-      send(text);
+      if (slots_.front().is_dropped) {
+        detail::report_fault("a Reply was dropped without a call; its client got an error");
+        send(failure_reply());
+      } else {
+        send(text);
+      }
       held_bytes_ -= text.size();
       conflicts_.end(slots_.front().touch);
       slots_.pop_front();
@@ -179,11 +229,15 @@ class PipelinedConnection : public NetConnection {
     set_held(0, held_bytes_);
     return first_ != before;
   }
-  void finish(uint64_t number, std::string text) {
+  // Without a text, the Reply was dropped.
+  void finish(uint64_t number, std::optional<std::string> text) {
     const std::lock_guard lock(mutex_);
-    held_bytes_ += text.size();
-    slots_[number - first_].text = std::move(text);
-    slots_[number - first_].is_ready = true;
+    Slot& slot = slots_[number - first_];
+    KVHOST_INVARIANT(!slot.is_ready, "a request is answered twice");
+    slot.is_ready = true;
+    slot.is_dropped = !text;
+    if (text) slot.text = std::move(*text);
+    held_bytes_ += slot.text.size();
     if (number == first_ && !is_receiving_) wake();
   }
 

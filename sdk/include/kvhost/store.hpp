@@ -4,7 +4,8 @@
 //            block; hand over to your own loop.
 // Lifetime:  inputs are borrowed until the call returns; what a callback gets, until it returns.
 //            The Store is good until the component is destroyed.
-// Errors:    callbacks get a Status; the status table says what each code promises.
+// Errors:    callbacks get a Status; the status table says what each code promises. An exception
+//            from the last callback of a call is logged, and closes the session's connection.
 #pragma once
 
 #include <memory>
@@ -115,6 +116,7 @@ class WriteRequest {
 
   void require_absent(std::string_view key) { require(KVH_IF_ABSENT, key, 0, {}); }
   void require_present(std::string_view key) { require(KVH_IF_PRESENT, key, 0, {}); }
+  // The version 0 matches an absent key.
   void require_version(std::string_view key, uint64_t version) {
     require(KVH_IF_VERSION, key, version, {});
   }
@@ -225,17 +227,38 @@ inline WriteReply to_reply(const kvh_result& result) {
   return reply;
 }
 
+// The session that has made a call.
+struct CallOrigin {
+  const kvh_store* store = nullptr;
+  uint64_t session = 0;
+};
+
+// Runs `finish(state)` for the state at `ctx`, which has a member `origin`, and deletes the state.
+template <typename State, typename Finish>
+void finish_call(void* ctx, Finish finish) noexcept {
+  const std::unique_ptr<State> state(static_cast<State*>(ctx));
+  try {
+    finish(*state);
+  } catch (...) {
+    report_exception("a callback of the store");
+    const auto [store, session] = state->origin;
+    if (store != nullptr && KVH_HAS(store, kvh_store, session_failed)) {
+      store->session_failed(store->self, session);
+    }
+  }
+}
+
 // The state of one pending call: deletes itself after its completion.
 template <typename OnOutput, typename OnDone>
 struct PendingCall {
   OnOutput on_output;
   OnDone on_done;
   Status thrown{};  // by on_output
+  CallOrigin origin{};
 
   static void done(void* ctx, int32_t code, const kvh_error* error) noexcept {
-    std::unique_ptr<PendingCall> self(static_cast<PendingCall*>(ctx));
-    swallowed([&] {
-      self->on_done(self->thrown.is_ok() ? read_status(code, error) : std::move(self->thrown));
+    finish_call<PendingCall>(ctx, [&](PendingCall& self) {
+      self.on_done(self.thrown.is_ok() ? read_status(code, error) : std::move(self.thrown));
     });
   }
   kvh_done to_done() { return {&PendingCall::done, this}; }
@@ -294,7 +317,8 @@ class Store {
     if (!has_logins()) return on_done(authenticate(call.session, user, secret));
     using State = detail::PendingCall<std::nullptr_t, OnDone>;
     const kvh_call abi_call = call.to_abi();
-    detail::start_call(std::unique_ptr<State>(new State{nullptr, std::move(on_done)}),
+    detail::start_call(std::unique_ptr<State>(
+                           new State{nullptr, std::move(on_done), {}, {table_, call.session}}),
                        [&](State& state, kvh_error* error) {
                          return table_->log_in(table_->self, &abi_call, detail::to_bytes(user),
                                                detail::to_bytes(secret), state.to_done(), error);
@@ -330,7 +354,7 @@ class Store {
     std::vector<kvh_bytes> raw;
     raw.reserve(keys.size());
     for (const auto key : keys) raw.push_back(detail::to_bytes(key));
-    start_entries(std::move(on_entry), std::move(on_done),
+    start_entries(call, std::move(on_entry), std::move(on_done),
                   [&](kvh_entry_sink sink, kvh_done done, kvh_error* error) {
                     const kvh_call abi_call = call.to_abi();
                     return table_->read(table_->self, &abi_call, raw.data(), raw.size(), sink, done,
@@ -347,15 +371,16 @@ class Store {
     struct State {
       OnDone on_done;
       WriteReply reply;
+      detail::CallOrigin origin;
       static void done(void* ctx, int32_t code, const kvh_error* error) noexcept {
-        std::unique_ptr<State> self(static_cast<State*>(ctx));
-        detail::swallowed(
-            [&] { self->on_done(detail::read_status(code, error), std::move(self->reply)); });
+        detail::finish_call<State>(ctx, [&](State& self) {
+          self.on_done(detail::read_status(code, error), std::move(self.reply));
+        });
       }
     };
     const kvh_call abi_call = call.to_abi();
     detail::start_call(
-        std::unique_ptr<State>(new State{std::move(on_done), {}}),
+        std::unique_ptr<State>(new State{std::move(on_done), {}, {table_, call.session}}),
         [&](State& state, kvh_error* error) {
           const kvh_result_sink sink{[](void* ctx, const kvh_result* result) noexcept {
                                        detail::swallowed([&] {
@@ -395,7 +420,7 @@ class Store {
   template <typename OnEntry, typename OnDone>
   void next_rows(const Call& call, uint64_t cursor, uint64_t max_rows, uint64_t max_bytes,
                  OnEntry on_entry, OnDone on_done) const {
-    start_entries(std::move(on_entry), std::move(on_done),
+    start_entries(call, std::move(on_entry), std::move(on_done),
                   [&](kvh_entry_sink sink, kvh_done done, kvh_error* error) {
                     const kvh_call abi_call = call.to_abi();
                     return table_->cursor_next(table_->self, &abi_call, cursor, max_rows, max_bytes,
@@ -432,18 +457,20 @@ class Store {
     struct State {
       OnDone on_done;
       KeyCount count;
+      detail::CallOrigin origin;
       static void take(void* ctx, const kvh_key_count* raw) noexcept {
         static_cast<State*>(ctx)->count = {raw->keys, raw->keys_with_ttl, raw->is_exact != 0,
                                            KVH_COVERS(raw, kvh_key_count, bytes) ? raw->bytes : 0};
       }
       static void done(void* ctx, int32_t code, const kvh_error* error) noexcept {
-        std::unique_ptr<State> self(static_cast<State*>(ctx));
-        detail::swallowed([&] { self->on_done(detail::read_status(code, error), self->count); });
+        detail::finish_call<State>(
+            ctx, [&](State& self) { self.on_done(detail::read_status(code, error), self.count); });
       }
     };
     const kvh_call abi_call = call.to_abi();
     const kvh_range raw = range.to_abi();
-    detail::start_call(std::unique_ptr<State>(new State{std::move(on_done), {}}),
+    detail::start_call(std::unique_ptr<State>(
+                           new State{std::move(on_done), {}, {table_, call.session}}),
                        [&](State& state, kvh_error* error) {
                          return table_->estimate_keys(table_->self, &abi_call, &raw,
                                                       {&State::take, &state},
@@ -458,14 +485,16 @@ class Store {
     struct State {
       OnDone on_done;
       std::string answer;
+      detail::CallOrigin origin;
       static void done(void* ctx, int32_t code, const kvh_error* error) noexcept {
-        std::unique_ptr<State> self(static_cast<State*>(ctx));
-        detail::swallowed(
-            [&] { self->on_done(detail::read_status(code, error), std::move(self->answer)); });
+        detail::finish_call<State>(ctx, [&](State& self) {
+          self.on_done(detail::read_status(code, error), std::move(self.answer));
+        });
       }
     };
     const kvh_call abi_call = call.to_abi();
-    detail::start_call(std::unique_ptr<State>(new State{std::move(on_done), {}}),
+    detail::start_call(std::unique_ptr<State>(
+                           new State{std::move(on_done), {}, {table_, call.session}}),
                        [&](State& state, kvh_error* error) {
                          return table_->command(table_->self, &abi_call, detail::to_bytes(name),
                                                 detail::to_bytes(arguments),
@@ -542,10 +571,11 @@ class Store {
   }
   bool has_logins() const { return KVH_HAS(table_, kvh_store, session_info); }
   template <typename OnEntry, typename OnDone, typename Start>
-  static void start_entries(OnEntry on_entry, OnDone on_done, Start&& start) {
+  void start_entries(const Call& call, OnEntry on_entry, OnDone on_done, Start&& start) const {
     using State = detail::PendingCall<OnEntry, OnDone>;
     detail::start_call(
-        std::unique_ptr<State>(new State{std::move(on_entry), std::move(on_done)}),
+        std::unique_ptr<State>(
+            new State{std::move(on_entry), std::move(on_done), {}, {table_, call.session}}),
         [&](State& state, kvh_error* error) {
           const kvh_entry_sink sink{
               [](void* ctx, const kvh_entry* entries, uint64_t count,

@@ -63,14 +63,14 @@ class [[nodiscard]] Task {
 };
 
 // The outermost coroutine of a request, which an ordinary function calls and nobody awaits. It
-// frees itself at its end. An exception ends it silently, so clean up in destructors.
+// frees itself at its end. An exception is logged and ends it, so clean up in destructors.
 struct Detached {
   struct promise_type {
     Detached get_return_object() const noexcept { return {}; }
     std::suspend_never initial_suspend() const noexcept { return {}; }
     std::suspend_never final_suspend() const noexcept { return {}; }
     void return_void() const noexcept {}
-    void unhandled_exception() const noexcept {}
+    void unhandled_exception() const noexcept { detail::report_exception("a coroutine"); }
   };
 };
 

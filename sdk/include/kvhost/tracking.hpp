@@ -40,10 +40,11 @@ class Tracking {
   void track(const Call& call, uint64_t from, OnDone on_done) const {
     using State = detail::PendingCall<std::nullptr_t, OnDone>;
     const kvh_call raw = call.to_abi();
-    detail::start_call(std::unique_ptr<State>(new State{nullptr, std::move(on_done)}),
-                       [&](State& state, kvh_error* error) {
-                         return table_->track(table_->self, &raw, from, state.to_done(), error);
-                       });
+    detail::start_call(
+        std::unique_ptr<State>(new State{nullptr, std::move(on_done), {}, {table_, call.session}}),
+        [&](State& state, kvh_error* error) {
+          return table_->track(table_->self, &raw, from, state.to_done(), error);
+        });
   }
 
   // Pins the state that a read with this call would see. on_done(Status, PinnedState).
@@ -51,22 +52,24 @@ class Tracking {
   void pin(const Call& call, OnDone on_done) const {
     struct State {
       OnDone on_done;
+      detail::CallOrigin origin;
       PinnedState pinned{};
 
       static void take(void* ctx, uint64_t snapshot, uint64_t version) noexcept {
         static_cast<State*>(ctx)->pinned = {snapshot, version};
       }
       static void done(void* ctx, int32_t code, const kvh_error* error) noexcept {
-        const std::unique_ptr<State> self(static_cast<State*>(ctx));
-        detail::swallowed([&] { self->on_done(detail::read_status(code, error), self->pinned); });
+        detail::finish_call<State>(
+            ctx, [&](State& self) { self.on_done(detail::read_status(code, error), self.pinned); });
       }
     };
     const kvh_call raw = call.to_abi();
-    detail::start_call(std::unique_ptr<State>(new State{std::move(on_done)}),
-                       [&](State& state, kvh_error* error) {
-                         return table_->snapshot_pin(table_->self, &raw, {&State::take, &state},
-                                                     {&State::done, &state}, error);
-                       });
+    detail::start_call(
+        std::unique_ptr<State>(new State{std::move(on_done), {table_, call.session}}),
+        [&](State& state, kvh_error* error) {
+          return table_->snapshot_pin(table_->self, &raw, {&State::take, &state},
+                                      {&State::done, &state}, error);
+        });
   }
 
  private:

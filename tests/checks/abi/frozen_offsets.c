@@ -558,3 +558,5 @@ FROZEN(kvh_job, drop_bytes, 144);
 FROZEN(kvh_state_facts, conditions, 64);
 FROZEN(kvh_state_machine, log_lost, 200);
 FROZEN(kvh_state_machine, make_room, 208);
+FROZEN(kvh_faults, report, 8);
+FROZEN(kvh_store, session_failed, 312);

@@ -56,7 +56,7 @@ class LineConnection final : public kvhost::PipelinedConnection {
     store().write(call(), request, [=](const Status& status, const kvhost::WriteReply& done) {
       if (!status.is_ok()) return reply(error_line(status));
       if (is_set) return reply("STORED " + std::to_string(done.version) + "\n");
-      reply(done.items.at(0).existed != 0 ? "DELETED\n" : "ABSENT\n");
+      reply(!done.items.empty() && done.items[0].existed != 0 ? "DELETED\n" : "ABSENT\n");
     });
   }
 };

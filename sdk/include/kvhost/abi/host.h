@@ -30,6 +30,7 @@ typedef struct kvh_host {
 #define KVH_SERVICE_METRICS "kvhost.metrics/1"
 #define KVH_SERVICE_STORE "kvhost.store/1"     /* transports, services and filters */
 #define KVH_SERVICE_JOURNAL "kvhost.journal/1" /* replication strategies */
+#define KVH_SERVICE_FAULTS "kvhost.faults/1"   /* since ABI 1.4 */
 
 /* ---- log/1: lines in the host's log, marked with the component's name. */
 #define KVH_LOG_DEBUG 0u
@@ -43,6 +44,15 @@ typedef struct kvh_log {
   int32_t (*enabled)(void* self, uint32_t level) KVH_NOEXCEPT; /* 0 = would be dropped */
   void (*write)(void* self, uint32_t level, kvh_bytes text) KVH_NOEXCEPT;
 } kvh_log;
+
+/* ---- faults/1: for a bug of the plugin that no return value can report, such as an exception in a
+ * callback. Unlike the other services, the table stays valid until the process ends. */
+typedef struct kvh_faults {
+  uint32_t size;
+  uint32_t reserved;
+  /* Logs `text` and counts a fault. `code` is the address of any function of the plugin. */
+  void (*report)(const void* code, kvh_bytes text) KVH_NOEXCEPT;
+} kvh_faults;
 
 /* ---- config: validated values of the component's options, defaults filled in. Control thread, only
  * during create and reconfigure. */

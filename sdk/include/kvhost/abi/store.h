@@ -87,7 +87,7 @@ typedef struct kvh_op {
 
 #define KVH_IF_ABSENT 1u
 #define KVH_IF_PRESENT 2u
-#define KVH_IF_VERSION 3u
+#define KVH_IF_VERSION 3u /* the version 0 matches an absent key */
 #define KVH_IF_VALUE 4u
 /* Holds if the key's `field` is in the `relation` to `version`, or to `value` for KVH_FIELD_VALUE.
  * Numbers compare as signed. An absent key has the facts 0, and no relation holds for its value.
@@ -190,6 +190,9 @@ typedef struct kvh_session_info {
 
 /* The protocol sends credentials with every request, so the connection outlives a login. */
 #define KVH_SESSION_PER_REQUEST 1u
+/* The transport itself answers a request whose callback has failed, so session_failed leaves the
+ * connection open. Since ABI 1.4. */
+#define KVH_SESSION_ANSWERS_FAILURES 2u
 
 /* ---- rights, for what is not a key. Since ABI 1.1. */
 #define KVH_RIGHT_MONITOR 1u /* see the node's state, but no keys */
@@ -453,6 +456,10 @@ typedef struct kvh_store {
   uint64_t (*last_version)(void* self) KVH_NOEXCEPT;
   /* Makes the watch deliver a progress mark as soon as it has caught up with last_version. */
   void (*watch_progress)(void* self, uint64_t session, uint64_t watch) KVH_NOEXCEPT;
+
+  /* Since ABI 1.4. Reports that the plugin could not handle the result of a call of this session.
+   * The host closes the session's connection, whose client would otherwise wait for ever. */
+  void (*session_failed)(void* self, uint64_t session) KVH_NOEXCEPT;
 } kvh_store;
 
 #ifdef __cplusplus

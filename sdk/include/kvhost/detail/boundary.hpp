@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "kvhost/abi/types.h"
+#include "kvhost/detail/faults.hpp"
 #include "kvhost/detail/released_errors.hpp"
 #include "kvhost/result.hpp"
 
@@ -73,11 +74,12 @@ inline Status read_status(int32_t code, const kvh_error* error) {
   return read_details({static_cast<StatusCode>(code), std::move(text)}, error);
 }
 
-// Runs `body` (returning a status code) and turns a throw into PLUGIN_ERROR with its words.
-template <typename Body>
-int32_t guarded(kvh_error* error, const char* where, Body&& body) noexcept {
+// Call it only inside a catch block. Without `error`, the host gets the text as a fault.
+[[gnu::cold, gnu::noinline]] inline int32_t write_exception(kvh_error* error,
+                                                            const char* where) noexcept {
+  if (error == nullptr) report_exception(where);
   try {
-    return body();
+    throw;
   } catch (const std::bad_alloc&) {
     return write_error(error, KVH_OUT_OF_MEMORY, "out of memory");
   } catch (const std::exception& thrown) {
@@ -93,6 +95,16 @@ int32_t guarded(kvh_error* error, const char* where, Body&& body) noexcept {
   }
 }
 
+// Runs `body` (returning a status code) and turns a throw into PLUGIN_ERROR with its words.
+template <typename Body>
+int32_t guarded(kvh_error* error, const char* where, Body&& body) noexcept {
+  try {
+    return body();
+  } catch (...) {
+    return write_exception(error, where);
+  }
+}
+
 // Runs what a caller wants done with a piece of output. A throw ends the output, and is kept: it is
 // what the call came to, whatever the other side says of it.
 template <typename Body>
@@ -103,6 +115,7 @@ int32_t kept(Status& thrown, Body&& body) noexcept {
     return KVH_OK;
   });
   if (code == KVH_OK || !thrown.is_ok()) return code;
+  report_fault({error.text, error.text_size});
   try {
     thrown = read_status(code, &error);
   } catch (...) {
@@ -111,12 +124,13 @@ int32_t kept(Status& thrown, Body&& body) noexcept {
   return code;
 }
 
-// For slots that cannot report: a throw ends here.
+// For slots that return no status: an exception ends here, and the host gets it as a fault.
 template <typename Body>
-void swallowed(Body&& body) noexcept {
+void swallowed(Body&& body, const char* where = "a callback") noexcept {
   try {
     body();
-  } catch (...) {  // NOLINT(bugprone-empty-catch): there is nobody to tell
+  } catch (...) {
+    report_exception(where);
   }
 }
 

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "kvhost/assert.hpp"
+
 namespace kvhost::detail {
 
 // Item has recycle(), which makes it as good as new.
@@ -16,7 +18,10 @@ class SlotRing {
  public:
   bool empty() const { return size_ == 0; }
   std::size_t size() const { return size_; }
-  Item& operator[](std::size_t at) { return places_[(first_ + at) & (places_.size() - 1)]; }
+  Item& operator[](std::size_t at) {
+    KVHOST_INVARIANT(at < size_, "a place outside the queue is used");
+    return places_[(first_ + at) & (places_.size() - 1)];
+  }
   Item& front() { return places_[first_]; }
   Item& back() { return (*this)[size_ - 1]; }
   // Invalidates references to the other items.

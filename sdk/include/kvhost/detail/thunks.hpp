@@ -37,6 +37,7 @@ int32_t create(const kvh_host* host, const kvh_config* config, void** self,
                kvh_error* error) noexcept {
   return guarded(error, "create", [&]() -> int32_t {
     auto instance = std::make_unique<Instance<T>>(Instance<T>{Context(host), nullptr});
+    fault_service = Context(host).service<kvh_faults>(KVH_SERVICE_FAULTS);
     auto made = T::create(instance->context, Config(config));
     if (!made) return write_status(error, made.error());
     if (*made == nullptr) {
@@ -57,7 +58,7 @@ void logged(void* self, const char* where, Body&& body) noexcept {
     body();
     return KVH_OK;
   });
-  if (code == KVH_OK) return;
+  if (code == KVH_OK || report_fault({error.text, error.text_size})) return;
   swallowed([&] {
     static_cast<Instance<T>*>(self)->context.log().error({error.text, error.text_size});
   });
