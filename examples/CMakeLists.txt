@@ -4,6 +4,6 @@ cmake_minimum_required(VERSION 3.25)
 project(kvhost-examples LANGUAGES C CXX)
 enable_testing()
 foreach(example compaction-flat-c transport-finger replication-journaled exporter-statsd service-rust
-    filter-json engine-embedded client-mirror)
+    filter-json filter-write-once engine-embedded client-mirror)
   add_subdirectory(${example})
 endforeach()

@@ -37,6 +37,12 @@ struct FilteredOp {
 
   bool is_put() const { return type == KVH_OP_PUT; }
   bool is_delete() const { return type == KVH_OP_DELETE || type == KVH_OP_DELETE_RANGE; }
+  // Whether it can change or delete a key that begins with `prefix`, in its own space.
+  bool touches(std::string_view prefix) const {
+    if (type != KVH_OP_DELETE_RANGE) return key.starts_with(prefix);
+    const std::string_view first = std::max(key, prefix);
+    return first.starts_with(prefix) && ((flags & KVH_OP_TO_END) != 0 || first < value);
+  }
 };
 
 // A client's write, borrowed until check_write() returns. Iterating over it gives its operations.
@@ -94,7 +100,39 @@ class FilteredWrite {
     return detail::strided(raw_.conditions, raw_.condition_stride, index);
   }
 
+  // Whether `op` only creates its key, because a condition makes the write fail if the key exists.
+  // This covers the forms of all protocols, such as Redis's SET NX and etcd's create_revision = 0.
+  bool only_creates(const FilteredOp& op) const {
+    if (!op.is_put() && op.type != KVH_OP_INCREMENT) return false;
+    for (uint64_t i = 0; i < condition_count(); ++i) {
+      const kvh_condition one = condition(i);
+      const uint32_t space =
+          (one.type & KVH_OTHER_SPACE) != 0 ? one.type >> KVH_SPACE_SHIFT : raw_.space;
+      if (detail::to_view(one.key) == op.key && space == op.space && needs_absence(one)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
  private:
+  static bool needs_absence(const kvh_condition& condition) {
+    const uint32_t type = condition.type & (KVH_OTHER_SPACE - 1);
+    if (type == KVH_IF_VERSION) return condition.version == 0;
+    if (type != KVH_IF_COMPARE) return type == KVH_IF_ABSENT;
+    if (condition.field > KVH_FIELD_CHANGES || (condition.flags & KVH_COMPARE_RANGE) != 0) {
+      return false;
+    }
+    // These three fields are 0 for an absent key, and positive for any other.
+    const auto number = static_cast<int64_t>(condition.version);
+    if ((condition.flags & KVH_COMPARE_NEGATED) != 0) {
+      return number <= 0 && (condition.relation == KVH_RELATION_NOT_EQUAL ||
+                             condition.relation == KVH_RELATION_GREATER);
+    }
+    return (condition.relation == KVH_RELATION_EQUAL && number <= 0) ||
+           (condition.relation == KVH_RELATION_LESS && number <= 1);
+  }
+
   const kvh_filtered_write& raw_;
 };
 static_assert(std::forward_iterator<FilteredWrite::Iterator>);

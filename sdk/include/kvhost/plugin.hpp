@@ -111,6 +111,15 @@ constexpr bool has_valid_names(const std::array<ComponentSpec, N>& components) {
                      [](const ComponentSpec& spec) { return is_short_name(spec.name); });
 }
 
+// An older host would ignore the flag, and let the deletes pass.
+template <std::size_t N>
+constexpr bool has_known_flags(const std::array<ComponentSpec, N>& components, int required_minor) {
+  return required_minor >= 4 ||
+         std::none_of(components.begin(), components.end(), [](const ComponentSpec& spec) {
+           return (spec.flags & KVH_COMPONENT_SEES_DELETES) != 0;
+         });
+}
+
 constexpr std::size_t number_length(uint32_t number) {
   std::size_t length = 1;
   while (number >= 10) {
@@ -242,6 +251,9 @@ constexpr ComponentSpec filter(std::string_view name, std::string_view doc = {},
   constexpr auto kvhost_plugin_components = ::kvhost::detail::component_list(__VA_ARGS__);     \
   static_assert(::kvhost::detail::has_valid_names(kvhost_plugin_components),                   \
                 "kvhost: a component's name must have 1 to 64 of a-z, 0-9 and -");             \
+  static_assert(::kvhost::detail::has_known_flags(kvhost_plugin_components,                    \
+                                                  KVHOST_PLUGIN_REQUIRES_MINOR),               \
+                "kvhost: KVH_COMPONENT_SEES_DELETES needs KVHOST_PLUGIN_REQUIRES_MINOR 4");    \
   static_assert(::kvhost::detail::is_short_name(id, "._"),                                     \
                 "kvhost: a plugin's id must have 1 to 64 of a-z, 0-9, -, _ and .");            \
   __attribute__((section(KVH_MANIFEST_SECTION), used)) constexpr auto kvhost_plugin_manifest = \

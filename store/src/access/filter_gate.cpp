@@ -45,6 +45,7 @@ void FilterGate::set_chain(FilterChain chain) {
     const std::lock_guard lock(mutex_);
     if (chain == chain_) return;
     chain_.swap(chain);
+    sees_deletes_ = std::ranges::any_of(chain_, &ChainedFilter::sees_deletes);
     has_filters_.store(!chain_.empty(), std::memory_order_release);
   }
   // A session that has bound the previous chain did so under its mutex, so this visit follows it.
@@ -70,7 +71,9 @@ std::shared_ptr<const FilteredClient> FilterGate::bind(const SessionClient& clie
 
 Status FilterGate::check(const kvh_call& call, const WriteInput& input,
                          const CallTime& time) const {
-  if (is_service_session(call.session) || only_deletes(input)) return {};
+  if (is_service_session(call.session) || input.op_count == 0) return {};
+  const bool is_delete = only_deletes(input);
+  if (is_delete && !sees_deletes_) return {};
   std::shared_ptr<const FilteredClient> client;
   const bool is_open = core_.sessions.with_client(call.session, [&](SessionClient& session) {
     if (!session.filtered || session.filtered->principal != session.principal) {
@@ -94,6 +97,7 @@ Status FilterGate::check(const kvh_call& call, const WriteInput& input,
       .condition_stride = input.condition_stride,
       .received_ns = time.started_ns};
   for (const auto& filter : client->chain) {
+    if (is_delete && !filter->sees_deletes()) continue;
     Status verdict = filter->check(write);
     if (verdict.is_ok()) continue;
     KVHOST_INVARIANT(verdict.reason() == KVH_REASON_FILTERED, "a refusal does not name its filter");

@@ -34,7 +34,8 @@ class FilterGate {
 
   StoreCore& core_;
   std::atomic<bool> has_filters_{false};
-  mutable std::mutex mutex_;  // may be taken under a session's mutex
+  std::atomic<bool> sees_deletes_{false};  // some filter does
+  mutable std::mutex mutex_;               // may be taken under a session's mutex
   FilterChain chain_;
   std::atomic<uint64_t> last_due_ns_{0};  // of the delayed refusals
 };

@@ -18,6 +18,8 @@ class ChainedFilter {
   virtual ~ChainedFilter() = default;
   // A failure has the reason KVH_REASON_FILTERED, and its message names the filter.
   virtual Status check(const kvh_filtered_write& write) = 0;
+  // Whether it also gets the requests that only delete.
+  virtual bool sees_deletes() const { return false; }
 };
 
 using FilterChain = std::vector<std::shared_ptr<ChainedFilter>>;

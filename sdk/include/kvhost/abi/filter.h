@@ -2,7 +2,8 @@
  *
  * A filter sees a write after the store has authorized it and before the write is ordered. Filters
  * run in the order of the configuration, and the first refusal fails the whole request. They do not
- * see reads, requests that only delete, lease calls, or the writes of services and other nodes.
+ * see reads, lease calls, expiry, or the writes of services and other nodes. Only a filter with
+ * KVH_COMPONENT_SEES_DELETES sees the requests that only delete.
  *
  * A filter gets kvhost.store/1 with the rights of a service, from `start` until `stop` returns.
  *

@@ -86,6 +86,8 @@ typedef struct kvh_component {
 /* Every reload calls `reconfigure`, even if no option has changed, so that the component can read its
  * files again. Since ABI 1.1. */
 #define KVH_COMPONENT_RELOADS_FILES 4u
+/* A filter also sees the requests that only delete. Since ABI 1.4. */
+#define KVH_COMPONENT_SEES_DELETES 8u
 
 typedef struct kvh_plugin {
   uint32_t size;
