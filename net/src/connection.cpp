@@ -50,7 +50,7 @@ void Connection::drain() {
   touch();
   if (phase_ == Phase::kHandshake) abort();
   if (!is_open()) return;
-  handler().draining == nullptr ? close() : handler().draining(state_);
+  handler()->draining == nullptr ? close() : handler()->draining(state_);
 }
 
 void Connection::touch() noexcept {
@@ -109,6 +109,12 @@ void Connection::close() noexcept {
   touch();
 }
 
+void Connection::disconnect() {
+  loop_.run([weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->close();
+  });
+}
+
 void Connection::abort() noexcept {
   if (phase_ == Phase::kClosed) return;
   is_aborted_ = true;
@@ -152,7 +158,7 @@ Connection::Times Connection::times() const {
   }
   if (budget().has_turn(share_)) due.poll = now_ns + kThrottlePollNs;
   if (!budget().postpones_deadline(share_)) due.deadline = deadline_ns_;
-  if (is_paused_ && !is_reading_ && !has_reported_hang_up_ && handler().hung_up != nullptr) {
+  if (is_paused_ && !is_reading_ && !has_reported_hang_up_ && handler()->hung_up != nullptr) {
     due.poll = std::min(due.poll, now_ns + kHangUpPollNs);
   }
   if (!is_reading_ || output_.size() != 0) return due;
@@ -187,7 +193,7 @@ void Connection::on_alarm() {
   }
   if (is_open() && due.deadline <= now_ns && deadline_ns_ <= now_ns) {
     deadline_ns_ = kNever;
-    if (handler().deadline != nullptr) handler().deadline(state_);
+    if (handler()->deadline != nullptr) handler()->deadline(state_);
   }
 }
 
@@ -213,8 +219,8 @@ bool Connection::evict_if_stalled() {
 
 void Connection::report_limit(uint32_t limit) {
   if (!is_open()) return;
-  const auto report = handler().limit_reached;
-  if (report != nullptr) report(state_, limit);
+  const auto report = handler()->limit_reached;
+  if (report != nullptr) handler()->limit_reached(state_, limit);
   if (report == nullptr || limit != KVH_NET_IDLE) close();
 }
 
@@ -312,7 +318,7 @@ void Connection::deliver() {
   if (may_take_input() && has_fresh_input_) {
     has_fresh_input_ = false;
     loop_.begin_turn();
-    const uint64_t consumed = handler().received(state_, detail::to_bytes(input_.view()));
+    const uint64_t consumed = handler()->received(state_, detail::to_bytes(input_.view()));
     input_.consume(consumed);
     if (consumed != 0) consumed_ns_ = loop_.now_ns();
     if (!may_take_input()) has_fresh_input_ = input_.size() != 0;
@@ -324,13 +330,13 @@ void Connection::deliver() {
   if (is_paused_ || has_fresh_input_) return report_hang_up();
   has_reported_end_ = true;
   loop_.begin_turn();
-  handler().input_ended == nullptr ? close() : handler().input_ended(state_);
+  handler()->input_ended == nullptr ? close() : handler()->input_ended(state_);
 }
 
 void Connection::report_hang_up() {
-  if (std::exchange(has_reported_hang_up_, true) || handler().hung_up == nullptr) return;
+  if (std::exchange(has_reported_hang_up_, true) || handler()->hung_up == nullptr) return;
   loop_.begin_turn();
-  handler().hung_up(state_);
+  handler()->hung_up(state_);
 }
 
 // ---- output
@@ -371,7 +377,7 @@ void Connection::flush() {
   // The rest waits for the next turn, so that other connections get theirs.
   if (output_.size() != 0 && !is_blocked_) touch();
   const uint64_t sent = std::exchange(unreported_bytes_, 0);
-  if (sent != 0 && is_open() && handler().writable != nullptr) handler().writable(state_, sent);
+  if (sent != 0 && is_open() && handler()->writable != nullptr) handler()->writable(state_, sent);
 }
 
 // ---- the end
@@ -395,7 +401,7 @@ void Connection::leave_transport() {
   }
   if (state_ == nullptr) return;
   loop_.begin_turn();
-  handler().closed(std::exchange(state_, nullptr));
+  handler()->closed(std::exchange(state_, nullptr));
 }
 
 void Connection::shut() {

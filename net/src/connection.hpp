@@ -53,6 +53,7 @@ class Connection final : public kvh_net_connection,
   bool is_admitted() const;
   void note_login();
   void end_login();
+  void disconnect();
   std::shared_ptr<support::ReplyAccount> reply_account() const { return account_; }
 
   // As the slots of kvh_net.
@@ -79,7 +80,7 @@ class Connection final : public kvh_net_connection,
       abort();
     }
   }
-  const kvh_net_handler& handler() const { return loop_.handler(); }
+  Loop::Handler handler() const { return loop_.handler(); }
   MemoryBudget& budget() const { return loop_.endpoint().tenant.budget; }
   bool is_open() const { return phase_ == Phase::kOpen && !is_aborted_; }
   void account();

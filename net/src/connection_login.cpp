@@ -86,7 +86,7 @@ void Connection::hand_to_transport(std::string_view refusal) {
                           stream_.descriptor(),
                           0,
                           detail::to_bytes(refusal)};
-  state_ = handler().opened(endpoint.self, loop_.state(), this, &peer);
+  state_ = handler()->opened(endpoint.self, loop_.state(), this, &peer);
   is_released_ = state_ == nullptr;
   if (state_ == nullptr) abort();
   if (!is_counted_) close();

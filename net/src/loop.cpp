@@ -62,6 +62,7 @@ void Loop::run_tasks() {
   for (kvh_net_task* task = tasks_.take(); task != nullptr;) {
     begin_turn();
     kvh_net_task* const current = std::exchange(task, task->next);
+    const support::WatchedCall watched(kTransportCallback, current->run);
     current->run(current);
   }
 }
@@ -78,8 +79,8 @@ void Loop::end_turn() {
   if (tasks_.has_due()) run_tasks();
   // A callback may touch further connections.
   for (std::size_t i = 0; i < touched_.size(); ++i) touched_[i]->receive();
-  const kvh_net_handler& handler = this->handler();
-  const uint64_t next_ns = handler.turn_ended == nullptr ? 0 : handler.turn_ended(state_);
+  const kvh_net_handler& table = endpoint_.handler;
+  const uint64_t next_ns = table.turn_ended == nullptr ? 0 : handler()->turn_ended(state_);
   is_in_turn_ = false;
   settling_.swap(touched_);
   for (Connection* const connection : settling_) connection->settle();
@@ -93,7 +94,7 @@ void Loop::end_turn() {
 
   if (drained_ && sockets_ == 0) std::exchange(drained_, nullptr)();
   if (is_stopping_ && connections_.empty() &&
-      (handler.is_busy == nullptr || handler.is_busy(state_) == 0)) {
+      (table.is_busy == nullptr || handler()->is_busy(state_) == 0)) {
     return context_.stop();
   }
   if (next_ns > now_ns_) {

@@ -21,6 +21,7 @@
 #include "kvhost/status.hpp"
 #include "reactor.hpp"
 #include "stream.hpp"
+#include "support/watched_call.hpp"
 #include "task_queue.hpp"
 #include "tenant.hpp"
 
@@ -80,11 +81,22 @@ class Loop final : public kvh_net_loop, private Reactor::Reader {
    private:
     Loop& loop_;
   };
-  // The transport's callbacks, for a caller that is about to run one.
-  const kvh_net_handler& handler() {
+  // The transport's callbacks. They are watched for as long as this object lives.
+  class Handler {
+   public:
+    explicit Handler(const Endpoint& endpoint)
+        : table_(endpoint.handler), watched_(kTransportCallback, endpoint.tenant.identity) {}
+    const kvh_net_handler* operator->() const { return &table_; }
+
+   private:
+    const kvh_net_handler& table_;
+    const support::WatchedCall watched_;
+  };
+  // For a caller that is about to run a callback.
+  Handler handler() {
     KVHOST_INVARIANT(is_current(), "a transport's callback would run outside its loop");
     KVHOST_INVARIANT(!is_in_transport_call_, "a callback would run inside the transport's call");
-    return endpoint_.handler;
+    return Handler(endpoint_);
   }
 
   void begin_turn() noexcept {
@@ -121,6 +133,7 @@ class Loop final : public kvh_net_loop, private Reactor::Reader {
 
  private:
   static constexpr std::size_t kMostLingering = 256;
+  static constexpr support::CallSite kTransportCallback{"a callback of the network service", true};
   // Memory for one handler that is queued at most once at a time, so that queueing cannot fail.
   struct alignas(std::max_align_t) HandlerSlot {
     std::array<char, 128> bytes;

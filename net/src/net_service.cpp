@@ -161,6 +161,8 @@ void NetService::note_login(kvh_net_connection* connection) { of(connection).not
 
 void NetService::end_login(kvh_net_connection* connection) { of(connection).end_login(); }
 
+void NetService::disconnect(kvh_net_connection* connection) { of(connection).disconnect(); }
+
 std::shared_ptr<support::ReplyAccount> NetService::reply_account(kvh_net_connection* connection) {
   return of(connection).reply_account();
 }
@@ -174,6 +176,7 @@ const kvh_net* NetService::table_for(const std::string& name, const Context& con
       *tenants_.emplace_back(std::make_unique<Tenant>(Tenant{name,
                                                              node.io_threads,
                                                              context.log(),
+                                                             context.service<void>(KVH_SERVICE_LOG),
                                                              metrics_of(context.metrics(), name),
                                                              *budget_,
                                                              *admission_,

@@ -65,6 +65,7 @@ struct Tenant {
   std::string name;
   uint32_t threads;
   Log log;
+  const void* identity;  // for a WatchedCall
   NetMetrics metrics;
   MemoryBudget& budget;
   const Admission& admission;

@@ -48,8 +48,12 @@ json::value embedded(std::string_view text) {
 }
 
 Result<json::value> health(AdminParts& admin, engine::Engine*) {
-  return json::value(
-      json::object{{"status", "ok"}, {"state", state_name(admin.core.state.load())}});
+  const auto failure =
+      admin.core.node == nullptr ? std::nullopt : admin.core.node->liveness_failure();
+  json::object section{{"status", failure ? "hung" : "ok"},
+                       {"state", state_name(admin.core.state.load())}};
+  if (failure) section["reason"] = *failure;
+  return json::value(std::move(section));
 }
 
 Result<json::value> ready(AdminParts& admin, engine::Engine*) {
@@ -187,6 +191,9 @@ Result<json::value> status(AdminParts& admin, engine::Engine* engine) {
   if (admin.core.node != nullptr) {
     out.filters = admin.core.node->filters();
     out.disk = admin.core.node->disk_health();
+    if (auto troubles = admin.core.node->plugin_troubles(); !troubles.empty()) {
+      out.plugin_troubles = std::move(troubles);
+    }
   }
   out.sessions = admin.core.counters->sessions.load();
   out.pending_calls = admin.core.pending.size();

@@ -4,11 +4,12 @@
 #include <memory>
 #include <utility>
 
-#include "kvhost/detail/boundary.hpp"
 #include "entry/past_state.hpp"
+#include "entry/store_parts.hpp"
+#include "kvhost/detail/boundary.hpp"
 #include "request/read_call.hpp"
 #include "request/request_checks.hpp"
-#include "entry/store_parts.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -65,7 +66,8 @@ class PageRead final : public ReadCall {
     if (!mine) return {};
     core().counters->operations(OperationKind::kScan, 1);
     if (!page.rows().empty()) {
-      sink_.fn(sink_.ctx, page.rows().data(), page.rows().size(), sizeof(kvh_entry));
+      support::call_watched(support::kStoreOutput, sink_, page.rows().data(), page.rows().size(),
+                            sizeof(kvh_entry));
     }
     finish({});
     return {};

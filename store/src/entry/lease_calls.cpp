@@ -13,6 +13,7 @@
 #include "kvhost/size_text.hpp"
 #include "lease/lease_records.hpp"
 #include "request/step_call.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -58,7 +59,8 @@ kvh_lease lease_to_abi(const LeaseTime& time, const LeaseState& lease) {
 
 Status deliver_leases(StepCall& step, const LeaseTask& task, std::span<const kvh_lease> leases) {
   return step.complete([&] {
-    for (const kvh_lease& lease : leases) task.sink.fn(task.sink.ctx, &lease);
+    for (const kvh_lease& lease : leases)
+      support::call_watched(support::kStoreOutput, task.sink, &lease);
     return Status();
   });
 }

@@ -5,6 +5,7 @@
 #include "entry/store_parts.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "request/step_call.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -103,7 +104,7 @@ class KeyCount final : public StepCall {
     }
     state_.snapshot.reset();
     return complete([&] {
-      sink_.fn(sink_.ctx, &total);
+      support::call_watched(support::kStoreOutput, sink_, &total);
       return Status();
     });
   }

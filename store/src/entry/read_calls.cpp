@@ -4,15 +4,16 @@
 #include <utility>
 #include <vector>
 
+#include "entry/past_state.hpp"
+#include "entry/store_parts.hpp"
+#include "entry/write_group.hpp"
 #include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "request/entry_ttl.hpp"
-#include "entry/past_state.hpp"
 #include "request/read_call.hpp"
 #include "request/request_checks.hpp"
-#include "entry/write_group.hpp"
-#include "entry/store_parts.hpp"
 #include "shard/read_fence.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -85,7 +86,7 @@ Result<Attempt> read_one(const ReadView& view, std::string_view key, bool memory
   if (!view.reply->cover(got.value.view().size())) return Attempt::kNeedsMemory;
   const kvh_entry entry = to_entry(key, got, got.expires_at_ms == 0 ? 0 : view.time());
   if (call != nullptr && !call->take()) return Attempt::kDropped;
-  sink.fn(sink.ctx, &entry, 1, sizeof entry);
+  support::call_watched(support::kStoreOutput, sink, &entry, 1, sizeof entry);
   return Attempt::kAnswered;
 }
 
@@ -131,7 +132,9 @@ Result<Attempt> read_many(const ReadView& view, std::span<const KeyRef> keys, bo
     if (!is_complete) return Attempt::kNeedsDisk;
   }
   if (call != nullptr && !call->take()) return Attempt::kDropped;
-  if (!entries.empty()) sink.fn(sink.ctx, entries.data(), entries.size(), sizeof(kvh_entry));
+  if (!entries.empty())
+    support::call_watched(support::kStoreOutput, sink, entries.data(), entries.size(),
+                          sizeof(kvh_entry));
   return Attempt::kAnswered;
 }
 

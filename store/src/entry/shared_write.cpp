@@ -9,6 +9,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "request/batch_encoder.hpp"
 #include "support/deferred_wakeups.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -23,7 +24,7 @@ void end_member(StoreCounters& counters, const WriteMember& member, int32_t code
                 const kvh_error* error) {
   const PendingFacts& facts = member.facts;
   counters.request_done(facts.session, facts.kind, code, monotonic_ns() - facts.started_ns);
-  facts.done.fn(facts.done.ctx, code, error);
+  support::call_watched(support::kStoreCompletion, facts.done, code, error);
 }
 
 void fail_member(StoreCounters& counters, const WriteMember& member, const Status& failure) {
@@ -88,8 +89,8 @@ void answer_members(StoreCounters& counters, std::span<WriteMember> members,
     result.items = &outcome.items[op_count - member.op_count];
     result.item_count = member.op_count;
     result.version = outcome.items[op_count - 1].version;
-    member.sink.fn(member.sink.ctx, &result);
-    member.facts.done.fn(member.facts.done.ctx, KVH_OK, nullptr);
+    support::call_watched(support::kStoreCompletion, member.sink, &result);
+    support::call_watched(support::kStoreCompletion, member.facts.done, KVH_OK, nullptr);
   }
 }
 

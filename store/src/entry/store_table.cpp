@@ -64,6 +64,9 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
       if (core.node != nullptr && KVH_COVERS(info, kvh_session_info, flags) &&
           info->connection != nullptr) {
         client.replies = core.node->reply_account(info->connection);
+        if ((info->flags & KVH_SESSION_ANSWERS_FAILURES) == 0) {
+          client.closed_on_failure = info->connection;
+        }
       }
       const bool has_certificate = !client.certificate_name.empty();
       KVHOST_TRY_ASSIGN(*session, core.sessions.open(std::move(client)));
@@ -81,6 +84,15 @@ void session_close(void* self, uint64_t session) noexcept {
   detail::swallowed([&] { core_of(self).watches.close_session(session); });
   detail::swallowed([&] { core_of(self).sessions.close(session); });
   detail::swallowed([&] { core_of(self).admin.backup_sources.close_session(session); });
+}
+
+void session_failed(void* self, uint64_t session) noexcept {
+  detail::swallowed([&] {
+    StoreParts& core = core_of(self);
+    core.sessions.with_client(session, [&](const SessionClient& client) {
+      if (client.closed_on_failure != nullptr) core.node->disconnect(client.closed_on_failure);
+    });
+  });
 }
 
 int32_t authenticate(void* self, uint64_t session, kvh_bytes user, kvh_bytes secret,
@@ -313,6 +325,7 @@ StoreTable::StoreTable(StoreParts& store_core) : core(store_core) {
   table.self = this;
   table.session_open = &session_open;
   table.session_close = &session_close;
+  table.session_failed = &session_failed;
   table.authenticate = &authenticate;
   table.read = &read;
   table.write = &write;

@@ -10,6 +10,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "request/batch_encoder.hpp"
 #include "request/step_call.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -69,7 +70,7 @@ Status deliver_pin(StepCall& step, SessionTable::SnapshotRef state, kvh_snapshot
     const uint64_t version = state->sequence();
     KVHOST_TRY_ASSIGN(const uint64_t id,
                       step.core().sessions.add_pin(step.call().session, std::move(state)));
-    sink.fn(sink.ctx, id, version);
+    support::call_watched(support::kStoreOutput, sink, id, version);
     return {};
   });
 }

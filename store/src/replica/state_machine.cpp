@@ -15,6 +15,7 @@
 #include "replica/skip_entry.hpp"
 #include "request/request_checks.hpp"
 #include "request/write_outcome.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -319,6 +320,8 @@ void StateMachine::on_durable(void (*fn)(void*, const kvh_position*) KVH_NOEXCEP
 
 void StateMachine::tell_durable(const kvh_position& position) {
   const std::shared_lock lock(listener_mutex_);
+  static constexpr support::CallSite kOnDurable{"the callback of on_durable", true};
+  const support::WatchedCall watched(kOnDurable, on_durable_);
   if (on_durable_ != nullptr) on_durable_(on_durable_ctx_, &position);
 }
 

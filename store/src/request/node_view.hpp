@@ -16,6 +16,7 @@
 #include "kvhost/result.hpp"
 #include "support/disk_health.hpp"
 #include "support/filter_summary.hpp"
+#include "support/plugin_trouble.hpp"
 #include "support/reply_account.hpp"
 
 namespace kvhost::host {
@@ -84,6 +85,11 @@ class NodeView {
   virtual std::vector<support::FilterSummary> filters() const { return {}; }
   // Why the node cannot serve, beside what the store itself knows; empty = it can.
   virtual std::vector<std::string> not_ready_reasons() const { return {}; }
+  virtual std::vector<support::PluginTrouble> plugin_troubles() const { return {}; }
+  // Why the node should be restarted.
+  virtual std::optional<std::string> liveness_failure() const { return std::nullopt; }
+  // Closes a connection of the network service. It does not block.
+  virtual void disconnect(kvh_net_connection* /*connection*/) {}
   // The sections "plugins" and "config", as JSON texts.
   virtual std::string plugins_json() const = 0;
   virtual std::string config_json() const = 0;

@@ -6,6 +6,7 @@
 
 #include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -38,11 +39,11 @@ void PendingCall::finish(const Status& status) {
   // Counted before the answer: who has it finds it counted.
   table_.count(facts_, code);
   if (status.is_ok()) {
-    facts_.done.fn(facts_.done.ctx, KVH_OK, nullptr);
+    support::call_watched(support::kStoreCompletion, facts_.done, KVH_OK, nullptr);
   } else {
     kvh_error words = detail::make_error();
     detail::write_status(&words, status);
-    facts_.done.fn(facts_.done.ctx, code, &words);
+    support::call_watched(support::kStoreCompletion, facts_.done, code, &words);
   }
   table_.pending_.leave();
 }

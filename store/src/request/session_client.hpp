@@ -30,7 +30,8 @@ struct SessionClient {
   std::string certificate_name;
   std::string service;  // the name of the service that has opened the session, if one has
   kvh_net_connection* connection = nullptr;
-  uint64_t flags = 0;  // KVH_SESSION_…
+  kvh_net_connection* closed_on_failure = nullptr;  // see kvh_store.session_failed
+  uint64_t flags = 0;                               // KVH_SESSION_…
   std::shared_ptr<const Principal> principal;
   const char* end_of_login = nullptr;  // why `principal` was taken away
   bool has_shown_secret = false;       // it logged in with neither a certificate nor a ticket

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 
@@ -64,7 +65,7 @@ kvh_result WriteOutcome::to_abi() const {
 void WriteOutcome::tell(kvh_result_sink sink) const {
   if (!has_result()) return;
   const kvh_result result = to_abi();
-  sink.fn(sink.ctx, &result);
+  support::call_watched(support::kStoreCompletion, sink, &result);
 }
 
 }  // namespace kvhost::host

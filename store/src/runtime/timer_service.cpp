@@ -6,6 +6,7 @@
 #include <new>
 
 #include "support/signal_stack.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -99,7 +100,8 @@ void TimerService::run() {
     entries_.erase(id);
     running_id_ = id;
     lock.unlock();
-    entry.fn(entry.ctx);
+    static constexpr support::CallSite kTimer{"a callback of the timer", false};
+    support::call_watched(kTimer, entry);
     lock.lock();
     running_id_ = 0;
     finished_.notify_all();

@@ -5,6 +5,7 @@
 #include "kvhost/assert.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/engine/side_records.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 
@@ -68,7 +69,8 @@ int32_t Watcher::deliver() {
   int32_t code = KVH_OK;
   credit -= static_cast<int64_t>(cost_);
   if (const std::lock_guard lock(sink_mutex_); !is_closed_) {
-    code = sink_.fn(sink_.ctx, events_.data(), events_.size(), sizeof(kvh_watch_event));
+    code = support::call_watched(support::kStoreCompletion, sink_, events_.data(), events_.size(),
+                                 sizeof(kvh_watch_event));
   }
   if (code == KVH_OK) reported_version = events_.back().version;
   drop_events();

@@ -8,6 +8,7 @@
 #include "support/disk_health.hpp"
 #include "support/filter_summary.hpp"
 #include "support/json_struct.hpp"
+#include "support/plugin_trouble.hpp"
 
 namespace kvhost::support {
 
@@ -214,6 +215,8 @@ BOOST_DESCRIBE_STRUCT(DiskHealth, (),
                        replacement, replacing_members, damaged_directory, corrupt_table, rebuilds,
                        last_comparison_ms, differing_members, is_withdrawn, withdrawn_members))
 
+BOOST_DESCRIBE_STRUCT(PluginTrouble, (), (plugin, component, faults, hang))
+
 struct NodeStatus {
   NodeSummary node;
   Nullable<EngineSummary> engine;
@@ -226,11 +229,12 @@ struct NodeStatus {
   uint64_t sessions = 0;
   uint64_t pending_calls = 0;
   std::vector<FilterSummary> filters;
-  std::optional<DiskHealth> disk;  // absent before 0.5.0
+  std::optional<DiskHealth> disk;                             // absent before 0.5.0
+  std::optional<std::vector<PluginTrouble>> plugin_troubles;  // absent if there are none
 };
 BOOST_DESCRIBE_STRUCT(NodeStatus, (),
                       (node, engine, database, history, replication, shard, transports, security,
-                       sessions, pending_calls, filters, disk))
+                       sessions, pending_calls, filters, disk, plugin_troubles))
 
 ClusterView view_of(const NodeStatus& status);
 

@@ -49,6 +49,7 @@ class Examination {
     look_at_security(status);
     look_at_filters(status);
     look_at_plugins(plugins);
+    look_at_plugin_troubles(status);
     return std::move(findings_);
   }
 
@@ -247,6 +248,24 @@ class Examination {
     }
     add("plugins", failed.empty() ? "none failed" : "failed: " + failed,
         failed.empty() ? "" : "run `kvctl plugin inspect` on each file");
+  }
+  void look_at_plugin_troubles(const NodeStatus& status) {
+    if (!status.plugin_troubles) return;
+    for (const PluginTrouble& one : *status.plugin_troubles) {
+      const auto is_reported = [&](const FilterSummary& filter) {
+        return filter.name == one.component && filter.faults >= one.faults;
+      };
+      if (!one.hang.empty()) {
+        add("hang", one.hang,
+            "see the backtrace in the node's log; correct or remove the plugin, and restart the "
+            "node");
+      } else if (std::ranges::none_of(status.filters, is_reported)) {
+        findings_.push_back(
+            {"faults",
+             one.component + " (" + one.plugin + ") has had " + count_text(one.faults, "fault"),
+             "see the node's log, and report them to the plugin's author", true, true});
+      }
+    }
   }
 
   std::vector<Finding> findings_;

@@ -71,6 +71,8 @@ class NetService {
   static bool is_admitted(kvh_net_connection* connection);
   static void note_login(kvh_net_connection* connection);
   static void end_login(kvh_net_connection* connection);
+  // Closes the connection after its queued output.
+  static void disconnect(kvh_net_connection* connection);
   static std::shared_ptr<support::ReplyAccount> reply_account(kvh_net_connection* connection);
 
  private:
