@@ -22,6 +22,9 @@ class AuthenticatorAdapter final : public ConfiguredAuthenticator {
   explicit AuthenticatorAdapter(std::unique_ptr<ComponentInstance> instance)
       : name_(instance->name()), instance_(std::move(instance)) {}
 
+  // See overdue_calls.hpp. It covers all authenticators.
+  static void report_overdue_calls(uint64_t now_ns);
+
   const std::string& name() const override { return name_; }
   void authenticate(const Credentials& credentials, Done done) override;
   std::optional<Identity> refresh(const Identity& earlier) override;
@@ -36,7 +39,7 @@ class AuthenticatorAdapter final : public ConfiguredAuthenticator {
   const kvh_authenticator* table() const { return instance_->table<kvh_authenticator>(); }
 
   const std::string name_;
-  std::unique_ptr<ComponentInstance> instance_;
+  std::shared_ptr<ComponentInstance> instance_;
   ActivityCount calls_;
   std::atomic<bool> is_retired_{false};
 };

@@ -6,7 +6,9 @@
 
 #include "crash/code_map.hpp"
 #include "kvhost/detail/boundary.hpp"
+#include "plugin/call_owner.hpp"
 #include "plugin/plugin_words.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -161,6 +163,8 @@ Result<Plan> CompactionAdapter::plan(const TreeView& tree, std::span<const TreeE
                                      Deadline deadline) {
   const std::lock_guard lock(mutex_);
   const PluginCall call(name_);
+  static constexpr support::CallSite kSite{"plan", false};
+  const support::WatchedCall watched(kSite, self_);
   const AbiTree abi(tree);
   std::vector<kvh_event> raw_events;
   raw_events.reserve(events.size());
@@ -187,18 +191,24 @@ Pressure CompactionAdapter::pressure(const TreeView& tree) {
   if (!KVH_HAS(table_, kvh_compaction, pressure)) return {};
   const std::lock_guard lock(mutex_);
   const PluginCall call(name_);
+  static constexpr support::CallSite kSite{"pressure", false};
+  const support::WatchedCall watched(kSite, self_);
   const AbiTree abi(tree);
   kvh_pressure out{};
   out.size = sizeof(out);
   kvh_error error = detail::make_error();
-  if (table_->pressure(self_, &abi.abi(), &out, &error) != KVH_OK) return {};
-  return {out.pending_bytes, out.urgency};
+  const int32_t code = table_->pressure(self_, &abi.abi(), &out, &error);
+  if (code == KVH_OK) return {out.pending_bytes, out.urgency};
+  if (const auto owner = CallOwner::of_callee(self_)) owner->tell_fault(plugin_words(code, &error));
+  return {};
 }
 
 void CompactionAdapter::job_done(const JobReport& report) {
   if (!KVH_HAS(table_, kvh_compaction, job_done)) return;
   const std::lock_guard lock(mutex_);
   const PluginCall call(name_);
+  static constexpr support::CallSite kSite{"job_done", false};
+  const support::WatchedCall watched(kSite, self_);
   kvh_job_report raw{};
   raw.size = sizeof(raw);
   raw.status = static_cast<int32_t>(report.status.code());

@@ -6,10 +6,13 @@
 #include "kvhost/filter.hpp"
 #include "plugin/plugin_words.hpp"
 #include "support/line_text.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 
 Status FilterAdapter::check(const kvh_filtered_write& write) {
+  static constexpr support::CallSite kCheckWrite{"check_write", true};
+  const support::WatchedCall watched(kCheckWrite, instance_.self());
   kvh_error error = detail::make_error();
   const int32_t code = table_->check_write(instance_.self(), &write, &error);
   return code == KVH_OK ? Status() : refusal(code, error);
@@ -43,7 +46,10 @@ Status FilterAdapter::refusal(int32_t code, const kvh_error& error) {
 
 support::FilterSummary FilterAdapter::summary() const {
   std::vector<FilterLimit> limits;
-  if (KVH_HAS(table_, kvh_filter, list_limits)) {
+  if (KVH_HAS(table_, kvh_filter, list_limits) &&
+      instance_.calls()->delay() == CallOwner::Delay::kNone) {
+    static constexpr support::CallSite kListLimits{"list_limits", false};
+    const support::WatchedCall watched(kListLimits, instance_.self());
     table_->list_limits(instance_.self(), FilterLimit::sink_into(limits));
   }
   support::FilterSummary summary{instance_.name(), faults_.load(), refusals_.load(), {}};

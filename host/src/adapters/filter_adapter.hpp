@@ -21,6 +21,9 @@ class FilterAdapter final : public ChainedFilter {
       : instance_(instance), table_(instance.table<kvh_filter>()) {}
 
   Status check(const kvh_filtered_write& write) override;
+  bool sees_deletes() const override {
+    return (instance_.component().descriptor->flags & KVH_COMPONENT_SEES_DELETES) != 0;
+  }
   support::FilterSummary summary() const;
 
  private:

@@ -7,11 +7,12 @@
 
 #include "adapters/typed_view.hpp"
 #include "kvhost/detail/boundary.hpp"
-#include "plugin/open_calls.hpp"
+#include "plugin/overdue_calls.hpp"
 #include "plugin/plugin_words.hpp"
 #include "request/pending_call.hpp"
 #include "support/json_path.hpp"
 #include "support/released_strategies.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -20,15 +21,22 @@ constexpr uint64_t kProbeIntervalNs = 5'000'000'000;
 // A client chooses its deadline, so a call that merely misses it proves no hang.
 constexpr uint64_t kOverdueNs = 5'000'000'000;
 
-uint64_t due_ns_of(const kvh_call& call) {
-  return call.deadline_ns != 0 ? call.deadline_ns : monotonic_ns() + kOverdueNs;
+constexpr const char* kFailedProbes =
+    "two reads in a row have timed out, so the strategy or its disk may hang";
+
+constexpr support::CallSite kPropose{"propose", true};
+constexpr support::CallSite kReadBarrier{"read_barrier", true};
+constexpr support::CallSite kDescribe{"view, status or leader_hint", false};
+
+CallDue due_of(const kvh_call& call) {
+  return {call.deadline_ns != 0 ? call.deadline_ns : monotonic_ns() + kOverdueNs};
 }
 
 template <typename Call>
 bool has_overdue(const CallOwner* owner) {
   const uint64_t now_ns = monotonic_ns();
   return OpenCalls<Call>::instance().any_of(owner, [now_ns](const Call& call) {
-    return now_ns > call.due_ns && now_ns - call.due_ns > kOverdueNs;
+    return now_ns > call.due.at_ns && now_ns - call.due.at_ns > kOverdueNs;
   });
 }
 
@@ -74,7 +82,7 @@ struct Proposal {
   const std::string& strategy;
   const ReplicationAdapter& adapter;
   std::vector<Proposed> writes;  // without their `done` once they have their results
-  uint64_t due_ns;
+  CallDue due;
 
   // The client is told at once: others of the group may have to wait for a quorum yet.
   static void on_result(void* ctx, uint64_t offset, int32_t code, const kvh_result* result,
@@ -91,8 +99,7 @@ struct Proposal {
         outcome = outcome_of(mine.strategy, words_of(mine.strategy, code, error), result);
         done = std::exchange(mine.writes[offset].done, nullptr);
       });
-      if (!is_open) return CallOwner::tell_late_end(ctx);
-      if (!done) return;
+      if (!is_open || !done) return CallOwner::tell_late_end(ctx);
       adapter->ended(count);
       outcome->status = with_leader(*adapter, std::move(outcome->status));
       done(std::move(*outcome));
@@ -128,7 +135,7 @@ struct Barrier {
   const ReplicationAdapter& adapter;
   StateMachine& machine;
   std::optional<kvh_barrier> granted;
-  uint64_t due_ns;
+  CallDue due;
 
   static void on_granted(void* ctx, const kvh_barrier* barrier) noexcept {
     detail::swallowed([&] {
@@ -180,7 +187,9 @@ struct Command {
     detail::swallowed([&] {
       const auto mine = OpenCalls<Command>::instance().take(ctx);
       if (mine == nullptr) return CallOwner::tell_late_end(ctx);
-      if (code != KVH_OK) return mine->done(words_of(mine->strategy, code, error));
+      const Status status = words_of(mine->strategy, code, error);
+      if (status.code() == StatusCode::PLUGIN_ERROR) mine->owner->tell_fault(status);
+      if (code != KVH_OK) return mine->done(status);
       mine->done(std::move(mine->answer));
     });
   }
@@ -236,6 +245,11 @@ ReplicationAdapter::ReplicationAdapter(const kvh_replication* table, void* self,
 
 ReplicationAdapter::~ReplicationAdapter() { stopped(); }
 
+void ReplicationAdapter::report_overdue_calls(uint64_t now_ns) {
+  report_overdue<Proposal>(now_ns, "a write");
+  report_overdue<Barrier>(now_ns, "a read");
+}
+
 Status ReplicationAdapter::attach() {
   kvh_error error = detail::make_error();
   const int32_t code = table_->attach(self_, state_machine_->table(), &error);
@@ -277,7 +291,9 @@ void ReplicationAdapter::probe() {
     if (barrier) has_passed_probe_ = true;
     // A quick refusal comes from a strategy that works, and that its view describes.
     const bool has_timed_out = !barrier && monotonic_ns() + kProbeIntervalNs / 2 > due_ns;
+    const bool had_failed = do_probes_fail();
     failed_probes_ = has_timed_out ? failed_probes_ + 1 : 0;
+    if (do_probes_fail() && !had_failed) calls_->log().error(kFailedProbes);
     is_probing_ = false;
   });
 }
@@ -301,6 +317,13 @@ support::ClusterView ReplicationAdapter::derived_view() const {
 }
 
 support::ClusterView ReplicationAdapter::strategy_view() const {
+  if (is_hung()) {
+    support::ClusterView view;
+    view.membership = "waiting";
+    view.obstacle = "a call has not returned, so the strategy or its disk hangs";
+    return view;
+  }
+  const support::WatchedCall watched(kDescribe, self_);
   const Result<StrategyView> typed = detail::ask_for_view(table_, self_);
   return typed.status().code() == StatusCode::NOT_SUPPORTED
              ? derived_view()
@@ -312,7 +335,7 @@ support::ClusterView ReplicationAdapter::view() const {
   if (view.leader == node_id_ && !view.peers.empty() && !may_lead()) view.leader = "";
   if (!view.obstacle.empty()) return view;
   if (do_probes_fail()) {
-    view.obstacle = "two reads in a row have timed out, so the strategy or its disk may hang";
+    view.obstacle = kFailedProbes;
     view.serves_reads = false;
   }
   const bool has_hung_write = has_overdue<Proposal>(calls_.get());
@@ -366,7 +389,7 @@ void ReplicationAdapter::start_proposals() { gate_->start(); }
 void ReplicationAdapter::send(ProposalGroup& group) {
   const std::size_t count = group.batches.size();
   std::vector<Proposed> writes(count);
-  void* const proposal = open_call(Proposal{calls_.get(), name_, *this, {}, due_ns_of(group.call)});
+  void* const proposal = open_call(Proposal{calls_.get(), name_, *this, {}, due_of(group.call)});
   // From here on nothing throws: the writes change hands. `group` keeps their bytes.
   for (std::size_t i = 0; i < count; ++i) {
     writes[i] = {{}, std::move(group.writes[i].done), group.writes[i].count};
@@ -374,6 +397,7 @@ void ReplicationAdapter::send(ProposalGroup& group) {
   OpenCalls<Proposal>::instance().with(proposal,
                                        [&](Proposal& mine) { mine.writes = std::move(writes); });
   kvh_error error = detail::make_error();
+  const support::WatchedCall watched(kPropose, self_);
   const int32_t code =
       table_->propose(self_, &group.call, group.batches.data(), count,
                       {&Proposal::on_result, proposal}, {&Proposal::on_done, proposal}, &error);
@@ -388,8 +412,9 @@ void ReplicationAdapter::read_barrier(const kvh_call& call, BarrierDone done) {
                        "doctor`"));
   }
   void* const barrier = open_call(Barrier{calls_.get(), std::move(done), name_, *this,
-                                          *state_machine_, std::nullopt, due_ns_of(call)});
+                                          *state_machine_, std::nullopt, due_of(call)});
   kvh_error error = detail::make_error();
+  const support::WatchedCall watched(kReadBarrier, self_);
   const int32_t code = table_->read_barrier(self_, &call, {&Barrier::on_granted, barrier},
                                             {&Barrier::on_done, barrier}, &error);
   complete_unless_pending<Barrier>(barrier, code, error);
@@ -397,7 +422,8 @@ void ReplicationAdapter::read_barrier(const kvh_call& call, BarrierDone done) {
 
 std::optional<std::string> ReplicationAdapter::leader_hint() const {
   std::string hint;
-  if (KVH_HAS(table_, kvh_replication, leader_hint) &&
+  const support::WatchedCall watched(kDescribe, self_);
+  if (KVH_HAS(table_, kvh_replication, leader_hint) && !is_hung() &&
       table_->leader_hint(self_, detail::string_sink(hint)) == KVH_OK && !hint.empty()) {
     return hint;
   }
@@ -419,7 +445,8 @@ ReplicaFacts ReplicationAdapter::facts() const {
 
 std::string ReplicationAdapter::status() const {
   std::string text;
-  if (!KVH_HAS(table_, kvh_replication, status) ||
+  const support::WatchedCall watched(kDescribe, self_);
+  if (!KVH_HAS(table_, kvh_replication, status) || is_hung() ||
       table_->status(self_, detail::string_sink(text)) != KVH_OK || text.empty()) {
     return "{}";
   }

@@ -32,6 +32,9 @@ class ReplicationAdapter final : public Ordering {
                      std::string node_id = {});
   ~ReplicationAdapter() override;
 
+  // See overdue_calls.hpp. It covers all strategies.
+  static void report_overdue_calls(uint64_t now_ns);
+
   // Hands the state machine to the strategy, which replays and connects. After the component's
   // start.
   Status attach();
@@ -78,6 +81,7 @@ class ReplicationAdapter final : public Ordering {
   void probe();
   bool do_probes_fail() const;
   bool may_lead() const;
+  bool is_hung() const { return calls_->delay() == CallOwner::Delay::kHung; }
 
   const kvh_replication* table_;
   void* self_;

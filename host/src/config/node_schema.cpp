@@ -48,6 +48,10 @@ constexpr auto kNodeOptions = kvhost::options(
         .min("100ms")
         .doc("the largest forward jump of the system clock that a running node follows. A larger "
              "jump is reported as clock skew and does not expire keys"),
+    kvhost::duration("hang_timeout", "1m")
+        .min("0s")
+        .doc("how long a plugin's call may block clients before the node fails its liveness "
+             "checks, so that it is restarted. It counts as at least 5s; 0s means no limit"),
     kvhost::duration("check_interval", "24h")
         .min("0s")
         .doc("how often the members of a cluster compare their data, and a standalone node scrubs "

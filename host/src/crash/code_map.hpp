@@ -14,16 +14,20 @@ namespace kvhost::host {
 struct MappedCode {
   uintptr_t begin;
   uintptr_t end;
-  uintptr_t base;  // addr2line takes an address minus this
-  std::string file;
-  std::string plugin;  // the id and the version, or empty for other files
+  uintptr_t base;        // addr2line takes an address minus this
+  std::string file;      // a path that is still valid after the process has ended
+  std::string build_id;  // in hexadecimal, or empty
+  std::string plugin;    // the id and the version, or empty for other files
   bool is_host;
   const MappedCode* next;
 };
 
+enum class Claim : uint8_t { kFile, kAll };
+
 // Records the files that were loaded since the last call. The one at `file` is the plugin `name`.
-// Without `file`, all of them belong to that plugin.
-void note_loaded_code(const std::string& file = {}, const std::string& name = {});
+// With kAll, the plugin has loaded the others, so they belong to it too.
+void note_loaded_code(const std::string& file = {}, const std::string& name = {},
+                      Claim claim = Claim::kFile);
 // Returns null for an unknown address.
 const MappedCode* find_code(uintptr_t address);
 

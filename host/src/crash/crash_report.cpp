@@ -1,8 +1,8 @@
 #include "crash/crash_report.hpp"
 
-#include <poll.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
@@ -11,11 +11,11 @@
 #include <cstdlib>
 #include <cstring>
 #include <exception>
-#include <filesystem>
 
 #include "crash/code_map.hpp"
 #include "crash/signal_line.hpp"
 #include "crash/stack_walk.hpp"
+#include "crash/thread_sample.hpp"
 #include "support/signal_stack.hpp"
 
 namespace kvhost::host {
@@ -26,7 +26,6 @@ constexpr unsigned kReportLimitSeconds = 10;
 std::array<struct sigaction, NSIG> earlier_actions;
 std::atomic<pid_t> reporting_thread{0};
 std::atomic<pid_t> terminating_thread{0};
-std::atomic<pid_t> sampled_thread{0};
 
 struct sigaction set_handler(int signal, void (*handler)(int, siginfo_t*, void*)) {
   struct sigaction action {};
@@ -43,6 +42,10 @@ void resend(siginfo_t* info) {
   static_cast<void>(::raise(info->si_signo));
 }
 
+bool is_from_outside(const siginfo_t& info) {
+  return info.si_code <= 0 && info.si_pid != ::getpid();
+}
+
 void log_signal(const siginfo_t& info) {
   std::array<char, 16> thread{};
   ::prctl(PR_GET_NAME, thread.data());
@@ -52,6 +55,7 @@ void log_signal(const siginfo_t& info) {
     line << " at address " << SignalLine::Hex{reinterpret_cast<uintptr_t>(info.si_addr)};
   }
   line << " on the thread " << thread.data();
+  if (is_from_outside(info)) return;
   if (!PluginCall::current().empty()) line << ", in a call of " << PluginCall::current();
 }
 
@@ -74,7 +78,7 @@ void log_crash(const siginfo_t& info, mcontext_t& state) {
   skip_invalid_call(info, state);
   const StackFacts stack = walk_stack(/*logs_frames=*/true);
   state = original;
-  if (info.si_code <= 0 && info.si_pid != ::getpid()) {
+  if (is_from_outside(info)) {
     SignalLine() << "another process has sent the signal";
   } else if (stack.plugin.empty()) {
     SignalLine() << "the node crashed, and no plugin is in the backtrace";
@@ -88,6 +92,26 @@ void log_crash(const siginfo_t& info, mcontext_t& state) {
 
 void exit_by_signal(int signal, siginfo_t* /*info*/, void* /*context*/) { ::_exit(128 + signal); }
 
+// The kernel drops the signals that a container's first process sends to itself, but not those of
+// a faulting instruction. Such an instruction runs again after the return, and the core then has
+// all threads. For any other signal, a copy of the process dumps core with this thread alone.
+void end_first_process(const siginfo_t& info) {
+  const int signal = info.si_signo;
+  static_cast<void>(std::signal(signal, SIG_DFL));
+  if (info.si_code > 0 && signal != SIGTRAP) {
+    ::alarm(kReportLimitSeconds);  // The fault may not recur.
+    return;
+  }
+  // fork() would run the handlers of libraries, which take locks.
+  const auto copy = static_cast<pid_t>(::syscall(SYS_clone, SIGCHLD, nullptr, nullptr, nullptr, 0));
+  if (copy == 0) {
+    ::kill(::getpid(), signal);
+    return;
+  }
+  if (copy > 0) ::waitpid(copy, nullptr, 0);
+  ::_exit(128 + signal);
+}
+
 void report_crash(int signal, siginfo_t* info, void* context) {
   pid_t first = 0;
   if (reporting_thread.compare_exchange_strong(first, ::gettid())) {
@@ -98,8 +122,7 @@ void report_crash(int signal, siginfo_t* info, void* context) {
   } else if (first != ::gettid()) {
     ::sleep(kReportLimitSeconds);  // The first thread ends the process after its report.
   }
-  // The kernel drops the signals that a container's first process sends to itself.
-  if (::getpid() == 1) exit_by_signal(signal, info, context);
+  if (::getpid() == 1) return end_first_process(*info);
   ::sigaction(signal, &earlier_actions[static_cast<std::size_t>(signal)], nullptr);
   resend(info);
 }
@@ -125,15 +148,6 @@ void report_exception() {
   std::abort();
 }
 
-// A plugin's own threads are left out, because they also wait while the plugin is healthy.
-void report_open_call(int /*signal*/, siginfo_t* /*info*/, void* /*context*/) {
-  if (const StackFacts stack = walk_stack(/*logs_frames=*/false); stack.is_called_by_host) {
-    SignalLine() << "a call has not returned from the plugin " << stack.plugin;
-    walk_stack(/*logs_frames=*/true);
-  }
-  sampled_thread = ::gettid();
-}
-
 }  // namespace
 
 void install_crash_report() {
@@ -151,14 +165,14 @@ void report_hung_plugins() {
 #if defined(__SANITIZE_THREAD__)
   return;  // ThreadSanitizer has a thread of its own, which crashes when it receives the signal.
 #endif
-  // The SDK's threads leave this signal unblocked, and Go does not use it.
-  set_handler(SIGSYS, &report_open_call);
-  std::error_code ignored;
-  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task", ignored)) {
-    const pid_t thread = std::stoi(task.path().filename());
-    if (::tgkill(::getpid(), thread, SIGSYS) != 0) continue;
-    // One thread writes at a time. A thread that blocks the signal never answers.
-    for (int ms = 0; ms < 500 && sampled_thread != thread; ++ms) ::poll(nullptr, 0, 1);
+  for (const pid_t thread : own_threads()) {
+    // A plugin's own threads are left out, because they also wait while the plugin is healthy.
+    const std::optional<StackFacts> stack = sample_stack(thread);
+    if (!stack || !stack->is_called_by_host) continue;
+    SignalLine() << "a call has not returned from the plugin " << stack->plugin;
+    for (std::size_t i = 0; i < stack->frame_count; ++i) {
+      SignalLine() << FrameText(stack->frames[i]).view();
+    }
   }
 }
 

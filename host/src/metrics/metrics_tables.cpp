@@ -7,6 +7,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "metrics/metric_series.hpp"
 #include "metrics/metrics_registry.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -105,7 +106,8 @@ int32_t collect(void* self, kvh_family_sink sink, kvh_error* error) noexcept {
   return detail::guarded(error, "metrics.collect", [&]() -> int32_t {
     for (const auto& family : static_cast<MetricsRegistry*>(self)->snapshot()) {
       const AbiFamily abi(family);
-      if (sink.fn(sink.ctx, &abi.abi()) != 0) break;
+      static constexpr support::CallSite kVisit{"a callback of the metrics", false};
+      if (support::call_watched(kVisit, sink, &abi.abi()) != 0) break;
     }
     return KVH_OK;
   });

@@ -10,7 +10,6 @@
 #include <memory>
 #include <utility>
 
-#include "kvhost/abi/filter.h"
 #include "metrics/filter_metrics.hpp"
 #include "services/process_memory.hpp"
 
@@ -67,21 +66,18 @@ void NodeMetrics::collect(std::vector<MetricFamily>& out) {
                     {"plugin", "version", "kind", "component"},
                     {},
                     {}};
-  MetricFamily faults{"kvhost_plugin_faults_total",
-                      "Faults of a plugin component: exceptions, invalid results and timeouts.",
-                      MetricType::kCounter,
-                      {"plugin", "component"},
-                      {},
-                      {}};
+  MetricFamily faults{
+      "kvhost_plugin_faults_total",
+      "Faults of a plugin component: exceptions, invalid results, timeouts, hangs, and "
+      "calls that were completed twice or never.",
+      MetricType::kCounter,
+      {"plugin", "component"},
+      {},
+      {}};
   const auto filters = filters_ ? filters_() : std::vector<support::FilterSummary>();
   collect_filter_metrics(filters, out);
   if (plugins) {
-    for (auto& each : plugins()) {
-      for (const support::FilterSummary& filter : filters) {
-        if (each.kind == KVH_KIND_FILTER && filter.name == each.component) {
-          each.faults += filter.faults;
-        }
-      }
+    for (const auto& each : plugins()) {
       info.add(1, {each.plugin_id, each.version, each.kind, each.component});
       faults.add(static_cast<double>(each.faults), {each.plugin_id, each.component});
     }

@@ -29,6 +29,7 @@
 #include "metrics/node_metrics.hpp"
 #include "metrics/replication_metrics.hpp"
 #include "node/control_queue.hpp"
+#include "node/hang_watch.hpp"
 #include "node/node_plan.hpp"
 #include "node/node_watch.hpp"
 #include "node/part_changes.hpp"
@@ -76,6 +77,11 @@ class Node final : public NodeView {
   std::vector<TransportFacts> transports() const override;
   std::vector<support::FilterSummary> filters() const override;
   std::vector<std::string> not_ready_reasons() const override;
+  std::vector<support::PluginTrouble> plugin_troubles() const override { return hangs_.troubles(); }
+  std::optional<std::string> liveness_failure() const override { return hangs_.liveness_failure(); }
+  void disconnect(kvh_net_connection* connection) override {
+    net::NetService::disconnect(connection);
+  }
   std::string plugins_json() const override;
   std::string config_json() const override;
   Status use_compaction(std::string_view name, std::string_view options) override;
@@ -158,6 +164,7 @@ class Node final : public NodeView {
   uint64_t reserve_bytes_ = 0;
   const std::shared_ptr<support::RequestMemory> request_memory_;
   HostServices services_;
+  HangWatch hangs_{settings_.sections.at("node").duration("hang_timeout")};
   engine::SharedHistogram journal_syncs_;
   JournalService journals_;
   ComponentLog security_log_;

@@ -138,6 +138,7 @@ Status Node::check(NodeParts parts, Log& log, Diagnostics& diagnostics, uint64_t
 }
 
 Status Node::run_up() {
+  hangs_.start();
   Diagnostics diagnostics;
   KVHOST_TRY(create_parts(plan_, diagnostics));
   // The new strategy would contact its peers before a transport could find its port in use.
@@ -325,12 +326,18 @@ Status Node::open_engine() {
   node_metrics_->set_filters([this] { return filters(); });
   node_metrics_->set_plugins([this] {
     const uint64_t faults = engine_->statistics().policy_faults;
+    const auto troubles = hangs_.troubles();
     const std::lock_guard lock(pages_mutex_);
     auto metrics = plugin_metrics_;
     for (auto& metric : metrics) {
+      for (const support::PluginTrouble& one : troubles) {
+        if (one.plugin == metric.plugin_id && one.component == metric.component) {
+          metric.faults += one.faults;
+        }
+      }
       if (metric.kind != KVH_KIND_COMPACTION) continue;
       // An engine whose state was replaced counts anew.
-      metric.faults = faults - (faults < earlier_policy_faults_ ? 0 : earlier_policy_faults_);
+      metric.faults += faults - (faults < earlier_policy_faults_ ? 0 : earlier_policy_faults_);
     }
     return metrics;
   });

@@ -82,6 +82,7 @@ Status Node::shut_down(TimePoint deadline) {
   engine_metrics_.reset();
   node_metrics_.reset();
   engine_.reset();
+  hangs_.stop();
   running_.destroy_all(deadline);
   unstarted_.clear();
   replication_.reset();

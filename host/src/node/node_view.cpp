@@ -11,6 +11,7 @@
 #include "plugin/plugin_report.hpp"
 #include "request/pending_call.hpp"
 #include "support/cluster_findings.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 
@@ -27,6 +28,7 @@ std::vector<ListeningAddress> Node::addresses() const {
 
 std::vector<std::string> Node::not_ready_reasons() const {
   if (!is_up_) return {"some transports are not listening yet"};
+  if (auto hangs = hangs_.not_ready_reasons(); !hangs.empty()) return hangs;
   if (ordering_ == nullptr) return {};
   const StateMachine& state = ordering_->state_machine();
   if (const Status failure = state.failure(); !failure) {
@@ -105,7 +107,10 @@ std::vector<TransportFacts> Node::transports() const {
     const auto& instance = *transport.instance;
     TransportFacts facts{instance.name(), transport.addresses(), "", transport.needs_tls};
     const auto* table = instance.table<kvh_transport>();
-    if (KVH_HAS(table, kvh_transport, info)) {
+    if (KVH_HAS(table, kvh_transport, info) &&
+        instance.calls()->delay() != CallOwner::Delay::kHung) {
+      static constexpr support::CallSite kInfo{"info", false};
+      const support::WatchedCall watched(kInfo, instance.self());
       table->info(instance.self(), detail::string_sink(facts.info_json));
     }
     all.push_back(std::move(facts));

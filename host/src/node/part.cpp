@@ -10,6 +10,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "plugin/plugin_library.hpp"
 #include "plugin/plugin_words.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -27,6 +28,8 @@ std::vector<std::string> addresses_of(const ComponentInstance& instance) {
         return 0;
       },
       &addresses};
+  static constexpr support::CallSite kAddresses{"addresses", false};
+  const support::WatchedCall watched(kAddresses, instance.self());
   table->addresses(instance.self(), sink);
   return addresses;
 }

@@ -60,6 +60,11 @@ void PartChanges::plan_swap(Part* old, std::optional<PlannedComponent> next) {
     applied.push_back("replaced " + name_and_version(old->plan.component) + " with " +
                       name_and_version(next->component));
   }
+  if (old != nullptr && old->instance->calls()->delay() != CallOwner::Delay::kNone) {
+    needs_restart.push_back(
+        "the end of " + old->instance->calls()->identity().describe() +
+        ", because a call into it has not returned and still blocks its thread");
+  }
   swaps_.push_back({old, std::move(next)});
 }
 

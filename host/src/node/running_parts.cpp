@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "kvhost/abi/service.h"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -45,6 +46,8 @@ void RunningParts::set_leader(bool is_leader) {
     const auto* const table = service->instance->table<kvh_service>();
     if (std::exchange(service->known_as_leader, is_leader) == is_leader) continue;
     if (!KVH_HAS(table, kvh_service, leadership_changed)) continue;
+    static constexpr support::CallSite kLeadership{"leadership_changed", false};
+    const support::WatchedCall watched(kLeadership, service->instance->self());
     table->leadership_changed(service->instance->self(), is_leader ? 1 : 0);
   }
 }

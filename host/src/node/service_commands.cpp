@@ -110,9 +110,11 @@ Result<std::string> run_service_command(const Part& service, const ServiceComman
   KVHOST_TRY(status);
   if (answer.empty()) return std::string("{}");
   if (json::parse(answer, failure).is_object()) return answer;
-  return Status(
+  const Status invalid(
       StatusCode::PLUGIN_ERROR,
       name + ": the command ran, but its answer is not a JSON object; this is a bug in the plugin");
+  service.instance->calls()->tell_fault(invalid);
+  return invalid;
 }
 
 }  // namespace

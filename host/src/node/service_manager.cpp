@@ -25,4 +25,21 @@ void notify_service_manager(std::string_view state) {
   ::close(socket);
 }
 
+ServiceWatchdog::ServiceWatchdog() {
+  const char* const limit = std::getenv("WATCHDOG_USEC");
+  const char* const process = std::getenv("WATCHDOG_PID");
+  if (limit == nullptr || (process != nullptr && std::strtol(process, nullptr, 10) != ::getpid())) {
+    return;
+  }
+  // Frequent messages leave almost the whole limit for a pause of the machine.
+  interval_ = std::chrono::microseconds(std::strtoll(limit, nullptr, 10) / 30);
+}
+
+void ServiceWatchdog::report(bool is_live) {
+  const auto now = std::chrono::steady_clock::now();
+  if (interval_.count() <= 0 || (is_live && now < next_)) return;
+  next_ = now + interval_;
+  notify_service_manager(is_live ? "WATCHDOG=1" : "WATCHDOG=trigger");
+}
+
 }  // namespace kvhost::host

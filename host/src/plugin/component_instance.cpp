@@ -42,13 +42,17 @@ Result<std::unique_ptr<ComponentInstance>> ComponentInstance::create(
     const LoadedComponent& component, const kvh_host& host, OptionValues values,
     const ValueContext& context, Diagnostics& diagnostics) {
   std::unique_ptr<ComponentInstance> instance(new ComponentInstance(component, std::move(values)));
-  instance->calls_ = CallOwner::make(Context(&host).log());
+  instance->calls_ = CallOwner::make(
+      Context(&host).log(), {component.plugin_id, component.name, component.kind,
+                             find_code(reinterpret_cast<uintptr_t>(component.descriptor->create)),
+                             Context(&host).service<void>(KVH_SERVICE_LOG)});
   const PluginCall call(component.describe());
   ComponentConfig config(instance->values_, context, diagnostics);
   kvh_error error = detail::make_error();
   const int32_t code =
       component.descriptor->create(&host, config.table(), &instance->self_, &error);
-  note_loaded_code({}, component.describe());  // The plugin may have loaded libraries.
+  note_loaded_code(component.file, component.describe(),
+                   Claim::kAll);  // The plugin may have loaded libraries.
   if (config.failures() != 0) {
     if (code == KVH_OK && instance->self_ != nullptr)
       component.descriptor->destroy(instance->self_);
@@ -64,6 +68,7 @@ Result<std::unique_ptr<ComponentInstance>> ComponentInstance::create(
         StatusCode::PLUGIN_ERROR,
         component.describe() + ": create returned OK but no instance; this is a bug in the plugin");
   }
+  instance->calls_->set_instance(instance->self_);
   return instance;
 }
 
@@ -82,7 +87,7 @@ Status ComponentInstance::start() {
     const int32_t code = descriptor->start(self_, &error);
     if (code != KVH_OK) return plugin_failure(component_, "start", code, error);
   }
-  note_loaded_code({}, component_.describe());
+  note_loaded_code(component_.file, component_.describe(), Claim::kAll);
   started_ = true;
   return {};
 }
@@ -123,11 +128,13 @@ bool ComponentInstance::await_drain(TimePoint deadline) {
 Status ComponentInstance::finish_drain(TimePoint deadline) {
   constexpr auto kGrace = std::chrono::milliseconds(500);
   if (!await_drain(deadline + kGrace)) {
+    calls_->count_fault();
     return {StatusCode::DEADLINE_EXCEEDED,
             component_.describe() + ": drain did not finish before its deadline"};
   }
   if (drain_end_ == nullptr) return {};
   const std::lock_guard lock(drain_end_->mutex);
+  if (drain_end_->status == KVH_PLUGIN_ERROR) calls_->count_fault();
   return drain_end_->status == KVH_OK
              ? Status()
              : plugin_failure(component_, "drain", drain_end_->status, drain_end_->error);
@@ -156,6 +163,7 @@ Status ComponentInstance::reconfigure(OptionValues values, const ValueContext& c
   if (config.failures() != 0) {
     return {StatusCode::CONFIG_ERROR, component_.describe() + ": the options were rejected"};
   }
+  if (code == KVH_PLUGIN_ERROR) calls_->count_fault();
   if (code != KVH_OK) return plugin_failure(component_, "reconfigure", code, error);
   values_ = std::move(values);
   return {};

@@ -69,6 +69,14 @@ class OpenCalls {
     }
     return false;
   }
+  // Calls `visit(call)` for each open call. `visit` must not come back here.
+  template <typename Visit>
+  void for_each(Visit visit) {
+    for (Shard& shard : shards_) {
+      const std::lock_guard lock(shard.mutex);
+      for (const auto& entry : shard.calls) visit(*entry.second);
+    }
+  }
   std::vector<std::unique_ptr<Call>> take_all_of(const CallOwner* owner) {
     std::vector<std::unique_ptr<Call>> taken;
     for (Shard& shard : shards_) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kvhost/detail/boundary.hpp"
+#include "plugin/call_owner.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -49,6 +50,7 @@ struct HostServices::ComponentTables {
     if (id == KVH_SERVICE_STORE) return store;
     if (id == KVH_SERVICE_JOURNAL) return journal;
     if (id == KVH_SERVICE_NET) return net;
+    if (id == KVH_SERVICE_FAULTS) return CallOwner::fault_table();
     return nullptr;
   }
   void fill_log() {
@@ -81,7 +83,7 @@ const kvh_host& HostServices::host_for(std::string name, const ServiceOffer& off
   tables_.push_back(std::make_unique<ComponentTables>(std::move(name), log_, metrics_));
   ComponentTables& tables = *tables_.back();
   tables.fill_log();
-  tables.timer = timer_.table();
+  tables.timer = plugin_timer_.table();
   tables.executor = executor_.table();
   tables.store = offer.store;
   tables.journal = offer.journal;
@@ -115,6 +117,7 @@ const kvh_host& HostServices::host_for(std::string name, const ServiceOffer& off
 
 void HostServices::stop() {
   executor_.stop();
+  plugin_timer_.stop();
   timer_.stop();
 }
 

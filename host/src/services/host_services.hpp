@@ -78,6 +78,8 @@ class HostServices {
   Log& log_;
   MetricsRegistry metrics_;
   TimerService timer_;
+  // A plugin's callback that hangs must not delay the deadlines of requests.
+  TimerService plugin_timer_;
   ExecutorService executor_;
   net::NetService net_;
   std::vector<std::unique_ptr<ComponentTables>> tables_;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "kvhost/detail/boundary.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -119,7 +120,8 @@ int32_t JournalService::append(uint64_t handle, const kvh_journal_entry* entries
   const Status queued = (*journal)->append(list, [done](const Status& status) {
     kvh_error words = detail::make_error();
     const int32_t code = detail::write_status(&words, status);
-    done.fn(done.ctx, code, code == KVH_OK ? nullptr : &words);
+    static constexpr support::CallSite kAppended{"a callback of the journal", true};
+    support::call_watched(kAppended, done, code, code == KVH_OK ? nullptr : &words);
   });
   return queued ? KVH_PENDING : detail::write_status(error, queued);
 }

@@ -1,6 +1,7 @@
 // The checks with which orchestrators and load balancers probe a member. They answer from the
 // node's readiness and do not read keys, so they need no login and never wait for a quorum.
 #include <array>
+#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <string>
 
@@ -28,7 +29,7 @@ std::string health_failure(const Rpc& rpc) {
       cluster.is_full || (!ready.obstacles.empty() && ready.serves_reads && !cluster.has_fault);
   const std::string alarm = cluster.is_corrupt ? "CORRUPT" : is_full ? "NOSPACE" : "";
   if (!alarm.empty() && !has_parameter(rpc, "exclude", alarm)) return "ALARM " + alarm;
-  if (has_parameter(rpc, "serializable", "true")) return {};
+  if (has_parameter(rpc, "serializable", "true")) return local_read_failure(rpc);
   if (ready.obstacles.empty() || (!alarm.empty() && ready.serves_reads)) return {};
   return cluster.leader_id == 0 ? "RAFT NO LEADER" : "RANGE ERROR:" + ready.obstacles.front();
 }
@@ -39,8 +40,14 @@ struct ProbeCheck {
   std::string (*failure)(const Rpc& rpc);
 };
 
-// A node listens only after it has opened its data.
-std::string local_read_failure(const Rpc& /*rpc*/) { return {}; }
+// A node listens only after it has opened its data, so only a plugin that hangs can fail this.
+std::string local_read_failure(const Rpc& rpc) {
+  const auto section = rpc.store().session_info(KVH_NO_CLIENT, "health");
+  if (!section) return {};
+  const boost::json::value health = boost::json::parse(*section);
+  const boost::json::value* const reason = health.as_object().if_contains("reason");
+  return reason == nullptr ? "" : std::string(reason->as_string());
+}
 
 constexpr std::array<ProbeCheck, 5> kProbeChecks = {{
     {"/livez", "serializable_read", &local_read_failure},
@@ -101,8 +108,9 @@ Task serve_health(Rpc& rpc, const pb::HealthCheckRequest& request,
   if (!request.service().empty())
     co_return ApiError{GrpcCode::kNotFound, "unknown service"}.status();
   // As in etcd, this is a check of liveness. Without a quorum, serializable reads still work.
-  response.set_status(rpc.connection().is_draining() ? pb::HealthCheckResponse::NOT_SERVING
-                                                     : pb::HealthCheckResponse::SERVING);
+  const bool serves = !rpc.connection().is_draining() && local_read_failure(rpc).empty();
+  response.set_status(serves ? pb::HealthCheckResponse::SERVING
+                             : pb::HealthCheckResponse::NOT_SERVING);
   co_return {};
 }
 

@@ -27,7 +27,11 @@ void show_section(const ExchangePtr& exchange) {
   const StoreSession* const session = exchange->store_session();
   auto text = session == nullptr ? store.info(name) : store.session_info(session->id(), name);
   if (!text) return exchange->fail(text.error());
-  exchange->respond(json_response(std::move(*text)));
+  Response response = json_response(std::move(*text));
+  if (name == "health" && boost::json::parse(response.body).as_object().contains("reason")) {
+    response.status = 503;
+  }
+  exchange->respond(std::move(response));
 }
 
 // The status line answers load balancers; the reasons are for people who ask with ?verbose.

@@ -78,7 +78,7 @@ constexpr auto kRoutes = std::to_array<Route>({
     {"GET",
      "/v1/health",
      "getHealth",
-     "Whether the process is alive",
+     "Whether the process is alive; 503 if a plugin hangs and the node should be restarted",
      show_section,
      BodyKind::kNone,
      false,
