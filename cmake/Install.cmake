@@ -49,3 +49,6 @@ install(FILES ${PROJECT_BINARY_DIR}/kvhost-config.cmake
   ${PROJECT_BINARY_DIR}/kvhost-config-version.cmake
   ${PROJECT_SOURCE_DIR}/cmake/Plugin.cmake ${PROJECT_SOURCE_DIR}/cmake/plugin.version
   DESTINATION ${package_dir} COMPONENT sdk)
+# For builds without CMake, at a path that is the same on every system.
+install(FILES ${PROJECT_SOURCE_DIR}/cmake/plugin.version
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/kvhost COMPONENT sdk)

@@ -19,14 +19,16 @@ if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_CXX_FLAGS_DEV "-O1 -g1")
   set(CMAKE_C_FLAGS_DEV "-O1 -g1")
   # Release keeps KVHOST_ASSERT (it does not use NDEBUG). The engine raises its own level to -O3.
-  set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
-  set(CMAKE_C_FLAGS_RELEASE "-O2 -DNDEBUG")
+  # The line tables of -g1 let addr2line decode a crash. The packages ship them separately.
+  set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
+  set(CMAKE_C_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
 
   find_program(KVHOST_CCACHE ccache)
   if(KVHOST_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
     set(CMAKE_CXX_COMPILER_LAUNCHER ${KVHOST_CCACHE})
     set(CMAKE_C_COMPILER_LAUNCHER ${KVHOST_CCACHE})
   endif()
+  add_link_options(-Wl,--build-id)
   find_program(KVHOST_MOLD mold)
   if(KVHOST_MOLD)
     add_link_options(-fuse-ld=mold)

@@ -26,12 +26,18 @@ CheckResult check_file(const host::PluginFile& file, const std::string& componen
   result.check = "file";
   result.promise =
       "the file exports one symbol, needs only installed libraries, and matches this plugin ABI";
-  std::string exports;
-  for (const auto& name : file.exports) exports += (exports.empty() ? "" : ", ") + name;
-  if (exports != KVH_ENTRY_SYMBOL) {
-    result.failures.push_back("the file exports " + (exports.empty() ? "nothing" : exports) +
+  const auto is_entry = [](const std::string& name) { return name == KVH_ENTRY_SYMBOL; };
+  const auto other = std::ranges::find_if_not(file.exports, is_entry);
+  if (std::ranges::none_of(file.exports, is_entry)) {
+    result.failures.emplace_back("the file does not export " KVH_ENTRY_SYMBOL
+                                 "; define it with KVHOST_PLUGIN");
+  } else if (other != file.exports.end()) {
+    result.failures.push_back("the file exports " +
+                              count_text(file.exports.size() - 1, "other symbol") + ", such as " +
+                              other->substr(0, 60) +
                               "; expected only " KVH_ENTRY_SYMBOL
-                              ": link with the version script that kvhost_add_plugin() uses");
+                              ": use kvhost_add_plugin(), or link with "
+                              "-Wl,--version-script=PREFIX/share/kvhost/plugin.version");
   }
   for (const Status& status :
        {host::check_needed_libraries(file), host::check_plugin_abi(file.manifest)}) {

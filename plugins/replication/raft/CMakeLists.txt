@@ -27,7 +27,7 @@ if(KVHOST_PLUGIN_OUTPUT_DIRECTORY)
   set(core_folder ${KVHOST_PLUGIN_OUTPUT_DIRECTORY})
 endif()
 add_custom_command(OUTPUT ${core_folder}/${core_name}
-  COMMAND ${KVHOST_GO_ENVIRONMENT} ${KVHOST_GO} build -trimpath "-ldflags=-s -w"
+  COMMAND ${KVHOST_GO_ENVIRONMENT} ${KVHOST_GO} build -trimpath -ldflags=-w
     -buildmode=c-shared -o ${CMAKE_CURRENT_BINARY_DIR}/core.so kvhost/raftcore
   COMMAND ${CMAKE_COMMAND} -E make_directory ${core_folder}
   COMMAND ${CMAKE_COMMAND} -E copy ${CMAKE_CURRENT_BINARY_DIR}/core.so ${core_folder}/${core_name}

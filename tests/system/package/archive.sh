@@ -16,6 +16,17 @@ tar -xf "$archive" --strip-components=1 -C "$moved"
 diff <(ls "$prefix/lib/kvhost/plugins") <(ls "$moved/lib/kvhost/plugins")
 grep -E 'glibc 2\.[0-9]+ ' "$moved/README"
 
+# A frame of the stripped program is decoded by its build id alone.
+tar -xf "$work"/kvhost-*-symbols-*.tar.xz -C "$work"
+for file in "$moved"/bin/* "$moved"/lib/kvhost/plugins/*.so*; do
+  id=$(LC_ALL=C readelf --notes "$file" | sed -n 's/^ *Build ID: //p')
+  symbols=$work/.build-id/${id:0:2}/${id:2}.debug
+  [[ -s $symbols ]] || fail "the symbols of $file are missing"
+  if [[ $file != */kvhost ]]; then continue; fi
+  offset=$(nm "$3/bin/kvhost" | sed -n 's/ [Tt] main$//p')
+  addr2line -Cfe "$symbols" "$offset" | grep 'host/main.cpp:[1-9]' || fail "the symbols have no lines"
+done
+
 for manual in {"$prefix","$moved"}/share/doc/kvhost; do
   ls "$manual"/{LICENSE,copyright,third-party/{libtomlplusplus-dev,common-licenses/Apache-2.0}.gz}
 done
