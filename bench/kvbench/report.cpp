@@ -179,7 +179,7 @@ json::object merge_files(const std::vector<std::string>& files) {
     std::stringstream content;
     content << stream.rdbuf();
     if (!stream) throw std::runtime_error(file + ": cannot be read");
-    json::error_code failed;
+    boost::system::error_code failed;
     const json::value result = json::parse(content.str(), failed);
     if (failed || !result.is_object())
       throw std::runtime_error(file + ": not a JSON result file of kvbench");

@@ -29,7 +29,7 @@ class Field {
     return exists() && value_->is_string() ? std::string(value_->get_string()) : std::string();
   }
   uint64_t number() const {
-    json::error_code failure;
+    boost::system::error_code failure;
     return exists() ? value_->to_number<uint64_t>(failure) : 0;
   }
   std::vector<Field> items() const {
@@ -76,7 +76,7 @@ uint64_t id_of(std::string_view name) {
 }
 
 ClusterView ClusterView::parse(std::string_view status, bool uses_tls) {
-  json::error_code failure;
+  boost::system::error_code failure;
   const json::value document = json::parse(status, failure);
   const Field root(&document);
   const Field replication = root["replication"];
@@ -118,7 +118,7 @@ ClusterView ClusterView::parse(std::string_view status, bool uses_tls) {
 }
 
 Readiness Readiness::parse(std::string_view ready) {
-  json::error_code failure;
+  boost::system::error_code failure;
   const json::value document = json::parse(ready, failure);
   const Field root(&document);
   Readiness found;
@@ -128,7 +128,7 @@ Readiness Readiness::parse(std::string_view ready) {
 }
 
 uint64_t parse_memory_bytes(std::string_view config) {
-  json::error_code failure;
+  boost::system::error_code failure;
   const json::value root = json::parse(config, failure);
   const std::string text = Field(&root)["engine"]["memory"].text();
   uint64_t count = 0;

@@ -38,7 +38,7 @@ void show_section(const ExchangePtr& exchange) {
 void show_ready(const ExchangePtr& exchange) {
   const auto text = exchange->service().store.info("ready");
   if (!text) return exchange->fail(text.error());
-  boost::json::error_code ec;
+  boost::system::error_code ec;
   const auto value = boost::json::parse(*text, ec);
   if (ec || !value.is_object()) {
     return exchange->fail({StatusCode::INTERNAL, "the section \"ready\" is not a JSON object"});

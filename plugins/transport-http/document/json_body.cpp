@@ -58,7 +58,7 @@ Result<JsonBody> JsonBody::parse(std::string_view text, std::size_t max_values) 
                                              " JSON values; split the request");
   }
   boost::json::stream_parser parser;
-  boost::json::error_code ec;
+  boost::system::error_code ec;
   const std::size_t used = parser.write_some(text.data(), text.size(), ec);
   if (!ec) parser.finish(ec);
   const auto rest = text.substr(std::min(used, text.size()));

@@ -19,7 +19,7 @@ std::optional<std::string> trimmed(std::string_view url) {
 std::optional<std::string> from_status(const Store& store) {
   const auto text = store.session_info(KVH_NO_CLIENT, "status");
   if (!text) return std::nullopt;
-  boost::json::error_code ec;
+  boost::system::error_code ec;
   const auto status = boost::json::parse(*text, ec);
   if (ec) return std::nullopt;
   for (const char* const path : {"/replication/leader/address", "/replication/leader"}) {

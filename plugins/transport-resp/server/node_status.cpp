@@ -18,13 +18,13 @@ namespace json = boost::json;
 constexpr uint64_t kPauseNs = 900'000'000;
 
 json::value parse(std::string_view text) {
-  json::error_code failure;
+  boost::system::error_code failure;
   json::value value = json::parse({text.data(), text.size()}, failure);
   return failure ? json::value() : value;
 }
 
 const json::value* find(const json::value& root, std::string_view path) {
-  json::error_code failure;
+  boost::system::error_code failure;
   return root.find_pointer({path.data(), path.size()}, failure);
 }
 
