@@ -1,7 +1,7 @@
 // One client's socket, with its buffers, limits and timeouts.
 //
-//   handshake (TLS only) → open → flushing (close() was called) → lingering (the transport is
-//   done) → closed
+//   handshake (a proxy's header, and TLS) → open → flushing (close() was called) → lingering (the
+//   transport is done) → closed
 //
 // Invariants:
 //   1. A call from the transport only records what it wants. settle() acts on it at the end of the
@@ -51,6 +51,7 @@ class Connection final : public kvh_net_connection,
   const std::string& certificate_name() const { return certificate_name_; }
   // Whether the current TLS settings accept the certificate, if any, that the client has shown.
   bool is_admitted() const;
+  Result<std::string> forwarded_client(std::string_view forwarded_for) const;
   void note_login();
   void end_login();
   void disconnect();
@@ -85,6 +86,10 @@ class Connection final : public kvh_net_connection,
   bool is_open() const { return phase_ == Phase::kOpen && !is_aborted_; }
   void account();
 
+  bool expects_proxy_header() const;
+  // `header` is the part that has been read.
+  void read_proxy_header(std::string header);
+  void begin_protocol();
   void continue_handshake();
   // With a `refusal`, the transport only sends that text.
   void hand_to_transport(std::string_view refusal);

@@ -13,14 +13,20 @@ void Connection::open() {
     if (peer_.empty()) return abort();  // the client has already reset the connection
     stream_.watch(*this);
     const Tenant& tenant = loop_.endpoint().tenant;
-    if (tenant.uses_tls || tenant.requires_login) {
-      login_deadline_ns_ = loop_.now_ns() + tenant.admission.timeout_ns;
-      pending_login_ = loop_.add_pending_login(*this);
-    }
-    if (!tenant.uses_tls) return hand_to_transport({});
+    const bool is_proxied = expects_proxy_header();
+    if (!tenant.uses_tls && !tenant.requires_login && !is_proxied) return hand_to_transport({});
+    login_deadline_ns_ = loop_.now_ns() + tenant.admission.timeout_ns;
+    pending_login_ = loop_.add_pending_login(*this);
     phase_ = Phase::kHandshake;
-    continue_handshake();
+    is_proxied ? read_proxy_header({}) : begin_protocol();
   });
+}
+
+void Connection::begin_protocol() {
+  const Tenant& tenant = loop_.endpoint().tenant;
+  if (tenant.uses_tls) return continue_handshake();
+  if (!tenant.requires_login) leave_pending_logins();
+  hand_to_transport({});
 }
 
 void Connection::continue_handshake() {

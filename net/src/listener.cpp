@@ -34,6 +34,7 @@ Listener::Listener(Tenant& tenant, const kvh_net_listen& request)
     : tenant_(tenant),
       endpoint_{tenant, sized_copy(request.handler), request.self,
                 std::string(detail::to_view(request.protocols)),
+                (request.flags & KVH_NET_LISTEN_FORWARDED_FOR) != 0,
                 sized_copy(request.limits).max_connections},
       loops_(make_loops(endpoint_, request)),
       acceptor_(loops_[0]->context()),

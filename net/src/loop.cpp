@@ -128,8 +128,12 @@ Loop::PendingLogin Loop::add_pending_login(Connection& connection) {
 }
 
 void Loop::report_handshake_failure(const std::string& peer, const std::string& why) {
-  constexpr uint64_t kPauseNs = 10'000'000'000;
   endpoint_.tenant.metrics.handshake_failures.add();
+  log_handshake_failure(peer, why);
+}
+
+void Loop::log_handshake_failure(const std::string& peer, const std::string& why) {
+  constexpr uint64_t kPauseNs = 10'000'000'000;
   if (now_ns_ < next_failure_log_ns_) return;
   next_failure_log_ns_ = now_ns_ + kPauseNs;
   endpoint_.tenant.log.warning("the handshake with " + peer + " failed: " + why);

@@ -126,6 +126,7 @@ class Loop final : public kvh_net_loop, private Reactor::Reader {
   void remove_pending_login(PendingLogin entry) { pending_logins_.erase(entry); }
   // Counts every failure, but logs at most one in ten seconds.
   void report_handshake_failure(const std::string& peer, const std::string& why);
+  void log_handshake_failure(const std::string& peer, const std::string& why);
 
   // Added to the metrics at the end of each turn.
   uint64_t received_bytes = 0;

@@ -111,6 +111,10 @@ NetService::NetService(std::shared_ptr<support::RequestMemory> memory, LoginLimi
 
 NetService::~NetService() = default;
 
+void NetService::trust_proxies(const kvh_net* table, TrustedProxies proxies) {
+  of(table).proxies = std::move(proxies);
+}
+
 bool NetService::has_listened(const kvh_net* table) { return of(table).has_listened; }
 
 void NetService::prepare_handover(const kvh_net* successor,
@@ -155,6 +159,11 @@ bool NetService::is_admitted(kvh_net_connection* connection) {
 
 std::string NetService::certificate_name(kvh_net_connection* connection) {
   return of(connection).certificate_name();
+}
+
+Result<std::string> NetService::forwarded_client(kvh_net_connection* connection,
+                                                 std::string_view forwarded_for) {
+  return of(connection).forwarded_client(forwarded_for);
 }
 
 void NetService::note_login(kvh_net_connection* connection) { of(connection).note_login(); }

@@ -73,6 +73,7 @@ struct Tenant {
   bool requires_login;
   bool has_listened;
   kvh_net table;
+  TrustedProxies proxies{};  // set before the first listener exists
   // The control thread's.
   std::vector<Listener*> listeners{};
   // Not empty during a handover. The tenant listens on their sockets, and does not accept yet.
@@ -84,6 +85,7 @@ struct Endpoint {
   const kvh_net_handler handler;
   void* const self;
   const std::string protocols;  // see kvh_net_listen
+  const bool takes_forwarded_for;
   std::atomic<uint64_t> max_connections{0};
   std::atomic<uint64_t> connections{0};
   // Connections that exist in any state, including closed ones that are not released.

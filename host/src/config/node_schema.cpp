@@ -240,4 +240,14 @@ const OptionSchema& transport_tls_option() {
   return kSchema->front();
 }
 
+const OptionSchema& trusted_proxies_option() {
+  static constexpr auto kOption = kvhost::options(
+      kvhost::strings("trusted_proxies")
+          .doc(
+              "the addresses and networks of proxies, such as [\"10.0.0.0/24\"]. Their connections "
+              "must begin with a header of the PROXY protocol, which names the client"));
+  static const auto* const kSchema = new Schema(make_schema("transport", kOption));
+  return kSchema->front();
+}
+
 }  // namespace kvhost::host

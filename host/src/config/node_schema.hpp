@@ -38,5 +38,6 @@ inline constexpr const char* kAuthenticatorSection = "security.authenticator";
 
 // The host adds this option to every transport that does not declare one named "tls".
 const OptionSchema& transport_tls_option();
+const OptionSchema& trusted_proxies_option();
 
 }  // namespace kvhost::host

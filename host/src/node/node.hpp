@@ -79,6 +79,10 @@ class Node final : public NodeView {
   std::vector<std::string> not_ready_reasons() const override;
   std::vector<support::PluginTrouble> plugin_troubles() const override { return hangs_.troubles(); }
   std::optional<std::string> liveness_failure() const override { return hangs_.liveness_failure(); }
+  Result<std::string> forwarded_client(kvh_net_connection* connection,
+                                       std::string_view forwarded_for) override {
+    return net::NetService::forwarded_client(connection, forwarded_for);
+  }
   void disconnect(kvh_net_connection* connection) override {
     net::NetService::disconnect(connection);
   }

@@ -137,11 +137,19 @@ std::optional<PlannedComponent> plan_component(const NodeSettings& settings,
   PlannedComponent planned;
   planned.component = std::move(*loaded);
   Schema& schema = planned.component.options;
-  planned.has_host_tls_option = planned.component.kind == KVH_KIND_TRANSPORT &&
-                                std::ranges::none_of(schema, [](const OptionSchema& option) {
-                                  return option.path == "tls" || option.path.starts_with("tls.");
-                                });
-  if (planned.has_host_tls_option) schema.push_back(transport_tls_option());
+  // The host adds its options to a transport's, unless the plugin has taken the name.
+  const auto add = [&](const OptionSchema& added) {
+    const auto is_taken = [&](const OptionSchema& own) {
+      return own.path == added.path || own.path.starts_with(added.path + ".");
+    };
+    if (planned.component.kind != KVH_KIND_TRANSPORT || std::ranges::any_of(schema, is_taken)) {
+      return false;
+    }
+    schema.push_back(added);
+    return true;
+  };
+  planned.has_host_tls_option = add(transport_tls_option());
+  const bool has_proxies_option = add(trusted_proxies_option());
   planned.context = settings.context_of(component);
   planned.section = section;
   planned.place = component.place;
@@ -149,6 +157,15 @@ std::optional<PlannedComponent> plan_component(const NodeSettings& settings,
   planned.values =
       validate_options(planned.component.options, component.options ? &*component.options : nullptr,
                        planned.context, component.place, diagnostics);
+  if (has_proxies_option) {
+    auto proxies = net::TrustedProxies::parse(planned.values.at("trusted_proxies").strings);
+    if (proxies) {
+      planned.proxies = std::move(*proxies);
+    } else {
+      diagnostics.add(component.place,
+                      planned.context.section + " trusted_proxies: " + proxies.error().message());
+    }
+  }
   check_listening(settings, planned, diagnostics);
   return planned;
 }

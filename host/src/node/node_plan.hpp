@@ -13,6 +13,7 @@
 #include "config/node_settings.hpp"
 #include "config/option_values.hpp"
 #include "kvhost/health/rejoiner.hpp"
+#include "kvhost/net/trusted_proxies.hpp"
 #include "plugin/loaded_component.hpp"
 #include "plugin/plugin_registry.hpp"
 
@@ -27,6 +28,7 @@ struct PlannedComponent {
   // The host has added the option `tls` to this transport.
   bool has_host_tls_option = false;
   ComponentSettings settings{};  // what it was planned from
+  net::TrustedProxies proxies{};  // empty if the plugin has its own option of that name
 
   // `flag` is one of KVH_COMPONENT_….
   bool has_flag(uint32_t flag) const { return (component.descriptor->flags & flag) != 0; }

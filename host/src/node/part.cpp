@@ -83,7 +83,8 @@ ServiceOffer PartFactory::offer_for(Part& part, std::size_t transport_count) {
     part.store->give_to_service(part.plan.component.name);
     return offer;
   }
-  part.store->is_exposed = part.plan.exposed_option() != nullptr;
+  offer.is_behind_proxy = !part.plan.proxies.empty();
+  part.store->is_exposed = part.plan.exposed_option() != nullptr || offer.is_behind_proxy;
   offer.uses_tls = settings_.security.has_tls() && !opts_out;
   offer.io_threads = settings_.io_threads / std::max<std::size_t>(1, transport_count);
   part.needs_tls = offer.uses_tls && part.plan.has_host_tls_option;
@@ -99,7 +100,10 @@ Result<std::unique_ptr<Part>> PartFactory::create(PlannedComponent plan,
   const std::string doubt = plugin_file_doubt(component.file);
   if (!doubt.empty() && doubted_files_.insert(component.file).second) log_.warning(doubt);
   const kvh_host& host = services_.host_for(component.name, offer_for(*part, transport_count));
-  if (part->is(KVH_KIND_TRANSPORT)) part->net = Context(&host).service<kvh_net>(KVH_SERVICE_NET);
+  if (part->is(KVH_KIND_TRANSPORT)) {
+    part->net = Context(&host).service<kvh_net>(KVH_SERVICE_NET);
+    net::NetService::trust_proxies(part->net, part->plan.proxies);
+  }
   auto instance = ComponentInstance::create(component, host, part->plan.values, part->plan.context,
                                             diagnostics);
   if (!instance) {
@@ -134,6 +138,12 @@ Status PartFactory::check_transport(Part& transport) {
             transport.plan.component.describe() +
                 " opens its own sockets, so [security.tls] cannot encrypt them. To run it without "
                 "TLS, set tls = false in its options"};
+  }
+  if (!transport.plan.proxies.empty() && !transport.listens_through_host()) {
+    return {StatusCode::CONFIG_ERROR,
+            transport.plan.component.describe() +
+                " opens its own sockets, so the node cannot read a proxy's header for it. Remove "
+                "trusted_proxies from its options"};
   }
   // The option that holds its address may have any name.
   for (const std::string& text : transport.addresses()) {

@@ -99,7 +99,8 @@ const kvh_host& HostServices::host_for(std::string name, const ServiceOffer& off
                        settings_.allow_insecure ? 1u : 0u,
                        0,
                        settings_.requires_login ? 1u : 0u,
-                       offer.uses_tls ? 1u : 0u};
+                       offer.uses_tls ? 1u : 0u,
+                       offer.is_behind_proxy ? 1u : 0u};
   tables.host = {sizeof(kvh_host),
                  KVH_ABI_MAJOR,
                  KVH_ABI_MINOR,

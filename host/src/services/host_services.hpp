@@ -48,6 +48,7 @@ struct ServiceOffer {
   bool uses_tls = false;                 // its listeners use [security.tls]
   bool is_service = false;               // it gets the store without the network
   bool is_exporter = false;              // it gets the network without the store
+  bool is_behind_proxy = false;          // it has trusted proxies
 };
 
 class HostServices {

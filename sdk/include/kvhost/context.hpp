@@ -52,6 +52,7 @@ struct NodeInfo {
   bool allow_insecure = false;
   bool requires_login = false;
   bool uses_tls = false;
+  bool is_behind_proxy = false;
 };
 
 // Calls back later, on a thread of the host's. Callbacks must not block or throw.
@@ -203,6 +204,8 @@ class Context {
     if (!KVH_COVERS(node, kvh_node, uses_tls)) return info;
     info.requires_login = node->requires_login != 0;
     info.uses_tls = node->uses_tls != 0;
+    info.is_behind_proxy =
+        KVH_COVERS(node, kvh_node, is_behind_proxy) && node->is_behind_proxy != 0;
     return info;
   }
 

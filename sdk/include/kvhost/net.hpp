@@ -61,8 +61,8 @@ class NetTransport : public Transport {
     const kvh_net_limits limits = limits_.to_abi();
     const kvh_net_handler callbacks = handler();
     const kvh_net_listen request{
-        sizeof(request), max_threads_, detail::to_bytes(listen_),   &limits,
-        &callbacks,      this,         detail::to_bytes(protocols_)};
+        sizeof(request), max_threads_, detail::to_bytes(listen_),    &limits,
+        &callbacks,      this,         detail::to_bytes(protocols_), listen_flags_};
     kvh_error error = detail::make_error();
     kvh_net_listener* listener = nullptr;
     KVHOST_TRY(detail::read_status(
@@ -105,6 +105,8 @@ class NetTransport : public Transport {
   void group_requests(Store store) { grouped_store_ = store; }
   // See kvh_net_listen.protocols. Call it in the constructor.
   void offer_protocols(std::string protocols) { protocols_ = std::move(protocols); }
+  // See KVH_NET_LISTEN_FORWARDED_FOR. Call it in the constructor.
+  void expect_forwarded_for() { listen_flags_ |= KVH_NET_LISTEN_FORWARDED_FOR; }
   // Any thread, after start().
   void set_limits(const NetLimits& limits) {
     const kvh_net_limits raw = limits.to_abi();
@@ -199,6 +201,7 @@ class NetTransport : public Transport {
   const uint32_t max_threads_;
   std::optional<Store> grouped_store_;
   std::string protocols_;
+  uint64_t listen_flags_ = 0;
   std::string address_;
   std::atomic<kvh_net_listener*> listener_{nullptr};
   std::vector<std::unique_ptr<NetLoop>> loops_;

@@ -49,6 +49,11 @@ int32_t session_open(void* self, const kvh_session_info* info, uint64_t* session
       }
       StoreParts& core = core_of(self);
       SessionClient client = client_of(core, *info);
+      if (KVH_COVERS(info, kvh_session_info, forwarded_for) && info->forwarded_for.size != 0 &&
+          info->connection != nullptr && core.node != nullptr) {
+        KVHOST_TRY_ASSIGN(client.peer, core.node->forwarded_client(
+                                           info->connection, detail::to_view(info->forwarded_for)));
+      }
       client.service = static_cast<StoreTable*>(self)->service;
       if (!client.service.empty()) {
         client.principal =

@@ -88,6 +88,11 @@ class NodeView {
   virtual std::vector<support::PluginTrouble> plugin_troubles() const { return {}; }
   // Why the node should be restarted.
   virtual std::optional<std::string> liveness_failure() const { return std::nullopt; }
+  // See kvh_session_info.forwarded_for.
+  virtual Result<std::string> forwarded_client(kvh_net_connection* /*connection*/,
+                                               std::string_view /*forwarded_for*/) {
+    return Status(StatusCode::NOT_SUPPORTED, "this store is not attached to a node");
+  }
   // Closes a connection of the network service. It does not block.
   virtual void disconnect(kvh_net_connection* /*connection*/) {}
   // The sections "plugins" and "config", as JSON texts.

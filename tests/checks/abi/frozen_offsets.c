@@ -559,4 +559,7 @@ FROZEN(kvh_state_facts, conditions, 64);
 FROZEN(kvh_state_machine, log_lost, 200);
 FROZEN(kvh_state_machine, make_room, 208);
 FROZEN(kvh_faults, report, 8);
+FROZEN(kvh_net_listen, flags, 64);
+FROZEN(kvh_session_info, forwarded_for, 56);
+FROZEN(kvh_node, is_behind_proxy, 104);
 FROZEN(kvh_store, session_failed, 312);

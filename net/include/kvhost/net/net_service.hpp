@@ -13,6 +13,7 @@
 
 #include "kvhost/abi/net.h"
 #include "kvhost/context.hpp"
+#include "kvhost/net/trusted_proxies.hpp"
 #include "kvhost/tls/context.hpp"
 #include "support/reply_account.hpp"
 #include "support/request_memory.hpp"
@@ -42,6 +43,8 @@ class NetService {
   // The table for the transport `name`. It takes the log, the metrics and the number of I/O threads
   // from `context`, which must outlive the transport's listeners.
   const kvh_net* table_for(const std::string& name, const Context& context);
+  // Before the transport listens.
+  static void trust_proxies(const kvh_net* table, TrustedProxies proxies);
   // Whether a listener has been created through a table from table_for().
   static bool has_listened(const kvh_net* table);
 
@@ -69,6 +72,9 @@ class NetService {
   // For the store: any thread, until the transport releases the connection.
   static std::string certificate_name(kvh_net_connection* connection);
   static bool is_admitted(kvh_net_connection* connection);
+  // See kvh_session_info.forwarded_for.
+  static Result<std::string> forwarded_client(kvh_net_connection* connection,
+                                              std::string_view forwarded_for);
   static void note_login(kvh_net_connection* connection);
   static void end_login(kvh_net_connection* connection);
   // Closes the connection after its queued output.

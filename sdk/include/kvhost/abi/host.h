@@ -93,6 +93,9 @@ typedef struct kvh_node {
   /* Since ABI 1.1. */
   uint32_t requires_login; /* 1: the node has an authenticator */
   uint32_t uses_tls;       /* 1: the network service encrypts this component's connections */
+  /* Since ABI 1.4. 1: this transport has trusted proxies, so other machines may reach it even on a
+   * loopback address. */
+  uint64_t is_behind_proxy;
 } kvh_node;
 
 /* ---- timer/1. */

@@ -53,7 +53,7 @@ typedef struct kvh_net_peer {
   uint32_t size;
   /* Not 0: send a refusal and call close. Nothing is received on such a connection. */
   uint32_t is_over_limit;
-  kvh_bytes address;       /* "127.0.0.1:40312" */
+  kvh_bytes address;       /* "127.0.0.1:40312"; behind a trusted proxy, the client's */
   kvh_bytes local_address; /* the address that the client connected to */
   int32_t descriptor;      /* for diagnostics only: never read, write or close it */
   uint32_t reserved;
@@ -116,7 +116,12 @@ typedef struct kvh_net_listen {
   /* Since ABI 1.2. The application protocols (ALPN) that TLS offers, most preferred first and
    * separated by commas, such as "h2,http/1.1". Copied. */
   kvh_bytes protocols;
+  uint64_t flags; /* KVH_NET_LISTEN_…; since ABI 1.4 */
 } kvh_net_listen;
+
+/* The trusted proxies send no header of the PROXY protocol. The transport passes the addresses that
+ * they have added to a request as kvh_session_info.forwarded_for. */
+#define KVH_NET_LISTEN_FORWARDED_FOR 1u
 
 /* The transport keeps its task alive, and does not post it again, until `run` is called. */
 typedef struct kvh_net_task {

@@ -186,6 +186,9 @@ typedef struct kvh_session_info {
    * not release it before the session is closed. */
   kvh_net_connection* connection;
   uint64_t flags; /* KVH_SESSION_… */
+  /* Since ABI 1.4, with KVH_NET_LISTEN_FORWARDED_FOR: the value of X-Forwarded-For. If the
+   * connection comes from a trusted proxy, the client's address in it replaces `peer`. */
+  kvh_bytes forwarded_for;
 } kvh_session_info;
 
 /* The protocol sends credentials with every request, so the connection outlives a login. */
