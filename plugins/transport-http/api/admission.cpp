@@ -50,6 +50,8 @@ uint64_t body_limit(const Route& route, const Request& head, const Limits& limit
   switch (route.body) {
     case BodyKind::kValue:
       return has_content_type(head, kOctetStream) ? limits.raw_body() : limits.put_body();
+    case BodyKind::kRaw:
+      return limits.raw_body();
     case BodyKind::kBatch:
       return limits.batch_body();
     case BodyKind::kNone:

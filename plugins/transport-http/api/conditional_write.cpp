@@ -53,7 +53,8 @@ Result<Tags> read_tags(const Request& request, const std::string& name, bool ign
   if (tags.is_star || (!tags.versions.empty() && tags.versions.size() <= kMaxTags)) return tags;
   return Status(StatusCode::INVALID_ARGUMENT,
                 "the header " + name + " must be * or a list of at most " +
-                    std::to_string(kMaxTags) + " quoted versions, as returned in an ETag");
+                    std::to_string(kMaxTags) + " quoted versions, as returned in an ETag" +
+                    (ignores_weakness ? "" : weak_tag_advice(request)));
 }
 
 struct ConditionalWrite {
@@ -132,7 +133,8 @@ void write_conditionally(const ExchangePtr& exchange, WriteRequest write, Respon
     if (const kvh_op op = state.write.ops().front(); op.type == KVH_OP_PUT) {
       state.value = std::make_shared<const std::string>(detail::to_view(op.value));
       state.write = {};
-      state.write.put(exchange->key(), *state.value, op.ttl_ms);
+      (op.flags & KVH_OP_LEASED) != 0 ? state.write.put_leased(exchange->key(), *state.value, op.by)
+                                      : state.write.put(exchange->key(), *state.value, op.ttl_ms);
     }
     const uint64_t guess = is_listed ? state.match.versions.front() : 0;
     return attempt(exchange, std::move(state), guess);

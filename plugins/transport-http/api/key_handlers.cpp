@@ -5,6 +5,7 @@
 #include "api/conditional_write.hpp"
 #include "api/handlers.hpp"
 #include "api/preconditions.hpp"
+#include "api/routes.hpp"
 #include "document/batch.hpp"
 #include "document/json_body.hpp"
 #include "session/store_call.hpp"
@@ -47,8 +48,8 @@ struct Value {
   std::optional<int64_t> lease;
 };
 
-Result<Value> value_of(const Request& request, Result<JsonBody>& json) {
-  if (has_content_type(request, kOctetStream)) {
+Result<Value> value_of(const Request& request, bool is_raw, Result<JsonBody>& json) {
+  if (is_raw || has_content_type(request, kOctetStream)) {
     KVHOST_TRY_ASSIGN(const uint64_t ttl_ms, ttl_parameter(request));
     Value value{request.body(), ttl_ms, std::nullopt};
     if (const auto lease = request.target.parameter("lease")) {
@@ -99,6 +100,10 @@ Response entry_as_bytes(OwnedEntry& entry) {
   Response response;
   response.content_type = kOctetStream;
   response.body = std::move(entry.value);
+  // A value that a browser rendered or ran would have the console's origin and its login.
+  response.add("X-Content-Type-Options", "nosniff");
+  response.add("Content-Security-Policy", "sandbox");
+  response.add("Content-Disposition", "attachment");
   if (entry.ttl_ms != 0) {
     std::string seconds;
     append_seconds(seconds, entry.ttl_ms);
@@ -111,7 +116,7 @@ Response entry_as_bytes(OwnedEntry& entry) {
 
 void put_key(const ExchangePtr& exchange) {
   Result<JsonBody> json(Status(StatusCode::INVALID_ARGUMENT, "not parsed"));
-  const auto value = value_of(exchange->request(), json);
+  const auto value = value_of(exchange->request(), exchange->route()->is_raw(), json);
   if (!value) return exchange->fail(value.error());
   WriteRequest write;
   const Status added = add_put(write, exchange->key(), value->bytes, value->ttl_ms, value->lease);
@@ -139,19 +144,21 @@ void respond_with_entry(Exchange& exchange, OwnedEntry entry) {
   const uint64_t version = entry.version;
   if (!is_required_version(exchange.request(), version)) {
     return exchange.fail(
-        {StatusCode::CONDITION_FAILED, "the key's version does not match If-Match"},
+        {StatusCode::CONDITION_FAILED,
+         "the key's version does not match If-Match" + weak_tag_advice(exchange.request())},
         {0, boost::json::object{{"version", version}}});
   }
+  const bool is_raw = exchange.route()->is_raw();
   Response response;
   if (is_known_version(exchange.request(), version)) {
     response.status = 304;
-  } else if (accepted_type(exchange.request(), {kOctetStream, kJson}) == kOctetStream) {
+  } else if (is_raw || accepted_type(exchange.request(), {kOctetStream, kJson}) == kOctetStream) {
     response = entry_as_bytes(entry);
   } else {
     response = entry_as_json(exchange.key(), entry);
   }
   response.add("ETag", entity_tag(version));
-  response.add("Vary", "Accept");
+  if (!is_raw) response.add("Vary", "Accept");
   exchange.respond(std::move(response));
 }
 

@@ -158,6 +158,12 @@ json::object operation_of(const Route& route) {
     operation["requestBody"] = json::object{{"required", route.body != BodyKind::kSmallJson},
                                             {"content", std::move(content)}};
   }
+  const json::object bytes{
+      {"application/octet-stream",
+       json::object{{"schema", json::object{{"type", "string"}, {"format", "binary"}}}}}};
+  if (route.body == BodyKind::kRaw) {
+    operation["requestBody"] = json::object{{"required", true}, {"content", bytes}};
+  }
   if (route.is_public()) operation["security"] = json::array();
   json::object done{{"description", "Done."}};
   if (!route.response_schema.empty()) {
@@ -170,6 +176,7 @@ json::object operation_of(const Route& route) {
     }
     done["content"] = std::move(content);
   }
+  if (route.is_raw() && route.method == "GET") done["content"] = bytes;
   if (route.pattern == "/v1/openapi.json")
     done["content"] = content_of("application/json", "Section");
   json::object responses = error_responses(route);

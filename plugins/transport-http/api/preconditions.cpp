@@ -22,6 +22,12 @@ bool is_required_version(const Request& request, uint64_t version) {
   return false;
 }
 
+std::string weak_tag_advice(const Request& request) {
+  if (request.header_list("If-Match").find("W/") == std::string::npos) return {};
+  return "; If-Match never matches a weak ETag (W/), which a proxy such as nginx makes when it "
+         "compresses a response. Send the tag without W/, or turn the proxy's compression off";
+}
+
 std::string entity_tag(uint64_t version) { return '"' + std::to_string(version) + '"'; }
 
 ProblemExtras write_problem_extras(const Status& status, const WriteReply& reply) {

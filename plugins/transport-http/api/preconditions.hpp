@@ -24,4 +24,7 @@ std::string entity_tag(uint64_t version);
 // The problem of a write that failed; a failed condition carries the key's current version.
 ProblemExtras write_problem_extras(const Status& status, const WriteReply& reply);
 
+// The end of an error's message if If-Match has a weak tag, and otherwise nothing.
+std::string weak_tag_advice(const Request& request);
+
 }  // namespace kvhost::http

@@ -14,7 +14,7 @@
 
 namespace kvhost::http {
 
-enum class BodyKind { kNone, kValue, kBatch, kSmallJson };
+enum class BodyKind { kNone, kValue, kRaw, kBatch, kSmallJson };
 
 struct Parameter {
   std::string_view name;
@@ -36,6 +36,7 @@ struct Route {
   std::string_view response_schema;
 
   bool is_console() const { return pattern.starts_with("/v1/console"); }
+  bool is_raw() const { return pattern.starts_with("/v1/raw/"); }
   // Load balancers must be able to ask without credentials, and the console shows the login form.
   bool is_public() const {
     return pattern == "/v1/health" || pattern == "/v1/ready" || is_console();

@@ -29,8 +29,13 @@ Result<std::unique_ptr<HttpTransport>> HttpTransport::create(Context& context,
   settings.limits.max_pipelined = static_cast<std::size_t>(config.integer("max_pipelined"));
   settings.limits.allowed_hosts = config.strings("allowed_hosts");
   const auto address = Address::parse(settings.listen);
-  if (!node.allow_insecure && !(address && address->is_loopback()))
-    settings.limits.is_guarded = true;
+  const bool is_local = address && address->is_loopback() && !node.is_behind_proxy;
+  if (!node.allow_insecure && !is_local) settings.limits.is_guarded = true;
+  settings.limits.takes_forwarded_for = config.boolean("forwarded_for");
+  if (settings.limits.takes_forwarded_for && !node.is_behind_proxy) {
+    return config.fail("forwarded_for",
+                       "needs trusted_proxies, the addresses that may set the header");
+  }
   // A body that a single request may have must fit.
   const uint64_t given = config.bytes("max_body_memory");
   settings.max_body_memory = std::max(given, 2 * settings.limits.batch_body());
@@ -54,6 +59,7 @@ HttpTransport::HttpTransport(const Context& context, Store store, Settings setti
       settings_(std::move(settings)),
       bodies_(settings_.max_body_memory) {
   group_requests(store);
+  if (settings_.limits.takes_forwarded_for) expect_forwarded_for();
 }
 
 Result<std::unique_ptr<NetLoop>> HttpTransport::make_loop() {

@@ -54,7 +54,11 @@ class HttpTransport final : public NetTransport {
       kvhost::strings("allowed_hosts")
           .doc("the host names that clients may use, without a port, such as [\"localhost\", "
                "\"127.0.0.1\", \"[::1]\"]; a request with any other Host header gets a 403 "
-               "response. An empty list allows any host"));
+               "response. An empty list allows any host"),
+      kvhost::boolean("forwarded_for", false)
+          .doc(
+              "whether the `trusted_proxies` name the client in the header X-Forwarded-For of each "
+              "request, instead of using the PROXY protocol"));
 
   static Result<std::unique_ptr<HttpTransport>> create(Context& context, const Config& config);
   ~HttpTransport() override { stop(Deadline::max()); }

@@ -35,6 +35,7 @@ struct Limits {
   std::vector<std::string> allowed_hosts;
   bool requires_login = false;
   bool uses_tls = false;
+  bool takes_forwarded_for = false;
   // Every route but the health checks needs a store session, through which the store checks access.
   bool is_guarded = false;
 

@@ -133,6 +133,7 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   kvh_net_connection* const connection_;
   std::function<void()> changed_;
   std::shared_ptr<StoreSession> store_session_;  // of the latest request
+  std::string forwarded_for_;                    // likewise
   bool is_logging_in_ = false;                   // the incoming head waits for that
 
   InputBuffer input_;

@@ -44,6 +44,12 @@ bool HttpSession::find_store_session() {
   if (!route.uses_store && (!limits.is_guarded || route.is_public())) return true;
   const std::string_view authorization =
       limits.requires_login ? reader_.head().header("Authorization") : std::string_view();
+  // A proxy sends the requests of several clients over one connection.
+  if (limits.takes_forwarded_for) {
+    std::string forwarded_for = reader_.head().header_list("X-Forwarded-For");
+    if (forwarded_for != forwarded_for_) store_session_ = nullptr;
+    forwarded_for_ = std::move(forwarded_for);
+  }
   if (store_session_ == nullptr ||
       (limits.requires_login && !store_session_->serves(authorization))) {
     const Status opened = open_store_session(authorization);
@@ -59,8 +65,8 @@ bool HttpSession::find_store_session() {
 
 Status HttpSession::open_store_session(std::string_view authorization) {
   const Store& store = service_.store;
-  KVHOST_TRY_ASSIGN(const uint64_t id,
-                    store.open_session("http", peer_, connection_, KVH_SESSION_PER_REQUEST));
+  KVHOST_TRY_ASSIGN(const uint64_t id, store.open_session("http", peer_, connection_,
+                                                          KVH_SESSION_PER_REQUEST, forwarded_for_));
   try {
     store_session_ = std::make_shared<StoreSession>(store, id, std::string(authorization));
   } catch (const std::bad_alloc&) {
