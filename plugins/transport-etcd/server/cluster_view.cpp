@@ -47,26 +47,12 @@ MemberView member_of(const Field& peer, const Field& all_endpoints, bool uses_tl
   MemberView member{peer["id"].text(), peer["address"].text(), {}, peer["vote"].text() != "counts"};
   const Field endpoints = all_endpoints[member.name];
   const Field alternate = endpoints[uses_tls ? "etcd-tls" : "etcd-plain"];
-  std::string& address = member.client_address;
-  address = (alternate.exists() ? alternate : endpoints["etcd"]).text();
-  if (address.starts_with("0.0.0.0:") || address.starts_with("[::]:") || address.starts_with(':')) {
-    address.replace(0, address.rfind(':'), member.peer_address, 0, member.peer_address.rfind(':'));
-  }
+  member.client_address = replace_wildcard(
+      (alternate.exists() ? alternate : endpoints["etcd"]).text(), member.peer_address);
   return member;
 }
 
 }  // namespace
-
-bool is_reachable_address(std::string_view text) {
-  const auto address = Address::parse(text);
-  const auto is_valid = [](unsigned char c) {
-    return std::isalnum(c) != 0 ||
-           std::string_view(".-_:%").find(static_cast<char>(c)) != std::string_view::npos;
-  };
-  return address && address->port != 0 && address->to_string() == text &&
-         address->host.find_first_not_of("0.:") != std::string::npos &&
-         std::ranges::all_of(address->host, is_valid);
-}
 
 // FNV-1a. Some clients read ids as signed numbers, so the top bit is 0.
 uint64_t id_of(std::string_view name) {

@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "kvhost/advertised_address.hpp"
+
 namespace kvhost::etcd {
 
 struct MemberView {
@@ -38,9 +40,6 @@ struct ClusterView {
   std::string peer_address;  // of this member
   std::vector<MemberView> others;
 };
-
-// Whether it is a HOST:PORT other than a wildcard or port 0.
-bool is_reachable_address(std::string_view text);
 
 // The id of a member or a cluster. It is never 0.
 uint64_t id_of(std::string_view name);

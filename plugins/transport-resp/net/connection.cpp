@@ -82,7 +82,9 @@ void Connection::on_limit(NetLimit limit) {
     refuse("NOAUTH " + failure.message());
     return send_output();
   }
-  if (in_flight() == 0 && !client().is_monitor) close();
+  const bool listens =
+      client().is_monitor || (sentinel() != nullptr && sentinel()->is_subscribed());
+  if (in_flight() == 0 && !listens) close();
 }
 
 void Connection::on_drain() {
@@ -173,6 +175,7 @@ void Connection::look_after() {
   ++stuck_checks_;
   if (loop().now_ns >= memory_deadline_ns_) end_memory_wait();
   if (is_closed_ || cut_off_if_stuck()) return;
+  if (sentinel() != nullptr) sentinel()->look();
   if (silent_ns() > kTrimAfterNs && in_flight() == 0) {
     trim();
     tell_buffers(false);

@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "kvhost/advertised_address.hpp"
 #include "kvhost/listen.hpp"
 #include "net/loop.hpp"
 
@@ -49,13 +50,23 @@ Result<std::unique_ptr<RespTransport>> RespTransport::create(Context& context,
     return Status(StatusCode::NOT_SUPPORTED,
                   "the host does not provide the store service to this component");
   }
-  return std::make_unique<RespTransport>(context, *store, RespOptions::from(config));
+  const RespOptions options = RespOptions::from(config);
+  if (!options.advertise.empty() && !is_reachable_address(options.advertise)) {
+    return config.fail("advertise",
+                       "expected one HOST:PORT that clients can reach, such as db1.example:6380");
+  }
+  // Clients split the events at spaces.
+  if (options.sentinel_name.find_first_of(" \t\r\n") != std::string::npos) {
+    return config.fail("sentinel_name", "must not contain spaces");
+  }
+  return std::make_unique<RespTransport>(context, *store, options);
 }
 
 RespTransport::RespTransport(const Context& context, const kvh_store& store,
                              const RespOptions& options)
     : NetTransport(context, options.listen,
                    net_limits(options.max_connections, options.idle_timeout), max_threads()),
+      advertise_(options.advertise),
       server_(context, store, options) {
   group_requests(Store(&store));
   server_.apply_limits = [this] {
@@ -69,6 +80,7 @@ void RespTransport::on_listening(const std::string& address) {
   const auto parts = Address::parse(address);
   server_.port = parts->port;
   server_.host = parts->host;
+  server_.sentinel.set_own_address(advertise_.empty() ? address : advertise_);
 }
 
 Result<std::unique_ptr<NetLoop>> RespTransport::make_loop() {
@@ -110,10 +122,11 @@ Status RespTransport::reconfigure(const Config& config) {
 }
 
 std::string RespTransport::info() const {
-  const boost::json::object info{{"listen", addresses().front()},
-                                 {"connections", server_.clients.count()},
-                                 {"protocols", boost::json::array{2, 3}},
-                                 {"commands", server_.counters.commands.load()}};
+  boost::json::object info{{"listen", addresses().front()},
+                           {"connections", server_.clients.count()},
+                           {"protocols", boost::json::array{2, 3}},
+                           {"commands", server_.counters.commands.load()}};
+  if (!advertise_.empty()) info["advertise"] = advertise_;
   return boost::json::serialize(info);
 }
 

@@ -35,6 +35,7 @@ class RespTransport final : public NetTransport {
   Result<std::unique_ptr<NetLoop>> make_loop() override;
   std::shared_ptr<NetConnection> make_connection(NetLoop& loop, const NetPeer& peer) override;
 
+  const std::string advertise_;
   Server server_;
   std::mutex limits_mutex_;  // keeps the newest settings last
 };

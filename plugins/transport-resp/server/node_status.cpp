@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "kvhost/listen.hpp"
+#include "server/section_json.hpp"
 
 namespace kvhost::resp {
 
@@ -16,28 +17,6 @@ namespace json = boost::json;
 
 // Somewhat less than the second between two looks of an I/O thread.
 constexpr uint64_t kPauseNs = 900'000'000;
-
-json::value parse(std::string_view text) {
-  boost::system::error_code failure;
-  json::value value = json::parse({text.data(), text.size()}, failure);
-  return failure ? json::value() : value;
-}
-
-const json::value* find(const json::value& root, std::string_view path) {
-  boost::system::error_code failure;
-  return root.find_pointer({path.data(), path.size()}, failure);
-}
-
-std::string_view text_at(const json::value& root, std::string_view path) {
-  const json::value* const found = find(root, path);
-  if (found == nullptr || !found->is_string()) return {};
-  return {found->get_string().data(), found->get_string().size()};
-}
-
-bool has_others(const json::value& status) {
-  const json::value* const is_alone = find(status, "/replication/view/is_alone");
-  return is_alone == nullptr || *is_alone != true;
-}
 
 // Out of "http://HOST:PORT" or "HOST:PORT".
 std::string host_of(std::string_view url) {
@@ -52,15 +31,16 @@ std::string host_of(std::string_view url) {
 
 NodeStatus::Facts NodeStatus::Facts::read(std::string_view status_text,
                                           std::string_view config_text) {
-  const json::value status = parse(status_text);
-  const json::value config = parse(config_text);
+  const json::value status = parse_section(status_text);
+  const json::value config = parse_section(config_text);
   Facts facts;
-  const json::value* const fault = find(status, "/engine/background_error");
+  const json::value* const fault = value_at(status, "/engine/background_error");
   facts.takes_writes = fault == nullptr || fault->is_null();
   const std::string_view strategy = text_at(status, "/replication/strategy");
-  facts.has_peers = !strategy.empty() && strategy != "none" && has_others(status);
+  facts.has_peers =
+      !strategy.empty() && strategy != "none" && !is_at(status, "/replication/view/is_alone", true);
   const std::string_view role = text_at(status, "/replication/role");
-  const json::value* const forward = find(config, "/replication/options/forward");
+  const json::value* const forward = value_at(config, "/replication/options/forward");
   const bool is_forwarding = forward == nullptr || !forward->is_bool() || forward->get_bool();
   facts.is_replica =
       !is_forwarding && (role == "follower" || role == "candidate" || role == "learner");
@@ -70,11 +50,11 @@ NodeStatus::Facts NodeStatus::Facts::read(std::string_view status_text,
 
 std::string_view NodeStatus::sync_policy(const kvh_store& store) {
   const json::value config =
-      parse(Store(&store).session_info(KVH_NO_CLIENT, "config").value_or(std::string()));
+      parse_section(Store(&store).session_info(KVH_NO_CLIENT, "config").value_or(std::string()));
   const json::value status =
-      parse(Store(&store).session_info(KVH_NO_CLIENT, "status").value_or(std::string()));
+      parse_section(Store(&store).session_info(KVH_NO_CLIENT, "status").value_or(std::string()));
   // Such a strategy syncs its log before it acknowledges a write.
-  const json::value* const own_log = find(status, "/replication/own_log");
+  const json::value* const own_log = value_at(status, "/replication/own_log");
   if (own_log != nullptr && *own_log == true) return "always";
   const std::string_view mode = text_at(config, "/engine/wal_sync");
   if (mode == "always") return "always";

@@ -15,6 +15,12 @@ namespace kvhost::resp {
 inline constexpr auto kRespOptions = kvhost::options(
     kvhost::address("listen", "127.0.0.1:6380")
         .doc("the address to listen on; port 0 picks a free port"),
+    kvhost::string("advertise")
+        .doc("the HOST:PORT that Sentinel clients are given for this member; by default it derives "
+             "from `listen`"),
+    kvhost::string("sentinel_name")
+        .doc("the master's name for Sentinel clients; by default the `cluster_id`, or \"kvhost\" "
+             "without one"),
     kvhost::integer("max_connections", 10'000)
         .min(1)
         .max(1'000'000)
@@ -73,6 +79,8 @@ inline constexpr auto kRespOptions = kvhost::options(
 
 struct RespOptions {
   std::string listen;
+  std::string advertise;
+  std::string sentinel_name;
   uint64_t max_connections = 10'000;
   uint64_t output_limit = uint64_t{64} << 20;
   uint64_t input_limit = uint64_t{1} << 30;
@@ -88,6 +96,8 @@ struct RespOptions {
   static RespOptions from(const Config& config) {
     RespOptions options;
     options.listen = config.string("listen");
+    options.advertise = config.string("advertise");
+    options.sentinel_name = config.string("sentinel_name");
     options.max_connections = static_cast<uint64_t>(config.integer("max_connections"));
     options.output_limit = config.bytes("output_limit");
     options.input_limit = config.bytes("input_limit");

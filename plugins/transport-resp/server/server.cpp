@@ -42,6 +42,7 @@ Server::Server(const Context& context, const kvh_store& table, const RespOptions
       rejected_calls(all_commands().size()),
       failed_calls(all_commands().size()),
       node_status(table, context.executor()),
+      sentinel(Store(&table), node.uses_tls, options.sentinel_name),
       // The node takes SIGTERM as the wish to drain and leave.
       shut_down([] { ::kill(::getpid(), SIGTERM); }) {
   settings.max_bulk_bytes = node.max_value_bytes;

@@ -30,6 +30,7 @@
 #include "server/resp_metrics.hpp"
 #include "server/resp_options.hpp"
 #include "server/scan_cursors.hpp"
+#include "server/sentinel_view.hpp"
 #include "server/slow_log.hpp"
 
 namespace kvhost::resp {
@@ -115,6 +116,7 @@ class Server {
   RecentRate input_rate;  // of bytes
   RecentRate output_rate;
   NodeStatus node_status;
+  SentinelView sentinel;
   ClientRegistry clients;
   MonitorHub monitors;
   KeyQueue keys;

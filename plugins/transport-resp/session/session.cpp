@@ -197,8 +197,14 @@ bool Session::is_over_output_limit() const {
 // ---- one command
 
 const Command* Session::look_up(Arguments words) {
+  if (sentinel_ != nullptr && sentinel_->answers_while_subscribed(words)) return nullptr;
   const Command* command = find_command(words[0]);
   if (command == nullptr && refuses_http(words[0])) return nullptr;
+  if (command == nullptr && !transaction_.is_open() && Sentinel::is_command(words)) {
+    if (sentinel_ == nullptr) sentinel_ = std::make_unique<Sentinel>(*this);
+    sentinel_->answer(words);
+    return nullptr;
+  }
   if (command == nullptr) {
     refuse_command(unknown_command_error(words), nullptr);
     return nullptr;
@@ -496,6 +502,7 @@ void Session::select(uint32_t database) {
 
 void Session::reset() {
   transaction_.end();
+  sentinel_.reset();
   login_.log_out();
   note_new_user();
   client_->rename([](Client::Names& names) { names.name.clear(); });

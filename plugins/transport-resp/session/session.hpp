@@ -25,6 +25,7 @@
 #include "session/loop_services.hpp"
 #include "session/reply_queue.hpp"
 #include "session/script_batch.hpp"
+#include "session/sentinel.hpp"
 #include "session/transaction.hpp"
 #include "wire/request_parser.hpp"
 
@@ -97,6 +98,8 @@ class Session {
   // Turns the connection into a listener to every command.
   void start_monitor();
   void stop_monitor();
+  // Null unless the client has used the node as a sentinel.
+  Sentinel* sentinel() { return sentinel_.get(); }
   // Text that is no reply to a command.
   void push(std::string_view bytes);
 
@@ -186,6 +189,7 @@ class Session {
   ReplyQueue replies_{*this};
   GetQueue gets_{*this};
   Transaction transaction_{*this};
+  std::unique_ptr<Sentinel> sentinel_;
   std::string scratch_;
 
   std::size_t in_flight_ = 0;

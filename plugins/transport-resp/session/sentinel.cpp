@@ -1,0 +1,225 @@
+#include "session/sentinel.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "session/session.hpp"
+#include "wire/glob.hpp"
+#include "wire/quoting.hpp"
+
+namespace kvhost::resp {
+namespace {
+
+constexpr std::string_view kSwitchChannel = "+switch-master";
+constexpr std::string_view kReplicaChannel = "+slave";
+constexpr std::size_t kMostSubscriptions = 64;
+constexpr std::size_t kMostChannelBytes = 128;
+
+// Clients also subscribe to events that never happen here.
+bool is_event_channel(std::string_view name) {
+  return name.starts_with('+') || name.starts_with('-');
+}
+
+bool is_event_pattern(std::string_view pattern) {
+  return pattern.size() <= kMostChannelBytes &&
+         (glob_matches(pattern, kSwitchChannel) || glob_matches(pattern, kReplicaChannel));
+}
+
+}  // namespace
+
+bool Sentinel::is_command(Arguments words) {
+  const std::string name = lower(words[0].substr(0, 16));
+  if (name == "subscribe") return std::ranges::any_of(words.subspan(1), is_event_channel);
+  if (name == "psubscribe") return std::ranges::any_of(words.subspan(1), is_event_pattern);
+  return name == "sentinel" || name == "unsubscribe" || name == "punsubscribe";
+}
+
+void Sentinel::answer(Arguments words) {
+  const std::string name = lower(words[0]);
+  const Store store(&session_.server().store);
+  if (!store.authorize(session_.store_session(), 0, name).is_ok()) {
+    return session_.refuse_command("NOAUTH Authentication required.", nullptr);
+  }
+  if (store.is_sharded()) {
+    return session_.refuse_command(
+        "ERR a sharded node is not a sentinel; use a client for Redis Cluster", nullptr);
+  }
+  std::string text;
+  ReplyWriter reply(text, session_.protocol());
+  name == "sentinel" ? describe(words, reply) : subscribe(name, words.subspan(1), reply);
+  if (text.starts_with('-')) session_.note_error(nullptr, text);
+  session_.say(text);
+}
+
+bool Sentinel::answers_while_subscribed(Arguments words) {
+  if (!is_subscribed() || session_.protocol() != 2) return false;
+  const std::string name = lower(words[0].substr(0, 128));
+  if (name == "quit" || name == "reset" || name.ends_with("subscribe")) return false;
+  std::string text;
+  ReplyWriter reply(text, 2);
+  if (name == "ping" && words.size() <= 2) {
+    reply.array(2);
+    reply.bulk("pong");
+    reply.bulk(words.size() == 2 ? words[1] : "");
+  } else {
+    reply.error("ERR Can't execute '" + name +
+                "': a subscribed connection takes only (P)SUBSCRIBE, (P)UNSUBSCRIBE, PING, QUIT "
+                "and RESET");
+  }
+  session_.say(text);
+  return true;
+}
+
+void Sentinel::describe(Arguments words, ReplyWriter& reply) const {
+  const auto known = cluster();
+  const SentinelMember* const master = known->master();
+  const std::string question = words.size() > 1 ? lower(words[1].substr(0, 128)) : "";
+  const auto is = [&](std::string_view name, std::string_view alias) {
+    return (question == name || question == alias) && words.size() == (name == "masters" ? 2 : 3);
+  };
+  const bool is_named = words.size() == 3 && words[2] == known->name;
+  if (is("get-master-addr-by-name", "get-primary-addr-by-name")) {
+    if (!is_named || master == nullptr) return reply.null_array();
+    reply.array(2);
+    reply.bulk(address_of(*master).host);
+    return reply.bulk(std::to_string(master->address.port));
+  }
+  const bool lists_masters = is("masters", "primaries");
+  const bool lists_sentinels = is("sentinels", "sentinels");
+  if (!lists_masters && !lists_sentinels && !is("master", "primary") && !is("replicas", "slaves")) {
+    return reply.error(
+        "ERR this sentinel answers only MASTERS, and MASTER, REPLICAS, SENTINELS or "
+        "GET-MASTER-ADDR-BY-NAME with a name; use `kvctl cluster` to change the cluster");
+  }
+  if (!lists_masters && !is_named) {
+    return reply.error("ERR No such master with that name; this cluster's is named " + known->name);
+  }
+  if (lists_masters || is("master", "primary")) {
+    if (lists_masters) reply.array(1);
+    // Without a leader, clients need an entry that is down, so that they ask the next member.
+    SentinelMember shown = master != nullptr ? *master : known->members.front();
+    shown.is_up = master != nullptr;
+    return write_member(*known, shown, "master", reply);
+  }
+  const SentinelMember* const left_out = lists_sentinels ? known->members.data() : master;
+  reply.array(known->members.size() - (left_out == nullptr ? 0 : 1));
+  for (const SentinelMember& member : known->members) {
+    if (&member == left_out) continue;
+    write_member(*known, member, lists_sentinels ? "sentinel" : "slave", reply);
+  }
+}
+
+void Sentinel::write_member(const SentinelCluster& cluster, const SentinelMember& member,
+                            std::string_view role, ReplyWriter& reply) const {
+  const Address address = address_of(member);
+  std::vector<std::pair<std::string_view, std::string>> fields = {
+      {"name", role == "master" ? cluster.name : address.to_string()},
+      {"ip", address.host},
+      {"port", std::to_string(address.port)},
+      {"runid", member.id},
+      {"flags", (member.is_up ? "" : "s_down,") + std::string(role) +
+                    (member.is_up ? "" : ",disconnected")}};
+  const SentinelMember* const master = cluster.master();
+  if (role != "sentinel") fields.emplace_back("role-reported", role);
+  if (role == "master") {
+    const std::string others = std::to_string(cluster.members.size() - 1);
+    const auto voters = std::ranges::count_if(cluster.members, &SentinelMember::is_voter);
+    fields.insert(fields.end(), {{"config-epoch", std::to_string(cluster.term)},
+                                 {"num-slaves", others},
+                                 {"num-other-sentinels", others},
+                                 {"quorum", std::to_string(voters / 2 + 1)}});
+  } else if (role == "slave") {
+    fields.insert(fields.end(),
+                  {{"master-link-status", master != nullptr && member.is_up ? "ok" : "err"},
+                   {"master-host", master != nullptr ? address_of(*master).host : "?"},
+                   {"master-port", std::to_string(master != nullptr ? master->address.port : 0)},
+                   {"slave-priority", member.is_voter ? "100" : "0"}});
+  }
+  reply.map(fields.size());
+  for (const auto& [field, value] : fields) {
+    reply.bulk(field);
+    reply.bulk(value);
+  }
+}
+
+void Sentinel::subscribe(const std::string& command, Arguments names, ReplyWriter& reply) {
+  Names& own = command.starts_with('p') ? patterns_ : channels_;
+  const bool adds = !command.ends_with("unsubscribe");
+  const auto is_long = [](std::string_view name) { return name.size() > kMostChannelBytes; };
+  if (own.size() * (adds ? 1 : 0) + names.size() > kMostSubscriptions ||
+      std::ranges::any_of(names, is_long)) {
+    return reply.error("ERR a connection can subscribe to at most 64 names of 128 bytes");
+  }
+  if (adds && !is_subscribed()) {
+    const auto known = cluster();
+    known_master_ = known->master() == nullptr ? "" : address_words(*known->master());
+  }
+  const auto confirm = [&](const std::string* name) {
+    reply.push(3);
+    reply.bulk(command);
+    name != nullptr ? reply.bulk(*name) : reply.null();
+    reply.integer(static_cast<int64_t>(channels_.size() + patterns_.size()));
+  };
+  std::vector<std::string> changed(names.begin(), names.end());
+  if (names.empty()) changed.assign(own.begin(), own.end());
+  if (changed.empty()) confirm(nullptr);
+  for (const std::string& name : changed) {
+    if (adds) own.insert(name);
+    if (!adds) own.erase(name);
+    confirm(&name);
+  }
+}
+
+void Sentinel::look() {
+  if (!is_subscribed()) return;
+  const auto known = cluster();
+  const SentinelMember* const master = known->master();
+  if (master == nullptr) return;
+  const std::string next = address_words(*master);
+  const std::string before = std::exchange(known_master_, next);
+  if (before == next) return;
+  // A client that has subscribed during an election may still use the former leader.
+  publish(kSwitchChannel, known->name + " " + (before.empty() ? next : before) + " " + next);
+  // The client node-redis notices a failover only by this event.
+  for (const SentinelMember& member : known->members) {
+    if (&member == master) continue;
+    publish(kReplicaChannel, "slave " + address_of(member).to_string() + " " +
+                                 address_words(member) + " @ " + known->name + " " + next);
+  }
+}
+
+void Sentinel::publish(std::string_view channel, const std::string& text) {
+  std::string bytes;
+  ReplyWriter reply(bytes, session_.protocol());
+  if (channels_.contains(channel)) {
+    reply.push(3);
+    for (const std::string_view word :
+         {std::string_view("message"), channel, std::string_view(text)})
+      reply.bulk(word);
+  }
+  for (const std::string& pattern : patterns_) {
+    if (!glob_matches(pattern, channel)) continue;
+    reply.push(4);
+    for (const auto word : std::array<std::string_view, 4>{"pmessage", pattern, channel, text})
+      reply.bulk(word);
+  }
+  if (!bytes.empty()) session_.push(bytes);
+}
+
+Address Sentinel::address_of(const SentinelMember& member) const {
+  if (!member.address.host.empty()) return member.address;
+  return {Address::parse(session_.client().local_address).value_or(Address()).host,
+          member.address.port};
+}
+
+std::string Sentinel::address_words(const SentinelMember& member) const {
+  return address_of(member).host + " " + std::to_string(member.address.port);
+}
+
+std::shared_ptr<const SentinelCluster> Sentinel::cluster() const {
+  return session_.server().sentinel.cluster(session_.loop().now_ns);
+}
+
+}  // namespace kvhost::resp
