@@ -37,9 +37,10 @@ void add_member(const Rpc& rpc, const MemberView& view, pb::MemberListResponse& 
 
 Task serve_status(Rpc& rpc, const pb::StatusRequest& /*request*/, pb::StatusResponse& response) {
   const ClusterView& cluster = rpc.loop().refresh_cluster();
-  response.set_version(kServerVersion);
-  response.set_dbsize(static_cast<int64_t>(cluster.data_bytes));
-  response.set_dbsizeinuse(static_cast<int64_t>(cluster.data_bytes));
+  response.set_version(rpc.environment().options.reported_version);
+  // etcdctl 3.6 divides by the size, because etcd's file has a few pages even when it is empty.
+  response.set_dbsize(std::max<int64_t>(static_cast<int64_t>(cluster.data_bytes), 4096));
+  response.set_dbsizeinuse(response.dbsize());
   response.set_leader(cluster.leader_id);
   response.set_raftterm(cluster.term);
   response.set_raftindex(cluster.commit_index);

@@ -20,6 +20,15 @@ bool has_parameter(const Rpc& rpc, const std::string& name, const std::string& v
   return value.empty() ? has("&") || has("=") : has("=" + value + "&");
 }
 
+// A node listens only after it has opened its data, so only a plugin that hangs can fail this.
+std::string local_read_failure(const Rpc& rpc) {
+  const auto section = rpc.store().session_info(KVH_NO_CLIENT, "health");
+  if (!section) return {};
+  const boost::json::value health = boost::json::parse(*section);
+  const boost::json::value* const reason = health.as_object().if_contains("reason");
+  return reason == nullptr ? "" : std::string(reason->as_string());
+}
+
 // Returns an empty string for a healthy member.
 std::string health_failure(const Rpc& rpc) {
   const ClusterView& cluster = rpc.loop().refresh_cluster();
@@ -39,15 +48,6 @@ struct ProbeCheck {
   std::string_view name;
   std::string (*failure)(const Rpc& rpc);
 };
-
-// A node listens only after it has opened its data, so only a plugin that hangs can fail this.
-std::string local_read_failure(const Rpc& rpc) {
-  const auto section = rpc.store().session_info(KVH_NO_CLIENT, "health");
-  if (!section) return {};
-  const boost::json::value health = boost::json::parse(*section);
-  const boost::json::value* const reason = health.as_object().if_contains("reason");
-  return reason == nullptr ? "" : std::string(reason->as_string());
-}
 
 constexpr std::array<ProbeCheck, 5> kProbeChecks = {{
     {"/livez", "serializable_read", &local_read_failure},
@@ -116,8 +116,9 @@ Task serve_health(Rpc& rpc, const pb::HealthCheckRequest& request,
 
 bool serve_page(Rpc& rpc) {
   if (rpc.head.path == "/version") {
-    const boost::json::object body{{"etcdserver", kServerVersion},
-                                   {"etcdcluster", kClusterVersion}};
+    const std::string& version = rpc.environment().options.reported_version;
+    const boost::json::object body{{"etcdserver", version},
+                                   {"etcdcluster", version.substr(0, version.rfind('.')) + ".0"}};
     rpc.send_page(200, "application/json", boost::json::serialize(body));
     return true;
   }

@@ -19,16 +19,17 @@
 
 namespace kvhost::etcd {
 
-// Kubernetes asks for progress notifications only from this version on.
-inline constexpr const char* kServerVersion = "3.5.13";
-inline constexpr const char* kClusterVersion = "3.5.0";
-
 inline constexpr auto kEtcdOptions = kvhost::options(
     kvhost::address("listen", "127.0.0.1:2379")
         .doc("the address to listen on; port 0 picks a free port"),
     kvhost::string("advertise")
         .doc("the HOST:PORT at which the list of members shows this one; by default it derives "
              "from `listen`"),
+    // kubeadm needs 3.5.24, and Kubernetes relies on requested progress marks from 3.5.13 on.
+    kvhost::string("reported_version", "3.5.26")
+        .doc(
+            "the version of etcd that the member reports, which some tools compare with a minimum; "
+            "it changes nothing else"),
     kvhost::integer("space", 0)
         .min(0)
         .max(15)
@@ -74,6 +75,7 @@ struct EtcdOptions {
   explicit EtcdOptions(const Config& config)
       : listen(config.string("listen")),
         advertise(config.string("advertise")),
+        reported_version(config.string("reported_version")),
         space(static_cast<uint32_t>(config.integer("space"))),
         max_connections(static_cast<uint32_t>(config.integer("max_connections"))),
         max_streams(static_cast<uint32_t>(config.integer("max_streams"))),
@@ -91,6 +93,7 @@ struct EtcdOptions {
 
   std::string listen;
   std::string advertise;
+  std::string reported_version;
   uint32_t space;
   uint32_t max_connections;
   uint32_t max_streams;

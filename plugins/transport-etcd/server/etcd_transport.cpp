@@ -26,6 +26,12 @@ Status require_history(const Store& store) {
       .with_reason(KVH_REASON_NO_HISTORY);
 }
 
+bool is_etcd_version(const std::string& text) {
+  return std::ranges::count(text, '.') == 2 && !text.starts_with('.') && !text.ends_with('.') &&
+         text.find("..") == std::string::npos &&
+         text.find_first_not_of("0123456789.") == std::string::npos;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<EtcdTransport>> EtcdTransport::create(Context& context,
@@ -36,6 +42,10 @@ Result<std::unique_ptr<EtcdTransport>> EtcdTransport::create(Context& context,
                   "advertise: expected one HOST:PORT that clients can reach, such as "
                   "db1.example:2379, found \"" +
                       given + "\"");
+  }
+  // Some clients panic on a version that they cannot parse.
+  if (!is_etcd_version(config.string("reported_version"))) {
+    return config.fail("reported_version", "expected three numbers, such as 3.5.26");
   }
   KVHOST_TRY_ASSIGN(const Store store, Store::from(context));
   KVHOST_TRY_ASSIGN(const Tracking tracking, Tracking::from(store));

@@ -64,7 +64,7 @@ class Maintenance(EtcdFieldTest):
             etcdctl(*command.split())
         status, members = client.Status(), client.MemberList().members
         self.assertEqual((status.version, status.leader, status.errors),
-                         ("3.5.13", status.header.member_id, []))
+                         ("3.5.26", status.header.member_id, []))
         self.assertEqual([(member.ID, member.name, member.clientURLs) for member in members],
                          [(status.leader, node.id, [f"http://{node.host}:{ETCD}"])])
         self.assertEqual(client.HealthCheck().status, 1)
@@ -72,7 +72,7 @@ class Maintenance(EtcdFieldTest):
         self.assertEqual([node.request("GET", path, port=ETCD).body
                           for path in ("/health", "/version", "/livez", "/readyz")],
                          [{"health": "true", "reason": ""},
-                          {"etcdserver": "3.5.13", "etcdcluster": "3.5.0"}, b"ok\n", b"ok\n"])
+                          {"etcdserver": "3.5.26", "etcdcluster": "3.5.0"}, b"ok\n", b"ok\n"])
         self.assertEqual(node.metric('kvhost_etcd_requests_total{method="Check",code="OK"}'), 1)
 
     def test_the_hash_depends_only_on_the_state(self):
