@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "kvhost/assert.hpp"
+#include "kvhost/retry_after.hpp"
 #include "kvhost/size_text.hpp"
 
 namespace kvhost::quota {
@@ -19,8 +20,13 @@ Status rate_refusal(std::string_view user, std::size_t bucket, uint64_t rate, do
   const std::string limit = bucket == kWrites
                                 ? count_text(rate, "write") + " a second (writes_per_second)"
                                 : exact_size_text(rate) + " a second (write_rate)";
-  return {StatusCode::OVERLOADED, who + " limit of " + limit + "; retry in " +
-                                      std::to_string(std::llround(std::ceil(wait_s))) + " s"};
+  const auto wait =
+      std::chrono::ceil<std::chrono::milliseconds>(std::chrono::duration<double>(wait_s));
+  const Status refusal(StatusCode::OVERLOADED,
+                       who + " limit of " + limit + "; retry in " +
+                           std::to_string(std::chrono::ceil<std::chrono::seconds>(wait).count()) +
+                           " s");
+  return with_retry_after(refusal, wait);
 }
 
 }  // namespace

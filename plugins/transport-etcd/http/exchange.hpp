@@ -71,6 +71,7 @@ class Exchange {
   std::size_t wanted_input_bytes = 0;
   int status = 0;  // 0 until the response begins
   std::string_view content_type;
+  std::string retry_after;  // in seconds; may be empty
   ByteQueue output;
   bool is_output_complete = false;
   std::vector<std::pair<std::string_view, std::string>> trailers;  // only in HTTP/2

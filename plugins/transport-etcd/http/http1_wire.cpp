@@ -4,6 +4,7 @@
 #include <array>
 #include <boost/beast/core/string.hpp>
 #include <boost/beast/http/basic_parser.hpp>
+#include <boost/version.hpp>
 #include <charconv>
 
 namespace kvhost::etcd {
@@ -70,6 +71,9 @@ class Http1Wire::Request final : public beast::http::basic_parser<true> {
       head.add(lower_case(name), value);
     }
   }
+#if BOOST_VERSION >= 109000
+  void on_trailer_field_impl(Field, Text, Text, Error&) override {}
+#endif
   void on_chunk_header_impl(uint64_t, Text, Error&) override {
     has_chunk = true;
     is_between_chunks = false;
@@ -184,6 +188,7 @@ void Http1Wire::refuse(int status, std::string_view why) {
 
 void Http1Wire::write_head(std::string& out) {
   append_status_line(out, exchange_->status, exchange_->content_type);
+  if (!exchange_->retry_after.empty()) out += "Retry-After: " + exchange_->retry_after + "\r\n";
   if (exchange_->is_output_complete) {
     out.append("Content-Length: ").append(std::to_string(exchange_->output.size())).append("\r\n");
   } else if (!request_->is_version_1_0) {

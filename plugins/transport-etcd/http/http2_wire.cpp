@@ -8,6 +8,11 @@
 
 #include "kvhost/assert.hpp"
 
+// It came with nghttp2 1.67, and the library at run time may be newer or older than its header.
+// NOLINTNEXTLINE(readability-redundant-declaration)
+extern "C" [[gnu::weak]] void nghttp2_option_set_glitch_rate_limit(nghttp2_option* option,
+                                                                   uint64_t burst, uint64_t rate);
+
 namespace kvhost::etcd {
 namespace {
 
@@ -18,6 +23,9 @@ constexpr uint64_t kWidenBelowBytes = 256 << 10;
 // The library's default of 33 resets a second is too low, because clients end each watch with one.
 constexpr uint64_t kResetBurst = 10'000;
 constexpr uint64_t kResetsPerSecond = 5'000;
+// The library counts a DATA frame on a stream that we have reset as a glitch, and closes the
+// connection after too many. A refused request may still have a whole window of them on its way.
+constexpr uint64_t kGlitchesPerReset = 64;
 // HTTP/2 counts this much for each header, besides its name and value.
 constexpr std::size_t kHeaderOverheadBytes = 32;
 constexpr std::array<uint8_t, 8> kDrainPing = {'d', 'r', 'a', 'i', 'n'};
@@ -179,6 +187,10 @@ Http2Wire::Http2Wire(MakeExchange make_exchange, uint32_t max_streams)
     nghttp2_option_set_no_http_messaging(options, 1);
     nghttp2_option_set_no_closed_streams(options, 1);
     nghttp2_option_set_stream_reset_rate_limit(options, kResetBurst, kResetsPerSecond);
+    if (nghttp2_option_set_glitch_rate_limit != nullptr) {
+      nghttp2_option_set_glitch_rate_limit(options, kGlitchesPerReset * kResetBurst,
+                                           kGlitchesPerReset * kResetsPerSecond);
+    }
     if (nghttp2_session_server_new2(&session_, callbacks, this, options) != 0) session_ = nullptr;
   }
   nghttp2_option_del(options);
@@ -259,6 +271,8 @@ void Http2Wire::submit_response(Exchange& exchange) {
   const std::string status = std::to_string(exchange.status);
   std::vector<nghttp2_nv> headers = {header_of(":status", status),
                                      header_of("content-type", exchange.content_type)};
+  if (!exchange.retry_after.empty())
+    headers.push_back(header_of("retry-after", exchange.retry_after));
   if (exchange.head.method == "HEAD") exchange.output = {};
   const bool has_body = !exchange.is_output_complete || !exchange.output.empty();
   if (!has_body) add_trailers(exchange, headers);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/methods.hpp"
+#include "kvhost/retry_after.hpp"
 #include "kvhost/size_text.hpp"
 #include "rpc/framing.hpp"
 #include "server/connection.hpp"
@@ -81,6 +82,7 @@ void Rpc::on_finish(const Status& result) {
 
 void Rpc::end_response(const Status& result) {
   const ApiError error = api_error_of(result);
+  const auto wait = retry_after_of(result);
   if (head.is_grpc) {
     send_head();
     trailers.emplace_back("grpc-status", std::to_string(static_cast<int>(error.code)));
@@ -88,7 +90,9 @@ void Rpc::end_response(const Status& result) {
       trailers.emplace_back("grpc-message", encode_grpc_message(error.text));
       trailers.emplace_back("kvhost-cause", encode_grpc_message(result.message()));
     }
+    if (wait) trailers.emplace_back("grpc-retry-pushback-ms", std::to_string(wait->count()));
   } else if (status == 0) {
+    if (wait) retry_after = retry_after_header(result);
     send_page(http_status_of(error.code), "application/json",
               result.is_ok() ? "" : json_error(error, result.message()));
   } else if (!result.is_ok()) {

@@ -2,12 +2,11 @@
 
 #include <boost/beast/http/status.hpp>
 
+#include "kvhost/retry_after.hpp"
 #include "kvhost/utf8.hpp"
 
 namespace kvhost::http {
 namespace {
-
-constexpr std::string_view kRetryAfterSeconds = "1";
 
 void append_header(std::string& out, std::string_view name, std::string_view value) {
   out += name;
@@ -77,7 +76,7 @@ Response problem(const Status& status, const ProblemExtras& extras) {
   body.insert(extras.members.begin(), extras.members.end());
   response.body = boost::json::serialize(body);
   if (response.status == 503 || response.status == 429) {
-    response.add("Retry-After", std::string(kRetryAfterSeconds));
+    response.add("Retry-After", retry_after_header(status));
   }
   if (response.status == 401) {
     response.add("WWW-Authenticate", "Bearer realm=\"kvhost\"");

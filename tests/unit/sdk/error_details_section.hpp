@@ -29,6 +29,8 @@ inline constexpr const char* kErrorDetailsSection =
     "` | With `not-leader`: the address that the leader advertises. |\n"
     "| `" KVH_DETAIL_FILTER
     "` | With the reason `filtered`: the name of the filter. |\n"
+    "| `" KVH_DETAIL_RETRY_AFTER_MS
+    "` | With `overloaded`: the milliseconds after which a filter's limit admits the request. |\n"
     "| `" KVH_DETAIL_SLOT "`, `" KVH_DETAIL_SHARD
     "` | With `wrong-shard`: the key's slot, and "
     "the shard that owns it. |\n"

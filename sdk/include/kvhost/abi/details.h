@@ -25,6 +25,10 @@
 #define KVH_DETAIL_SHARD "shard"       /* KVH_WRONG_SHARD: the id of the slot's owner */
 #define KVH_DETAIL_ADDRESS "address."  /* KVH_WRONG_SHARD: a prefix, as in "address.tcp" */
 
+/* KVH_OVERLOADED: after how many milliseconds the request can succeed, in decimal. Since ABI 1.4.
+ */
+#define KVH_DETAIL_RETRY_AFTER_MS "retry_after_ms"
+
 /* KVH_COMPACTED: the oldest version and the earliest Unix time in milliseconds that can be read. */
 #define KVH_DETAIL_FLOOR_VERSION "floor_version"
 #define KVH_DETAIL_FLOOR_MS "floor_ms"
