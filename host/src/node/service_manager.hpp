@@ -9,7 +9,8 @@
 
 namespace kvhost::host {
 
-// `state` is a line of the sd_notify protocol, such as "READY=1".
+// `state` is a line of the sd_notify protocol, such as "READY=1". Like sd_notify, it waits while
+// the manager's queue is full.
 void notify_service_manager(std::string_view state);
 
 // Feeds the watchdog that a unit's WatchdogSec enables. Without one, it sends nothing.
