@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <numeric>
 #include <string>
 #include <utility>
 
@@ -98,12 +99,26 @@ Status Endpoints::connect_next() {
   if (options_.endpoints.empty()) {
     return Status(StatusCode::INVALID_ARGUMENT, "no endpoint was given; expected HOST:PORT");
   }
+  using Clock = std::chrono::steady_clock;
+  const auto end = Clock::now() + options_.total_connect_timeout;
+  const std::size_t count = options_.endpoints.size();
+  // The first round is quick, so that a dead endpoint does not delay those after it.
+  std::vector<std::size_t> attempts(count);
+  std::iota(attempts.begin(), attempts.end(), next_);
+  std::vector<Status> failures(count);
   Status last;
-  std::string all;
-  for (std::size_t i = 0; i < options_.endpoints.size(); ++i) {
-    const std::string& endpoint = options_.endpoints[next_ % options_.endpoints.size()];
-    ++next_;
-    auto channel = Channel::open(endpoint, options_);
+  ClientOptions options = options_;
+  for (std::size_t i = 0; i < attempts.size(); ++i) {
+    const auto began = Clock::now();
+    if (i >= count || count == 1) {
+      const auto share = std::chrono::floor<std::chrono::milliseconds>(end - began) /
+                         static_cast<int64_t>(attempts.size() - i);
+      if (i >= count && share <= options_.connect_timeout) break;
+      options.connect_timeout = std::max(share, options_.connect_timeout);
+    }
+    const std::string& endpoint = options_.endpoints[attempts[i] % count];
+    next_ = attempts[i] + 1;
+    auto channel = Channel::open(endpoint, options);
     last = channel.status();
     if (last.is_ok()) last = authenticate(**channel).with_context(endpoint);
     const std::lock_guard lock(mutex_);
@@ -112,8 +127,12 @@ Status Endpoints::connect_next() {
       current_ = std::move(*channel);
       return {};
     }
-    all += (all.empty() ? "" : "; ") + last.message();
+    failures[attempts[i] - attempts[0]] = last;
+    const bool has_timed_out = !channel && Clock::now() - began >= options.connect_timeout;
+    if (i < count && has_timed_out) attempts.push_back(attempts[i]);
   }
+  std::string all;
+  for (const Status& failure : failures) all += (all.empty() ? "" : "; ") + failure.message();
   return last.with_message(all);
 }
 

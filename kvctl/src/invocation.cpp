@@ -39,6 +39,12 @@ auto load_credential(const std::vector<std::string>& paths, Load load) {
 
 }  // namespace
 
+bool is_tls_failure(const Status& status) {
+  const auto reason = status.reason();
+  return reason == KVH_REASON_CERTIFICATE_REJECTED || reason == KVH_REASON_CERTIFICATE_REQUIRED ||
+         reason == KVH_REASON_TLS_REQUIRED || reason == KVH_REASON_TLS_FAILED;
+}
+
 std::optional<int64_t> parse_integer(std::string_view text) {
   int64_t number = 0;
   const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -72,7 +78,7 @@ Result<client::ClientOptions> Invocation::client_options() const {
   const auto count = std::max<int64_t>(1, std::ssize(endpoints));
   made.connect_timeout =
       std::clamp(timeout / count, std::chrono::milliseconds(1), made.connect_timeout);
-  made.request_timeout = timeout;
+  made.total_connect_timeout = made.request_timeout = timeout;
   made.name = "kvctl";
   made.user = setting("user", "KVCTL_USER");
   if (const auto file = option("token-file")) {
@@ -191,9 +197,9 @@ void Invocation::print_table(const std::vector<std::vector<std::string>>& rows) 
   }
 }
 
-Result<std::string> Invocation::argument_or_input(std::size_t index) {
-  if (arguments.at(index) != "-") return arguments[index];
-  return read_all(streams.in, "stdin");
+Result<client::NodeFacts> Invocation::node_facts() {
+  KVHOST_TRY_ASSIGN(auto* const node, client());
+  return node->node();
 }
 
 Status Invocation::usage(std::string text) {

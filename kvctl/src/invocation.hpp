@@ -69,8 +69,8 @@ class Invocation {
   // Asks a question on the terminal. CANCELLED unless the answer is yes.
   Status confirm(const std::string& question);
 
-  // The argument, or all of stdin for "-".
-  Result<std::string> argument_or_input(std::size_t index);
+  // What the node has said about itself, such as its limits.
+  Result<client::NodeFacts> node_facts();
 
   Status usage(std::string text);
   bool is_usage_error() const { return is_usage_error_; }
@@ -100,5 +100,8 @@ void pause_until(std::chrono::steady_clock::time_point time);
 std::optional<int64_t> parse_integer(std::string_view text);
 // Leaves out empty items.
 std::vector<std::string> split_at_commas(const std::string& text);
+
+// Whether a connection has failed because of the TLS settings, which waiting does not change.
+bool is_tls_failure(const Status& status);
 
 }  // namespace kvhost::kvctl

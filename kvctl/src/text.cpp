@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdio>
 
+#include "kvhost/size_text.hpp"
 #include "kvhost/utf8.hpp"
 #include "support/strict_base64.hpp"
 
@@ -87,12 +88,17 @@ std::optional<std::string> take_bytes(const json::object& object, const std::str
   return support::decode_padded_base64(std::string_view(coded->get_string()));
 }
 
-Result<std::string> read_all(std::istream& in, const std::string& place) {
+Result<std::string> read_all(std::istream& in, const std::string& place, uint64_t max_bytes) {
   // read() turns what a stream's buffer throws into badbit; an iterator over the buffer would not.
   std::string text;
   std::array<char, 1 << 16> part;
   while (in.read(part.data(), part.size()) || in.gcount() > 0) {
-    text.append(part.data(), static_cast<std::size_t>(in.gcount()));
+    const auto count = static_cast<std::size_t>(in.gcount());
+    if (text.size() + count > max_bytes) {
+      return Status(StatusCode::TOO_LARGE,
+                    place + ": the input exceeds the limit of " + exact_size_text(max_bytes));
+    }
+    text.append(part.data(), count);
   }
   if (in.bad()) return Status(StatusCode::IO_ERROR, place + ": cannot be read");
   return text;

@@ -31,7 +31,8 @@ std::string human_duration(uint64_t ms);
 // The bytes of `name` or `name_base64`; nothing when neither is there or it is no text.
 std::optional<std::string> take_bytes(const boost::json::object& object, const std::string& name);
 // All that `in` gives. IO_ERROR, with `place`, where reading fails, as it does from a directory.
-Result<std::string> read_all(std::istream& in, const std::string& place);
+// Stops reading, with TOO_LARGE, as soon as the input exceeds `max_bytes`.
+Result<std::string> read_all(std::istream& in, const std::string& place, uint64_t max_bytes);
 boost::json::object entry_json(const client::Entry& entry, bool with_value = true);
 
 // Columns as wide as their longest cell, two blanks apart; the first row is the head.

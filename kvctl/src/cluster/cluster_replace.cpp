@@ -89,7 +89,7 @@ class ReplaceJob {
   Result<ReplacementStep> plan(const std::vector<Member>& members) {
     const auto is_silent = [](const Member& member) {
       return !member.reached() && member.failure.code() != StatusCode::UNAUTHENTICATED &&
-             member.failure.code() != StatusCode::FORBIDDEN;
+             member.failure.code() != StatusCode::FORBIDDEN && !is_tls_failure(member.failure);
     };
     if (!has_begun_ || !std::ranges::all_of(members, is_silent)) {
       return plan_replacement(members, state_);
@@ -202,6 +202,7 @@ class ReplaceJob {
       case StatusCode::CONFIG_ERROR:
         return status;
       default:
+        if (is_tls_failure(status)) return status;
         say(removal_ == Change::kMade
                 ? "Waiting: " + state_.old_id + " is removed, but " + state_.new_id +
                       " is not added yet. The last attempt: " + status.message()

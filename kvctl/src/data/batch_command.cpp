@@ -18,13 +18,21 @@ namespace {
 
 Result<std::string> read_text(Invocation& call) {
   const std::string& path = call.arguments[0];
-  if (path == "-") return call.argument_or_input(0);
-  std::ifstream file(path, std::ios::binary);
+  std::ifstream file;
+  if (path != "-") file.open(path, std::ios::binary);
   if (!file) {
     return Status(StatusCode::IO_ERROR,
                   path + ": cannot be opened: " + std::generic_category().message(errno));
   }
-  return read_all(file, path);
+  // Errors in the text are reported even without a node. JSON may spell each byte as \u00XX, but a
+  // batch of the largest size holds base64.
+  const auto node = call.node_facts();
+  const uint64_t max_bytes =
+      node ? std::max(2 * node->max_frame_bytes, 7 * node->max_value_bytes) : uint64_t{64} << 20;
+  auto text =
+      path == "-" ? read_all(call.streams.in, "stdin", max_bytes) : read_all(file, path, max_bytes);
+  if (!node && text.status().code() == StatusCode::TOO_LARGE) return node.error();
+  return text;
 }
 
 void add_condition(client::WriteBatch& batch, const kvh_condition& condition) {

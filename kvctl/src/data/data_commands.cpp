@@ -74,7 +74,11 @@ Status run_put(Invocation& call) {
   }
   if (version && *version < 0) return call.usage("--if-version: the version must not be negative");
   const std::string& key = call.arguments[0];
-  KVHOST_TRY_ASSIGN(const std::string value, call.argument_or_input(1));
+  std::string value = call.arguments[1];
+  if (value == "-") {
+    KVHOST_TRY_ASSIGN(const client::NodeFacts node, call.node_facts());
+    KVHOST_TRY_ASSIGN(value, read_all(call.streams.in, "the value on stdin", node.max_value_bytes));
+  }
   client::WriteBatch batch;
   lease ? batch.put_leased(key, value, *lease)
         : batch.put(key, value, ttl.value_or(std::chrono::milliseconds(0)));

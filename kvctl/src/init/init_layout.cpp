@@ -72,7 +72,7 @@ Status read_layout(const std::string& path, Layout& layout) {
                 " cannot be read; expected a directory that `kvctl init` wrote for a cluster "
                 "with --nodes, --hosts or --shards"};
   }
-  KVHOST_TRY_ASSIGN(std::string bytes, read_all(file, path));
+  KVHOST_TRY_ASSIGN(std::string bytes, read_all(file, path, uint64_t{16} << 20));
   KVHOST_TRY_ASSIGN(const std::string text, decode_text(std::move(bytes), path));
   boost::system::error_code failure;
   const boost::json::value saved = boost::json::parse(text, failure);

@@ -47,12 +47,6 @@ Status ask_shard(const Invocation& call, const Shard& shard, boost::json::object
   return {};
 }
 
-bool is_tls_failure(const Status& status) {
-  const auto reason = status.reason();
-  return reason == KVH_REASON_CERTIFICATE_REJECTED || reason == KVH_REASON_CERTIFICATE_REQUIRED ||
-         reason == KVH_REASON_TLS_REQUIRED || reason == KVH_REASON_TLS_FAILED;
-}
-
 boost::json::object shard_facts(const Invocation& call, const Shard& shard) {
   boost::json::object facts = support::shard_json(shard);
   const Status asked = ask_shard(call, shard, facts);

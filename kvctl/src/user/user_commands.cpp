@@ -36,7 +36,10 @@ Result<std::string> ask_password(Invocation& call, const char* prompt) {
     call.streams.err << prompt << std::flush;
   }
   std::string line;
-  std::getline(call.streams.in, line);
+  for (char next = 0;
+       line.size() <= KVH_MAX_SECRET_BYTES && call.streams.in.get(next) && next != '\n';) {
+    line += next;
+  }
   if (is_typed) {
     ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
     call.streams.err << '\n';

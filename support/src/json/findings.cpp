@@ -15,6 +15,8 @@ namespace {
 
 // Of the time since the start. A burst of writes may have to wait for a moment on a healthy node.
 constexpr double kUsualStalls = 0.01;
+// Just after a start, that share is a few milliseconds.
+constexpr double kShortestStallsS = 1;
 
 // The same share as in the alert KvhostQuotaNear.
 constexpr double kNearLimitShare = 0.9;
@@ -84,7 +86,7 @@ class Examination {
         stats.engine.stall_memtables_seconds + stats.engine.stall_no_space_seconds;
     const auto uptime = static_cast<double>(status.node.uptime_seconds);
     add("stalls", count_text(static_cast<uint64_t>(stalled), "second") + " since startup",
-        stalled > kUsualStalls * uptime
+        stalled >= std::max(kShortestStallsS, kUsualStalls * uptime)
             ? "compaction or the disk cannot keep up; see `kvctl stats --watch` and `kvctl lsm`"
             : "");
   }

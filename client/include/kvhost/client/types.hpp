@@ -41,6 +41,9 @@ struct ClientOptions {
   // A node that sends nothing for this long, not even the reply to a ping, is left for another
   // endpoint.
   std::chrono::milliseconds silence_timeout{1500};
+  // If no endpoint has answered within connect_timeout, the slow ones are tried again until this
+  // much time has passed in all. A single endpoint gets all of it at the first attempt.
+  std::chrono::milliseconds total_connect_timeout{0};
 };
 
 // The circumstances of one call.
