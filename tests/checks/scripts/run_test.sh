@@ -47,7 +47,7 @@ rm -r "$release"
 
 # The estimate comes first, and only before the first build.
 succeeds make -s -C "$checkout" build
-[[ $(head -n 1 "$work/out") =~ takes\ about\ [0-9]+\ minutes ]] || fail "no estimate comes first"
+[[ $(head -n 1 "$work/out") =~ takes\ [0-9]+\ to\ [0-9]+\ minutes ]] || fail "no estimate comes first"
 prints '^install-deps --etcd$'
 succeeds make -s -C "$checkout" build
 does_not_print minutes
