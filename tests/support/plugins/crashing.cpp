@@ -60,7 +60,10 @@ class CrashingService final : public Service {
     return std::make_unique<CrashingService>(context.log(), config.string("fault"));
   }
   CrashingService(Log log, std::string fault) : log_(log), fault_(std::move(fault)) {}
-  void stop(Deadline) override { cause(fault_); }
+  void stop(Deadline) override {
+    if (fault_ == "hang") log_.info("hanging in stop");
+    cause(fault_);
+  }
   Result<std::string> run(std::string_view command, const Config&) override {
     log_.info("causing the fault");
     cause(command);

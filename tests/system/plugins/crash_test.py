@@ -1,9 +1,11 @@
 """The log names the plugin that crashes or hangs a node."""
 import json
 import os
+import re
 import signal
 import socket
 import subprocess
+from pathlib import Path
 
 from nodes import BUILD, FieldTest, wait_until
 from requirements import denied
@@ -61,10 +63,14 @@ class Crashes(FaultyFieldTest):
         self.assertRegex(node.log(), f"the node crashed in {PLUGIN}")
 
     def test_a_signal_from_outside_blames_no_plugin(self):
-        node = self.node_with_policy("none").start().wait_ready()
+        node = self.faulty_node({"service": [{"plugin": "crashing-service",
+                                              "options.fault": "hang"}]}).start().wait_ready()
+        node.process.terminate()
+        wait_until(lambda: "hanging in stop" in node.log(), "the control thread is in the plugin")
         node.process.send_signal(signal.SIGABRT)
         self.assertEqual(node.exit_code(), -signal.SIGABRT)
         self.assertIn("another process has sent the signal", node.log())
+        self.assertNotRegex(node.log(), "in a call of|crashed in")
 
     def test_the_first_process_of_a_container_ends_too(self):
         node = self.node_with_policy("abort")
@@ -72,6 +78,26 @@ class Crashes(FaultyFieldTest):
         if subprocess.run([*node.wrapper, "true"], timeout=60).returncode != 0:
             raise denied("a PID namespace")
         self.assertEqual(self.let_plan(node).exit_code(), 128 + signal.SIGABRT)
+
+    def test_the_first_process_of_a_container_dumps_core(self):
+        if re.match("[|/]", Path("/proc/sys/kernel/core_pattern").read_text()):
+            raise denied("a core file in the working directory")
+        # The limit cuts the file short.
+        wrapper = ["prlimit", "--core=1000000", "unshare", "--pid", "--fork", "--kill-child",
+                   "--mount-proc"]
+        if subprocess.run([*wrapper, "true"], timeout=60).returncode != 0:
+            raise denied("a PID namespace that can dump core")
+        for fault in "null", "abort":
+            node = self.node_with_policy(fault)
+            (cwd := self.folder / fault).mkdir()
+            node.wrapper = wrapper
+            for name in ("ASAN_OPTIONS", "TSAN_OPTIONS"):
+                node.environment[name] += ":disable_coredump=0"
+            node.launch("--config", node.write_config(), cwd=cwd).wait_ready().put("key")
+            node.kvctl("flush", check=False)
+            self.assertNotEqual(node.exit_code(), 0)
+            # unshare ends by the same signal, and may overwrite the file with its own core.
+            self.assertTrue(any(cwd.iterdir()), fault)
 
     def test_a_blocked_log_does_not_keep_the_node_alive(self):
         reading, writing = os.pipe()
