@@ -126,6 +126,12 @@ groups:
         annotations:
           summary: "The compaction policy of {{ $labels.instance }} has failed."
           runbook: RUNBOOK.md#kvhostpolicyquarantined
+      - alert: KvhostPluginFaults
+        expr: increase(kvhost_plugin_faults_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The plugin {{ $labels.component }} of {{ $labels.instance }} throws, hangs or answers wrongly."
+          runbook: RUNBOOK.md#kvhostpluginfaults
       - alert: KvhostFileLimitNear
         expr: kvhost_process_open_files / kvhost_process_max_open_files > 0.9
         for: 5m

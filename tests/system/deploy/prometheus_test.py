@@ -44,6 +44,7 @@ CASES = {
                   ('wal_sync_duration_seconds_bucket{le="+Inf"', "0+100", "0+100")],
     "WritesStalled": [("write_stall_seconds_total", "0+1", "0+30")],
     "PolicyQuarantined": [("compaction_policy_quarantined", "0+0", "1+0")],
+    "PluginFaults": [("plugin_faults_total", "2+0", "0+1")],
     "FileLimitNear": [("process_open_files", "80+0", "95+0"),
                       ("process_max_open_files", "100+0", "100+0")],
     "ClockSkew": [("clock_skew_seconds", "1+0", "-600+0")],
