@@ -19,6 +19,15 @@ if(TARGET kvhost AND TARGET kvhost_client)
     PUBLIC kvhost_test_support kvhost::client PRIVATE Catch2::Catch2 kvhost_warnings)
 endif()
 
+if(TARGET replication-raft AND EXISTS /usr/share/gocode/src/gopkg.in/redis.v5)
+  set(go_source ${CMAKE_CURRENT_SOURCE_DIR}/sentinel_clients/writer.go)
+  add_custom_command(OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/sentinel_writer
+    DEPENDS ${go_source} kvhost_raft_core VERBATIM
+    COMMAND ${KVHOST_GO_ENVIRONMENT} ${KVHOST_GO} build -trimpath -buildmode=pie "-ldflags=-s -w"
+      -o ${CMAKE_CURRENT_BINARY_DIR}/sentinel_writer ${go_source})
+  add_custom_target(kvhost_sentinel_writer ALL DEPENDS ${CMAKE_CURRENT_BINARY_DIR}/sentinel_writer)
+endif()
+
 # etcd's Go client. With these flags it shares the raft plugin's packages in Go's cache.
 if(TARGET transport-etcd AND TARGET replication-raft)
   file(GLOB go_sources CONFIGURE_DEPENDS etcd_client/*.go)

@@ -1,0 +1,33 @@
+// As writer.py, through ioredis, or through node-redis if the prefix begins with "node".
+"use strict";
+const fs = require("node:fs");
+const { setTimeout: sleep } = require("node:timers/promises");
+
+const [name, prefix, ...members] = process.argv.slice(2);
+const sentinels = members.map((one) => ({ host: one.split(":")[0], port: Number(one.split(":")[1]) }));
+
+async function connect() {
+  if (prefix.startsWith("node")) {
+    const client = require("redis").createSentinel({ name, sentinelRootNodes: sentinels });
+    return client.on("error", () => {}).connect();
+  }
+  const Redis = require("ioredis");
+  const password = process.env.SECRET;
+  const tls = process.env.CA && { ca: fs.readFileSync(process.env.CA) };
+  return new Redis({
+    sentinels, name, password, tls, sentinelPassword: password, sentinelTLS: tls,
+    enableTLSForSentinelMode: Boolean(tls), failoverDetector: true,
+  }).on("error", () => {});
+}
+
+connect().then(async (client) => {
+  for (let number = 0; ; number += 1) {
+    try {
+      await client.set(`${prefix}${number}`, "v");
+      console.log("written", number, Date.now() / 1000);
+    } catch (error) {
+      console.log("failed:", error.message);
+    }
+    await sleep(20);
+  }
+});

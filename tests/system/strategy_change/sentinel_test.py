@@ -1,0 +1,151 @@
+"""Stock Sentinel clients follow the leader through each change of a cluster."""
+import re
+import time
+import unittest
+from pathlib import Path
+
+from changes import change
+from nodes import BUILD, wait_until
+from programs import Program
+from requirements import INSTALL, TOOLS, node_modules, program
+from secure import RESP, Authority, Redis, SecureFieldTest, bearer, token
+
+SOURCES = Path(__file__).resolve().parents[2] / "support/sentinel_clients"
+
+
+def commands():
+    python, go = TOOLS / "redis-py/bin/python", BUILD / "tests/support/sentinel_writer"
+    if not python.exists() or not go.exists():
+        raise unittest.SkipTest(f"redis-py or go-redis is not installed; {INSTALL}")
+    node = (program("node"), SOURCES / "writer.js")
+    return {"redis-py": (python, SOURCES / "writer.py"), "ioredis": node, "node-redis": node,
+            "go-redis": (go,)}
+
+
+def as_map(fields):
+    return dict(zip(fields[::2], fields[1::2]))
+
+
+class Writers:
+    def __init__(self, test, name, addresses, clients=None, **environment):
+        self.programs = {
+            client: Program(test, *command, name, f"{client}/", *addresses,
+                            NODE_PATH=node_modules(), **environment)
+            for client, command in commands().items() if clients is None or client in clients}
+        self.await_writes("the start", time.time())
+
+    def written(self, client):
+        found = re.findall(r"written (\d+) ([\d.]+)\n", self.programs[client].output())
+        return {f"{client}/{number}": float(at) for number, at in found}
+
+    def await_writes(self, event, since):
+        """Waits until each client has gone on writing, and prints its longest pause."""
+        now = time.time()
+        for client, running in self.programs.items():
+            running.wait_until(lambda: sum(at > now for at in self.written(client).values()) > 20,
+                               f"{client} writes after {event}")
+            times = [since] + [at for at in self.written(client).values() if at > since]
+            pause = max(later - earlier for earlier, later in zip(times, times[1:]))
+            print(f"PAUSE {event}, {client}: {pause:.2f} s")
+
+    def stop(self):
+        """Returns the acknowledged keys."""
+        for running in self.programs.values():
+            running.kill()
+        return {key for client in self.programs for key in self.written(client)}
+
+
+class Failovers:
+    def test_clients_follow_each_change(self):
+        nodes = self.cluster(3)
+        writers = Writers(self, "field", [f"{node.host}:{RESP}" for node in nodes])
+
+        began = time.time()
+        old, others = self.replace_leader(nodes, lambda node: node.kill())
+        writers.await_writes("the leader's death", began)
+
+        began = time.time()
+        old.wipe()
+        old.config["replication.options.bootstrap"] = "existing"
+        old.start()
+        others[0].kvctl("cluster", "replace", old.id, old.id, old.peer_address)
+        old.wait_ready()
+        writers.await_writes("a replaced member", began)
+
+        began = time.time()
+        self.make_leader(old, nodes)
+        writers.await_writes("a transfer", began)
+
+        began = time.time()
+        self.strategy = "raft" if self.strategy != "raft" else "leader-follower"
+        for node in nodes:
+            node.config.pop("replication.options.leader", None)
+            self.make_member(node, nodes).write_config()
+        change(nodes)
+        writers.await_writes("a change of strategy", began)
+        self.assertLessEqual(writers.stop(), nodes[0].get_all().keys())
+
+
+class RaftFailovers(Failovers, SecureFieldTest):
+    strategy = "raft"
+
+
+class LeaderFollowerFailovers(Failovers, SecureFieldTest):
+    strategy = "leader-follower"
+
+
+class RaftSentinels(SecureFieldTest):
+    strategy = "raft"
+
+    def test_tls_and_a_login_without_rights(self):
+        nodes = [self.secure(node) for node in self.members(3)]
+        authority = Authority(self.folder, "ca")
+        for node in nodes:
+            crt, key = authority.issue(node.id, "server", f"IP:{node.host}")
+            node.config |= {"security.tls.cert": str(crt), "security.tls.key": str(key)}
+            node.tls, node.headers = authority.client(), bearer(token("root"))
+        self.start(nodes)
+        stranger = self.keep(Redis(nodes[0].host, tls=nodes[0].tls))
+        for command in ("SENTINEL", "MASTERS"), ("SUBSCRIBE", "+switch-master"):
+            self.assertIn("NOAUTH", stranger(*command))
+        alice = self.keep(Redis(nodes[0].host, token("alice"), nodes[0].tls))
+        self.assertEqual(as_map(alice("SENTINEL", "MASTERS")[0])["name"], "field")
+        writers = Writers(self, "field", [f"{node.host}:{RESP}" for node in nodes],
+                          ("redis-py", "ioredis"), SECRET=token("root"), CA=authority.crt)
+        began = time.time()
+        _, others = self.replace_leader(nodes, lambda node: node.kill())
+        writers.await_writes("the leader's death", began)
+        self.assertLessEqual(writers.stop(), others[0].get_all().keys())
+
+    def test_addresses_events_and_a_lost_quorum(self):
+        first, second, third = nodes = self.members(3)
+        third.config["transport"][2]["options.advertise"] = "db3.example:7000"
+        self.start(nodes)
+        self.make_leader(first, nodes)
+        client, listener = self.keep(Redis(second.host)), self.keep(Redis(second.host))
+        ask = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "field")
+        wait_until(lambda: client(*ask) == [first.host, str(RESP)]
+                   and len(client("SENTINEL", "SENTINELS", "field")) == 2, "it knows the members")
+        self.assertEqual({as_map(one)["ip"] for one in client("SENTINEL", "REPLICAS", "field")},
+                         {second.host, "db3.example"})
+        self.assertIn("is named field", client("SENTINEL", "MASTER", "mymaster"))
+        self.assertIn("does not support pub/sub", client("SUBSCRIBE", "news"))
+        self.assertEqual(listener("SUBSCRIBE", "+switch-master"), ["subscribe", "+switch-master", 1])
+        self.assertEqual(listener("PING"), ["pong", ""])
+        self.assertIn("Can't execute 'get'", listener("GET", "k"))
+        self.make_leader(third, nodes)
+        while not (event := listener.reply())[2].endswith("db3.example 7000"):
+            pass
+        self.assertEqual(event[:2], ["message", "+switch-master"])
+        self.assertEqual(listener("UNSUBSCRIBE"), ["unsubscribe", "+switch-master", 0])
+        first.kill()
+        third.kill()
+        wait_until(lambda: client(*ask) is None, "it names no master")
+        self.assertIn("s_down", as_map(client("SENTINEL", "MASTER", "field"))["flags"])
+
+    def test_a_standalone_node_on_a_wildcard_address(self):
+        node = self.node()
+        node.config["transport"][2] |= {"options.listen": ":0", "options.sentinel_name": "mine"}
+        port = int(node.start().wait_ready().status()["transports"][2]["addresses"][0].split(":")[1])
+        client = self.keep(Redis(node.host, port=port))
+        self.assertEqual(client("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mine"), [node.host, str(port)])
