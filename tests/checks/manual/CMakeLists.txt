@@ -47,7 +47,7 @@ function(kvhost_add_page_test page)
 endfunction()
 
 kvhost_add_page_test(README.md)
-foreach(page CONCEPTS WATCH LEASES HISTORY SERVICES QUOTAS OPERATIONS BACKUP REMOTE_BACKUP IMPORT MONITORING TUNING protocols/http protocols/resp)
+foreach(page CONCEPTS WATCH LEASES HISTORY SERVICES QUOTAS OPERATIONS BACKUP REMOTE_BACKUP IMPORT MONITORING TUNING PROXIES protocols/http protocols/resp)
   kvhost_add_page_test(docs/${page}.md)
 endforeach()
 
@@ -55,6 +55,12 @@ if(TARGET transport-etcd)
   kvhost_add_page_test(docs/ETCD.md)
 else()
   kvhost_add_skipped_test("manual: docs/ETCD.md" "this build has no etcd plugin")
+endif()
+
+if(TARGET transport-etcd AND TARGET replication-raft)
+  kvhost_add_page_test(docs/APPLICATIONS.md)
+else()
+  kvhost_add_skipped_test("manual: docs/APPLICATIONS.md" "this build has no etcd or raft plugin")
 endif()
 
 if(TARGET replication-raft)

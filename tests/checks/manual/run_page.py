@@ -116,8 +116,9 @@ def make_home(home, build):
     (home / ".curlrc").write_text("silent\nshow-error\nfail-with-body\n")
     environment = {name: value for name, value in os.environ.items()
                    if not name.lower().endswith("_proxy") and name != "KVCTL_ENDPOINT"}
-    unpacked = Path(__file__).resolve().parents[3] / "build/tools/usr/bin"
-    path = f"{build / 'bin'}:{os.environ['PATH']}:{unpacked}"
+    tools = Path(__file__).resolve().parents[3] / "build/tools"
+    (home / "node_modules").symlink_to(tools / "npm/node_modules")
+    path = f"{build / 'bin'}:{os.environ['PATH']}:{tools / 'usr/bin'}:{tools / 'usr/sbin'}"
     return environment | {"HOME": str(home), "CURL_HOME": str(home), "PATH": path}
 
 
