@@ -3,7 +3,7 @@ import json
 import subprocess
 import time
 
-from etcd_api import EtcdFieldTest, put_op
+from etcd_api import ETCD, EtcdFieldTest, put_op
 from nodes import PATIENCE_S, FieldTest, on_terminal, wait_until
 from secure import Redis, RedisError, SecureFieldTest, bearer, token
 from shards import ShardedFieldTest, many
@@ -85,6 +85,14 @@ class OneNode(TransportsFieldTest):
         for name, (put, _, _) in self.transports(node).items():
             self.assertRegex(put("key", "v"), f"^{codes.get(name, 'ERR')} .*the filter quota "
                                               r"refused.* 1 byte a second \(write_rate\)")
+        refusal = node.request("PUT", "/key", '{"value": "v"}')
+        self.assertIn(f"retry in {refusal.headers['Retry-After']} s", refusal.body["detail"])
+        gateway = node.request("POST", "/v3/kv/put", '{"key": "aw=="}', port=ETCD)
+        trailers = dict(etcd.start("Put", key=b"key").exception().trailing_metadata())
+        for wait_s in (refusal.headers["Retry-After"], gateway.headers["Retry-After"],
+                       int(refusal.body["details"]["retry_after_ms"]) / 1000):
+            self.assertGreater(float(wait_s), 3600)
+        self.assertGreater(int(trailers["grpc-retry-pushback-ms"]), 3_600_000)
         renewals = self.stream(etcd, "LeaseKeepAlive")
         renewals.send(ID=lease)
         self.assertEqual(renewals.next().TTL, 600)
