@@ -68,6 +68,17 @@ void look_at_rollbacks(const std::vector<Member>& members, std::vector<Finding>&
     return support::is_leaderless(support::view_of(member->status));
   };
   if (refused.empty() || !std::ranges::all_of(candidates, lacks_leader)) return;
+  // The operator has chosen already. The others' data is older, but only they have a log.
+  const auto seed = std::ranges::find_if(members, [](const Member& member) {
+    return member.reached() && member.applied_index() == 0 && member.status.engine &&
+           member.status.engine->version != 0;
+  });
+  if (seed != members.end()) {
+    findings.push_back({"newest data", seed->node() + " was recovered or restored",
+                        "to form the cluster from its data, restart the other members with their "
+                        "data directories moved aside"});
+    return;
+  }
   // A member's term also rises without writes, so it says less than being refused by nobody.
   const Member* const newest = std::ranges::max(candidates, {}, [&](const Member* member) {
     return std::pair(!refused.contains(member->node()),

@@ -111,7 +111,8 @@ std::vector<Finding> examine_disks(const NodeStatus& status) {
                         "fix the cause; until then, a rollback of this disk goes unnoticed", true,
                         true});
   }
-  if (!disk.damaged_directory.empty()) {
+  // Until the member has rejoined, these files may be needed.
+  if (!disk.damaged_directory.empty() && disk.replacement.empty()) {
     findings.push_back({"old files",
                         disk.damaged_directory + " holds the files from before a replacement",
                         "check the disk, then delete that directory. Until then, the member cannot "

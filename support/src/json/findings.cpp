@@ -137,6 +137,8 @@ class Examination {
     }
     uint64_t corrupt_requests = 0;
     for (const auto& [kind, requests] : stats.store.requests) {
+      // A command may have examined a backup, and the scrubber has a finding of its own.
+      if (kind == "command") continue;
       for (const auto& [code, count] : requests.by_status) {
         if (code == "corruption") corrupt_requests += count;
       }

@@ -95,6 +95,12 @@ class AllRestored:
         for node in nodes:
             node.stop()
         kvctl("cluster", "recover", nodes[2].data)
+        for node in nodes:
+            node.start()
+        wait_until(lambda: "node3 was recovered" in doctor(*nodes)[1].get("newest data", ""),
+                   "doctor does not send the operator to older data")
+        for node in nodes:
+            node.stop()
         nodes[0].wipe()
         nodes[1].wipe()
         self.assertEqual([node.get("moment") for node in self.start(nodes)], ["2"] * 3)
