@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -18,6 +19,7 @@ namespace json = boost::json;
 namespace {
 
 constexpr int kRounds = 6;
+constexpr std::chrono::milliseconds kLevelPause{500};
 
 struct Digest {
   Status failure;
@@ -108,6 +110,15 @@ Status verdict(const std::vector<Digest>& digests) {
               " members returned a digest of their data, so the check is incomplete"};
 }
 
+// The spaces that a digest covers depend on the feature level, which members learn one by one.
+std::set<uint64_t> levels_of(const std::vector<Member>& members) {
+  std::set<uint64_t> levels;
+  for (const Member& member : members) {
+    if (member.reached()) levels.insert(member.status.replication.feature_level.value_or(0));
+  }
+  return levels;
+}
+
 // An operator who lists several endpoints asks for a comparison of those. Other members are
 // compared too, but they do not fail the check if they are down.
 void excuse_unlisted_members(Invocation& call, const std::vector<Member>& members,
@@ -190,7 +201,12 @@ Status run_cluster_check(Invocation& call) {
     index = newest + lead(misses, newest - previous, now - std::exchange(round_began, now));
     digests = ask_all(members, index, now_ms + expiry_margin_ms, time_until(deadline));
     if (round + 1 == kRounds || std::chrono::steady_clock::now() >= deadline) break;
-    if (!has(digests, StatusCode::COMPACTED) && !has(digests, StatusCode::DEADLINE_EXCEEDED)) break;
+    if (verdict(digests).code() == StatusCode::CORRUPTION && levels_of(members).size() > 1) {
+      pause_until(std::chrono::steady_clock::now() + kLevelPause);
+    } else if (!has(digests, StatusCode::COMPACTED) &&
+               !has(digests, StatusCode::DEADLINE_EXCEEDED)) {
+      break;
+    }
     members = look_at_cluster(call, std::min(call.timeout, time_until(deadline)) / 2);
   }
   show(call, members, digests, index);
