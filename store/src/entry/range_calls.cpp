@@ -164,6 +164,7 @@ int32_t start_estimate(StoreParts& core, const kvh_call* call, const kvh_range* 
     KVHOST_TRY(core.admit(call, time));
     KVHOST_TRY(check_range(core.settings, range));
     KVHOST_TRY_ASSIGN(auto ranges, permitted_ranges(core, *call, *range));
+    if (!is_service_session(call->session)) KVHOST_TRY(core.check_not_expelled());
     KVHOST_TRY(core.check_has_joined(call->session));
     KVHOST_TRY_ASSIGN(auto key_bytes, core.reserve_keys(range->start.size + range->end.size));
     kvh_call own = *call;

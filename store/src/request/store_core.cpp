@@ -76,14 +76,16 @@ Status StoreCore::check_has_joined(uint64_t session) const {
                                     (view.obstacle.empty() ? "" : ": " + view.obstacle)};
 }
 
+Status StoreCore::check_not_expelled() const {
+  if (ordering == nullptr || node == nullptr || !node->is_expelled()) return {};
+  return {StatusCode::NO_QUORUM,
+          "this node is not a member of the cluster, or cannot trust its data; use another node"};
+}
+
 Result<uint32_t> StoreCore::resolve_level(uint32_t asked, uint64_t session) const {
   if (ordering == nullptr) return uint32_t{KVH_READ_LOCAL};
   // The strategy refuses the other levels itself.
-  if (asked == KVH_READ_LOCAL && node != nullptr && node->is_expelled()) {
-    return Status(StatusCode::NO_QUORUM,
-                  "this node is not a member of the cluster, or cannot trust its data; use another "
-                  "node");
-  }
+  if (asked == KVH_READ_LOCAL) KVHOST_TRY(check_not_expelled());
   if (asked == KVH_READ_LOCAL) KVHOST_TRY(check_has_joined(session));
   const uint64_t traits = ordering->traits();
   const bool linearizable = (traits & KVH_TRAIT_LINEARIZABLE) != 0;

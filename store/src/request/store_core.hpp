@@ -75,6 +75,7 @@ class StoreCore {
   // Refuses a client whose request has no barrier, while the store is empty only because the node
   // has not received its cluster's data.
   Status check_has_joined(uint64_t session) const;
+  Status check_not_expelled() const;
   bool needs_barrier(uint32_t level) const {
     return ordering != nullptr && level != KVH_READ_LOCAL;
   }

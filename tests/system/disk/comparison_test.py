@@ -50,6 +50,7 @@ class Comparisons:
         self.assertFalse(odd.is_ready())
         for level in "local", "leader", "linearizable":
             self.assertEqual(odd.request("GET", f"/v1/kv/disputed?consistency={level}").status, 503)
+        self.assertEqual(odd.request("GET", "/v1/count").status, 503)
         self.assertIn("only copy", doctor(odd)[1]["comparison"])
         self.assertFalse((odd.data / "damaged").exists())
         self.assertEqual(majority[0].get("disputed"), "majority")
