@@ -293,6 +293,8 @@ void JournalImpl::commit(Changes& changes) {
       // META also learns of each segment that has entries.
       const LogPosition durable = log_->durable_position();
       const bool is_new = durable.segment != noted_durable_.segment;
+      if (last_durable_ == noted_durable_) keeping_.notify_one();
+      last_durable_ = durable;
       if (is_new) noted_durable_ = durable;
       if (is_new || floor_.segment > released_segment_) want_release();
     }

@@ -97,8 +97,9 @@ class JournalImpl final : public Journal {
   uint64_t durable_ KVHOST_GUARDED_BY(mutex_);
   // Where the log must be read from to find everything that counts.
   LogPosition floor_ KVHOST_GUARDED_BY(mutex_);
-  // The end of the first commit in the newest segment.
+  // What META says next: the end of the first commit in the newest segment, or of a later one.
   LogPosition noted_durable_ KVHOST_GUARDED_BY(mutex_);
+  LogPosition last_durable_ KVHOST_GUARDED_BY(mutex_);
   Status failure_ KVHOST_GUARDED_BY(mutex_);
   bool is_closing_ KVHOST_GUARDED_BY(mutex_) = false;
 

@@ -1,4 +1,5 @@
 // The journal's values beside the log, and what its keeper does: whole segments go, spares come.
+#include <chrono>
 #include <utility>
 
 #include "base/assert.hpp"
@@ -11,6 +12,8 @@ namespace kvhost::engine {
 namespace {
 
 constexpr std::size_t kMaxMetaName = 128;
+// A log that has lost all its latest records looks intact, so META must know where it ends.
+constexpr std::chrono::seconds kDurableNoteDelay{3};
 
 std::string parent_of(const std::string& path) {
   const std::size_t slash = path.find_last_of('/');
@@ -109,7 +112,14 @@ void JournalImpl::want_release() {
 void JournalImpl::run_keeper() {
   MutexLock lock(mutex_);
   for (;;) {
-    while (!wants_release_ && !wants_spare_ && !keeper_ends_) keeping_.wait(mutex_);
+    while (!wants_release_ && !wants_spare_ && !keeper_ends_) {
+      if (last_durable_ == noted_durable_) {
+        keeping_.wait(mutex_);
+      } else if (!keeping_.wait_for(mutex_, kDurableNoteDelay)) {
+        noted_durable_ = last_durable_;
+        wants_release_ = true;
+      }
+    }
     if (keeper_ends_ && !wants_release_) return;
     const bool release = std::exchange(wants_release_, false);
     const bool spare = std::exchange(wants_spare_, false) && !keeper_ends_;

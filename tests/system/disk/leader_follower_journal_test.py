@@ -1,6 +1,7 @@
 """Corrupt and missing journals, and limits that differ between leader-follower members."""
 import os
 import shutil
+import struct
 
 from nodes import FieldTest, flip_bytes, wait_until
 
@@ -25,6 +26,24 @@ class Journal(FieldTest):
         node.put_all({f"key{number}": "v" for number in range(300)})
         node.kill()
         (node.data / "journals/leader-follower/META").unlink()
+        self.assertEqual(node.start().exit_code(), 65)
+        self.assertIn("META", node.log())
+
+    def test_a_journal_whose_latest_records_became_zeros_is_corrupt(self):
+        node, = self.cluster(1)
+        node.put("before")
+        node.put("vanishes")
+        segment, = (path for path in node.data.glob("journals/*/0*.log")
+                    if b"vanishes" in path.read_bytes())
+        offset = segment.read_bytes().index(b"vanishes")
+
+        def is_noted():
+            # The value with the empty name; see docs/formats/journal.md.
+            meta = segment.with_name("META").read_bytes()
+            return meta[40:42] == b"\0\x10" and struct.unpack_from("<Q", meta, 50)[0] > offset
+        wait_until(is_noted, "META knows of the write")
+        node.kill()
+        segment.write_bytes(segment.read_bytes()[:offset].ljust(segment.stat().st_size, b"\0"))
         self.assertEqual(node.start().exit_code(), 65)
         self.assertIn("META", node.log())
 
