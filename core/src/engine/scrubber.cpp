@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/memory_guard.hpp"
+#include "file/fault_records.hpp"
 #include "sstable/table_reader.hpp"
 #include "version/file_names.hpp"
 
@@ -70,6 +71,7 @@ Result<ScrubReport> Scrubber::check_all(const ScrubOptions& options) {
     count(counters_.scrub_tables);
     if (checked.is_ok()) continue;
     const std::string path = table_path(versions_.directory(), table->number());
+    if (!files_.exists(path).value_or(true)) note_corrupt_table(path);
     count(counters_.scrub_damaged_tables);
     logger_.log(LogLevel::kError, "scrub found a corrupt table: " + checked.to_string());
     report.damage.push_back({path, checked.message()});

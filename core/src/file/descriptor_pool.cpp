@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "file/fault_records.hpp"
+
 namespace kvhost::engine {
 namespace {
 
@@ -85,6 +87,7 @@ Result<DescriptorPool::Handle> DescriptorPool::reopen(const File& file) {
     opened = files_.open_for_reading(file.path_);
   }
   if (opened.status().code() == StatusCode::IO_ERROR && !files_.exists(file.path_).value_or(true)) {
+    note_corrupt_table(file.path_);
     return Status(StatusCode::CORRUPTION, file.path_ + ": the file is missing")
         .with(KVH_DETAIL_PATH, file.path_);
   }

@@ -119,6 +119,15 @@ class OneMember:
         self.assertEqual(victim.get_all(), KEYS)
         self.check_replicas(nodes)
 
+    def test_a_table_that_vanishes_is_rebuilt(self):
+        _, victim, _ = nodes = self.filled_cluster()
+        victim.kvctl("flush")
+        victim.tables()[0].unlink()
+        victim.kvctl("scrub", check=False)
+        wait_until(lambda: victim.metric("kvhost_disk_rebuilds_total") == 1, "it is rebuilt")
+        self.assertEqual(victim.get_all(), KEYS)
+        self.check_replicas(nodes)
+
 
 class Refusals:
     def expect_exit(self, node, why):
