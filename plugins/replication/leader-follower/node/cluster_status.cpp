@@ -89,7 +89,8 @@ void ClusterNode::refresh_view() {
   last_view_ = now();
   const Replica& replica = *replica_;
   is_linearizable_ = replica.reads_are_linearizable();
-  const uint32_t role = role_number(replica);
+  // Another member may have been promoted, of which a failed node learns nothing.
+  const uint32_t role = failure_.is_ok() ? role_number(replica) : uint32_t{KVH_ROLE_FOLLOWER};
   const bool has_leader = replica.leader() != 0;
   json::object view;
   view["cluster_id"] = options_.cluster_id;
@@ -133,7 +134,7 @@ void ClusterNode::refresh_view() {
 
   std::optional<std::string> hint;
   if (replica.leader() == replica.self()) {
-    hint = options_.advertise;
+    if (failure_.is_ok()) hint = options_.advertise;
   } else if (has_leader) {
     const auto at = replica.peers().find(replica.leader());
     if (at != replica.peers().end()) hint = at->second.hello.advertise;
