@@ -2,6 +2,7 @@
 #include <set>
 
 #include "cluster/one_cluster.hpp"
+#include "kvhost/shell_text.hpp"
 #include "node/doctor.hpp"
 #include "shard/shard_access.hpp"
 #include "support/cluster_findings.hpp"
@@ -85,10 +86,17 @@ void look_at_rollbacks(const std::vector<Member>& members, std::vector<Finding>&
                      support::view_of(member->status).last_index);
   });
   const bool are_all = candidates.size() > support::view_of(newest->status).peers.size();
+  const auto intact = static_cast<std::size_t>(std::ranges::count_if(
+      candidates, [&](const Member* member) { return !refused.contains(member->node()); }));
+  std::string first = are_all ? "" : "first start the other members";
+  if (2 * intact > support::view_of(newest->status).peers.size() + 1) {
+    first = newest->elects() ? "wait for an election"
+                             : "run `kvctl cluster promote " + shell_word(newest->node()) + "`";
+  }
   findings.push_back(
       {"newest data",
        newest->node() + " has the newest data" + (are_all ? "" : " of the members that answer"),
-       std::string(are_all ? "" : "first start the other members. If no quorum returns, ") +
+       (first.empty() ? "" : first + ". If no quorum returns, ") +
            "stop all members, run `kvctl cluster recover DATA_DIR` on " + newest->node() +
            ", and start the others with their data directories moved aside"});
 }

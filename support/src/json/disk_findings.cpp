@@ -40,7 +40,11 @@ void add_rollbacks(const NodeStatus& status, const DiskHealth& disk,
                    std::vector<Finding>& findings) {
   const bool works = !is_leaderless(view_of(status));
   const auto remedy = [&](const std::string& id) {
-    if (!works) return std::string("start the other members; ") + kRecoverNewest;
+    const bool elects = has_trait(status.replication, KVH_TRAIT_ELECTS);
+    if (!works) {
+      return std::string("start the other members") +
+             (elects ? "; " : ", and promote one that is not refused; ") + kRecoverNewest;
+    }
     return "a member that the leader refuses replaces itself. If this lasts, " + replace_advice(id);
   };
   if (!disk.refused_members.empty()) {
