@@ -32,7 +32,9 @@ std::vector<std::unique_ptr<Loop>> make_loops(Endpoint& endpoint, const kvh_net_
 
 Listener::Listener(Tenant& tenant, const kvh_net_listen& request)
     : tenant_(tenant),
-      endpoint_{tenant, sized_copy(request.handler), request.self,
+      endpoint_{tenant,
+                sized_copy(request.handler),
+                request.self,
                 std::string(detail::to_view(request.protocols)),
                 (request.flags & KVH_NET_LISTEN_FORWARDED_FOR) != 0,
                 sized_copy(request.limits).max_connections},

@@ -33,7 +33,8 @@ class Kubeadm(EtcdFieldTest):  # release check
 
     def test_preflight_accepts_the_version(self):
         self.assertNotIn("ExternalEtcdVersion", self.preflight(self.serve()[0]))
-        self.assertIn("ExternalEtcdVersion", self.preflight(self.serve(reported_version="3.5.13")[0]))
+        older, _ = self.serve(reported_version="3.5.13")
+        self.assertIn("ExternalEtcdVersion", self.preflight(older))
 
 
 class RaftStatus(EtcdFieldTest):

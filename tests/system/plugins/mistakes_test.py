@@ -120,11 +120,11 @@ class Hangs(MistakeFieldTest):
         for node in nodes:
             self.provoke(node)
         for node in nodes:
-            self.expect_line(node, rf"plugin careless-{node.kind} \(org.test.careless\) has not ret")
+            self.expect_line(node, rf"careless-{node.kind} \(org.test.careless\) has not returned")
             wait_until(lambda: re.search(FRAME, node.log()), f"the {node.kind} has a backtrace")
         for node in nodes:
             if node.kind in BLOCK_CLIENTS:
-                wait_until(lambda: node.request("GET", "/v1/health").status == 503, "it is not live")
+                wait_until(lambda: node.request("GET", "/v1/health").status == 503, "it is dead")
         for node in nodes:
             with self.subTest(node.kind):
                 wait_until(lambda: re.search(r"has not returned from .* for (8|9|\d\d+) s",

@@ -130,7 +130,8 @@ class RaftSentinels(SecureFieldTest):
                          {second.host, "db3.example"})
         self.assertIn("is named field", client("SENTINEL", "MASTER", "mymaster"))
         self.assertIn("does not support pub/sub", client("SUBSCRIBE", "news"))
-        self.assertEqual(listener("SUBSCRIBE", "+switch-master"), ["subscribe", "+switch-master", 1])
+        self.assertEqual(listener("SUBSCRIBE", "+switch-master"),
+                         ["subscribe", "+switch-master", 1])
         self.assertEqual(listener("PING"), ["pong", ""])
         self.assertIn("Can't execute 'get'", listener("GET", "k"))
         self.make_leader(third, nodes)
@@ -146,6 +147,8 @@ class RaftSentinels(SecureFieldTest):
     def test_a_standalone_node_on_a_wildcard_address(self):
         node = self.node()
         node.config["transport"][2] |= {"options.listen": ":0", "options.sentinel_name": "mine"}
-        port = int(node.start().wait_ready().status()["transports"][2]["addresses"][0].split(":")[1])
+        address = node.start().wait_ready().status()["transports"][2]["addresses"][0]
+        port = int(address.split(":")[1])
         client = self.keep(Redis(node.host, port=port))
-        self.assertEqual(client("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mine"), [node.host, str(port)])
+        self.assertEqual(client("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mine"),
+                         [node.host, str(port)])

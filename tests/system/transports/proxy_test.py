@@ -34,7 +34,7 @@ class ProxyFieldTest(SecureFieldTest):
         node = self.node(config)
         for transport in node.config["transport"][1:]:
             transport["options.trusted_proxies"] = [f"{PROXY}/32", "10.0.0.0/8"]
-        node.config["transport"][1] |= {f"options.{name}": one for name, one in http_options.items()}
+        node.config["transport"][1] |= {f"options.{key}": one for key, one in http_options.items()}
         return node
 
     @staticmethod
@@ -60,7 +60,8 @@ class ProxyProtocol(ProxyFieldTest):
     def test_both_versions_whole_and_in_pieces(self):
         node = self.proxied({"security.allow_insecure": True}).start().wait_ready()
         for header, address in (
-                (text_header(), "203.0.113.7:4321"), (text_header("2001:db8::1"), "[2001:db8::1]:4321"),
+                (text_header(), "203.0.113.7:4321"),
+                (text_header("2001:db8::1"), "[2001:db8::1]:4321"),
                 (binary_header(extensions=b"\x04\x03\x00" + bytes(768)), "203.0.113.7:4321"),
                 (binary_header("2001:db8::1"), "[2001:db8::1]:4321"),
                 (b"PROXY UNKNOWN\r\n", PROXY), (binary_header(command=0x20), PROXY)):
@@ -119,8 +120,8 @@ class ProxyProtocol(ProxyFieldTest):
 class ForwardedFor(ProxyFieldTest):
     def statuses(self, node, *forwarded, source=PROXY):
         requests = b"".join(map(request, forwarded))
-        answer = self.exchange(node, HTTP, requests + request(None, "/v1/health", "Connection: close\r\n"),
-                               source=source)
+        last = request(None, "/v1/health", "Connection: close\r\n")
+        answer = self.exchange(node, HTTP, requests + last, source=source)
         return [int(part[:3]) for part in answer.split("HTTP/1.1 ")[1:-1]]
 
     def test_each_request_has_its_own_client(self):

@@ -17,9 +17,11 @@ class Raw(FieldTest):
             "Content-Type", "X-Content-Type-Options", "Content-Disposition")],
             ["application/octet-stream", "nosniff", "attachment"])
         self.assertLessEqual(float(got.headers["Kvhost-Ttl"]), 60)
-        self.assertEqual(node.request("PUT", "/v1/raw/a/b", b"", {"If-None-Match": "*"}).status, 412)
+        created = node.request("PUT", "/v1/raw/a/b", b"", {"If-None-Match": "*"})
+        self.assertEqual(created.status, 412)
         for method, status in ("PUT", 400), ("GET", 412):
-            weak = node.request(method, "/v1/raw/a/b", None, {"If-Match": "W/" + got.headers["ETag"]})
+            weak = node.request(method, "/v1/raw/a/b", None,
+                                {"If-Match": "W/" + got.headers["ETag"]})
             self.assertEqual(weak.status, status)
             self.assertIn("compresses", weak.body["detail"])
         self.assertEqual(node.request("DELETE", "/v1/raw/a/b").status, 200)
@@ -43,7 +45,8 @@ class Raw(FieldTest):
                 capture_output=True, timeout=PATIENCE_S,
                 env={"PATH": "/usr/bin:/bin", "CCACHE_DIR": self.folder / cache,
                      "CCACHE_REMOTE_STORAGE": f"http://{node.host}:18080/v1/raw/ccache"
-                                              "|connect-timeout=30000|operation-timeout=30000"}).stdout
+                                              "|connect-timeout=30000|operation-timeout=30000"}
+                       ).stdout
         for cache in "first", "second":
             ccache(cache, "cc", "-c", "a.c")
         self.assertRegex(ccache("second", "--print-stats"), r"direct_cache_hit\t1")
