@@ -1,5 +1,6 @@
 #include "adapters/authenticator_adapter.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "plugin/overdue_calls.hpp"
@@ -103,7 +104,9 @@ void AuthenticatorAdapter::retire() {
   if (is_retired_.exchange(true)) return;
   // A reload must not wait for a call that hangs. The instance then lives as long as that call.
   while (!calls_.wait_until(std::chrono::steady_clock::now() + std::chrono::milliseconds(100))) {
-    if (instance_->calls()->delay() != CallOwner::Delay::kHung) continue;
+    // The next authenticator may hang inside this one's callback.
+    const auto hangs = [](const auto& owner) { return owner->delay() == CallOwner::Delay::kHung; };
+    if (std::ranges::none_of(CallOwner::all(), hangs)) continue;
     static auto* const kLeftBehind = new std::vector<std::shared_ptr<ComponentInstance>>;
     return kLeftBehind->push_back(instance_);
   }

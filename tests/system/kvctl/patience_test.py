@@ -12,7 +12,7 @@ from nodes import BUILD, PATIENCE_S, SUBNET, FieldTest, kvctl, wait_until
 
 class Input(FieldTest):
     def test_endless_input_is_refused_at_the_limit(self):
-        node = self.node({"engine.max_value_size": "1MiB", "engine.max_batch_size": "2MiB"})
+        node = self.node({"engine.max_value_size": "1MiB"})
         node.start().wait_ready()
         for words in ("put", "key", "-"), ("batch", "-"), ("batch", "/dev/zero"):
             with open("/dev/zero", "rb") as endless:

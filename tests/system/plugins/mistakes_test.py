@@ -188,19 +188,25 @@ class Watchdog(MistakeFieldTest, EtcdFieldTest):
 
 
 class Completions(MistakeFieldTest):
-    """A policy, a filter, a service and an exporter complete only their drain asynchronously."""
+    """A filter, a service and an exporter complete only their drain asynchronously."""
 
     def drain(self, node):
         node.trigger.touch()
-        if node.kind == "policy":
-            node.kvctl("compaction", "use", "leveled")
-        else:
-            node.stop()
+        node.stop()
+
+    def expect_no_completion_from_a_policy(self, mistake):
+        node = self.careless("policy", mistake)
+        self.provoke(node)
+        node.kvctl("compaction", "use", "leveled")
+        self.assertEqual(self.doctor(node).returncode, 0)
+        node.stop()
+        self.assertNotRegex(node.log(), "twice|did not finish")
 
 
 class Twice(Completions):
     def test_each_kind(self):
-        for kind in KINDS:
+        self.expect_no_completion_from_a_policy("twice")
+        for kind in sorted(set(KINDS) - {"policy"}):
             with self.subTest(kind):
                 node = self.careless(kind, "twice")
                 self.provoke(node) if kind in ("transport", "authenticator", "strategy") \
@@ -230,7 +236,8 @@ class Never(Completions):
                 node.stop()
 
     def test_the_other_kinds(self):
-        for kind in ("policy", "service", "filter", "exporter"):
+        self.expect_no_completion_from_a_policy("never")
+        for kind in ("service", "filter", "exporter"):
             with self.subTest(kind):
                 node = self.careless(kind, "never")
                 self.drain(node)

@@ -141,7 +141,7 @@ class RaftSentinels(SecureFieldTest):
         self.assertEqual(listener("UNSUBSCRIBE"), ["unsubscribe", "+switch-master", 0])
         first.kill()
         third.kill()
-        wait_until(lambda: client(*ask) is None, "it names no master")
+        wait_until(lambda: not client(*ask), "it names no master")
         self.assertIn("s_down", as_map(client("SENTINEL", "MASTER", "field"))["flags"])
 
     def test_a_standalone_node_on_a_wildcard_address(self):
