@@ -68,7 +68,7 @@ class Failovers:
         old.wipe()
         old.config["replication.options.bootstrap"] = "existing"
         old.start()
-        others[0].kvctl("cluster", "replace", old.id, old.id, old.peer_address)
+        others[0].kvctl("cluster", "replace", old.id, "--address", old.peer_address)
         old.wait_ready()
         writers.await_writes("a replaced member", began)
 
