@@ -1,4 +1,5 @@
 // As writer.py, through ioredis, or through node-redis if the prefix begins with "node".
+/* eslint-env node */
 "use strict";
 const fs = require("node:fs");
 const { setTimeout: sleep } = require("node:timers/promises");
