@@ -92,6 +92,21 @@ void log_crash(const siginfo_t& info, mcontext_t& state) {
 
 void exit_by_signal(int signal, siginfo_t* /*info*/, void* /*context*/) { ::_exit(128 + signal); }
 
+// Each thread passes the signal on to one that does not block it yet, until none is left.
+void park_thread(int signal, siginfo_t* /*info*/, void* /*context*/) {
+  ::kill(::getpid(), signal);
+  for (;;) ::pause();
+}
+
+void park_other_threads() {
+  sigset_t own;
+  ::sigemptyset(&own);
+  ::sigaddset(&own, SIGSYS);
+  ::pthread_sigmask(SIG_BLOCK, &own, nullptr);
+  set_handler(SIGSYS, &park_thread);
+  ::kill(::getpid(), SIGSYS);
+}
+
 // The kernel drops the signals that a container's first process sends to itself, but not those of
 // a faulting instruction. Such an instruction runs again after the return, and the core then has
 // all threads. For any other signal, a copy of the process dumps core with this thread alone.
@@ -108,6 +123,8 @@ void end_first_process(const siginfo_t& info) {
     ::kill(::getpid(), signal);
     return;
   }
+  // A dump can take minutes, in which the node must not serve.
+  park_other_threads();
   if (copy > 0) ::waitpid(copy, nullptr, 0);
   ::_exit(128 + signal);
 }
