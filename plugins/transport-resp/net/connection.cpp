@@ -175,7 +175,7 @@ void Connection::look_after() {
   ++stuck_checks_;
   if (loop().now_ns >= memory_deadline_ns_) end_memory_wait();
   if (is_closed_ || cut_off_if_stuck()) return;
-  if (sentinel() != nullptr) sentinel()->look();
+  if (sentinel() != nullptr && !sentinel()->look()) on_drain();
   if (silent_ns() > kTrimAfterNs && in_flight() == 0) {
     trim();
     tell_buffers(false);

@@ -44,11 +44,13 @@ SentinelCluster SentinelView::read() const {
   cluster.members.push_back(self);
 
   const boost::json::value* const view = value_at(status, "/replication/view");
-  if (view == nullptr || is_at(*view, "/is_alone", true)) cluster.leader = self.id;
-  if (view == nullptr) return cluster;
-  if (text_at(*view, "/membership") == "member" && !is_at(*view, "/lacks_quorum", true) &&
-      cluster.leader.empty()) {
-    cluster.leader = text_at(*view, "/leader");
+  if (view == nullptr) {
+    cluster.leader = self.id;
+    return cluster;
+  }
+  // A removed member is alone too.
+  if (text_at(*view, "/membership") == "member" && !is_at(*view, "/lacks_quorum", true)) {
+    cluster.leader = is_at(*view, "/is_alone", true) ? self.id : text_at(*view, "/leader");
   }
   if (const auto* const term = value_at(*view, "/term"); term != nullptr && term->is_int64()) {
     cluster.term = static_cast<uint64_t>(term->get_int64());

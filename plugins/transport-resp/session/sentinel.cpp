@@ -14,6 +14,10 @@ namespace {
 
 constexpr std::string_view kSwitchChannel = "+switch-master";
 constexpr std::string_view kReplicaChannel = "+slave";
+constexpr std::string_view kDownChannel = "+sdown";
+constexpr std::string_view kUpChannel = "-sdown";
+// An election usually ends within this time.
+constexpr uint64_t kMasterPatienceNs = 2'000'000'000;
 constexpr std::size_t kMostSubscriptions = 64;
 constexpr std::size_t kMostChannelBytes = 128;
 
@@ -24,7 +28,8 @@ bool is_event_channel(std::string_view name) {
 
 bool is_event_pattern(std::string_view pattern) {
   return pattern.size() <= kMostChannelBytes &&
-         (glob_matches(pattern, kSwitchChannel) || glob_matches(pattern, kReplicaChannel));
+         std::ranges::any_of(std::array{kSwitchChannel, kReplicaChannel, kDownChannel, kUpChannel},
+                             [&](std::string_view name) { return glob_matches(pattern, name); });
 }
 
 }  // namespace
@@ -97,8 +102,11 @@ void Sentinel::describe(Arguments words, ReplyWriter& reply) const {
     return reply.error("ERR No such master with that name; this cluster's is named " + known->name);
   }
   if (lists_masters || is("master", "primary")) {
+    // To ask the next member, node-redis needs an error, and redis-py an entry that is down.
+    if (!lists_masters && master == nullptr) {
+      return reply.error("MASTERDOWN this member knows no leader with a quorum; ask another one");
+    }
     if (lists_masters) reply.array(1);
-    // Without a leader, clients need an entry that is down, so that they ask the next member.
     SentinelMember shown = master != nullptr ? *master : known->members.front();
     shown.is_up = master != nullptr;
     return write_member(*known, shown, "master", reply);
@@ -172,21 +180,36 @@ void Sentinel::subscribe(const std::string& command, Arguments names, ReplyWrite
   }
 }
 
-void Sentinel::look() {
-  if (!is_subscribed()) return;
+bool Sentinel::look() {
+  if (!is_subscribed() && !was_refused_) return true;
   const auto known = cluster();
   const SentinelMember* const master = known->master();
-  if (master == nullptr) return;
-  const std::string next = address_words(*master);
+  if (master == nullptr) {
+    const uint64_t now_ns = session_.loop().now_ns;
+    if (!lacks_master_since_ns_) lacks_master_since_ns_ = now_ns;
+    return now_ns - *lacks_master_since_ns_ < kMasterPatienceNs;
+  }
+  was_refused_ = false;
+  lacks_master_since_ns_.reset();
+  publish_changes(*known, *master);
+  return true;
+}
+
+void Sentinel::publish_changes(const SentinelCluster& known, const SentinelMember& master) {
+  const std::string next = address_words(master);
   const std::string before = std::exchange(known_master_, next);
-  if (before == next) return;
   // A client that has subscribed during an election may still use the former leader.
-  publish(kSwitchChannel, known->name + " " + (before.empty() ? next : before) + " " + next);
-  // The client node-redis notices a failover only by this event.
-  for (const SentinelMember& member : known->members) {
-    if (&member == master) continue;
-    publish(kReplicaChannel, "slave " + address_of(member).to_string() + " " +
-                                 address_words(member) + " @ " + known->name + " " + next);
+  if (before != next) {
+    publish(kSwitchChannel, known.name + " " + (before.empty() ? next : before) + " " + next);
+  }
+  for (const SentinelMember& member : known.members) {
+    if (&member == &master) continue;
+    const std::string replica = "slave " + address_of(member).to_string() + " " +
+                                address_words(member) + " @ " + known.name + " " + next;
+    // The client node-redis notices a failover only by this event.
+    if (before != next) publish(kReplicaChannel, replica);
+    if (!member.is_up && down_.insert(member.id).second) publish(kDownChannel, replica);
+    if (member.is_up && down_.erase(member.id) != 0) publish(kUpChannel, replica);
   }
 }
 

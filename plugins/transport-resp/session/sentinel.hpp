@@ -3,9 +3,11 @@
 // sentinel does not list SENTINEL, and clients must not conclude that there is pub/sub.
 //
 // Threads:   the session's.
-// Lifetime:  the session creates it at the first such command.
+// Lifetime:  the session creates it at the first such command, or the first refusal.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -28,8 +30,11 @@ class Sentinel {
   // In RESP2, a subscribed connection takes only a few other commands. Returns false for those that
   // the session executes as usual.
   bool answers_while_subscribed(Arguments words);
-  // Publishes a change of the master. Call it regularly.
-  void look();
+  // A command has failed for lack of a quorum.
+  void note_refusal() { was_refused_ = true; }
+  // Publishes the changes of the cluster. Call it regularly. Returns false if the connection should
+  // close, which is what makes most clients look for the master elsewhere.
+  bool look();
 
  private:
   using Names = std::set<std::string, std::less<>>;
@@ -38,6 +43,7 @@ class Sentinel {
   void write_member(const SentinelCluster& cluster, const SentinelMember& member,
                     std::string_view role, ReplyWriter& reply) const;
   void subscribe(const std::string& command, Arguments names, ReplyWriter& reply);
+  void publish_changes(const SentinelCluster& known, const SentinelMember& master);
   void publish(std::string_view channel, const std::string& text);
   Address address_of(const SentinelMember& member) const;
   std::string address_words(const SentinelMember& member) const;
@@ -47,6 +53,9 @@ class Sentinel {
   Names channels_;
   Names patterns_;
   std::string known_master_;  // "HOST PORT", as it was last published or at the subscription
+  Names down_;                // the ids of the replicas for which +sdown was published
+  bool was_refused_ = false;
+  std::optional<uint64_t> lacks_master_since_ns_;
 };
 
 }  // namespace kvhost::resp

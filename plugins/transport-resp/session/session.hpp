@@ -98,7 +98,7 @@ class Session {
   // Turns the connection into a listener to every command.
   void start_monitor();
   void stop_monitor();
-  // Null unless the client has used the node as a sentinel.
+  // Null unless the client has used the node as a sentinel, or may need another one.
   Sentinel* sentinel() { return sentinel_.get(); }
   // Text that is no reply to a command.
   void push(std::string_view bytes);

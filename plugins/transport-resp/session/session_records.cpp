@@ -87,6 +87,10 @@ void Session::note_error(const Command* command, std::string_view reply) {
   server().counters.errors.fetch_add(1, std::memory_order_relaxed);
   server().metrics.error();
   server().errors.count(reply);
+  if (reply.starts_with("-NOREPLICAS ")) {
+    if (sentinel_ == nullptr) sentinel_ = std::make_unique<Sentinel>(*this);
+    sentinel_->note_refusal();
+  }
   if (command == nullptr) return;
   server().failed_calls[command->index].fetch_add(1, std::memory_order_relaxed);
 }

@@ -85,6 +85,16 @@ class Failovers:
         writers.await_writes("a change of strategy", began)
         self.assertLessEqual(writers.stop(), nodes[0].get_all().keys())
 
+    def test_clients_leave_a_removed_leader(self):
+        removed, heir, _ = nodes = self.cluster(3)
+        self.make_leader(removed, nodes)
+        writers = Writers(self, "field", [f"{node.host}:{RESP}" for node in nodes])
+        began = time.time()
+        self.make_leader(heir, nodes)
+        heir.kvctl("cluster", "remove", removed.id)
+        writers.await_writes("a removed member", began)
+        self.assertLessEqual(writers.stop(), heir.get_all().keys())
+
 
 class RaftFailovers(Failovers, SecureFieldTest):
     strategy = "raft"
@@ -142,7 +152,22 @@ class RaftSentinels(SecureFieldTest):
         first.kill()
         third.kill()
         wait_until(lambda: not client(*ask), "it names no master")
-        self.assertIn("s_down", as_map(client("SENTINEL", "MASTER", "field"))["flags"])
+        self.assertIn("s_down", as_map(client("SENTINEL", "MASTERS")[0])["flags"])
+        self.assertIn("MASTERDOWN", client("SENTINEL", "MASTER", "field"))
+
+    def test_the_leader_reports_a_lost_follower(self):
+        leader, follower, _ = nodes = self.cluster(3)
+        self.make_leader(leader, nodes)
+        listener = self.keep(Redis(leader.host))
+        wait_until(lambda: [as_map(one)["flags"] for one in
+                            listener("SENTINEL", "REPLICAS", "field")] == ["slave"] * 2,
+                   "both followers are up")
+        listener("PSUBSCRIBE", "[-+]sdown")
+        for event, channel in (follower.kill, "+sdown"), (follower.start, "-sdown"):
+            event()
+            message = listener.reply()
+            self.assertEqual(message[2], channel)
+            self.assertIn(f" {follower.host} {RESP} @ field ", message[3])
 
     def test_a_standalone_node_on_a_wildcard_address(self):
         node = self.node()
