@@ -317,6 +317,7 @@ void Connection::deliver() {
   if (input_.size() == 0) has_fresh_input_ = false;
   if (may_take_input() && has_fresh_input_) {
     has_fresh_input_ = false;
+    if (!std::exchange(has_had_input_, true)) warn_of_stray_proxy_header();
     loop_.begin_turn();
     const uint64_t consumed = handler()->received(state_, detail::to_bytes(input_.view()));
     input_.consume(consumed);

@@ -89,6 +89,7 @@ class Connection final : public kvh_net_connection,
   bool expects_proxy_header() const;
   // `header` is the part that has been read.
   void read_proxy_header(std::string header);
+  void warn_of_stray_proxy_header();
   void begin_protocol();
   void continue_handshake();
   // With a `refusal`, the transport only sends that text.
@@ -152,6 +153,7 @@ class Connection final : public kvh_net_connection,
   bool is_dozing_ = true;      // it waits for input without a buffer
   bool is_blocked_ = false;    // the kernel takes no more output
   bool has_fresh_input_ = false;
+  bool has_had_input_ = false;
   bool is_at_end_ = false;
   bool has_reported_end_ = false;
   bool has_reported_hang_up_ = false;

@@ -44,6 +44,17 @@ void Connection::read_proxy_header(std::string header) {
   begin_protocol();
 }
 
+// The connection stays open, because a transport may parse the header itself.
+void Connection::warn_of_stray_proxy_header() {
+  const Result<ProxyHeader> parsed = parse_proxy_header(input_.view());
+  if (!parsed || parsed->length == 0) return;
+  loop_.log_handshake_failure(
+      peer_, loop_.endpoint().takes_forwarded_for
+                 ? "it has sent a header of the PROXY protocol, although forwarded_for is set"
+                 : "it has sent a header of the PROXY protocol, but trusted_proxies does not list "
+                   "its address");
+}
+
 Result<std::string> Connection::forwarded_client(std::string_view forwarded_for) const {
   const Endpoint& endpoint = loop_.endpoint();
   if (!endpoint.takes_forwarded_for) return peer_;

@@ -22,7 +22,11 @@ Status malformed_header(const std::string& what) {
 
 std::string host_text(int family, const void* address) {
   std::array<char, INET6_ADDRSTRLEN> text{};
-  return ::inet_ntop(family, address, text.data(), text.size());
+  const std::string_view host = ::inet_ntop(family, address, text.data(), text.size());
+  // A proxy on an IPv6 socket spells IPv4 clients this way.
+  constexpr std::string_view kMapped = "::ffff:";
+  const bool is_mapped = host.starts_with(kMapped) && host.find('.') != std::string_view::npos;
+  return std::string(host.substr(is_mapped ? kMapped.size() : 0));
 }
 
 std::optional<Address> text_endpoint(int family, std::string_view host, std::string_view port) {

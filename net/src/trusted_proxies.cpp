@@ -34,6 +34,7 @@ std::string ip_text(const IpBytes& ip) {
 std::optional<std::string> forwarded_address(std::string_view entry) {
   entry.remove_prefix(std::min(entry.find_first_not_of(" \t"), entry.size()));
   entry = entry.substr(0, entry.find_last_not_of(" \t") + 1);
+  if (entry.starts_with('[') && entry.ends_with(']')) entry = entry.substr(1, entry.size() - 2);
   Address address{std::string(entry)};
   if (!parse_ip(address.host)) address = Address::parse(entry).value_or(Address());
   const std::optional<IpBytes> ip = parse_ip(address.host);
@@ -91,7 +92,9 @@ Result<std::string> TrustedProxies::client_of(const std::string& peer,
   std::string client = peer;
   while (!forwarded_for.empty() && contains(hop)) {
     const std::size_t comma = forwarded_for.rfind(',');
-    const std::optional<std::string> next = forwarded_address(forwarded_for.substr(comma + 1));
+    const std::string_view entry = forwarded_for.substr(comma + 1);
+    forwarded_for = forwarded_for.substr(0, comma == std::string_view::npos ? 0 : comma);
+    const std::optional<std::string> next = forwarded_address(entry);
     if (!next) {
       return Status(StatusCode::INVALID_ARGUMENT,
                     "the header X-Forwarded-For does not end with the client's IP address; make "
@@ -99,7 +102,6 @@ Result<std::string> TrustedProxies::client_of(const std::string& peer,
     }
     hop = *next;
     client = client_behind(client, hop);
-    forwarded_for = forwarded_for.substr(0, comma == std::string_view::npos ? 0 : comma);
   }
   return client;
 }

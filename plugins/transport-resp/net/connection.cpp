@@ -40,6 +40,14 @@ void Connection::on_open(const NetPeer& /*peer*/) {
 }
 
 std::size_t Connection::on_receive(std::string_view bytes) {
+  // As inline commands, a proxy's header would get a reply, which the client takes for its own.
+  constexpr std::string_view kBinaryProxyHeader("\r\n\r\n\0\r\nQUIT\n", 12);
+  if (!std::exchange(has_had_input_, true) &&
+      (bytes.starts_with("PROXY ") || bytes.starts_with(kBinaryProxyHeader))) {
+    refuse("ERR this transport's trusted_proxies does not list the proxy that you connect through");
+    send_output();
+    return bytes.size();
+  }
   const auto room = input_room();
   const std::size_t count = std::min(room.size(), bytes.size());
   std::memcpy(room.data(), bytes.data(), count);

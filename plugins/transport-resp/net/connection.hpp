@@ -55,6 +55,7 @@ class Connection final : public NetConnection, public Session {
   unsigned stuck_checks_ = 0;  // since the client last read or was within the output limit
   bool is_adopted_ = false;
   bool is_closed_ = false;
+  bool has_had_input_ = false;
 };
 
 }  // namespace kvhost::resp

@@ -64,15 +64,21 @@ class ProxyProtocol(ProxyFieldTest):
                 (text_header("2001:db8::1"), "[2001:db8::1]:4321"),
                 (binary_header(extensions=b"\x04\x03\x00" + bytes(768)), "203.0.113.7:4321"),
                 (binary_header("2001:db8::1"), "[2001:db8::1]:4321"),
+                (binary_header("::ffff:203.0.113.7"), "203.0.113.7:4321"),
                 (b"PROXY UNKNOWN\r\n", PROXY), (binary_header(command=0x20), PROXY)):
             self.assertIn(f" addr={address}", self.exchange(node, RESP, header + INFO))
             pieces = [header[at:at + 7] for at in range(0, len(header), 7)]
             self.assertIn(f" addr={address}", self.exchange(node, RESP, *pieces, INFO))
-        # Neither a second header nor one from another address counts.
-        twice = self.exchange(node, RESP, text_header() + text_header("192.0.2.1") + INFO)
-        self.assertIn(" addr=203.0.113.7", twice)
-        self.assertIn(f" addr={STRANGER}",
-                      self.exchange(node, RESP, text_header() + INFO, source=STRANGER))
+
+    def test_a_header_from_another_address_runs_no_command(self):
+        node = self.proxied({"security.allow_insecure": True}).start().wait_ready()
+        for header in text_header(), binary_header():
+            self.assertRegex(self.exchange(node, RESP, header + INFO, source=STRANGER),
+                             r"\A-ERR .*trusted_proxies.*\r\n\Z")
+            self.assertNotIn("addr=", self.exchange(node, RESP, text_header() + header + INFO))
+        self.assertIn("400", self.exchange(node, HTTP, text_header() + request(), source=STRANGER))
+        for transport in "resp", "http":
+            self.assertRegex(node.log(), f"{transport}: .*{STRANGER}.*does not list its address")
 
     def test_a_bad_header_closes_the_connection(self):
         node = self.proxied({"security.login_timeout": "1s"}).start().wait_ready()
@@ -130,7 +136,7 @@ class ForwardedFor(ProxyFieldTest):
                  f"203.0.113.7, {PROXY}": 403, "203.0.113.7,127.0.0.5": 200,
                  # That client is on the machine of the proxy 10.0.0.1.
                  "127.0.0.1, 10.0.0.1": 403, "[2001:db8::1]:443": 403, "unknown": 400,
-                 "127.0.0.1\r\nX-Forwarded-For: 203.0.113.7": 403}
+                 "[::1]": 200, "127.0.0.1\r\nX-Forwarded-For: 203.0.113.7": 403}
         self.assertEqual(self.statuses(node, *cases), list(cases.values()))
         self.assertEqual(self.statuses(node, "203.0.113.7", source=STRANGER), [200])
         client = self.keep(Client(node.host, HTTP))
