@@ -50,6 +50,10 @@ struct Value {
 
 Result<Value> value_of(const Request& request, bool is_raw, Result<JsonBody>& json) {
   if (is_raw || has_content_type(request, kOctetStream)) {
+    if (is_raw && request.has_header("Kvhost-Ttl")) {
+      return Status(StatusCode::INVALID_ARGUMENT,
+                    "only a response has the header Kvhost-Ttl; use the parameter \"ttl\"");
+    }
     KVHOST_TRY_ASSIGN(const uint64_t ttl_ms, ttl_parameter(request));
     Value value{request.body(), ttl_ms, std::nullopt};
     if (const auto lease = request.target.parameter("lease")) {

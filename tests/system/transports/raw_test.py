@@ -19,6 +19,7 @@ class Raw(FieldTest):
         self.assertLessEqual(float(got.headers["Kvhost-Ttl"]), 60)
         created = node.request("PUT", "/v1/raw/a/b", b"", {"If-None-Match": "*"})
         self.assertEqual(created.status, 412)
+        self.assertEqual(node.request("PUT", "/v1/raw/c", b"", {"Kvhost-Ttl": "60"}).status, 400)
         for method, status in ("PUT", 400), ("GET", 412):
             weak = node.request(method, "/v1/raw/a/b", None,
                                 {"If-Match": "W/" + got.headers["ETag"]})
