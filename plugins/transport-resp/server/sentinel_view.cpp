@@ -57,18 +57,23 @@ SentinelCluster SentinelView::read() const {
   }
   const boost::json::value* const peers = value_at(*view, "/peers");
   const boost::json::value* const endpoints = value_at(status, "/replication/member_endpoints");
-  if (peers == nullptr || !peers->is_array() || endpoints == nullptr) return cluster;
+  if (peers == nullptr || !peers->is_array()) return cluster;
   for (const boost::json::value& peer : peers->get_array()) {
     const std::string id(text_at(peer, "/id"));
-    const boost::json::value* const listeners = endpoints->as_object().if_contains(id);
-    if (listeners == nullptr) continue;
-    std::string_view listener = text_at(*listeners, "/" + alternate_name("resp", uses_tls_));
-    if (listener.empty()) listener = text_at(*listeners, "/resp");
+    const bool is_up = !is_at(peer, "/connected", false);
+    std::string_view listener;
+    if (const auto* const all =
+            endpoints == nullptr ? nullptr : endpoints->as_object().if_contains(id)) {
+      listener = text_at(*all, "/" + alternate_name("resp", uses_tls_));
+      if (listener.empty()) listener = text_at(*all, "/resp");
+    }
     const std::string address = replace_wildcard(std::string(listener), text_at(peer, "/address"));
-    if (!is_reachable_address(address)) continue;
-    cluster.members.push_back({id, *Address::parse(address), /*is_self=*/false,
-                               !is_at(peer, "/connected", false),
-                               text_at(peer, "/vote") == "counts"});
+    if (is_reachable_address(address)) {
+      cluster.members.push_back({id, *Address::parse(address), /*is_self=*/false, is_up,
+                                 text_at(peer, "/vote") == "counts"});
+    } else if (id == cluster.leader && is_up) {
+      cluster.leader = self.id;  // The leader has no Redis port, and this node forwards to it.
+    }
   }
   return cluster;
 }

@@ -30,7 +30,7 @@ class Sentinel {
   // In RESP2, a subscribed connection takes only a few other commands. Returns false for those that
   // the session executes as usual.
   bool answers_while_subscribed(Arguments words);
-  // A command has failed for lack of a quorum.
+  // A command has failed for lack of a quorum, or has timed out.
   void note_refusal() { was_refused_ = true; }
   // Publishes the changes of the cluster. Call it regularly. Returns false if the connection should
   // close, which is what makes most clients look for the master elsewhere.

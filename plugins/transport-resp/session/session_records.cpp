@@ -87,7 +87,8 @@ void Session::note_error(const Command* command, std::string_view reply) {
   server().counters.errors.fetch_add(1, std::memory_order_relaxed);
   server().metrics.error();
   server().errors.count(reply);
-  if (reply.starts_with("-NOREPLICAS ")) {
+  if (reply.starts_with("-NOREPLICAS ") ||
+      (reply.starts_with("-TIMEOUT ") && !server().is_sharded())) {
     if (sentinel_ == nullptr) sentinel_ = std::make_unique<Sentinel>(*this);
     sentinel_->note_refusal();
   }

@@ -17,7 +17,7 @@ async function connect() {
   const tls = process.env.CA && { ca: fs.readFileSync(process.env.CA) };
   return new Redis({
     sentinels, name, password, tls, sentinelPassword: password, sentinelTLS: tls,
-    enableTLSForSentinelMode: Boolean(tls), failoverDetector: true,
+    enableTLSForSentinelMode: Boolean(tls), failoverDetector: true, sentinelCommandTimeout: 1000,
   }).on("error", () => {});
 }
 

@@ -155,6 +155,27 @@ class RaftSentinels(SecureFieldTest):
         self.assertIn("s_down", as_map(client("SENTINEL", "MASTERS")[0])["flags"])
         self.assertIn("MASTERDOWN", client("SENTINEL", "MASTER", "field"))
 
+    def test_clients_leave_a_frozen_leader(self):
+        nodes = self.cluster(3)
+        self.make_leader(nodes[0], nodes)
+        writers = Writers(self, "field", [f"{node.host}:{RESP}" for node in nodes],
+                          ("redis-py", "ioredis"))
+        began = time.time()
+        nodes[0].pause()
+        writers.await_writes("a frozen leader", began)
+        self.assertLessEqual(writers.stop(), nodes[1].get_all().keys())
+        nodes[0].kill()
+
+    def test_a_follower_stands_in_for_a_leader_without_a_redis_port(self):
+        leader, follower, _ = nodes = self.members(3)
+        del leader.config["transport"][2]
+        self.start(nodes)
+        self.make_leader(leader, nodes)
+        client = self.keep(Redis(follower.host))
+        wait_until(lambda: client("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "field")
+                   == [follower.host, str(RESP)], "it names itself")
+        self.assertEqual(client("SET", "k", "v"), "OK")
+
     def test_the_leader_reports_a_lost_follower(self):
         leader, follower, _ = nodes = self.cluster(3)
         self.make_leader(leader, nodes)
