@@ -126,7 +126,9 @@ class Network:
     @staticmethod
     def raft(client, ends):
         greeting = client.recv(65536)
-        ends.update(name.decode() for name in re.findall(rb"node\d", greeting))
+        # A stream names its sender only by its address, whose last number is that of the node.
+        sender = rb"(?:X-Kvhost-Node: node|X-Peerurls: http://[0-9.]+\.)(\d)"
+        ends.update(f"node{number.decode()}" for number in re.findall(sender, greeting))
         yield greeting
         yield from iter(lambda: client.recv(65536), b"")
 
