@@ -36,11 +36,13 @@ int main(int argc, char** argv) {
   kvhost::host::install_crash_report();
   kvhost::engine::tune_allocator();
   kvhost::engine::enable_mapped_writes();
+  int code = kvhost::status_info(kvhost::StatusCode::INTERNAL).kvhost_exit;
   try {
-    return kvhost::host::run_program(std::vector<std::string>(argv + 1, argv + argc), std::cout,
+    code = kvhost::host::run_program(std::vector<std::string>(argv + 1, argv + argc), std::cout,
                                      std::cerr);
   } catch (const std::exception& thrown) {
     std::cerr << "kvhost: internal error: " << thrown.what() << "\n";
   }
-  return kvhost::status_info(kvhost::StatusCode::INTERNAL).kvhost_exit;
+  kvhost::host::allow_exit();
+  return code;
 }

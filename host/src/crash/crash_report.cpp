@@ -16,6 +16,7 @@
 #include "crash/signal_line.hpp"
 #include "crash/stack_walk.hpp"
 #include "crash/thread_sample.hpp"
+#include "kvhost/status.hpp"
 #include "support/signal_stack.hpp"
 
 namespace kvhost::host {
@@ -165,9 +166,25 @@ void report_exception() {
   std::abort();
 }
 
+// The process that must end only by returning from main, or 0.
+std::atomic<pid_t> serving_process{0};
+
+// With the code 0, a service manager would not restart the node.
+void report_exit() {
+  if (serving_process != ::getpid()) return;
+  const StackFacts stack = walk_stack(/*logs_frames=*/true);
+  SignalLine() << "exit() was called by " << (stack.plugin.empty() ? "a library" : "the plugin ")
+               << stack.plugin;
+  ::_exit(status_info(StatusCode::PLUGIN_ERROR).kvhost_exit);
+}
+
 }  // namespace
 
+void allow_exit() { serving_process = 0; }
+
 void install_crash_report() {
+  serving_process = ::getpid();
+  static_cast<void>(std::atexit(&report_exit));
   note_loaded_code();
   support::ensure_signal_stack();
   // The unwinder initializes itself on its first use, which must not be in a handler.

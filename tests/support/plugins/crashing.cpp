@@ -27,6 +27,7 @@ int recurse(int depth) {
   if (fault == "null") *no_data = 1;
   if (fault == "call") no_function();
   if (fault == "abort") std::abort();
+  if (fault == "exit") std::exit(0);
   if (fault == "overflow") recurse(0);
   if (fault == "throw") std::thread([] { throw std::runtime_error("a \"bad\"\nday"); }).join();
   while (fault == "hang") ::pause();

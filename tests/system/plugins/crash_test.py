@@ -48,6 +48,11 @@ class Crashes(FaultyFieldTest):
     def test_each_kind_of_crash(self):
         self.check_crashes()
 
+    def test_a_call_of_exit_is_a_failure(self):
+        node = self.let_plan(self.node_with_policy("exit"))
+        self.assertEqual(node.exit_code(), 70)
+        self.assertRegex(node.log(), rf"exit\(\) was called by {PLUGIN}")
+
     def test_an_exception_in_a_log_of_json(self):
         node = self.let_plan(self.node_with_policy("throw", {"node.log_format": "json"}))
         node.exit_code()
