@@ -130,10 +130,16 @@ void DiskMonitor::look_at_hang(const RunningStrategy& strategy, const ClusterHea
     if (member.is_voter()) working.push_back(member.id);
   }
   do_all_hang_ = do_others_hang;
+  // The same plugin may hang on every member, and the leadership must not circle then.
+  const bool plugin_hangs = with_.plugin_hangs();
+  const bool leads = strategy.leads();
+  has_followed_during_hang_ = plugin_hangs && (has_followed_during_hang_ || !leads);
   // Without elections, only the operator chooses the leader.
-  if (cluster.own.hangs && strategy.leads() &&
-      (strategy.ordering.traits() & KVH_TRAIT_ELECTS) != 0) {
+  if (!leads || (strategy.ordering.traits() & KVH_TRAIT_ELECTS) == 0) return;
+  if (cluster.own.hangs) {
     handover_.attempt(strategy.ordering, working, "the disk hangs", with_.log);
+  } else if (plugin_hangs && !has_followed_during_hang_) {
+    handover_.attempt(strategy.ordering, working, "a plugin hangs", with_.log);
   }
 }
 

@@ -72,6 +72,7 @@ class ReplicationAdapter final : public Ordering {
   // A proposal that the strategy got has its answer.
   void ended(uint64_t count) const { gate_->ended(count); }
   StateMachine& state_machine() { return *state_machine_; }
+  bool is_hung() const { return calls_->delay() == CallOwner::Delay::kHung; }
 
  private:
   void send(ProposalGroup& group);
@@ -81,7 +82,6 @@ class ReplicationAdapter final : public Ordering {
   void probe();
   bool do_probes_fail() const;
   bool may_lead() const;
-  bool is_hung() const { return calls_->delay() == CallOwner::Delay::kHung; }
 
   const kvh_replication* table_;
   void* self_;

@@ -362,7 +362,8 @@ Status Node::open_monitor() {
       std::chrono::ceil<std::chrono::milliseconds>(options.duration("check_interval")),
       settings_.engine.allow_lossy_drop,
       configured_obstacle(settings_, traits, configured_strategy_.has_value()),
-      [this] { return request_stop(); }};
+      [this] { return request_stop(); },
+      [this] { return !hangs_.not_ready_reasons().empty() && !ordering_->is_hung(); }};
   KVHOST_TRY_ASSIGN(monitor_, DiskMonitor::open(std::move(parts), std::move(rejoin_)));
   if (has_peers) members_.set_monitor(monitor_.get());
   disk_metrics_ = std::make_unique<DiskMetrics>([this] { return disk_health(); });

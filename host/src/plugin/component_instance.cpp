@@ -3,11 +3,12 @@
 #include <condition_variable>
 #include <mutex>
 
+#include "crash/code_map.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "plugin/component_config.hpp"
 #include "plugin/open_calls.hpp"
 #include "plugin/plugin_words.hpp"
-#include "crash/code_map.hpp"
+#include "support/watched_call.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -33,6 +34,10 @@ struct ComponentInstance::DrainEnd {
   int32_t status = KVH_OK;
   kvh_error error = detail::make_error();
 };
+// They may block, but no later reload runs until they return.
+constexpr support::CallSite kCreate{"create", false};
+constexpr support::CallSite kDestroy{"its destructor", false};
+
 struct ComponentInstance::DrainCall {
   const CallOwner* owner;
   std::shared_ptr<DrainEnd> end;
@@ -49,6 +54,7 @@ Result<std::unique_ptr<ComponentInstance>> ComponentInstance::create(
   const PluginCall call(component.describe());
   ComponentConfig config(instance->values_, context, diagnostics);
   kvh_error error = detail::make_error();
+  const support::WatchedCall watched(kCreate, instance->calls_->identity().log_table);
   const int32_t code =
       component.descriptor->create(&host, config.table(), &instance->self_, &error);
   note_loaded_code(component.file, component.describe(),
@@ -76,6 +82,7 @@ ComponentInstance::~ComponentInstance() {
   if (self_ == nullptr) return;
   stop(std::chrono::steady_clock::now());
   const PluginCall call(component_.describe());
+  const support::WatchedCall watched(kDestroy, self_);
   component_.descriptor->destroy(self_);
 }
 

@@ -51,6 +51,9 @@ class Careless : public Kind {
  public:
   static constexpr auto kOptions = options(kMistake, kTrigger);
   static Result<std::unique_ptr<Self>> create(Context& context, const Config& config) {
+    while (Mistake(config).is("hangs in create")) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    }
     return std::make_unique<Self>(context, config);
   }
   Careless(const Context& context, const Config& config) : context_(context), mistake_(config) {}

@@ -153,6 +153,38 @@ class Hangs(MistakeFieldTest):
         self.assertTrue(self.reload(node))
         self.assertTrue(self.reload(node))
 
+    def test_a_reload_that_hangs_is_reported(self):
+        node = self.careless("filter", "hangs")
+        node.config["filter"][0]["options"]["mistake"] = "hangs in create"
+        node.trigger.touch()
+        node.write_config()
+        node.process.send_signal(signal.SIGHUP)
+        self.expect_line(node, "has not returned from create")
+        wait_until(lambda: "has not returned from create" in self.doctor(node).stdout,
+                   "doctor names the call")
+        self.assertTrue(node.is_ready())
+        self.expect_service(node)
+
+
+class RaftHangs(MistakeFieldTest):
+    strategy = "raft"
+
+    def test_a_leader_hands_over(self):
+        nodes = self.members(3)
+        leader = nodes[0]
+        leader.kind, leader.trigger = "filter", self.folder / "trigger"
+        leader.config |= {
+            "node.plugin_path": [str(BUILD / "tests/plugins/careless")], "node.io_threads": 3,
+            "filter": [{"plugin": "careless-filter",
+                        "options": {"mistake": "hangs", "trigger": str(leader.trigger)}}]}
+        self.start(nodes)
+        self.make_leader(leader, nodes)
+        self.provoke(leader)
+        self.expect_line(leader, "a plugin hangs, so this node transfers the leadership")
+        wait_until(lambda: any(node.status()["replication"]["role"] == "leader"
+                               for node in nodes[1:]), "another member leads")
+        self.expect_service(leader)
+
 
 class Watchdog(MistakeFieldTest, EtcdFieldTest):
     def test_a_spinning_call_triggers_systemd_and_fails_etcds_probe(self):

@@ -50,6 +50,8 @@ class DiskMonitor final : public ReplicaMonitor {
     // These two are as in Rejoiner::Parts.
     std::string replacement_obstacle;
     std::function<bool()> stop_node;
+    // Whether clients wait for a call into a plugin other than the strategy.
+    std::function<bool()> plugin_hangs;
   };
   static Result<std::unique_ptr<DiskMonitor>> open(Parts parts, RejoinStart start);
 
@@ -92,6 +94,7 @@ class DiskMonitor final : public ReplicaMonitor {
   std::optional<ReplicaChecks> checks_;
   std::optional<RejoinDesk> desk_;
   Handover handover_;
+  bool has_followed_during_hang_ = false;
   int hanging_looks_ = 0;
 
   std::atomic<bool> is_withdrawn_{false};
