@@ -103,7 +103,13 @@ Status run_doctor(Invocation& call) {
   // A member that hangs must leave time to examine the others.
   const std::vector<Member> members = look_at_cluster(call, call.timeout * 2 / 3);
   const auto first = std::ranges::find_if(members, &Member::reached);
-  if (first == members.end()) return nobody_answers(members);
+  if (first == members.end()) {
+    const Status failure = nobody_answers(members);
+    if (failure.code() != StatusCode::CONNECTION_FAILED) return failure;
+    return failure.with_message(failure.message() +
+                                ". If the node runs, a plugin may block this port; see the node's "
+                                "log, or /v1/findings on its HTTP port");
+  }
   KVHOST_TRY_ASSIGN(std::vector<Finding> findings, examine_member(*first, deadline));
   for (const Member& member : members) {
     if (&member == &*first) continue;

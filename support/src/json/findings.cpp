@@ -250,7 +250,7 @@ class Examination {
       }
       if (plugin.state == "failed") failed += (failed.empty() ? "" : ", ") + plugin.file;
     }
-    add("plugins", failed.empty() ? "none failed" : "failed: " + failed,
+    add("plugins", failed.empty() ? "none failed to load" : "failed: " + failed,
         failed.empty() ? "" : "run `kvctl plugin inspect` on each file");
   }
   void look_at_plugin_troubles(const NodeStatus& status) {
