@@ -351,6 +351,17 @@ TEST_CASE("driver: a table that could not be read once is merged later") {
   story.database.check_visible(kKeys);
 }
 
+TEST_CASE("driver: a manual compaction tries an unreadable table again") {
+  CrashFileSystem disk;
+  FaultFileSystem files(disk);
+  DriverStory story(nullptr, DriverStory::default_settings(), &files);
+  story.flush_some(3);
+  files.fail("read *.sst nth=1 always EIO");
+  CHECK(story.driver.compact_range("", "").code() == StatusCode::IO_ERROR);
+  files.heal();
+  CHECK(story.driver.compact_range("", "").is_ok());
+}
+
 TEST_CASE("driver: a policy that answers CANCELLED is quarantined like any other that fails") {
   const auto policy = std::make_shared<ScriptedPolicy>(
       [](const TreeView&, std::span<const TreeEvent>) -> Result<Plan> {
