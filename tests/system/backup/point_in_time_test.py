@@ -211,7 +211,7 @@ class Directory(Recovery, FieldTest):
 
         def leave_gap(key):
             node.stop()
-            del node.config["history.retention"]
+            node.config["history.retention"] = "0s"
             node.start().wait_ready().put(key)
             node.kvctl("flush")
             node.stop()
