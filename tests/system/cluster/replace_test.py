@@ -210,6 +210,7 @@ class Replace:
         corrupt.stop()
         for manifest in corrupt.data.glob("**/MANIFEST*"):
             flip_bytes(manifest, 20)
+        corrupt.config["node.auto_replace"] = False
         self.assertEqual(corrupt.start().exit_code(), 65)
         new = self.joiner([leader, *others]).start()
         self.assertEqual(self.replace(leader, corrupt, new), (True, True))
