@@ -76,7 +76,11 @@ std::string empty_link(engine::FileSystem& files, const std::string& path) {
   const auto found = std::ranges::find_if(paths, [&](const std::string& one) {
     if (!files.is_symbolic_link(one).value_or(false)) return false;
     const auto names = content(one);
-    return names && names->empty();
+    if (!names || !path.ends_with("/journals")) return names && names->empty();
+    // The start that has just failed has created a journal there, but no META.
+    return std::ranges::none_of(*names, [&](const std::string& name) {
+      return name == "META" || files.exists(child_of(one, name) + "/META").value_or(false);
+    });
   });
   return found == paths.end() ? "" : *found;
 }
