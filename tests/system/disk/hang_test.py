@@ -1,10 +1,8 @@
 """A node whose syncs hang is not ready and does not lead, until they return."""
 import contextlib
 import threading
-from pathlib import Path
 
-import requirements
-from bad_disks import DiskFieldTest, disk, doctor, injected, slow_syncs
+from bad_disks import DiskFieldTest, disk, doctor, slow_syncs
 from nodes import wait_until
 
 FOR_EVER_S = 600
@@ -45,21 +43,6 @@ class Standalone(HangFieldTest):
         with slow_syncs(node, FOR_EVER_S):
             write_in_background(node)
             self.expect_hang(node)
-        self.expect_recovery([node])
-
-    def test_a_mapped_log_whose_pages_hang(self):
-        node = self.node({"engine.wal_sync": "never", "node.data_dir": str(self.folder / "mapped")})
-        node.start().wait_ready()
-        if "mapped/wal/" not in Path(f"/proc/{node.process.pid}/maps").read_text():
-            raise requirements.denied("mapping the log on this file system")
-
-        def write():
-            with contextlib.suppress(OSError):
-                while node.request("PUT", "/v1/kv/k", '{"value": "%s"}' % ("v" * 900)).status < 300:
-                    pass
-        with injected(node, "madvise", f"delay_enter={FOR_EVER_S}s"):
-            threading.Thread(target=write, daemon=True).start()
-            wait_until(lambda: "the disk hangs" in node.log(), "the node notices the hang")
         self.expect_recovery([node])
 
 

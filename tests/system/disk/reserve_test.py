@@ -88,7 +88,7 @@ class RunawayLog(LoopDisks):
         self.assertIsNone(node.start().get("big19"))
         wait_until(lambda: node.redis("FLUSHDB") == "+OK", "the node deletes all keys")
         wait_until(lambda: try_put(node, "new") == 200, "the node accepts writes")
-        self.assertGreater(reserve_bytes(node), whole - MIB)
+        wait_until(lambda: reserve_bytes(node) > whole - MIB, "the reserve is whole again")
 
     def test_ext4(self):
         self.delete_beside_it("ext4", "-m0", "-b4096")

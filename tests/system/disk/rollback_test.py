@@ -6,9 +6,9 @@ import random
 import shutil
 import time
 
-import requirements
 from bad_disks import KEYS, DiskFieldTest, disk, doctor, slow_syncs
 from nodes import kvctl, wait_until
+from upgrade.mixed_releases_test import use_release
 
 # KVHOST_KILLS raises it for a long run.
 KILLS = int(os.environ.get("KVHOST_KILLS", 15))
@@ -161,7 +161,7 @@ class BesideRelease(NoFalseAlarm):
     def test_kills(self):
         nodes = self.members(3)
         current = nodes[2].build
-        nodes[2].build = requirements.release("0.4.0")
+        use_release(nodes[2], "0.4.0")
         self.kill_repeatedly(self.start(nodes))
         self.assertEqual(nodes[0].status()["replication"]["feature_level"], 6)
         nodes[2].stop()

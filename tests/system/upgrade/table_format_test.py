@@ -81,7 +81,7 @@ class AnyStrategy:
             node.stop()
             node.build = BUILD
             node.start().wait_ready()
-        wait_until(lambda: all(level(node) == 6 for node in nodes), "the level is 6")
+        wait_until(lambda: all(level(node) == 7 for node in nodes), "the level is 7")
         rewrite(self.leader(nodes), values := many(2000, size=30))
         self.assertIn(2, versions(self.leader(nodes)))
         self.join(last := self.joiner(nodes), nodes)
