@@ -25,9 +25,9 @@ Member look_at(Result<client::ClientOptions> options, Member member, Clock::time
     options->endpoints = {member.endpoint};
     options->connect_timeout =
         std::min(client::ClientOptions().connect_timeout, time_until(deadline));
-    // The cluster already knows that such a member is down, so it is not worth the whole timeout.
-    options->total_connect_timeout =
-        member.is_disconnected ? options->connect_timeout : time_until(deadline);
+    // A frozen member that the user has not listed must not delay a command such as promote for
+    // the whole timeout.
+    options->total_connect_timeout = time_until(deadline) / (member.expected_node.empty() ? 1 : 10);
   }
   auto connected = options ? client::Client::connect(std::move(*options)) : options.error();
   if (!connected) {
@@ -54,7 +54,6 @@ Member look_at(Result<client::ClientOptions> options, Member member, Clock::time
 Member peer_to_ask(const Member& source, const support::ViewPeer& peer, bool uses_tls) {
   Member member;
   member.expected_node = peer.id;
-  member.is_disconnected = peer.connected == false;
   member.endpoint = "-";
   const auto listed = [&](const std::string& name) {
     return Address::parse(text_at(source.status.replication.member_endpoints.value_or(nullptr),

@@ -22,7 +22,6 @@ struct Member {
   Status failure;
   boost::json::value status_json;  // with the members that this release does not know
   support::NodeStatus status;
-  bool is_disconnected = false;  // as the member that has named it says
 
   void set_status(boost::json::value section);
 
