@@ -148,7 +148,7 @@ TEST_CASE("netns: raft goes on without a leader that cannot do its work") {
   CHECK(trio.term(trio.third) > term);
 }
 
-TEST_CASE("netns: a member whose log is damaged is refused, and the others lose nothing") {
+TEST_CASE("netns: a member whose log is corrupt replaces itself, and nothing is lost") {
   const std::string strategy = GENERATE(from_range(kStrategies));
   if (is_skipped(strategy)) return;
   Trio trio(strategy);
@@ -162,10 +162,9 @@ TEST_CASE("netns: a member whose log is damaged is refused, and the others lose 
   trio.nodes.kill(trio.third);
   REQUIRE(damage(trio.nodes.data_of(trio.third), value) > 0);
   const auto ended = trio.nodes.try_start(trio.third);
-  REQUIRE(ended.has_value());
-  INFO(strategy << ": " << ended->err);
-  CHECK(ended->exit_code == 65);
-  REQUIRE(trio.nodes.replace(trio.third) == "");
+  if (ended) FAIL(strategy << ": " << ended->err);
+  const std::filesystem::path data = trio.nodes.data_of(trio.third);
+  trio.await("the old files are set aside", [&] { return exists(data / "damaged"); });
   for (int node = 0; node < 3; ++node) trio.expect(node, "precious", value);
 }
 
