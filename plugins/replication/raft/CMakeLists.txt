@@ -47,3 +47,8 @@ target_link_libraries(kvhost_raft
 kvhost_add_plugin(replication-raft SOURCES plugin.cpp LIBRARIES kvhost_raft kvhost_warnings)
 add_dependencies(replication-raft kvhost_raft_core)
 install(FILES ${core_folder}/${core_name} DESTINATION lib/kvhost/plugins)
+# CMake strips only the files that it has linked itself.
+install(CODE "if(CMAKE_INSTALL_DO_STRIP)
+  execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND \"${CMAKE_STRIP}\"
+    \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/kvhost/plugins/${core_name}\")
+endif()")

@@ -21,7 +21,7 @@ inline bool is_reachable_address(std::string_view text) {
   };
   return address && address->port != 0 && address->to_string() == text &&
          address->host.find_first_not_of("0.:") != std::string::npos &&
-         std::ranges::all_of(address->host, is_valid);
+         std::all_of(address->host.begin(), address->host.end(), is_valid);
 }
 
 // If `address` listens on all interfaces, it gets the host of `other`, such as a member's address

@@ -44,7 +44,7 @@ build_plugin() {
   local source=$1 output=$2
   shift 2
   "${launcher[@]}" "$@" -std=c++20 -fPIC -fvisibility=hidden -I"$prefix/include" -c "$source" -o "$output.o"
-  "$@" -shared -Wl,--version-script="$(find "$prefix" -name plugin.version)" \
+  "$@" -shared -Wl,--version-script="$prefix/share/kvhost/plugin.version" \
     -Wl,-z,defs -Wl,-z,now "$output.o" -o "$output"
 }
 
