@@ -16,7 +16,6 @@
 #include "crash/signal_line.hpp"
 #include "crash/stack_walk.hpp"
 #include "crash/thread_sample.hpp"
-#include "kvhost/status.hpp"
 #include "support/signal_stack.hpp"
 
 namespace kvhost::host {
@@ -172,10 +171,9 @@ std::atomic<pid_t> serving_process{0};
 // With the code 0, a service manager would not restart the node.
 void report_exit() {
   if (serving_process != ::getpid()) return;
-  const StackFacts stack = walk_stack(/*logs_frames=*/true);
-  SignalLine() << "exit() was called by " << (stack.plugin.empty() ? "a library" : "the plugin ")
-               << stack.plugin;
-  ::_exit(status_info(StatusCode::PLUGIN_ERROR).kvhost_exit);
+  terminating_thread = ::gettid();
+  SignalLine() << "exit() was called";
+  std::abort();
 }
 
 }  // namespace

@@ -9,7 +9,7 @@ namespace kvhost::host {
 // Call it before any other handler is installed. The Go runtime and the engine then handle their
 // own faults, and pass on only the others.
 void install_crash_report();
-// Call it before main returns. Until then, a call of exit() is reported as a failure.
+// Call it before main returns. Until then, a call of exit() counts as a crash.
 void allow_exit();
 
 // Logs each call into a plugin that has not returned. The process must exit afterwards.

@@ -36,7 +36,7 @@ class FaultyFieldTest(FieldTest):
     def check_crashes(self):
         for fault, number in {"null": signal.SIGSEGV, "call": signal.SIGSEGV,
                               "overflow": signal.SIGSEGV, "abort": signal.SIGABRT,
-                              "throw": signal.SIGABRT}.items():
+                              "throw": signal.SIGABRT, "exit": signal.SIGABRT}.items():
             with self.subTest(fault):
                 node = self.let_plan(self.node_with_policy(fault))
                 self.assertEqual(node.exit_code(), -number)
@@ -47,11 +47,6 @@ class FaultyFieldTest(FieldTest):
 class Crashes(FaultyFieldTest):
     def test_each_kind_of_crash(self):
         self.check_crashes()
-
-    def test_a_call_of_exit_is_a_failure(self):
-        node = self.let_plan(self.node_with_policy("exit"))
-        self.assertEqual(node.exit_code(), 70)
-        self.assertRegex(node.log(), rf"exit\(\) was called by {PLUGIN}")
 
     def test_an_exception_in_a_log_of_json(self):
         node = self.let_plan(self.node_with_policy("throw", {"node.log_format": "json"}))

@@ -219,7 +219,7 @@ class Watchdog(MistakeFieldTest, EtcdFieldTest):
         self.assertNotIn("has not returned", node.log())
 
 
-class Completions(MistakeFieldTest):
+class CompletionFieldTest(MistakeFieldTest):
     """A filter, a service and an exporter complete only their drain asynchronously."""
 
     def drain(self, node):
@@ -235,7 +235,7 @@ class Completions(MistakeFieldTest):
         self.assertNotRegex(node.log(), "twice|did not finish")
 
 
-class Twice(Completions):
+class Twice(CompletionFieldTest):
     def test_each_kind(self):
         self.expect_no_completion_from_a_policy("twice")
         for kind in sorted(set(KINDS) - {"policy"}):
@@ -256,7 +256,7 @@ class Twice(Completions):
         self.expect_fault(node)
 
 
-class Never(Completions):
+class Never(CompletionFieldTest):
     def test_the_kinds_with_requests(self):
         nodes = [self.careless(kind, "never", {"node.request_timeout": "2s"})
                  for kind in ("transport", "authenticator", "strategy")]
