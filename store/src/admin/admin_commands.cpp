@@ -121,6 +121,7 @@ Answer checkpoint(CommandScope scope, std::string_view text) {
   const bool is_current = check_is_current(scope, std::chrono::seconds(1)).is_ok();
   KVHOST_TRY(scope.engine.checkpoint(target.string()));
   engine::FileSystem& files = engine::posix_file_system();
+  KVHOST_TRY(files.create_directories(target));  // The engine may have another file system.
   KVHOST_TRY(files.create(target / support::kCheckpointMark).status());
   KVHOST_TRY(files.sync_directory(target));
   // `kvctl backup create --from` moves this file up into backup_dir, where it records the backup.
