@@ -164,7 +164,7 @@ TEST_CASE("netns: a member whose log is corrupt replaces itself, and nothing is 
   const auto ended = trio.nodes.try_start(trio.third);
   if (ended) FAIL(strategy << ": " << ended->err);
   const std::filesystem::path data = trio.nodes.data_of(trio.third);
-  trio.await("the old files are set aside", [&] { return exists(data / "damaged"); });
+  trio.await("the old files are set aside", [&] { return exists(data / "data/damaged"); });
   for (int node = 0; node < 3; ++node) trio.expect(node, "precious", value);
 }
 
