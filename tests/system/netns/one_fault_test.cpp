@@ -159,11 +159,18 @@ TEST_CASE("netns: a member whose log is corrupt replaces itself, and nothing is 
     trio.put(trio.leader);
     trio.expect(trio.third, "precious", value);
   }
+  const std::filesystem::path data = trio.nodes.data_of(trio.third);
+  trio.await("the member has stored a feature level that lets it heal", [&] {
+    std::string word;
+    int format = 0;
+    int level = 0;
+    std::ifstream(data / "data/LEVEL") >> word >> format >> level;
+    return level >= 7;
+  });
   trio.nodes.kill(trio.third);
   REQUIRE(damage(trio.nodes.data_of(trio.third), value) > 0);
   const auto ended = trio.nodes.try_start(trio.third);
   if (ended) FAIL(strategy << ": " << ended->err);
-  const std::filesystem::path data = trio.nodes.data_of(trio.third);
   trio.await("the old files are set aside", [&] { return exists(data / "data/damaged"); });
   for (int node = 0; node < 3; ++node) trio.expect(node, "precious", value);
 }
