@@ -12,7 +12,7 @@ func TestSuggestedCommandsCanBePasted(t *testing.T) {
 	} {
 		mine := hello{ClusterID: "c", NodeID: c.id, RaftID: "new", Address: c.address}
 		member := hello{NodeID: "node1", Formation: "f", Members: []Member{{ID: "node1", RaftID: "1"}}}
-		advice, _ := (&Node{host: &budgetHost{}}).judge(mine, []hello{member}, nil)
+		advice, _ := (&Node{host: &guardedHost{Host: &budgetHost{}}}).judge(mine, []hello{member}, nil)
 		if !strings.HasSuffix(advice, "cluster add "+c.quotedID+" --address "+c.quotedAddress) {
 			t.Error(advice)
 		}
@@ -28,11 +28,11 @@ func TestWhoLagsBehindDoesNotKeepAReplacedNodeOut(t *testing.T) {
 	lagging := hello{NodeID: "node3", Formation: "f", Members: []Member{{ID: "node2", RaftID: "old"}, {ID: "node3", RaftID: "3"}}}
 	leader := hello{NodeID: "node1", Formation: "f", Members: []Member{{ID: "node3", RaftID: "3"}}, Removed: []string{"old"}}
 	for _, others := range [][]hello{{lagging, leader}, {leader, lagging}} {
-		if waits, refused := (&Node{host: &budgetHost{}}).judge(mine, others, nil); refused != nil || waits == "" {
+		if waits, refused := (&Node{host: &guardedHost{Host: &budgetHost{}}}).judge(mine, others, nil); refused != nil || waits == "" {
 			t.Fatalf("it waits for %q and is refused by %v", waits, refused)
 		}
 	}
-	if _, refused := (&Node{host: &budgetHost{}}).judge(mine, []hello{lagging}, nil); refused == nil {
+	if _, refused := (&Node{host: &guardedHost{Host: &budgetHost{}}}).judge(mine, []hello{lagging}, nil); refused == nil {
 		t.Fatal("a node that lost its data is let in under its old id")
 	}
 }
