@@ -93,7 +93,7 @@ Status CompactionDriver::Impl::compact_range(std::string_view start, std::string
       std::make_shared<ManualRequest>(start, end, *dependencies_.versions.current());
   const MutexLock lock(mutex_);
   if (!started_) return {StatusCode::CANCELLED, "compaction has not been started"};
-  // Whoever asks may have repaired the disk, so only corrupt tables stay excluded.
+  // The disk may have been repaired since, so only corrupt tables stay excluded.
   std::erase_if(excluded_, [](const auto& one) { return one.second != Time::max(); });
   manuals_.push_back(request);
   is_asked_ = true;
