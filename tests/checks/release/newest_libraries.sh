@@ -15,7 +15,7 @@ prefix=$work/prefix
 if [[ ! -d $prefix/conda-meta ]]; then
   micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge \
     gxx_linux-64 'sysroot_linux-64>=2.34' libboost-devel spdlog fmt tomlplusplus prometheus-cpp lz4-c zstd xxhash \
-    openssl libsodium libhiredis libnghttp2 libprotobuf zlib
+    openssl libsodium libhiredis libnghttp2 libprotobuf zlib pkgconf
 else
   micromamba update --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge --all
 fi
@@ -23,6 +23,8 @@ micromamba list --prefix "$prefix" | grep -E 'gxx_|boost-devel|spdlog|toml|prome
 
 compiler=$prefix/bin/$(uname -m)-conda-linux-gnu
 system=$(uname -m)-linux-gnu
+# Debian 12's pkgconf takes many minutes to resolve the libraries that a recent protobuf requires.
+export PKG_CONFIG=$prefix/bin/pkgconf
 # The build type None compiles without optimization, which is three times as fast.
 cmake -S "$root" -B "$work/build" -G Ninja -DCMAKE_BUILD_TYPE=None -DKVHOST_BUILD_TESTS=OFF \
   -DCMAKE_C_COMPILER="$compiler-gcc" -DCMAKE_CXX_COMPILER="$compiler-g++" -DCMAKE_PREFIX_PATH="$prefix" \
