@@ -11,6 +11,9 @@
 namespace kvhost::engine {
 namespace {
 
+// Log time and the wall clock are rounded separately, so log time can lead without a wrong clock.
+constexpr uint64_t kLeastRewindMs = 1000;
+
 Status delete_expired_keys(Engine& engine, uint32_t space, uint64_t now_ms, RewindReport& report) {
   constexpr std::size_t kBatchBytes = std::size_t{1} << 18;
   ReadOptions with_expired;
@@ -58,7 +61,7 @@ Result<RewindReport> rewind_log_time(const std::string& directory, std::span<con
   const uint64_t ahead_ms = engine->now_ms();
   const uint64_t wall_ms = clock.wall_ms();
   RewindReport report;
-  if (ahead_ms <= wall_ms) return report;
+  if (ahead_ms < wall_ms + kLeastRewindMs) return report;
   // The history's times would be in the future, so it cannot stay.
   if (has_history) {
     KVHOST_TRY(engine->close());
