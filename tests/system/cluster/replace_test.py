@@ -11,6 +11,7 @@ import ssl
 import subprocess
 
 from nodes import BUILD, PATIENCE_S, SUBNET, FieldTest, flip_bytes, kvctl, wait_until
+from programs import Program
 from secure import Authority, Client, Redis, Tcp, counted, openssl
 
 VALUES = {f"key{number}": "v" for number in range(50)}
@@ -157,6 +158,22 @@ class Replace:
             finally:
                 process.kill()
         self.assertEqual(new.get("key49", "local"), "v")
+
+    def test_a_lasting_tls_error_ends_the_command(self):
+        leader, (other, lost) = self.running(3)
+        self.lose(lost, leader)
+        arguments = self.arguments(lost, self.joiner([leader, other]))
+        command = Program(self, BUILD / "bin/kvctl", "--endpoint", leader.endpoint, *arguments)
+        command.wait_until(lambda: "Adding" in command.output(), "the replacement has begun")
+        authority = Authority(self.folder, "ca")
+        for node in (leader, other):
+            node.kill()
+            crt, key = authority.issue(node.id, "server", f"IP:{node.host}")
+            node.config |= {"security.tls.cert": str(crt), "security.tls.key": str(key)}
+        for node in (leader, other):
+            node.start()
+        self.assertNotEqual(command.process.wait(PATIENCE_S), 0)
+        self.assertIn("TLS", command.output().split("kvctl:")[-1])
 
     def test_refusals_change_nothing(self):
         leader, (other, lost) = self.running(3)
