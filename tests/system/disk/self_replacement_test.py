@@ -2,7 +2,6 @@
 import os
 import shutil
 import struct
-import time
 import unittest
 
 from bad_disks import KEYS, DiskFieldTest, disk, doctor, failing_reads, file_contents
@@ -58,10 +57,8 @@ class OneMember:
             victim.kill()
             fault(victim)
             tables = file_contents(victim.data)
-            began = time.monotonic()
             victim.start()
             self.await_replacement(victim, nodes)
-            print(f"{fault.__name__}: healthy after {time.monotonic() - began:.1f} s")
             self.assertEqual(file_contents(victim.data / "damaged"), tables)
             self.assertIn("delete that directory", doctor(victim)[1]["old files"])
             self.assertEqual(victim.metric("kvhost_disk_damaged_directory"), 1)

@@ -39,14 +39,14 @@ class Writers:
         return {f"{client}/{number}": float(at) for number, at in found}
 
     def await_writes(self, event, since):
-        """Waits until each client has gone on writing, and prints its longest pause."""
-        now = time.time()
+        """Waits until each client has gone on writing, and returns its longest pause."""
+        now, pauses = time.time(), {}
         for client, running in self.programs.items():
             running.wait_until(lambda: sum(at > now for at in self.written(client).values()) > 20,
                                f"{client} writes after {event}")
             times = [since] + [at for at in self.written(client).values() if at > since]
-            pause = max(later - earlier for earlier, later in zip(times, times[1:]))
-            print(f"PAUSE {event}, {client}: {pause:.2f} s")
+            pauses[client] = max(later - earlier for earlier, later in zip(times, times[1:]))
+        return pauses
 
     def stop(self):
         """Returns the acknowledged keys."""
