@@ -97,6 +97,10 @@ struct Command {
   bool is_write() const { return has(kWrite); }
 };
 
+// Unlike is_write(), this includes the scripts that may write.
+inline bool may_write(const Command& command) {
+  return command.is_write() || (command.has(kMovableKeys) && !command.has(kReadonly));
+}
 // The places of a command's keys among its words.
 std::vector<std::size_t> key_places(const Command& command, std::size_t words);
 bool has_arity(const Command& command, std::size_t words);

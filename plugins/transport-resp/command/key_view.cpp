@@ -18,6 +18,10 @@ std::string index_key(uint32_t space, std::string_view key) {
   return made;
 }
 
+bool is_changed(const KeyView::Item& item) {
+  return item.is_written && (item.is_found || item.was_found);
+}
+
 }  // namespace
 
 uint32_t in_space(uint32_t space, uint32_t call_space) {
@@ -92,8 +96,10 @@ void KeyView::restart(uint64_t now_ms) {
   now_ms_ = now_ms;
   cleared_.reset();
   listings_.clear();
+  sealed_.clear();
+  sealed_bytes_ = 0;
   for (auto& each : items_) {
-    each.was_found = each.is_found = each.is_written = false;
+    each.was_found = each.is_found = each.is_written = each.is_sealed = false;
     each.version = 0;
     std::string().swap(each.record.value);  // an assignment would keep its buffer
     each.record = {};
@@ -132,7 +138,7 @@ void KeyView::put(uint32_t space, std::string_view key, std::string value, Expir
 void KeyView::change(std::string_view key, std::string value) {
   Item& item = wanted(space_, key);
   if (!item.is_found) return put(key, std::move(value), Expiry::never());
-  if (!item.is_written) item.expiry = item.record.expiry();
+  if (!item.is_written && !item.is_sealed) item.expiry = item.record.expiry();
   item.is_written = true;
   item.keeps_value = false;
   item.record.value = std::move(value);
@@ -173,10 +179,34 @@ std::vector<std::string> KeyView::keys(uint32_t space) const {
 
 // ---- the store
 
+// A filter takes a put under the condition "absent" for the creation of its key, so a batch must
+// not change a key that it has created.
+bool KeyView::seal(std::size_t max_bytes) {
+  std::size_t bytes = sealed_bytes_;
+  for (const Item& each : items_) {
+    if (!each.is_written) continue;
+    if (each.is_sealed && !each.was_found) return false;
+    bytes += each.key.size() + each.record.value.size();
+  }
+  if (cleared_.any() || bytes > max_bytes) return false;
+  sealed_bytes_ = bytes;
+  for (Item& each : items_) {
+    if (is_changed(each)) {
+      sealed_.push_back(each);
+      each.is_sealed = true;
+    }
+    each.is_written = false;
+  }
+  return true;
+}
+
+void KeyView::drop_unsealed() {
+  cleared_.reset();
+  for (Item& each : items_) each.is_written = false;
+}
+
 bool KeyView::has_changes() const {
-  return cleared_.any() || std::any_of(items_.begin(), items_.end(), [](const Item& each) {
-           return each.is_written && (each.is_found || each.was_found);
-         });
+  return cleared_.any() || !sealed_.empty() || std::ranges::any_of(items_, is_changed);
 }
 
 bool KeyView::has_expiry_change() const {
@@ -193,13 +223,13 @@ std::vector<kvh_op> KeyView::changes(uint32_t call_space, bool uses_expire) cons
     op.type = KVH_OP_DELETE_RANGE;
     op.flags = KVH_OP_TO_END | in_space(space, call_space);
   }
-  for (const auto& each : items_) {
-    if (!each.is_written || (!each.is_found && !each.was_found)) continue;
+  const auto add = [&](const Item& each) {
+    if (!is_changed(each)) return;
     kvh_op& op = ops.emplace_back(kvh_op{});
     op.type = each.is_found ? KVH_OP_PUT : KVH_OP_DELETE;
     op.flags = in_space(each.space, call_space);
     op.key = detail::to_bytes(each.key);
-    if (!each.is_found) continue;
+    if (!each.is_found) return;
     if (uses_expire && each.keeps_value) {
       op.type = KVH_OP_EXPIRE;
     } else {
@@ -207,7 +237,9 @@ std::vector<kvh_op> KeyView::changes(uint32_t call_space, bool uses_expire) cons
     }
     if (each.expiry.kind == Expiry::Kind::kAfter) op.ttl_ms = each.expiry.ms;
     if (each.expiry.kind == Expiry::Kind::kAt) op.expires_at_ms = each.expiry.ms;
-  }
+  };
+  std::ranges::for_each(sealed_, add);
+  std::ranges::for_each(items_, add);
   return ops;
 }
 

@@ -75,6 +75,7 @@ class KeyView {
     bool is_found = false;
     bool is_written = false;
     bool keeps_value = false;  // only its expiry is written
+    bool is_sealed = false;    // an earlier command of the batch has written it
     Expiry expiry;
     Record record;
   };
@@ -90,6 +91,11 @@ class KeyView {
   void add_listing(uint32_t space, std::vector<std::string> keys);
   // Forgets what was read and changed, and keeps what is wanted.
   void restart(uint64_t now_ms);
+  // Ends a command of a batch: its changes become operations that later commands do not replace.
+  // Returns false, and does nothing, if the command cannot share a write with the earlier ones.
+  bool seal(std::size_t max_bytes);
+  // Leaves the changes since seal() out of the write. No handler may run until restart().
+  void drop_unsealed();
   bool has_changes() const;
   // For a call in `call_space`; borrows this.
   // A change of only the expiry is a put, which every release can replicate, unless `uses_expire`.
@@ -109,6 +115,8 @@ class KeyView {
   uint64_t now_ms_ = 0;
   uint64_t max_value_bytes_ = 0;
   std::deque<Item> items_;
+  std::vector<Item> sealed_;
+  std::size_t sealed_bytes_ = 0;
   // Made when there are many.
   std::unordered_map<std::string, std::size_t> index_;
   std::bitset<kDatabases> cleared_;

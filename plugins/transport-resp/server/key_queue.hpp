@@ -38,6 +38,12 @@ class KeyQueue {
     turn->second.waiting.push_back({&task, &mailbox});
     return false;
   }
+  // The answer may be outdated when the caller gets it.
+  bool is_taken(uint64_t key) {
+    Shard& shard = shard_of(key);
+    const std::lock_guard lock(shard.mutex);
+    return shard.turns.contains(key);
+  }
   void release(uint64_t key) {
     Shard& shard = shard_of(key);
     std::vector<Waiter> woken;

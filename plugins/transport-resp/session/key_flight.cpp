@@ -18,6 +18,8 @@ namespace {
 constexpr uint64_t kListRows = 4096;
 // Blind writes disturb a command so often before they have to wait for it.
 constexpr std::size_t kMaxConflicts = 3;
+// One contended key must not hold up the commands on other keys for long.
+constexpr std::size_t kMaxBatchConflicts = 2 * kMaxConflicts;
 // Larger commands are copied before the store has them: there may be no room for that.
 constexpr std::size_t kLargeCommand = 64 << 10;
 
@@ -29,11 +31,6 @@ bool needs_no_values(const Command& command) {
 
 // What was written is known.
 void ignore(void*, const kvh_result*) KVH_NOEXCEPT {}
-
-bool may_write(const KeyFlight::Step& step) {
-  const Command& command = *step.command;
-  return command.is_write() || (command.has(kMovableKeys) && !command.has(kReadonly));
-}
 
 uint64_t argument_bytes(std::span<const KeyFlight::Step> steps) {
   uint64_t bytes = 0;
@@ -71,6 +68,14 @@ KeyFlight::~KeyFlight() {
   detail::swallowed([this] { release_turns(); });
 }
 
+kvhost::Task KeyFlight::take_turns(std::span<const uint64_t> keys) {
+  KVHOST_INVARIANT(kind_ == Kind::kBatch && turns_.empty(), "a flight takes its turns twice");
+  turns_.assign(keys.begin(), keys.end());
+  sort_turns();
+  for (; turns_taken_ < turns_.size(); ++turns_taken_) co_await take_turn();
+  co_return {};
+}
+
 // The usual steps return a Wait instead of being coroutines, each of which would allocate a frame.
 kvhost::Task KeyFlight::execute() {
   for (want_keys();; view_.restart(session_.server().now_ms())) {
@@ -90,6 +95,7 @@ kvhost::Task KeyFlight::execute() {
     for (std::size_t i = 0; i < steps_.size() && outcome.kind == ScriptOutcome::Kind::kDone; ++i) {
       co_await run_step(i, outcome);
       reads += std::exchange(outcome.reads, 0);
+      if (kind_ == Kind::kBatch && !seal_step(i, outcome)) break;
     }
     if (outcome.kind != ScriptOutcome::Kind::kDone) {
       KVHOST_CO_TRY(move_to_thread(outcome));
@@ -108,7 +114,10 @@ kvhost::Task KeyFlight::execute() {
       co_await write(/*is_repeated=*/true);  // `written` refers to the flight's latest status
     }
     const bool is_conflict = written.code() == StatusCode::CONDITION_FAILED;
-    if (!is_conflict || kind_ == Kind::kScriptBatch) co_return written;
+    if (!is_conflict || (kind_ == Kind::kBatch && conflicts_ == kMaxBatchConflicts)) {
+      co_return written;
+    }
+    has_tried_write_ = false;
     KVHOST_CO_TRY(note_conflict());
   }
 }
@@ -200,7 +209,10 @@ void KeyFlight::want_keys() {
   }
   // Read with the others, they are conditions of what is written, as those are.
   for (const auto& [key, watched] : watched_) view_.want(key.first, key.second);
-  if (std::ranges::any_of(steps_, may_write)) want_turns();
+  if (kind_ == Kind::kBatch) return;
+  if (std::ranges::any_of(steps_, [](const Step& step) { return may_write(*step.command); })) {
+    want_turns();
+  }
 }
 
 void KeyFlight::want_turns(bool includes_keys) {
@@ -209,6 +221,11 @@ void KeyFlight::want_turns(bool includes_keys) {
   if (includes_keys) {
     for (const auto& item : view_.items()) turns_.push_back(KeyQueue::hash(item.space, item.key));
   }
+  sort_turns();
+}
+
+// All flights take their turns in one order, so they cannot deadlock.
+void KeyFlight::sort_turns() {
   std::sort(turns_.begin(), turns_.end());
   turns_.erase(std::unique(turns_.begin(), turns_.end()), turns_.end());
 }
@@ -246,7 +263,7 @@ kvhost::Task KeyFlight::list_spaces() {
 
 KeyReader::Options KeyFlight::read_options() const {
   return {.keeps_values = kind_ != Kind::kCommand || !needs_no_values(*steps_[0].command),
-          .max_bytes = kind_ == Kind::kScriptBatch ? ScriptBatch::kMaxBytes : SIZE_MAX};
+          .max_bytes = kind_ == Kind::kBatch ? CommandBatch::kMaxBytes : SIZE_MAX};
 }
 
 bool KeyFlight::is_watched_changed() const {
@@ -303,10 +320,8 @@ Flight::Wait KeyFlight::run_script(Step& step, ScriptOutcome& outcome) {
     outcome = run_script_step({session_, view_, listed_spaces_, sandbox, !uses_thread_, deadline,
                                kind_ != Kind::kCommand, large_turn_.is_held()},
                               *step.command, step.words(), reply);
-    if (kind_ == Kind::kScriptBatch && reply_.size() > ScriptBatch::kMaxBytes) {
-      outcome.kind = ScriptOutcome::Kind::kFailed;
-    } else if (outcome.kind == ScriptOutcome::Kind::kDone && !large_turn_.is_held() &&
-               reply_.size() > LargeScriptTurn::kFreeBytes) {
+    if (outcome.kind == ScriptOutcome::Kind::kDone && !large_turn_.is_held() &&
+        reply_.size() > LargeScriptTurn::kFreeBytes) {
       outcome.kind = ScriptOutcome::Kind::kNeedsMemory;
     }
   };
@@ -326,9 +341,21 @@ Flight::Wait KeyFlight::run_script(Step& step, ScriptOutcome& outcome) {
   return flight_.wait_if(uses_thread_);
 }
 
+// Returns false if the step does not fit into the batch, which then ends before it.
+bool KeyFlight::seal_step(std::size_t index, ScriptOutcome& outcome) {
+  const bool is_done = std::exchange(outcome, {}).kind == ScriptOutcome::Kind::kDone;
+  const bool fits =
+      is_done && reply_.size() <= CommandBatch::kMaxBytes && view_.seal(CommandBatch::kMaxBytes);
+  if (fits) return true;
+  view_.drop_unsealed();
+  listed_spaces_.clear();
+  reply_.resize(reply_starts_[index]);
+  reply_starts_.resize(index);
+  return false;
+}
+
 // Prepares the next attempt after a script has not finished, or returns why there is none.
 Status KeyFlight::move_to_thread(const ScriptOutcome& outcome) {
-  if (kind_ == Kind::kScriptBatch) return {StatusCode::CANCELLED, {}};
   if (outcome.kind == ScriptOutcome::Kind::kFailed) return outcome.failure;
   // The script may never end, so it keeps its keys only when it has proved that it does.
   if (conflicts_ < kMaxConflicts || outcome.kind != ScriptOutcome::Kind::kNeedsThread) {
@@ -364,7 +391,7 @@ bool KeyFlight::has_watched_arrived() {
 // a full prefix accepts a new expiry, but only if it is not written as a put. The conditions make
 // the second write safe without the turns.
 bool KeyFlight::repeats_after(const Status& refusal) const {
-  return !refusal.is_ok() && refusal.reason() == KVH_REASON_FILTERED && kind_ != Kind::kScriptBatch &&
+  return !refusal.is_ok() && refusal.reason() == KVH_REASON_FILTERED && kind_ != Kind::kBatch &&
          (refusal.code() == StatusCode::OVERLOADED || view_.has_expiry_change());
 }
 

@@ -25,8 +25,8 @@ namespace kvhost::resp {
 
 class KeyFlight {
  public:
-  // A batch of scripts is a transaction that fails instead of starting again.
-  enum class Kind : uint8_t { kCommand, kTransaction, kScriptBatch };
+  // A batch keeps the operations of each step, and ends before the first step that does not fit.
+  enum class Kind : uint8_t { kCommand, kTransaction, kBatch };
   struct Step {
     Arguments words() const { return owned.is_empty() ? borrowed : owned.view(); }
     void own_words() {
@@ -50,8 +50,12 @@ class KeyFlight {
   KeyFlight(Session& session, Kind kind, std::span<Step> steps, std::string& reply);
   ~KeyFlight();
 
+  // A batch takes its turns first, and gets its steps after that.
+  kvhost::Task take_turns(std::span<const uint64_t> keys);
+  void set_steps(std::span<Step> steps) { steps_ = steps; }
+
   kvhost::Task execute();
-  // Where the reply of each step begins, except for Kind::kCommand.
+  // Where the reply of each step that was taken begins, except for Kind::kCommand.
   std::span<const std::size_t> reply_starts() const { return reply_starts_; }
   bool has_tried_write() const { return has_tried_write_; }
 
@@ -64,6 +68,7 @@ class KeyFlight {
   void want_keys();
   // Gives up the turns that it has. Flights that list the same database take turns too.
   void want_turns(bool includes_keys = true);
+  void sort_turns();
   Flight::Wait take_turn();
   void hold_keys();
   void release_turns();
@@ -75,6 +80,7 @@ class KeyFlight {
   Flight::Wait run_step(std::size_t index, ScriptOutcome& outcome);
   Flight::Wait run_script(Step& step, ScriptOutcome& outcome);
   void run_once(std::size_t index);
+  bool seal_step(std::size_t index, ScriptOutcome& outcome);
   Status move_to_thread(const ScriptOutcome& outcome);
   kvhost::Task wait_for_memory();
   bool needs_write(std::size_t reads) const;
@@ -88,7 +94,7 @@ class KeyFlight {
   Flight flight_;
   LargeScriptTurn large_turn_{flight_};
   const Kind kind_;
-  const std::span<Step> steps_;
+  std::span<Step> steps_;
   const uint32_t space_;
   const int protocol_;
   const uint64_t started_ns_;

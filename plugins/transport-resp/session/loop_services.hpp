@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -16,6 +17,7 @@
 
 namespace kvhost::resp {
 
+class CommandBatch;
 class Session;
 
 class LoopServices {
@@ -38,6 +40,7 @@ class LoopServices {
   BlindWrites writes;
   GetFlights gets;
   Sandbox sandbox;
+  std::unordered_map<uint64_t, CommandBatch*> hosts;  // that take guests, by key and login
   std::vector<Session*> touched;
   uint64_t now_ns = 0;
   // Everything that the store or a timer will come back for.

@@ -38,6 +38,10 @@ constexpr std::size_t kTurnBytes = 64 << 10;
 // Below this SLOWLOG threshold, quick commands are timed too.
 constexpr uint64_t kQuickCommandNs = 999'000;
 
+bool may_share_write(const Command& command) {
+  return command.way == Way::kScript || (command.way == Way::kKeys && command.is_write());
+}
+
 }  // namespace
 
 Session::Session(LoopServices& loop, std::shared_ptr<Client> client, uint64_t store_session)
@@ -110,7 +114,7 @@ bool Session::may_read_ahead() const {
 }
 
 bool Session::has_work() const {
-  if (scripts_.may_run_next() || gets_.may_go_on()) return true;
+  if (batch_.may_run_next() || gets_.may_go_on()) return true;
   return is_held_back_ && may_take();
 }
 
@@ -122,7 +126,7 @@ void Session::work() {
   parser_.forget(has_command_);
   if (std::exchange(turn_ns_, loop_.now_ns) != loop_.now_ns) turn_bytes_ = 0;
   gets_.go_on_with_stalled();
-  scripts_.advance();
+  batch_.advance();
   while (may_take()) {
     if (!has_command_) {
       const RequestParser::Step step = parser_.next();
@@ -141,7 +145,7 @@ void Session::work() {
     turn_bytes_ += parser_.command_bytes();
   }
   gets_.read();
-  scripts_.advance();
+  batch_.advance();
   is_held_back_ = (has_command_ && turn_bytes_ >= kTurnBytes) ||
                   (!may_take() && (has_command_ || parser_.unread_bytes() != 0 || !may_wait()));
   if (!count_input()) {
@@ -291,16 +295,20 @@ bool Session::carry_out(const Command& command, Arguments words) {
   // What comes before a command has its turn before it.
   if (!is_joined) gets_.read();
   Touch touch = touch_of(command, words);
-  const bool is_batched = command.way == Way::kScript &&
-                          (scripts_.is_collecting() || parser_.unread_bytes() != 0) &&
-                          scripts_.accepts(command, words);
-  if (!(is_batched && scripts_.is_collecting()) && conflicts_.must_wait(touch)) return false;
-  if (command.direct != nullptr && must_wait_to_write(command, words)) return false;
-  const bool is_direct =
-      !is_joined && command.way == Way::kKeys && run_direct(command, words, touch);
-  if (command.way == Way::kKeys && !is_direct && !is_joined && command.is_write()) {
-    touch.kind = Touch::Kind::kChange;
+  bool is_batched = batch_.is_collecting() && reads_before_writing(command, words) &&
+                    batch_.accepts(command, words, /*has_more_input=*/true);
+  bool is_direct = false;
+  if (!is_batched) {
+    if (batch_.is_collecting()) batch_.advance();
     if (conflicts_.must_wait(touch)) return false;
+    if (command.direct != nullptr && must_wait_to_write(command, words)) return false;
+    is_direct = !is_joined && command.way == Way::kKeys && run_direct(command, words, touch);
+    if (!is_direct && may_share_write(command)) {
+      if (command.way == Way::kKeys) touch.kind = Touch::Kind::kChange;
+      if (conflicts_.must_wait(touch)) return false;
+      is_batched = !conflicts_.must_wait({Touch::Kind::kAll, true, 0}) &&
+                   batch_.accepts(command, words, parser_.unread_bytes() != 0);
+    }
   }
   loop_.count(command.index);
   client_->last_command.store(command.index, std::memory_order_relaxed);
@@ -313,7 +321,8 @@ bool Session::carry_out(const Command& command, Arguments words) {
   if (is_direct) return true;
   const bool tells_all = logs_quick_commands();
   if (is_batched) {
-    scripts_.add(command, words);
+    if (command.way == Way::kKeys) touch.kind = Touch::Kind::kChange;
+    batch_.add(command, words, touch);
     if (tells_all) keep_words(replies_.last(), words);
     return true;
   }
@@ -378,6 +387,13 @@ Touch Session::touch_of(const Command& command, Arguments words) const {
     touch.bucket = Touch::bucket_of(KeyQueue::hash(database_, words[first]));
   }
   return touch;
+}
+
+bool Session::reads_before_writing(const Command& command, Arguments words) {
+  ops_.clear();
+  DirectReply reply = DirectReply::kOk;
+  return may_share_write(command) &&
+         (command.direct == nullptr || !command.direct(words, ops_, reply));
 }
 
 // A blind write waits for others of its session when they are large, and for who holds its key.
@@ -456,6 +472,11 @@ uint64_t Session::open_slot(const Command& command, Touch touch) {
   conflicts_.begin(touch);
   ++in_flight_;
   return replies_.last();
+}
+
+void Session::set_touch(uint64_t number, Touch touch) {
+  conflicts_.end(std::exchange(replies_.slot(number).touch, touch));
+  conflicts_.begin(touch);
 }
 
 void Session::complete(uint64_t number, ReplyText reply) {

@@ -20,11 +20,11 @@
 #include <vector>
 
 #include "command/command.hpp"
+#include "session/command_batch.hpp"
 #include "session/get_queue.hpp"
 #include "session/login.hpp"
 #include "session/loop_services.hpp"
 #include "session/reply_queue.hpp"
-#include "session/script_batch.hpp"
 #include "session/sentinel.hpp"
 #include "session/transaction.hpp"
 #include "wire/request_parser.hpp"
@@ -105,6 +105,7 @@ class Session {
 
   // ---- for commands under way
   uint64_t open_slot(const Command& command, Touch touch);
+  void set_touch(uint64_t slot, Touch touch);
   void complete(uint64_t slot, ReplyText reply);
   // The beginning of a reply that complete() ends.
   void append_part(uint64_t slot, ReplyText part);
@@ -171,6 +172,7 @@ class Session {
   bool carry_out(const Command& command, Arguments words);
   bool logs_quick_commands() const;
   bool may_join(const Command& command, Arguments words) const;
+  bool reads_before_writing(const Command& command, Arguments words);
   bool must_wait_to_write(const Command& command, Arguments words);
   void end_key_wait();
   bool run_direct(const Command& command, Arguments words, Touch touch);
@@ -196,7 +198,7 @@ class Session {
   uint64_t write_bytes_ = 0;  // of blind writes in flight
   detail::Conflicts conflicts_;
   KeyWait key_wait_{*this};
-  ScriptBatch scripts_{*this};
+  CommandBatch batch_{*this};
   std::vector<kvh_op> ops_;
 
   uint64_t turn_ns_ = 0;        // the loop's time in the turn of the last work()
