@@ -17,6 +17,14 @@ from security_rounds import Server, free_port, measure, output_of, running
 from watch_rounds import build_load, start_node
 
 READ_KEYS = 2000
+LIMITER = ("local n = redis.call('incr', KEYS[1]) "
+           "if n == 1 then redis.call('expire', KEYS[1], 1) end return n")
+# The commands that read a value before they write it.
+CHANGES = {
+    "APPEND, pipelined": "-r 100000 -P 16 -n 100000 append log:__rand_int__ x".split(),
+    "GETSET, one key": "-r 100000 -n 30000 getset busy __rand_int__".split(),
+    "rate limiter, one key": ["-n", "30000", "eval", LIMITER, "1", "limit"],
+}
 
 
 def compare(title: str, pair: list[Server], rate: Callable[[Server], float], rounds: int) -> None:
@@ -50,10 +58,8 @@ def get_rate(value_bytes: int, server: Server) -> float:
     return measure(server, "get", 1, 30_000, value_bytes, READ_KEYS)[0]
 
 
-def append_rate(server: Server) -> float:
-    """APPEND represents the commands that read a value before they write it."""
-    report = output_of("redis-benchmark", "-p", str(server.port), "--csv", "-r", "100000", "-P",
-                       "16", "-n", "100000", "append", "log:__rand_int__", "x")
+def command_rate(arguments: list[str], server: Server) -> float:
+    report = output_of("redis-benchmark", "-p", str(server.port), "--csv", *arguments)
     return float(report.splitlines()[-1].split('","')[1])
 
 
@@ -86,7 +92,8 @@ def main() -> None:
                     arguments.rounds)
             compare("lock and unlock", pair, lambda server: float(output_of(
                 work / "lockload", "-endpoint", f"127.0.0.1:{server.port}")), arguments.rounds)
-            compare("APPEND, pipelined", pair, append_rate, arguments.rounds)
+            for title, words in CHANGES.items():
+                compare(title, pair, functools.partial(command_rate, words), arguments.rounds)
         for title, value_bytes in (("GET, 100 B", 100), ("GET, 16 KiB", 16 << 10)):
             # The keys are random, so ten writes for each leave hardly any of them out.
             for server in (node, *peers):

@@ -24,6 +24,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 SLACK = 2000
 # What ends a connection or stops a server is tested by itself.
 LENGTH = 60
+BATCHED = (b"APPEND BITFIELD BITOP COPY EVAL EXPIRE GETDEL GETEX GETSET INCRBYFLOAT MOVE MSETNX "
+           b"PERSIST PEXPIRE RENAME RENAMENX SETBIT SETRANGE").split()
 
 
 class Difference:
@@ -121,7 +123,7 @@ class Sequence:
             if self.comparison.departures:
                 commands = self.comparison.departures.comparable(commands)
             if self.random.random() < 0.4:
-                return self.pipeline(commands) or self.state()
+                return self.pipeline(commands) or self.pipeline(self.batch()) or self.state()
             for words in commands:
                 wrong = self.both(words)
                 if wrong:
@@ -135,6 +137,13 @@ class Sequence:
         if self.random.random() < 0.06:
             return [b"MULTI"] if self.random.random() < 0.5 else [b"EXEC"]
         return self.draw.command()
+
+    def batch(self):
+        """Only commands that read before they write, which the node runs together."""
+        commands = [words for words in (self.draw.command() for _ in range(4 * LENGTH))
+                    if words[0].upper() in BATCHED]
+        departures = self.comparison.departures
+        return departures.comparable(commands) if departures else commands
 
     def both(self, words):
         self.said.append(words)
