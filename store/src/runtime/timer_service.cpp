@@ -51,7 +51,8 @@ uint64_t TimerService::after(uint64_t delay_ns, Callback fn, void* ctx) noexcept
       due_.erase(place);
       throw;
     }
-    if (place == due_.begin()) wake_.notify_one();
+    // Most timers are cancelled, so the thread usually sleeps until an earlier one was due.
+    if (due < sleeps_until_ns_) wake_.notify_one();
     return id;
   } catch (const std::bad_alloc&) {
     return 0;
@@ -86,6 +87,7 @@ void TimerService::run() {
   support::ensure_signal_stack();
   std::unique_lock lock(mutex_);
   while (!stopped_) {
+    sleeps_until_ns_ = due_.empty() ? UINT64_MAX : due_.begin()->first;
     if (due_.empty()) {
       wake_.wait(lock);
       continue;

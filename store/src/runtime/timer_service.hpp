@@ -52,6 +52,7 @@ class TimerService {
   std::set<std::pair<uint64_t, uint64_t>> due_;
   std::unordered_map<uint64_t, Entry> entries_;
   uint64_t next_id_ = 1;
+  uint64_t sleeps_until_ns_ = 0;  // the thread looks at due_ by then
   uint64_t running_id_ = 0;
   bool stopped_ = false;
   kvh_timer table_;
