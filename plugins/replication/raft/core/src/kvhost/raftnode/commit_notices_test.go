@@ -3,6 +3,7 @@ package raftnode
 import (
 	"reflect"
 	"testing"
+	"time"
 
 	"kvhost/etcd/raft"
 	"kvhost/etcd/raftpb"
@@ -56,6 +57,20 @@ func leaderOfThree(t *testing.T) *raft.RawNode {
 	return node
 }
 
+func TestOnlyAnOccasionalWriteIsAnnouncedImmediately(t *testing.T) {
+	notices, now := newCommitNotices(), time.Now()
+	for i, step := range []struct {
+		after       time.Duration
+		count       int
+		expectsMore bool
+	}{{0, 1, false}, {streakGap / 2, 1, true}, {streakGap / 2, 0, false}, {streakGap / 2, 1, false}, {time.Second, 2, true}} {
+		now = now.Add(step.after)
+		if notices.expectsMore(step.count, now) != step.expectsMore {
+			t.Errorf("step %d: expected %v", i, step.expectsMore)
+		}
+	}
+}
+
 func TestOnlyAFollowerThatWaitsForNothingHearsLate(t *testing.T) {
 	type entries = []raftpb.Entry
 	write := func(index, origin uint64) raftpb.Entry {
@@ -70,7 +85,6 @@ func TestOnlyAFollowerThatWaitsForNothingHearsLate(t *testing.T) {
 	}{
 		{"writes of others", 2, entries{write(2, 1), write(3, 3)}, true},
 		{"a write of its own client", 2, entries{write(2, 2), write(3, 1)}, false},
-		{"a lone write", 2, entries{write(3, 1)}, false},
 		{"more is committed than was seen", 2, entries{write(1, 1), write(2, 1)}, false},
 		{"a change of members", 2, entries{write(2, 1), {Index: 3, Type: raftpb.EntryConfChange}}, false},
 		{"a follower that is being probed", 3, entries{write(2, 1), write(3, 1)}, false},

@@ -152,7 +152,10 @@ func (n *Node) handleReady(r *runningRaft, rd raft.Ready) bool {
 		changesMembers = changesMembers || rd.CommittedEntries[i].Type != raftpb.EntryNormal
 	}
 	sendsFirst := !changesMembers && maySendFirst(n.role, saved, last, rd.HardState)
-	rd.Messages = r.notices.sift(rd.Messages, func(to uint64) bool { return mayHearLate(r.node, to, rd.CommittedEntries) })
+	expectsMore := r.notices.expectsMore(len(rd.CommittedEntries), time.Now())
+	rd.Messages = r.notices.sift(rd.Messages, func(to uint64) bool {
+		return expectsMore && mayHearLate(r.node, to, rd.CommittedEntries)
+	})
 	if sendsFirst {
 		n.sendMessages(r, rd.Messages)
 		if len(rd.Entries) > 0 {

@@ -43,7 +43,8 @@ type readBatch struct {
 
 // moves are the proposals and reads of this node that are under way.
 type moves struct {
-	n *Node
+	n     *Node
+	busyc chan struct{} // ends the idle wait of run
 
 	mu          sync.Mutex
 	proposals   map[uint64]*proposal
@@ -52,6 +53,7 @@ type moves struct {
 	appliedTerm uint64
 	checkedTerm uint64
 	reads       map[uint64]*readBatch
+	awaited     uint64           // reads that were answered may wait at the host until this index is applied
 	life        uint64           // a question of an earlier life may still be answered: by an old index
 	questions   uint64           // asked in this run
 	parked      []raftpb.Message // proposals of other nodes that this leader could not take yet
@@ -64,7 +66,7 @@ type moves struct {
 
 func newMoves(n *Node) *moves {
 	return &moves{n: n, proposals: map[uint64]*proposal{}, reads: map[uint64]*readBatch{}, life: hash64(randomName()),
-		tellc: make(chan struct{}, 1)}
+		tellc: make(chan struct{}, 1), busyc: make(chan struct{}, 1)}
 }
 
 func (m *moves) tell(what func()) {
@@ -105,13 +107,18 @@ func (m *moves) tellNow() {
 
 // run answers for the loop while the node is not part of a cluster yet, and keeps deadlines.
 func (m *moves) run() {
-	ticker := time.NewTicker(20 * time.Millisecond)
-	defer ticker.Stop()
 	for {
+		if m.isIdle() {
+			select {
+			case <-m.n.stopc:
+				return
+			case <-m.busyc:
+			}
+		}
 		select {
 		case <-m.n.stopc:
 			return
-		case <-ticker.C:
+		case <-time.After(20 * time.Millisecond):
 		}
 		if code, why := m.n.unfit(); code != CodeOK {
 			m.refuseAll(code, why)
@@ -120,6 +127,21 @@ func (m *moves) run() {
 			m.abandon(code, why)
 		}
 		m.expire(time.Now())
+	}
+}
+
+// isIdle reports that no deadline needs keeping. Whatever changes that calls noteBusy afterwards.
+func (m *moves) isIdle() bool {
+	m.mu.Lock()
+	isIdle, awaited := len(m.proposals) == 0 && len(m.reads) == 0 && len(m.n.wakec) == 0, m.awaited
+	m.mu.Unlock()
+	return isIdle && m.n.host.Applied().Index >= awaited
+}
+
+func (m *moves) noteBusy() {
+	select {
+	case m.busyc <- struct{}{}:
+	default:
 	}
 }
 
@@ -200,6 +222,7 @@ func (m *moves) takeProposals() {
 		m.proposals[seq] = p
 		m.waiting = append(m.waiting, p)
 		m.bytes += p.bytes
+		m.noteBusy()
 	}
 }
 
@@ -215,6 +238,7 @@ func (m *moves) takeReads() {
 			m.mu.Lock()
 			m.reads[id] = &readBatch{id: id, leader: leader}
 			m.mu.Unlock()
+			m.noteBusy()
 		}
 	}
 }
@@ -330,7 +354,7 @@ func (m *moves) sendRead(r *runningRaft, read *readBatch, now time.Time) {
 	if read.leader && status.RaftState == raft.StateLeader {
 		// Without a quorum: only a leader that has committed in its term knows what is committed.
 		if term, err := r.log.Term(status.Commit); err == nil && term == status.Term {
-			delete(m.reads, read.id)
+			m.answered(read.id, status.Commit)
 			m.tell(func() { m.n.host.ReadsReady(read.id, status.Commit) })
 		}
 		return
@@ -367,11 +391,19 @@ func (m *moves) readable(state raft.ReadState) {
 	}
 	m.mu.Lock()
 	_, asked := m.reads[id]
-	delete(m.reads, id)
+	m.answered(id, state.Index)
 	m.mu.Unlock()
 	if asked {
 		m.tell(func() { m.n.host.ReadsReady(id, state.Index) })
 		m.n.Wake()
+	}
+}
+
+// answered requires m.mu.
+func (m *moves) answered(read, index uint64) {
+	delete(m.reads, read)
+	if index > m.awaited {
+		m.awaited = index
 	}
 }
 

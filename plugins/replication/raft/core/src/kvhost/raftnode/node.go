@@ -214,6 +214,7 @@ func (n *Node) Wake() {
 	case n.wakec <- struct{}{}:
 	default:
 	}
+	n.moves.noteBusy()
 }
 
 // Stop ends everything; waiting calls are answered.

@@ -51,8 +51,10 @@ func (n *Node) save(r *runningRaft, rd raft.Ready) bool {
 		if i > 0 {
 			n.beat(r)
 		}
-		isEmpty := len(piece.entries) == 0 && raft.IsEmptyHardState(piece.hard)
-		if !isEmpty && !n.waitToSave(r, raftlog.RecordBytes(piece.entries)) {
+		if len(piece.entries) == 0 && raft.IsEmptyHardState(piece.hard) {
+			continue
+		}
+		if !n.waitToSave(r, raftlog.RecordBytes(piece.entries)) {
 			return false
 		}
 		began := time.Now()
