@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Counts the system calls, wake-ups and allocations of a synced SET, beside Valkey's.
+"""Counts the system calls, wake-ups and allocations of a synced SET, beside Valkey's, and what
+an idle server costs.
 
 Run it with scripts/bench --counts. It needs perf with access to tracepoints, and servers that use
 jemalloc. docs/BENCHMARKS.md describes the method.
@@ -24,6 +25,7 @@ EVENTS = ("raw_syscalls:sys_enter", "syscalls:sys_enter_fdatasync", "sched:sched
 STATISTICS = dict.fromkeys(("MALLOC_CONF", "JE_MALLOC_CONF"),
                            "stats_print:true,stats_print_opts:gablxe")
 WARM_UP = 1000
+IDLE_S = 10
 
 # The command line and the Redis port of each server.
 Servers = list[tuple[list[str | Path], int]]
@@ -57,18 +59,42 @@ def find_leader(servers: Servers) -> int:
     raise SystemExit("the servers did not start")
 
 
+def start(stack: contextlib.ExitStack, servers: Servers,
+          work: Path) -> list[subprocess.Popen[bytes]]:
+    log = stack.enter_context((work / "log").open("a"))
+    processes = []
+    for command, _ in servers:
+        processes.append(stack.enter_context(subprocess.Popen(
+            command, stdout=subprocess.DEVNULL, stderr=log, env=os.environ | STATISTICS)))
+        stack.callback(processes[-1].kill)
+    return processes
+
+
+def idle_cost(describe: Callable[[Path], Servers], parent: Path) -> list[float]:
+    """Returns the mean of the servers: percent of one core, and wake-ups per second."""
+    with tempfile.TemporaryDirectory(dir=parent) as folder, contextlib.ExitStack() as stack:
+        servers = describe(Path(folder))
+        processes = start(stack, servers, Path(folder))
+        find_leader(servers)
+
+        def totals() -> list[float]:
+            time.sleep(IDLE_S)
+            tasks = [task for one in processes for task in Path(f"/proc/{one.pid}/task").iterdir()]
+            statuses = "".join((task / "status").read_text() for task in tasks)
+            return [sum(int((task / "schedstat").read_text().split()[0]) for task in tasks) / 1e7,
+                    sum(map(int, re.findall(r"\nvoluntary_ctxt_switches:\s+(\d+)", statuses)))]
+
+        before, after = totals(), totals()
+    return [(high - low) / IDLE_S / len(servers) for low, high in zip(before, after)]
+
+
 def count(describe: Callable[[Path], Servers], parent: Path, clients: int,
           requests: int) -> list[float]:
     """Returns the totals of new servers: system calls, syncs, wake-ups and allocations."""
     with tempfile.TemporaryDirectory(dir=parent) as folder, contextlib.ExitStack() as stack:
         work = Path(folder)
         servers = describe(work)
-        log = stack.enter_context((work / "log").open("a"))
-        processes = []
-        for command, _ in servers:
-            processes.append(stack.enter_context(subprocess.Popen(
-                command, stdout=subprocess.DEVNULL, stderr=log, env=os.environ | STATISTICS)))
-            stack.callback(processes[-1].kill)
+        processes = start(stack, servers, work)
         # The filter keeps the last event only for a thread that sleeps, and so must be woken.
         output_of("perf", "stat", "-x,", "-o", work / "counts",
                   *(f"--event={one}" for one in EVENTS),
@@ -103,6 +129,10 @@ def main() -> None:
             few, many = (count(describe, build, clients, WARM_UP + more) for more in (0, requests))
             cells = " | ".join(f"{(high - low) / requests:.2f}" for low, high in zip(few, many))
             print(f"| {name} | {clients} | {cells} |", flush=True)
+    print("\n| idle server | CPU time of each, % | wake-ups per second |\n|---|--:|--:|")
+    for name, describe in kinds.items():
+        percent, wake_ups = idle_cost(describe, build)
+        print(f"| {name} | {percent:.2f} | {wake_ups:.0f} |", flush=True)
 
 
 if __name__ == "__main__":
