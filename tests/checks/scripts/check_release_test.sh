@@ -4,7 +4,7 @@ source "$(dirname "$0")/lib.sh"
 cd "$checkout"
 mkdir -p tests/{fuzz,checks/release}
 touch tests/fuzz/{one,two}_fuzz.cpp
-echo /build/ >.gitignore
+printf '%s\n' /build/ __pycache__ >.gitignore
 write_script scripts/fuzz "echo \$2 >>$work/calls; echo \$2 has ended; test ! -e $work/fails-\$2"
 write_script scripts/soak "trap 'sleep 1; touch $work/cleaned' TERM; sleep 600 & echo \$! >$work/child; wait"
 write_script scripts/test 'echo "0 passed, 0 failed, 3 skipped"'
@@ -52,7 +52,7 @@ fails scripts/check-release readme distributions
 prints '^readme +failed .*debian-12: both 12; debian-13: both 13'
 prints '^distributions +failed .*archive: archive; mixed: mixed'
 
-# A result holds for one commit.
+# A result holds for one commit, and the oldest result is renewed first.
 touch change
 fails scripts/check-release fuzz
 prints 'commit your changes'
@@ -60,7 +60,29 @@ commit
 fails scripts/check-release --table fuzz
 prints '^fuzz +outdated'
 succeeds scripts/check-release fuzz
-calls_are one two one one two
+calls_are one two one two one
+
+# A suite records each of its tests, and repeats only those that have not passed.
+cat >scripts/test <<END
+#!/usr/bin/env bash
+if [[ \$2 == --show-only ]]; then exec printf '  Test  #%s\\n' '7: good test' '9: bad test' '12: lost'; fi
+echo "\$3" >>$work/calls
+mkdir -p build/asan
+echo '<all><testcase name="good test" status="run"/><testcase name="bad test" status="fail">
+  <system-out>a leak</system-out></testcase></all>' >build/asan/junit.xml
+END
+commit
+rm "$work/calls"
+fails scripts/check-release asan
+prints '^asan +failed +[0-9a-f]{8} +0 h .*2 of 4 steps passed; bad test: a leak; lost: no result'
+fails scripts/check-release asan
+calls_are 0,0,0,7,9,12 0,0,0,9,12
+
+# The end of the given time stops a step, which has not failed.
+fails scripts/check-release --minutes 0.05 soak
+prints '^soak +not run'
+await child_has_ended
+rm -f "$work/child" "$work/cleaned"
 
 # An interruption and the time limit both end a step's processes, after they have cleaned up.
 scripts/check-release soak >"$work/out" &
@@ -75,10 +97,11 @@ prints '^soak +failed .*not finished after 1 s'
 await child_has_ended
 
 # The same holds for an interruption that arrives while the step is being started.
-rm -f "$work/child" "$work/cleaned"
+rm -rf "$work/child" "$work/cleaned" build/check-release
 fails python3 -c '
 import os, runpy, signal, subprocess, sys, time
 child = sys.argv.pop()
+sys.path.insert(0, "scripts")
 class InterruptedStart(subprocess.Popen):
     def __init__(self, command, **options):
         super().__init__(command, **options)
