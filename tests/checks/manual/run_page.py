@@ -71,6 +71,8 @@ def read_steps(page, variant):
             yield from read_steps(page.parent / argument, variant)
         elif verb == "run":
             yield place, None, with_check(argument)
+        elif verb == "machines":
+            yield place, None, Path(__file__).with_name("machines.sh").read_text(encoding="utf-8")
         elif verb == "skip":
             skip = True
         elif verb == "file":
