@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures what a comparison in the background costs the clients of three raft nodes.
 
-Run it with scripts/bench --comparison. docs/BENCHMARKS.md describes the method.
+Run it with scripts/bench --comparison. bench/README.md describes the method.
 """
 
 import argparse
