@@ -39,15 +39,24 @@ class LargeResults(FieldTest):
         self.start_node()
         self.assertEqual(self.connect()("SET", "k", bytes(SIZE)), "OK")
         self.abandon(*commands, count=count)
+        self.check_peak(6)
+
+    def check_peak(self, result_mib):
         wait_until(lambda: self.one.log().count("disconnected the slow client") >= 4,
                    "the node closes some clients")
         self.assertEqual(self.connect()("EVAL", "return redis.call('incr', 'other')", 0), 1)
         print(f"the peak was {(peak := self.one.memory_mib()):.0f} MiB")
         if not SANITIZED:
-            self.assertLess(peak, 2 * 64 + 2 * 6)
+            self.assertLess(peak, 2 * 64 + 2 * result_mib)
 
     def test_computed_results(self):
         self.check_unread(("EVAL", COMPUTED, 0))
+
+    def test_scripts_wait_until_a_result_is_read_or_its_client_is_closed(self):
+        # The kernel's buffers hide little of such a result, and the scripts outrun the evictions.
+        self.start_node()
+        self.abandon(("EVAL", COMPUTED.replace(str(SIZE >> 16), "256"), 0), count=30)
+        self.check_peak(16)
 
     def test_returned_arguments(self):
         self.check_unread(("EVAL", "return ARGV[1]", 0, bytes(SIZE)), count=30)
