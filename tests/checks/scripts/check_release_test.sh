@@ -63,20 +63,20 @@ succeeds scripts/check-release fuzz
 calls_are one two one two one
 
 # A suite records each of its tests, and repeats only those that have not passed.
-cat >scripts/test <<END
-#!/usr/bin/env bash
-if [[ \$2 == --show-only ]]; then exec printf '  Test  #%s\\n' '7: good test' '9: bad test' '12: lost'; fi
-echo "\$3" >>$work/calls
 mkdir -p build/asan
-echo '<all><testcase name="good test" status="run"/><testcase name="bad test" status="fail">
-  <system-out>a leak</system-out></testcase></all>' >build/asan/junit.xml
+cat >build/asan/CTestTestfile.cmake <<END
+add_test(slow false)
+set_tests_properties(slow PROPERTIES LABELS release)
+add_test("good test" sh -c "echo good >>$work/calls")
+add_test("bad test" sh -c "echo bad >>$work/calls; echo a leak; false")
 END
+write_script scripts/test "shift; ctest --test-dir build/asan --output-junit junit.xml -LE release \"\$@\""
 commit
 rm "$work/calls"
 fails scripts/check-release asan
-prints '^asan +failed +[0-9a-f]{8} +0 h .*2 of 4 steps passed; bad test: a leak; lost: no result'
+prints '^asan +failed +[0-9a-f]{8} +0 h .*2 of 3 steps passed; bad test: a leak'
 fails scripts/check-release asan
-calls_are 0,0,0,7,9,12 0,0,0,9,12
+calls_are good bad bad
 
 # The end of the given time stops a step, which has not failed.
 fails scripts/check-release --minutes 0.05 soak
