@@ -158,6 +158,9 @@ func (m *moves) refuseAll(code int, why string) {
 	for _, p := range waiting {
 		m.n.host.FinishProposal(p.seq, code, why)
 	}
+	if len(reads) > 0 {
+		m.noteBusy() // further reads may wait at the host, behind maxQuestions
+	}
 	servesReads := code == CodeCorruption && m.n.stateFault().servesReads()
 	for id := range reads {
 		if servesReads {
