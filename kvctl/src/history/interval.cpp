@@ -68,6 +68,9 @@ Status resolve_interval(Invocation& call, const client::Range& range, bool is_on
     const Result<uint64_t> resolved = version_at(interval, range, moment);
     if (!resolved) return resolved.error().with_context(std::string("--") + name);
     *version = *resolved;
+    if (!moment.is_time() && *resolved < moment.value) {
+      interval.roundings.push_back({std::string("--") + name, moment.value, *resolved});
+    }
     interval.present.version = std::max(interval.present.version, *version);
   }
   if (!call.has("until")) interval.until = interval.present.version;

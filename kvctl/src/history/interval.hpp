@@ -21,6 +21,13 @@ struct Interval {
   client::ResolvedMoment present;
   uint64_t since = 0;
   uint64_t until = 0;
+  // For an option whose version lies inside a batch: that version, and the one before the batch.
+  struct Rounding {
+    std::string option;
+    uint64_t given = 0;
+    uint64_t resolved = 0;
+  };
+  std::vector<Rounding> roundings{};
 };
 
 // A version for each shard. A node that is not sharded has the empty id.

@@ -1,6 +1,7 @@
 // undo: compares the states at --since, at --until and now, and writes the differences back.
 #include <array>
 
+#include "history/change_reader.hpp"
 #include "history/commands.hpp"
 #include "history/earlier_leases.hpp"
 #include "history/interval.hpp"
@@ -140,6 +141,27 @@ class UndoReport {
   uint64_t listed_ = 0;
 };
 
+// Independent requests can share a batch, so the state before it may lack writes that were good.
+Status check_roundings(const Interval& interval, const client::Range& range) {
+  for (const auto& [option, given, resolved] : interval.roundings) {
+    Interval later = interval;
+    later.since = resolved;
+    later.until = interval.present.version;
+    KVHOST_TRY_ASSIGN(ChangeReader changes, ChangeReader::open(later, range, false));
+    KVHOST_TRY(changes.fill());
+    const client::Event* const first = changes.next();
+    if (first == nullptr || first->version > given) continue;
+    return {StatusCode::INVALID_ARGUMENT,
+            option + ": version " + std::to_string(given) +
+                (interval.shard.empty() ? "" : " of " + interval.shard) +
+                " lies inside a batch that had already changed these keys, and a batch can only be "
+                "undone whole. Nothing was changed. Use version " +
+                std::to_string(resolved) +
+                ", which is before the batch, or put the values that `kvctl history` lists"};
+  }
+  return {};
+}
+
 // The states at `since`, at `until` and now. Once they are open, the floor cannot overtake them.
 Result<std::vector<StateReader>> open_states(const Interval& interval, client::Range range,
                                              std::chrono::milliseconds timeout) {
@@ -250,6 +272,7 @@ Status run_undo(Invocation& call) {
   const auto timeout = call.has("timeout") ? call.timeout : kUndoTimeout;
   std::vector<std::vector<StateReader>> states(intervals.size());
   for (std::size_t i = 0; i < intervals.size(); ++i) {
+    KVHOST_TRY(check_roundings(intervals[i], range));
     KVHOST_TRY_ASSIGN(states[i], open_states(intervals[i], range, timeout));
   }
   const bool is_dry = call.has("dry-run");
