@@ -215,6 +215,10 @@ Detached CommandBatch::host() {
   const Status status = co_await flight.execute();
   if (status.is_ok() || (flight.has_tried_write() && !may_concern_one_command(status))) {
     party.reply(status, replies, flight.reply_starts());
+  } else if (status.code() == StatusCode::NO_QUORUM ||
+             status.code() == StatusCode::DEADLINE_EXCEEDED) {
+    // Apart, each command would wait for a timeout of its own, one after the other.
+    party.reply(status, {}, std::vector<std::size_t>(steps.size()));
   }
 }
 

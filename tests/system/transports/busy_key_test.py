@@ -114,6 +114,22 @@ class Refusals(SecureFieldTest):
         self.assertEqual(node.get_all(), dict.fromkeys(("log/1", "log/2", "other"), "x"))
 
 
+class Undo(SecureFieldTest):
+    def test_a_version_inside_a_batch_undoes_no_earlier_command(self):
+        node = patient(self.node({"history.retention": "1h"})).start().wait_ready()
+        node.put("k", "old")
+        before = node.status()["engine"]["version"]
+        self.keep(Redis(node.host)).pipeline(
+            ("GETSET", "k", "good"), ("GETSET", "other", "bad"), ("GETSET", "k", "bad"))
+        for bounds in ("--since", before + 1), ("--since", before, "--until", before + 2):
+            refused = node.kvctl("undo", "k", *bounds, check=False)
+            self.assertIn(f"Use version {before},", refused.stderr)
+            self.assertEqual(node.get("k"), "bad")
+        node.kvctl("undo", "other", "--since", before + 1)
+        node.kvctl("undo", "k", "--since", before)
+        self.assertEqual(node.get_all(), {"k": "old"})
+
+
 class RaftSlots(ShardedFieldTest):
     def test_only_commands_of_one_slot_share_a_write(self):
         self.make_shard(self.new_group(1), initial_shards=["shard2"])
@@ -132,6 +148,18 @@ class RaftSlots(ShardedFieldTest):
 
 class RaftFaults(SecureFieldTest):
     strategy = "raft"
+
+    def test_without_a_quorum_the_waiting_commands_fail_together(self):
+        nodes = self.cluster(3, {"node.request_timeout": "2s"})
+        leader = self.leader(nodes)
+        clients = [self.keep(Redis(leader.host)) for _ in range(CLIENTS)]
+        for node in nodes:
+            if node is not leader:
+                node.kill()
+        began = time.monotonic()
+        for reply in burst(leader, clients, itertools.repeat(("APPEND", "k", "x"))):
+            self.assertRegex(reply, "^(TIMEOUT|NOREPLICAS) ")
+        self.assertLess(time.monotonic() - began, CLIENTS, "each waited for its own timeout")
 
     def test_the_history_is_linearizable(self):
         nodes = self.cluster(3)
