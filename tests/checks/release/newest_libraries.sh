@@ -24,7 +24,7 @@ micromamba list --prefix "$prefix" | grep -E 'gxx_|boost-devel|spdlog|toml|prome
 compiler=$prefix/bin/$(uname -m)-conda-linux-gnu
 system=$(uname -m)-linux-gnu
 # Debian 12's pkgconf takes many minutes to resolve the libraries that a recent protobuf requires.
-export PKG_CONFIG=$prefix/bin/pkgconf
+export PKG_CONFIG=$prefix/bin/pkgconf PKG_CONFIG_LIBDIR=$prefix/lib/pkgconfig:/usr/lib/$system/pkgconfig
 # The build type None compiles without optimization, which is three times as fast.
 cmake -S "$root" -B "$work/build" -G Ninja -DCMAKE_BUILD_TYPE=None -DKVHOST_BUILD_TESTS=OFF \
   -DCMAKE_C_COMPILER="$compiler-gcc" -DCMAKE_CXX_COMPILER="$compiler-g++" -DCMAKE_PREFIX_PATH="$prefix" \

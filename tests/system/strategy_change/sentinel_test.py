@@ -76,6 +76,9 @@ class Failovers:
         self.make_leader(old, nodes)
         writers.await_writes("a transfer", began)
 
+        if not (BUILD / "lib/kvhost/plugins/replication-raft.so").exists():
+            self.assertLessEqual(writers.stop(), nodes[0].get_all().keys())
+            self.skipTest("this build has no raft plugin")
         began = time.time()
         self.strategy = "raft" if self.strategy != "raft" else "leader-follower"
         for node in nodes:
