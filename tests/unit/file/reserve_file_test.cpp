@@ -1,10 +1,11 @@
 // The reserve gives a failed write what it lacks, and keeps the rest from other programs.
+#include "file/reserve_file.hpp"
+
 #include <catch2/catch.hpp>
 #include <cerrno>
 #include <filesystem>
 #include <string>
 
-#include "file/reserve_file.hpp"
 #include "support/temporary_directory.hpp"
 
 namespace kvhost::engine::testing {
