@@ -27,7 +27,10 @@ constexpr unsigned char kDescriptors[] = {
 #include <descriptors.inc>
 };
 
-std::string type_url(const Message& message) { return kTypePrefix + ("/" + message.GetTypeName()); }
+// Recent releases of protobuf return a view.
+std::string type_name(const Message& message) { return std::string(message.GetTypeName()); }
+
+std::string type_url(const Message& message) { return kTypePrefix + ("/" + type_name(message)); }
 
 // Whether `number` has an exponent that stands in for digits which it probably had. Lua's cjson
 // keeps 14 digits, and printf's %g keeps 6.
@@ -105,7 +108,7 @@ Status parse_message(std::string_view bytes, Message& message) {
   input.SetRecursionLimit(kMaxMessageDepth);
   if (message.ParseFromCodedStream(&input) && input.ConsumedEntireMessage()) return {};
   return {StatusCode::INVALID_ARGUMENT,
-          "the request is not a valid " + message.GetTypeName() + ", or is nested too deeply"};
+          "the request is not a valid " + type_name(message) + ", or is nested too deeply"};
 }
 
 struct JsonCodec::Types {
@@ -142,7 +145,7 @@ Status JsonCodec::parse(std::string_view json, Message& message) const {
   if (request.is_object() && convert(serialize(request))) return parse_message(bytes, message);
   // The library's message quotes the input, which may hold a password.
   return {StatusCode::INVALID_ARGUMENT,
-          "the request is not the JSON form of " + message.GetTypeName() +
+          "the request is not the JSON form of " + type_name(message) +
               "; keys and values must be in base64, and enum values in capitals"};
 }
 
