@@ -14,12 +14,22 @@ const SentinelMember* SentinelCluster::master() const {
 }
 
 std::shared_ptr<const SentinelCluster> SentinelView::cluster(uint64_t now_ns) {
-  constexpr uint64_t kMostAgeNs = 100'000'000;
+  // A client asks right after its master has died, and node-redis then waits for that one forever.
+  constexpr uint64_t kMostAgeNs = 2'000'000;
+  constexpr uint64_t kElectionNs = 3'000'000'000;
   std::unique_lock lock(mutex_);
   if (now_ns < stale_at_ns_) return latest_;
   lock.unlock();
-  auto fresh = std::make_shared<const SentinelCluster>(read());
+  auto fresh = std::make_shared<SentinelCluster>(read());
+  const auto leader = std::ranges::find(fresh->members, fresh->leader, &SentinelMember::id);
   lock.lock();
+  if (!fresh->leader.empty() && leader != fresh->members.end()) {
+    fresh->last_leader = *leader;
+    leader_seen_ns_ = now_ns;
+  } else if (latest_ != nullptr && latest_->last_leader && !latest_->last_leader->is_self &&
+             now_ns < leader_seen_ns_ + kElectionNs) {
+    fresh->last_leader = latest_->last_leader;
+  }
   stale_at_ns_ = now_ns + kMostAgeNs;
   return latest_ = std::move(fresh);
 }

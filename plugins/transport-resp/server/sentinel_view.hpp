@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,9 @@ struct SentinelCluster {
   std::vector<SentinelMember> members;  // this node first
 
   const SentinelMember* master() const;
+  // The leader even if it is down, or during an election the one before it. ioredis gives up for
+  // good if +switch-master arrives while it finds no address to try.
+  std::optional<SentinelMember> last_leader{};
 };
 
 class SentinelView {
@@ -43,7 +47,7 @@ class SentinelView {
 
   // Before the first connection. `address` is the advertised one, or that of the listener.
   void set_own_address(std::string address) { own_address_ = std::move(address); }
-  // At most 100 ms old.
+  // At most 2 ms old.
   std::shared_ptr<const SentinelCluster> cluster(uint64_t now_ns);
 
  private:
@@ -56,6 +60,7 @@ class SentinelView {
   std::mutex mutex_;  // guards the members below, and is not held while the store answers
   std::shared_ptr<const SentinelCluster> latest_;
   uint64_t stale_at_ns_ = 0;
+  uint64_t leader_seen_ns_ = 0;
 };
 
 }  // namespace kvhost::resp

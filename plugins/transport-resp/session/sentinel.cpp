@@ -86,10 +86,10 @@ void Sentinel::describe(Arguments words, ReplyWriter& reply) const {
   };
   const bool is_named = words.size() == 3 && words[2] == known->name;
   if (is("get-master-addr-by-name", "get-primary-addr-by-name")) {
-    if (!is_named || master == nullptr) return reply.null_array();
+    if (!is_named || !known->last_leader) return reply.null_array();
     reply.array(2);
-    reply.bulk(address_of(*master).host);
-    return reply.bulk(std::to_string(master->address.port));
+    reply.bulk(address_of(*known->last_leader).host);
+    return reply.bulk(std::to_string(known->last_leader->address.port));
   }
   const bool lists_masters = is("masters", "primaries");
   const bool lists_sentinels = is("sentinels", "sentinels");

@@ -88,6 +88,15 @@ class Failovers:
         writers.await_writes("a change of strategy", began)
         self.assertLessEqual(writers.stop(), nodes[0].get_all().keys())
 
+    def test_the_first_sentinel_outlives_the_leader(self):
+        nodes = self.cluster(3)
+        self.make_leader(nodes[1], nodes)
+        writers = Writers(self, "field", [f"{node.host}:{RESP}" for node in nodes])
+        began = time.time()
+        self.replace_leader(nodes, lambda node: node.kill())
+        writers.await_writes("the leader's death", began)
+        self.assertLessEqual(writers.stop(), nodes[0].get_all().keys())
+
     def test_clients_leave_a_removed_leader(self):
         removed, heir, _ = nodes = self.cluster(3)
         self.make_leader(removed, nodes)

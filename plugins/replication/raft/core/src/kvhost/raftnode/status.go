@@ -149,7 +149,7 @@ func (n *Node) askLoop(r *runningRaft, patience time.Duration) (uint64, map[uint
 
 func (n *Node) fillStatus(s *nodeStatus, patience time.Duration) {
 	n.mu.Lock()
-	r, progress := n.raft, n.progress
+	r, progress, lead := n.raft, n.progress, n.lead
 	n.mu.Unlock()
 	commit := atomic.LoadUint64(&r.applier.commit)
 	if patience > 0 {
@@ -159,6 +159,8 @@ func (n *Node) fillStatus(s *nodeStatus, patience time.Duration) {
 	s.AppliedIndex = r.applier.appliedIndex()
 	s.LastBatchIndex = lastBatch(r.log, s.AppliedIndex)
 	durable, own := n.host.Durable(), n.peerAddress()
+	// The link fails a second before the next hello would. A client that is sent to a dead leader may never ask again.
+	isLeadLinked := r.links.isUp(lead)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s.Formation = n.identity.Formation
@@ -191,7 +193,7 @@ func (n *Node) fillStatus(s *nodeStatus, patience time.Duration) {
 			connected := false
 			p.Connected = &connected
 			if view := n.hellos[p.Address]; view != nil {
-				connected, p.Problem = view.hello != nil, view.problem
+				connected, p.Problem = view.hello != nil && (id != lead || isLeadLinked), view.problem
 				if connected && view.hello.RaftID != member.RaftID {
 					connected, p.Problem = false, "the node at "+p.Address+" does not have the data directory of member "+member.ID
 				}
