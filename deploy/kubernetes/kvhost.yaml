@@ -1,4 +1,4 @@
-# Three raft nodes with TLS and logins; see docs/CONTAINERS.md. `kvctl init DIR --kubernetes NAMESPACE`
+# Three raft nodes with TLS and logins; see docs/operating/CONTAINERS.md. `kvctl init DIR --kubernetes NAMESPACE`
 # writes their Secret. These manifests have not been tested with a kubelet.
 apiVersion: v1
 kind: ConfigMap
@@ -98,7 +98,7 @@ kind: StatefulSet
 metadata:
   name: kvhost
 spec:
-  # This number alone does not resize the cluster; see "Add members" in docs/CONTAINERS.md.
+  # This number alone does not resize the cluster; see "Add members" in docs/operating/CONTAINERS.md.
   replicas: 3
   serviceName: kvhost-peers
   # A new cluster forms only when all its members are running.

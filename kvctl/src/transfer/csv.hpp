@@ -1,7 +1,7 @@
 // Writes entries as CSV, which csv_rows.cpp reads.
 //
 // Threads:   pure functions.
-// Format:    docs/IMPORT.md
+// Format:    docs/operating/IMPORT.md
 #pragma once
 
 #include <string>

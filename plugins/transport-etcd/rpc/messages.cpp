@@ -58,7 +58,7 @@ Status check_is_not_rounded(std::string_view json) {
       return {StatusCode::INVALID_ARGUMENT,
               "the number " + std::string(number.substr(0, 40)) +
                   " lacks its last digits; send revisions and ids as strings or with all digits. "
-                  "For shorter revisions, see \"After a restore\" in ETCD.md"};
+                  "For shorter revisions, see \"After a restore\" in applications/ETCD.md"};
     }
   }
   return {};

@@ -1,5 +1,6 @@
 // Coroutines for requests that take several asynchronous steps. Both types start when they are
-// called, and allocate one frame. The plugin supplies what they wait for; see docs/PLUGINS.md.
+// called, and allocate one frame. The plugin supplies what they wait for; see
+// docs/extending/STORE.md.
 //
 // Threads:   one. Resume a coroutine only on the thread that started it, such as a NetLoop's.
 // Lifetime:  a coroutine cannot be cancelled, so whatever it refers to must live until its end.

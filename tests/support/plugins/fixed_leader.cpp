@@ -1,4 +1,4 @@
-// A strategy for several members that was written from docs/PLUGINS.md and the SDK alone.
+// A strategy for several members that was written from docs/extending and the SDK alone.
 //
 // The lowest id always leads. It syncs an entry before it sends it, so every follower's log is a
 // prefix of its own. The log is never cut, and there are no checkpoints and no commands.

@@ -1,4 +1,4 @@
-"""A learner at another site, behind a slow link: the procedures of docs/STANDBY.md."""
+"""A learner at another site, behind a slow link: the procedures of docs/operating/STANDBY.md."""
 import itertools
 import json
 import sys

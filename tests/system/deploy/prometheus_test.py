@@ -66,7 +66,8 @@ class Rules(FieldTest):
     def test_each_alert_fires_only_for_its_fault_and_has_a_runbook_entry(self):
         alerts = re.findall(r"- alert: (\w+)", RULES.read_text())
         self.assertEqual(alerts, ["Kvhost" + name for name in CASES])
-        self.assertEqual(alerts, re.findall(r"## (\w+)", (SOURCE / "docs/RUNBOOK.md").read_text()))
+        runbook = (SOURCE / "docs/operating/RUNBOOK.md").read_text()
+        self.assertEqual(alerts, re.findall(r"## (\w+)", runbook))
 
         def selector(name):
             prefix = "" if name == "up" else "kvhost_"
@@ -175,7 +176,7 @@ class Scraped(Prometheus):
         self.assertGreater(leader.metric('kvhost_transport_requests_total{'), 0)
         page = leader.request("GET", "/metrics", port=12112).body.decode()
         reference = (SOURCE / "docs/reference/metrics.md").read_text()
-        reference += (SOURCE / "docs/SERVICES.md").read_text()
+        reference += (SOURCE / "docs/operating/SERVICES.md").read_text()
         for name in METRICS - SHARD_METRICS - {UPLOAD, "kvhost_backup_history_timestamp_seconds"}:
             self.assertTrue(name in page or f"`{name}`" in reference, name)
         wait_until(lambda: not self.firing(), "a healthy cluster raises no alert")

@@ -26,8 +26,8 @@ endfunction()
 
 kvhost_add_package_test("the archive needs only glibc" archive.sh ${CMAKE_BINARY_DIR})
 kvhost_add_package_test("a build names the plugins that it leaves out" left_out.sh ${PROJECT_SOURCE_DIR})
-kvhost_add_package_test("the first hour of docs/PLUGINS.md" first_hour.sh
-  ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR}/docs/PLUGINS.md)
+kvhost_add_package_test("the first hour of docs/extending/PLUGINS.md" first_hour.sh
+  ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR}/docs/extending/PLUGINS.md)
 foreach(kind transport replication metrics authenticator service filter)
   kvhost_add_package_test("a new project of kind ${kind}" new_project.sh ${kind})
 endforeach()

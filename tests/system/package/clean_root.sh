@@ -23,7 +23,7 @@ done
 systemd-analyze verify --man=no /lib/systemd/system/kvhost.service
 systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/kvhost.service | tail -n 1
 ls /usr/share/man/man1/kv{host,ctl}.1.gz /usr/share/bash-completion/completions/kvctl \
-  /usr/share/doc/kvhost/INSTALL.md /usr/share/kvhost/monitoring/alerts.yml \
+  /usr/share/doc/kvhost/operating/INSTALL.md /usr/share/kvhost/monitoring/alerts.yml \
   /usr/share/kvhost/kubernetes/kvhost.yaml /usr/share/common-licenses/Apache-2.0
 kvhost --list-plugins | grep raft
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The transcript of docs/PLUGINS.md, as it stands, in an empty home directory and a network of its own
+# The transcript of docs/extending/PLUGINS.md, as it stands, in an empty home directory and a network of its own
 # (it uses the default ports).   first_hour.sh PREFIX CXX_COMPILER BUILD_DIR PLUGINS.md
 if [[ -z "${KVHOST_OWN_NETWORK:-}" ]]; then
   if unshare --net true 2>/dev/null; then

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Plugins of every kind, in C++ and in C, written from docs/PLUGINS.md and the package alone: they build,
+# Plugins of every kind, in C++ and in C, written from docs/extending and the package alone: they build,
 # stand what `kvctl plugin validate` asks, and work in nodes, whatever compiler made them.
 #   outsider.sh PREFIX CXX_COMPILER OUTSIDER_DIR BUILD
 # BUILD: g++ (with all checks), c (with all checks), libc++, static-libstdc++

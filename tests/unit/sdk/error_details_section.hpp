@@ -67,6 +67,6 @@ inline constexpr const char* kErrorDetailsSection =
     "| `" KVH_REASON_NOT_TRACKED
     "` | The call needs a tracked key space. |\n"
     "| `" KVH_REASON_FILTERED
-    "` | A [filter](../QUOTAS.md) has refused the write, and nothing was written. |\n"
+    "` | A [filter](../operating/QUOTAS.md) has refused the write, and nothing was written. |\n"
     "| `" KVH_REASON_OVERFLOW
     "` | The stored value is a number, but the sum does not fit into 64 bits. |\n";

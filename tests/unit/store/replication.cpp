@@ -187,7 +187,7 @@ TEST_CASE("writes go through the strategy and come back with index and results")
   CHECK(node.adapter->state_machine().leader_advertise() == "http://here");
 }
 
-// As docs/PLUGINS.md and `kvctl plugin new replication` begin.
+// As docs/extending/STRATEGIES.md and `kvctl plugin new replication` begin.
 TEST_CASE("a strategy without a log of its own has the engine's") {
   ReplicatedNode node(KVH_TRAIT_LEADER_READS | KVH_TRAIT_LINEARIZABLE);
   const auto first = node.put("k", "v");

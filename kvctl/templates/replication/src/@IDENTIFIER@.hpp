@@ -2,7 +2,7 @@
 // and applied, one run after another, by a thread of its own. The engine's log makes them durable.
 //
 // It is the place to start from: a strategy for several nodes sends the line to its peers, and lets
-// the thread apply what enough of them have. PLUGINS.md lists its duties.
+// the thread apply what enough of them have. extending/STRATEGIES.md lists its duties.
 //
 // Threads:   propose() and read_barrier() on any thread, never blocking; one thread applies.
 // Lifetime:  every proposal is completed before stop() returns.

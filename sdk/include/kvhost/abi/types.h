@@ -1,6 +1,6 @@
 /* The types that every table shares.
  *
- * Rules of the boundary (docs/PLUGINS.md explains them):
+ * Rules of the boundary (docs/extending/PLUGINS.md explains them):
  *   - Every struct begins with its size in bytes as its writer knows it. A reader looks at a member
  *     only after KVH_HAS says that the size covers it. Structs grow at the end only.
  *   - Arrays come with a count and a stride, so that elements may grow too.

@@ -1,4 +1,4 @@
-# Four plugins as somebody else writes them, from docs/PLUGINS.md and the installed package alone.
+# Four plugins as somebody else writes them, from docs/extending and the installed package alone.
 cmake_minimum_required(VERSION 3.25)
 project(outsider LANGUAGES CXX)
 find_package(kvhost REQUIRED)
