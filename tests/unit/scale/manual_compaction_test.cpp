@@ -104,12 +104,25 @@ TEST_CASE("a manual compaction that must leave out a table fails each time") {
   story.engine().set_policy(std::make_shared<IdlePolicy>(), "idle");
   put_many(story, 40);
   put_many(story, 39);
-  story.faults.fail("read *.sst nth=1 always EIO");
-  CHECK(story.engine().compact(std::nullopt).code() == StatusCode::IO_ERROR);
-  story.faults.heal();
+  story.disk.flip_bits("db/tables/" + story.disk.list("db/tables").value().front(), 80, 0x08);
+  CHECK(story.engine().compact(std::nullopt).code() == StatusCode::CORRUPTION);
   const Status again = story.engine().compact(std::nullopt);
   CHECK(again.code() == StatusCode::CORRUPTION);
   CHECK_THAT(again.message(), Catch::Contains("could not finish: table "));
+}
+
+TEST_CASE("a manual compaction fails while a table is unreadable, and finishes afterwards") {
+  Story story(scale_options());
+  story.engine().set_policy(std::make_shared<IdlePolicy>(), "idle");
+  put_many(story, 40);
+  put_many(story, 39);
+  story.faults.fail("read *.sst nth=1 always EIO");
+  CHECK(story.engine().compact(std::nullopt).code() == StatusCode::IO_ERROR);
+  CHECK(story.engine().compact(std::nullopt).code() == StatusCode::IO_ERROR);
+  story.faults.heal();
+  story.compact();
+  CHECK(story.engine().tree().runs.size() == 1);
+  CHECK(story.engine().statistics().entries_dropped_shadowed == 39);
 }
 
 }  // namespace
