@@ -1,111 +1,14 @@
 // What a cluster of three promises while it is whole, restarts and loses nodes.
 #include <signal.h>
 
-#include <atomic>
 #include <catch2/catch.hpp>
-#include <mutex>
-#include <thread>
 
 #include "support/process_cluster.hpp"
+#include "system/cluster/both/writer.hpp"
 
 namespace kvhost::testing {
-namespace {
 
 using std::chrono::seconds;
-
-// A client that writes numbered keys to a node until it is told to stop, and notes what was
-// acknowledged.
-class Writer {
- public:
-  Writer(ProcessCluster& cluster, std::vector<std::string> nodes, std::string prefix)
-      : cluster_(cluster), nodes_(std::move(nodes)), prefix_(std::move(prefix)) {
-    thread_ = std::thread([this] { run(); });
-  }
-  ~Writer() { stop(); }
-  void stop() {
-    is_stopping_ = true;
-    if (thread_.joinable()) thread_.join();
-  }
-  std::size_t count() const {
-    const std::lock_guard lock(mutex_);
-    return acknowledged_.size();
-  }
-  std::vector<std::string> acknowledged() const {
-    const std::lock_guard lock(mutex_);
-    return acknowledged_;
-  }
-
- private:
-  void run() {
-    std::optional<client::Client> client;
-    for (std::size_t i = 0; !is_stopping_; ++i) {
-      if (!client) client = cluster_.connect(nodes_[i % nodes_.size()], seconds(3));
-      if (!client) continue;
-      const std::string key = prefix_ + std::to_string(i);
-      if (client->put(key, "value of " + key)) {
-        const std::lock_guard lock(mutex_);
-        acknowledged_.push_back(key);
-      } else {
-        client.reset();
-      }
-    }
-  }
-
-  ProcessCluster& cluster_;
-  const std::vector<std::string> nodes_;
-  const std::string prefix_;
-  std::atomic<bool> is_stopping_{false};
-  mutable std::mutex mutex_;
-  std::vector<std::string> acknowledged_;
-  std::thread thread_;
-};
-
-bool holds_all(ProcessCluster& cluster, const std::string& node,
-               const std::vector<std::string>& keys) {
-  std::string missing;
-  const bool holds = eventually([&] {
-    auto client = cluster.connect(node, seconds(30));
-    if (!client) return false;
-    const auto entries = client->multi_get(keys);
-    if (!entries) return false;
-    for (std::size_t i = 0; i < keys.size(); ++i) {
-      const auto& entry = (*entries)[i];
-      if (!entry || entry->value != "value of " + keys[i]) {
-        missing = keys[i];
-        return true;
-      }
-    }
-    return true;
-  });
-  UNSCOPED_INFO(node << " misses: " << missing);
-  return holds && missing.empty();
-}
-
-}  // namespace
-
-TEST_CASE("raft: the leader is killed, nothing acknowledged is lost") {
-  ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
-  cluster.start_all();
-  for (int round = 0; round < 2; ++round) {
-    const std::string old = cluster.leader();
-    std::vector<std::string> others;
-    for (const auto& name : cluster.names()) {
-      if (name != old) others.push_back(name);
-    }
-    Writer writer(cluster, others, "round" + std::to_string(round) + "-");
-    REQUIRE(eventually([&] { return writer.count() > 50; }));
-    cluster.kill(old);
-    const std::size_t before = writer.count();
-    const bool goes_on = eventually([&] { return writer.count() > before + 50; });
-    writer.stop();
-    CHECK(goes_on);
-    cluster.start(old);
-    for (const auto& name : cluster.names()) {
-      CHECK(holds_all(cluster, name, writer.acknowledged()));
-    }
-    CHECK(cluster.digests_agree());
-  }
-}
 
 TEST_CASE("raft: all nodes are killed at once, and come back with everything") {
   ProcessCluster cluster(kvhost::testing::Strategy::kRaft, 3);
