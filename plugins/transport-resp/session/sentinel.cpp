@@ -5,9 +5,12 @@
 #include <utility>
 #include <vector>
 
+#include "command/reading.hpp"
+#include "session/flight.hpp"
 #include "session/session.hpp"
 #include "wire/glob.hpp"
 #include "wire/quoting.hpp"
+#include "wire/wall_clock.hpp"
 
 namespace kvhost::resp {
 namespace {
@@ -18,6 +21,7 @@ constexpr std::string_view kDownChannel = "+sdown";
 constexpr std::string_view kUpChannel = "-sdown";
 // An election usually ends within this time.
 constexpr uint64_t kMasterPatienceNs = 2'000'000'000;
+constexpr uint64_t kProbeNs = 1'000'000'000;
 constexpr std::size_t kMostSubscriptions = 64;
 constexpr std::size_t kMostChannelBytes = 128;
 
@@ -32,6 +36,11 @@ bool is_event_pattern(std::string_view pattern) {
                              [&](std::string_view name) { return glob_matches(pattern, name); });
 }
 
+bool asks_for_master(Arguments words) {
+  return words.size() == 3 && is_word(words[0], "sentinel") &&
+         (is_word(words[1], "master") || is_word(words[1], "primary"));
+}
+
 }  // namespace
 
 bool Sentinel::is_command(Arguments words) {
@@ -44,18 +53,41 @@ bool Sentinel::is_command(Arguments words) {
 void Sentinel::answer(Arguments words) {
   const std::string name = lower(words[0]);
   const Store store(&session_.server().store);
-  if (!store.authorize(session_.store_session(), 0, name).is_ok()) {
+  if (probe_ == Probe::kNone && !store.authorize(session_.store_session(), 0, name).is_ok()) {
     return session_.refuse_command("NOAUTH Authentication required.", nullptr);
   }
   if (store.is_sharded()) {
     return session_.refuse_command(
         "ERR a sharded node is not a sentinel; use a client for Redis Cluster", nullptr);
   }
+  if (probe_ == Probe::kNone && asks_for_master(words)) probe_master();
+  if (is_waiting()) return;
   std::string text;
   ReplyWriter reply(text, session_.protocol());
   name == "sentinel" ? describe(words, reply) : subscribe(name, words.subspan(1), reply);
+  probe_ = Probe::kNone;
   if (text.starts_with('-')) session_.note_error(nullptr, text);
   session_.say(text);
+}
+
+// A client can notice the leader's death before this node does, and node-redis waits forever for
+// the master that it is given. A read barrier shows that a leader was alive after the question.
+Detached Sentinel::probe_master() {
+  probe_ = Probe::kPending;
+  session_.suspend();
+  Flight flight(session_);
+  kvh_call call = flight.call_in(0);
+  call.deadline_ns = steady_ns() + kProbeNs;
+  std::optional<uint64_t> pin;
+  const kvh_snapshot_sink sink{[](void* ctx, uint64_t snapshot, uint64_t /*version*/) noexcept {
+                                 *static_cast<std::optional<uint64_t>*>(ctx) = snapshot;
+                               },
+                               &pin};
+  co_await flight.call_with(call, &kvh_store::snapshot_pin, sink);
+  const kvh_store& store = session_.server().store;
+  if (pin) store.snapshot_close(store.self, call.session, *pin);
+  probe_ = pin ? Probe::kAnswered : Probe::kFailed;
+  session_.resume();
 }
 
 bool Sentinel::answers_while_subscribed(Arguments words) {
@@ -103,7 +135,7 @@ void Sentinel::describe(Arguments words, ReplyWriter& reply) const {
   }
   if (lists_masters || is("master", "primary")) {
     // To ask the next member, node-redis needs an error, and redis-py an entry that is down.
-    if (!lists_masters && master == nullptr) {
+    if (!lists_masters && (master == nullptr || probe_ == Probe::kFailed)) {
       return reply.error("MASTERDOWN this member knows no leader with a quorum; ask another one");
     }
     if (lists_masters) reply.array(1);
@@ -184,6 +216,8 @@ bool Sentinel::look() {
   if (!is_subscribed() && !was_refused_) return true;
   const auto known = cluster();
   const SentinelMember* const master = known->master();
+  const std::string seen_before =
+      std::exchange(seen_master_, master == nullptr ? "" : address_words(*master));
   if (master == nullptr) {
     const uint64_t now_ns = session_.loop().now_ns;
     if (!lacks_master_since_ns_) lacks_master_since_ns_ = now_ns;
@@ -191,7 +225,9 @@ bool Sentinel::look() {
   }
   was_refused_ = false;
   lacks_master_since_ns_.reset();
-  publish_changes(*known, *master);
+  // ioredis gives up for good if +switch-master arrives while it asks for the master, so a client
+  // that has lost its connection gets the time between two looks to reconnect.
+  if (seen_master_ == seen_before) publish_changes(*known, *master);
   return true;
 }
 

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "command/command.hpp"
+#include "kvhost/task.hpp"
 #include "server/sentinel_view.hpp"
 
 namespace kvhost::resp {
@@ -25,8 +26,10 @@ class Sentinel {
   explicit Sentinel(Session& session) : session_(session) {}
 
   bool is_subscribed() const { return !channels_.empty() || !patterns_.empty(); }
-  // Answers a command for which is_command() is true.
+  // Answers a command for which is_command() is true. If is_waiting() afterwards, there is no reply
+  // yet, and the session must repeat the call before it takes another command.
   void answer(Arguments words);
+  bool is_waiting() const { return probe_ == Probe::kPending; }
   // In RESP2, a subscribed connection takes only a few other commands. Returns false for those that
   // the session executes as usual.
   bool answers_while_subscribed(Arguments words);
@@ -38,7 +41,9 @@ class Sentinel {
 
  private:
   using Names = std::set<std::string, std::less<>>;
+  enum class Probe : uint8_t { kNone, kPending, kAnswered, kFailed };
 
+  Detached probe_master();
   void describe(Arguments words, ReplyWriter& reply) const;
   void write_member(const SentinelCluster& cluster, const SentinelMember& member,
                     std::string_view role, ReplyWriter& reply) const;
@@ -53,7 +58,9 @@ class Sentinel {
   Names channels_;
   Names patterns_;
   std::string known_master_;  // "HOST PORT", as it was last published or at the subscription
+  std::string seen_master_;   // the same at the last look()
   Names down_;                // the ids of the replicas for which +sdown was published
+  Probe probe_ = Probe::kNone;
   bool was_refused_ = false;
   std::optional<uint64_t> lacks_master_since_ns_;
 };

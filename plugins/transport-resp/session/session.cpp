@@ -242,7 +242,7 @@ const Command* Session::look_up(Arguments words) {
 
 bool Session::take(Arguments words) {
   const Command* const command = look_up(words);
-  if (command == nullptr) return true;
+  if (command == nullptr) return sentinel_ == nullptr || !sentinel_->is_waiting();
   if (command->has(kAdmin | kNoAuth | kUsesScripts) || !login_.is_logged_in()) {
     if (!authorize(*command, words)) return true;
     if (waits_for_login(*command, words)) return false;

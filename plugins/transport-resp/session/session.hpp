@@ -103,6 +103,13 @@ class Session {
   // Text that is no reply to a command.
   void push(std::string_view bytes);
 
+  // The current command waits without a reply slot, and is taken again after resume().
+  void suspend() { ++in_flight_; }
+  void resume() {
+    --in_flight_;
+    loop_.touch(*this);
+  }
+
   // ---- for commands under way
   uint64_t open_slot(const Command& command, Touch touch);
   void set_touch(uint64_t slot, Touch touch);

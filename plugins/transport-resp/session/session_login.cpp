@@ -31,11 +31,8 @@ bool Session::waits_for_login(const Command& command, Arguments words) {
   gets_.read();
   if (in_flight_ != 0) return true;
   if (!credentials) return false;
-  login_.start(*credentials, [this] {
-    --in_flight_;
-    loop_.touch(*this);
-  });
-  ++in_flight_;
+  login_.start(*credentials, [this] { resume(); });
+  suspend();
   return true;
 }
 

@@ -107,6 +107,15 @@ class Failovers:
         writers.await_writes("a removed member", began)
         self.assertLessEqual(writers.stop(), heir.get_all().keys())
 
+    def test_a_follower_names_only_a_master_that_answers(self):
+        leader, follower, _ = nodes = self.cluster(3)
+        self.make_leader(leader, nodes)
+        client = self.keep(Redis(follower.host))
+        wait_until(lambda: leader.host in client("SENTINEL", "MASTER", "field"), "it has a master")
+        leader.pause()
+        self.assertNotIn(leader.host, client("SENTINEL", "MASTER", "field"))
+        self.assertEqual(client("PING"), "PONG")
+
 
 class RaftFailovers(Failovers, SecureFieldTest):
     strategy = "raft"
