@@ -145,7 +145,7 @@ class Paths(LocalRemote, SecureFieldTest):
     def test_the_service_takes_no_remote_for_a_directory(self):
         node = with_backups(self.node(), directory="far:kv")
         self.assertFalse(self.reload(with_backups(self.one, directory="far:kv")))
-        self.assertIn("the option remote", self.one.log())
+        self.one.wait_for_log("the option remote")
         self.assertFalse((self.folder / "far:kv").exists())
         for path in ("./far:kv", "far:kv", "12:30", "backups/12:30"):
             name = now(with_backups(node, directory=path).start().wait_ready())
@@ -167,7 +167,7 @@ class Paths(LocalRemote, SecureFieldTest):
         intercept(self, 'case "$*" in *wanted*) kill -KILL $PPID; exit 1; esac')
         failed("restore", f"{self.remote}/b", node.data)
         self.assertNotEqual(node.start().exit_code(), 0)
-        self.assertIn("run the restore again", node.log())
+        node.wait_for_log("run the restore again")
         self.assertNotIn("kvctl repair", node.log())
         intercept(self, "")
         kvctl("backup", "restore", f"{self.remote}/b", node.data)

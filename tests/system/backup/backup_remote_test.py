@@ -254,7 +254,7 @@ class RemoteFaults(LocalRemoteFieldTest):
         node.kvctl("compact")
         now(node)
         self.assertIn("corrupt", listed(self.remote)[bad]["problem"])
-        self.assertIn("kvctl backup remove", node.log())
+        node.wait_for_log("kvctl backup remove")
         self.assertLess(files, set(self.place.glob(".files/*/*")))
         kvctl("backup", "remove", f"{self.remote}/{bad}")
         self.assertEqual([now(node)], list(listed(self.remote)))

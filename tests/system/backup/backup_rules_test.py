@@ -215,7 +215,7 @@ class Targets(FieldTest):
                 (with_backups(self.node()), "directory, remote or both")]:
             wrong.environment["PATH"] = str(cwd)
             self.assertEqual(wrong.start().exit_code(), 78)
-            self.assertIn(cause, wrong.log())
+            wrong.wait_for_log(cause)
         self.assertEqual((os.listdir(cwd), find(self.folder, "s3:")), ([], []))
 
 

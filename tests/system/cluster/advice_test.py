@@ -62,7 +62,7 @@ class Advice:
 
         first.start()
         self.assertTrue(finding(recovered, "split", f"stop {first.id}")["warning"])
-        self.assertIn(first.id, recovered.log())
+        recovered.wait_for_log(first.id)
         recovered.put("newer")
         self.assertTrue(report(recovered)["healthy"])
         finding(first, "split", "restart this node with its data directory moved aside")
@@ -173,7 +173,7 @@ class Raft(Advice, FieldTest):
         wait_until(stale.start().status, "the old member runs")
         empty.wipe()
         self.assertEqual(empty.start().exit_code(), 78)
-        self.assertIn(f"restart {stale.id} with its data directory moved aside", empty.log())
+        empty.wait_for_log(f"restart {stale.id} with its data directory moved aside")
         restart_empty(stale)
         self.assertEqual(self.start([seed, empty])[1].get("old"), "v")
 

@@ -25,7 +25,7 @@ class Formation(FieldTest):
             node.start()
         wait_until(lambda: "does not form" in nodes[0].log() or nodes[0].is_ready(),
                    "node1 has decided")
-        self.assertIn("node5 holds the data of an existing cluster", nodes[0].log())
+        nodes[0].wait_for_log("node5 holds the data of an existing cluster")
         survivor.kvctl("cluster", "promote", survivor.id, "--force")
         for node in nodes:
             self.assertEqual(node.wait_ready().get_all(), VALUES)

@@ -41,11 +41,10 @@ class LeaderFollower(FieldTest):
                              ([own, other | {"address": own["address"]}], "also the address")):
             node.config["replication.options.peers"] = peers
             self.assertEqual(node.start().exit_code(), 78)
-            self.assertIn(cause, node.log())
+            node.wait_for_log(cause)
         del peer.environment["IP"]
         self.assertEqual(peer.start().exit_code(), 78)
-        self.assertIn("replication.options.listen: the environment variable IP is not set",
-                      peer.log())
+        peer.wait_for_log("replication.options.listen: the environment variable IP is not set")
 
 
 class Raft(LeaderFollower, FieldTest):

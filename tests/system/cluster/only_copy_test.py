@@ -61,7 +61,7 @@ class Raft(OnlyCopy, FieldTest):
             wait_for_reason(node, 'restart node1 with bootstrap = "new"')
             self.assertEqual(node.kvctl("doctor", check=False).returncode, 1)
         holder.stop()
-        self.assertIn("node1 holds data", holder.log())
+        holder.wait_for_log("node1 holds data")
         holder.config[BOOTSTRAP] = "new"
         holder.start()
         self.assertEqual([node.wait_ready().get_all() for node in nodes], [DATA] * 3)

@@ -32,7 +32,7 @@ class RaftLog(FieldTest):
         node.start()
         wait_until(lambda: not node.is_running() or node.is_ready(), "the start is decided")
         self.assertEqual(node.process.poll(), 65)
-        self.assertIn(path.name, node.log())
+        node.wait_for_log(path.name)
 
     def test_a_lost_sector_is_not_a_torn_tail(self):
         node, segment = self.killed_voter()

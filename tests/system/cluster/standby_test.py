@@ -66,7 +66,7 @@ class Raft(FieldTest):
         standby.kill()
         standby.wipe()
         self.assertEqual(standby.start().exit_code(), 78)
-        self.assertIn(f"kvctl cluster remove {standby.id}", standby.log())
+        standby.wait_for_log(f"kvctl cluster remove {standby.id}")
         leader.kvctl("cluster", "remove", standby.id)
         wait_until(standby.start().status, "the empty standby runs")
         # A refused recovery leaves it empty.

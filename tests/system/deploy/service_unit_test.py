@@ -125,7 +125,7 @@ class PrivateTmp(SecureFieldTest):
                          for name in ("backup", "changelog"))]:
             node = self.service(config).start("--check-config")
             self.assertEqual(node.exit_code(), 78, config)
-            self.assertIn("PrivateTmp", node.log())
+            node.wait_for_log("PrivateTmp")
         node = with_backups(self.service(), directory=f"{self.tmp}-beside").start().wait_ready()
         now(node)
         self.assertFalse(self.reload(with_backups(node, directory=self.tmp)))

@@ -43,7 +43,7 @@ class Comparisons:
             del node.config["node.check_interval"]
             node.start()
         wait_until(lambda: odd.metric("kvhost_comparison_withdrawn") == 1, "it withdraws")
-        self.assertIn(f"differs from that of {odd.id}", majority[0].log())
+        majority[0].wait_for_log(f"differs from that of {odd.id}")
         odd.kill()
         wait_until(odd.start().status, "it runs again")
         wait_until(lambda: disk(majority[0])["withdrawn_members"] == [odd.id], "it stays out")

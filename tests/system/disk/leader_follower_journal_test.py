@@ -19,7 +19,7 @@ class Journal(FieldTest):
         lagging.start()
         wait_until(lambda: "cannot read the replication log" in leader.log(), "it is reported")
         self.assertEqual(lagging.get("key3"), value + "79")
-        self.assertIn("caught up by installing a checkpoint", lagging.log())
+        lagging.wait_for_log("caught up by installing a checkpoint")
 
     def test_a_sole_member_does_not_start_without_its_meta_file(self):
         node, = self.cluster(1)
@@ -27,7 +27,7 @@ class Journal(FieldTest):
         node.kill()
         (node.data / "journals/leader-follower/META").unlink()
         self.assertEqual(node.start().exit_code(), 65)
-        self.assertIn("META", node.log())
+        node.wait_for_log("META")
 
     def test_a_journal_whose_latest_records_became_zeros_is_corrupt(self):
         node, = self.cluster(1)
@@ -45,7 +45,7 @@ class Journal(FieldTest):
         node.kill()
         segment.write_bytes(segment.read_bytes()[:offset].ljust(segment.stat().st_size, b"\0"))
         self.assertEqual(node.start().exit_code(), 65)
-        self.assertIn("META", node.log())
+        node.wait_for_log("META")
 
     def test_a_sole_member_does_not_start_without_its_journal(self):
         node, = self.cluster(1)

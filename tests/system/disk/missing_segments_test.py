@@ -27,7 +27,7 @@ class MissingSegments:
         name = newest.name.split("-")[0]
 
         self.assertEqual(node.start().exit_code(), 65)
-        self.assertIn(name, node.log())
+        node.wait_for_log(name)
         verified = kvctl("verify", node.data, check=False)
         self.assertEqual(verified.returncode, 5)
         self.assertIn(name, verified.stdout + verified.stderr)

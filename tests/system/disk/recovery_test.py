@@ -88,7 +88,7 @@ class Procedures:
         member = node.config
         node.config = {k: v for k, v in member.items() if not k.startswith("replication")}
         self.assertEqual(node.start().exit_code(), 78)
-        self.assertRegex(node.log(), r'its \[replication\] section.*plugin = "none"')
+        node.wait_for_log_match(r'its \[replication\] section.*plugin = "none"')
         node.config, standalone = member, node.config
         self.assertEqual(node.start().wait_ready().get("k"), "v")
         node.stop()

@@ -29,7 +29,7 @@ class Witnessed:
         victim.start()
         witness.start()
         wait_until(lambda: disk(witness)["refused_members"] == [victim.id], "it is refused")
-        self.assertIn("rolled back", witness.log())
+        witness.wait_for_log("rolled back")
         self.assertEqual(witness.metric("kvhost_disk_rolled_back_members"), 1)
         self.assertIn(victim.id, doctor(witness)[1]["rollback"])
         wait_until(lambda: disk(victim)["refused_by"] == [witness.id], "it learns of the refusal")
@@ -55,7 +55,7 @@ class Witnessed:
         # The fifth start has no run in common with the snapshot.
         for _ in range(5):
             self.assertEqual(victim.start().exit_code(), 65)
-        self.assertIn("auto_replace is false", victim.log())
+        victim.wait_for_log("auto_replace is false")
         self.restore(victim, current)
         victim.start().wait_ready()
         wait_until(lambda: doctor(*nodes)[0] == 0, "the cluster is healthy")

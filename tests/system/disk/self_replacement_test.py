@@ -77,7 +77,7 @@ class OneMember:
         self.assertNotEqual(victim.start().exit_code(), 0)
         (self.folder / "fast").mkdir()
         self.assertNotEqual(victim.start().exit_code(), 0)
-        self.assertIn("mount its disk", victim.log())
+        victim.wait_for_log("mount its disk")
         self.assertFalse((victim.data / "damaged").exists())
         shutil.rmtree(self.folder / "fast")
         (self.folder / "unmounted").rename(self.folder / "fast")
@@ -130,7 +130,7 @@ class Refusals:
     def expect_exit(self, node, why):
         before = file_contents(node.data)
         self.assertEqual(node.start().exit_code(), 65)
-        self.assertIn(why, node.log())
+        node.wait_for_log(why)
         self.assertEqual(file_contents(node.data), before)
         self.assertFalse((node.data / "REJOIN").exists() or (node.data / "rejoin.tmp").exists())
 
@@ -309,7 +309,7 @@ class RaftOnly(DiskFieldTest):
         shutil.copytree(old / "raft", victim.data / "raft")
         victim.start()
         self.await_replacement(victim, nodes)
-        self.assertIn("had already acknowledged", victim.log())
+        victim.wait_for_log("had already acknowledged")
 
     def test_a_log_that_cannot_be_opened_is_not_corruption(self):
         _, victim, _ = self.filled_cluster()

@@ -24,7 +24,7 @@ class Start(EtcdFieldTest):
         self.assertEqual(node.start().exit_code(), 78)
         self.assertTrue((node.data / "history").exists())
         self.assertEqual(node.start("--check-config").exit_code(), 78)
-        self.assertIn("[history] retention", node.log())
+        node.wait_for_log("[history] retention")
 
     def test_the_space_is_tracked_before_the_first_client_and_shared_with_other_transports(self):
         node = self.node().start().wait_ready()
@@ -311,7 +311,7 @@ class RaftCluster(EtcdFieldTest):
         node, = self.members(1, {"service": [
             {"plugin": "sharding", "options": {"cluster": "field", "shard": "first"}}]})
         self.assertEqual(node.start().exit_code(), 78)
-        self.assertIn("a cluster without shards", node.log())
+        node.wait_for_log("a cluster without shards")
 
     def test_members_and_the_loss_of_the_quorum(self):
         nodes = self.cluster(3)

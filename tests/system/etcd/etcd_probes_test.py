@@ -87,7 +87,7 @@ class Discovery(EtcdFieldTest):
         for wrong in ("https://db:2379", "db", "0.0.0.0:2379", ":2379", "db:0", "a:1,b:2"):
             node = self.node(advertise=wrong).start()
             self.assertEqual(node.exit_code(), 78)
-            self.assertIn("advertise: expected one HOST:PORT", node.log())
+            node.wait_for_log("advertise: expected one HOST:PORT")
 
     def test_the_certificate_needs_only_the_name(self):
         authority = Authority(self.folder, "ca")

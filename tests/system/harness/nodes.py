@@ -8,6 +8,7 @@ import http.client
 import json
 import os
 import pty
+import re
 import shutil
 import signal
 import socket
@@ -163,6 +164,13 @@ class Node:
 
     def log(self):
         return self.log_file.read_text(errors="replace") if self.log_file.exists() else ""
+
+    def wait_for_log(self, text):
+        """A thread of its own writes the log, so a line can appear after a request's reply."""
+        wait_until(lambda: text in self.log(), f"{self.id} logs {text!r}")
+
+    def wait_for_log_match(self, pattern):
+        wait_until(lambda: re.search(pattern, self.log()), f"{self.id} logs {pattern!r}")
 
     def shift_clock(self, seconds):
         """Sets the offset of the node's wall clock. The first call must precede start()."""

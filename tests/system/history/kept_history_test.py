@@ -24,7 +24,7 @@ class OperatorErrors(FieldTest):
         node.kvctl("flush")
         node.stop()
         self.restart_without_file().put("key", "worse")
-        self.assertRegex(node.log(), r"warning .*has a history.* 4\.0 GiB.*--config")
+        node.wait_for_log_match(r"warning .*has a history.* 4\.0 GiB.*--config")
         node.kvctl("compact")
         node.stop()
         node.start().wait_ready().kvctl("undo", "key", "--since", self.good)
@@ -43,7 +43,7 @@ class OperatorErrors(FieldTest):
         kvctl("clock", "rewind", node.data)
         node.start().wait_ready().kvctl("undo", "key", "--since", self.good)
         self.assertEqual(node.get("key"), "good")
-        self.assertRegex(node.log(), r"warning .*has a history")
+        node.wait_for_log_match(r"warning .*has a history")
         node.stop()
         node.config["history.retention"] = "0s"
         node.start().wait_ready()
@@ -65,7 +65,7 @@ class OperatorErrors(FieldTest):
         self.one.stop()
         with (self.one.data / "history/sparse").open("wb") as file:
             file.truncate(6 << 30)
-        self.assertRegex(self.restart_without_file().log(), r"has a history.* 6\.0 GiB")
+        self.restart_without_file().wait_for_log_match(r"has a history.* 6\.0 GiB")
 
     def test_an_undo_that_finds_nothing_names_the_likely_cause(self):
         undo = self.one.kvctl("undo", "key", "--since", self.bad, "--until", self.bad)

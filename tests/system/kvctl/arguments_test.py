@@ -56,7 +56,7 @@ class Remotes(ArgumentsFieldTest):
             for node in (self.node({"node.backup_dir": place}),
                          with_backups(self.node(), directory=place)):
                 self.assertEqual(node.start("--check-config").exit_code(), 78)
-                self.assertIn("like a remote", node.log())
+                node.wait_for_log("like a remote")
 
 
 class PrintedCommands(ArgumentsFieldTest):

@@ -77,7 +77,7 @@ class Configuration(FieldTest):
         node.stop()
         node.config["node.data_dir"] = "~/data"
         self.assertEqual(node.start().wait_ready().get("k"), "old")
-        self.assertIn("was not expanded", node.log())
+        node.wait_for_log("was not expanded")
         self.assertFalse((self.folder / "home").exists())
 
     def test_the_supervisor_hears_when_the_node_is_ready(self):

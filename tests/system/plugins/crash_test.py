@@ -40,8 +40,8 @@ class FaultyFieldTest(FieldTest):
             with self.subTest(fault):
                 node = self.let_plan(self.node_with_policy(fault))
                 self.assertEqual(node.exit_code(), -number)
-                self.assertRegex(node.log(), rf"(?s)Z error   node: fatal signal {number.name}.*"
-                                             rf"{FRAME}.*the node crashed in {PLUGIN}")
+                node.wait_for_log_match(rf"(?s)Z error   node: fatal signal {number.name}.*"
+                                        rf"{FRAME}.*the node crashed in {PLUGIN}")
 
 
 class Crashes(FaultyFieldTest):
@@ -60,7 +60,7 @@ class Crashes(FaultyFieldTest):
         node = self.node_with_policy("none")
         node.environment["CRASH_AT_LOAD"] = "1"
         self.assertEqual(node.start().exit_code(), -signal.SIGSEGV)
-        self.assertRegex(node.log(), f"the node crashed in {PLUGIN}")
+        node.wait_for_log_match(f"the node crashed in {PLUGIN}")
 
     def test_a_signal_from_outside_blames_no_plugin(self):
         node = self.faulty_node({"service": [{"plugin": "crashing-service",
@@ -69,7 +69,7 @@ class Crashes(FaultyFieldTest):
         wait_until(lambda: "hanging in stop" in node.log(), "the control thread is in the plugin")
         node.process.send_signal(signal.SIGABRT)
         self.assertEqual(node.exit_code(), -signal.SIGABRT)
-        self.assertIn("another process has sent the signal", node.log())
+        node.wait_for_log("another process has sent the signal")
         self.assertNotRegex(node.log(), "in a call of|crashed in")
 
     def test_the_first_process_of_a_container_ends_too(self):
@@ -126,4 +126,4 @@ class RaftCrashes(FaultyFieldTest):
             node.process.terminate()
         for node in self.nodes:
             self.assertEqual(node.exit_code(), 70)
-            self.assertRegex(node.log(), f"(?s)has not returned from {PLUGIN}.*{FRAME}")
+            node.wait_for_log_match(f"(?s)has not returned from {PLUGIN}.*{FRAME}")

@@ -65,7 +65,7 @@ class Verdicts(FilterFieldTest):
         self.assertEqual(node.redis("SET", "key", "binary"),
                          r"-ERR the filter fickle refused the write: a\x0d\n+OK\xff")
         self.assertEqual(node.get("key"), "kept")
-        self.assertIn("as requested", node.log())
+        node.wait_for_log("as requested")
         self.assertEqual(node.metric('kvhost_plugin_faults_total{plugin="org.test.fickle"'), 4)
         self.assertEqual(node.metric("kvhost_filter_refusals_total{"), 1)
         self.assertIn("fickle has failed on 4 writes", node.kvctl("doctor").stdout)
@@ -139,8 +139,7 @@ class Replacement(FilterFieldTest):
         node = self.node().start().wait_ready()
         node.config |= {"node.plugin_path": [str(BUILT)], "filter": [fickle("a")]}
         self.assertFalse(self.reload(node))
-        self.assertIn("[node] plugin_path has changed, which takes effect only after a restart",
-                      node.log())
+        node.wait_for_log("[node] plugin_path has changed, which takes effect only after a restart")
 
     def test_an_instance_stops_only_after_its_last_check(self):
         node = self.filtered(fickle("old")).start().wait_ready()

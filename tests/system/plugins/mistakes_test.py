@@ -288,4 +288,4 @@ class Crashes(MistakeFieldTest):
                     subprocess.check_output(["addr2line", "-Cfie", file, offset], text=True)
                     for file, offset in re.findall(r"  at (\S+)\+(0x\w+) ", node.log())]
                 self.assertRegex(functions[0], r"make.*\n.*careless.cpp:\d+")
-                self.assertRegex(node.log(), r"  at /\S+/bin/kvhost\+0x")
+                node.wait_for_log_match(r"  at /\S+/bin/kvhost\+0x")

@@ -38,7 +38,7 @@ class Identity(FieldTest):
         node = self.node(solo())
         node.config["node.backup_dir"] = str(node.data / "solo/backups")
         self.assertEqual(node.start("--check-config").exit_code(), 78)
-        self.assertIn("the database's own directory", node.log())
+        node.wait_for_log("the database's own directory")
 
 
 class SoleLeader(SecureFieldTest):
@@ -95,7 +95,7 @@ class CleanStop(FieldTest):
             with contextlib.suppress(OSError, http.client.HTTPException):
                 node.request("PUT", "/v1/kv/a", '{"value":"v"}')
             self.assertEqual(node.exit_code(), 65)
-            self.assertIn("needs a newer kvhost", node.log())
+            node.wait_for_log("needs a newer kvhost")
 
 
 class Hangs(FieldTest):

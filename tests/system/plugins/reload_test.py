@@ -131,7 +131,7 @@ class Editions(SecureFieldTest):
             self.one.kvctl("flush")
         self.assertNotIn("nothing", self.one.kvctl("compact").stdout)
         wait_until(lambda: len(self.one.tables()) == 1, "the engine has merged the tables")
-        self.assertIn('"live-merge" did not finish a manual compaction', self.one.log())
+        self.one.wait_for_log('"live-merge" did not finish a manual compaction')
         self.assertIn("already compact", self.one.kvctl("compact").stdout)
 
 

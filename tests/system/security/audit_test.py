@@ -76,7 +76,7 @@ class Audit(SecureFieldTest):
         self.assertTrue(self.reload(node))
         self.deny(node, 100)
         node.stop()
-        self.assertRegex(node.log(), r"\d+ audit events were dropped")
+        node.wait_for_log_match(r"\d+ audit events were dropped")
 
     def test_a_file_size_limit_drops_events_and_counts_them(self):
         node = self.secure(self.node())

@@ -107,7 +107,7 @@ class ClientCertificates(CertificateFieldTest):
         self.ca.issue("node1-server", "server", f"IP:{node.host}", usage="clientAuth")
         node.start()
         alice = self.keep(wait_until(lambda: Redis(node.host, token("alice")), "the node serves"))
-        self.assertIn("is not valid for server authentication", node.log())
+        node.wait_for_log("is not valid for server authentication")
         node.users_file.write_text(users_text({"root": ["root"]}))
         self.assertTrue(self.reload(node))
         self.assertIn(b"revoked", alice.rest())
@@ -120,7 +120,7 @@ class ClientCertificates(CertificateFieldTest):
         node.start()
         wait_until(lambda: "ready" in node.log() and time.time() > end + 1, "it has expired")
         self.assertTrue(self.reload(node))
-        self.assertIn("has expired", node.log())
+        node.wait_for_log("has expired")
 
     def test_removing_an_authority_closes_the_connections_of_its_certificates(self):
         node = self.encrypt(self.secure(self.node({"metrics.options.tls": True})))

@@ -176,7 +176,7 @@ class JsonWebTokens(SecureFieldTest):
         self.assertEqual(code, 0, text)
         self.one.start().wait_ready()
         self.assertEqual(self.log_in(self.jwt()), "OK")
-        self.assertRegex(self.one.log(), "(?s)key 1 is not a valid public key.*key 2 is not")
+        self.one.wait_for_log_match("(?s)key 1 is not a valid public key.*key 2 is not")
 
     def test_coordinates_without_leading_zeros(self):
         def coordinate(name):

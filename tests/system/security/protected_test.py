@@ -90,14 +90,14 @@ class Transports(MachinesFieldTest):
             self.assertEqual(http("GET", path).status, 403, path)
         self.assertRegex(self.keep(Redis(node.host))("SHUTDOWN"), "^DENIED .*allow_insecure")
         self.assertEqual(self.keep(Tcp(node.host)).greeting[0], FORBIDDEN)
-        self.assertIn("protected mode", node.log())
+        node.wait_for_log("protected mode")
         node.stop()
         node.start("--set", "security.allow_insecure=true").wait_ready()
         self.assertEqual(node.get("k"), "v")
         node.stop()
         self.secure(node).start().wait_ready()
         self.assertEqual(self.keep(Redis(node.host, token("root")))("GET", "k"), "v")
-        self.assertIn("credentials cross the network unencrypted", node.log())
+        node.wait_for_log("credentials cross the network unencrypted")
 
 
 class Peers:
@@ -107,7 +107,7 @@ class Peers:
         stranger.socket.sendall(b"GET /kvhost/hello HTTP/1.1\r\nHost: h\r\n\r\n")
         self.assertRegex(stranger.rest(), b"^(HTTP/1.1 401|$)")
         wait_until(lambda: "refused a connection from 10.78.0.100" in nodes[0].log(), "it logs")
-        self.assertIn("peers are not authenticated", nodes[0].log())
+        nodes[0].wait_for_log("peers are not authenticated")
 
         joiner = self.joiner(nodes).start()
         wait_until(lambda: self.local_kvctl(nodes[0], "put", "k", "v").returncode == 0, "it writes")

@@ -110,7 +110,7 @@ class Clients(TlsFieldTest):
         line = {"plugin": "tiny-line", "options.listen": f"{node.host}:0"}
         node.config["transport"].append(line)
         self.assertEqual(node.start().exit_code(), 78)
-        self.assertIn("opens its own sockets", node.log())
+        node.wait_for_log("opens its own sockets")
         line["options.tls"] = False
         self.await_ready(node.start())
 
@@ -358,7 +358,7 @@ class RaftInit(TlsFieldTest):
             shutil.copy(files / f"server.{kind}", files / f"peer.{kind}")
             self.assertFalse(self.reload(self.nodes[1]))
             self.assertIn("!!  node2 reload", self.shell(command).stdout)
-        self.assertIn("is not signed by an authority in tls_ca", self.nodes[1].log())
+        self.nodes[1].wait_for_log("is not signed by an authority in tls_ca")
         for kind in ("crt", "key"):
             shutil.copy(files / f"good.{kind}", files / f"peer.{kind}")
         self.assertTrue(self.reload(self.nodes[1]))

@@ -60,7 +60,7 @@ class RaftPreserves(ShardedFieldTest):  # also under TSan
         one.put(key_in(4096, 8191), "x" * 2_000_000)
         trap.release()
         one.kvctl("shard", "wait")
-        self.assertIn("the copy starts again", one.log())
+        one.wait_for_log("the copy starts again")
         self.assertEqual(self.contents(), values)
 
     def test_an_expired_key_does_not_return_on_a_target_whose_clock_is_behind(self):

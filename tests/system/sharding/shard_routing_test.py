@@ -173,7 +173,7 @@ class RaftFailures(ShardedFieldTest):
         service[0]["options"]["shard"] = "other"
         one.config["service"] = service
         self.assertEqual(one.start().exit_code(), 78)
-        self.assertIn("data belongs to shard1", one.log())
+        one.wait_for_log("data belongs to shard1")
 
 
 class RaftMistakes(ShardedFieldTest):
@@ -263,7 +263,7 @@ class RaftInPlace(ShardedFieldTest):
         first, = self.shards(1)
         alone = self.node({"service": first.config["service"]})
         self.assertEqual(alone.start().exit_code(), 78)
-        self.assertIn("must be a raft group", alone.log())
+        alone.wait_for_log("must be a raft group")
 
         used, = self.start(self.new_group())
         used.put("mine")

@@ -31,7 +31,7 @@ class Failures:
             node.config["replication.options.bootstrap"] = bootstrap
             node.start()
             self.check_serves(self.group, self.old)
-        self.assertRegex(node.log(), f"keeps running {self.old}.*kvctl cluster change-strategy")
+        node.wait_for_log_match(f"keeps running {self.old}.*kvctl cluster change-strategy")
         self.assertNotIn("differs", node.kvctl("doctor", check=False).stdout)
         change(self.group)
         self.check_serves(self.group, self.new)
@@ -49,7 +49,7 @@ class Failures:
         leader.stop()
         stale.config["replication.options.bootstrap"] = "new"
         self.assertEqual(stale.start().exit_code(), 78)
-        self.assertIn("may lack later writes", stale.log())
+        stale.wait_for_log("may lack later writes")
         self.start(self.edit(self.group, self.new))
         self.assertEqual(stale.get("late"), "v")
 
@@ -146,7 +146,7 @@ class Failures:
         first, second, third = wait_until(attempt, "the change is committed")
         self.edit(self.group, self.old)
         self.assertEqual(third.start().exit_code(), 78)
-        self.assertIn(f"has changed its strategy to {self.new}", third.log())
+        third.wait_for_log(f"has changed its strategy to {self.new}")
         kvctl("cluster", "recover", third.data)
         self.check_serves(self.start(self.edit([third], self.old)), self.old)
         third.stop()
@@ -186,7 +186,7 @@ class StoredFiles(ChangeFieldTest):
         self.edit(nodes, NONE)
         path.write_text("{")
         self.assertEqual(second.start().exit_code(), 78)
-        self.assertIn("Start it with its previous [replication] section", second.log())
+        second.wait_for_log("Start it with its previous [replication] section")
         path.write_text(f" {fixture}")
         second.start()
         self.check_serves(nodes, LEADER_FOLLOWER)

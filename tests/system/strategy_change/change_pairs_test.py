@@ -122,7 +122,7 @@ class ThreeMembersWithRaft(PairFieldTest):
             nodes.pop(index).stop()
             self.assertEqual([node.exit_code() for node in nodes], [0, 0])
             self.assertEqual(nodes[0].start().exit_code(), 78)
-            self.assertIn("this node has retired", nodes[0].log())
+            nodes[0].wait_for_log("this node has retired")
         kvctl("cluster", "recover", nodes[0].data)
         self.assertEqual(nodes[0].start().wait_ready().get("kept"), "v")
 

@@ -78,7 +78,7 @@ class ProxyProtocol(ProxyFieldTest):
             self.assertNotIn("addr=", self.exchange(node, RESP, text_header() + header + INFO))
         self.assertIn("400", self.exchange(node, HTTP, text_header() + request(), source=STRANGER))
         for transport in "resp", "http":
-            self.assertRegex(node.log(), f"{transport}: .*{STRANGER}.*does not list its address")
+            node.wait_for_log_match(f"{transport}: .*{STRANGER}.*does not list its address")
 
     def test_a_bad_header_closes_the_connection(self):
         node = self.proxied({"security.login_timeout": "1s"}).start().wait_ready()
@@ -89,7 +89,7 @@ class ProxyProtocol(ProxyFieldTest):
                        binary_header(extensions=bytes(5000)), SIGNATURE + b"\x21\x11\0\1x"):
             self.assertEqual(self.exchange(node, RESP, header + INFO), "", header)
         self.assertEqual(self.exchange(node, RESP, b"PROXY TCP4"), "")
-        self.assertIn("PROXY protocol is missing", node.log())
+        node.wait_for_log("PROXY protocol is missing")
         self.assertIn(" addr=127.0.0.5", self.exchange(node, RESP, good + INFO))
 
     def test_protected_mode_goes_by_the_client(self):

@@ -34,7 +34,7 @@ class UnknownBatch:
         node.kill()
         self.rewrite_log(node)
         self.assertEqual(node.start().exit_code(), 65)
-        self.assertIn("upgrade this node", node.log())
+        node.wait_for_log("upgrade this node")
 
 
 class Raft(UnknownBatch, FieldTest):
