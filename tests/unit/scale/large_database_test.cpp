@@ -35,6 +35,8 @@ TEST_CASE("filters and fences are resident while they fit, and paged beyond that
   Story story(options);
   put_range(story, 0, 20'000);
   story.compact();
+  // The policy goes on to merge small tables, and its outputs stay closed until they are read.
+  settle(story);
   read_some(story, 20'000);
   const Statistics small = settle(story);
   CHECK_FALSE(small.pages_indexes);
