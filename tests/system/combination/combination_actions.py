@@ -163,6 +163,9 @@ class ActionsFieldTest(ClusterFieldTest):
             return command.result().returncode == 0
         wait_until(is_replaced, f"{new.id} replaces {old.id}")
         new.wait_ready()
+        if new is old:
+            # Otherwise the member keeps the backups of its former directory, and a gap after them.
+            ask(new, "service", "backup", "accept-target")
 
     def undo(self):
         prefix = f"{START}undo/"
