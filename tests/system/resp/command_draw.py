@@ -181,6 +181,10 @@ class Draw:
                 [self.word("GET"), kind, at], [self.word("SET"), kind, at, self.integer()],
                 [self.word("INCRBY"), kind, at, self.integer()],
                 [self.word("OVERFLOW"), self.word(self.pick(["WRAP", "SAT", "FAIL", "FALL"]))]])
+            # Redis's own arithmetic overflows here, and saturates at the maximum.
+            if (b"sat" in map(bytes.lower, words) and words[-4].lower() == b"set"
+                    and words[-1] == number(-2**63) and kind[:1] == b"i" and kind != b"i64"):
+                words[-1] = number(-2**62)
         return words
 
     # ---- keys

@@ -224,6 +224,12 @@ TEST_CASE("resp session: bits that are written as they were are no change to WAT
   CHECK(with.ask("multi\r\nexec\r\n") == "+OK\r\n*-1\r\n");
 }
 
+TEST_CASE("resp session: the lowest integer saturates a signed field at its minimum") {
+  Conversation with;
+  CHECK(with.ask("bitfield k overflow sat set i7 0 -9223372036854775808 get i7 0\r\n") ==
+        "*2\r\n:0\r\n:-64\r\n");
+}
+
 TEST_CASE("resp session: a transaction that begins anew does not take its own writes for others'") {
   Conversation with(Completion::kManual);
   with.ask("watch k\r\nmulti\r\nset k v\r\nappend other x\r\n");
