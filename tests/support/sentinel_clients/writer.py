@@ -9,13 +9,16 @@ import sys
 import time
 
 from redis import RedisError, Sentinel
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
 name, prefix, *members = sys.argv[1:]
 options = {"socket_timeout": 1, "password": os.environ.get("SECRET")}
 if "CA" in os.environ:
     options |= {"ssl": True, "ssl_ca_certs": os.environ["CA"]}
 sentinels = [(host, int(port)) for host, port in (one.split(":") for one in members)]
-master = Sentinel(sentinels, sentinel_kwargs=options, **options).master_for(name)
+ask_once = options | {"retry": Retry(NoBackoff(), 0)}
+master = Sentinel(sentinels, sentinel_kwargs=ask_once, **options).master_for(name)
 for number in itertools.count():
     try:
         master.set(f"{prefix}{number}", "v")
