@@ -158,7 +158,10 @@ Status unreachable_target(const Archive& archive, const ArchiveLinks& links,
         return value > (is_time ? run.last_ms : run.leg.last);
       })) {
     return refuse(StatusCode::INVALID_ARGUMENT, kBeyondArchive,
-                  target + " is beyond the end of the archive, which --latest restores");
+                  target +
+                      " is beyond the end of the archive. If the node still has its data, run "
+                      "`kvctl service backup copy-history` on it and restore again. Otherwise, "
+                      "--latest restores the archive without the later writes");
   }
   return refuse(StatusCode::CORRUPTION, kBrokenChain,
                 "no backup leads to " + target +

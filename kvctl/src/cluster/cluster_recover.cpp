@@ -40,8 +40,8 @@ Status run_cluster_recover(Invocation& call) {
       data_dir +
           " is now the seed (first node) of a new cluster and holds the writes up to log index " +
           std::to_string(replayed->last_index) +
-          ". Later writes are lost. Start this node, then start the others with empty data "
-          "directories.",
+          ". Later writes are lost. Delete the nodes that will not return from `peers`. "
+          "Start this node, then start the others with empty data directories.",
       {{"directory", data_dir}, {"last_index", replayed->last_index}});
   return {};
 }

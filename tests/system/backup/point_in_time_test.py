@@ -132,7 +132,7 @@ class Directory(Recovery, FieldTest):
         for target, cause in [("2999-01-01T00:00:00Z", "in the future" + available),
                               ("2020-01-01T00:00:00Z", "precedes the oldest backup" + available),
                               (1, "precedes the oldest backup" + available),
-                              (version + 2, "beyond the end" + available),
+                              (version + 2, "beyond the end.*copy-history" + available),
                               ((reach + timedelta(milliseconds=1)).isoformat(),
                                "(beyond the end|in the future)" + available),
                               ("2026-03-01T12:00:00", "no time zone")]:

@@ -140,6 +140,7 @@ std::string Formation::awaited() const {
          (missing_.empty() ? "" : "; not connected to " + missing_) +
          (settings_.is_seed
               ? "; start each peer with an empty data directory, or remove it from the peers option"
+                " and restart this node"
               : "");
 }
 

@@ -235,7 +235,7 @@ func (n *Node) judge(mine hello, others []hello, missing []string) (waits string
 	if len(missing) > 0 {
 		sort.Strings(missing)
 		if mine.IsSeed {
-			missing = append(missing, "start each peer with an empty data directory, or remove it from the peers option")
+			missing = append(missing, "start each peer with an empty data directory, or remove it from the peers option and restart this node")
 		}
 		return strings.Join(missing, "; "), nil
 	}
