@@ -131,7 +131,7 @@ void Sentinel::describe(Arguments words, ReplyWriter& reply) const {
         "GET-MASTER-ADDR-BY-NAME with a name; use `kvctl cluster` to change the cluster");
   }
   if (!lists_masters && !is_named) {
-    return reply.error("ERR No such master with that name; this cluster's is named " + known->name);
+    return reply.error("ERR No such master with that name; the master is named " + known->name);
   }
   if (lists_masters || is("master", "primary")) {
     // To ask the next member, node-redis needs an error, and redis-py an entry that is down.
