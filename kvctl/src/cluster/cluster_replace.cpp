@@ -88,8 +88,7 @@ class ReplaceJob {
   // distinguish the new member from the old one.
   Result<ReplacementStep> plan(const std::vector<Member>& members) {
     const auto is_silent = [](const Member& member) {
-      return !member.reached() && member.failure.code() != StatusCode::UNAUTHENTICATED &&
-             member.failure.code() != StatusCode::FORBIDDEN && !is_tls_failure(member.failure);
+      return !member.reached() && !rejects_us(member);
     };
     if (!has_begun_ || !std::ranges::all_of(members, is_silent)) {
       return plan_replacement(members, state_);

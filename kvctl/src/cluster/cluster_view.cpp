@@ -208,9 +208,15 @@ Member* best_member(std::vector<Member>& members, const std::string& node) {
   return leader != nullptr ? leader : any;
 }
 
+bool rejects_us(const Member& member) {
+  return member.failure.code() == StatusCode::UNAUTHENTICATED ||
+         member.failure.code() == StatusCode::FORBIDDEN || is_tls_failure(member.failure);
+}
+
 Status nobody_answers(const std::vector<Member>& members) {
-  return members.empty() ? Status(StatusCode::CONNECTION_FAILED, "no endpoint was given")
-                         : members.front().failure;
+  if (members.empty()) return {StatusCode::CONNECTION_FAILED, "no endpoint was given"};
+  const auto rejecting = std::ranges::find_if(members, rejects_us);
+  return (rejecting == members.end() ? members.front() : *rejecting).failure;
 }
 
 Status nobody_replicates() {

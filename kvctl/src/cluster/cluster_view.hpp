@@ -47,6 +47,9 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
 // The endpoint whose node has this id, else the leader, else the first that answers; null: none
 // does.
 Member* best_member(std::vector<Member>& members, const std::string& node);
+// Whether the member is running, but TLS or the login has failed.
+bool rejects_us(const Member& member);
+// Prefers such a rejection to the failure of a member that is merely down.
 Status nobody_answers(const std::vector<Member>& members);
 // What a command for clusters answers where there is none.
 Status nobody_replicates();

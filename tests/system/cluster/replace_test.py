@@ -170,10 +170,11 @@ class Replace:
             node.kill()
             crt, key = authority.issue(node.id, "server", f"IP:{node.host}")
             node.config |= {"security.tls.cert": str(crt), "security.tls.key": str(key)}
-        for node in (leader, other):
-            node.start()
+        other.start()  # The first endpoint stays down, which must not hide the cause.
         self.assertNotEqual(command.process.wait(PATIENCE_S), 0)
         self.assertIn("TLS", command.output().split("kvctl:")[-1])
+        self.assertIn("TLS", kvctl("--endpoint", f"{leader.endpoint},{other.endpoint}", "cluster",
+                                   "check", check=False).stderr)
 
     def test_refusals_change_nothing(self):
         leader, (other, lost) = self.running(3)
