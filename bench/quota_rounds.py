@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures the cost of quotas, and how a rate limit protects a user from a flooding neighbor.
 
-Run it with scripts/bench --quotas. docs/BENCHMARKS.md describes the method.
+Run it with scripts/bench --quotas. bench/README.md describes the method.
 """
 
 import argparse

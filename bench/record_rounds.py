@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares the engine's table sizes and reads with RocksDB's, on Debian's package index.
 
-Run it with scripts/bench --records. docs/BENCHMARKS.md describes the method.
+Run it with scripts/bench --records. bench/README.md describes the method.
 """
 
 import argparse

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures the cost of grants, and compares TLS throughput with redis-server's.
 
-Run it with scripts/bench --security. docs/BENCHMARKS.md describes the method.
+Run it with scripts/bench --security. bench/README.md describes the method.
 """
 
 import argparse

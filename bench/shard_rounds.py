@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures what routing costs on one shard, and how long a move pauses writes.
 
-Run it with scripts/bench --shards. docs/BENCHMARKS.md describes the method.
+Run it with scripts/bench --shards. bench/README.md describes the method.
 """
 
 import argparse

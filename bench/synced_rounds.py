@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares synced writes and locks over the network with redis-server, Valkey and Kvrocks.
 
-Run it with scripts/bench --synced. docs/BENCHMARKS.md describes the method.
+Run it with scripts/bench --synced. bench/README.md describes the method.
 """
 
 import argparse

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures what watches cost writers, and compares their delivery with etcd's.
 
-Run it with scripts/bench --watch. docs/BENCHMARKS.md describes the method.
+Run it with scripts/bench --watch. bench/README.md describes the method.
 """
 
 import argparse

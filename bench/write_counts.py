@@ -3,7 +3,7 @@
 an idle server costs.
 
 Run it with scripts/bench --counts. It needs perf with access to tracepoints, and servers that use
-jemalloc. docs/BENCHMARKS.md describes the method.
+jemalloc. bench/README.md describes the method.
 """
 
 import argparse
