@@ -109,6 +109,12 @@ class Pruning(FieldTest):
         self.place = self.folder / "offsite"
         self.one = with_backups(self.node(), directory=self.place, keep=2)
 
+    def assert_kept_after_accepting_the_target(self, names):
+        """The node then counts all backups as its own, so only their origin protects them."""
+        self.one.kvctl("service", "backup", "accept-target")
+        new = [now(self.one) for _ in range(2)]
+        self.assertEqual(list(listed(self.place)), names + new)
+
     def test_an_empty_database_does_not_prune_the_backups_of_the_lost_one(self):
         node = self.one.start().wait_ready()
         node.put("key")
@@ -122,6 +128,7 @@ class Pruning(FieldTest):
         self.assertNotEqual(found[good[0]]["database"], found[new[1]]["database"])
         self.assertRegex(kvctl("backup", "list", self.place).stdout,
                          "{name}.* {database} +{incarnation}".format(**found[good[0]]))
+        self.assert_kept_after_accepting_the_target(good)
 
     def test_the_backups_before_a_restore_stay_until_they_are_removed(self):
         node = self.one.start().wait_ready()
@@ -139,6 +146,7 @@ class Pruning(FieldTest):
         kvctl("backup", "remove", self.place / last)
         self.assertEqual(list(listed(self.place)), [restored, *new[1:]])
         self.assertIn("not a backup", refusal(kvctl("backup", "remove", node.data, check=False)))
+        self.assert_kept_after_accepting_the_target([restored])
 
     def test_only_a_database_that_is_older_than_ids_prunes_backups_without_one(self):
         old = self.node({"metrics.plugin": "none"})

@@ -36,6 +36,15 @@ class Audit(SecureFieldTest):
         self.audit(node, event="reload", ok=False)
         self.audit(node, event="denial")
 
+    def test_a_reload_moves_the_log_to_another_file(self):
+        node = self.secure_node()
+        old, node.audit_file = node.audit_file, self.folder / "moved"
+        node.config["security.audit.file"] = str(node.audit_file)
+        self.assertTrue(self.reload(node))
+        self.deny(node, 1)
+        self.audit(node, event="denial")
+        self.assertNotIn("denial", old.read_text())
+
     def test_a_deleted_file_is_created_again_or_its_events_are_counted(self):
         node = self.secure(self.node())
         node.audit_file = self.folder / "logs/audit"
