@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures what a history retention costs a node in speed and space, and compares undo with import.
 
-Run it with scripts/bench --history. docs/BENCHMARKS.md describes the method.
+Run it with scripts/bench --history. bench/README.md describes the method.
 """
 
 import argparse

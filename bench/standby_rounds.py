@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures the write latency of three raft voters while the link to their standby is slow or cut.
 
-Run it with scripts/bench --standby. docs/BENCHMARKS.md describes the method.
+Run it with scripts/bench --standby. bench/README.md describes the method.
 """
 
 import argparse
