@@ -25,6 +25,8 @@ Result<BackupInfo> read_info(FileSystem& files, const std::string& backup) {
   const std::string path = info_path(backup);
   KVHOST_TRY_ASSIGN(const bool there, files.exists(path));
   if (!there) {
+    KVHOST_TRY_ASSIGN(const bool has_directory, files.exists(backup));
+    if (!has_directory) return Status(StatusCode::INVALID_ARGUMENT, backup + ": no such directory");
     return Status(StatusCode::INVALID_ARGUMENT,
                   path + ": file not found; specify the backup's own directory, not its parent");
   }

@@ -114,6 +114,8 @@ TEST_CASE("backup: taken names, open databases and full directories are refused"
         StatusCode::CONFLICT);
   CHECK(restore_backup(database.disk, "backups", "other").status().code() ==
         StatusCode::INVALID_ARGUMENT);
+  CHECK(restore_backup(database.disk, "backups/mondy", "other").status().message() ==
+        "backups/mondy: no such directory");
   CHECK(database.contents_of("db") == database.contents());
   REQUIRE(database.disk.create_directories("empty").is_ok());
   CHECK(restore_backup(database.disk, "backups/monday", "empty").has_value());
