@@ -13,7 +13,9 @@ std::string SourcePlace::to_string() const {
   return text;
 }
 
-std::string Diagnostic::to_string() const { return place.to_string() + ": " + text; }
+std::string Diagnostic::to_string() const {
+  return place.source ? place.to_string() + ": " + text : text;
+}
 
 void Diagnostics::add(SourcePlace place, std::string text) {
   items_.push_back({std::move(place), std::move(text)});

@@ -205,9 +205,7 @@ Result<std::string> Node::reload() {
     security_.audit(
         {.event = "reload", .is_ok = false, .detail = diagnostics.to_status().message()});
     publish_pages();
-    for (const auto& item : diagnostics.items()) {
-      node_log_.error(item.place.source ? item.to_string() : item.text);
-    }
+    for (const auto& item : diagnostics.items()) node_log_.error(item.to_string());
     const std::string failure = "reloading the configuration failed; nothing was changed";
     node_log_.error(failure);
     return diagnostics.to_status().with_context(failure);

@@ -1,6 +1,7 @@
 """An outsider's filter: what it sees, its faults, and its replacement while the node runs."""
 import json
 import shutil
+import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -140,6 +141,10 @@ class Replacement(FilterFieldTest):
         node.config |= {"node.plugin_path": [str(BUILT)], "filter": [fickle("a")]}
         self.assertFalse(self.reload(node))
         node.wait_for_log("[node] plugin_path has changed, which takes effect only after a restart")
+        refused = subprocess.run([BUILD / "bin/kvhost", "--reload", str(node.process.pid)],
+                                 capture_output=True, text=True, timeout=60)
+        self.assertIn("plugin_path has changed", refused.stderr)
+        self.assertNotIn("the defaults", refused.stderr)
 
     def test_an_instance_stops_only_after_its_last_check(self):
         node = self.filtered(fickle("old")).start().wait_ready()
