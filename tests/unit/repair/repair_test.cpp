@@ -109,6 +109,20 @@ TEST_CASE("repair: only the corrupt block of a table is lost, and its keys are r
   }
 }
 
+TEST_CASE("repair: a corrupt block is also found without a MANIFEST") {
+  for (const std::string& corrupt : DamagedDatabase().tables()) {
+    DamagedDatabase database;
+    database.disk.flip_bits(corrupt, 100, 0x01);  // in the first data block
+    REQUIRE(database.disk.remove("db/CURRENT").is_ok());
+    const RepairReport report = repair(database);
+    INFO(corrupt << "\n" << all_lines(report.lost));
+    CHECK_FALSE(report.had_tree);
+    CHECK(report.tables_lost + report.tables_salvaged == 1);
+    CHECK(all_lines(report.lost).find(corrupt.substr(corrupt.rfind('/') + 1)) != std::string::npos);
+    CHECK(database.contents_of("new").at("c") == "in the log");
+  }
+}
+
 TEST_CASE("repair: records of the log behind a damaged one are kept, the gap is told") {
   DamagedDatabase database;
   const std::string segment = last_used_segment(database);
