@@ -2,9 +2,16 @@
 // functions, where Lua's hook does not run.
 #include <algorithm>
 #include <cstdlib>
+#include <string>
 
 #include "kvhost/detail/boundary.hpp"
 #include "script/script_run.hpp"
+
+// Null unless the process uses jemalloc.
+extern "C" [[gnu::weak, gnu::visibility("default")]] int mallctl(const char* name, void* old_value,
+                                                                 std::size_t* old_size,
+                                                                 void* new_value,
+                                                                 std::size_t new_size);
 
 namespace kvhost::resp {
 namespace {
@@ -69,8 +76,16 @@ void* allocate_for_lua(void* context, void* block, std::size_t old_size,
   }
   run.heap_bytes += growth;
   run.own_bytes += growth;
+  run.peak_bytes = std::max(run.peak_bytes, run.own_bytes);
   pace_collector(run);
   return resized;
+}
+
+void return_freed_pages() {
+  unsigned arena = 0;
+  std::size_t size = sizeof(arena);
+  if (mallctl == nullptr || mallctl("thread.arena", &arena, &size, nullptr, 0) != 0) return;
+  mallctl(("arena." + std::to_string(arena) + ".purge").c_str(), nullptr, nullptr, nullptr, 0);
 }
 
 }  // namespace kvhost::resp

@@ -14,6 +14,9 @@ namespace {
 constexpr int kInstructionsPerHook = 100;
 // An interpreter that has grown beyond this is replaced, together with its compiled scripts.
 constexpr int64_t kKeptHeapBytes = 8 << 20;
+// After a script that needed more, the thread gives the memory back. Otherwise each script thread
+// would keep that much as garbage or in its allocator's arena, where no budget counts it.
+constexpr int64_t kKeptScriptBytes = 2 << 20;
 constexpr const char* kChunkName = "@user_script";
 constexpr const char* kEnvironment = "environment";
 
@@ -107,6 +110,8 @@ int prepare_interpreter(lua_State* lua) {
   return 0;
 }
 
+int collect_garbage(lua_State* lua) { return lua_gc(lua, LUA_GCCOLLECT, 0); }
+
 Status stopped_script(const std::string& cause) {
   return {StatusCode::INVALID_ARGUMENT,
           "the script was stopped and wrote nothing, because it " + cause};
@@ -179,6 +184,10 @@ Result<bool> Sandbox::run(const ScriptCall& call, const ScriptLimits& limits, Sc
   KVHOST_INVARIANT(!run_->is_in_cjson, "a call of cjson ends with its script");
   Status stop = std::exchange(run_->stop, {});
   if (run_->heap_bytes > kKeptHeapBytes || run_->has_erased_string) close();
+  if (run_->peak_bytes > kKeptScriptBytes) {
+    if (lua_ != nullptr && lua_cpcall(lua_, &collect_garbage, nullptr) != 0) close();
+    return_freed_pages();
+  }
   if (!stop.is_ok()) return stop;
   if (!has_ended) return stopped_script("ran out of memory or stack space");
   return execution.has_compiled;

@@ -48,6 +48,7 @@ struct ScriptRun {
   // The allocator's state; see heap.cpp.
   lua_State* collector = nullptr;  // null while the allocator must not request a collection
   int64_t collect_at_bytes = INT64_MAX;
+  int64_t peak_bytes = 0;  // of own_bytes
   std::size_t unclocked_work = 0;
   bool is_in_cjson = false;
   std::span<char> json_input;      // the Lua string that cjson is decoding
@@ -70,6 +71,8 @@ inline int call_original(lua_State* lua) { return lua_tocfunction(lua, lua_upval
 // heap.cpp: the lua_Alloc, whose context is a ScriptRun.
 void* allocate_for_lua(void* context, void* block, std::size_t old_size,
                        std::size_t new_size) noexcept;
+// heap.cpp: returns the pages that this thread has freed to the kernel.
+void return_freed_pages();
 // argument_lists.cpp: sets the globals KEYS and ARGV.
 void set_argument_lists(lua_State* lua, Arguments keys, Arguments arguments);
 // cjson_calls.cpp and string_search.cpp: wrappers of library functions.

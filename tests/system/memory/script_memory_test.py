@@ -80,3 +80,24 @@ class LargeResults(FieldTest):
         refused = sum(reply.startswith(b"-TIMEOUT the script wrote nothing") for reply in replies)
         self.assertGreater(refused, 0)
         self.assertLessEqual(int(self.connect()("GET", "n") or 0), len(clients) - refused)
+
+
+class Garbage(FieldTest):
+    def test_script_threads_keep_no_memory_of_finished_scripts(self):
+        # The results are small, so the budget for requests sees none of this memory.
+        for script, result in (
+                ("return #string.rep(string.rep('x', 65536), 96)", 6 << 20),
+                ("return #string.rep(string.rep('x', 65536), 20)", 20 << 16),
+                ("local t = {} for i = 1, 200000 do t[i] = {i} end return #t", 200000)):
+            with self.subTest(script):
+                node = self.node({"engine.memory": "64MiB"}).start().wait_ready()
+
+                def evaluate(_):
+                    with contextlib.closing(Redis(node.host)) as client:
+                        return client("EVAL", script, 0)
+
+                before = node.memory_mib("VmRSS")
+                with ThreadPoolExecutor(16) as pool:
+                    self.assertEqual(set(pool.map(evaluate, range(16))), {result})
+                if not SANITIZED:
+                    self.assertLess(node.memory_mib("VmRSS") - before, 16)
