@@ -34,7 +34,9 @@ succeeds "$install_deps" --etcd
 prints '^apt-get install .* libnghttp2-dev libprotobuf-dev protobuf-compiler$'
 succeeds "$install_deps" --lint
 prints '^apt-get install .* clang-tidy '
-does_not_print '[ -]redis'
+# go vet compiles the tests' Redis client, but the linters need no server and no other client.
+prints '^apt-get install .* golang-gopkg-redis.v5-dev'
+does_not_print ' (python3-)?redis'
 fails "$install_deps" --nodes
 does_not_print apt-get
 succeeds "$install_deps" --default
