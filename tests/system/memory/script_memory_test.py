@@ -90,7 +90,8 @@ class Garbage(FieldTest):
                 ("return #string.rep(string.rep('x', 65536), 20)", 20 << 16),
                 ("local t = {} for i = 1, 200000 do t[i] = {i} end return #t", 200000)):
             with self.subTest(script):
-                node = self.node({"engine.memory": "64MiB"}).start().wait_ready()
+                node = self.node({"engine.memory": "64MiB",
+                                  "node.request_timeout": f"{PATIENCE_S}s"}).start().wait_ready()
 
                 def evaluate(_):
                     with contextlib.closing(Redis(node.host)) as client:
