@@ -19,10 +19,10 @@ if(TARGET kvhost AND TARGET kvhost_client)
     PUBLIC kvhost_test_support kvhost::client PRIVATE Catch2::Catch2 kvhost_warnings)
 endif()
 
-if(TARGET replication-raft AND EXISTS /usr/share/gocode/src/gopkg.in/redis.v5)
+if(KVHOST_GO_ENVIRONMENT AND EXISTS /usr/share/gocode/src/gopkg.in/redis.v5)
   set(go_source ${CMAKE_CURRENT_SOURCE_DIR}/sentinel_clients/writer.go)
   add_custom_command(OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/sentinel_writer
-    DEPENDS ${go_source} kvhost_raft_core VERBATIM
+    DEPENDS ${go_source} $<TARGET_NAME_IF_EXISTS:kvhost_raft_core> VERBATIM
     COMMAND ${KVHOST_GO_ENVIRONMENT} ${KVHOST_GO} build -trimpath -buildmode=pie "-ldflags=-s -w"
       -o ${CMAKE_CURRENT_BINARY_DIR}/sentinel_writer ${go_source})
   add_custom_target(kvhost_sentinel_writer ALL DEPENDS ${CMAKE_CURRENT_BINARY_DIR}/sentinel_writer)

@@ -7,6 +7,11 @@ if(NOT KVHOST_GO OR NOT KVHOST_GO_ETCD)
 (apt-get install golang-go golang-etcd-server-dev)")
   return()
 endif()
+cmake_path(GET KVHOST_GO_ETCD PARENT_PATH go_path)
+set(KVHOST_GO_ENVIRONMENT
+  ${CMAKE_COMMAND} -E env CGO_ENABLED=1 CC=${CMAKE_C_COMPILER} KVHOST_GOCODE=${go_path}
+  GOCACHE=${CMAKE_BINARY_DIR}/go-cache ${PROJECT_SOURCE_DIR}/scripts/with-go)
+set(KVHOST_GO_ENVIRONMENT ${KVHOST_GO_ENVIRONMENT} CACHE INTERNAL "how go is run")
 if(KVHOST_SANITIZE MATCHES "thread")
   kvhost_leave_out(replication-raft "the thread sanitizer does not support Go")
   return()
@@ -14,11 +19,6 @@ endif()
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 
 file(GLOB_RECURSE go_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/core/src/*.go)
-cmake_path(GET KVHOST_GO_ETCD PARENT_PATH go_path)
-set(KVHOST_GO_ENVIRONMENT
-  ${CMAKE_COMMAND} -E env CGO_ENABLED=1 CC=${CMAKE_C_COMPILER} KVHOST_GOCODE=${go_path}
-  GOCACHE=${CMAKE_BINARY_DIR}/go-cache ${PROJECT_SOURCE_DIR}/scripts/with-go)
-set(KVHOST_GO_ENVIRONMENT ${KVHOST_GO_ENVIRONMENT} CACHE INTERNAL "how go is run")
 
 # Not *.so: the host takes every such file in a plugin directory for a plugin.
 set(core_name replication-raft-core.so.1)
