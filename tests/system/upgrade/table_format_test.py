@@ -5,7 +5,9 @@ from shards import many
 
 
 def versions(node):
-    return {path.read_bytes()[8] for path in node.tables()}
+    # The node deletes a merge's inputs in the background, so a listed table can disappear.
+    return wait_until(lambda: {path.read_bytes()[8] for path in node.tables()},
+                      "each listed table can be read")
 
 
 def rewrite(node, values):
