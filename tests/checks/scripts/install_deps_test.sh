@@ -36,7 +36,8 @@ succeeds "$install_deps" --lint
 prints '^apt-get install .* clang-tidy '
 # go vet compiles the tests' Redis client, but the linters need no server and no other client.
 prints '^apt-get install .* golang-gopkg-redis.v5-dev'
-does_not_print ' (python3-)?redis'
+does_not_print ' redis'
+does_not_print '[-]redis([^.]|$)'
 fails "$install_deps" --nodes
 does_not_print apt-get
 succeeds "$install_deps" --default
