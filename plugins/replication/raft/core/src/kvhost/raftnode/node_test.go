@@ -20,6 +20,19 @@ func threeNodes(t *testing.T) *fakeCluster {
 	c := newFakeCluster(t, "node1", "node2", "node3")
 	c.start("node1", "node2", "node3")
 	c.ready(c.names...)
+	// A node takes part before it reports the end of its first snapshot. If it crashed in between,
+	// the sender would keep its whole log until the transfer timed out.
+	for _, name := range c.names {
+		node := c.hosts[name].node
+		c.eventually(name+" sends no snapshot", func() (isIdle bool) {
+			node.onLoop(node.life, func(r *runningRaft) {
+				r.snapshots.mu.Lock()
+				defer r.snapshots.mu.Unlock()
+				isIdle = len(r.snapshots.transfers) == 0
+			})
+			return isIdle
+		})
+	}
 	return c
 }
 
