@@ -51,6 +51,9 @@ class OneMember:
         leader, victim, _ = nodes = self.filled_cluster()
         (victim.data / "audit.log").write_text("kept")
         for fault in corrupt_manifest, corrupt_log, corrupt_identity, lose_log, lose_current:
+            # A single table is not merged, so the kill leaves none that the next start deletes.
+            victim.kvctl("compact")
+            wait_until(lambda: len(own_files(victim, "*.sst")) == 1, "it has one table")
             for key in "fresh", "later", "last":
                 leader.put(key)
                 victim.get(key)
