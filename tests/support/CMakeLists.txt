@@ -29,10 +29,10 @@ if(KVHOST_GO_ENVIRONMENT AND EXISTS /usr/share/gocode/src/gopkg.in/redis.v5)
 endif()
 
 # etcd's Go client. With these flags it shares the raft plugin's packages in Go's cache.
-if(TARGET transport-etcd AND TARGET replication-raft)
+if(TARGET transport-etcd AND KVHOST_GO_ENVIRONMENT)
   file(GLOB go_sources CONFIGURE_DEPENDS etcd_client/*.go)
   add_custom_command(OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/etcd_client
-    DEPENDS ${go_sources} kvhost_raft_core VERBATIM
+    DEPENDS ${go_sources} $<TARGET_NAME_IF_EXISTS:kvhost_raft_core> VERBATIM
     COMMAND ${KVHOST_GO_ENVIRONMENT} ${KVHOST_GO} build -trimpath -buildmode=pie "-ldflags=-s -w"
       -o ${CMAKE_CURRENT_BINARY_DIR}/etcd_client ${go_sources})
   add_custom_target(kvhost_etcd_client ALL DEPENDS ${CMAKE_CURRENT_BINARY_DIR}/etcd_client)

@@ -18,7 +18,7 @@ if(TARGET kvhost AND TARGET kvctl AND TARGET kvhost_client AND TARGET transport-
     target_compile_definitions(test_netns PRIVATE KVHOST_HAS_ETCD_CLIENT)
     add_dependencies(test_netns kvhost_etcd_client transport-etcd)
   else()
-    kvhost_add_skipped_test("test_netns: the tests of etcd's API" "this build has no etcd or raft plugin")
+    kvhost_add_skipped_test("test_netns: the tests of etcd's API" "this build has no Go client of etcd")
   endif()
   if(TARGET leader-follower)
     target_compile_definitions(test_netns PRIVATE KVHOST_HAS_LEADER_FOLLOWER)

@@ -126,7 +126,9 @@ void check_etcd_api(const std::string& strategy) {
 
 }  // namespace
 
+#ifdef KVHOST_HAS_RAFT
 TEST_CASE("netns: etcd's API with raft") { check_etcd_api("raft"); }
+#endif
 #ifdef KVHOST_HAS_LEADER_FOLLOWER
 TEST_CASE("netns: etcd's API with leader-follower") { check_etcd_api("leader-follower"); }
 #endif
