@@ -7,8 +7,9 @@ import threading
 import unittest
 import zlib
 
+from bad_disks import injected
 from full_disk_test import CLONE_NEWNS, MIB, SMALL, SmallDisks, try_put
-from nodes import BUILD, PATIENCE_S, FieldTest, wait_until
+from nodes import BUILD, PATIENCE_S, FieldTest, find, wait_until
 from requirements import denied, program
 
 HOLLOW_FALLOCATE = BUILD / "tests/system/disk/libkvhost_hollow_fallocate.so"
@@ -118,6 +119,31 @@ class Standalone(RunawayLog, FieldTest):
 
 class Raft(RunawayLog, FieldTest):
     strategy = "raft"
+
+
+class RaftLog(FieldTest):
+    strategy = "raft"
+
+    def test_a_write_that_finds_no_space_is_repeated(self):
+        node, = self.cluster(1)
+        for key, fillers in ("first-segment", 0), ("second-segment", 70):
+            for _ in range(fillers):
+                node.put("filler", "x" * (MIB // 2))
+            segment = max(find(node.data, "raft/wal/*.wal"))
+            self.assertEqual(segment.name.startswith("0" * 16), fillers == 0)
+            with injected(node, "write", "error=ENOSPC:when=1+2", "-P", segment):
+                node.put(key)
+        node.kill()
+        node.start().wait_ready()
+        self.assertEqual([node.get("first-segment"), node.get("second-segment")], ["v", "v"])
+
+    def test_the_node_stops_if_the_write_keeps_failing(self):
+        node, = self.cluster(1)
+        with injected(node, "write", "error=ENOSPC", "-P", *find(node.data, "raft/wal/*.wal")):
+            with contextlib.suppress(OSError):
+                self.assertNotEqual(try_put(node, "lost"), 200)
+            node.wait_for_log("cannot write the raft log")
+            self.assertNotEqual(node.exit_code(), 0)
 
 
 class LeaderFollower(RunawayLog, FieldTest):

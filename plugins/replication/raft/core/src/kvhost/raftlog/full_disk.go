@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A write to the wal that fails ends the process. On a full disk, the log therefore secures the space
-// for each save first, and asks the node's reserve for no more than that.
+// A save cannot wait for space once it has begun, and one that fails ends the process. On a full disk, the
+// log therefore secures the space for each save first, and asks the node's reserve for no more than that.
 
 // slackBytes covers a mark, the head of a segment, and the file system's own needs.
 const slackBytes = 256 << 10

@@ -208,7 +208,7 @@ func (l *Log) writeMarkFile(snapshot raftpb.Snapshot) error {
 }
 
 func (l *Log) writeMarkRecord(snapshot raftpb.Snapshot) error {
-	return wal.SaveMark(l.wal, snapshot.Metadata)
+	return wal.SaveMark(l.retrying(l.wal), snapshot.Metadata)
 }
 
 func syncDirectory(path string) error {
@@ -227,7 +227,7 @@ func (l *Log) Save(hard raftpb.HardState, entries []raftpb.Entry) error {
 	if len(entries) > 0 {
 		l.prewrite(bytes)
 	}
-	if err := l.wal.Save(hard, entries); err != nil {
+	if err := l.retrying(l.wal).Save(hard, entries); err != nil {
 		return fmt.Errorf("cannot write the raft log %s: %w", walDir(l.dir), err)
 	}
 	l.unseen += bytes
@@ -251,7 +251,7 @@ func (l *Log) Save(hard raftpb.HardState, entries []raftpb.Entry) error {
 
 // Sync makes the commit index durable.
 func (l *Log) Sync() error {
-	if err := l.wal.Sync(); err != nil {
+	if err := l.retrying(l.wal).Sync(); err != nil {
 		return fmt.Errorf("cannot sync the raft log %s: %w", walDir(l.dir), err)
 	}
 	return nil
@@ -330,7 +330,7 @@ func (l *Log) SaveSnapshot(snapshot raftpb.Snapshot, hard raftpb.HardState) erro
 	if err := l.writeMark(snapshot); err != nil {
 		return err
 	}
-	if err := l.wal.Save(hard, nil); err != nil {
+	if err := l.retrying(l.wal).Save(hard, nil); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -344,7 +344,7 @@ func (l *Log) SaveSnapshot(snapshot raftpb.Snapshot, hard raftpb.HardState) erro
 		l.hard = hard
 	}
 	l.mu.Unlock()
-	if err := l.wal.Sync(); err != nil {
+	if err := l.retrying(l.wal).Sync(); err != nil {
 		return err
 	}
 	l.noteSynced()

@@ -163,10 +163,10 @@ func (l *Log) openWALOnce() error {
 	// The wal names its next segment after the last index that it has seen, and begins it with the
 	// last state that it has saved. ReadAll restores neither from a mark or a state record.
 	if err == nil && l.last > 0 && l.last == l.snapshot.Metadata.Index {
-		err = wal.SaveMark(w, l.snapshot.Metadata)
+		err = wal.SaveMark(l.retrying(w), l.snapshot.Metadata)
 	}
 	if err == nil {
-		err = w.Save(l.hard, nil)
+		err = l.retrying(w).Save(l.hard, nil)
 	}
 	if err != nil {
 		w.Close()
