@@ -6,9 +6,13 @@ from disk.full_disk_test import noise
 from nodes import PATIENCE_S, FieldTest, wait_until
 
 
+def snapshots_received(node):
+    return node.status()["replication"]["status"]["snapshots_received"]
+
+
 class CatchingUp:
     def restart_behind(self, config):
-        """Returns the status of a member that has missed many writes, as it first becomes ready."""
+        """Returns a member that has missed many writes, as it first becomes ready."""
         nodes = self.cluster(3, config)
         late = next(node for node in nodes if node is not self.leader(nodes))
         late.put("early")
@@ -34,13 +38,15 @@ class CatchingUp:
             if answer["ready"] or answer.get("ready_for_reads"):
                 break
         self.assertGreaterEqual(late.status()["replication"]["applied_index"], goal)
-        return late.wait_ready().status()["replication"]["status"]
+        return late.wait_ready()
 
     def test_a_member_that_receives_the_log(self):
-        self.assertEqual(self.restart_behind({})["snapshots_received"], 0)
+        self.assertEqual(snapshots_received(self.restart_behind({})), 0)
 
     def test_a_member_that_copies_a_checkpoint(self):
-        self.assertGreater(self.restart_behind(self.short_log)["snapshots_received"], 0)
+        late = self.restart_behind(self.short_log)
+        # The member serves the installed state before its strategy counts the checkpoint.
+        wait_until(lambda: snapshots_received(late) > 0, "it has counted a checkpoint")
 
     def test_a_member_without_a_quorum_is_not_ready_for_reads(self):
         nodes = self.cluster(4)
