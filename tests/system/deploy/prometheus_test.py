@@ -82,9 +82,7 @@ class Rules(FieldTest):
         } for alert, series in CASES.items() for fires in (0, 1)]
         path = self.folder / "tests.yml"
         path.write_text(json.dumps({"rule_files": [str(RULES)], "tests": tests}))
-        # This takes seconds of CPU time, and a test under load gets an eighth of a core.
-        subprocess.run([program("promtool"), "test", "rules", path], check=True,
-                       timeout=3 * PATIENCE_S)
+        subprocess.run([program("promtool"), "test", "rules", path], check=True, timeout=PATIENCE_S)
 
     def test_the_backups_of_one_shard_do_not_silence_the_alerts_of_another(self):
         members = {"a": ("shard1", 0), "b": ("shard1", -200000), "c": ("shard2", -200000)}
