@@ -7,7 +7,7 @@ if(NOT KVHOST_GO OR NOT KVHOST_GO_ETCD)
 (apt-get install golang-go golang-etcd-server-dev)")
   return()
 endif()
-# A client in the tests is built with this too, so it is set even where TSan leaves the plugin out.
+# The tests' Go clients are built with this too, so it is set even if TSan leaves the plugin out.
 cmake_path(GET KVHOST_GO_ETCD PARENT_PATH go_path)
 set(KVHOST_GO_ENVIRONMENT
   ${CMAKE_COMMAND} -E env CGO_ENABLED=1 CC=${CMAKE_C_COMPILER} KVHOST_GOCODE=${go_path}

@@ -2,6 +2,7 @@ package raftlog
 
 import (
 	"errors"
+	"fmt"
 	"io"
 
 	"kvhost/etcd/wal"
@@ -13,9 +14,9 @@ import (
 const mostRetries = 6
 
 // retryingWriter continues a write that lacks space with space from the node's reserve. Secure cannot
-// prevent that failure on a copy-on-write file system: another program can take the space that it has
-// found, and btrfs reports some free space that a write cannot use. Unlike a failed sync, a failed write
-// loses nothing that was written before.
+// prevent that failure on a copy-on-write file system, where it only checks the free space: that figure is
+// an estimate, and another program can take the space. Unlike a failed sync, a failed write loses nothing
+// that was written before. It runs on the goroutine that saves, and is replaced with each segment.
 type retryingWriter struct {
 	segment io.Writer
 	log     *Log
@@ -26,8 +27,11 @@ func (w retryingWriter) Write(bytes []byte) (int, error) {
 	for retries := 0; ; retries++ {
 		count, err := w.segment.Write(bytes[written:])
 		written += count
-		if retries == mostRetries || !errors.Is(err, unix.ENOSPC) && !errors.Is(err, unix.EDQUOT) {
+		if !errors.Is(err, unix.ENOSPC) && !errors.Is(err, unix.EDQUOT) {
 			return written, err
+		}
+		if retries == mostRetries {
+			return written, fmt.Errorf("%d retries found no space; free some on this disk, and restart the node: %w", retries, err)
 		}
 		// The reserve gives only what exceeds the reported free space, which has not sufficed.
 		var disk unix.Statfs_t
@@ -35,7 +39,9 @@ func (w retryingWriter) Write(bytes []byte) (int, error) {
 			return written, err
 		}
 		free := int64(disk.Bavail) * int64(disk.Bsize)
-		w.log.makeRoom(free + int64(len(bytes)-written) + slackBytes<<retries - slackBytes)
+		// The margin doubles with each retry. makeRoom itself adds the first slackBytes of it.
+		margin := int64(slackBytes) << retries
+		w.log.makeRoom(free + int64(len(bytes)-written) + margin - slackBytes)
 	}
 }
 

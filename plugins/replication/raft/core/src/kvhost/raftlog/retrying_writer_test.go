@@ -3,6 +3,7 @@ package raftlog
 import (
 	"errors"
 	"io"
+	"strings"
 	"testing"
 
 	"kvhost/etcd/raftpb"
@@ -41,15 +42,20 @@ func failWrites(t *testing.T, l *Log, cause error, failures int) {
 
 func TestAWriteThatLacksSpaceContinuesWhereItStopped(t *testing.T) {
 	for _, cause := range []error{unix.ENOSPC, unix.EDQUOT} {
-		loans := 0
+		var loans []uint64
 		o := options(1<<10, 1<<30)
-		o.MakeRoom = func(uint64) { loans++ }
+		o.MakeRoom = func(bytes uint64) { loans = append(loans, bytes) }
 		dir, l := made(t, o)
 		failWrites(t, l, cause, mostRetries)
-		loans = 0
+		loans = nil
 		save(t, l, 0, entriesOf(1, 500, 1))
-		if loans != mostRetries {
-			t.Fatalf("%v: the log asked the reserve %d times", cause, loans)
+		var disk unix.Statfs_t
+		if err := unix.Statfs(dir, &disk); err != nil {
+			t.Fatal(err)
+		}
+		// A request must cover the free space, which other tests change meanwhile.
+		if free := disk.Bavail * uint64(disk.Bsize); len(loans) != mostRetries || loans[0] < free/2 {
+			t.Fatalf("%v: with %d bytes free, the log asked the reserve for %v", cause, free, loans)
 		}
 		l.Close()
 		l = opened(t, dir, o)
@@ -62,7 +68,8 @@ func TestOtherFailuresOfAWriteAreReported(t *testing.T) {
 	for cause, failures := range map[error]int{unix.EIO: 1, unix.ENOSPC: mostRetries + 1} {
 		_, l := made(t, options(1<<10, 1<<30))
 		failWrites(t, l, cause, failures)
-		if err := l.Save(raftpb.HardState{}, entriesOf(1, 5, 1)); !errors.Is(err, cause) {
+		err := l.Save(raftpb.HardState{}, entriesOf(1, 5, 1))
+		if !errors.Is(err, cause) || strings.Contains(err.Error(), "retries") != (cause == unix.ENOSPC) {
 			t.Fatalf("after %v, the save returned %v", cause, err)
 		}
 		l.Close()
