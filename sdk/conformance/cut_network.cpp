@@ -67,11 +67,9 @@ CutNetwork::Port CutNetwork::make_port() {
 CutNetwork::CutNetwork(std::size_t nodes) {
   for (std::size_t i = 0; i < nodes; ++i) {
     outer_.push_back(make_port());
-    inner_.push_back(make_port());
+    inner_.push_back(reserve_port());
     is_made_ = is_made_ && outer_[i].number != 0 && inner_[i].number != 0;
   }
-  // The nodes listen there themselves.
-  for (const Port& port : inner_) ::close(port.socket);
 }
 
 CutNetwork::~CutNetwork() {

@@ -15,6 +15,8 @@
 #include <thread>
 #include <vector>
 
+#include "reserved_port.hpp"
+
 namespace kvhost::conformance {
 
 class CutNetwork {
@@ -28,7 +30,9 @@ class CutNetwork {
   bool is_made() const { return is_made_; }
   // Where the others reach the node, and where it is to listen itself.
   std::string outer_address(std::size_t node) const { return outer_[node].address; }
-  std::string inner_address(std::size_t node) const { return inner_[node].address; }
+  std::string inner_address(std::size_t node) const {
+    return "127.0.0.1:" + std::to_string(inner_[node].number);
+  }
 
   // `processes[i]` is node i.
   void start(std::vector<pid_t> processes);
@@ -59,7 +63,7 @@ class CutNetwork {
   static bool pass(int from, int to);
 
   std::vector<Port> outer_;
-  std::vector<Port> inner_;
+  std::vector<ReservedPort> inner_;
   bool is_made_ = true;
   std::vector<pid_t> processes_;
   std::list<Pair> pairs_;
