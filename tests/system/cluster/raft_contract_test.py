@@ -6,6 +6,7 @@ import struct
 import subprocess
 
 from nodes import FieldTest, overwrite, wait_until
+from ports import free_port
 
 KEYS = {f"key{number:03}": f"value {number}" for number in range(300)}
 
@@ -137,10 +138,8 @@ class RaftNetwork(FieldTest):
         self.addCleanup(proxy.close)
         nodes = [self.node(), self.node()]
         for node in nodes:
-            with socket.create_server(("127.0.0.1", 0)) as free:
-                port = free.getsockname()[1]
             # Go exempts loopback addresses and "localhost" from the proxy, but not this spelling.
-            node.peer_address = f"Localhost:{port}"
+            node.peer_address = f"Localhost:{free_port()}"
             node.environment |= {"HTTP_PROXY": f"http://127.0.0.1:{proxy.getsockname()[1]}",
                                  "NO_PROXY": "", "no_proxy": ""}
         for node in nodes:

@@ -3,12 +3,12 @@ import base64
 import json
 import os
 import shutil
-import socket
 import subprocess
 import tempfile
 import urllib.request
 
 from nodes import PATIENCE_S, wait_until
+from ports import free_port
 from requirements import program
 
 TAB, ENTER, ESCAPE = "\ue004", "\ue007", "\ue00c"
@@ -18,8 +18,7 @@ LOCAL = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 class Browser:
     def __init__(self, test):
         chromium, chromedriver = program("chromium"), program("chromedriver")
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            port = probe.getsockname()[1]
+        port = free_port()
         # Chromium and its driver leave their temporary files behind.
         scratch = tempfile.mkdtemp()
         test.addCleanup(shutil.rmtree, scratch, ignore_errors=True)

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <filesystem>
 
+#include "reserved_port.hpp"
 #include "system/node/node_folder.hpp"
 #include "unit/transport_http/socket_client.hpp"
 
@@ -23,20 +24,6 @@ uint16_t printed_port(const std::string& out) {
   const auto at = out.find(before);
   return at == std::string::npos ? 0
                                  : static_cast<uint16_t>(std::stoi(out.substr(at + before.size())));
-}
-
-// One that nobody listens on at this moment.
-uint16_t free_port() {
-  const int probe = socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t length = sizeof(address);
-  auto* const raw = reinterpret_cast<sockaddr*>(&address);
-  REQUIRE(bind(probe, raw, length) == 0);
-  REQUIRE(getsockname(probe, raw, &length) == 0);
-  close(probe);
-  return ntohs(address.sin_port);
 }
 
 std::string greeting(uint16_t port) {
@@ -73,8 +60,10 @@ TEST_CASE("a node starts, prints its real port, serves and ends on SIGTERM") {
 }
 
 TEST_CASE("a node is not ready before its last transport listens") {
-  const uint16_t http_port = free_port();
-  const uint16_t line_port = free_port();
+  const auto http_reservation = conformance::reserve_port();
+  const auto line_reservation = conformance::reserve_port();
+  const uint16_t http_port = http_reservation.number;
+  const uint16_t line_port = line_reservation.number;
   const NodeFolder folder;
   folder.write(
       "[node]\nplugin_path = [\"" + kvhost::testing::binary_dir() +

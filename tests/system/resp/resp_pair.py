@@ -12,6 +12,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "harness"))
 import nodes  # noqa: E402
+from ports import free_port  # noqa: E402
 
 PATIENCE_S = 60
 
@@ -116,12 +117,6 @@ class Peer:
 
     def close(self):
         self.socket.close()
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def wait_for(port, process, log):

@@ -2,6 +2,7 @@
 import socket
 
 from nodes import BUILD, wait_until
+from ports import free_port
 from requirements import denied
 from secure import Http, Redis
 from security.tls_test import TlsFieldTest
@@ -9,14 +10,11 @@ from security.tls_test import TlsFieldTest
 
 class Ipv6FieldTest(TlsFieldTest):
     def free_port(self):
-        """All tests share ::1. A socket that is bound but does not listen reserves the port."""
         try:
-            holder = self.keep(socket.socket(socket.AF_INET6))
-            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            holder.bind(("::1", 0))
+            socket.create_server(("::1", 0), family=socket.AF_INET6).close()
         except OSError:
             raise denied("the address ::1")
-        return holder.getsockname()[1]
+        return free_port()
 
     def get(self, port, path):
         return self.keep(Http("::1", port=port))("GET", path)
