@@ -41,8 +41,11 @@ class Cluster {
 
   // Starts the first `count` nodes.
   bool start(std::size_t count = kNodes) {
-    if (!report_.expect(network_.is_made(), "could not allocate ports for the test network"))
+    if (!report_.expect(network_.is_made(),
+                        "could not allocate ports for the test network; check that 127.0.0.1 is "
+                        "up, and that the limit on open files is not reached")) {
       return false;
+    }
     std::vector<pid_t> processes;
     for (std::size_t i = 0; i < kNodes; ++i) {
       introduce(i);
