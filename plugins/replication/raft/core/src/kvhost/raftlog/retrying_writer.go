@@ -30,14 +30,11 @@ func (w retryingWriter) Write(bytes []byte) (int, error) {
 		if !errors.Is(err, unix.ENOSPC) && !errors.Is(err, unix.EDQUOT) {
 			return written, err
 		}
-		if retries == mostRetries {
+		var disk unix.Statfs_t
+		if retries == mostRetries || unix.Statfs(walDir(w.log.dir), &disk) != nil {
 			return written, fmt.Errorf("%d retries found no space; free some on this disk, and restart the node: %w", retries, err)
 		}
-		// The reserve gives only what exceeds the reported free space, which has not sufficed.
-		var disk unix.Statfs_t
-		if unix.Statfs(walDir(w.log.dir), &disk) != nil {
-			return written, err
-		}
+		// The reserve gives only what exceeds the reported free space, so the request includes that space.
 		free := int64(disk.Bavail) * int64(disk.Bsize)
 		// The margin doubles with each retry. makeRoom itself adds the first slackBytes of it.
 		margin := int64(slackBytes) << retries
