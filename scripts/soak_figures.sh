@@ -1,0 +1,59 @@
+# shellcheck shell=bash
+# Samples the figures that scripts/soak watches, and decides whether they grow. Source this file.
+
+# sample_figures PID DATA_DIR REMOTE_DIR: prints one sample as JSON. It fails if the process or its
+# data directory is gone.
+#
+# The node deletes files and closes descriptors meanwhile. du and find then fail, but still count the
+# rest, so only their output matters.
+sample_figures() {
+  local rss files disk remote descriptors=("/proc/$1/fd/"*)
+  rss=$(awk '/^VmRSS:/ { print $2 }' "/proc/$1/status") || return
+  files=$(find "$2" -type f 2>/dev/null | wc -l) || true
+  disk=$(du -sk "$2" 2>/dev/null | cut -f 1) || true
+  remote=$(du -sk "$3" 2>/dev/null | cut -f 1) || true
+  [[ -n $rss && -n $disk ]] || return
+  printf '{"second":%d,"remote_kib":%d,"rss_kib":%d,"fds":%d,"files":%d,"disk_kib":%d}\n' \
+    "$SECONDS" "${remote:-0}" "$rss" "${#descriptors[@]}" "$files" "$disk"
+}
+
+# evaluate_figure NAME SLACK WARM_UP_SECONDS SAMPLE…
+# After its warm-up, a figure is flat if the mean of the last third is at most a quarter and the slack
+# above that of the first third. The samples must cover the length of the warm-up once more.
+evaluate_figure() {
+  local name=$1 slack=$2 warm_up=$3 sample second=0 values=() third first=0 last=0 i verdict=flat
+  for sample in "${@:4}"; do
+    [[ $sample =~ \"second\":([0-9]+).*\"$name\":([0-9]+) ]] || return
+    second=${BASH_REMATCH[1]}
+    if ((second >= warm_up)); then values+=("${BASH_REMATCH[2]}"); fi
+  done
+  third=$((${#values[@]} / 3))
+  if ((third == 0 || second < 2 * warm_up)); then
+    echo "not evaluated $name: the run is too short; it needs $((2 * warm_up)) s and three samples after $warm_up s"
+    return
+  fi
+  for ((i = 0; i < third; i++)); do
+    first=$((first + values[i])) last=$((last + values[-1 - i]))
+  done
+  first=$((first / third)) last=$((last / third))
+  if ((last > first * 5 / 4 + slack)); then verdict=grew; fi
+  echo "$verdict $name: $first → $last"
+}
+
+# The node's settings, on which the warm-ups depend.
+history_seconds=30
+backup_interval_seconds=60
+kept_backups=2
+
+# Reads samples, and prints a line for each figure that begins with "flat", "grew" or "not evaluated".
+evaluate_figures() {
+  local samples
+  mapfile -t samples
+  evaluate_figure rss_kib 32768 0 "${samples[@]}" &&
+    evaluate_figure fds 16 0 "${samples[@]}" &&
+    evaluate_figure files 16 "$history_seconds" "${samples[@]}" &&
+    evaluate_figure disk_kib 65536 "$history_seconds" "${samples[@]}" || return
+  # The remote fills until the first backup and its history are pruned, which may take one more
+  # interval. From then on it rises and falls with each interval, and each third covers at least one.
+  evaluate_figure remote_kib 262144 $(((kept_backups + 1) * backup_interval_seconds)) "${samples[@]}"
+}
