@@ -186,12 +186,9 @@ Result<ClosedHistory> DiskHistory::closed_files(bool up_to_now) {
                        close_interval(settings_)};
 }
 
-Result<DiskHistory::Point> DiskHistory::scan(MutexLock& lock, HistoryChain::Entry& entry,
+Result<DiskHistory::Point> DiskHistory::scan(Result<HistoryReader>& reader, const HistoryFile& file,
                                              Moment moment,
                                              const std::function<bool(std::string_view)>& take) {
-  const HistoryFile file = entry.file;
-  Result<HistoryReader> reader = directory_.open_at(entry, moment);
-  lock.unlock();
   const auto read_on = [&]() -> Result<Point> {
     KVHOST_TRY(reader.status());
     Point last{reader->position().after, reader->position().after_ms};
@@ -208,7 +205,7 @@ Result<DiskHistory::Point> DiskHistory::scan(MutexLock& lock, HistoryChain::Entr
   Result<Point> reached = read_on();
   if (reached || is_passing(reached.error())) return reached;
   const Status& failure = reached.error();
-  lock.lock();
+  const MutexLock lock(mutex_);
   // Meanwhile the file may have been closed or trimmed.
   if (const auto now = directory_.chain().find(Moment::of_version(file.start + 1))) {
     directory_.discard((*now)->file, failure.message());
@@ -236,7 +233,9 @@ Result<DiskHistory::Point> DiskHistory::resolve(Moment moment, uint64_t visible)
   const auto is_included = [moment](std::string_view batch) {
     return (moment.is_time() ? time_of(batch) : last_sequence_of(batch)) <= moment.value;
   };
-  KVHOST_TRY_ASSIGN(const Point last, scan(lock, *entry, moment, is_included));
+  Result<HistoryReader> reader = directory_.open_at(*entry, moment);
+  lock.unlock();
+  KVHOST_TRY_ASSIGN(const Point last, scan(reader, file, moment, is_included));
   return Point{std::min(last.version, visible), last.time_ms};
 }
 
@@ -245,8 +244,9 @@ Status DiskHistory::read(uint64_t version, uint64_t visible, ChangeHistory::Page
   MutexLock lock(mutex_);
   write_queued();
   KVHOST_TRY_ASSIGN(HistoryChain::Entry* const entry, directory_.chain().find_next_write(version));
-  if (entry->file.last <= version) {
-    page.version = std::max(version, std::min(entry->file.end(), visible));
+  const HistoryFile file = entry->file;
+  if (file.last <= version) {
+    page.version = std::max(version, std::min(file.end(), visible));
     return {};
   }
   const auto bytes = std::make_shared<std::string>();
@@ -258,7 +258,10 @@ Status DiskHistory::read(uint64_t version, uint64_t visible, ChangeHistory::Page
     bytes->append(batch);
     return true;
   };
-  KVHOST_TRY(scan(lock, *entry, Moment::of_version(version), collect).status());
+  const Moment moment = Moment::of_version(version);
+  Result<HistoryReader> reader = directory_.open_at(*entry, moment);
+  lock.unlock();
+  KVHOST_TRY(scan(reader, file, moment, collect).status());
   decode_changes(*bytes, page);
   page.pin = bytes;
   return {};

@@ -95,10 +95,10 @@ class DiskHistory {
   void close_when_due() KVHOST_REQUIRES(mutex_);
   void trim() KVHOST_REQUIRES(mutex_);
   void publish_state() KVHOST_REQUIRES(mutex_);
-  // Passes the batches of `entry` to `take`, from shortly before `moment` on, until it refuses one.
-  // Returns the last write before that batch. It releases `lock` while it reads.
-  Result<Point> scan(MutexLock& lock, HistoryChain::Entry& entry, Moment moment,
-                     const std::function<bool(std::string_view)>& take);
+  // Passes the batches of `file`, which `reader` has opened at `moment`, to `take` until it refuses
+  // one. Returns the last write before that batch. A file that cannot be read is discarded.
+  Result<Point> scan(Result<HistoryReader>& reader, const HistoryFile& file, Moment moment,
+                     const std::function<bool(std::string_view)>& take) KVHOST_EXCLUDES(mutex_);
 
   const Dependencies with_;
   const HistorySettings settings_;
