@@ -1,75 +1,79 @@
-"""The latest result of each step of scripts/check-release, and their table."""
-import json
-import time
-from collections import Counter
-from collections.abc import Collection, Mapping
+"""The latest result of each step of scripts/check-release, in a file that is committed."""
+import hashlib
+import re
+import subprocess
+import sys
 from pathlib import Path
 from typing import NamedTuple
 
-# A part has the first of these outcomes that one of its steps has.
-OUTCOMES = ("failed", "not run", "skipped", "passed")
-MOST_DETAILS = 5
+from release_plan import ROOT, Part
+
+RESULTS = "tests/checks/results.tsv"
+# The Markdown files of the project templates are compiled into kvctl.
+DOCS = re.compile(r"docs/.*|[^/]*\.md|(?!kvctl/templates/).*/README\.md")
+
+
+def git(*arguments: str) -> str:
+    return subprocess.check_output(["git", *arguments], cwd=ROOT, text=True).strip()
+
+
+def has_uncommitted_changes() -> bool:
+    return bool(git("status", "--porcelain", "--", ".", f":!{RESULTS}"))
+
+
+class Sources:
+    """What HEAD contains. Unlike its commit id, the hashes survive a rebase and a new result."""
+
+    def __init__(self) -> None:
+        self.commit = git("rev-parse", "--short=10", "HEAD")
+        code, everything = hashlib.sha256(), hashlib.sha256()
+        for entry in git("ls-tree", "-r", "-z", "HEAD").split("\0"):
+            if (path := entry.partition("\t")[2]) != RESULTS:
+                everything.update(entry.encode())
+                code.update(b"" if DOCS.fullmatch(path) else entry.encode())
+        self.code, self.everything = code.hexdigest()[:10], everything.hexdigest()[:10]
+
+    def hash_for(self, part: Part) -> str:
+        return self.everything if part.reads_docs else self.code
 
 
 class Result(NamedTuple):
     outcome: str = "not run"
     commit: str = ""
-    seconds: float = 0
+    sources: str = ""  # Sources.hash_for() of the step's part
+    finished: str = ""  # ISO 8601 in UTC, which sorts by time
+    seconds: int = 0
     summary: str = ""
-    finished: float = 0  # Unix time
-
-
-def age_text(finished: float) -> str:
-    hours = (time.time() - finished) / 3600
-    return f"{hours:.0f} h" if hours < 48 else f"{hours / 24:.0f} d"
 
 
 class Ledger:
-    """Only appends to its file, so an interruption cannot lose an earlier result."""
+    """Replaces its file atomically, so an interruption cannot lose an earlier result."""
 
-    def __init__(self, path: Path) -> None:
-        self.path = path
+    HEADER = "\t".join(("part", "step", *Result._fields))
+
+    def __init__(self, plan: dict[str, Part], scratch: Path) -> None:
+        self.plan, self.scratch = plan, scratch
         self.results: dict[tuple[str, str], Result] = {}
-        for line in path.read_text().splitlines() if path.exists() else ():
+        path = ROOT / RESULTS
+        for number, line in enumerate(path.read_text().splitlines() if path.exists() else (), 1):
+            if line == self.HEADER or not line:
+                continue
             try:
-                part, step, fields = json.loads(line)
-                self.results[part, step] = Result(**fields)
-            except (ValueError, TypeError):
-                continue  # The step of a torn line runs again.
+                part, step, outcome, commit, sources, finished, seconds, summary = line.split("\t")
+                self.results[part, step] = Result(outcome, commit, sources, finished, int(seconds),
+                                                  summary)
+            except ValueError:
+                sys.exit(f"check-release: {RESULTS}:{number} is not a result; fix or delete that "
+                         f"line: {line}")
 
     def get(self, part: str, step: str) -> Result:
         return self.results.get((part, step), Result())
 
     def record(self, part: str, step: str, result: Result) -> None:
-        self.results[part, step] = result = result._replace(finished=time.time())
-        with self.path.open("a") as file:
-            file.write("\n" + json.dumps([part, step, result._asdict()]))
-
-    def row(self, part: str, steps: Collection[str], commit: str) -> tuple[str, ...]:
-        results = {step: self.get(part, step) for step in steps}
-        counts = Counter(result.outcome for result in results.values())
-        outcome = next((outcome for outcome in OUTCOMES if counts[outcome]), "not run")
-        ran = [result for result in results.values() if result.commit]
-        if outcome == "passed" and any(result.commit != commit for result in ran):
-            outcome = "outdated"
-        details = [f"{step}: {result.summary}" for wanted in ("failed", "skipped")
-                   for step, result in results.items() if result.outcome == wanted]
-        if len(details) > MOST_DETAILS:
-            details[MOST_DETAILS:] = [f"{counts['failed']} failed and {counts['skipped']} skipped"]
-        if len(steps) > 1:
-            details.insert(0, f"{counts['passed']} of {len(steps)} steps passed")
-        elif not details:
-            details = [result.summary for result in ran]
-        oldest = min(ran, key=lambda result: result.finished, default=None)
-        return (part, outcome, oldest.commit[:8] if oldest else "-",
-                age_text(oldest.finished) if oldest else "-",
-                f"{sum(result.seconds for result in ran) / 60:.0f}", "; ".join(details))
-
-    def report(self, parts: Mapping[str, Collection[str]], commit: str) -> bool:
-        """Prints the table. Returns whether all steps have passed on `commit`."""
-        rows = [("part", "result", "oldest", "age", "minutes", "details"),
-                *(self.row(part, steps, commit) for part, steps in parts.items())]
-        widths = [max(map(len, column)) for column in zip(*rows)]
-        for row in rows:
-            print("  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip())
-        return all(row[1] == "passed" for row in rows[1:])
+        """Also drops the results of steps that the plan does not have."""
+        self.results[part, step] = result
+        lines = ["\t".join(map(str, (name, its_step, *self.results[name, its_step])))
+                 for name in sorted(self.plan) for its_step in self.plan[name].steps
+                 if (name, its_step) in self.results]
+        self.scratch.write_text("\n".join((self.HEADER, *lines, "")))
+        self.scratch.replace(ROOT / RESULTS)

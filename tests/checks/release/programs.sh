@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the tests of Kubernetes, nghttp2, Traefik and CoreDNS. Unless KVHOST_PROGRAMS lists
 # the directories of these programs, it installs them from conda-forge into build/tools.
+# Arguments go to ctest.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../../../scripts/lib.sh"
 
@@ -18,4 +19,4 @@ if [[ -z ${KVHOST_PROGRAMS:-} ]]; then
     touch "$KVHOST_PROGRAMS/../complete"
   fi
 fi
-exec "$root/scripts/test" --release
+exec "$root/scripts/test" --release "$@"

@@ -2,11 +2,17 @@
 # Builds the image on a base from debootstrap, and runs the compose file under Podman. It needs root,
 # a Debian mirror and Docker Compose 2.24 or newer, so only scripts/check-release runs it.
 set -euo pipefail
-if [[ $EUID -ne 0 ]] || ! command -v docker-compose >/dev/null; then
-  echo "SKIPPED: the containers need root privileges, and docker-compose on the PATH"
-  exit 77
-fi
 source "$(dirname "${BASH_SOURCE[0]}")/../package/debian_root.sh"
+# Debian 12's Docker Compose is too old.
+PATH=$PATH:$root/build/tools/compose/bin
+if ! command -v docker-compose >/dev/null; then
+  if ! command -v micromamba >/dev/null; then
+    echo "SKIPPED: the containers need docker-compose on the PATH, or micromamba to install it"
+    exit 77
+  fi
+  micromamba create --quiet --yes --prefix "$root/build/tools/compose" --override-channels \
+    --channel conda-forge 'docker-compose>=2.24'
+fi
 new_root 12 "$work/root"
 "$root/scripts/install-deps" --node podman buildah runc netavark aardvark-dns iptables
 "$root/scripts/package" --debian "$work/packages" >/dev/null
