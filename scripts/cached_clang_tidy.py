@@ -1,14 +1,15 @@
 #!/usr/bin/env python3
 """Runs clang-tidy with warnings as errors, and skips the files that have passed before.
 
-usage: cached_clang_tidy.py BUILD_DIR FILE…    (from the root of the checkout)
+usage: cached_clang_tidy.py [--each-file] BUILD_DIR FILE…    (from the root of the checkout)
 
 A pass is recorded under a hash of all that decides it: clang-tidy's version, its configuration,
 the compiler flags, and the contents of the file and of everything that it includes. The records
 are empty files in ~/.cache/kvhost-lint, which every checkout shares. A failure is not recorded.
 
 Only findings in the file itself are reported, so a header is checked by naming it. clang-tidy
-runs on a single file only if tidy_units.py suspects that file.
+runs on a single file only if tidy_units.py suspects that file. --each-file adds the slow search
+for what a unit hides, and its passes have records of their own.
 """
 
 import functools
@@ -26,6 +27,7 @@ from tidy_units import Source, passes_alone, run, suspects_in_unit
 ROOT = Path.cwd()
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "kvhost-lint"
 TIDY = ["clang-tidy", "--quiet", "--warnings-as-errors=*", "--header-filter="]
+EACH_FILE = sys.argv[1:2] == ["--each-file"]
 
 
 def read_flags(build_dir: Path) -> dict[Path, list[str]]:
@@ -45,7 +47,8 @@ def flags_for(file: Path, known: dict[Path, list[str]]) -> list[str]:
     language = ["-xc", "-std=c11"] if file.suffix in (".c", ".h") else ["-xc++", "-std=c++20"]
     if file.is_relative_to(ROOT / "examples"):
         flags += [f"-I{ROOT}/client/include", f"-I{ROOT}/core/include"]
-    return [*flags, f"-I{ROOT}/sdk/include", *language]
+    # clang-tidy reports a compiler warning only if the flags enable it too.
+    return [*flags, "-Wthread-safety", f"-I{ROOT}/sdk/include", *language]
 
 
 @functools.cache
@@ -73,7 +76,7 @@ def describe(file: Path, flags: list[str]) -> Source:
 
 def record_of(source: Source) -> Path:
     """Returns where a pass is recorded."""
-    facts = [linter_version(), source.config, *source.flags,
+    facts = [linter_version(), str(EACH_FILE), source.config, *source.flags,
              *(f"{path} {digest_of(path)}" for path in source.inputs)]
     return CACHE / hashlib.sha256("\n".join(facts).replace(str(ROOT), "").encode()).hexdigest()
 
@@ -91,7 +94,8 @@ def check_unit(unit: list[Source], scratch: Path) -> int:
     suspects = suspects_in_unit(unit, scratch)
     failures = 0
     for source in unit:
-        if (source not in suspects and passes_alone(source, scratch)) or passes(source):
+        is_suspect = source in suspects or (EACH_FILE and not passes_alone(source, scratch))
+        if not is_suspect or passes(source):
             record_of(source).touch()
         else:
             failures += 1
@@ -122,4 +126,4 @@ def main(build_dir: str, *names: str) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]))
+    sys.exit(main(*sys.argv[1 + EACH_FILE:]))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Summarizes the JUnit file of a ctest run, with the reason for every skip.
+"""Summarizes the JUnit file of a ctest run, with its slowest tests and the reason for every skip.
 
 A test reports a skip with a line "SKIPPED: reason" and exit code 77. The reason begins with
 "[kernel]" if the kernel lacks a feature. docs/TESTING.md describes the rules.
@@ -13,6 +13,7 @@ from xml.etree import ElementTree
 
 SKIP_LINE = re.compile(r"^\s*SKIPPED: (.+)$", re.MULTILINE)
 KERNEL = "[kernel] "
+SLOWEST = 15
 
 
 def reasons_of(case: ElementTree.Element) -> set[str]:
@@ -33,6 +34,13 @@ def outcome_of(case: ElementTree.Element) -> str:
     return "skipped" if exited_with_77 and reasons_of(case) else "failed"
 
 
+def print_slowest(cases: list[ElementTree.Element]) -> None:
+    times = sorted(((float(case.get("time", 0)), case.attrib["name"]) for case in cases),
+                   reverse=True)
+    print(f"\nThe slowest tests, of {sum(seconds for seconds, _ in times):.0f} s in all:",
+          *(f"{seconds:5.0f} s  {name}" for seconds, name in times[:SLOWEST]), sep="\n  ")
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("junit", type=Path)
@@ -42,7 +50,9 @@ def main() -> int:
 
     names: dict[str, list[str]] = {"passed": [], "failed": [], "skipped": []}
     skipped_for: dict[str, list[str]] = defaultdict(list)
-    for case in ElementTree.parse(options.junit).iter("testcase"):
+    cases = list(ElementTree.parse(options.junit).iter("testcase"))
+    print_slowest(cases)
+    for case in cases:
         name, outcome = case.attrib["name"], outcome_of(case)
         names[outcome].append(name)
         if outcome == "failed":

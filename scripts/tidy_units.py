@@ -2,7 +2,7 @@
 
 clang-tidy spends most of its time matching its checks against the standard and Boost headers, so
 files with the same flags are checked as one unit. A unit hides two kinds of error: a missing
-#include, and the findings of PER_FILE_CHECKS. Each file is therefore also parsed by itself.
+#include, and the findings of PER_FILE_CHECKS. passes_alone() finds those, for the release gate.
 
 The functions here only raise suspicion. The caller checks a suspect by itself for the verdict.
 """

@@ -91,8 +91,12 @@ file(GLOB folders RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS */CMake
   support/*/CMakeLists.txt unit/*/CMakeLists.txt checks/*/CMakeLists.txt system/*/CMakeLists.txt
   system/crash/*/CMakeLists.txt system/cluster/*/CMakeLists.txt system/node/*/CMakeLists.txt)
 list(TRANSFORM folders REPLACE /CMakeLists.txt "")
+list(REMOVE_ITEM folders gate)
 foreach(folder IN LISTS folders)
   add_subdirectory(${folder})
   kvhost_skip_if_empty(${CMAKE_CURRENT_SOURCE_DIR}/${folder})
 endforeach()
+include(Selections.cmake)
 include(Quick.cmake)
+# It comes last, because ctest can label only the tests that it has already read.
+add_subdirectory(gate)

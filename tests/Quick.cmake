@@ -1,32 +1,12 @@
-# What scripts/test runs without arguments. The target kvhost_quick_tests builds these tests, and
-# tests/quick.regex in the build directory selects them.
-add_custom_target(kvhost_quick_tests)
+# What scripts/test runs without arguments.
+kvhost_add_selection(quick)
 
-# kvhost_quick(REGEX [target…]): selects the tests whose names begin with REGEX and need the targets.
 function(kvhost_quick regex)
-  set_property(TARGET kvhost_quick_tests APPEND PROPERTY PATTERNS "^${regex}")
-  foreach(target IN LISTS ARGN)
-    if(TARGET ${target})
-      add_dependencies(kvhost_quick_tests ${target})
-    endif()
-  endforeach()
+  kvhost_select(quick "${regex}" ${ARGN})
 endfunction()
 
 # All unit, model and end-to-end tests.
-foreach(folder IN LISTS folders)
-  if(folder MATCHES "^(unit/|model$|system/node/e2e$)")
-    get_directory_property(programs DIRECTORY ${folder} BUILDSYSTEM_TARGETS)
-    foreach(program IN LISTS programs)
-      # Catch2 registers the second name as a failing test if the program is missing.
-      kvhost_quick("${program}:|^${program}_NOT_BUILT" ${program})
-    endforeach()
-    # The last name is that of the skip which stands for an empty folder.
-    get_directory_property(tests DIRECTORY ${folder} TESTS)
-    foreach(test IN LISTS tests ITEMS tests/${folder})
-      kvhost_quick("${test}$")
-    endforeach()
-  endif()
-endforeach()
+kvhost_select_folders(quick "^(unit/|model$|system/node/e2e$)")
 kvhost_quick(e2e: kvbench kvbench_worker_kvhost kvhost_test_plugins)
 
 # One short test for each folder of system/, as checks/scripts/quick_areas_test.sh verifies. It may
@@ -55,5 +35,3 @@ kvhost_quick("sharding: shard_routing_test.RaftRedirects$")
 kvhost_quick("strategy_change: change_pairs_test.Process$")
 kvhost_quick("transports: answers_test.Http$")
 kvhost_quick("upgrade: version_test.Versions$")
-
-file(GENERATE OUTPUT quick.regex CONTENT "$<JOIN:$<TARGET_PROPERTY:kvhost_quick_tests,PATTERNS>,|>")

@@ -3,8 +3,13 @@ set(runner ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_page.py ${CMAKE
 
 add_test(NAME "manual: links"
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_links.py ${PROJECT_SOURCE_DIR})
-add_test(NAME "manual: the guarantees name tests that exist"
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_test_names.py ${PROJECT_SOURCE_DIR})
+set(name "manual: the guarantees name tests that exist")
+if(TARGET replication-raft AND TARGET transport-etcd AND NOT KVHOST_SANITIZED)
+  add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_test_names.py
+    ${PROJECT_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+else()
+  kvhost_add_skipped_test(${name} "this build does not have all tests")
+endif()
 
 foreach(fault command output output-of-failure exit-code hang)
   set(name "manual: the runner detects a fault, ${fault}")

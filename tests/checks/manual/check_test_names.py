@@ -1,33 +1,64 @@
 #!/usr/bin/env python3
-"""Checks that the tables of guarantees in docs/TESTING.md name tests that exist.
+"""Checks the tables of guarantees in docs/TESTING.md, and tests/gate/tests.txt, against the tests.
 
-Usage: check_test_names.py ROOT
+Usage: check_test_names.py ROOT BUILD_DIR
+
+Each name must stand for a test. A name in the tables is followed by "(gate)" if and only if the
+landing tier runs none of its tests.
 """
+import json
 import re
+import subprocess
 import sys
+from collections import namedtuple
 from pathlib import Path
 
+Test = namedtuple("Test", "name folder labels")
 
-def exists(tests, name):
-    module, _, test_class = name.partition(".")
-    if module.endswith("_test"):
-        return any(f"\nclass {test_class}{'(' * bool(test_class)}" in file.read_text()
-                   for file in tests.glob(f"system/*/{module}.py"))
-    folders = (tests / "unit" / name, tests / "system" / name, tests / name)
-    return any(any(folder.glob("**/CMakeLists.txt")) for folder in folders)
+
+def list_tests(build):
+    listing = subprocess.run(["ctest", "--test-dir", build / "tests", "--show-only=json-v1"],
+                             check=True, stdout=subprocess.PIPE, timeout=600).stdout
+    for test in json.loads(listing)["tests"]:
+        properties = {one["name"]: one["value"] for one in test["properties"]}
+        folder = properties["WORKING_DIRECTORY"].rpartition("/tests/")[2]
+        yield Test(test["name"], folder, set(properties.get("LABELS", ())))
+
+
+def tests_named(name, tests):
+    if name.partition(".")[0].endswith("_test"):
+        return [test for test in tests if re.search(rf" {re.escape(name)}(\.|$)", test.name)]
+    return [test for test in tests if re.match(rf"(unit/|system/)?{name}(/|$)", test.folder)]
+
+
+def faults_of_name(name, is_marked, tests):
+    if not (named := tests_named(name, tests)):
+        yield f"there is no test {name}"
+    elif any(not test.labels & {"gate", "release"} for test in named):
+        if is_marked:
+            yield f"{name} is marked (gate), but the landing tier runs some of its tests"
+    elif not is_marked:
+        yield f"the landing tier runs no test of {name}, so mark it with (gate)"
 
 
 def main():
-    root = Path(sys.argv[1])
+    root, tests = Path(sys.argv[1]), list(list_tests(Path(sys.argv[2])))
     tables = (root / "docs/TESTING.md").read_text().split("## Guarantees and their tests")[1]
     rows = [row for row in re.findall(r"^\| (.*) \| (.*) \|$", tables, re.MULTILINE)
             if row != ("guarantee", "tests")]
     faults = []
     for guarantee, cell in rows:
-        names = re.findall("`([^`]+)`", cell)
-        faults += [f"there is no test {name}" for name in names if not exists(root / "tests", name)]
+        names = re.findall(r"`([^`]+)`( \(gate\))?", cell)
+        faults += [fault for name, mark in names for fault in faults_of_name(name, mark, tests)]
         if not names:
             faults.append(f"no test is named for: {guarantee}")
+
+    moved = {test.name: test for test in tests if "gate" in test.labels}
+    for name in re.findall(r"(?m)^[^#\n].*", (root / "tests/gate/tests.txt").read_text()):
+        if name not in moved:
+            faults.append(f"tests/gate/tests.txt names no test: {name}")
+        elif re.match(r"unit/|model|fuzz|system/released", moved[name].folder):
+            faults.append(f"in-process tests and fixtures stay in the landing tier: {name}")
     print(*faults, f"{len(rows)} guarantees, {len(faults)} faults", sep="\n")
     return 1 if faults or not rows else 0
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Files are checked together as a unit, which must hide nothing that a file alone would show.
+# Files are checked together as a unit, which with --each-file hides nothing that a file alone shows.
 #   lint_units_test.sh SOURCE_DIR
 source "$(dirname "$0")/lint_checkout.sh"
 succeeds .ci/run
@@ -21,6 +21,11 @@ printf 'inline int no_header() { return lib::used(); }\n' >no_include.hpp
 printf '#include <string>\nstd::vector<std::string> no_vector;\n' >no_vector.cpp
 cd ../..
 fails scripts/cached_clang_tidy.py build/lint core/unit/*
+prints 'header.hpp:.*modernize-use-nullptr'
+prints 'source.cpp:.*modernize-use-nullptr'
+
+# A pass in a unit does not spare a file the check by itself.
+fails scripts/cached_clang_tidy.py --each-file build/lint core/unit/*
 prints 'unit does not compile: clash.cpp$'
 prints 'header.hpp:.*modernize-use-nullptr'
 prints 'source.cpp:.*modernize-use-nullptr'
@@ -32,3 +37,5 @@ prints "no_include.cpp:.*undeclared identifier 'lib'"
 prints "no_include.hpp:.*undeclared identifier 'lib'"
 prints "no_vector.cpp:.*'vector'"
 prints 'clang-tidy: 0 cached, 4 passed, 9 failed'
+fails scripts/lint --each-file
+prints "no_include.cpp:.*undeclared identifier 'lib'"
