@@ -9,6 +9,8 @@
 #include "kvhost/engine/state_directory.hpp"
 #include "kvhost/health/pulse_file.hpp"
 #include "kvhost/size_text.hpp"
+#include "kvhost/utf8.hpp"
+#include "support/line_text.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -153,29 +155,46 @@ Status create_empty_replica(engine::FileSystem& files, const std::string& data_d
   return write_strategy_record(files, data_dir, {strategy, false});
 }
 
-Status write_marker(engine::FileSystem& files, const std::string& data_dir, std::string_view step,
-                    const RejoinMarker& marker) {
+std::string encode_marker(std::string_view step, const RejoinMarker& marker) {
   std::ostringstream text;
   text << kRejoinHead << '\n'
        << step << ' ' << marker.strategy << ' ' << marker.cluster << ' '
        << (marker.is_learner ? "learner " : "voter ") << marker.address << '\n';
-  return replace_file(files, data_dir, kRejoinFile, text.str());
+  return text.str();
+}
+
+// The file has no checksum, so only the exact encoding counts. The strategy goes on into the file
+// STRATEGY, and the address into a JSON report.
+std::optional<RejoinMarker> decode_marker(const std::string& bytes, std::string& step) {
+  std::istringstream text(bytes.substr(bytes.find('\n') + 1));
+  std::string role;
+  RejoinMarker marker;
+  text >> step >> marker.strategy >> marker.cluster >> role >> marker.address;
+  marker.is_learner = role == "learner";
+  const bool is_step = step == kMoving || step == kMoved || step == kJoining;
+  const bool is_name =
+      std::ranges::all_of(marker.strategy, [](char c) { return c > ' ' && c <= '~'; });
+  const bool is_valid = text && is_step && is_name && is_utf8(marker.address);
+  return is_valid && encode_marker(step, marker) == bytes ? std::optional(marker) : std::nullopt;
+}
+
+Status write_marker(engine::FileSystem& files, const std::string& data_dir, std::string_view step,
+                    const RejoinMarker& marker) {
+  const std::string bytes = encode_marker(step, marker);
+  // The address comes from the leader, and a marker that cannot be read would stop every start.
+  if (std::string ignored; !decode_marker(bytes, ignored)) {
+    return {StatusCode::INVALID_ARGUMENT,
+            "the file REJOIN cannot hold the strategy \"" + support::printable(marker.strategy) +
+                "\" with the address \"" + support::printable(marker.address) + "\""};
+  }
+  return replace_file(files, data_dir, kRejoinFile, bytes);
 }
 
 Result<RejoinMarker> read_marker(engine::FileSystem& files, const std::string& path,
                                  std::string& step) {
   KVHOST_TRY_ASSIGN(const std::string bytes, read_small_file(files, path));
-  std::istringstream text(bytes);
-  std::string head;
-  std::string role;
-  RejoinMarker marker;
-  std::getline(text, head);
-  text >> step >> marker.strategy >> marker.cluster >> role >> marker.address;
-  marker.is_learner = role == "learner";
-  const bool is_step = step == kMoving || step == kMoved || step == kJoining;
-  if (text && head == kRejoinHead && is_step && (marker.is_learner || role == "voter")) {
-    return marker;
-  }
+  if (std::optional<RejoinMarker> marker = decode_marker(bytes, step)) return std::move(*marker);
+  const std::string head = bytes.substr(0, bytes.find('\n'));
   return Status(head.starts_with("kvhost-rejoin ") && head != kRejoinHead
                     ? StatusCode::FORMAT_UNSUPPORTED
                     : StatusCode::CORRUPTION,

@@ -6,6 +6,7 @@
 //
 // Threads:   one.
 // Errors:    LOCKED, CORRUPTION or FORMAT_UNSUPPORTED of the marker, and those of the file system.
+//            INVALID_ARGUMENT for a marker that could not be read again.
 // Format:    docs/formats/pulse.md
 #pragma once
 
