@@ -130,6 +130,10 @@ Result<PulseFile> PulseFile::open(engine::FileSystem& files, std::string data_di
 }
 
 Status PulseFile::beat(const PulseMemory& memory) {
+  if (newer_ && newer_->count == UINT64_MAX) {
+    return {StatusCode::CORRUPTION,
+            data_dir_ + "/" + kPulseFile + " has a count that cannot rise any further"};
+  }
   PulseMark mark{directory_, memory.joined_at, newer_ ? newer_->count + 1 : 1, runs_};
   std::string slot = encode_slot(mark, memory);
   if (!newer_) {

@@ -6,8 +6,8 @@
 //
 // Threads:   one.
 // Lifetime:  borrows the file system.
-// Errors:    FORMAT_UNSUPPORTED, and those of the file system. A file without an intact slot counts
-//            as missing.
+// Errors:    FORMAT_UNSUPPORTED, CORRUPTION if the count cannot rise, and those of the file system.
+//            A file without an intact slot counts as missing.
 // Format:    docs/formats/pulse.md
 #pragma once
 
