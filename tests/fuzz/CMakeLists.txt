@@ -2,9 +2,10 @@
 # replayed by a plain program; with KVHOST_FUZZ (preset fuzz, clang) libFuzzer drives it: scripts/fuzz.
 set(replayed ${PROJECT_SOURCE_DIR}/tests/data)
 
-# kvhost_fuzz_target(NAME TARGET library [CORPUS folder or file…] [INCLUDES folder…])
+# kvhost_fuzz_target(NAME TARGET library [CORPUS folder or file…] [INCLUDES folder…]
+#                    [LIBRARIES library…])
 function(kvhost_fuzz_target name)
-  cmake_parse_arguments(FUZZ "" "TARGET" "CORPUS;INCLUDES" ${ARGN})
+  cmake_parse_arguments(FUZZ "" "TARGET" "CORPUS;INCLUDES;LIBRARIES" ${ARGN})
   # tests/support comes later in the alphabet: it is there where the core is.
   string(REPLACE kvhost_test_support kvhost_core needed ${FUZZ_TARGET})
   if(NOT TARGET ${needed} OR NOT EXISTS ${CMAKE_CURRENT_LIST_DIR}/${name}_fuzz.cpp)
@@ -21,7 +22,7 @@ function(kvhost_fuzz_target name)
     set_tests_properties("fuzz: ${name} replays its corpus" PROPERTIES LABELS fuzz TIMEOUT 300)
   endif()
   target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR}/tests ${FUZZ_INCLUDES})
-  target_link_libraries(${program} PRIVATE kvhost_warnings ${FUZZ_TARGET})
+  target_link_libraries(${program} PRIVATE kvhost_warnings ${FUZZ_TARGET} ${FUZZ_LIBRARIES})
   set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
   set_property(GLOBAL APPEND PROPERTY KVHOST_FUZZ_PROGRAMS ${program})
   # What scripts/fuzz begins from.
@@ -45,6 +46,16 @@ kvhost_fuzz_target(resp_parser TARGET kvhost_resp_server CORPUS ${replayed}/fuzz
 kvhost_fuzz_target(etcd_wire TARGET kvhost_etcd_server CORPUS ${replayed}/fuzz/etcd_wire)
 kvhost_fuzz_target(users_file TARGET kvhost_users_file CORPUS ${replayed}/users)
 kvhost_fuzz_target(jwt TARGET kvhost_jwt CORPUS ${replayed}/fuzz/jwt)
+kvhost_fuzz_target(proxy_header TARGET kvhost_net CORPUS ${replayed}/fuzz/proxy_header
+  INCLUDES ${PROJECT_SOURCE_DIR}/net/src)
+kvhost_fuzz_target(forwarded_address TARGET transport_http LIBRARIES kvhost_net
+  CORPUS ${replayed}/fuzz/forwarded_address)
+kvhost_fuzz_target(member_report TARGET kvhost_health LIBRARIES kvhost_test_support
+  CORPUS ${replayed}/fuzz/member_report)
+kvhost_fuzz_target(pulse TARGET kvhost_health LIBRARIES kvhost_test_support
+  CORPUS ${replayed}/pulse/PULSE ${replayed}/fuzz/pulse)
+kvhost_fuzz_target(rejoin TARGET kvhost_health LIBRARIES kvhost_test_support
+  CORPUS ${replayed}/pulse/REJOIN ${replayed}/fuzz/rejoin)
 
 get_property(programs GLOBAL PROPERTY KVHOST_FUZZ_PROGRAMS)
 add_custom_target(kvhost_fuzz_programs DEPENDS ${programs})
