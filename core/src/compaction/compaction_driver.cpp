@@ -21,6 +21,8 @@ constexpr std::size_t kMaxEvents = 256;
 
 constexpr uint64_t kLeastIndexBytes = uint64_t{4} << 20;
 
+constexpr std::chrono::milliseconds kIdleCancelCheck{50};
+
 }  // namespace
 
 CompactionDriver::Impl::Impl(CompactionSettings settings, Dependencies dependencies,
@@ -71,9 +73,13 @@ void CompactionDriver::Impl::close() {
   while (waiters_ > 0) changed_.wait(mutex_);
 }
 
-void CompactionDriver::Impl::wait() {
+void CompactionDriver::Impl::wait(std::optional<std::chrono::milliseconds> timeout) {
   ++waiters_;
-  changed_.wait(mutex_);
+  if (timeout) {
+    changed_.wait_for(mutex_, *timeout);
+  } else {
+    changed_.wait(mutex_);
+  }
   if (--waiters_ == 0 && closing_) changed_.notify_all();
 }
 
@@ -103,7 +109,7 @@ Status CompactionDriver::Impl::compact_range(std::string_view start, std::string
   return request->status;
 }
 
-Status CompactionDriver::Impl::wait_until_idle() {
+Status CompactionDriver::Impl::wait_until_idle(const std::function<bool()>& is_cancelled) {
   const MutexLock lock(mutex_);
   if (!started_) return {};
   const uint64_t failed_before = counters_.jobs_failed;
@@ -114,7 +120,11 @@ Status CompactionDriver::Impl::wait_until_idle() {
   ++idle_waiters_;
   while (!closing_ && quiet_round_ < round && !(pauses_ > 0 && !is_any_running()) &&
          counters_.jobs_failed == failed_before) {
-    wait();
+    if (is_cancelled && is_cancelled()) {
+      --idle_waiters_;
+      return {StatusCode::CANCELLED, "the wait for compactions was cancelled"};
+    }
+    wait(kIdleCancelCheck);
   }
   --idle_waiters_;
   return counters_.jobs_failed == failed_before ? Status() : last_failure_;
@@ -196,7 +206,9 @@ void CompactionDriver::notify(TreeEventType type, uint64_t file_id) {
 Status CompactionDriver::compact_range(std::string_view start, std::string_view end) {
   return impl_->compact_range(start, end);
 }
-Status CompactionDriver::wait_until_idle() { return impl_->wait_until_idle(); }
+Status CompactionDriver::wait_until_idle(const std::function<bool()>& is_cancelled) {
+  return impl_->wait_until_idle(is_cancelled);
+}
 void CompactionDriver::pause() { impl_->pause(); }
 void CompactionDriver::resume() { impl_->resume(); }
 void CompactionDriver::set_policy(std::shared_ptr<CompactionPolicy> policy, std::string name) {

@@ -15,6 +15,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -118,8 +119,8 @@ class CompactionDriver {
   // that has finished or failed; see ManualCompaction.
   Status compact_range(std::string_view start, std::string_view end);
   // Returns when no job is running and the policy, asked anew, has none. Also when paused or
-  // closed.
-  Status wait_until_idle();
+  // closed. See IdleWaiter for `is_cancelled`, which may be empty.
+  Status wait_until_idle(const std::function<bool()>& is_cancelled = {});
 
   // Starts no job until resume(); returns when none is running. Calls nest.
   void pause();

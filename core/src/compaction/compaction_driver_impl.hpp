@@ -43,7 +43,7 @@ class CompactionDriver::Impl {
   void close();
   void notify(TreeEventType type, uint64_t file_id);
   Status compact_range(std::string_view start, std::string_view end);
-  Status wait_until_idle();
+  Status wait_until_idle(const std::function<bool()>& is_cancelled);
   void pause();
   void resume();
   void set_policy(std::shared_ptr<CompactionPolicy> policy, std::string name);
@@ -143,7 +143,7 @@ class CompactionDriver::Impl {
   }
   void judge_progress(const ActiveJob& active, const Result<JobResult>& result);
   // Waits for a change as one of waiters_.
-  void wait() KVHOST_REQUIRES(mutex_);
+  void wait(std::optional<std::chrono::milliseconds> timeout = {}) KVHOST_REQUIRES(mutex_);
   bool is_any_running() const KVHOST_REQUIRES(mutex_);
   void log(LogLevel level, const std::string& text) const {
     dependencies_.logger.log(level, "compaction: " + text);

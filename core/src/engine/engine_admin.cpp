@@ -91,14 +91,19 @@ Status EngineImpl::compact(const std::optional<Range>& range) {
 }
 
 Status EngineImpl::wait_until_idle() {
+  return wait_until_idle_unless([] { return false; });
+}
+
+Status EngineImpl::wait_until_idle_unless(const std::function<bool()>& is_cancelled) {
   const EngineUse in_use = use();
   if (!in_use) return refuse_closed();
   while (!memtables_->is_all_flushed() || overdue_memtable_.load() != 0) {
     KVHOST_TRY(errors_.refusal());
+    if (is_cancelled()) return {StatusCode::CANCELLED, "the wait for flushes was cancelled"};
     bound_log_late();
     memtables_->wait_until_all_flushed(kFlushCheck);
   }
-  KVHOST_TRY(compaction_->wait_until_idle());
+  KVHOST_TRY(compaction_->wait_until_idle(is_cancelled));
   versions_->remove_obsolete_files();
   versions_->wait_for_removals();
   return Status::ok();

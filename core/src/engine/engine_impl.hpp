@@ -32,12 +32,14 @@
 #include "engine/write_controller.hpp"
 #include "history/disk_history.hpp"
 #include "kvhost/engine/engine.hpp"
+#include "kvhost/engine/idle_wait.hpp"
 #include "kvhost/engine/version_skip.hpp"
 
 namespace kvhost::engine {
 
 class EngineImpl final : public Engine,
                          public VersionSkipper,
+                         public IdleWaiter,
                          public SharedMemory,
                          private CompactionHost {
  public:
@@ -77,6 +79,7 @@ class EngineImpl final : public Engine,
   Status sync_wal() override;
   Status compact(const std::optional<Range>& range) override;
   Status wait_until_idle() override;
+  Status wait_until_idle_unless(const std::function<bool()>& is_cancelled) override;
   void set_policy(std::shared_ptr<CompactionPolicy> policy, std::string name) override;
   Status checkpoint(const std::string& directory) override;
   Result<ScrubReport> scrub(const ScrubOptions& options) override;

@@ -13,6 +13,7 @@
 #include "file/passing_error.hpp"
 #include "kvhost/detail/library_thread.hpp"
 #include "kvhost/engine/change_history.hpp"
+#include "kvhost/engine/idle_wait.hpp"
 #include "kvhost/engine/state_directory.hpp"
 #include "kvhost/engine/version_skip.hpp"
 #include "state/held_state.hpp"
@@ -26,7 +27,7 @@ namespace {
 // How often a state that was replaced is looked after, as long as somebody reads it.
 constexpr std::chrono::milliseconds kRetireInterval{50};
 
-class Replaceable final : public ReplaceableEngine, public VersionSkipper {
+class Replaceable final : public ReplaceableEngine, public VersionSkipper, public IdleWaiter {
  public:
   Replaceable(std::string data_dir, Options options, Environment environment)
       : data_dir_(anchored_path(environment.file_system, std::move(data_dir))),
@@ -126,6 +127,7 @@ class Replaceable final : public ReplaceableEngine, public VersionSkipper {
     return current()->engine->compact(range);
   }
   Status wait_until_idle() override { return current()->engine->wait_until_idle(); }
+  Status wait_until_idle_unless(const std::function<bool()>& is_cancelled) override;
   void set_policy(std::shared_ptr<CompactionPolicy> policy, std::string name) override {
     HeldStatePointer state;
     {
@@ -316,6 +318,20 @@ Status Replaceable::switch_to(const HeldStatePointer& next) {
   retired_.push_back(std::exchange(current_, next));
   changed_.notify_all();
   return Status::ok();
+}
+
+// Also waits until the files of replaced states are deleted.
+Status Replaceable::wait_until_idle_unless(const std::function<bool()>& is_cancelled) {
+  for (;;) {
+    const HeldStatePointer state = current();
+    KVHOST_TRY(engine::wait_until_idle(*state->engine, is_cancelled));
+    MutexLock lock(mutex_);
+    if (state == current_ && retired_.empty()) return Status::ok();
+    if (is_closing_ || is_cancelled()) {
+      return {StatusCode::CANCELLED, "the wait for the deletion of replaced data was cancelled"};
+    }
+    changed_.wait_for(mutex_, kRetireInterval);
+  }
 }
 
 // A state goes when nobody but the list holds it.
