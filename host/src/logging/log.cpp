@@ -82,7 +82,7 @@ class StderrLog final : public Log {
 
   bool enabled(LogLevel level) const override { return logger_->should_log(to_spdlog(level)); }
   void set_level(LogLevel level) override { logger_->set_level(to_spdlog(level)); }
-  void flush() override { drain(); }
+  bool flush() override { return drain(); }
   uint64_t dropped_lines() const override { return queue_->overrun_counter(); }
 
   void write(LogLevel level, std::string_view component, std::string_view text) override {

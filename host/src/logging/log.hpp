@@ -26,8 +26,8 @@ class Log {
   virtual void set_level(LogLevel level) = 0;
   // `component`: "node", "engine", "http", …
   virtual void write(LogLevel level, std::string_view component, std::string_view text) = 0;
-  // Waits until the queue is written, but at most a second.
-  virtual void flush() = 0;
+  // Waits until the queue is written, but at most a second. Returns whether it is written.
+  virtual bool flush() = 0;
   virtual uint64_t dropped_lines() const { return 0; }
 };
 

@@ -104,6 +104,10 @@ class Node final : public NodeView {
   }
   Status accept_clock() override;
   Status note_backup() override;
+  bool is_level_settled(int64_t since_ms) const override {
+    return members_.is_level_settled(since_ms);
+  }
+  bool flush_log() override { return log_.flush(); }
   std::map<std::string, std::string> member_endpoints() const override {
     return members_.endpoints();
   }

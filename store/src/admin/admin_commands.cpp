@@ -16,6 +16,7 @@
 #include "admin/continue_command.hpp"
 #include "admin/current_data.hpp"
 #include "admin/replacement_record.hpp"
+#include "admin/settle_command.hpp"
 #include "admin/track_command.hpp"
 #include "admin/users_commands.hpp"
 #include "kvhost/engine/file_system.hpp"
@@ -197,7 +198,7 @@ struct Command {
   std::string_view name;
   Answer (*run)(CommandScope scope, std::string_view arguments);
 };
-constexpr std::array<Command, 24> kCommands = {{{"backup", &run_backup_command},
+constexpr std::array<Command, 25> kCommands = {{{"backup", &run_backup_command},
                                                 {"backup-check", &run_backup_check},
                                                 {"backup-close", &run_backup_close},
                                                 {"backup-done", &run_backup_done},
@@ -216,6 +217,7 @@ constexpr std::array<Command, 24> kCommands = {{{"backup", &run_backup_command},
                                                 {"replacement", &run_replacement_command},
                                                 {"resume", &resume},
                                                 {"scrub", &scrub},
+                                                {kSettleCommand, &run_settle_command},
                                                 {"sync", &sync},
                                                 {"track", &run_track_command},
                                                 {"users", &run_users_command},
@@ -239,7 +241,7 @@ uint32_t lane_of_command(std::string_view name) {
   if (service_path(name)) return kLaneServices;
   const bool takes_hours =
       name == "scrub" || name == "compact" || name == "cluster-digest" || name == "backup" ||
-      name == "backup-open" || name == "backup-list";
+      name == "backup-open" || name == "backup-list" || name == kSettleCommand;
   return takes_hours ? kLaneHours : KVH_LANE_BACKGROUND;
 }
 

@@ -4,6 +4,7 @@
 // Errors:    UNKNOWN_ROUTE lists the names.
 #pragma once
 
+#include <atomic>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,8 @@ struct CommandScope {
   StoreCore& core;
   AdminParts& admin;
   const PendingCall& call;
+  // A command may store a literal here that names what it waits for, for the error at its deadline.
+  std::atomic<const char*>* awaited = nullptr;
 };
 
 bool is_admin_command(std::string_view name);

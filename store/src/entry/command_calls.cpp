@@ -1,5 +1,6 @@
 // kvh_store.command: runs on the background lane; what begins with kClusterPrefix at the strategy,
 // whose thread it is then.
+#include <atomic>
 #include <optional>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "admin/audited_arguments.hpp"
 #include "admin/backup_source_commands.hpp"
 #include "admin/digest_command.hpp"
+#include "admin/settle_command.hpp"
 #include "admin/users_commands.hpp"
 #include "request/step_call.hpp"
 #include "entry/store_parts.hpp"
@@ -48,6 +50,7 @@ class CommandCall final : public StepCall {
                    parts_.commands);
   }
   Status abandoned(Abandon why) const override {
+    if (name_ == kSettleCommand) return settle_abandoned(why, awaited_);
     return {StatusCode::OUTCOME_UNKNOWN,
             name_ + ": " + cause_of(why) + "; the operation continues in the background"};
   }
@@ -67,7 +70,8 @@ class CommandCall final : public StepCall {
       if (is_for_cluster(parts_, name_)) return run_cluster_command();
       engine::Engine* const engine = parts_.engine.load(std::memory_order_acquire);
       if (engine == nullptr) return parts_.check_serving();
-      return deliver(run_admin_command({*engine, parts_, parts_.admin, *this}, name_, arguments_));
+      return deliver(
+          run_admin_command({*engine, parts_, parts_.admin, *this, &awaited_}, name_, arguments_));
     } catch (const std::exception& thrown) {
       return deliver(Status(StatusCode::INTERNAL, name_ + ": " + thrown.what()));
     }
@@ -91,6 +95,7 @@ class CommandCall final : public StepCall {
   const std::string name_;
   const std::string arguments_;
   const kvh_bytes_sink sink_;
+  std::atomic<const char*> awaited_{nullptr};
 };
 
 }  // namespace
@@ -129,6 +134,9 @@ int32_t start_command(StoreParts& core, const kvh_call* call, kvh_bytes name, kv
   }
   // A command takes as long as it takes, unless the caller says otherwise.
   if (call->deadline_ns == 0) time.deadline_ns = UINT64_MAX;
+  if (to_view(name) == kSettleCommand && time.deadline_ns == UINT64_MAX) {
+    time.deadline_ns = time.started_ns + kSettlePatienceNs;
+  }
   return StepCall::start<CommandCall>({core, RequestKind::kCommand, *call, time, done, error}, core,
                                       to_view(name), to_view(arguments), sink);
 }

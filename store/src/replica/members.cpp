@@ -193,7 +193,8 @@ uint64_t Members::agreed_time_ms(bool is_leader) {
     const Peer* const peer = recent(id, now);
     if (peer == nullptr) continue;
     if (peer->offset_ms) {
-      clocks.push_back(static_cast<uint64_t>(std::max<int64_t>(0, now + *peer->offset_ms)));
+      // The sum is at least the reported time, which may be the largest int64_t.
+      clocks.push_back(static_cast<uint64_t>(now) + static_cast<uint64_t>(*peer->offset_ms));
     } else if (is_leader) {
       clocks.push_back(own);
     }
@@ -220,6 +221,20 @@ uint64_t Members::reachable_level(bool is_leader) const {
     if (peer != nullptr) in_force = std::max(in_force, peer->cluster_level);
   }
   return std::min(kFeatureLevel, std::max(lowest, in_force));
+}
+
+bool Members::is_level_settled(int64_t since_ms) const {
+  const uint64_t in_force = level();
+  if (in_force == kFeatureLevel) return true;
+  // A follower also hears from every member, so it knows what its leader will decide.
+  if (reachable_level(/*is_leader=*/true) > in_force) return false;
+  const std::lock_guard lock(mutex_);
+  if (boot_ms() - since_ms >= kReportLifetimeMs) return true;
+  return others_ && std::ranges::any_of(*others_, [&](const std::string& id) {
+           const auto peer = peers_.find(id);
+           return peer != peers_.end() && peer->second.heard_ms > since_ms &&
+                  peer->second.level <= in_force;
+         });
 }
 
 Status Members::admit(std::string_view batch) const {

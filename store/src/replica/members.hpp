@@ -67,6 +67,10 @@ class Members {
   // The level that may be put in force: store it durably, then call set_level().
   uint64_t reachable_level(bool is_leader) const;
   void set_level(uint64_t level) { level_.store(level); }
+  // Whether no rise of the level is due. A member may just have been started or upgraded, so only
+  // reports from after `since_ms` (boot time) can show that it prevents a rise. A member that stays
+  // silent for the lifetime of a report prevents it too.
+  bool is_level_settled(int64_t since_ms) const;
 
   // NOT_SUPPORTED if the batch needs a higher level, TOO_LARGE if it exceeds a member's limits.
   Status admit(std::string_view batch) const;

@@ -134,6 +134,10 @@ class NodeView {
   virtual Status accept_clock() { return {}; }
   // Records that a backup of this node has just been verified. May block.
   virtual Status note_backup() { return {}; }
+  // See Members::is_level_settled().
+  virtual bool is_level_settled(int64_t /*since_ms*/) const { return true; }
+  // See Log::flush().
+  virtual bool flush_log() { return true; }
   // See Members::endpoints().
   virtual std::map<std::string, std::string> member_endpoints() const { return {}; }
   // Null if the replies of this connection do not count against a budget.

@@ -19,7 +19,7 @@ class KeptLog final : public Log {
     const std::lock_guard lock(mutex_);
     lines.push_back(std::string(component) + ": " + std::string(text));
   }
-  void flush() override {}
+  bool flush() override { return true; }
   std::vector<std::string> lines;
 
  private:
