@@ -172,6 +172,15 @@ class Node:
     def wait_for_log_match(self, pattern):
         wait_until(lambda: re.search(pattern, self.log()), f"{self.id} logs {pattern!r}")
 
+    def settle(self, headers=None):
+        """Waits for the background work that is due, as README.md describes. Returns the node."""
+        # The node's error names what it was waiting for, so it must precede the socket's timeout.
+        limit = {"Request-Timeout": str(self.patience_s * 9 // 10)}
+        reply = self.request("POST", "/v1/admin/settle", headers=limit | (headers or {}))
+        assert reply.status != 404, f"{self.id} runs a release without the command settle"
+        assert reply.status == 200, f"{self.id} has not settled: {reply.body}"
+        return self
+
     def shift_clock(self, seconds):
         """Sets the offset of the node's wall clock. The first call must precede start()."""
         if not SHIFTED_CLOCK.exists():
