@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "base/mutex.hpp"
+#include "kvhost/engine/idle_wait.hpp"
 #include "state_world.hpp"
 
 namespace kvhost::engine::testing {
@@ -21,6 +22,18 @@ struct Pair {
 };
 
 }  // namespace
+
+TEST_CASE("an engine is not idle until the state that it has replaced is deleted") {
+  Pair pair;
+  auto reader = pair.target.engine->snapshot();
+  REQUIRE(install(pair.source, pair.source.make_checkpoint(), pair.target).is_ok());
+  const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(200);
+  const auto has_ended = [&] { return std::chrono::steady_clock::now() > end; };
+  CHECK(wait_until_idle(*pair.target.engine, has_ended).code() == StatusCode::CANCELLED);
+  reader.reset();
+  CHECK(wait_until_idle(*pair.target.engine, [] { return false; }).is_ok());
+  CHECK(pair.target.engine->retired() == 0);
+}
 
 TEST_CASE("a received state is served, with its position, and survives a restart") {
   Pair pair;
