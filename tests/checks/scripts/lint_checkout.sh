@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Makes a small checkout that passes the linters, and enters it. $1 is the source directory.
-for program in git clang clang-format clang-tidy go shellcheck flake8 mypy tsc; do
+for program in git clang clang-format clang-tidy go perlcritic shellcheck flake8 mypy tsc; do
   if ! command -v "$program" >/dev/null; then
     echo "SKIPPED: $program is not installed (scripts/install-deps --lint)"
     exit 0

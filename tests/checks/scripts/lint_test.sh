@@ -18,10 +18,11 @@ printf 'int   planted();\n' >tests/planted.cpp
 printf 'package raft\nfunc   planted(x int) int { x = x; return x }\n' >raft/planted.go
 write_script tests/planted 'cd /nowhere'
 printf 'import os\n' >tests/planted.py
+printf '#!/usr/bin/perl\nopen FILE, "name";\n' >tests/planted-perl
 echo core/moved.cpp >>.ci/lint-exempt
 for _ in first_run failures_are_not_cached; do
   fails .ci/run
-  for linter in .ci/lint-exempt clang-format clang-tidy gofmt 'go vet' shellcheck flake8; do
+  for linter in .ci/lint-exempt clang-format clang-tidy gofmt 'go vet' perlcritic shellcheck flake8; do
     prints "^lint: failed: $linter$"
   done
   prints 'core/new.cpp:.*modernize-use-nullptr'
