@@ -272,7 +272,7 @@ class RemoteFaults(LocalRemoteFieldTest):
             wait_until(lambda: "rclone" in (child / "cmdline").read_text(), "rclone has started")
             wait_until(lambda: "SigBlk:\t" + "0" * 16 in (child / "status").read_text(),
                        "rclone has no blocked signals")
-            self.assertNotIn(SECRET, (child / "cmdline").read_text() + node.log())
+            self.assertNotIn(SECRET, (child / "cmdline").read_text() + node.settle().log())
             started = time.monotonic()
             end()
             wait_until(lambda: not child.exists() or not (child / "cmdline").read_text(),

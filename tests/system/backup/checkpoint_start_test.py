@@ -29,7 +29,7 @@ class Checkpoints(FieldTest):
             undone = newer
         node.kill()
         self.assertLess(node.start().wait_ready().put("key"), newer + 10)
-        self.assertEqual(node.log().count("is a checkpoint"), 2)
+        self.assertEqual(node.settle().log().count("is a checkpoint"), 2)
 
     def test_a_standalone_node(self):
         self.return_to_checkpoint()

@@ -32,7 +32,7 @@ class Members:
 
     def test_the_feature_level_rises_and_is_remembered(self):
         nodes = self.cluster(3)
-        wait_until(lambda: all(level(node) == 7 for node in nodes), "the level is 7")
+        self.assertEqual([level(node.settle()) for node in nodes], [7] * 3)
         for node in nodes:
             node.kill()
         nodes[2].start()

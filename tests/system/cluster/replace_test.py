@@ -272,7 +272,7 @@ class LeaderFollower(Replace, FieldTest):
     def test_a_member_that_returns_with_a_corrupt_table_gets_a_copy(self):
         leader, (_, lost) = self.running(3)
         lost.kvctl("flush")
-        self.lose(lost, leader)
+        self.lose(lost.settle(), leader)
         flip_bytes(max(lost.tables(), key=lambda table: table.stat().st_size), 100)
         command = [BUILD / "bin/kvctl", "--endpoint", leader.endpoint, "--timeout",
                    f"{PATIENCE_S}s", *self.arguments(lost, lost), "--wait", f"{PATIENCE_S}s"]

@@ -11,7 +11,7 @@ import zlib
 from pathlib import Path
 
 import requirements
-from nodes import FieldTest, kvctl, wait_until
+from nodes import BUILD, FieldTest, kvctl, wait_until
 
 KEYS = {f"key{i}": "x" * 100 for i in range(300)}
 
@@ -96,8 +96,8 @@ class DiskFieldTest(FieldTest):
         self.make_leader(nodes[0], nodes)
         nodes[0].put_all(KEYS)
         for node in nodes:
-            wait_until(lambda: node.status()["replication"]["feature_level"] >= 7
-                       and len(read_pulse(node.data)[1]) == count - 1,
+            self.assertGreaterEqual(node.settle().status()["replication"]["feature_level"], 7)
+            wait_until(lambda: len(read_pulse(node.data)[1]) == count - 1,
                        f"{node.id} has witnessed its peers")
         return nodes
 
@@ -137,5 +137,7 @@ class DiskFieldTest(FieldTest):
 
     def assert_no_alarm(self, nodes):
         for node in nodes:
+            if node.build == BUILD:  # An earlier release has no command to settle it.
+                node.settle()
             self.assertNotRegex(node.log(), "rolled back|cannot use its data|differs from|hangs")
             self.assertFalse((node.data / "damaged").exists())

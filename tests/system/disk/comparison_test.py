@@ -101,7 +101,7 @@ class EqualReplicas:
         self.check_replicas(nodes)
         version = victim.status()["engine"]["version"]
         victim.kvctl("flush")
-        for table in victim.tables():
+        for table in victim.settle().tables():
             flip_bytes(table, 100)
         victim.kill()
         victim.start()
@@ -138,7 +138,7 @@ class Standalone(DiskFieldTest):
         node = self.node(OFTEN).start().wait_ready()
         node.put_all(KEYS)
         node.kvctl("flush")
-        table, = node.tables()
+        table, = node.settle().tables()
         flip_bytes(table, 100)
         wait_until(lambda: node.metric("kvhost_disk_corrupt_table") == 1, "the scrub finds it")
         self.assertIn(table.name, doctor(node)[1]["corruption"])

@@ -83,7 +83,8 @@ class Cluster:
     def test_a_log_directory_that_disappears_is_noticed(self):
         node, = self.cluster(1)
         node.put("k")
-        wait_until(lambda: node.status()["replication"]["feature_level"] > 1, "it is watched")
+        # The thread that raises the level also watches the directory.
+        self.assertGreater(node.settle().status()["replication"]["feature_level"], 1)
         damage(node, shutil.rmtree, node.data / ("raft" if self.strategy == "raft" else "journals"))
         wait_until(lambda: refuses_writes(node), "writes are refused")
 

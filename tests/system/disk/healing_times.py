@@ -36,7 +36,7 @@ class Healing:
     def test_table(self):
         _, victim, _ = nodes = self.filled_cluster()
         victim.kvctl("flush")
-        flip_bytes(victim.tables()[0], 100)
+        flip_bytes(victim.settle().tables()[0], 100)
         with self.timed("a table, found by a scrub"):
             victim.kvctl("scrub", check=False)
             wait_until(lambda: victim.metric("kvhost_disk_rebuilds_total") == 1

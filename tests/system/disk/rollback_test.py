@@ -163,7 +163,7 @@ class BesideRelease(NoFalseAlarm):
         current = nodes[2].build
         use_release(nodes[2], "0.4.0")
         self.kill_repeatedly(self.start(nodes))
-        self.assertEqual(nodes[0].status()["replication"]["feature_level"], 6)
+        self.assertEqual(nodes[0].settle().status()["replication"]["feature_level"], 6)
         nodes[2].stop()
         nodes[2].build = current
         nodes[2].start().wait_ready()

@@ -51,9 +51,9 @@ class OneMember:
         leader, victim, _ = nodes = self.filled_cluster()
         (victim.data / "audit.log").write_text("kept")
         for fault in corrupt_manifest, corrupt_log, corrupt_identity, lose_log, lose_current:
-            # A single table is not merged, so the kill leaves none that the next start deletes.
+            # The kill must leave a table to compare, and none that the next start deletes.
             victim.kvctl("compact")
-            wait_until(lambda: len(own_files(victim, "*.sst")) == 1, "it has one table")
+            self.assertEqual(len(own_files(victim.settle(), "*.sst")), 1)
             for key in "fresh", "later", "last":
                 leader.put(key)
                 victim.get(key)
@@ -95,7 +95,7 @@ class OneMember:
         nodes = self.filled_cluster()
         for victim, finds in (nodes[0], "a read"), (nodes[2], "a scrub"):
             victim.kvctl("flush")
-            for table in victim.tables():
+            for table in victim.settle().tables():
                 flip_bytes(table, 100)
             if finds == "a read":
                 victim.kill()
@@ -113,7 +113,7 @@ class OneMember:
     def test_a_table_whose_reads_fail_is_rebuilt(self):
         _, victim, _ = nodes = self.filled_cluster()
         victim.kvctl("flush")
-        with failing_reads(victim, victim.tables()[0]):
+        with failing_reads(victim, victim.settle().tables()[0]):
             victim.kvctl("scrub", check=False)
             wait_until(lambda: victim.metric("kvhost_disk_rebuilds_total") == 1, "it is rebuilt")
         self.assertEqual(victim.get_all(), KEYS)
@@ -122,7 +122,7 @@ class OneMember:
     def test_a_table_that_vanishes_is_rebuilt(self):
         _, victim, _ = nodes = self.filled_cluster()
         victim.kvctl("flush")
-        victim.tables()[0].unlink()
+        victim.settle().tables()[0].unlink()
         victim.kvctl("scrub", check=False)
         wait_until(lambda: victim.metric("kvhost_disk_rebuilds_total") == 1, "it is rebuilt")
         self.assertEqual(victim.get_all(), KEYS)
@@ -289,8 +289,8 @@ class RaftOnly(DiskFieldTest):
         learner = self.joiner(nodes).start()
         wait_until(learner.status, "the learner runs")
         nodes[0].kvctl("cluster", "add", learner.id, "--address", learner.peer_address, "--learner")
-        wait_until(lambda: learner.is_ready()
-                   and learner.status()["replication"]["feature_level"] >= 7, "it has joined")
+        learner.wait_ready().settle()
+        self.assertGreaterEqual(learner.status()["replication"]["feature_level"], 7)
         learner.stop()
         corrupt_manifest(learner)
         learner.start()

@@ -79,7 +79,7 @@ class Counts(EtcdFieldTest):
     def test_facts_whose_keys_a_repair_has_lost(self):
         self.one.put_all(objects(range(200)))
         self.one.kvctl("flush")
-        self.one.stop()
+        self.one.settle().stop()
         table = max(self.one.tables(), key=lambda path: path.stat().st_size)
         flip_bytes(table, table.stat().st_size // 2)
         kvctl("repair", "--in-place", self.one.data)

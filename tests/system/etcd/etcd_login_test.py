@@ -54,6 +54,7 @@ class Grants(EtcdFieldTest, TlsFieldTest):
         node.process.send_signal(signal.SIGHUP)
         self.assert_fails(*INVALID_TOKEN, stream.next)
         self.assert_fails(*INVALID_TOKEN, alice.Range, key=b"orders/1")
+        node.settle(bearer(token("root")))
         self.assertNotIn(ticket, node.log() + node.audit_file.read_text())
         node.kill()
         stored = b"".join(path.read_bytes() for path in node.data.rglob("*") if path.is_file())

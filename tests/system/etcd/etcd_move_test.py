@@ -94,7 +94,7 @@ class Cluster:
     def test_members_that_replay_the_skip_stay_equal(self):
         nodes = self.cluster(3, {"node.request_timeout": "20s"})
         for node in nodes:
-            wait_until(lambda: node.status()["replication"]["feature_level"] >= 6, "it has level 6")
+            self.assertGreaterEqual(node.settle().status()["replication"]["feature_level"], 6)
         nodes[2].kill()
         # An election can interrupt the command.
         wait_until(lambda: self.load(nodes[1]).returncode == 0 or nodes[1].get("k"), "it imports")

@@ -137,7 +137,7 @@ class SlowSenders:
             finally:
                 hurry.set()
         self.assert_sizes([one.result()[0] for one in slow], 0)
-        self.assertNotIn("slow client", self.one.log())
+        self.assertNotIn("slow client", self.one.settle().log())
 
 
 class Pipelining(SlowSenders, MemoryTable):

@@ -153,7 +153,7 @@ class Replacement(FilterFieldTest):
         wait_until(lambda: "waiting in old" in node.log(), "the filter waits")
         node.config["filter"] = [fickle("new")]
         self.assertTrue(self.reload(node))
-        self.assertNotIn("stopped old", node.log())
+        self.assertNotIn("stopped old", node.settle().log())
         (self.folder / "go").touch()
         self.assertEqual(client.reply(), "OK")
         wait_until(lambda: "stopped old" in node.log(), "the old instance has stopped")

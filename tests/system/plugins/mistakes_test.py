@@ -216,7 +216,7 @@ class Watchdog(MistakeFieldTest, EtcdFieldTest):
         time.sleep(1)
         node.trigger.unlink()
         client.reply()
-        self.assertNotIn("has not returned", node.log())
+        self.assertNotIn("has not returned", node.settle().log())
 
 
 class CompletionFieldTest(MistakeFieldTest):

@@ -248,7 +248,8 @@ class Users(SecureFieldTest):
                 self.assertEqual(client("GET", "orders/alice"), str(admitted))
                 self.assertLessEqual(admitted, 50 * (1 + time.monotonic() - began))
         self.assertGreaterEqual(admitted, 50)
-        wait_until(lambda: 'the limit of the user "root" has no effect' in node.log(), "it warns")
+        node.settle(bearer(token("root")))
+        self.assertIn('the limit of the user "root" has no effect', node.log())
         self.assertEqual(node.log().count('"root" has no effect'), 1)
         node.headers = bearer(token("mona"))
         alice = self.keep(Redis(node.host, token("alice")))
@@ -288,6 +289,7 @@ class Users(SecureFieldTest):
         self.assertRegex(output, 'user "alcie", which has no effect.*Did you mean "alice"')
         node.config["security.stored_users"] = True
         node.start().wait_ready()
+        node.settle(bearer(token("root")))
         self.assertEqual(node.log().count('"alcie"'), 1)
         done = subprocess.run([node.build / "bin/kvhost", "--reload", str(node.process.pid)],
                               capture_output=True, text=True, timeout=PATIENCE_S, check=True)
@@ -297,6 +299,7 @@ class Users(SecureFieldTest):
         node.kvctl("--token-file", self.folder / "token", "user", "add", "alcie", "--stored",
                    "--role", "orders")
         self.assertTrue(self.reload(node))
+        node.settle(bearer(token("root")))
         self.assertEqual(node.log().count('limit for the user "alcie"'), 2)
 
 

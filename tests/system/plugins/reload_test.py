@@ -62,13 +62,14 @@ class Editions(SecureFieldTest):
             self.assertIn("replaced live-lines", node.kvctl("plugin", "reload").stdout)
             self.assertEqual(count_line(node), f"{number:06}")
 
-        def settle():
+        def merge_tables():
             for _ in range(4):
                 node.put("key")
                 node.kvctl("flush")
             node.kvctl("compact")
+            node.settle()
         upgrade(1)
-        settle()
+        merge_tables()
         before = resources(node)
         with ThreadPoolExecutor() as pool:
             clients = {key: pool.submit(load, key) for key in "ab"}
@@ -85,7 +86,7 @@ class Editions(SecureFieldTest):
             self.assertEqual([reply for reply in replies if not reply.isdigit()], [])
             self.assertEqual(replies, sorted(replies))
             self.assertEqual(node.get(key), str(len(replies)))
-        settle()
+        merge_tables()
         # A thread pool may have grown, and the tree may have up to three tables.
         wait_until(lambda: all(now <= then + 3 for now, then in zip(resources(node), before)),
                    f"the threads and descriptors are back at {before}")
@@ -130,7 +131,7 @@ class Editions(SecureFieldTest):
             self.one.put_all({"a": key, "z": key})
             self.one.kvctl("flush")
         self.assertNotIn("nothing", self.one.kvctl("compact").stdout)
-        wait_until(lambda: len(self.one.tables()) == 1, "the engine has merged the tables")
+        self.assertEqual(len(self.one.settle().tables()), 1)
         self.one.wait_for_log('"live-merge" did not finish a manual compaction')
         self.assertIn("already compact", self.one.kvctl("compact").stdout)
 

@@ -51,10 +51,10 @@ class FilterAndPolicy(FieldTest):
         for value in "green", "red":
             node.put("apple", value)
             node.kvctl("flush")
-        wait_until(lambda: len(node.tables()) == 1, "the policy has merged the two runs")
+        self.assertEqual(len(node.settle().tables()), 1, "the policy merges the two runs")
         node.put("apple", "brown")
         node.kvctl("compact")
-        wait_until(lambda: len(node.tables()) == 1, "the manual compaction has left one table")
+        self.assertEqual(len(node.settle().tables()), 1)
         self.assertEqual(node.get_all(), {"apple": "brown"})
         self.assertEqual(node.metric("kvhost_compaction_policy_faults_total"), 0)
 
@@ -80,7 +80,7 @@ class EveryKind(FieldTest):
         for value in "green", "red":
             node.put("apple", value)
             node.kvctl("flush")
-        wait_until(lambda: len(node.tables()) == 1, "the policy has merged the two runs")
+        self.assertEqual(len(node.settle().tables()), 1, "the policy merges the two runs")
         wait_until(lambda: live.ask(node, "counter", "changes") == {"changes": 2},
                    "the service has seen both writes")
         self.assertIn(b"kvhost", statsd.recv(65536))

@@ -3,7 +3,7 @@ import json
 import os
 
 from many_tables_test import DESCRIPTORS, ManyTablesFieldTest
-from nodes import FieldTest, kvctl, wait_until
+from nodes import FieldTest, kvctl
 
 
 class Tables(ManyTablesFieldTest):
@@ -20,7 +20,7 @@ class Tables(ManyTablesFieldTest):
         node = self.node().start().wait_ready()
         node.put("apple")
         node.kvctl("flush")
-        node.tables()[0].unlink()
+        node.settle().tables()[0].unlink()
         self.assertIn("the file is missing", node.kvctl("get", "apple", check=False).stderr)
         self.assertIn("1 request failed on corrupt data", node.kvctl("doctor", check=False).stdout)
 
@@ -58,7 +58,8 @@ class SizeCap(FieldTest):
                 run("flush")
             if number == 35:
                 run("compact")
-        wait_until(lambda: size() <= self.CAP, "the cap holds")
+        node.settle({"Authorization": f"Bearer {root.read_text().strip()}"})
+        self.assertLessEqual(size(), self.CAP)
         self.assertGreater(size(), 0.8 * self.CAP)
         node.stop()
         node.start().wait_ready()

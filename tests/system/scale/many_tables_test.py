@@ -25,7 +25,7 @@ class ManyTablesFieldTest(FieldTest):
         values = {key: value for key, value in values.items() if not key.startswith("key01")}
         node.put_all(newer := {key: "newer" for key in list(values)[::50]})
         node.kvctl("flush")
-        self.assertGreater(len(node.tables()), 2 * DESCRIPTORS)
+        self.assertGreater(len(node.settle().tables()), 2 * DESCRIPTORS)
         return values | newer
 
 

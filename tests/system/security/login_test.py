@@ -146,6 +146,7 @@ class Logins(SecureFieldTest):
         self.assertFalse(self.reload(node))
         self.assertRegex(self.keep(Redis(node.host))("PING"), "^NOAUTH")
         self.assertEqual(len(self.audit(node, event="reload", ok=False)), 5)
+        node.settle(bearer(token("root")))
         self.assertNotIn("in-the-clear", node.log() + node.audit_file.read_text())
 
     def test_limits_before_the_login(self):
@@ -207,6 +208,7 @@ class Logins(SecureFieldTest):
         self.audit(node, event="admin", action="config|set", user="root")
         self.audit(node, event="admin", action="compact", detail='{"start":"a"}', transport="tcp")
         self.assertEqual(node.audit_file.stat().st_mode & 0o777, 0o600)
+        node.settle(bearer(token("root")))
         self.assertNotIn("the-secret", str(seen) + node.log() + node.audit_file.read_text())
 
         os.rename(node.audit_file, self.folder / "rotated")

@@ -51,6 +51,7 @@ class Standalone(StoredFieldTest):
                            "grants": [{"prefix": "shop/", "access": "write", "space": 0}]}])
         self.assertIn('read "a"', self.root(node, "role", "list").stdout)
         self.audit(node, event="admin", action="users", user="root")
+        node.settle(bearer(token("root")))
         self.assertNotRegex(node.audit_file.read_text() + node.log(), "argon2id\\$|[0-9a-f]{64}")
 
     def test_an_update_keeps_the_token_and_applies_to_open_connections(self):
@@ -109,8 +110,9 @@ class Standalone(StoredFieldTest):
 class Replicated:
     def test_a_removal_ends_the_connections_on_all_members(self):
         nodes = self.start([self.secure(node) for node in self.members(3, STORED)])
-        wait_until(lambda: self.root(nodes[2], "role", "add", "first", "--read", "x",
-                                     check=False).returncode == 0, "all have the feature level")
+        for node in nodes:
+            node.settle(bearer(token("root")))
+        self.root(nodes[2], "role", "add", "first", "--read", "x")
         shop, other = (self.add(nodes[2], name, "--write", "shop/") for name in ("shop", "other"))
         clients = [self.keep(Redis(node.host, shop)) for node in nodes]
         self.assertEqual([client("SET", "shop/1", "v") for client in clients], ["OK"] * 3)

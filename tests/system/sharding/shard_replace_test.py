@@ -236,7 +236,7 @@ class RaftRestoresAroundMoves(ReplacingFieldTest):
         trap.release()
         self.restore_in_place(one, before).start().wait_ready()
         self.assertEqual(self.contents(), values)
-        self.assertNotIn("suspended", two.log() + three.log())
+        self.assertNotIn("suspended", two.settle().log() + three.settle().log())
         self.move("6000-6999", "shard3")
 
 

@@ -39,7 +39,7 @@ class MixedReleases:
                 written[f"{upgraded.id}-{leader.id}"] = "v"
                 upgraded.put(f"{upgraded.id}-{leader.id}", ttl=3600)
             self.assertEqual([node.get_all() for node in nodes], [written] * 3)
-        wait_until(lambda: all(level(node) == LEVEL for node in nodes), "the level has risen")
+        self.assertEqual([level(node.settle()) for node in nodes], [LEVEL] * 3)
         return nodes
 
     def test_rolling_upgrade_from_the_fourth_release(self):
@@ -68,8 +68,9 @@ class MixedReleases:
         nodes[2].stop()
         nodes[2].build = BUILD
         nodes[2].start().wait_ready()
-        wait_until(lambda: nodes[0].kvctl("expire", "key", "1h", check=False).returncode == 0,
-                   "the cluster accepts the operation")
+        for node in nodes:
+            node.settle()
+        nodes[0].kvctl("expire", "key", "1h")
         self.check_replicas(nodes)
 
     def check_either_release_leads(self, version):

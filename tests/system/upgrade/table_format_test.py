@@ -5,9 +5,7 @@ from shards import many
 
 
 def versions(node):
-    # The node deletes a merge's inputs in the background, so a listed table can disappear.
-    return wait_until(lambda: {path.read_bytes()[8] for path in node.tables()},
-                      "each listed table can be read")
+    return {path.read_bytes()[8] for path in node.settle().tables()}
 
 
 def rewrite(node, values):
@@ -28,7 +26,7 @@ class Standalone(FieldTest):
         node.build = BUILD
         self.assertEqual(node.start().wait_ready().get_all(), values)
         rewrite(node, values := many(2000, size=20))
-        wait_until(lambda: versions(node) == {2}, "the old tables are gone")
+        self.assertEqual(versions(node), {2})
         node.stop()
         kvctl("verify", node.data)
         self.assertEqual(node.start().wait_ready().get_all(), values)
@@ -51,9 +49,9 @@ class Standalone(FieldTest):
         node = self.node({"compaction.options.last_level_compression": "zstd"}).start().wait_ready()
         node.put_all(values := many(2000))
         node.kvctl("flush")
-        self.assertIn("lz4", kvctl("inspect", "sst", node.tables()[-1]).stdout)
+        self.assertIn("lz4", kvctl("inspect", "sst", node.settle().tables()[-1]).stdout)
         node.kvctl("compact")
-        self.assertIn("zstd", kvctl("inspect", "sst", node.tables()[-1]).stdout)
+        self.assertIn("zstd", kvctl("inspect", "sst", node.settle().tables()[-1]).stdout)
         self.assertEqual(node.get_all(), values)
 
 
@@ -83,7 +81,7 @@ class AnyStrategy:
             node.stop()
             node.build = BUILD
             node.start().wait_ready()
-        wait_until(lambda: all(level(node) == 7 for node in nodes), "the level is 7")
+        self.assertEqual([level(node.settle()) for node in nodes], [7] * 3)
         rewrite(self.leader(nodes), values := many(2000, size=30))
         self.assertIn(2, versions(self.leader(nodes)))
         self.join(last := self.joiner(nodes), nodes)
