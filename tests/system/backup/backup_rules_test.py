@@ -103,12 +103,14 @@ class RaftShards(ShardedFieldTest):
             wait_until(lambda: node.metric(SUCCESS), "the node shows the backup", 20)
 
 
-class Pruning(FieldTest):
+class PruningFieldTest(FieldTest):
     def setUp(self):
         super().setUp()
         self.place = self.folder / "offsite"
         self.one = with_backups(self.node(), directory=self.place, keep=2)
 
+
+class Pruning(PruningFieldTest):
     def assert_kept_after_accepting_the_target(self, names):
         """The node then counts all backups as its own, so only their origin protects them."""
         self.one.kvctl("service", "backup", "accept-target")
@@ -148,6 +150,8 @@ class Pruning(FieldTest):
         self.assertIn("not a backup", refusal(kvctl("backup", "remove", node.data, check=False)))
         self.assert_kept_after_accepting_the_target([restored])
 
+
+class PruningOlderReleases(PruningFieldTest):
     def test_only_a_database_that_is_older_than_ids_prunes_backups_without_one(self):
         old = self.node({"metrics.plugin": "none"})
         old.build = release("0.2.0")
@@ -261,14 +265,29 @@ class FullTarget(SecureFieldTest):
             subprocess.run(["umount", "--lazy", disk], check=True)
 
 
-class OtherMachine(SecureFieldTest):
-    def test_a_backup_needs_no_access_to_the_nodes_files(self):
+class OtherMachineFieldTest(SecureFieldTest):
+    def node_with_private_files(self):
         if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0:
             raise denied("mounts")
         (private := self.folder / "private").mkdir()
         node = self.node({"node.data_dir": f"{private}/data", "node.backup_dir": f"{private}/b"})
         node.wrapper = ["unshare", "--mount", "sh", "-c",
                         f'mount -t tmpfs none {private} && exec "$@"', "sh"]
+        return node
+
+
+class OtherMachineOlderReleases(OtherMachineFieldTest):
+    def test_a_node_that_cannot_send_its_files_is_named(self):
+        old = self.node_with_private_files()
+        old.build, old.config["metrics.plugin"] = release("0.2.0"), "none"
+        del old.config["metrics.options.listen"], old.config["transport"][2]
+        self.assertIn("Upgrade the node", refusal(old.start().wait_ready().kvctl(
+            "backup", "create", self.folder / "offsite", check=False)))
+
+
+class OtherMachine(OtherMachineFieldTest):
+    def test_a_backup_needs_no_access_to_the_nodes_files(self):
+        node = self.node_with_private_files()
         values = {f"key{i}": os.urandom(1000).hex() for i in range(2000)}
         node.start().wait_ready().put_all(values)
         node.kvctl("backup", "create", self.folder / "offsite", "--name", "b")
@@ -276,12 +295,6 @@ class OtherMachine(SecureFieldTest):
         copy = self.node()
         kvctl("backup", "restore", self.folder / "offsite/b", copy.data)
         self.assertEqual(copy.start().wait_ready().get_all(), values)
-
-        old = self.node({"metrics.plugin": "none", "node.backup_dir": f"{private}/b"})
-        old.build, old.wrapper = release("0.2.0"), node.wrapper
-        del old.config["metrics.options.listen"], old.config["transport"][2]
-        self.assertIn("Upgrade the node", refusal(old.start().wait_ready().kvctl(
-            "backup", "create", self.folder / "offsite", check=False)))
 
     def test_a_backup_needs_the_right_admin(self):
         node = self.secure_node()

@@ -12,7 +12,7 @@ def form(node):
                                  "--wait", f"{PATIENCE_S}s").stdout)
 
 
-class Form:
+class FormFieldTest(FieldTest):
     def waiting(self, count, holders=()):
         """Stopped nodes. Those at the indexes `holders` have been standalone and hold DATA."""
         nodes = [self.node() for _ in range(count)]
@@ -31,6 +31,8 @@ class Form:
             return words in done.stderr
         wait_until(is_refused, f"{node.id} says: {words}")
 
+
+class Form:
     def test_concurrent_commands_form_one_cluster_that_then_stays(self):
         nodes = [node.start() for node in self.waiting(3)]
         for node in nodes:
@@ -118,14 +120,8 @@ class Form:
         peer.config = correct
         self.assertTrue(form(peer.start())["formed"])
 
-    def test_an_old_peer_is_named(self):
-        node, old = self.waiting(2)
-        use_release(old, THIRD).start()
-        self.assert_refused(node.start(), "node2 runs a release without `kvctl cluster form`")
-        self.assert_refused(old, "of node2 lacks this command")
 
-
-class Raft(Form, FieldTest):
+class Raft(Form, FormFieldTest):
     strategy = "raft"
 
     def test_the_strategies_reject_each_other_on_one_port(self):
@@ -136,5 +132,21 @@ class Raft(Form, FieldTest):
         self.assert_refused(other, "it may be using raft")
 
 
-class LeaderFollower(Form, FieldTest):
+class LeaderFollower(Form, FormFieldTest):
+    strategy = "leader-follower"
+
+
+class OlderReleases:
+    def test_an_old_peer_is_named(self):
+        node, old = self.waiting(2)
+        use_release(old, THIRD).start()
+        self.assert_refused(node.start(), "node2 runs a release without `kvctl cluster form`")
+        self.assert_refused(old, "of node2 lacks this command")
+
+
+class RaftOlderReleases(OlderReleases, FormFieldTest):
+    strategy = "raft"
+
+
+class LeaderFollowerOlderReleases(OlderReleases, FormFieldTest):
     strategy = "leader-follower"

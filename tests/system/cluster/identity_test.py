@@ -20,7 +20,7 @@ def restore_without_ids(backup, data):
     (data / "SEED").write_text("kvhost-seed 1\n")
 
 
-class Identity:
+class IdentityFieldTest(FieldTest):
     def shared_identity(self, nodes):
         identity = database(nodes[0])
         self.assertEqual([database(node) for node in nodes], [identity] * len(nodes))
@@ -34,6 +34,13 @@ class Identity:
         self.assertTrue(old_version < after["first_version"] <= nodes[0].put("new"))
         return after
 
+    def add(self, joiner, nodes):
+        wait_until(joiner.status, "the new node answers")
+        self.leader(nodes).kvctl("cluster", "add", joiner.id, "--address", joiner.peer_address)
+        joiner.wait_ready()
+
+
+class Identity:
     def test_members_share_it_and_an_empty_start_makes_a_new_one(self):
         nodes = self.cluster(3)
         self.assertEqual(nodes[0].put("first"), 1)
@@ -51,11 +58,6 @@ class Identity:
             node.kill()
             node.wipe()
         self.assertNotEqual(self.shared_identity(self.start(nodes[:3]))["id"], identity["id"])
-
-    def add(self, joiner, nodes):
-        wait_until(joiner.status, "the new node answers")
-        self.leader(nodes).kvctl("cluster", "add", joiner.id, "--address", joiner.peer_address)
-        joiner.wait_ready()
 
     def test_standalone_data_keeps_it_in_a_cluster_and_back(self):
         nodes = [self.node() for _ in range(3)]
@@ -88,6 +90,31 @@ class Identity:
         kvctl("cluster", "recover", nodes[2].data)
         self.check_continues(identity, self.start(nodes), version)
 
+
+class Raft(Identity, IdentityFieldTest):
+    strategy = "raft"
+
+
+class LeaderFollower(Identity, IdentityFieldTest):
+    strategy = "leader-follower"
+
+    def test_only_a_forced_promotion_begins_an_incarnation(self):
+        nodes = self.cluster(3)
+        version = nodes[0].put("k")
+        identity = self.shared_identity(nodes)
+        nodes[0].kill()
+        nodes[1].kvctl("cluster", "promote", nodes[1].id)
+        self.assertEqual(self.shared_identity(nodes[1:]), identity)
+        nodes[1].kill()
+        nodes[2].kvctl("cluster", "promote", nodes[2].id, "--force")
+        for node in nodes[:2]:
+            node.wipe()
+            node.config["replication.options.bootstrap"] = "existing"
+        self.start(nodes[:2])
+        self.check_continues(identity, nodes, version)
+
+
+class OlderReleases:
     def test_a_rolling_upgrade_ends_with_one_identity(self):
         nodes = self.start([use_release(node, SECOND) for node in self.members(3)])
         version = nodes[0].put("k")
@@ -128,24 +155,9 @@ class Identity:
         self.assertRegex(doctor.stdout, f"!! +database .*node3 has {database(nodes[2])['id']}")
 
 
-class Raft(Identity, FieldTest):
+class RaftOlderReleases(OlderReleases, IdentityFieldTest):
     strategy = "raft"
 
 
-class LeaderFollower(Identity, FieldTest):
+class LeaderFollowerOlderReleases(OlderReleases, IdentityFieldTest):
     strategy = "leader-follower"
-
-    def test_only_a_forced_promotion_begins_an_incarnation(self):
-        nodes = self.cluster(3)
-        version = nodes[0].put("k")
-        identity = self.shared_identity(nodes)
-        nodes[0].kill()
-        nodes[1].kvctl("cluster", "promote", nodes[1].id)
-        self.assertEqual(self.shared_identity(nodes[1:]), identity)
-        nodes[1].kill()
-        nodes[2].kvctl("cluster", "promote", nodes[2].id, "--force")
-        for node in nodes[:2]:
-            node.wipe()
-            node.config["replication.options.bootstrap"] = "existing"
-        self.start(nodes[:2])
-        self.check_continues(identity, nodes, version)

@@ -11,7 +11,7 @@ def wait_for_reason(node, words):
                f"{node.id} says: {words}")
 
 
-class OnlyCopy:
+class OnlyCopyFieldTest(FieldTest):
     def holder(self):
         node = self.node().start().wait_ready()
         node.put_all(DATA)
@@ -24,6 +24,14 @@ class OnlyCopy:
                        if not name.startswith("replication.")} | {"replication.plugin": "none"}
         self.assertEqual(node.start().wait_ready().get_all(), DATA)
 
+    def start_with_misplaced_setting(self, holder, others):
+        for node in (nodes := [holder, *others]):
+            self.make_member(node, nodes)
+        holder.config[BOOTSTRAP] = "existing"
+        return [node.start() for node in nodes]
+
+
+class OnlyCopy:
     def test_a_node_with_data_is_not_added(self):
         leader, = self.cluster(1)
         holder = self.make_member(self.holder(), [leader])
@@ -37,7 +45,7 @@ class OnlyCopy:
         self.check_is_intact(holder)
 
 
-class LeaderFollower(OnlyCopy, FieldTest):
+class LeaderFollower(OnlyCopy, OnlyCopyFieldTest):
     strategy = "leader-follower"
 
     def test_a_node_with_data_names_its_misplaced_setting(self):
@@ -46,14 +54,8 @@ class LeaderFollower(OnlyCopy, FieldTest):
         wait_for_reason(holder.start(), 'bootstrap = "new"')
 
 
-class Raft(OnlyCopy, FieldTest):
+class Raft(OnlyCopy, OnlyCopyFieldTest):
     strategy = "raft"
-
-    def start_with_misplaced_setting(self, holder, others):
-        for node in (nodes := [holder, *others]):
-            self.make_member(node, nodes)
-        holder.config[BOOTSTRAP] = "existing"
-        return [node.start() for node in nodes]
 
     def check_waits_for_the_holder(self, holder):
         nodes = self.start_with_misplaced_setting(holder, [self.node(), self.node()])
@@ -76,6 +78,10 @@ class Raft(OnlyCopy, FieldTest):
         holder.stop()
         del self.strategy, holder.config["replication.options.leader"]
         self.check_waits_for_the_holder(holder)
+
+
+class RaftOlderReleases(OnlyCopyFieldTest):
+    strategy = "raft"
 
     def test_the_empty_cluster_of_an_older_release_is_refused(self):
         holder, old, _ = self.start_with_misplaced_setting(

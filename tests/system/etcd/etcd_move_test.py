@@ -112,6 +112,10 @@ class Raft(Cluster, MoveFieldTest):
 class LeaderFollower(Cluster, MoveFieldTest):
     strategy = "leader-follower"
 
+
+class LeaderFollowerOlderReleases(MoveFieldTest):
+    strategy = "leader-follower"
+
     def test_an_old_member(self):
         new, old = nodes = self.members(2)
         old.build = release("0.3.0")

@@ -45,6 +45,9 @@ def node_modules():
 
 def release(version):
     """The folder with the programs and plugins of an earlier release."""
+    if version not in os.environ.get("KVHOST_RELEASES", version).split():
+        raise unittest.SkipTest(f"this tier does not have release {version}; "
+                                "list the test in tests/gate/tests.txt")
     cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "kvhost-releases"
     if not (cache / version).exists():
         raise unittest.SkipTest(f"release {version} is not built; run scripts/build-releases")

@@ -147,20 +147,32 @@ class Standalone(FieldTest):
         self.assertEqual(node.request("DELETE", f"/k?at={version}").status, 400)
         self.assertEqual(node.get("k"), "v")
 
+
+class NoHistory:
     def test_a_node_without_a_history_never_answers_with_the_present(self):
-        for node in self.start([self.node(), use_release(self.node(), SECOND)]):
-            version = node.put("k")
-            for target in (f"/k?at={version}", f"/v1/kv?at={version}", "/v1/watch?previous"):
-                self.assertEqual(node.request("GET", target).status, 400)
-            for command in (["get", "k", "--at", version], ["get", "k", "--at", "1s"],
-                            ["scan", "--at", version], ["count", "--at", version],
-                            ["export", "-", "--at", version], ["watch", "--previous"],
-                            ["history"], ["undo", "k", "--since", 0]):
-                done = node.kvctl(*command, check=False)
-                self.assertEqual((done.returncode, done.stdout), (1, ""), done)
-                self.assertIn("kvctl: not-supported:", done.stderr)
-            deleted = json.loads(node.kvctl("delete", "--prefix", "k", "--output=json").stdout)
-            self.assertEqual(set(deleted), {"prefix", "version", "keys", "exact"})
+        node = self.node_without_history().start().wait_ready()
+        version = node.put("k")
+        for target in (f"/k?at={version}", f"/v1/kv?at={version}", "/v1/watch?previous"):
+            self.assertEqual(node.request("GET", target).status, 400)
+        for command in (["get", "k", "--at", version], ["get", "k", "--at", "1s"],
+                        ["scan", "--at", version], ["count", "--at", version],
+                        ["export", "-", "--at", version], ["watch", "--previous"],
+                        ["history"], ["undo", "k", "--since", 0]):
+            done = node.kvctl(*command, check=False)
+            self.assertEqual((done.returncode, done.stdout), (1, ""), done)
+            self.assertIn("kvctl: not-supported:", done.stderr)
+        deleted = json.loads(node.kvctl("delete", "--prefix", "k", "--output=json").stdout)
+        self.assertEqual(set(deleted), {"prefix", "version", "keys", "exact"})
+
+
+class WithoutHistory(NoHistory, FieldTest):
+    def node_without_history(self):
+        return self.node()
+
+
+class OlderReleases(NoHistory, FieldTest):
+    def node_without_history(self):
+        return use_release(self.node(), SECOND)
 
 
 class RaftShards(ShardedFieldTest):

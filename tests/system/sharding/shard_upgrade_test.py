@@ -7,7 +7,7 @@ from requirements import release
 from shards import ShardedFieldTest, many
 
 
-class RaftShardUpgrade(ShardedFieldTest):
+class UpgradeFieldTest(ShardedFieldTest):
     def plan_old_shards(self, count, version=SECOND):
         for node in self.plan_shards(2, count):
             use_release(node, version)
@@ -19,15 +19,6 @@ class RaftShardUpgrade(ShardedFieldTest):
                        == 200, "the cluster accepts writes")
             values[f"{name}-{number}"] = "v"
         self.assertEqual(self.contents(), values)
-
-    def test_rolling_upgrade_during_a_move(self):
-        self.upgrade_during_a_move(SECOND)
-
-    def test_rolling_upgrade_from_the_third_release_during_a_move(self):
-        self.upgrade_during_a_move(THIRD)
-
-    def test_rolling_upgrade_from_the_fourth_release_during_a_move(self):
-        self.upgrade_during_a_move(FOURTH)
 
     def upgrade_during_a_move(self, version):
         self.start(self.plan_old_shards(3, version))
@@ -67,6 +58,19 @@ class RaftShardUpgrade(ShardedFieldTest):
             node.start()
         wait_until(lambda: "--accept-data-loss" in first[0].kvctl("shard", "status").stdout,
                    "the empty shard is noticed")
+
+
+class RaftPreviousRelease(UpgradeFieldTest):
+    def test_rolling_upgrade_from_the_fourth_release_during_a_move(self):
+        self.upgrade_during_a_move(FOURTH)
+
+
+class RaftShardUpgrade(UpgradeFieldTest):
+    def test_rolling_upgrade_during_a_move(self):
+        self.upgrade_during_a_move(SECOND)
+
+    def test_rolling_upgrade_from_the_third_release_during_a_move(self):
+        self.upgrade_during_a_move(THIRD)
 
     def test_a_new_first_shard_works_with_an_old_shard(self):
         one, two = self.plan_old_shards(1)

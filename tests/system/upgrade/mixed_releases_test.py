@@ -21,7 +21,7 @@ def use_release(node, version):
     return node
 
 
-class MixedReleases:
+class MixedFieldTest(FieldTest):
     def upgrade_one_by_one(self, version, old_level):
         nodes = self.start([use_release(node, version) for node in self.members(3)])
         if old_level > 1:  # The first release does not report its level.
@@ -42,9 +42,38 @@ class MixedReleases:
         self.assertEqual([level(node.settle()) for node in nodes], [LEVEL] * 3)
         return nodes
 
+    def check_either_release_leads(self, version):
+        nodes = self.members(3)
+        use_release(nodes[1], version)
+        self.start(nodes)
+        for turn, leader in enumerate(nodes):
+            self.make_leader(leader, nodes)
+            value = str(turn) * 1_000_000
+            for node in nodes:
+                node.put(node.id, value)
+            for node in nodes:
+                self.assertEqual(node.get_all(), {one.id: value for one in nodes})
+        self.check_replicas(nodes)
+        self.assertNotRegex(nodes[1].log(), "unknown message type|frame: expected")
+
+
+class PreviousRelease:
     def test_rolling_upgrade_from_the_fourth_release(self):
         self.check_replicas(self.upgrade_one_by_one(FOURTH, 6))
 
+    def test_the_fourth_release_leads_and_follows(self):
+        self.check_either_release_leads(FOURTH)
+
+
+class Raft(PreviousRelease, MixedFieldTest):
+    strategy = "raft"
+
+
+class LeaderFollower(PreviousRelease, MixedFieldTest):
+    strategy = "leader-follower"
+
+
+class OlderReleases:
     def test_rolling_upgrade_from_the_third_release(self):
         self.check_replicas(self.upgrade_one_by_one(THIRD, 5))
 
@@ -73,23 +102,6 @@ class MixedReleases:
         nodes[0].kvctl("expire", "key", "1h")
         self.check_replicas(nodes)
 
-    def check_either_release_leads(self, version):
-        nodes = self.members(3)
-        use_release(nodes[1], version)
-        self.start(nodes)
-        for turn, leader in enumerate(nodes):
-            self.make_leader(leader, nodes)
-            value = str(turn) * 1_000_000
-            for node in nodes:
-                node.put(node.id, value)
-            for node in nodes:
-                self.assertEqual(node.get_all(), {one.id: value for one in nodes})
-        self.check_replicas(nodes)
-        self.assertNotRegex(nodes[1].log(), "unknown message type|frame: expected")
-
-    def test_the_fourth_release_leads_and_follows(self):
-        self.check_either_release_leads(FOURTH)
-
     def test_the_third_release_leads_and_follows(self):
         self.check_either_release_leads(THIRD)
 
@@ -100,9 +112,9 @@ class MixedReleases:
         self.check_either_release_leads(FIRST)
 
 
-class Raft(MixedReleases, FieldTest):
+class RaftOlderReleases(OlderReleases, MixedFieldTest):
     strategy = "raft"
 
 
-class LeaderFollower(MixedReleases, FieldTest):
+class LeaderFollowerOlderReleases(OlderReleases, MixedFieldTest):
     strategy = "leader-follower"
