@@ -69,6 +69,8 @@ TEST_CASE("bans: nothing sleeps without a listed reason") {
         {"host/src/logging/log.cpp", "spdlog cannot signal an empty queue; the wait ends in 1 s"},
         {"kvctl/src/invocation.cpp", "kvctl polls at intervals, and a signal ends the process"},
         {"sdk/conformance/process_facts.cpp", "the checks poll plugins that signal nothing"},
+        {"store/src/admin/settle_command.cpp",
+         "nothing announces its conditions; each poll notices a stop or the deadline"},
         {kRaftCore + "raftlog/next_segment.go",
          "etcd's WAL does not announce its next segment; the wait ends in 200 ms"},
         {kRaftCore + "raftnode/snapshot_sender.go",
