@@ -4,7 +4,7 @@
 Usage: check_test_names.py ROOT BUILD_DIR
 
 Each name must stand for a test. A name in the tables is followed by "(gate)" if and only if the
-landing tier runs none of its tests.
+landing tier runs none of its tests. "(partly gate)" needs tests in both tiers.
 """
 import json
 import re
@@ -31,14 +31,16 @@ def tests_named(name, tests):
     return [test for test in tests if re.match(rf"(unit/|system/)?{name}(/|$)", test.folder)]
 
 
-def faults_of_name(name, is_marked, tests):
-    if not (named := tests_named(name, tests)):
+def faults_of_name(name, mark, tests):
+    has_left = {bool(test.labels & {"gate", "release"}) for test in tests_named(name, tests)}
+    if not has_left:
         yield f"there is no test {name}"
-    elif any(not test.labels & {"gate", "release"} for test in named):
-        if is_marked:
-            yield f"{name} is marked (gate), but the landing tier runs some of its tests"
-    elif not is_marked:
+    elif has_left == {True} and mark != "gate":
         yield f"the landing tier runs no test of {name}, so mark it with (gate)"
+    elif has_left != {True} and mark == "gate":
+        yield f"{name} is marked (gate), but the landing tier runs some of its tests"
+    elif has_left == {False} and mark:
+        yield f"{name} is marked ({mark}), but the landing tier runs all of its tests"
 
 
 def main():
@@ -48,12 +50,14 @@ def main():
             if row != ("guarantee", "tests")]
     faults = []
     for guarantee, cell in rows:
-        names = re.findall(r"`([^`]+)`( \(gate\))?", cell)
+        names = re.findall(r"`([^`]+)`(?: \((gate|partly gate)\))?", cell)
         faults += [fault for name, mark in names for fault in faults_of_name(name, mark, tests)]
         if not names:
             faults.append(f"no test is named for: {guarantee}")
 
-    moved = {test.name: test for test in tests if "gate" in test.labels}
+    # Catch2 2 drops the space after a program's name.
+    moved = {re.sub(r": ?", ": ", test.name, count=1): test
+             for test in tests if "gate" in test.labels}
     for name in re.findall(r"(?m)^[^#\n].*", (root / "tests/gate/tests.txt").read_text()):
         if name not in moved:
             faults.append(f"tests/gate/tests.txt names no test: {name}")
