@@ -239,9 +239,10 @@ bool is_admin_command(std::string_view name) {
 
 uint32_t lane_of_command(std::string_view name) {
   if (service_path(name)) return kLaneServices;
+  if (name == kSettleCommand) return kLaneSettle;
   const bool takes_hours =
       name == "scrub" || name == "compact" || name == "cluster-digest" || name == "backup" ||
-      name == "backup-open" || name == "backup-list" || name == kSettleCommand;
+      name == "backup-open" || name == "backup-list";
   return takes_hours ? kLaneHours : KVH_LANE_BACKGROUND;
 }
 

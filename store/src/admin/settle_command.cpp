@@ -79,7 +79,7 @@ Status settle_abandoned(Abandon why, const char* awaited) {
                           : why == Abandon::kCancelled ? StatusCode::CANCELLED
                                                        : StatusCode::DRAINING;
   return {code, "settle: " + cause_of(why) + " while the node was waiting for " +
-                    (awaited != nullptr ? awaited : "other commands to end")};
+                    (awaited != nullptr ? awaited : "an earlier settle to end")};
 }
 
 }  // namespace kvhost::host

@@ -18,10 +18,10 @@ ExecutorService::ExecutorService(const ExecutorSettings& settings) {
               return is_known ? static_cast<ExecutorService*>(self)->post(lane, fn, ctx)
                               : int32_t{KVH_INVALID_ARGUMENT};
             }};
-  const std::array<LaneSettings, kLanes> lanes = {settings.read, settings.background,
-                                                  settings.hours, settings.services};
+  const std::array<LaneSettings, kLanes> lanes = {
+      settings.read, settings.background, settings.hours, settings.services, settings.settle};
   const std::array<std::string, kLanes> names = {"kvhost-read", "kvhost-work", "kvhost-hours",
-                                                 "kvhost-service"};
+                                                 "kvhost-service", "kvhost-settle"};
   for (uint32_t i = 0; i < kLanes; ++i) {
     Lane& lane = lanes_[i];
     lane.limit = lanes[i].queue_limit;

@@ -32,18 +32,21 @@ struct LaneSettings {
 inline constexpr uint32_t kLaneHours = KVH_LANE_BACKGROUND + 1;
 // The commands of services, which may wait for the other lanes.
 inline constexpr uint32_t kLaneServices = kLaneHours + 1;
+// The command "settle", which may wait until its deadline although its client has gone.
+inline constexpr uint32_t kLaneSettle = kLaneServices + 1;
 
 struct ExecutorSettings {
   LaneSettings read{4, 8192};
   LaneSettings background{2, 256};
   LaneSettings hours{2, 16};
   LaneSettings services{3, 64};
+  LaneSettings settle{1, 16};
 };
 
 class ExecutorService {
  public:
   using Task = void (*)(void* ctx) KVH_NOEXCEPT;
-  static constexpr uint32_t kLanes = kLaneServices + 1;
+  static constexpr uint32_t kLanes = kLaneSettle + 1;
 
   explicit ExecutorService(const ExecutorSettings& settings);
   ~ExecutorService();

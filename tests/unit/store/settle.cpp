@@ -1,4 +1,5 @@
 // The command "settle". Each test holds up one kind of background work.
+#include <array>
 #include <atomic>
 #include <string>
 #include <thread>
@@ -197,7 +198,7 @@ TEST_CASE("settle: a deadline or a stop ends the wait and frees the thread") {
     store.gate.close("create", SettlingStore::kRuns);
     store.flush_enough_for_a_merge();
   }
-  // The lane has two threads, so a third call gets this far only if an earlier one has returned.
+  // The lane has one thread, so a call gets this far only if the previous one has returned.
   for (int call = 0; call < 3; ++call) {
     REQUIRE(eventually([&] {
       const Status status = store.outcome(store.start(monotonic_ns() + 100'000'000));
@@ -208,6 +209,15 @@ TEST_CASE("settle: a deadline or a stop ends the wait and frees the thread") {
   const AnswerPtr answer = store.start_and_check_that_it_waits();
   store.fixture.facade->begin_drain();
   CHECK(store.outcome(answer).code() == StatusCode::DRAINING);
+}
+
+TEST_CASE("settle: waiting calls hold up no other command") {
+  SettlingStore store;
+  store.node.has_written_log = false;
+  const std::array waiting = {store.start(), store.start(), store.start()};
+  CHECK(store.fixture.run_command("scrub", "")->status.is_ok());
+  store.node.has_written_log = true;
+  for (const AnswerPtr& answer : waiting) CHECK(store.outcome(answer).is_ok());
 }
 
 TEST_CASE("settle: it reports an error that waiting cannot overcome") {
