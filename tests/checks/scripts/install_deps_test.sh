@@ -119,6 +119,9 @@ for lock in dpkg/lock-frontend dpkg/lock; do
   does_not_print '^apt-get'
 done
 
+fails env KVHOST_APT_WAIT_SECONDS=30m "$install_deps" --node
+prints "must be a number of seconds, not '30m'"
+
 write_script "$work/mocks/apt-get" 'echo "apt-get $*" >&2; exit 100'
 fails "$install_deps" --node
 [[ $(grep -c '^apt-get' "$work/out") -eq 1 ]] || fail "a failure was retried"
