@@ -9,6 +9,7 @@ from typing import NamedTuple
 from release_plan import ROOT, Part
 
 RESULTS = "tests/checks/results.tsv"
+AFTER_FAILURE = " (after a failure on these sources)"
 # The Markdown files of the project templates are compiled into kvctl.
 DOCS = re.compile(r"docs/.*|[^/]*\.md|(?!kvctl/templates/).*/README\.md")
 
@@ -17,8 +18,12 @@ def git(*arguments: str) -> str:
     return subprocess.check_output(["git", *arguments], cwd=ROOT, text=True).strip()
 
 
-def has_uncommitted_changes() -> bool:
-    return bool(git("status", "--porcelain", "--", ".", f":!{RESULTS}"))
+def has_uncommitted_changes(part: Part) -> bool:
+    """Only the files on which the part's results depend count."""
+    paths = (git("diff", "--name-only", "--no-renames", "-z", "HEAD")
+             + git("ls-files", "--others", "--exclude-standard", "-z")).split("\0")
+    return any(path not in ("", RESULTS) and (part.reads_docs or not DOCS.fullmatch(path))
+               for path in paths)
 
 
 class Sources:
@@ -46,6 +51,14 @@ class Result(NamedTuple):
     summary: str = ""
 
 
+def prevailing(one: Result, other: Result) -> Result:
+    """Decides between two results of a step, as a merge leaves them. No pass hides a failure."""
+    older, newer = sorted((one, other), key=lambda result: result.finished)
+    is_hidden = (older.outcome == "failed" and older.sources == newer.sources
+                 and not newer.summary.endswith(AFTER_FAILURE))
+    return older if is_hidden else newer
+
+
 class Ledger:
     """Replaces its file atomically, so an interruption cannot lose an earlier result."""
 
@@ -53,6 +66,9 @@ class Ledger:
 
     def __init__(self, plan: dict[str, Part], scratch: Path) -> None:
         self.plan, self.scratch = plan, scratch
+        self.load()
+
+    def load(self) -> None:
         self.results: dict[tuple[str, str], Result] = {}
         path = ROOT / RESULTS
         for number, line in enumerate(path.read_text().splitlines() if path.exists() else (), 1):
@@ -60,8 +76,8 @@ class Ledger:
                 continue
             try:
                 part, step, outcome, commit, sources, finished, seconds, summary = line.split("\t")
-                self.results[part, step] = Result(outcome, commit, sources, finished, int(seconds),
-                                                  summary)
+                result = Result(outcome, commit, sources, finished, int(seconds), summary)
+                self.results[part, step] = prevailing(self.get(part, step), result)
             except ValueError:
                 sys.exit(f"check-release: {RESULTS}:{number} is not a result; fix or delete that "
                          f"line: {line}")
@@ -71,6 +87,7 @@ class Ledger:
 
     def record(self, part: str, step: str, result: Result) -> None:
         """Also drops the results of steps that the plan does not have."""
+        self.load()  # A pull may have changed the file.
         self.results[part, step] = result
         lines = ["\t".join(map(str, (name, its_step, *self.results[name, its_step])))
                  for name in sorted(self.plan) for its_step in self.plan[name].steps

@@ -5,8 +5,8 @@ from typing import NamedTuple
 ROOT = Path(__file__).resolve().parents[1]
 CHECKS = "tests/checks/release"
 STRATEGIES = ("leader-follower", "raft")
-# The tests that run the manual or package it.
-MANUAL = "'^manual:|^package: (lintian|the first hour)'"
+# The system tests that run the manual, package it or compare it with the product.
+MANUAL = "'^manual:|^package: (lintian|the first hour)| (prometheus|version)_test[.]'"
 # Of the tests with the label `release`, these need no outside program.
 LONG_TESTS = "'^(combination|strategy_change):'"
 
@@ -34,7 +34,7 @@ def plan() -> dict[str, Part]:
     return {
         "network-faults": Part({strategy: f"scripts/soak --clusters 3 {strategy}"
                                 for strategy in STRATEGIES}, is_gate=True),
-        "manual": Part({"pages": f"scripts/test --gate -R {MANUAL}"},
+        "manual": Part({"pages": f"scripts/test --full -R {MANUAL}"},
                        is_gate=True, reads_docs=True),
         "tests": Part(shares(3, f"scripts/test --gate -E {MANUAL}"), is_gate=True),
         "programs": Part({"conda-forge": f"{CHECKS}/programs.sh -E {LONG_TESTS}"}, is_gate=True),

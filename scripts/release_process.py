@@ -1,13 +1,26 @@
 """Runs the commands of scripts/check-release so that none of their processes outlives the check."""
 import contextlib
+import fcntl
 import os
 import signal
 import subprocess
+import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
 from release_plan import ROOT
+
+
+def lock_checkout(path: Path) -> int:
+    """Returns the lock's descriptor. The steps inherit it, because they outlive a killed check."""
+    lock = os.open(path, os.O_RDWR | os.O_CREAT, 0o644)
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        sys.exit("check-release: another check or one of its steps runs in this checkout. Wait for "
+                 f"it, or end it with: fuser -k -TERM {path.relative_to(ROOT)}")
+    return lock
 
 
 def end_group(leader: subprocess.Popen[bytes]) -> None:
@@ -40,11 +53,12 @@ def interruptions_delayed() -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def started(command: str, log: Path) -> Iterator[subprocess.Popen[bytes]]:
+def started(command: str, log: Path, lock: int) -> Iterator[subprocess.Popen[bytes]]:
     """Runs a shell command in a process group of its own, which ends with the block."""
     with contextlib.ExitStack() as cleanup:
         with log.open("wb") as output, interruptions_delayed():
             process = subprocess.Popen(command, shell=True, cwd=ROOT, stdin=subprocess.DEVNULL,
-                                       stdout=output, stderr=output, start_new_session=True)
+                                       stdout=output, stderr=output, start_new_session=True,
+                                       pass_fds=[lock])
             cleanup.callback(end_group, process)
         yield process

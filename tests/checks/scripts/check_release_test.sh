@@ -109,6 +109,7 @@ rm "$work/calls"
 # A step that is known to be longer than the slice does not use up the time of the others.
 write_script tests/checks/release/scale.sh "echo scale >>$work/calls"
 commit
+sed -i /^redis-suite/d "$results"
 printf 'redis-suite\tresp%d\tpassed\told\told\t2001-01-01T00:00:00Z\t9999\t-\n' 2 3 >>"$results"
 succeeds scripts/check-release --minutes 10 redis-suite scale
 [[ $(xargs <"$work/calls") == "scale suite suite--resp3" ]] || fail "the order was $(xargs <"$work/calls")"
@@ -142,9 +143,37 @@ fails scripts/check-release --table
 prints 'results.tsv:[0-9]+ is not a result'
 sed -i '$d' "$results"
 
+# If a merge leaves two results of the same sources, the failure counts, in either order.
+pass=$(grep ^lint "$results" | sed 's/\tfailed\t/\tpassed\t/; s/\t2[0-9]\{3\}-/\t2999-/')
+for place in 1a "\$a"; do
+  sed -i "$place $pass" "$results"
+  fails scripts/check-release --table lint
+  prints '^lint +gate +failed'
+done
+
+# An edit of the docs during a step does not cost its result.
+write_script scripts/lint 'echo edited >docs/page.md'
+commit
+succeeds scripts/check-release lint
+commit
+
+# No second check starts while a step runs, even if the step's own check has been killed.
+scripts/check-release soak >"$work/out" &
+await test -s "$work/child"
+kill -KILL $!
+fails scripts/check-release lint
+prints 'another check or one of its steps runs'
+kill "$(cat "$work/child")"
+await scripts/check-release lint >/dev/null
+rm "$work/child"
+
 # The end of the given time stops a step, which has not failed.
 fails scripts/check-release --minutes 0.05 soak
 prints '^soak +gate +not run'
+prints 'node did not finish'
+await child_has_ended
+fails scripts/check-release --minutes 0.05 soak scale
+prints '^scale +slices +passed'
 await child_has_ended
 rm -f "$work/child" "$work/cleaned"
 
