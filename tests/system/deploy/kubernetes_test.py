@@ -55,32 +55,34 @@ class RaftOnKubernetes(FieldTest):  # release check
             raise denied("namespaces")
         bridge = Network(self)
         bridge.ip("link add pods type bridge", "link set pods up")
-        pods = [Pod(self, bridge, number, objects)
-                for number in range(objects["StatefulSet", "kvhost"]["spec"]["replicas"])]
+        replicas = objects["StatefulSet", "kvhost"]["spec"]["replicas"]
+        every_pod = [Pod(self, bridge, number, objects) for number in range(replicas + 2)]
+        pods = every_pod[:replicas]
         try:
-            self.run_pods(pods)
+            self.run_pods(pods, every_pod)
             self.form_by_command(pods)
             self.in_pod(pods[0], "backup", "create", REMOTE, "--name", "monday")
             self.in_pod(pods[0], "put", "k", "later")
             self.replace_a_lost_volume(pods)
             self.restore_a_backup(pods)
-            for number in (3, 4):
-                pods.append(Pod(self, bridge, number, objects))
+            for pod in every_pod[replicas:]:
+                pods.append(pod)
                 self.add_the_last_pod(pods)
         finally:
             for pod in pods:
                 pod.kill()
                 print(pod.log_file.read_text()[-3000:] if pod.process else "")
 
-    def run_pods(self, pods):
+    def run_pods(self, pods, every_pod):
         # A pod can start before the DNS has any of the names.
         first = pods[0]
         first.start()
         wait_until(lambda: first.passes("startupProbe"), "the first pod has started")
         self.assertEqual((first.passes("livenessProbe"), first.passes("readinessProbe")),
                          (True, False))
-        for pod in pods:
-            pod.publish([f"{one.address} {one.dns_name}" for one in pods]
+        # Go caches /etc/hosts for 5 s, so the pods that are added later get their names now.
+        for pod in every_pod:
+            pod.publish([f"{one.address} {one.dns_name}" for one in every_pod]
                         + [f"{pods[1].address} kvhost.shop.svc"])
         for pod in pods[1:]:
             pod.start()
@@ -171,8 +173,6 @@ class RaftOnKubernetes(FieldTest):  # release check
         address = f"{new.dns_name}:10001"
         self.edit_config(pods, "peers = [",
                          f'peers = [{{ id = "{new.name}", address = "{address}" }},')
-        for pod in pods:
-            pod.publish([f"{one.address} {one.dns_name}" for one in pods])
         new.start()
         wait_until(lambda: new.passes("startupProbe"), "the new pod runs")
         self.in_pod(pods[0], "cluster", "add", new.name, "--address", address)
