@@ -42,7 +42,17 @@ compose() {
   timeout 300 docker-compose --progress quiet --project-name kvhost-test \
     --file "$root/deploy/container/compose.yaml" --file "$work/isolated.yaml" "$@"
 }
-kvctl() { compose run --rm --no-TTY kvctl --timeout 60s "$@"; }
+# Under Podman, `compose run --rm` succeeds even if the command fails, so the engine is asked.
+kvctl() {
+  local code
+  compose run --name kvctl --no-TTY kvctl --timeout 60s "$@" || true
+  code=$(timeout 60 podman wait kvctl) && podman rm --volumes kvctl >/dev/null && return "$code"
+}
+start_cluster() {
+  local deadline=$((SECONDS + 120))
+  compose up --detach --no-build
+  until kvctl count >/dev/null; do ((SECONDS < deadline)); done
+}
 
 tar --create --directory "$work/root" . | podman import --quiet - localhost/base
 podman build --quiet --network host --pull=never --build-arg BASE=localhost/base --tag kvhost \
@@ -59,14 +69,16 @@ clean_up() {
 trap 'clean_up $?' EXIT
 timeout 30 sh -c "until test -S '$work/podman.sock'; do sleep 0.1; done"
 
-compose up --detach --no-build
+start_cluster
 kvctl put apple red
+if kvctl get absent; then echo "the failure of a command goes unnoticed" && exit 1; fi
 # shellcheck disable=SC2016 # The container's shell expands this.
 compose exec --no-TTY node1 sh -ec '
   test "$(id -un)" = kvhost
   grep -E "^\S+ / \S+ ro," /proc/mounts >/dev/null
   test "$(find /var/lib/kvhost -name "*.key" -o -name "*.token" | sort | xargs -n 1 basename | xargs)" \
-    = "peer.key server.key"'
+    = "peer.key server.key"
+  echo confined' | grep -x confined
 kvctl backup create :local:/var/lib/kvhost/far --name monday
 kvctl backup verify :local:/var/lib/kvhost/far/monday
 for node in node1 node2 node3; do
@@ -75,6 +87,6 @@ for node in node1 node2 node3; do
   compose start "$node"
 done
 compose down
-compose up --detach --no-build
+start_cluster
 test "$(kvctl get apple)/$(kvctl get without-node3)" = red/written
 echo "the containers served through a remote backup, three failures and a restart"
