@@ -17,25 +17,32 @@ sample_figures() {
     "$SECONDS" "${remote:-0}" "$rss" "${#descriptors[@]}" "$files" "$disk"
 }
 
-# evaluate_figure NAME SLACK WARM_UP_SECONDS SAMPLE…
-# After its warm-up, a figure is flat if the mean of the last third is at most a quarter and the slack
-# above that of the first third. The samples must cover the length of the warm-up once more.
+# These print the level of a figure at the beginning and at the end of the given values.
+means_of_thirds() {
+  local values=("$@") third=$(($# / 3)) first=0 last=0 i
+  for ((i = 0; i < third; i++)); do
+    first=$((first + values[i])) last=$((last + values[-1 - i]))
+  done
+  echo "$((first / third)) $((last / third))"
+}
+lowest() { printf '%s\n' "$@" | sort -n | sed -n 1p; }
+minima_of_halves() { echo "$(lowest "${@:1:$# / 2}") $(lowest "${@:$# / 2 + 1}")"; }
+
+# evaluate_figure NAME LEVELS SLACK WARM_UP_SECONDS SAMPLE…
+# After its warm-up, a figure is flat if its level at the end is at most a quarter and the slack above
+# that at the beginning. The samples must cover the length of the warm-up once more.
 evaluate_figure() {
-  local name=$1 slack=$2 warm_up=$3 sample second=0 values=() third first=0 last=0 i verdict=flat
-  for sample in "${@:4}"; do
+  local name=$1 levels=$2 slack=$3 warm_up=$4 sample second=0 values=() first last verdict=flat
+  for sample in "${@:5}"; do
     [[ $sample =~ \"second\":([0-9]+).*\"$name\":([0-9]+) ]] || return
     second=${BASH_REMATCH[1]}
     if ((second >= warm_up)); then values+=("${BASH_REMATCH[2]}"); fi
   done
-  third=$((${#values[@]} / 3))
-  if ((third == 0 || second < 2 * warm_up)); then
+  if ((${#values[@]} < 3 || second < 2 * warm_up)); then
     echo "not evaluated $name: the run is too short; it needs $((2 * warm_up)) s and three samples after $warm_up s"
     return
   fi
-  for ((i = 0; i < third; i++)); do
-    first=$((first + values[i])) last=$((last + values[-1 - i]))
-  done
-  first=$((first / third)) last=$((last / third))
+  read -r first last < <("$levels" "${values[@]}")
   if ((last > first * 5 / 4 + slack)); then verdict=grew; fi
   echo "$verdict $name: $first → $last"
 }
@@ -49,11 +56,12 @@ kept_backups=2
 evaluate_figures() {
   local samples
   mapfile -t samples
-  evaluate_figure rss_kib 32768 0 "${samples[@]}" &&
-    evaluate_figure fds 16 0 "${samples[@]}" &&
-    evaluate_figure files 16 "$history_seconds" "${samples[@]}" &&
-    evaluate_figure disk_kib 65536 "$history_seconds" "${samples[@]}" || return
+  evaluate_figure rss_kib means_of_thirds 32768 0 "${samples[@]}" &&
+    evaluate_figure fds means_of_thirds 16 0 "${samples[@]}" &&
+    evaluate_figure files means_of_thirds 16 "$history_seconds" "${samples[@]}" &&
+    evaluate_figure disk_kib means_of_thirds 65536 "$history_seconds" "${samples[@]}" || return
   # The remote fills until the first backup and its history are pruned, which may take one more
-  # interval. From then on it rises and falls with each interval, and each third covers at least one.
-  evaluate_figure remote_kib 262144 $(((kept_backups + 1) * backup_interval_seconds)) "${samples[@]}"
+  # interval. From then on it rises until each pruning, which a kill can delay, so only its lowest
+  # values show what stays.
+  evaluate_figure remote_kib minima_of_halves 262144 $(((kept_backups + 1) * backup_interval_seconds)) "${samples[@]}"
 }

@@ -56,6 +56,15 @@ for growth in 'remote_kib=20000*second' 'rss_kib=200000+400*second' 'fds=30+seco
   [[ $(grep -c '^grew ' "$work/out") -eq 1 ]] || fail "another figure grew with $growth"
 done
 
+# Each kill during a backup can delay the pruning by an interval, which is not growth. A remote
+# that keeps a little more after each pruning, or that is no longer pruned, does grow.
+succeeds verdict 600 'remote_kib=20000 * (second < 420 ? 60 + second % 60 : 60 + (second - 420) % 180)'
+prints '^flat remote_kib'
+for growth in '20000 * (60 + second % 60) + 4000 * second' '20000 * (second < 300 ? 60 + second % 60 : second - 180)'; do
+  succeeds verdict 600 "remote_kib=$growth"
+  prints '^grew remote_kib'
+done
+
 # The limit is a quarter more, plus the figure's slack.
 succeeds verdict 600 'fds=second < 300 ? 40 : 66'
 prints '^flat fds: 40 → 66$'
