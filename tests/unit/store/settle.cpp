@@ -25,24 +25,30 @@ class TableGate final : public engine::testing::FileInterceptor {
     close("");
     changed_.notify_all();
   }
+  // The blocked call and all later ones of its kind fail.
+  void fail() {
+    const engine::MutexLock lock(mutex_);
+    fails_ = true;
+    changed_.notify_all();
+  }
   engine::testing::FileVerdict on_call(const engine::testing::FileCall& call) override {
     const engine::MutexLock lock(mutex_);
     if (call.kind != kind_ || call.path.find(".sst") == std::string::npos) return {};
     if (passing_-- > 0) return {};
     arrivals.add();
-    if (fails) return {{StatusCode::IO_ERROR, "the disk is broken"}};
-    while (!kind_.empty()) changed_.wait(mutex_);
+    while (!kind_.empty() && !fails_) changed_.wait(mutex_);
+    if (fails_) return {{StatusCode::IO_ERROR, "the disk is broken"}};
     return {};
   }
 
   Counter arrivals;
-  std::atomic<bool> fails{false};
 
  private:
   engine::Mutex mutex_;
   engine::CondVar changed_;
   std::string kind_ KVHOST_GUARDED_BY(mutex_);
   int passing_ KVHOST_GUARDED_BY(mutex_) = 0;
+  bool fails_ KVHOST_GUARDED_BY(mutex_) = false;
 };
 
 class UnsettledNode final : public NodeView {
@@ -223,8 +229,8 @@ TEST_CASE("settle: waiting calls hold up no other command") {
 TEST_CASE("settle: it reports an error that waiting cannot overcome") {
   SettlingStore store;
   SECTION("a background error") {
-    store.gate.fails = true;
     store.begin_flush();
+    store.gate.fail();
     REQUIRE(eventually([&] { return !store.database->background_error().is_ok(); }));
     CHECK_THAT(store.outcome(store.start()).message(),
                Catch::Matchers::Contains("cannot settle") &&
