@@ -1,11 +1,23 @@
 """Deleting keys frees a full disk, even if no delete covers a whole SSTable."""
 import json
+import re
+import shutil
 
-from full_disk_test import MIB, SMALL, SmallDisks, delete, fill, has_alarm, noise, try_put
+from full_disk_test import MIB, SMALL, SmallDisks, delete, fill, noise, try_put
 from nodes import FieldTest, wait_until
 
 VALUE = noise(0)
 TRACKED = {"history.retention": "1h"}
+
+
+def stays_full(node, value_bytes):
+    """A merge can raise the alarm with its second copy of the values, until soon after its end."""
+    if sum(table.stat().st_size for table in node.tables()) > value_bytes + MIB:
+        return False
+    reserve = node.data / "RESERVE"
+    free = shutil.disk_usage(node.data).free + (reserve.stat().st_size if reserve.exists() else 0)
+    needed = re.search(r"until ([\d.]+) MiB is free", str(node.status()["engine"]))
+    return needed and free < float(needed[1]) * MIB
 
 
 class Reclaiming(SmallDisks):
@@ -25,7 +37,7 @@ class Reclaiming(SmallDisks):
                     {"op": "put", "key": f"kept{len(keys)}", "value": "v"}]})).status == 200:
                 keys.append(key)
             history = node.status().get("history", {})
-            return has_alarm(node) and history.get("bytes", 0) < MIB
+            return history.get("bytes", 0) < MIB and stays_full(node, len(keys) * len(VALUE))
         wait_until(is_full, "the disk is full of keys")
         return node, keys
 
