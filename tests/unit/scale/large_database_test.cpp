@@ -202,8 +202,12 @@ TEST_CASE("leveled rewrites a large level only file by file") {
   const Statistics loaded = settle(story);
   story.engine().set_policy(std::make_shared<IdlePolicy>(), "idle");
   Random random(1);
-  for (int i = 0; i < 8000; ++i) story.put(numbered("key", random.below(40'000)), value_of(i));
+  for (int i = 0; i < 7000; ++i) story.put(numbered("key", random.below(40'000)), value_of(i));
   story.flush();
+  // At 24 runs in level 0, the engine would start a compaction of its own.
+  const Statistics paused = settle(story);
+  REQUIRE(paused.compactions == loaded.compactions);
+  REQUIRE(paused.levels.front().runs >= 20);
 
   struct Observed final : LeveledPolicy {
     using LeveledPolicy::LeveledPolicy;
