@@ -1,17 +1,18 @@
 # shellcheck shell=bash
 # Samples the figures that scripts/soak watches, and decides whether they grow. Source this file.
 
+# The node deletes files while they are counted. du and find then fail, but still count the rest, so
+# only their output matters.
+kib_of() { du -sk "$1" 2>/dev/null | cut -f 1 || true; }
+
 # sample_figures PID DATA_DIR REMOTE_DIR: prints one sample as JSON. It fails if the process or its
 # data directory is gone.
-#
-# The node deletes files and closes descriptors meanwhile. du and find then fail, but still count the
-# rest, so only their output matters.
 sample_figures() {
   local rss files disk remote descriptors=("/proc/$1/fd/"*)
   rss=$(awk '/^VmRSS:/ { print $2 }' "/proc/$1/status") || return
   files=$(find "$2" -type f 2>/dev/null | wc -l) || true
-  disk=$(du -sk "$2" 2>/dev/null | cut -f 1) || true
-  remote=$(du -sk "$3" 2>/dev/null | cut -f 1) || true
+  disk=$(kib_of "$2")
+  remote=$(kib_of "$3")
   [[ -n $rss && -n $disk ]] || return
   printf '{"second":%d,"remote_kib":%d,"rss_kib":%d,"fds":%d,"files":%d,"disk_kib":%d}\n' \
     "$SECONDS" "${remote:-0}" "$rss" "${#descriptors[@]}" "$files" "$disk"
@@ -64,4 +65,15 @@ evaluate_figures() {
   # interval. From then on it rises until each pruning, which a kill can delay, so only its lowest
   # values show what stays.
   evaluate_figure remote_kib minima_of_halves 262144 $(((kept_backups + 1) * backup_interval_seconds)) "${samples[@]}"
+}
+
+# wait_until_pruned DATA_DIR REMOTE_DIR SECONDS
+# Call this when every kept backup was made after the load. The remote then needs no more than one
+# copy of the data for each. This finds a pruning that has stopped too late to raise the minima.
+wait_until_pruned() {
+  local deadline=$((SECONDS + $3))
+  until (($(kib_of "$2") <= kept_backups * $(kib_of "$1") + 65536)); do
+    ((SECONDS < deadline)) || return
+    sleep 1
+  done
 }
