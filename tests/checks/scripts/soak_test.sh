@@ -72,7 +72,7 @@ succeeds verdict 600 'fds=second < 300 ? 40 : 67'
 prints '^grew fds: 40 → 67$'
 
 # After the last backups, the remote holds two copies of the data and 64 MiB at most.
-write_script "$work/mocks/du" 'printf "%s\t%s\n" "$(cat "$2/kib")" "$2"'
+write_script "$work/mocks/du" "cat \"\$2/kib\""
 echo 100000 >"$work/data/kib"
 echo 265536 >"$work/far/kib"
 succeeds wait_until_pruned "$work/data" "$work/far" 0
