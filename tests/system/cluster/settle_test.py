@@ -32,7 +32,8 @@ class SettleStandalone(FieldTest):
             os.read(reader, size)
             settling.result(PATIENCE_S)
         os.set_blocking(reader, False)
-        self.assertIn(b"node: ", os.read(reader, size))
+        # This is the last line that precedes readiness. The line "ready" may follow the request.
+        self.assertIn(b"resp: listening", os.read(reader, size))
 
 
 class Members:
