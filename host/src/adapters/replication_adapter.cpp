@@ -26,7 +26,7 @@ constexpr const char* kFailedProbes =
 
 constexpr support::CallSite kPropose{"propose", true};
 constexpr support::CallSite kReadBarrier{"read_barrier", true};
-constexpr support::CallSite kDescribe{"view, status or leader_hint", false};
+constexpr support::CallSite kDescribe = support::blocking_call("view, status or leader_hint");
 
 CallDue due_of(const kvh_call& call) {
   return {call.deadline_ns != 0 ? call.deadline_ns : monotonic_ns() + kOverdueNs};

@@ -27,7 +27,10 @@ bool may_fail_liveness(const ComponentIdentity& component) {
          component.kind != KVH_KIND_EXPORTER;
 }
 
-void log_hang(const CallOwner& owner, pid_t thread, const std::string& text) {
+// The signal for a backtrace makes system calls such as recv() and poll() fail with EINTR.
+void log_hang(const CallOwner& owner, const support::CallSite& site, pid_t thread,
+              const std::string& text) {
+  if (site.may_block) return owner.log().warning(text);
   // The engine counts a policy that misses its deadline.
   if (owner.identity().kind != KVH_KIND_COMPACTION) owner.count_fault();
   owner.log().error(text);
@@ -81,6 +84,8 @@ void HangWatch::look(bool is_on_time) {
     AuthenticatorAdapter::report_overdue_calls(monotonic_ns());
     ReplicationAdapter::report_overdue_calls(monotonic_ns());
   }
+  // troubles() shows only the first hang of a component.
+  std::ranges::stable_sort(hangs, {}, &Hang::is_allowed);
   const support::CheckedLock lock(mutex_);
   hangs_ = std::move(hangs);
 }
@@ -147,16 +152,17 @@ std::optional<HangWatch::Hang> HangWatch::examine(
   delay = std::max(delay, call.age < kHungAge ? CallOwner::Delay::kSlow : CallOwner::Delay::kHung);
   if (call.age < kHungAge) return std::nullopt;
 
+  const support::CallSite& site = *open.calls[blamed_depth].site;
   Hang hang{blamed.get(),
-            blamed->identity().describe() + " has not returned from " +
-                open.calls[blamed_depth].site->name + " for " +
+            blamed->identity().describe() + " has not returned from " + site.name + " for " +
                 std::to_string(call.age / std::chrono::seconds(1)) + " s" +
                 (blocks_clients ? ", and clients wait for it" : "") +
                 (is_disk_stuck_ ? "; it may be waiting for a disk" : ""),
             blocks_clients,
             blocks_clients && may_fail_liveness(blamed->identity()) && limit_.count() != 0 &&
-                call.age_without_disk >= limit_};
-  if (thread.logged.expired()) log_hang(*blamed, open.thread, hang.text);
+                call.age_without_disk >= limit_,
+            site.may_block && !blocks_clients};
+  if (thread.logged.expired()) log_hang(*blamed, site, open.thread, hang.text);
   thread.logged = blamed;
   if (hang.fails_liveness && !std::exchange(thread.has_logged_failure, true)) {
     blamed->log().error("the node fails its liveness checks and should be restarted: " + hang.text);
@@ -186,7 +192,8 @@ std::vector<support::PluginTrouble> HangWatch::troubles() const {
     const auto hang = std::ranges::find(hangs_, owner.get(), &Hang::owner);
     if (hang == hangs_.end() && owner->faults() == 0) continue;
     found.push_back({owner->identity().plugin_id, owner->identity().name, owner->faults(),
-                     hang == hangs_.end() ? "" : hang->text});
+                     hang == hangs_.end() ? "" : hang->text,
+                     hang != hangs_.end() && hang->is_allowed});
   }
   return found;
 }

@@ -6,8 +6,8 @@
 // therefore adds almost nothing.
 //
 //   after 1 s       the host stops asking the component for its status
-//   after 5 s       the call is logged with a backtrace, and `doctor` names it; if clients wait for
-//                   its thread, the node is not ready
+//   after 5 s       the call is logged, and `doctor` names it; if clients wait for its thread, the
+//                   node is not ready. Unless it may block, it is a fault and gets a backtrace.
 //   after `limit`   such a call of a transport, filter, authenticator or strategy fails liveness.
 //                   Time in which a thread of the process is stuck on a disk does not count,
 //                   because the call may wait for that thread, and a restart would not help.
@@ -54,6 +54,7 @@ class HangWatch {
     std::string text;
     bool ends_readiness;
     bool fails_liveness;
+    bool is_allowed;
   };
   struct AgingCall {
     uint64_t serial = 0;

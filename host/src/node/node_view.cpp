@@ -109,7 +109,7 @@ std::vector<TransportFacts> Node::transports() const {
     const auto* table = instance.table<kvh_transport>();
     if (KVH_HAS(table, kvh_transport, info) &&
         instance.calls()->delay() != CallOwner::Delay::kHung) {
-      static constexpr support::CallSite kInfo{"info", false};
+      static constexpr support::CallSite kInfo = support::blocking_call("info");
       const support::WatchedCall watched(kInfo, instance.self());
       table->info(instance.self(), detail::string_sink(facts.info_json));
     }

@@ -28,7 +28,7 @@ std::vector<std::string> addresses_of(const ComponentInstance& instance) {
         return 0;
       },
       &addresses};
-  static constexpr support::CallSite kAddresses{"addresses", false};
+  static constexpr support::CallSite kAddresses = support::blocking_call("addresses");
   const support::WatchedCall watched(kAddresses, instance.self());
   table->addresses(instance.self(), sink);
   return addresses;

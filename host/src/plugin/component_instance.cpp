@@ -35,8 +35,8 @@ struct ComponentInstance::DrainEnd {
   kvh_error error = detail::make_error();
 };
 // They may block, but no later reload runs until they return.
-constexpr support::CallSite kCreate{"create", false};
-constexpr support::CallSite kDestroy{"its destructor", false};
+constexpr support::CallSite kCreate = support::blocking_call("create");
+constexpr support::CallSite kDestroy = support::blocking_call("its destructor");
 
 struct ComponentInstance::DrainCall {
   const CallOwner* owner;

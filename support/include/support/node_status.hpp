@@ -215,7 +215,7 @@ BOOST_DESCRIBE_STRUCT(DiskHealth, (),
                        replacement, replacing_members, damaged_directory, corrupt_table, rebuilds,
                        last_comparison_ms, differing_members, is_withdrawn, withdrawn_members))
 
-BOOST_DESCRIBE_STRUCT(PluginTrouble, (), (plugin, component, faults, hang))
+BOOST_DESCRIBE_STRUCT(PluginTrouble, (), (plugin, component, faults, hang, may_block))
 
 struct NodeStatus {
   NodeSummary node;

@@ -1,5 +1,5 @@
-// Marks a call into a plugin that the ABI says must not block, so that another thread can notice
-// when it does. A mark costs four stores to the thread's own memory, and reads no clock.
+// Marks a call into a plugin, so that another thread can notice when it does not return. A mark
+// costs four stores to the thread's own memory, and reads no clock.
 //
 // Threads:   any. open_calls() can race with the threads that it reads, so trust a call only if its
 //            serial number is the same in a later look.
@@ -21,7 +21,11 @@ struct CallSite {
   const char* name;
   // Whether the requests of clients wait for the thread that makes the call.
   bool blocks_clients;
+  // The ABI does not forbid the plugin to wait, so a long call is not a fault and gets no signal.
+  bool may_block = false;
 };
+
+constexpr CallSite blocking_call(const char* name) { return {name, false, true}; }
 
 // The thread that completes a call of the store also completes those of other clients.
 inline constexpr CallSite kStoreCompletion{"a callback of the store", true};

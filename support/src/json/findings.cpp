@@ -259,7 +259,12 @@ class Examination {
       const auto is_reported = [&](const FilterSummary& filter) {
         return filter.name == one.component && filter.faults >= one.faults;
       };
-      if (!one.hang.empty()) {
+      if (one.may_block) {
+        findings_.push_back(
+            {"hang", one.hang,
+             "this call may block, so wait for it; if it never returns, restart the node", true,
+             true});
+      } else if (!one.hang.empty()) {
         add("hang", one.hang,
             "see the backtrace in the node's log; correct or remove the plugin, and restart the "
             "node");

@@ -1,10 +1,12 @@
 // One component of each kind, which makes the mistake that its option names. A test arms the
 // mistake by creating the file `trigger`, and ends a hang by removing it.
 #define KVHOST_PLUGIN_REQUIRES_MINOR 4
+#include <poll.h>
 #include <unistd.h>
 
 #include <array>
 #include <atomic>
+#include <cstdlib>
 #include <mutex>
 #include <stdexcept>
 #include <thread>
@@ -32,6 +34,12 @@ class Mistake {
     while (is("hangs")) std::this_thread::sleep_for(std::chrono::milliseconds(50));
     while (is("spins")) continue;
   }
+  // This is not a mistake in a call that may block, where no signal may end the wait.
+  void wait_in(const std::string& call) const {
+    while (is("waits in " + call)) {
+      if (::poll(nullptr, 0, 200) != 0) std::abort();
+    }
+  }
   template <typename Done>
   void complete(const Done& done) const {
     if (!is("never")) done();
@@ -54,9 +62,11 @@ class Careless : public Kind {
     while (Mistake(config).is("hangs in create")) {
       std::this_thread::sleep_for(std::chrono::milliseconds(50));
     }
+    Mistake(config).wait_in("create");
     return std::make_unique<Self>(context, config);
   }
   Careless(const Context& context, const Config& config) : context_(context), mistake_(config) {}
+  ~Careless() override { mistake_.wait_in("its destructor"); }
 
  protected:
   const Context context_;
@@ -240,6 +250,10 @@ class CarelessTransport final : public NetTransport {
         store_(store),
         mistake_(config),
         is_bare_(config.boolean("bare")) {}
+  std::string info() const override {
+    mistake_.wait_in("info");
+    return "{}";
+  }
 
  private:
   std::shared_ptr<NetConnection> make_connection(NetLoop&, const NetPeer&) override {
