@@ -99,7 +99,7 @@ void KeyView::restart(uint64_t now_ms) {
   sealed_.clear();
   sealed_bytes_ = 0;
   for (auto& each : items_) {
-    each.was_found = each.is_found = each.is_written = each.is_sealed = false;
+    each.was_found = each.is_found = each.is_written = each.is_sealed = each.is_final = false;
     each.version = 0;
     std::string().swap(each.record.value);  // an assignment would keep its buffer
     each.record = {};
@@ -180,12 +180,13 @@ std::vector<std::string> KeyView::keys(uint32_t space) const {
 // ---- the store
 
 // A filter takes a put under the condition "absent" for the creation of its key, so a batch must
-// not change a key that it has created.
+// not change a key that it has created. Nor may it write a key that it has deleted, because etcd's
+// watchers get only the last event of each key in a batch.
 bool KeyView::seal(std::size_t max_bytes) {
   std::size_t bytes = sealed_bytes_;
   for (const Item& each : items_) {
     if (!each.is_written) continue;
-    if (each.is_sealed && !each.was_found) return false;
+    if (each.is_final) return false;
     bytes += each.key.size() + each.record.value.size();
   }
   if (cleared_.any() || bytes > max_bytes) return false;
@@ -194,6 +195,7 @@ bool KeyView::seal(std::size_t max_bytes) {
     if (is_changed(each)) {
       sealed_.push_back(each);
       each.is_sealed = true;
+      each.is_final = !each.was_found || !each.is_found;
     }
     each.is_written = false;
   }

@@ -76,6 +76,7 @@ class KeyView {
     bool is_written = false;
     bool keeps_value = false;  // only its expiry is written
     bool is_sealed = false;    // an earlier command of the batch has written it
+    bool is_final = false;     // that command has created or deleted it
     Expiry expiry;
     Record record;
   };

@@ -48,10 +48,20 @@ struct BusyKey {
 TEST_CASE("resp batches: a pipeline on one key keeps the operation of each command") {
   Conversation with(GENERATE(Completion::kAtOnce, Completion::kManual));
   const uint64_t version = with.store.put("k", "1");
-  CHECK(with.ask("append k 2\r\n" + eval_incr("k") + "getdel k\r\nset k 5 xx\r\ngetset k 7\r\n") ==
+  CHECK(with.ask("append k 2\r\n" + eval_incr("k") + "getdel k\r\nset k 5 xx\r\ngetdel k\r\n") ==
         ":2\r\n:13\r\n$2\r\n13\r\n$-1\r\n$-1\r\n");
   CHECK(with.store.calls() == 2);
-  CHECK(with.store.version() == version + 4);
+  CHECK(with.store.version() == version + 3);
+  CHECK_FALSE(with.store.get("k"));
+}
+
+TEST_CASE("resp batches: a key is not written again by the write that deletes it") {
+  Conversation with(GENERATE(Completion::kAtOnce, Completion::kManual));
+  with.store.put("k", "1");
+  const std::string deletes = GENERATE("getdel k\r\n", "pexpireat k 1 lt\r\n", "rename k other\r\n",
+                                       "append k 2\r\ngetdel k\r\n");
+  with.ask(deletes + "getset k 7\r\n");
+  CHECK(with.store.calls() == 4);
   CHECK(with.store.get("k") == "7");
 }
 
