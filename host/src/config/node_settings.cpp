@@ -4,7 +4,7 @@
 #include <array>
 #include <filesystem>
 
-#include "config/cgroup_limit.hpp"
+#include "kvhost/memory_limit.hpp"
 #include "config/config_file.hpp"
 #include "config/did_you_mean.hpp"
 #include "config/embedded_texts.hpp"

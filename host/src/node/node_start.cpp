@@ -3,7 +3,7 @@
 #include <filesystem>
 
 #include "admin/backup_sources.hpp"
-#include "config/cgroup_limit.hpp"
+#include "kvhost/memory_limit.hpp"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"

@@ -1,7 +1,6 @@
 #include "command/key_view.hpp"
 
 #include <algorithm>
-#include <set>
 
 #include "kvhost/detail/boundary.hpp"
 
@@ -35,7 +34,6 @@ void KeyView::begin(uint32_t space, uint64_t now_ms, uint64_t max_value_bytes) {
   items_.clear();
   index_.clear();
   cleared_.reset();
-  listings_.clear();
 }
 
 KeyView::Item* KeyView::item(uint32_t space, std::string_view key) {
@@ -88,14 +86,9 @@ uint64_t KeyView::version(uint32_t space, std::string_view key) const {
   return found == nullptr ? 0 : found->version;
 }
 
-void KeyView::add_listing(uint32_t space, std::vector<std::string> keys) {
-  listings_[space] = std::move(keys);
-}
-
 void KeyView::restart(uint64_t now_ms) {
   now_ms_ = now_ms;
   cleared_.reset();
-  listings_.clear();
   sealed_.clear();
   sealed_bytes_ = 0;
   for (auto& each : items_) {
@@ -158,23 +151,6 @@ void KeyView::erase_all(uint32_t space) {
     each.is_found = each.is_written = false;
     each.record = {};
   }
-}
-
-std::vector<std::string> KeyView::keys(uint32_t space) const {
-  std::set<std::string> all;
-  const auto listed = listings_.find(space);
-  if (listed != listings_.end() && !cleared_.test(space)) {
-    all.insert(listed->second.begin(), listed->second.end());
-  }
-  for (const auto& each : items_) {
-    if (each.space != space) continue;
-    if (each.is_found) {
-      all.insert(each.key);
-    } else {
-      all.erase(each.key);
-    }
-  }
-  return {all.begin(), all.end()};
 }
 
 // ---- the store

@@ -63,8 +63,7 @@ class KeyView {
   void erase(std::string_view key) { erase(space_, key); }
   void erase(uint32_t space, std::string_view key);
   void erase_all(uint32_t space);
-  // The keys of a space as the transaction sees them, in order; the space must have been listed.
-  std::vector<std::string> keys(uint32_t space) const;
+  bool is_cleared(uint32_t space) const { return cleared_.test(space); }
 
   // ---- for who reads and writes the store
   struct Item {
@@ -89,7 +88,6 @@ class KeyView {
   void add_loaded(uint32_t space, std::string_view key, const EntryView& entry);
   // As it was read; 0: absent.
   uint64_t version(uint32_t space, std::string_view key) const;
-  void add_listing(uint32_t space, std::vector<std::string> keys);
   // Forgets what was read and changed, and keeps what is wanted.
   void restart(uint64_t now_ms);
   // Ends a command of a batch: its changes become operations that later commands do not replace.
@@ -121,7 +119,6 @@ class KeyView {
   // Made when there are many.
   std::unordered_map<std::string, std::size_t> index_;
   std::bitset<kDatabases> cleared_;
-  std::unordered_map<uint32_t, std::vector<std::string>> listings_;
 };
 
 }  // namespace kvhost::resp

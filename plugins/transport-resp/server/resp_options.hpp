@@ -34,6 +34,10 @@ inline constexpr auto kRespOptions = kvhost::options(
         .doc("the limit on unread replies for one client. At one eighth of the limit, its commands "
              "are paused; at the limit, it is disconnected if it has stopped reading")
         .reloadable(),
+    kvhost::size("keys_limit", "0B")
+        .doc("the memory that the replies of all running KEYS commands may take; 0B allows a third "
+             "of the machine's or the container's memory")
+        .reloadable(),
     kvhost::size("input_limit", "1GiB")
         .min("1MiB")
         .max("64GiB")
@@ -83,6 +87,7 @@ struct RespOptions {
   std::string sentinel_name;
   uint64_t max_connections = 10'000;
   uint64_t output_limit = uint64_t{64} << 20;
+  uint64_t keys_limit = 0;
   uint64_t input_limit = uint64_t{1} << 30;
   std::chrono::nanoseconds idle_timeout{};
   std::chrono::nanoseconds slowlog_slower_than{std::chrono::milliseconds(10)};
@@ -100,6 +105,7 @@ struct RespOptions {
     options.sentinel_name = config.string("sentinel_name");
     options.max_connections = static_cast<uint64_t>(config.integer("max_connections"));
     options.output_limit = config.bytes("output_limit");
+    options.keys_limit = config.bytes("keys_limit");
     options.input_limit = config.bytes("input_limit");
     options.idle_timeout = config.duration("idle_timeout");
     options.slowlog_slower_than = config.duration("slowlog_slower_than");

@@ -42,6 +42,7 @@ inline constexpr std::string_view kRedisVersion = "7.2.4";
 struct LiveSettings {
   std::atomic<uint64_t> max_clients{10'000};
   std::atomic<uint64_t> output_limit{0};
+  std::atomic<uint64_t> keys_limit{0};
   std::atomic<uint64_t> input_limit{0};
   std::atomic<uint64_t> idle_timeout_ns{0};
   std::atomic<int64_t> slowlog_us{10'000};
@@ -128,6 +129,7 @@ class Server {
   ScriptThreads script_threads;
   LastKeyspaceCount keyspace;
   std::atomic<uint64_t> buffered_input{0};
+  std::atomic<uint64_t> listed_bytes{0};  // of all ListedKeys
   std::atomic<bool> is_out_of_memory{false};
   std::atomic<uint64_t> last_save_unix_s{started_unix_s};
   std::atomic<uint32_t> saves_under_way{0};

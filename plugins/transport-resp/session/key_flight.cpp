@@ -9,13 +9,13 @@
 #include "session/cluster_commands.hpp"
 #include "session/listings.hpp"
 #include "session/session_handlers.hpp"
+#include "session/view_listing.hpp"
 #include "wire/release.hpp"
 
 namespace kvhost::resp {
 
 namespace {
 
-constexpr uint64_t kListRows = 4096;
 // Blind writes disturb a command so often before they have to wait for it.
 constexpr std::size_t kMaxConflicts = 3;
 // One contended key must not hold up the commands on other keys for long.
@@ -82,7 +82,7 @@ kvhost::Task KeyFlight::execute() {
     for (; turns_taken_ < turns_.size(); ++turns_taken_) co_await take_turn();
     if (conflicts_ >= kMaxConflicts) hold_keys();
 
-    if (!listed_spaces_.empty()) KVHOST_CO_TRY(co_await list_spaces());
+    if (!listed_spaces_.empty()) KVHOST_CO_TRY(co_await listed_state_.pin());
     std::size_t reads = 0;
     for (KeyReader reader(flight_, view_, read_options()); !reader.is_done(); ++reads) {
       KVHOST_CO_TRY(reader.accept(co_await reader.read()));
@@ -93,10 +93,15 @@ kvhost::Task KeyFlight::execute() {
     begin_reply();
     ScriptOutcome outcome;
     for (std::size_t i = 0; i < steps_.size() && outcome.kind == ScriptOutcome::Kind::kDone; ++i) {
+      if (steps_[i].command->way == Way::kListing) {
+        KVHOST_CO_TRY(co_await run_listing(i));
+        continue;
+      }
       co_await run_step(i, outcome);
       reads += std::exchange(outcome.reads, 0);
       if (kind_ == Kind::kBatch && !seal_step(i, outcome)) break;
     }
+    listed_state_.release();
     if (outcome.kind != ScriptOutcome::Kind::kDone) {
       KVHOST_CO_TRY(move_to_thread(outcome));
       if (outcome.kind == ScriptOutcome::Kind::kNeedsMemory) {
@@ -204,7 +209,7 @@ void KeyFlight::want_keys() {
     }
     for (const std::string_view key : script_keys(command, words)) view_.want(space, key);
     if (const auto other = other_key(command, words)) view_.want(other->space, other->key);
-    if (command.way == Way::kListing) note_listed_spaces(command, space, listed_spaces_);
+    if (command.way == Way::kListing) note_listed_spaces(command, words, space, listed_spaces_);
     if (kind_ == Kind::kTransaction) space = database_after(command, words, space);
   }
   // Read with the others, they are conditions of what is written, as those are.
@@ -245,22 +250,6 @@ void KeyFlight::release_turns() {
   turns_.clear();
 }
 
-// Only transactions and scripts come here: other listings have coroutines of their own.
-kvhost::Task KeyFlight::list_spaces() {
-  for (const uint32_t space : listed_spaces_) {
-    ListedKeys listed(session_.server());
-    SpaceWalk walk(flight_);
-    KVHOST_CO_TRY(walk.open({space, {}, std::nullopt, false}));
-    do {
-      KVHOST_CO_TRY(co_await walk.next(kListRows));
-      for (const auto& row : walk.rows()) listed.add(row.key);
-      KVHOST_CO_TRY(listed.status());
-    } while (!walk.rows().empty());
-    view_.add_listing(space, std::move(listed.keys()));
-  }
-  co_return {};
-}
-
 KeyReader::Options KeyFlight::read_options() const {
   return {.keeps_values = kind_ != Kind::kCommand || !needs_no_values(*steps_[0].command),
           .max_bytes = kind_ == Kind::kBatch ? CommandBatch::kMaxBytes : SIZE_MAX};
@@ -290,12 +279,18 @@ Flight::Wait KeyFlight::run_step(std::size_t index, ScriptOutcome& outcome) {
   ReplyWriter reply(reply_, protocol_);
   if (command.way == Way::kKeys) {
     command.run(step.words(), view_, reply);
-  } else if (command.way == Way::kListing) {
-    reply_from_view(session_, command, step.words(), view_, reply);
   } else {
     run_once(index);
   }
   return flight_.wait_if(false);
+}
+
+kvhost::Task KeyFlight::run_listing(std::size_t index) {
+  KVHOST_INVARIANT(kind_ == Kind::kTransaction, "a listing runs in a flight of its own");
+  reply_starts_[index] = reply_.size();
+  const Step& step = steps_[index];
+  return list_view({session_, *step.command, step.words(), view_, listed_state_.snapshot()},
+                   ReplyWriter(reply_, protocol_));
 }
 
 // What concerns the connection is done once, however often the transaction starts again.
@@ -318,7 +313,7 @@ Flight::Wait KeyFlight::run_script(Step& step, ScriptOutcome& outcome) {
   const auto run = [this, &step, &outcome, deadline](Sandbox& sandbox) noexcept {
     ReplyWriter reply(reply_, protocol_);
     outcome = run_script_step({session_, view_, listed_spaces_, sandbox, !uses_thread_, deadline,
-                               kind_ != Kind::kCommand, large_turn_.is_held()},
+                               kind_ != Kind::kCommand, large_turn_.is_held(), listed_state_.snapshot()},
                               *step.command, step.words(), reply);
     if (outcome.kind == ScriptOutcome::Kind::kDone && !large_turn_.is_held() &&
         reply_.size() > LargeScriptTurn::kFreeBytes) {

@@ -19,6 +19,7 @@
 #include "session/key_reader.hpp"
 #include "session/large_script_turn.hpp"
 #include "session/owned_words.hpp"
+#include "session/pinned_state.hpp"
 #include "session/script_step.hpp"
 
 namespace kvhost::resp {
@@ -72,12 +73,12 @@ class KeyFlight {
   Flight::Wait take_turn();
   void hold_keys();
   void release_turns();
-  kvhost::Task list_spaces();
   KeyReader::Options read_options() const;
   bool is_watched_changed() const;
   void begin_reply();
   // Only a script sets `outcome`.
   Flight::Wait run_step(std::size_t index, ScriptOutcome& outcome);
+  kvhost::Task run_listing(std::size_t index);
   Flight::Wait run_script(Step& step, ScriptOutcome& outcome);
   void run_once(std::size_t index);
   bool seal_step(std::size_t index, ScriptOutcome& outcome);
@@ -111,6 +112,7 @@ class KeyFlight {
 
   KeyView view_;
   std::set<uint32_t> listed_spaces_;
+  PinnedState listed_state_{flight_};
   std::vector<uint64_t> turns_;
   std::size_t turns_taken_ = 0;
   std::size_t conflicts_ = 0;

@@ -9,6 +9,7 @@
 
 #include "command/reading.hpp"
 #include "command/table.hpp"
+#include "kvhost/size_text.hpp"
 #include "server/info_text.hpp"
 #include "wire/glob.hpp"
 
@@ -16,10 +17,53 @@ namespace kvhost::resp {
 
 namespace {
 
+// The keys of a reply, in its encoding. They count against the transport's keys_limit.
+class ListedKeys {
+ public:
+  ListedKeys(Server& server, uint64_t max_bytes) : server_(server), max_bytes_(max_bytes) {}
+  ~ListedKeys() { server_.listed_bytes -= counted_bytes_; }
+  ListedKeys(const ListedKeys&) = delete;
+  ListedKeys& operator=(const ListedKeys&) = delete;
+
+  void add(std::string_view key) {
+    ReplyWriter(text_, 2).bulk(key);
+    ++count_;
+  }
+  bool is_full() const { return text_.size() > max_bytes_; }
+  // Counts the keys that were added since the last call, and fails if they exceed a limit.
+  Status check() {
+    const uint64_t added = text_.size() - std::exchange(counted_bytes_, text_.size());
+    const uint64_t limit = server_.settings.keys_limit;
+    if ((server_.listed_bytes += added) > limit && text_.size() > kFreeBytes) {
+      return {StatusCode::TOO_LARGE, "the running KEYS commands need more than " +
+                                         rounded_size_text(limit) +
+                                         "; use SCAN, or raise keys_limit"};
+    }
+    if (!is_full()) return {};
+    return {StatusCode::TOO_LARGE, "the list of keys needs more than " +
+                                       rounded_size_text(max_bytes_) +
+                                       "; use SCAN, or raise script_memory_limit"};
+  }
+  void write(ReplyWriter& reply) const {
+    reply.array(count_);
+    reply.raw(text_);
+  }
+
+ private:
+  // A small reply does not fail because of the large ones of other clients.
+  static constexpr std::size_t kFreeBytes = std::size_t{64} << 10;
+
+  Server& server_;
+  const uint64_t max_bytes_;
+  std::string text_;
+  std::size_t count_ = 0;
+  uint64_t counted_bytes_ = 0;
+};
+
 class KeysListing final : public Listing {
  public:
-  KeysListing(const Server& server, uint32_t space, std::string_view pattern)
-      : space_(space), pattern_(pattern), found_(server) {}
+  KeysListing(Server& server, uint32_t space, std::string_view pattern, uint64_t max_bytes)
+      : space_(space), pattern_(pattern), found_(server, max_bytes) {}
 
   std::optional<SpaceWalk::Range> next_range() override {
     if (std::exchange(is_begun_, true)) return std::nullopt;
@@ -31,12 +75,11 @@ class KeysListing final : public Listing {
     for (const auto& row : rows) {
       if (glob_matches(pattern_, row.key)) found_.add(row.key);
     }
-    return found_.status().is_ok();
+    status_ = found_.check();
+    return status_.is_ok();
   }
   void reply(ReplyWriter& reply) override {
-    if (const Status fits = found_.status(); !fits) return reply.error("ERR " + fits.message());
-    reply.array(found_.keys().size());
-    for (const auto& key : found_.keys()) reply.bulk(key);
+    status_.is_ok() ? found_.write(reply) : reply.error("ERR " + status_.message());
   }
 
  private:
@@ -44,6 +87,7 @@ class KeysListing final : public Listing {
   const std::string pattern_;
   bool is_begun_ = false;
   ListedKeys found_;
+  Status status_;
 };
 
 class CountListing final : public Listing {
@@ -124,7 +168,8 @@ struct ScanRequest {
 class ScanListing final : public Listing {
  public:
   ScanListing(Server& server, uint32_t space, ScanRequest request)
-      : cursors_(server.cursors), space_(space), request_(std::move(request)), found_(server) {}
+      : cursors_(server.cursors), space_(space), request_(std::move(request)),
+        found_(server, server.settings.output_limit + server.settings.max_bulk_bytes) {}
 
   uint64_t page_rows() const override { return std::min<uint64_t>(request_.count, 10'000) + 1; }
   std::optional<SpaceWalk::Range> next_range() override {
@@ -138,7 +183,7 @@ class ScanListing final : public Listing {
   }
   bool on_page(const std::vector<SpaceWalk::Row>& rows) override {
     for (const auto& row : rows) {
-      if (examined_ == request_.count || !found_.status()) {
+      if (examined_ == request_.count || found_.is_full()) {
         next_ = cursors_.keep(space_, row.key, request_.cursor);
         return false;
       }
@@ -151,8 +196,7 @@ class ScanListing final : public Listing {
   void reply(ReplyWriter& reply) override {
     reply.array(2);
     reply.bulk(std::to_string(next_));
-    reply.array(found_.keys().size());
-    for (const auto& key : found_.keys()) reply.bulk(key);
+    found_.write(reply);
   }
 
  private:
@@ -165,10 +209,16 @@ class ScanListing final : public Listing {
   ListedKeys found_;
 };
 
+std::vector<std::string> info_sections(Arguments words) {
+  std::vector<std::string> sections;
+  for (const auto word : words.subspan(1)) sections.push_back(lower(word));
+  return sections;
+}
+
 class InfoListing final : public Listing {
  public:
-  InfoListing(Session& session, Arguments words) : session_(session) {
-    for (const auto word : words.subspan(1)) sections_.push_back(lower(word));
+  InfoListing(Session& session, Arguments words)
+      : session_(session), sections_(info_sections(words)) {
     const auto known =
         session_.server().keyspace.recall(began_ns_, flushes_, session_.login().group());
     if (known) counts_ = *known;
@@ -271,32 +321,12 @@ Detached answer_listing(Session& session, const Command& command,
   reply.send();
 }
 
-std::vector<SpaceWalk::Row> rows_in(const KeyView& view, const SpaceWalk::Range& range) {
-  std::vector<SpaceWalk::Row> rows;
-  for (auto& key : view.keys(range.space)) {
-    if (key < range.start || (range.end && key >= *range.end)) continue;
-    rows.push_back({std::move(key), false});
-  }
-  if (range.is_reverse) std::reverse(rows.begin(), rows.end());
-  return rows;
-}
-
 }  // namespace
 
-ListedKeys::ListedKeys(const Server& server)
-    : max_bytes_(server.settings.output_limit + server.settings.max_bulk_bytes) {}
-
-Status ListedKeys::status() const {
-  if (bytes_ <= max_bytes_) return {};
-  return {StatusCode::TOO_LARGE,
-          "the list of keys needs more than " + std::to_string(max_bytes_) +
-              " bytes; use SCAN outside of transactions and scripts, or raise output_limit"};
-}
-
 std::unique_ptr<Listing> make_listing(Session& session, const Command& command, Arguments words,
-                                      uint32_t space, ReplyWriter& reply) {
+                                      uint32_t space, uint64_t max_reply_bytes, ReplyWriter& reply) {
   if (command.name == "keys") {
-    return std::make_unique<KeysListing>(session.server(), space, words[1]);
+    return std::make_unique<KeysListing>(session.server(), space, words[1], max_reply_bytes);
   }
   if (command.name == "dbsize") return std::make_unique<CountListing>(space);
   if (command.name == "randomkey") return std::make_unique<RandomKeyListing>(space);
@@ -318,34 +348,18 @@ std::unique_ptr<Listing> make_listing(Session& session, const Command& command, 
 void start_listing(Session& session, const Command& command, Arguments words) {
   std::string complaint;
   ReplyWriter reply(complaint, session.protocol());
-  auto listing = make_listing(session, command, words, session.database(), reply);
+  auto listing = make_listing(session, command, words, session.database(), UINT64_MAX, reply);
   if (!listing) return session.answer(command, complaint);
   answer_listing(session, command, std::move(listing));
 }
 
-void note_listed_spaces(const Command& command, uint32_t space, std::set<uint32_t>& spaces) {
+void note_listed_spaces(const Command& command, Arguments words, uint32_t space,
+                        std::set<uint32_t>& spaces) {
   if (command.name != "info") {
     spaces.insert(space);
-    return;
+  } else if (wants_keyspace(info_sections(words))) {
+    for (uint32_t each = 0; each < kDatabases; ++each) spaces.insert(each);
   }
-  for (uint32_t each = 0; each < kDatabases; ++each) spaces.insert(each);
-}
-
-void reply_from_view(Session& session, const Command& command, Arguments words, const KeyView& view,
-                     ReplyWriter& reply) {
-  const auto listing = make_listing(session, command, words, view.space(), reply);
-  if (!listing) return;
-  while (const auto range = listing->next_range()) {
-    auto rows = rows_in(view, *range);
-    while (!rows.empty()) {
-      const auto page = std::min<std::size_t>(rows.size(), listing->page_rows());
-      const std::vector<SpaceWalk::Row> shown(rows.begin(),
-                                              rows.begin() + static_cast<std::ptrdiff_t>(page));
-      if (!listing->on_page(shown) && listing->wanted_estimate() == nullptr) break;
-      rows.erase(rows.begin(), rows.begin() + static_cast<std::ptrdiff_t>(page));
-    }
-  }
-  listing->reply(reply);
 }
 
 }  // namespace kvhost::resp

@@ -17,25 +17,6 @@
 
 namespace kvhost::resp {
 
-// The keys that a command holds in memory. A database can have far more than fit.
-class ListedKeys {
- public:
-  explicit ListedKeys(const Server& server);
-
-  void add(const std::string& key) {
-    bytes_ += sizeof(std::string) + key.size();
-    keys_.push_back(key);
-  }
-  // TOO_LARGE once they need more memory than the replies of one client may.
-  Status status() const;
-  std::vector<std::string>& keys() { return keys_; }
-
- private:
-  const uint64_t max_bytes_;
-  uint64_t bytes_ = 0;
-  std::vector<std::string> keys_;
-};
-
 // What one such command wants to see, and what it makes of it.
 class Listing {
  public:
@@ -51,16 +32,15 @@ class Listing {
   virtual void reply(ReplyWriter& reply) = 0;
 };
 
-// Null after a complaint.
+// Null after a complaint. A list of keys may take `max_reply_bytes`.
 std::unique_ptr<Listing> make_listing(Session& session, const Command& command, Arguments words,
-                                      uint32_t space, ReplyWriter& reply);
+                                      uint32_t space, uint64_t max_reply_bytes, ReplyWriter& reply);
 
 // Carries such a command out by itself.
 void start_listing(Session& session, const Command& command, Arguments words);
 
-// Inside of a transaction: which databases have to be listed, and the reply from what was.
-void note_listed_spaces(const Command& command, uint32_t space, std::set<uint32_t>& spaces);
-void reply_from_view(Session& session, const Command& command, Arguments words, const KeyView& view,
-                     ReplyWriter& reply);
+// Adds the databases that the command reads if `space` is selected.
+void note_listed_spaces(const Command& command, Arguments words, uint32_t space,
+                        std::set<uint32_t>& spaces);
 
 }  // namespace kvhost::resp

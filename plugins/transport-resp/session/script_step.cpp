@@ -10,6 +10,7 @@
 #include "kvhost/size_text.hpp"
 #include "session/listings.hpp"
 #include "session/session_handlers.hpp"
+#include "session/view_listing.hpp"
 #include "wire/quoting.hpp"
 
 namespace kvhost::resp {
@@ -37,12 +38,7 @@ class ViewHost final : public ScriptHost {
     if (command == nullptr) return 0;
     if (command->way == Way::kKeys) return run_on_keys(*command, words, reply);
     if (command->way == Way::kListing) {
-      const std::size_t listed = place_.listed_spaces.size();
-      note_listed_spaces(*command, view_.space(), place_.listed_spaces);
-      if (place_.listed_spaces.size() != listed)
-        return interrupt(ScriptOutcome::Kind::kNeedsListing);
-      if (place_.is_on_loop) return interrupt(ScriptOutcome::Kind::kNeedsThread);
-      reply_from_view(place_.session, *command, words, view_, reply);
+      KVHOST_TRY(run_listing(*command, words, reply));
     } else if (command->session != &session_select) {
       command->session(place_.session, words, reply);
     } else if (const auto space = Reading(reply).database(words[1])) {
@@ -86,6 +82,15 @@ class ViewHost final : public ScriptHost {
   Status interrupt(ScriptOutcome::Kind why) {
     outcome_.kind = why;
     return {StatusCode::CANCELLED, {}};
+  }
+  Status run_listing(const Command& command, Arguments words, ReplyWriter& reply) {
+    const std::size_t listed = place_.listed_spaces.size();
+    note_listed_spaces(command, words, view_.space(), place_.listed_spaces);
+    if (place_.listed_spaces.size() != listed) return interrupt(ScriptOutcome::Kind::kNeedsListing);
+    if (place_.is_on_loop) return interrupt(ScriptOutcome::Kind::kNeedsThread);
+    return list_view_and_wait({place_.session, command, words, view_, place_.listed_snapshot,
+                               place_.session.server().settings.script_memory_bytes},
+                              reply);
   }
   Result<int64_t> run_on_keys(const Command& command, Arguments words, ReplyWriter& reply) {
     std::vector<OtherKey> keys;

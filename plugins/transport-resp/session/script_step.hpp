@@ -38,6 +38,7 @@ struct ScriptPlace {
   std::chrono::steady_clock::time_point deadline;
   bool is_in_transaction = false;
   bool may_be_large = false;  // the flight has the LargeScriptTurn
+  uint64_t listed_snapshot = 0;  // the state that the listings of `listed_spaces` read
 };
 
 ScriptOutcome run_script_step(const ScriptPlace& place, const Command& command, Arguments words,

@@ -7,6 +7,7 @@
 
 #include "command/reading.hpp"
 #include "session/flight.hpp"
+#include "session/pinned_state.hpp"
 #include "session/session.hpp"
 #include "wire/glob.hpp"
 #include "wire/quoting.hpp"
@@ -76,17 +77,10 @@ Detached Sentinel::probe_master() {
   probe_ = Probe::kPending;
   session_.suspend();
   Flight flight(session_);
-  kvh_call call = flight.call_in(0);
-  call.deadline_ns = steady_ns() + kProbeNs;
-  std::optional<uint64_t> pin;
-  const kvh_snapshot_sink sink{[](void* ctx, uint64_t snapshot, uint64_t /*version*/) noexcept {
-                                 *static_cast<std::optional<uint64_t>*>(ctx) = snapshot;
-                               },
-                               &pin};
-  co_await flight.call_with(call, &kvh_store::snapshot_pin, sink);
-  const kvh_store& store = session_.server().store;
-  if (pin) store.snapshot_close(store.self, call.session, *pin);
-  probe_ = pin ? Probe::kAnswered : Probe::kFailed;
+  PinnedState state(flight);
+  co_await state.pin(steady_ns() + kProbeNs);
+  probe_ = state.snapshot() != 0 ? Probe::kAnswered : Probe::kFailed;
+  state.release();
   session_.resume();
 }
 

@@ -10,9 +10,10 @@ constexpr uint64_t kPageBytes = uint64_t{1} << 20;
 
 }  // namespace
 
-Status SpaceWalk::open(const Range& range) {
+Status SpaceWalk::open(const Range& range, uint64_t snapshot) {
   space_ = range.space;
-  const kvh_call call = flight_.call_in(space_);
+  kvh_call call = flight_.call_in(space_);
+  call.snapshot = snapshot;
   kvh_range raw{sizeof(kvh_range),
                 KVH_RANGE_KEYS_ONLY | KVH_RANGE_GRANTED_ONLY,
                 detail::to_bytes(range.start),

@@ -32,8 +32,8 @@ class SpaceWalk {
   SpaceWalk(const SpaceWalk&) = delete;
   SpaceWalk& operator=(const SpaceWalk&) = delete;
 
-  // Call it once, before the others.
-  Status open(const Range& range);
+  // Call it once, before the others. A `snapshot` of 0 reads the newest state.
+  Status open(const Range& range, uint64_t snapshot = 0);
   // Reads the next page into rows(). An empty page is the end.
   Flight::Wait next(uint64_t max_rows);
   const std::vector<Row>& rows() const { return rows_; }

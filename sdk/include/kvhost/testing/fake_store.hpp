@@ -513,6 +513,20 @@ inline void FakeStore::fill_table() {
     store.snapshots_.emplace(*snapshot, std::pair(call->session, store.data_));
     return KVH_OK;
   };
+  table_.snapshot_pin = [](void* self, const kvh_call* call, kvh_snapshot_sink sink, kvh_done done,
+                           kvh_error* error) noexcept -> int32_t {
+    auto& store = of(self);
+    store.group_.flush();
+    return store.run(call, done, error, [&store, session = call->session, sink] {
+      std::unique_lock lock(store.mutex_);
+      const uint64_t snapshot = store.next_id_++;
+      const uint64_t version = store.data_.version;
+      store.snapshots_.emplace(snapshot, std::pair(session, store.data_));
+      lock.unlock();
+      sink.fn(sink.ctx, snapshot, version);
+      return Status();
+    });
+  };
   table_.snapshot_close = [](void* self, uint64_t, uint64_t snapshot) noexcept {
     auto& store = of(self);
     const std::lock_guard lock(store.mutex_);

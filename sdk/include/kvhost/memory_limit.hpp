@@ -1,16 +1,22 @@
-#include "config/cgroup_limit.hpp"
+// How much memory this process may use.
+//
+// Threads:   any. The functions read small files in /proc and /sys.
+#pragma once
+
+#include <unistd.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <filesystem>
 #include <fstream>
 #include <string>
 
-namespace kvhost::host {
-namespace {
+namespace kvhost {
+namespace detail {
 
 // In a container only the root of the mount may exist, and it is then the container's own group.
-uint64_t lowest_limit(const std::filesystem::path& mount, std::filesystem::path group,
-                      const char* file) {
+inline uint64_t lowest_limit(const std::filesystem::path& mount, std::filesystem::path group,
+                             const char* file) {
   uint64_t lowest = UINT64_MAX;
   for (group = group.relative_path();; group = group.parent_path()) {
     // "max" is not a number.
@@ -21,9 +27,12 @@ uint64_t lowest_limit(const std::filesystem::path& mount, std::filesystem::path 
   }
 }
 
-}  // namespace
+}  // namespace detail
 
-uint64_t cgroup_memory_limit() {
+// The lowest limit of the process's control group and its ancestors, in version 1 or 2, or
+// UINT64_MAX if there is none.
+inline uint64_t cgroup_memory_limit() {
+  using detail::lowest_limit;
   uint64_t lowest = UINT64_MAX;
   std::ifstream groups("/proc/self/cgroup");
   // Each line is ID:CONTROLLERS:PATH.
@@ -41,4 +50,10 @@ uint64_t cgroup_memory_limit() {
   return lowest;
 }
 
-}  // namespace kvhost::host
+// The machine's memory, or the limit of the control group if that is lower.
+inline uint64_t process_memory_limit() {
+  const auto pages = static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES));
+  return std::min(pages * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE)), cgroup_memory_limit());
+}
+
+}  // namespace kvhost
