@@ -18,6 +18,10 @@ inline constexpr auto kRespOptions = kvhost::options(
     kvhost::string("advertise")
         .doc("the HOST:PORT that Sentinel clients are given for this member; by default it derives "
              "from `listen`"),
+    kvhost::boolean("enable_sentinel", true)
+        .doc("whether to answer as a Redis Sentinel, and to disconnect the clients that were refused "
+             "for lack of a leader")
+        .reloadable(),
     kvhost::string("sentinel_name")
         .doc("the master's name for Sentinel clients; by default the `cluster_id`, or \"kvhost\" "
              "without one"),
@@ -84,6 +88,7 @@ inline constexpr auto kRespOptions = kvhost::options(
 struct RespOptions {
   std::string listen;
   std::string advertise;
+  bool enable_sentinel = true;
   std::string sentinel_name;
   uint64_t max_connections = 10'000;
   uint64_t output_limit = uint64_t{64} << 20;
@@ -102,6 +107,7 @@ struct RespOptions {
     RespOptions options;
     options.listen = config.string("listen");
     options.advertise = config.string("advertise");
+    options.enable_sentinel = config.boolean("enable_sentinel");
     options.sentinel_name = config.string("sentinel_name");
     options.max_connections = static_cast<uint64_t>(config.integer("max_connections"));
     options.output_limit = config.bytes("output_limit");

@@ -89,6 +89,7 @@ void Server::apply(const RespOptions& options) {
   settings.slowlog_us =
       std::chrono::duration_cast<std::chrono::microseconds>(options.slowlog_slower_than).count();
   settings.slowlog_length = options.slowlog_max_len;
+  settings.is_sentinel = options.enable_sentinel;
   settings.allows_scripts = options.enable_scripts;
   settings.script_instructions = options.script_instruction_limit;
   settings.script_loop_time = options.script_loop_time;

@@ -50,6 +50,7 @@ struct LiveSettings {
   std::atomic<uint64_t> max_bulk_bytes{0};
   std::atomic<uint64_t> max_request_bytes{0};  // one command, or those of a transaction
   std::atomic<uint64_t> max_memory{0};         // of the process; 0: no limit
+  std::atomic<bool> is_sentinel{true};
   std::atomic<bool> allows_scripts{true};
   std::atomic<uint64_t> script_instructions{0};
   std::atomic<std::chrono::nanoseconds> script_loop_time{};

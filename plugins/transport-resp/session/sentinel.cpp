@@ -207,6 +207,11 @@ void Sentinel::subscribe(const std::string& command, Arguments names, ReplyWrite
 }
 
 bool Sentinel::look() {
+  if (!session_.server().settings.is_sentinel) {
+    was_refused_ = false;
+    lacks_master_since_ns_.reset();
+    return !is_subscribed();
+  }
   if (!is_subscribed() && !was_refused_) return true;
   const auto known = cluster();
   const SentinelMember* const master = known->master();

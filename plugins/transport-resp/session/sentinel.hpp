@@ -30,6 +30,7 @@ class Sentinel {
   // yet, and the session must repeat the call before it takes another command.
   void answer(Arguments words);
   bool is_waiting() const { return probe_ == Probe::kPending; }
+  bool has_asked() const { return probe_ != Probe::kNone; }
   // In RESP2, a subscribed connection takes only a few other commands. Returns false for those that
   // the session executes as usual.
   bool answers_while_subscribed(Arguments words);

@@ -204,7 +204,9 @@ const Command* Session::look_up(Arguments words) {
   if (sentinel_ != nullptr && sentinel_->answers_while_subscribed(words)) return nullptr;
   const Command* command = find_command(words[0]);
   if (command == nullptr && refuses_http(words[0])) return nullptr;
-  if (command == nullptr && !transaction_.is_open() && Sentinel::is_command(words)) {
+  // A command that has waited for its answer still gets it.
+  if (command == nullptr && !transaction_.is_open() && Sentinel::is_command(words) &&
+      (server().settings.is_sentinel || (sentinel_ != nullptr && sentinel_->has_asked()))) {
     if (sentinel_ == nullptr) sentinel_ = std::make_unique<Sentinel>(*this);
     sentinel_->answer(words);
     return nullptr;
