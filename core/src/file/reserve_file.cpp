@@ -38,6 +38,27 @@ struct stat facts_of(const std::string& path) {
   return facts;
 }
 
+// Returns 0 if the file does not exist, or before Linux 5.8.
+uint64_t mount_of(const std::string& path) {
+  struct statx facts {};
+  const bool is_known = ::statx(AT_FDCWD, path.c_str(), 0, STATX_MNT_ID, &facts) == 0 &&
+                        (facts.stx_mask & STATX_MNT_ID) != 0;
+  return is_known ? facts.stx_mnt_id : 0;
+}
+
+// Whether `path`, or the directory in which it would be created, takes its space from the same disk
+// as `file`. Devices alone do not show that: overlayfs can report one for files and another for
+// directories, and btrfs has one for each subvolume.
+bool shares_disk(const std::string& path, const std::string& file) {
+  const std::string existing = facts_of(path).st_dev != 0 ? path : parent_directory(path);
+  const dev_t device = facts_of(existing).st_dev;
+  if (device == facts_of(file).st_dev || device == facts_of(parent_directory(file)).st_dev) {
+    return true;
+  }
+  const uint64_t mount = mount_of(existing);
+  return mount != 0 && mount == mount_of(file);
+}
+
 uint64_t allocated_bytes(const std::string& path) {
   return static_cast<uint64_t>(facts_of(path).st_blocks) * 512;
 }
@@ -87,9 +108,7 @@ class Reserves {
       const uint64_t size = file->size();
       if (size <= best.first) continue;
       // A symbolic link or a mount point may lead to another disk.
-      dev_t device = facts_of(path).st_dev;
-      if (device == 0) device = facts_of(parent_directory(path)).st_dev;
-      if (device == facts_of(settings.path).st_dev) best = {size, file};
+      if (shares_disk(path, settings.path)) best = {size, file};
     }
     return best;
   }
