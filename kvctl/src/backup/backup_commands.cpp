@@ -428,7 +428,9 @@ std::vector<CommandSpec> backup_commands() {
        {{"name", "NAME", "the name of the backup under DIR (default: the current UTC time)"},
         {"from", "DATA_DIR",
          "back up a stopped node's data directory or a checkpoint, without contacting a node"},
-        {"all-shards", "", "back up every shard of the cluster, as one matching set"}},
+        {"all-shards", "", "back up every shard of the cluster, as one matching set"},
+        {"trust-remote", "",
+         "do not download the objects that the backup shares on a remote without hashes"}},
        &run_backup_create,
        "The node sends the data over the connection, which needs the right admin. DIR can be a "
        "remote that rclone reaches: s3://BUCKET/PATH, or NAME:PATH."},

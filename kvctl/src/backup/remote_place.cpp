@@ -13,8 +13,12 @@ namespace {
 class RemotePlace final : public BackupPlace {
  public:
   // `active` names the source, if any, whose connection rclone's waits keep alive.
-  RemotePlace(backup::Remote remote, std::string scratch, std::shared_ptr<BackupSource*> active)
-      : remote_(std::move(remote)), scratch_(std::move(scratch)), active_(std::move(active)) {}
+  RemotePlace(const Invocation& call, backup::Remote remote, std::string scratch,
+              std::shared_ptr<BackupSource*> active)
+      : call_(call),
+        remote_(std::move(remote)),
+        scratch_(std::move(scratch)),
+        active_(std::move(active)) {}
 
   std::string path_of(const std::string& name) const override {
     return (remote_.root() / name).text;
@@ -83,10 +87,7 @@ class RemotePlace final : public BackupPlace {
     listing.created_at_ms = now_ms;
     listing.pool = backup::kManualPoolPrefix + listing.database;
     *active_ = &source;
-    // No service verifies this pool.
-    const auto suspects = remote_.hidden_corruption(listing);
-    const Result<uint64_t> uploaded =
-        suspects ? remote_.upload(listing, supply, *suspects) : suspects.error();
+    const Result<uint64_t> uploaded = remote_.upload(listing, supply, suspects_of(listing));
     *active_ = nullptr;
     if (uploaded) return WrittenBackup{std::move(listing), *uploaded};
     return uploaded.error();
@@ -158,6 +159,17 @@ class RemotePlace final : public BackupPlace {
   Status withdraw(const std::string& name) override { return remote_.withdraw(name); }
 
  private:
+  // No service verifies the pool of kvctl.
+  std::set<std::string> suspects_of(const backup::Listing& next) const {
+    if (call_.has("trust-remote")) return {};
+    auto [suspects, failure] = remote_.hidden_corruption(next);
+    if (!failure) {
+      call_.streams.err << "kvctl: the backup shares older objects without checking their content: "
+                        << failure.message() << '\n';
+    }
+    return std::move(suspects);
+  }
+
   // As they were when the command first needed them.
   Result<const backup::RemoteContents*> contents() {
     if (contents_ == nullptr) {
@@ -175,6 +187,7 @@ class RemotePlace final : public BackupPlace {
   }
 
   engine::FileSystem& files_ = engine::posix_file_system();
+  const Invocation& call_;
   const backup::Remote remote_;
   const std::string scratch_;
   const std::shared_ptr<BackupSource*> active_;
@@ -201,7 +214,7 @@ Result<std::unique_ptr<BackupPlace>> make_remote_place(const Invocation& call,
   const std::string scratch = given.empty() ? "/var/tmp" : given;
   remove_leftovers(scratch, backup::Scratch::kPrefix, "");
   return std::unique_ptr<BackupPlace>(
-      std::make_unique<RemotePlace>(backup::Remote(root, std::move(rclone), scratch,
+      std::make_unique<RemotePlace>(call, backup::Remote(root, std::move(rclone), scratch,
                                                    [] { return engine::system_clock().wall_ms(); }),
                                     scratch, active));
 }

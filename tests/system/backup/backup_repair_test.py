@@ -161,3 +161,15 @@ class Encrypted(RepairFieldTest):
         corrupt(self.tables()[0])
         self.one.kvctl("backup", "create", self.target, "--name", "new")
         self.assert_whole("new", "old")
+
+    def test_an_object_that_cannot_be_read_does_not_fail_kvctl(self):
+        self.one.kvctl("backup", "create", self.target, "--name", "old")
+        reads = self.folder / "reads"
+        intercept(self, f'case "$*" in cat*.sst*) echo >>{reads}; echo archived >&2; exit 1; esac')
+        self.one.kvctl("backup", "create", self.target, "--name", "trusting", "--trust-remote")
+        self.assertFalse(reads.exists())
+        done = self.one.kvctl("backup", "create", self.target, "--name", "new")
+        self.assertRegex(done.stderr, "without checking.*archived")
+        self.assertRegex(done.stdout, r"uploaded_bytes\W+\d{1,4}\n")
+        intercept(self, "")
+        self.assert_whole("new", "trusting")

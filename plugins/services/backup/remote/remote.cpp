@@ -223,12 +223,17 @@ Status Remote::upload_files(const Listing& listing, const FileSupplier& supply,
   return {};
 }
 
-Status Remote::replace(const std::string& pool, const ListedFile& file,
-                       const FileSupplier& supply) const {
+Status Remote::overwrite(const std::string& pool, const ListedFile& file,
+                         const FileSupplier& supply) const {
   Listing one;
   one.pool = pool;
   one.files = {file};
-  KVHOST_TRY(with_file_errors([&] { return upload_files(one, supply, "--ignore-times"); }));
+  return with_file_errors([&] { return upload_files(one, supply, "--ignore-times"); });
+}
+
+Status Remote::replace(const std::string& pool, const ListedFile& file,
+                       const FileSupplier& supply) const {
+  KVHOST_TRY(overwrite(pool, file, supply));
   return check(pool, file);
 }
 
@@ -265,19 +270,28 @@ Status Remote::check(const std::string& pool, const ListedFile& file) const {
   }
 }
 
-Result<std::set<std::string>> Remote::hidden_corruption(const Listing& next) const {
-  std::set<std::string> suspects;
-  KVHOST_TRY_ASSIGN(const boost::json::value facts, features());
-  boost::system::error_code ignored;  // the member is then missing
-  if (facts.find_pointer("/Hashes/0", ignored) != nullptr) return suspects;
-  KVHOST_TRY_ASSIGN(const auto stored, objects_in(pool_path(next.pool)));
-  for (const ListedFile& file : next.files) {
-    if (!stored.contains(file.object())) continue;
-    const Status checked = check(next.pool, file);
-    if (checked.code() != StatusCode::CORRUPTION) KVHOST_TRY(checked);
-    if (!checked) suspects.insert(content_id(next.pool, file));
-  }
-  return suspects;
+// A bucket archives its oldest objects, and each failed read is slow. So the newest objects come
+// first, and the first one that cannot be read ends the search.
+Remote::HiddenCorruption Remote::hidden_corruption(const Listing& next) const {
+  HiddenCorruption found;
+  const auto search = [&]() -> Status {
+    KVHOST_TRY_ASSIGN(const auto stored, objects_in(pool_path(next.pool)));
+    std::vector<ListedFile> shared = next.files;
+    std::erase_if(shared, [&](const ListedFile& file) { return !stored.contains(file.object()); });
+    if (shared.empty()) return {};
+    KVHOST_TRY_ASSIGN(const boost::json::value facts, features());
+    boost::system::error_code ignored;  // the member is then missing
+    if (facts.find_pointer("/Hashes/0", ignored) != nullptr) return {};
+    std::ranges::sort(shared, std::greater<>(), &ListedFile::name);
+    for (const ListedFile& file : shared) {
+      const Status checked = check(next.pool, file);
+      if (checked.code() != StatusCode::CORRUPTION) KVHOST_TRY(checked);
+      if (!checked) found.suspects.insert(content_id(next.pool, file));
+    }
+    return {};
+  };
+  found.failure = search();
+  return found;
 }
 
 Result<uint64_t> Remote::upload(const Listing& listing, const FileSupplier& supply,
@@ -287,7 +301,9 @@ Result<uint64_t> Remote::upload(const Listing& listing, const FileSupplier& supp
   KVHOST_TRY_ASSIGN(auto before, objects_in(pool_path(listing.pool)));
   for (const ListedFile& file : listing.files) {
     if (!suspects.contains(content_id(listing.pool, file))) continue;
-    KVHOST_TRY(replace(listing.pool, file, supply));
+    KVHOST_TRY(overwrite(listing.pool, file, supply));
+    // Like any other new object, this one may be impossible to read back.
+    if (Status read = check(listing.pool, file); read.code() == StatusCode::CORRUPTION) return read;
     before.erase(file.object());
   }
   KVHOST_TRY(with_file_errors([&] { return upload_files(listing, supply, "--checksum"); }));

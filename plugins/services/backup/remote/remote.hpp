@@ -90,9 +90,13 @@ class Remote {
   Status check(const std::string& pool, const ListedFile& file) const;
   // Uploads a file, whatever the pool has under its name.
   Status replace(const std::string& pool, const ListedFile& file, const FileSupplier& supply) const;
+  struct HiddenCorruption {
+    std::set<std::string> suspects;
+    Status failure;  // why some objects were not read
+  };
   // The suspects for upload() on a remote without hashes, where rclone compares only sizes. It
   // reads the objects that `next` would share.
-  Result<std::set<std::string>> hidden_corruption(const Listing& next) const;
+  HiddenCorruption hidden_corruption(const Listing& next) const;
   // Puts the files into `directory`, except for those that are missing or corrupt.
   Result<std::vector<BadObject>> download(const Listing& listing,
                                           const std::string& directory) const;
@@ -130,6 +134,8 @@ class Remote {
                          const RemoteContents& rest) const;
   Status upload_files(const Listing& listing, const FileSupplier& supply,
                       const char* comparison) const;
+  Status overwrite(const std::string& pool, const ListedFile& file,
+                   const FileSupplier& supply) const;
   // The output of `rclone backend features`, or null if it is not JSON.
   Result<boost::json::value> features() const;
   Status remove_unlisted(std::set<std::string> paths, const RemoteContents& contents) const;
