@@ -52,7 +52,7 @@ class Node final : public NodeView {
   static Result<std::unique_ptr<Node>> start(NodeParts parts, Log& log, ControlQueue& control);
   // Creates every component and lets it go again: what only a component can say of its options.
   // Nothing is opened. `diagnostics` must hold no error, and receives the warnings.
-  // `traits`, if given, receives those of the strategy.
+  // `traits`, if given, receives those of the strategy, and shows that the node itself asks.
   static Status check(NodeParts parts, Log& log, Diagnostics& diagnostics,
                       uint64_t* traits = nullptr);
   ~Node() override;
@@ -119,7 +119,7 @@ class Node final : public NodeView {
   Node(NodeParts parts, Log& log, ControlQueue& control);
 
   Status run_up();
-  Status create_parts(NodePlan plan, Diagnostics& diagnostics);
+  Status create_parts(NodePlan plan, Diagnostics& diagnostics, bool may_be_other_user = false);
   Status start_security();
   StrategyChoice strategy_choice() const;
   // With the addresses that their options name.

@@ -127,7 +127,7 @@ Status Node::check(NodeParts parts, Log& log, Diagnostics& diagnostics, uint64_t
   ControlQueue control;
   Node node(std::move(parts), log, control);
   node.security_loader_.be_strict();
-  KVHOST_TRY(node.create_parts(std::move(node.plan_), diagnostics));
+  KVHOST_TRY(node.create_parts(std::move(node.plan_), diagnostics, traits == nullptr));
   // The stored users are not known without the data.
   for (const auto& part : node.unstarted_) {
     if (!part->is(KVH_KIND_FILTER) || node.settings_.security.stores_users) continue;
@@ -182,10 +182,14 @@ Status Node::run_up() {
   return {};
 }
 
-Status Node::create_parts(NodePlan plan, Diagnostics& diagnostics) {
+Status Node::create_parts(NodePlan plan, Diagnostics& diagnostics, bool may_be_other_user) {
   Status first;
   const auto create = [&](PlannedComponent& planned) {
     auto part = factory_.create(std::move(planned), plan.transports.size(), diagnostics);
+    if (may_be_other_user && part.status().reason() == KVH_REASON_PERMISSION_DENIED) {
+      return diagnostics.warn({}, part.error().message() +
+                                      "; the node cannot start unless its own user has the right");
+    }
     if (first) first = part.status();
     if (!part) return;
     ((*part)->is(KVH_KIND_REPLICATION) ? replication_ : unstarted_.emplace_back()) =

@@ -78,6 +78,7 @@ class BackupService final : public Service {
     if (service->schedules_.empty()) {
       return config.fail("directory", "missing; set directory, remote or both");
     }
+    KVHOST_TRY(check_folder(context, config.string("directory")));
     return service;
   }
   BackupService(bool is_leader_only, std::string restore_note)
@@ -138,6 +139,13 @@ class BackupService final : public Service {
   }
 
  private:
+  // As in Schedule::start(), a known target may be on a disk that is not mounted.
+  static Status check_folder(const Context& context, const std::string& directory) {
+    if (directory.empty()) return {};
+    const TargetState state(context.node().data_dir, directory);
+    if (state.is_marked() || state.is_restored()) return {};
+    return require_writable_directory(directory, "backups");
+  }
   Status add_folder(const Context& context, const Config& config, Store store,
                     const ScheduleSettings& settings) {
     const std::string directory = config.string("directory");
@@ -153,14 +161,6 @@ class BackupService final : public Service {
       settings.log.warning(directory +
                            " is inside the data directory, so its backups would be lost with the "
                            "data; set directory to a path on another disk");
-    }
-    // As in Schedule::start(), a known target may be on a disk that is not mounted.
-    if (const TargetState state(context.node().data_dir, directory);
-        !state.is_marked() && !state.is_restored()) {
-      if (const std::error_code error = check_writable_directory(directory)) {
-        return {StatusCode::IO_ERROR,
-                "cannot write backups to " + directory + ": " + error.message()};
-      }
     }
     return add_target(context, config, store, settings, "directory", directory,
                       [&](NodeLink& link, const TargetState&) {

@@ -47,10 +47,7 @@ class ChangelogService final : public Service {
       settings.prefixes.push_back(std::move(prefix));
     }
     if (settings.prefixes.empty()) settings.prefixes.emplace_back();
-    if (const std::error_code error = check_writable_directory(settings.directory)) {
-      return Status(StatusCode::IO_ERROR,
-                    "cannot write the changelog to " + settings.directory + ": " + error.message());
-    }
+    KVHOST_TRY(require_writable_directory(settings.directory, "the changelog"));
     return std::make_unique<ChangelogService>(context, store, std::move(settings));
   }
   ChangelogService(const Context& context, Store store, Settings settings)

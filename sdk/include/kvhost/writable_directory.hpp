@@ -3,7 +3,7 @@
 // does.
 //
 // Threads:   any. It blocks for the file system.
-// Errors:    an errno.
+// Errors:    an errno, or IO_ERROR.
 #pragma once
 
 #include <unistd.h>
@@ -13,6 +13,8 @@
 #include <filesystem>
 #include <string>
 #include <system_error>
+
+#include "kvhost/status.hpp"
 
 namespace kvhost {
 
@@ -37,6 +39,18 @@ inline std::error_code check_writable_directory(const std::string& directory) {
   if (::mkdtemp(probe.data()) == nullptr) return {errno, std::generic_category()};
   ::rmdir(probe.c_str());
   return {};
+}
+
+// The same as a result for create(), which "cannot write `what` to" the directory. Check this last:
+// if only the user is the obstacle, `--check-config` shows the failure as a warning.
+inline Status require_writable_directory(const std::string& directory, const std::string& what) {
+  const std::error_code error = check_writable_directory(directory);
+  if (!error) return {};
+  const Status failure(StatusCode::IO_ERROR,
+                       "cannot write " + what + " to " + directory + ": " + error.message());
+  const bool is_denied =
+      error == std::errc::permission_denied || error == std::errc::operation_not_permitted;
+  return is_denied ? failure.with_reason(KVH_REASON_PERMISSION_DENIED) : failure;
 }
 
 }  // namespace kvhost
