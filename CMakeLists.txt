@@ -4,7 +4,7 @@ if(POLICY CMP0167)
   cmake_policy(SET CMP0167 NEW)
 endif()
 set(outer_version "${CMAKE_PROJECT_VERSION}")
-project(kvhost VERSION 0.5.0 LANGUAGES C CXX
+project(kvhost VERSION 0.6.0 LANGUAGES C CXX
   DESCRIPTION "A plugin-based storage node around an LSM-tree engine")
 # project() gives this version to an enclosing project that has none.
 if(NOT PROJECT_IS_TOP_LEVEL AND outer_version STREQUAL "")

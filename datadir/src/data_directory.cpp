@@ -168,11 +168,12 @@ DataDirectory::Opened DataDirectory::open_fixed(const engine::Options& options,
 Status DataDirectory::adopt_level() {
   const std::string& data_dir = with_.path;
   const uint64_t level = read_feature_level(with_.files, data_dir);
-  if (level > kFeatureLevel) {
+  const uint64_t supported = with_.members.own_levels().supported;
+  if (level > supported) {
     return Status(StatusCode::FORMAT_UNSUPPORTED,
                   data_dir + "/LEVEL: the cluster requires feature level " + std::to_string(level) +
                       ", but this version of kvhost supports only level " +
-                      std::to_string(kFeatureLevel) + "; upgrade kvhost");
+                      std::to_string(supported) + "; upgrade kvhost");
   }
   with_.members.set_level(level);
   return {};

@@ -132,7 +132,7 @@ spec:
         - name: kvhost
           # Build deploy/container/Containerfile, push it to your registry, and name it here. The
           # placeholder's domain does not exist, so that nobody else's image is pulled by accident.
-          image: registry.invalid/kvhost:0.5.0
+          image: registry.invalid/kvhost:0.6.0
           command: [kvhost, --config, /etc/kvhost/node.toml]
           # For production, change "new" to "existing", and run `kvctl cluster form` once in a pod.
           args: [--set, replication.options.bootstrap=new]

@@ -11,6 +11,7 @@
 #include "kvhost/abi/transport.h"
 #include "kvhost/size_text.hpp"
 #include "kvhost/version.h"
+#include "node/levels.hpp"
 #include "node/backup_stamp.hpp"
 #include "node/kept_history.hpp"
 #include "node/limited_users.hpp"
@@ -100,8 +101,10 @@ Node::Node(NodeParts parts, Log& log, ControlQueue& control)
       plan_(std::move(parts.plan)),
       registry_(std::move(parts.registry)),
       clock_(settings_.max_clock_leap),
-      members_(clock_, {settings_.engine.max_key_size, settings_.engine.max_value_size,
-                        settings_.engine.max_batch_size}),
+      members_(clock_,
+               {settings_.engine.max_key_size, settings_.engine.max_value_size,
+                settings_.engine.max_batch_size},
+               configured_levels()),
       request_memory_(make_request_memory(settings_.engine.memory)),
       services_(service_settings(settings_, request_memory_), log),
       journals_(engine::posix_file_system(), settings_.data_dir + "/journals", engine_log_,

@@ -9,6 +9,7 @@
 #include "kvhost/datadir/strategy_record.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/engine/reserved_space.hpp"
+#include "node/levels.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -27,6 +28,8 @@ NodeWatch::NodeWatch(Parts parts) : with_(std::move(parts)) {
          {name, name + "/wal", std::string("journals"), "journals/" + name}) {
       paths_.emplace_back(with_.data_dir + "/" + folder);
     }
+  } else {
+    raise_standalone_level(with_.members, with_.log);
   }
   look();
   thread_ = std::thread([this] {
@@ -135,13 +138,7 @@ void NodeWatch::check_members(ReplicationAdapter& ordering, bool is_leader) {
     may_have_seed_marker_ = static_cast<bool>(failure);
   }
   if (is_leader) with_.store.watch_replacement();
-  const uint64_t level = with_.members.reachable_level(is_leader);
-  if (level > with_.members.level() &&
-      write_feature_level(engine::posix_file_system(), with_.data_dir, level)) {
-    with_.members.set_level(level);
-    with_.log.info("the cluster's feature level is now " + std::to_string(level) +
-                   "; versions of kvhost that lack this level can no longer join");
-  }
+  raise_cluster_level(with_.members, is_leader, with_.data_dir, with_.log);
   const std::string others = with_.members.with_other_limits();
   if (std::exchange(with_other_limits_, others) != others && !others.empty()) {
     with_.log.warning("[engine] max_key_size or max_value_size is different on " + others +

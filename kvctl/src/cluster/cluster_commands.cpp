@@ -55,6 +55,16 @@ json::array all_as_json(const std::vector<Member>& members) {
   return list;
 }
 
+// Members learn a new feature level one by one, so the highest one decides.
+void show_oldest_release(Invocation& call, const std::vector<Member>& members) {
+  const auto highest = std::ranges::max_element(members, {}, [](const Member& member) {
+    return std::pair(member.status.replication.feature_level, member.status.node.oldest_release);
+  });
+  if (const auto& release = highest->status.node.oldest_release) {
+    call.streams.out << "\ndowngrade: possible to " << *release << " or later\n";
+  }
+}
+
 void show_status(Invocation& call, const std::vector<Member>& members) {
   std::vector<std::vector<std::string>> rows{
       {"ENDPOINT", "NODE", "ROLE", "TERM", "COMMIT", "APPLIED", "LAST", "LEADER"}};
@@ -67,6 +77,7 @@ void show_status(Invocation& call, const std::vector<Member>& members) {
     call.streams.out << "\npeers as seen by " << member.node() << "\n";
     call.print_table(peers);
   }
+  show_oldest_release(call, members);
   for (const Member& member : members) {
     if (member.view().obstacle.empty()) continue;
     call.streams.out << "\nwarning: " << member.node()

@@ -140,6 +140,9 @@ ScreenRows status_rows(const NodeStatus& status) {
                                        ? "none is known"
                                        : age_text(node.last_backup_ms, engine.now_ms) + " ago"});
   }
+  if (node.oldest_release) {
+    rows.push_back({"downgrade", "possible to " + *node.oldest_release + " or later"});
+  }
   std::string transports;
   for (const auto& transport : status.transports) {
     transports +=

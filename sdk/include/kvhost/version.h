@@ -2,6 +2,6 @@
 #ifndef KVHOST_VERSION_H
 #define KVHOST_VERSION_H
 
-#define KVHOST_VERSION "0.5.0"
+#define KVHOST_VERSION "0.6.0"
 
 #endif /* KVHOST_VERSION_H */

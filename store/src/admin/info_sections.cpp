@@ -14,6 +14,7 @@
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/utf8.hpp"
 #include "shard/shard_info.hpp"
+#include "replica/feature_level.hpp"
 #include "support/line_text.hpp"
 
 namespace kvhost::host {
@@ -71,6 +72,7 @@ support::NodeSummary node_summary(StoreCore& core) {
     out.id = core.node->node_id();
     out.version = core.node->host_version();
     const NodeFindings found = core.node->findings();
+    out.oldest_release = oldest_release(found.feature_level);
     out.clock_skew_ms = found.clock_skew_ms;
     out.max_clock_leap_ms = found.max_clock_leap_ms;
     out.last_reload_failed = found.has_last_reload_failed;

@@ -86,7 +86,7 @@ std::string Members::report() const {
     const std::lock_guard lock(mutex_);
     for (const auto& [transport, address] : own_endpoints_) endpoints[transport] = address;
   }
-  boost::json::object fields{{"level", kFeatureLevel},
+  boost::json::object fields{{"level", levels_.supported},
                              {"cluster_level", level()},
                              {"wall_ms", engine::system_clock().wall_ms()},
                              {"max_key", limits_.key},
@@ -94,6 +94,7 @@ std::string Members::report() const {
                              {"max_batch", limits_.batch},
                              {"access", access_digest_.load()},
                              {"full", is_full_ ? 1 : 0}};
+  if (levels_.wanted > kLastAutomaticLevel) fields["wanted_level"] = levels_.wanted;
   if (const ReplicaMonitor* const own = monitor()) fields["disk"] = own->report();
   // Only kvctl needs the endpoints, so they give way.
   for (;; endpoints.erase(std::prev(endpoints.end()))) {
@@ -122,6 +123,9 @@ Status Members::take_report(std::string_view id, std::string_view report) {
     peer.limits = {number("max_key"), number("max_value"), number("max_batch")};
     if (is_valid && fields.get_object().contains("access")) peer.access_digest = number("access");
     if (is_valid && fields.get_object().contains("full")) peer.is_full = number("full") != 0;
+    if (is_valid && fields.get_object().contains("wanted_level")) {
+      peer.wanted_level = number("wanted_level");
+    }
     if (!is_valid) {
       return {StatusCode::PROTOCOL_ERROR,
               "the version and limits reported by " + std::string(id) + " cannot be decoded"};
@@ -209,26 +213,40 @@ uint64_t Members::agreed_time_ms(bool is_leader) {
   return is_leader && !has_had_majority_ ? std::min(own, clocks.back()) : 0;
 }
 
+// A level between the wanted ones would end the way back, and turn no feature on.
+uint64_t Members::wanted_level(uint64_t most) const {
+  uint64_t highest = std::min(most, kLastAutomaticLevel);
+  const auto consider = [&](uint64_t wanted) {
+    if (wanted <= most) highest = std::max(highest, wanted);
+  };
+  consider(levels_.wanted);
+  const int64_t now = boot_ms();
+  for (const std::string& id : others_.value_or(std::vector<std::string>())) {
+    if (const Peer* const peer = recent(id, now)) consider(peer->wanted_level);
+  }
+  return highest;
+}
+
 uint64_t Members::reachable_level(bool is_leader) const {
   const std::lock_guard lock(mutex_);
-  if (!others_) return is_assumed_alone_ ? kFeatureLevel : level();
+  if (!others_) return is_assumed_alone_ ? std::max(levels_.wanted, level()) : level();
   const int64_t now = boot_ms();
-  uint64_t lowest = is_leader ? kFeatureLevel : 1;
+  uint64_t lowest = is_leader ? levels_.supported : 1;
   uint64_t in_force = level();
   for (const std::string& id : *others_) {
     const Peer* const peer = recent(id, now);
     lowest = std::min(lowest, peer != nullptr ? peer->level : 1);
     if (peer != nullptr) in_force = std::max(in_force, peer->cluster_level);
   }
-  return std::min(kFeatureLevel, std::max(lowest, in_force));
+  return std::min(levels_.supported, std::max(wanted_level(lowest), in_force));
 }
 
 bool Members::is_level_settled(int64_t since_ms) const {
   const uint64_t in_force = level();
-  if (in_force == kFeatureLevel) return true;
   // A follower also hears from every member, so it knows what its leader will decide.
   if (reachable_level(/*is_leader=*/true) > in_force) return false;
   const std::lock_guard lock(mutex_);
+  if (in_force >= wanted_level(levels_.supported)) return true;
   if (boot_ms() - since_ms >= kReportLifetimeMs) return true;
   return others_ && std::ranges::any_of(*others_, [&](const std::string& id) {
            const auto peer = peers_.find(id);

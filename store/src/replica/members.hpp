@@ -17,20 +17,12 @@
 #include <vector>
 
 #include "kvhost/status.hpp"
+#include "replica/feature_level.hpp"
 #include "replica/guarded_clock.hpp"
 #include "replica/replica_monitor.hpp"
 #include "request/node_view.hpp"
 
 namespace kvhost::host {
-
-// Raise this with every new operation or format that members send to each other.
-inline constexpr uint64_t kFeatureLevel = 7;
-// From this level on, the leader stores the uptime by which leases age.
-inline constexpr uint64_t kLeaseUptimeLevel = 6;
-// From this level on, members read SSTables of version 2, which travel in checkpoints.
-inline constexpr uint64_t kTableFormat2Level = 5;
-// From this level on, a digest of the state covers the key space of services.
-inline constexpr uint64_t kServiceSpaceLevel = 3;
 
 struct MemberLimits {
   uint64_t key = UINT64_MAX;
@@ -42,7 +34,8 @@ struct MemberLimits {
 
 class Members {
  public:
-  Members(GuardedClock& clock, MemberLimits limits) : clock_(clock), limits_(limits) {}
+  Members(GuardedClock& clock, MemberLimits limits, NodeLevels levels = {})
+      : clock_(clock), limits_(limits), levels_(levels) {}
 
   // As the slots of kvh_state_machine.
   std::string report() const;
@@ -62,6 +55,7 @@ class Members {
   void assume_alone(bool is_alone) { is_assumed_alone_ = is_alone; }
   bool is_assumed_alone() const { return is_assumed_alone_; }
 
+  const NodeLevels& own_levels() const { return levels_; }
   // The level that is in force. It starts at 1.
   uint64_t level() const { return level_.load(); }
   // The level that may be put in force: store it durably, then call set_level().
@@ -97,6 +91,7 @@ class Members {
     int64_t heard_ms = 0;  // boot time
     uint64_t level = 1;
     uint64_t cluster_level = 1;
+    uint64_t wanted_level = kLastAutomaticLevel;
     // Its wall time minus our boot time. Empty for a release that reports nothing.
     std::optional<int64_t> offset_ms;
     std::optional<MemberLimits> limits;
@@ -106,11 +101,14 @@ class Members {
   };
   // Null unless the member has reported recently. Requires the mutex.
   const Peer* recent(const std::string& id, int64_t now_ms) const;
+  // The highest level up to `most` that this node or another member wants. Requires the mutex.
+  uint64_t wanted_level(uint64_t most) const;
   void compare_limits();
   std::string members_where(const std::function<bool(const Peer&)>& differs) const;
 
   GuardedClock& clock_;
   const MemberLimits limits_;
+  const NodeLevels levels_;
   std::atomic<ReplicaMonitor*> monitor_{nullptr};
   std::atomic<uint64_t> level_{1};
   std::atomic<uint64_t> access_digest_{0};

@@ -15,6 +15,7 @@ namespace kvhost::support {
 struct NodeSummary {
   std::string id;
   std::string version;
+  std::optional<std::string> oldest_release;  // to which it can return; absent before 0.6.0
   std::optional<int64_t> clock_skew_ms;
   int64_t max_clock_leap_ms = 0;
   bool last_reload_failed = false;
@@ -28,7 +29,7 @@ struct NodeSummary {
 BOOST_DESCRIBE_STRUCT(NodeSummary, (),
                       (id, version, clock_skew_ms, max_clock_leap_ms, last_reload_failed,
                        disk_free_bytes, disk_size_bytes, last_backup_ms, state, instance,
-                       uptime_seconds))
+                       uptime_seconds, oldest_release))
 
 struct LevelSummary {
   uint64_t level = 0;

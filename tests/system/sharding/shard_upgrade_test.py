@@ -1,7 +1,7 @@
 """A sharded cluster is upgraded from an earlier release while slots move."""
 import shutil
 
-from upgrade.mixed_releases_test import FOURTH, SECOND, THIRD, use_release
+from upgrade.mixed_releases_test import FOURTH, PREVIOUS, SECOND, THIRD, use_release
 from nodes import BUILD, kvctl, wait_until
 from requirements import release
 from shards import ShardedFieldTest, many
@@ -61,11 +61,14 @@ class UpgradeFieldTest(ShardedFieldTest):
 
 
 class RaftPreviousRelease(UpgradeFieldTest):
-    def test_rolling_upgrade_from_the_fourth_release_during_a_move(self):
-        self.upgrade_during_a_move(FOURTH)
+    def test_rolling_upgrade_from_the_previous_release_during_a_move(self):
+        self.upgrade_during_a_move(PREVIOUS)
 
 
 class RaftShardUpgrade(UpgradeFieldTest):
+    def test_rolling_upgrade_from_the_fourth_release_during_a_move(self):
+        self.upgrade_during_a_move(FOURTH)
+
     def test_rolling_upgrade_during_a_move(self):
         self.upgrade_during_a_move(SECOND)
 

@@ -3,6 +3,7 @@ from nodes import BUILD, PATIENCE_S, FieldTest, wait_until
 from requirements import release
 
 FIRST, SECOND, THIRD, FOURTH = "0.1.0", "0.2.0", "0.3.0", "0.4.0"
+PREVIOUS = "0.5.0"
 LEVEL = 7
 
 
@@ -58,11 +59,11 @@ class MixedFieldTest(FieldTest):
 
 
 class PreviousRelease:
-    def test_rolling_upgrade_from_the_fourth_release(self):
-        self.check_replicas(self.upgrade_one_by_one(FOURTH, 6))
+    def test_rolling_upgrade_from_the_previous_release(self):
+        self.check_replicas(self.upgrade_one_by_one(PREVIOUS, LEVEL))
 
-    def test_the_fourth_release_leads_and_follows(self):
-        self.check_either_release_leads(FOURTH)
+    def test_the_previous_release_leads_and_follows(self):
+        self.check_either_release_leads(PREVIOUS)
 
 
 class Raft(PreviousRelease, MixedFieldTest):
@@ -74,6 +75,12 @@ class LeaderFollower(PreviousRelease, MixedFieldTest):
 
 
 class OlderReleases:
+    def test_rolling_upgrade_from_the_fourth_release(self):
+        self.check_replicas(self.upgrade_one_by_one(FOURTH, 6))
+
+    def test_the_fourth_release_leads_and_follows(self):
+        self.check_either_release_leads(FOURTH)
+
     def test_rolling_upgrade_from_the_third_release(self):
         self.check_replicas(self.upgrade_one_by_one(THIRD, 5))
 

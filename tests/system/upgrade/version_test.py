@@ -6,6 +6,8 @@ from pathlib import Path
 from nodes import BUILD, PATIENCE_S, FieldTest
 
 SOURCE = Path(__file__).parents[3]
+RELEASE = max(re.findall(r"^## (\d+\.\d+\.\d+)", (SOURCE / "CHANGELOG.md").read_text(), re.M),
+              key=lambda version: [int(part) for part in version.split(".")])
 
 
 def output_of(*command):
@@ -14,13 +16,10 @@ def output_of(*command):
 
 
 class Versions(FieldTest):
-    RELEASE = max(re.findall(r"^## (\d+\.\d+\.\d+)", (SOURCE / "CHANGELOG.md").read_text(), re.M),
-                  key=lambda version: [int(part) for part in version.split(".")])
-
     def test_the_programs_name_their_release_and_commit(self):
         for program in ("kvhost", "kvctl"):
             line = output_of(BUILD / "bin" / program, "--version")
-            self.assertEqual(line.split()[:2], [program, self.RELEASE])
+            self.assertEqual(line.split()[:2], [program, RELEASE])
             commit = re.search(r" \(commit ([0-9a-f]{10,})(-dirty)?\)$", line)
             self.assertEqual(commit is not None, (SOURCE / ".git").exists(), line)
             if commit:
@@ -32,4 +31,4 @@ class Versions(FieldTest):
         self.assertGreaterEqual(len(files), 14)
         for file in files:
             manifest = re.search(rb"\nid=org\.kvhost\.[a-z-]+\nversion=(.*)\n", file.read_bytes())
-            self.assertEqual(manifest and manifest[1].decode(), self.RELEASE, file.name)
+            self.assertEqual(manifest and manifest[1].decode(), RELEASE, file.name)

@@ -54,4 +54,38 @@ TEST_CASE("members: the level is settled once it has risen, or a member prevents
   CHECK(members.is_level_settled(boot_ms()));
 }
 
+TEST_CASE("members: a level above 7 needs a member that wants it, and the support of all") {
+  GuardedClock clock(std::chrono::minutes(1));
+  const auto report_of = [&](NodeLevels levels) { return Members(clock, {1, 1, 1}, levels).report(); };
+  const auto reachable = [&](NodeLevels own, NodeLevels first, NodeLevels second) {
+    Members members(clock, {1, 1, 1}, own);
+    members.set_others({"first", "second"});
+    REQUIRE(members.take_report("first", report_of(first)).is_ok());
+    REQUIRE(members.take_report("second", report_of(second)).is_ok());
+    REQUIRE(members.take_report("not a member", report_of({9, 9})).is_ok());
+    CHECK(members.reachable_level(/*is_leader=*/false) == 1);
+    return members.reachable_level(/*is_leader=*/true);
+  };
+  CHECK(report_of({9, 7}).find("wanted_level") == std::string::npos);
+  CHECK(reachable({9, 7}, {9, 7}, {9, 7}) == 7);
+  CHECK(reachable({9, 8}, {9, 7}, {9, 7}) == 8);
+  CHECK(reachable({9, 7}, {9, 7}, {9, 8}) == 8);
+  CHECK(reachable({9, 8}, {9, 9}, {9, 7}) == 9);
+  CHECK(reachable({9, 8}, {9, 8}, {7, 7}) == 7);
+  CHECK(reachable({9, 8}, {9, 8}, {6, 7}) == 6);
+  CHECK(reachable({9, 9}, {9, 9}, {8, 7}) == 7);
+  CHECK(reachable({9, 9}, {9, 8}, {8, 7}) == 8);
+  CHECK(reachable({7, 7}, {9, 8}, {9, 8}) == 7);
+}
+
+TEST_CASE("members: a node that is alone rises only to the level that it wants") {
+  GuardedClock clock(std::chrono::minutes(1));
+  const uint64_t wanted = GENERATE(7, 8);
+  Members members(clock, {1, 1, 1}, {9, wanted});
+  members.assume_alone(true);
+  CHECK(members.reachable_level(/*is_leader=*/true) == wanted);
+  members.set_level(wanted);
+  CHECK(members.is_level_settled(boot_ms()));
+}
+
 }  // namespace kvhost::host::testing
