@@ -12,7 +12,7 @@ constexpr uint64_t kClogPatienceNs = 5'000'000'000;
 constexpr uint64_t kBacklogPatienceNs = 3'000'000'000;
 constexpr uint64_t kShortPatienceNs = 250'000'000;
 constexpr uint64_t kTurnPatienceNs = 20'000'000;
-// A client that sends 8 MiB/s does not lag, so a link of 100 Mbit/s is fast enough.
+// A client that sends 8 MiB/s keeps its turn, so a link of 100 Mbit/s is fast enough.
 constexpr uint64_t kCreditPerByteNs = 1'000'000'000 / (8 << 20);
 
 }  // namespace
@@ -40,7 +40,7 @@ void MemoryBudget::set(Share& share, uint64_t input_bytes, uint64_t output_bytes
   if (input != 0 && share.input_ == 0) share.place_ = line_.insert(line_.end(), &share);
   if (input == 0 && share.input_ != 0) {
     line_.erase(share.place_);
-    share.lag_ns_ = 0;
+    share.lag_ns_ = share.shortfall_ns_ = 0;
     share.has_lagged_ = false;
   }
   first_ = line_.empty() ? nullptr : line_.front();
@@ -85,7 +85,7 @@ void MemoryBudget::pass_turn(Share& share) {
   KVHOST_INVARIANT(share.input_ != 0, "a connection that is not in line passes the turn");
   line_.splice(line_.end(), line_, share.place_);
   first_ = line_.front();
-  share.lag_ns_ = 0;
+  share.lag_ns_ = share.shortfall_ns_ = 0;
 }
 
 void MemoryBudget::track_lag(Share& share, const Stall& stall, uint64_t elapsed_ns,
@@ -94,10 +94,12 @@ void MemoryBudget::track_lag(Share& share, const Stall& stall, uint64_t elapsed_
   if (stall.is_held_back && share.input_ != 0 && first_ != &share) {
     contended_until_ns_ = now_ns + 2 * kPollNs;
   }
-  if (!has_turn(share)) share.lag_ns_ = 0;
+  if (!has_turn(share)) share.lag_ns_ = share.shortfall_ns_ = 0;
   if (!has_turn(share) || now_ns >= contended_until_ns_) return;
   if (stall.awaits_input) share.lag_ns_ += elapsed_ns;
   share.lag_ns_ -= std::min(share.lag_ns_, stall.received_bytes * kCreditPerByteNs);
+  if (stall.awaits_input) share.shortfall_ns_ += elapsed_ns;
+  share.shortfall_ns_ -= std::min(share.shortfall_ns_, stall.received_bytes * 1'000'000'000 / min_rate_);
   if (share.lag_ns_ < kTurnPatienceNs) return;
   share.has_lagged_ = true;
   // A client that has stopped sending stays first, so that it is closed and its memory is freed.
@@ -138,7 +140,7 @@ bool MemoryBudget::must_close(Share& share, Stall stall, uint64_t now_ns) {
   track_lag(share, stall, std::min(elapsed_ns, 2 * kPollNs), now_ns);
   const bool is_evicted = has_stalled(share);
   if (is_evicted) ledger_.note_eviction();
-  if (is_evicted && share.lag_ns_ >= kShortPatienceNs) {
+  if (is_evicted && share.shortfall_ns_ >= kShortPatienceNs) {
     // Slow senders tend to arrive together, and each would hold up the line for as long again.
     impatient_until_ns_ = now_ns + kSenderPatienceNs;
     line_.reverse();
@@ -152,10 +154,10 @@ bool MemoryBudget::must_close(Share& share, Stall stall, uint64_t now_ns) {
 
 bool MemoryBudget::has_stalled(const Share& share) const {
   if (has_turn(share) && line_.size() > 1 &&
-      std::max(share.not_sending_ns_, share.lag_ns_) >= kSenderPatienceNs) {
+      std::max(share.not_sending_ns_, share.shortfall_ns_) >= kSenderPatienceNs) {
     return true;
   }
-  if (share.lag_ns_ >= kShortPatienceNs && share.polled_ns_ < impatient_until_ns_ &&
+  if (share.shortfall_ns_ >= kShortPatienceNs && share.polled_ns_ < impatient_until_ns_ &&
       is_overfull()) {
     return true;
   }

@@ -13,7 +13,8 @@
 //
 // The first in line *lags* while the node waits for its bytes and another request waits for the
 // turn. The bytes that it sends reduce its lag. After a short lag it goes to the back, if memory
-// allows another incomplete request. Otherwise only closing it frees memory, so a long lag does.
+// allows another incomplete request. Otherwise only closing it frees memory, which happens if it
+// stays behind even the minimum rate.
 //
 // The first in line and the largest reply are exempt, so a request or reply of any size can finish.
 // So is an HTTP/2 connection that must be read before it can send its replies.
@@ -28,7 +29,9 @@
 #include <memory>
 #include <mutex>
 
+#include "kvhost/assert.hpp"
 #include "kvhost/context.hpp"
+#include "kvhost/net/net_service.hpp"
 #include "reply_ledger.hpp"
 #include "support/request_memory.hpp"
 
@@ -56,6 +59,7 @@ class MemoryBudget {
     uint64_t clogged_ns_ = 0;
     uint64_t clog_ = 0;    // the number of the clog that clogged_ns_ measures
     uint64_t lag_ns_ = 0;  // in this turn
+    uint64_t shortfall_ns_ = 0;  // the same, but behind the minimum rate
     uint64_t received_ns_ = 0;
     bool has_lagged_ = false;  // since it joined the line; guarded by mutex_
   };
@@ -68,8 +72,12 @@ class MemoryBudget {
     bool is_held_back = false;    // input has arrived, and may_read() withholds it
   };
 
-  explicit MemoryBudget(std::shared_ptr<support::RequestMemory> memory)
-      : memory_(std::move(memory)), limit_(memory_->limit()), ledger_(limit_) {}
+  // `min_rate` is in bytes per second.
+  explicit MemoryBudget(std::shared_ptr<support::RequestMemory> memory,
+                        uint64_t min_rate = kDefaultMinSendRate)
+      : memory_(std::move(memory)), limit_(memory_->limit()), min_rate_(min_rate), ledger_(limit_) {
+    KVHOST_ASSERT(min_rate != 0, "the minimum rate of a sender is 0");
+  }
   uint64_t limit() const { return limit_; }
   void report_to(Series gauge);
 
@@ -110,6 +118,7 @@ class MemoryBudget {
 
   const std::shared_ptr<support::RequestMemory> memory_;
   const uint64_t limit_;
+  const uint64_t min_rate_;
   std::atomic<bool> is_clogged_{false};  // rule 2
   std::atomic<bool> is_flooded_{false};  // rule 3
   std::atomic<bool> has_excess_output_{false};

@@ -105,8 +105,9 @@ NetMetrics metrics_of(const Metrics& metrics, std::string_view transport) {
 
 }  // namespace
 
-NetService::NetService(std::shared_ptr<support::RequestMemory> memory, LoginLimits limits)
-    : budget_(std::make_unique<MemoryBudget>(std::move(memory))),
+NetService::NetService(std::shared_ptr<support::RequestMemory> memory, LoginLimits limits,
+                       uint64_t min_send_rate)
+    : budget_(std::make_unique<MemoryBudget>(std::move(memory), min_send_rate)),
       admission_(std::make_unique<Admission>(limits.timeout.count(), limits.max_pending)) {}
 
 NetService::~NetService() = default;

@@ -52,6 +52,10 @@ constexpr auto kNodeOptions = kvhost::options(
         .min("0s")
         .doc("how long a plugin's call may block clients before the node fails its liveness "
              "checks, so that it is restarted. It counts as at least 5s; 0s means no limit"),
+    kvhost::size("min_send_rate", "4KiB")
+        .min("1B")
+        .doc("the bytes per second that a client must send while its large request keeps another "
+             "one waiting for memory; a slower client is disconnected"),
     kvhost::duration("check_interval", "24h")
         .min("0s")
         .doc("how often the members of a cluster compare their data, and a standalone node scrubs "

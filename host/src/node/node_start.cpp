@@ -43,6 +43,7 @@ ServiceSettings service_settings(const NodeSettings& settings, SharedMemory requ
   services.max_batch_bytes = settings.engine.max_batch_size;
   services.request_timeout = settings.request_timeout;
   services.request_memory = std::move(request_memory);
+  services.min_send_rate = settings.sections.at("node").bytes("min_send_rate");
   services.allow_insecure = settings.security.allow_insecure;
   services.requires_login = !settings.authenticators.empty();
   services.login_limits = {settings.security.login_timeout, settings.security.max_pending_logins};

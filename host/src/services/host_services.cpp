@@ -75,7 +75,7 @@ HostServices::HostServices(ServiceSettings settings, Log& log)
     : settings_(std::move(settings)),
       log_(log),
       executor_(settings_.executor),
-      net_(settings_.request_memory, settings_.login_limits) {}
+      net_(settings_.request_memory, settings_.login_limits, settings_.min_send_rate) {}
 
 HostServices::~HostServices() { stop(); }
 

@@ -37,6 +37,7 @@ struct ServiceSettings {
   bool allow_insecure = false;
   bool requires_login = false;
   net::LoginLimits login_limits;
+  uint64_t min_send_rate = net::kDefaultMinSendRate;
   ExecutorSettings executor;
 };
 

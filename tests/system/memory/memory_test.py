@@ -4,6 +4,7 @@ import os
 import socket
 import struct
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -82,6 +83,23 @@ class HttpTable(Pipelining, FieldTest):
 
 
 class SlowGiant(FieldTest):
+    def test_a_steady_upload_finishes_although_a_request_waits_for_its_memory(self):
+        node = self.node({"engine.memory": "64MiB", "engine.max_value_size": "32MiB"})
+        node.start().wait_ready()
+
+        def pieces():
+            yield bytes(26 << 20)
+            for _ in range(80):
+                time.sleep(0.1)
+                yield bytes(16 << 10)
+        length = {"Content-Length": str((26 << 20) + 80 * (16 << 10))}
+        with ThreadPoolExecutor() as pool:
+            upload = pool.submit(node.request, "PUT", "/slow", pieces(), RAW | length)
+            wait_until(lambda: node.metric('kvhost_net_received_bytes_total{transport="http"}')
+                       > 26 << 20, "the upload has slowed down")
+            self.assertEqual(node.request("PUT", "/k", VALUE, RAW).status, 200)
+        self.assertEqual(upload.result().status, 200)
+
     def test_a_slow_sender_that_leaves_no_memory_for_a_waiting_request_is_disconnected(self):
         node = self.node({"engine.memory": "64MiB", "engine.max_value_size": "32MiB"})
         slow, hurry = Redis(node.start().wait_ready().host), threading.Event()

@@ -43,9 +43,9 @@ class Overdrawn {
 };
 
 // The first of two senders holds twice the budget. Returns how many polls it survives, up to 1000.
-int polls_survived(MemoryBudget::Stall first, bool is_other_waiting) {
+int polls_survived(MemoryBudget::Stall first, bool is_other_waiting, uint64_t min_rate = 8 << 20) {
   std::array<MemoryBudget::Share, 2> shares;
-  MemoryBudget budget(std::make_shared<kvhost::support::RequestMemory>(1 << 20));
+  MemoryBudget budget(std::make_shared<kvhost::support::RequestMemory>(1 << 20), min_rate);
   uint64_t now_ns = 1'000'000'000;
   for (auto& share : shares) budget.set(share, 2 << 20, 0, now_ns);
   int polls = 0;
@@ -66,6 +66,13 @@ TEST_CASE("net budget: a steady sender is closed only if it is slow and delays a
   CHECK(polls_survived({.received_bytes = 1 << 20, .awaits_input = true}, true) == 1000);
   // Here the node is too busy to read what has arrived.
   CHECK(polls_survived({.received_bytes = 100, .awaits_input = false}, true) == 1000);
+}
+
+TEST_CASE("net budget: by default a slow link finishes its request, and a trickle does not") {
+  constexpr uint64_t kRate = kvhost::net::kDefaultMinSendRate;
+  CHECK(polls_survived({.received_bytes = 100'000, .awaits_input = true}, true, kRate) == 1000);
+  CHECK(polls_survived({.received_bytes = 500, .awaits_input = true}, true, kRate) == 1000);
+  CHECK(polls_survived({.received_bytes = 16, .awaits_input = true}, true, kRate) < 60);
 }
 
 TEST_CASE("net budget: many slow senders do not hold up the line for five seconds each") {

@@ -30,10 +30,14 @@ struct LoginLimits {
   uint64_t max_pending = 512;
 };
 
+// Bytes per second. A slower sender is closed if it keeps another large request from its memory.
+inline constexpr uint64_t kDefaultMinSendRate = 4096;
+
 class NetService {
  public:
   // The connections count their buffers in `memory`, and withhold input while it is exceeded.
-  explicit NetService(std::shared_ptr<support::RequestMemory> memory, LoginLimits limits = {});
+  explicit NetService(std::shared_ptr<support::RequestMemory> memory, LoginLimits limits = {},
+                      uint64_t min_send_rate = kDefaultMinSendRate);
   explicit NetService(uint64_t memory_bytes)
       : NetService(std::make_shared<support::RequestMemory>(memory_bytes)) {}
   ~NetService();
