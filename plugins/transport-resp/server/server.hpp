@@ -123,6 +123,7 @@ class Server {
   MonitorHub monitors;
   KeyQueue keys;
   KeyQueue large_scripts;  // see LargeScriptTurn
+  std::atomic<uint64_t> memory_was_short_ns{0};  // when a large script last gave up waiting
   KeyArrivals arrivals;
   ScanCursors cursors;
   SlowLog slow_log;

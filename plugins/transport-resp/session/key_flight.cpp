@@ -365,7 +365,7 @@ kvhost::Task KeyFlight::wait_for_memory() {
   KVHOST_INVARIANT(turns_taken_ == 0, "a script keeps its keys while it waits for memory");
   view_.restart(session_.server().now_ms());
   const auto timeout = static_cast<uint64_t>(session_.server().node.request_timeout.count());
-  return large_turn_.acquire(argument_bytes(steps_), started_ns_ + timeout);
+  return large_turn_.acquire(argument_bytes(steps_), timeout);
 }
 
 // ---- the write

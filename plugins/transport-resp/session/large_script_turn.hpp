@@ -13,6 +13,7 @@
 // Errors:    DEADLINE_EXCEEDED.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <utility>
 
@@ -36,19 +37,25 @@ class LargeScriptTurn {
   bool is_held() const { return is_held_; }
 
   // The flight's commands have `request_bytes`, which count against the budget while it waits.
-  kvhost::Task acquire(uint64_t request_bytes, uint64_t deadline_ns) {
+  kvhost::Task acquire(uint64_t request_bytes, uint64_t timeout_ns) {
     KVHOST_INVARIANT(!is_held_, "a large script would wait for its own turn");
     Session& session = flight_.session();
+    const uint64_t queued_ns = steady_ns();
     const bool is_free =
         session.server().large_scripts.acquire(kQueueKey, flight_, session.loop().mailbox);
     session.set_waiting_input(request_bytes);
     co_await flight_.wait_if(!is_free);
     is_held_ = true;
+    // The time behind scripts that were only running does not count. So a script fails only if
+    // memory was short, for itself or for one ahead of it.
+    std::atomic<uint64_t>& short_at_ns = session.server().memory_was_short_ns;
+    const uint64_t deadline_ns = (short_at_ns < queued_ns ? steady_ns() : queued_ns) + timeout_ns;
     if (steady_ns() < deadline_ns) {
       co_await flight_.wait_if(session.wait_for_memory(flight_, deadline_ns));
     }
     session.set_waiting_input(0);
     if (steady_ns() < deadline_ns) co_return {};
+    short_at_ns = steady_ns();
     co_return Status(StatusCode::DEADLINE_EXCEEDED,
                      "the script wrote nothing, because its deadline passed while it waited for "
                      "memory held by other large scripts or by unread replies");

@@ -73,6 +73,20 @@ class LargeResults(FieldTest):
             sizes = pool.map(lambda _: len(self.connect()("EVAL", COUNTED, 1, "n")), range(8))
         self.assertEqual((set(sizes), self.connect()("GET", "n")), ({SIZE}, "8"))
 
+    def test_the_time_behind_running_scripts_does_not_count(self):
+        self.start_node(timeout_s=2)
+        reader = self.connect()
+        reader("SET", "large", "x" * 300_000)
+        spin = ("local function now() local t = redis.call('time') return t[1] + t[2] / 1e6 end "
+                "local stop = now() + 0.5 while now() < stop do end return #ARGV[1]")
+        spinners = [self.connect() for _ in range(8)]
+        for client in spinners:
+            client.send(("EVAL", spin, 0, "x" * 300_000))
+        self.assertEqual(spinners[0].reply(), 300_000)
+        self.assertEqual(len(reader("EVAL", "return redis.call('get', KEYS[1])", 1, "large")),
+                         300_000)
+        self.assertEqual([client.reply() for client in spinners[1:]], [300_000] * 7)
+
     def test_a_script_that_waits_too_long_fails_and_writes_nothing(self):
         self.start_node(timeout_s=2)
         clients = self.abandon(("EVAL", COUNTED, 1, "n"))
