@@ -168,12 +168,21 @@ void report_exception() {
 // The process that must end only by returning from main, or 0.
 std::atomic<pid_t> serving_process{0};
 
-// With the code 0, a service manager would not restart the node.
-void report_exit() {
+void log_frames(const StackFacts& stack) {
+  for (std::size_t i = 0; i < stack.frame_count; ++i) {
+    SignalLine() << FrameText(stack.frames[i]).view();
+  }
+}
+
+void report_exit(int code, void* /*context*/) {
   if (serving_process != ::getpid()) return;
   terminating_thread = ::gettid();
   SignalLine() << "exit() was called";
-  std::abort();
+  // With the code 0, a service manager would not restart the node.
+  if (code % 256 == 0) std::abort();
+  if (const std::optional<StackFacts> stack = sample_stack(::gettid())) log_frames(*stack);
+  // Other threads still use the static objects that exit() would destroy.
+  ::_exit(code);
 }
 
 }  // namespace
@@ -182,7 +191,7 @@ void allow_exit() { serving_process = 0; }
 
 void install_crash_report() {
   serving_process = ::getpid();
-  static_cast<void>(std::atexit(&report_exit));
+  static_cast<void>(::on_exit(&report_exit, nullptr));
   note_loaded_code();
   support::ensure_signal_stack();
   // The unwinder initializes itself on its first use, which must not be in a handler.
@@ -202,9 +211,7 @@ void report_hung_plugins() {
     const std::optional<StackFacts> stack = sample_stack(thread);
     if (!stack || !stack->is_called_by_host) continue;
     SignalLine() << "a call has not returned from the plugin " << stack->plugin;
-    for (std::size_t i = 0; i < stack->frame_count; ++i) {
-      SignalLine() << FrameText(stack->frames[i]).view();
-    }
+    log_frames(*stack);
   }
 }
 

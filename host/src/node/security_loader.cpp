@@ -38,6 +38,29 @@ ComponentTlsOptions tls_options_of(const NodeSettings& settings, const TlsSectio
           tls_files_in(sections.shards, "[service.options]")};
 }
 
+// By custom, a service with the options shard and tls_cert presents that certificate to the other
+// shards. Unless it is named "sharding", the options may mean something else, so its files are only
+// watched if they are good for that purpose.
+const OptionValues* shard_options_in(const std::vector<PlannedComponent>& services,
+                                     const NodeSettings& settings, Diagnostics& diagnostics) {
+  const OptionValues* found = nullptr;
+  for (const PlannedComponent& service : services) {
+    if (service.component.name == "sharding") return &service.values;
+    if (service.values.find("shard") != nullptr && service.values.find("tls_cert") != nullptr) {
+      found = &service.values;
+    }
+  }
+  if (found == nullptr) return nullptr;
+  const auto loaded = NodeCertificates::load({}, tls_options_of(settings, {nullptr, found}));
+  Status usable = loaded.status();
+  for (const CertificateFlaw& flaw : loaded ? loaded->flaws() : std::vector<CertificateFlaw>()) {
+    if (flaw.is_certain) usable = flaw.to_status();
+  }
+  if (usable) return found;
+  diagnostics.warn(found->at("tls_cert").place, "if this service connects shards: " + usable.message());
+  return nullptr;
+}
+
 ComponentInstance& instance_of(const ConfiguredAuthenticator& authenticator) {
   return dynamic_cast<const AuthenticatorAdapter&>(authenticator).instance();
 }
@@ -122,12 +145,7 @@ std::unique_ptr<SecurityState> SecurityLoader::load(
   const std::size_t earlier_errors = diagnostics.items().size();
   const OptionValues& values = settings.sections.find("security")->second;
   TlsSections components{replication};
-  for (const PlannedComponent& service : services) {
-    // The option names are customary: such a service presents tls_cert to the other shards.
-    if (service.values.find("shard") != nullptr && service.values.find("tls_cert") != nullptr) {
-      components.shards = &service.values;
-    }
-  }
+  components.shards = shard_options_in(services, settings, diagnostics);
   if (auto loaded =
           NodeCertificates::load(settings.security, tls_options_of(settings, components))) {
     state->certificates = std::move(*loaded);

@@ -249,8 +249,12 @@ class Store {
   }
   // For a client of the network service. See kvh_session_info.
   Result<uint64_t> open_session(std::string_view transport, std::string_view peer,
-                                kvh_net_connection* connection, uint64_t flags = 0,
-                                std::string_view forwarded_for = {}) const {
+                                kvh_net_connection* connection, uint64_t flags = 0) const {
+    return open_session(transport, peer, connection, flags, {});
+  }
+  Result<uint64_t> open_session(std::string_view transport, std::string_view peer,
+                                kvh_net_connection* connection, uint64_t flags,
+                                std::string_view forwarded_for) const {
     const kvh_session_info info{
         sizeof(info), 0,     detail::to_bytes(transport),    detail::to_bytes(peer),
         connection,   flags, detail::to_bytes(forwarded_for)};

@@ -28,6 +28,7 @@ int recurse(int depth) {
   if (fault == "call") no_function();
   if (fault == "abort") std::abort();
   if (fault == "exit") std::exit(0);
+  if (fault == "exit 78") std::exit(78);
   if (fault == "overflow") recurse(0);
   if (fault == "throw") std::thread([] { throw std::runtime_error("a \"bad\"\nday"); }).join();
   while (fault == "hang") ::pause();
@@ -55,7 +56,10 @@ class CrashingPolicy final : public CompactionPolicy {
 
 class CrashingService final : public Service {
  public:
-  static constexpr auto kOptions = options(string("fault").required().doc("what stop does"));
+  static constexpr auto kOptions =
+      options(string("fault").required().doc("what stop does"),
+              string("shard").doc("unrelated to the option of the service sharding"),
+              string("tls_cert").doc("the same"));
   static constexpr std::array kCommands = {ServiceCommand("hang", "never answer")};
   static Result<std::unique_ptr<CrashingService>> create(Context& context, const Config& config) {
     return std::make_unique<CrashingService>(context.log(), config.string("fault"));

@@ -48,6 +48,16 @@ class Crashes(FaultyFieldTest):
     def test_each_kind_of_crash(self):
         self.check_crashes()
 
+    def test_a_plugin_that_exits_keeps_its_code(self):
+        node = self.let_plan(self.node_with_policy("exit 78"))
+        self.assertEqual(node.exit_code(), 78)
+        node.wait_for_log_match(rf"(?s)exit\(\) was called.*{FRAME}")
+
+    def test_the_options_of_a_service_do_not_make_it_the_sharding_service(self):
+        node = self.faulty_node({"service": [{"plugin": "crashing-service", "options": {
+            "fault": "none", "shard": "tenant-7", "tls_cert": "a name in a vault"}}]})
+        node.start().wait_ready().stop()
+
     def test_an_exception_in_a_log_of_json(self):
         node = self.let_plan(self.node_with_policy("throw", {"node.log_format": "json"}))
         node.exit_code()

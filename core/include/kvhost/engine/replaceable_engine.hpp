@@ -25,7 +25,10 @@ class ReplaceableEngine : public Engine {
   // made, makes it the active one, and serves from it. On failure the folder is removed.
   virtual Status replace(const std::string& directory) = 0;
   // The same, but checks the new state's tables through `reader`, whose errors end the attempt.
-  virtual Status replace(const std::string& directory, FileSystem& reader) = 0;
+  // A subclass that does not override this ignores `reader`.
+  virtual Status replace(const std::string& directory, FileSystem& /*reader*/) {
+    return replace(directory);
+  }
   // States that were replaced and are still being read.
   virtual std::size_t retired() const = 0;
 };
