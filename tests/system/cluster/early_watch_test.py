@@ -1,0 +1,23 @@
+"""An application may open its watch before the cluster has its first leader."""
+import http.client
+
+from nodes import PATIENCE_S, FieldTest, wait_until
+
+
+class Raft(FieldTest):
+    strategy = "raft"
+
+    def test_the_watch_gets_the_first_write(self):
+        first, *others = self.members(3)
+        wait_until(first.start().status, "the node runs")
+        connection = http.client.HTTPConnection(first.host, 18080, timeout=PATIENCE_S)
+        self.addCleanup(connection.close)
+        connection.request("GET", "/v1/watch?prefix=early")
+        events = connection.getresponse()
+        self.assertEqual(events.status, 200)
+        self.start(others)[0].put("early-key")
+        self.assertTrue(any(b"early-key" in line for line in events))
+
+
+class LeaderFollower(Raft):
+    strategy = "leader-follower"
