@@ -88,12 +88,16 @@ std::optional<std::string> take_bytes(const json::object& object, const std::str
   return support::decode_padded_base64(std::string_view(coded->get_string()));
 }
 
-Result<std::string> read_all(std::istream& in, const std::string& place, uint64_t max_bytes) {
+Result<std::string> read_all(std::istream& in, const std::string& place, uint64_t max_bytes,
+                             const std::function<Result<uint64_t>()>& raised_limit) {
   // read() turns what a stream's buffer throws into badbit; an iterator over the buffer would not.
   std::string text;
   std::array<char, 1 << 16> part;
   while (in.read(part.data(), part.size()) || in.gcount() > 0) {
     const auto count = static_cast<std::size_t>(in.gcount());
+    if (text.size() + count > max_bytes && raised_limit) {
+      KVHOST_TRY_ASSIGN(max_bytes, raised_limit());
+    }
     if (text.size() + count > max_bytes) {
       return Status(StatusCode::TOO_LARGE,
                     place + ": the input exceeds the limit of " + exact_size_text(max_bytes));

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <boost/json.hpp>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -31,8 +32,12 @@ std::string human_duration(uint64_t ms);
 // The bytes of `name` or `name_base64`; nothing when neither is there or it is no text.
 std::optional<std::string> take_bytes(const boost::json::object& object, const std::string& name);
 // All that `in` gives. IO_ERROR, with `place`, where reading fails, as it does from a directory.
-// Stops reading, with TOO_LARGE, as soon as the input exceeds `max_bytes`.
-Result<std::string> read_all(std::istream& in, const std::string& place, uint64_t max_bytes);
+// Stops reading, with TOO_LARGE, as soon as the input exceeds `max_bytes`, and also the result of
+// `raised_limit`, which is not called for smaller input.
+Result<std::string> read_all(std::istream& in, const std::string& place, uint64_t max_bytes,
+                             const std::function<Result<uint64_t>()>& raised_limit = {});
+// Input of up to this size is read before kvctl connects, because its producer may take long.
+inline constexpr uint64_t kUnaskedInputBytes = uint64_t{64} << 20;
 boost::json::object entry_json(const client::Entry& entry, bool with_value = true);
 
 // Columns as wide as their longest cell, two blanks apart; the first row is the head.

@@ -104,7 +104,7 @@ bool await_join(Invocation& call, const std::string& id) {
   // The new member also connects again when it has installed its copy.
   constexpr int kMostLooksWithoutLink = 60;
   for (int unlinked = 0; unlinked < kMostLooksWithoutLink;) {
-    auto members = look_at_cluster(call, call.timeout);
+    auto members = look_at_responsive(call, call.timeout);
     const Member* const leader = best_member(members, {});
     if (leader == nullptr || leader->role() != "leader") return false;
     const auto& peers = leader->view().peers;
@@ -121,8 +121,8 @@ bool await_join(Invocation& call, const std::string& id) {
 Status order_cluster(Invocation& call, const std::string& name, json::object arguments,
                      const std::string& preferred_node) {
   const auto deadline = std::chrono::steady_clock::now() + call.timeout;
-  auto members = look_at_cluster(call, call.timeout / 2);
-  KVHOST_TRY(check_one_cluster(members));
+  auto members = look_at_responsive(call, call.timeout / 2);
+  KVHOST_TRY(choose_working_cluster(members));
   Member* const member = best_member(members, preferred_node);
   if (member == nullptr) return nobody_answers(members);
   if (member->strategy() == "none") return nobody_replicates();
@@ -159,7 +159,7 @@ Status order_cluster(Invocation& call, const std::string& name, json::object arg
 }
 
 Status run_cluster_status(Invocation& call) {
-  const auto members = look_at_cluster(call, call.timeout);
+  const auto members = look_at_responsive(call, call.timeout);
   bool is_led = false;
   bool is_replicated = false;
   bool is_anyone_there = false;

@@ -97,7 +97,7 @@ bool may_form_later(const Status& failure) {
 }
 
 bool have_all_joined(Invocation& call) {
-  return std::ranges::all_of(look_at_cluster(call, call.timeout), [](const Member& member) {
+  return std::ranges::all_of(look_at_responsive(call, call.timeout), [](const Member& member) {
     return !member.reached() || (!member.leader().empty() && member.applied_index() != 0);
   });
 }

@@ -43,7 +43,7 @@ class ReplaceJob {
     auto start = std::chrono::steady_clock::now();
     while (true) {
       std::vector<Member> members = look();
-      if (const Status mixed = check_one_cluster(members); !mixed) return failure(mixed);
+      if (const Status mixed = choose_working_cluster(members); !mixed) return failure(mixed);
       const Result<ReplacementStep> step = plan(members);
       if (!step && is_repetition(step.error(), members)) continue;
       if (!step) return failure(step.error());
@@ -75,7 +75,7 @@ class ReplaceJob {
 
   // The given endpoint may be the member that is about to stop.
   std::vector<Member> look() {
-    std::vector<Member> members = look_at_cluster(call_, call_.timeout);
+    std::vector<Member> members = look_at_responsive(call_, call_.timeout);
     for (const Member& member : members) {
       if (member.reached() && std::ranges::count(call_.endpoints, member.endpoint) == 0) {
         call_.endpoints.push_back(member.endpoint);

@@ -19,7 +19,8 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-Member look_at(Result<client::ClientOptions> options, Member member, Clock::time_point deadline) {
+Member look_at(Result<client::ClientOptions> options, Member member, Clock::time_point deadline,
+               bool is_patient) {
   if (!member.failure.is_ok()) return member;
   if (options) {
     options->endpoints = {member.endpoint};
@@ -28,6 +29,7 @@ Member look_at(Result<client::ClientOptions> options, Member member, Clock::time
     // A frozen member that the user has not listed must not delay a command such as promote for
     // the whole timeout.
     options->total_connect_timeout = time_until(deadline) / (member.expected_node.empty() ? 1 : 10);
+    if (!is_patient) options->total_connect_timeout = options->connect_timeout;
   }
   auto connected = options ? client::Client::connect(std::move(*options)) : options.error();
   if (!connected) {
@@ -145,8 +147,9 @@ std::chrono::milliseconds time_until(Clock::time_point deadline) {
                   std::chrono::milliseconds(1));
 }
 
-std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds timeout) {
-  const Clock::time_point deadline = Clock::now() + timeout;
+namespace {
+
+std::vector<Member> look_at_all(Invocation& call, Clock::time_point deadline, bool is_patient) {
   const Result<client::ClientOptions> options = call.client_options();
   std::vector<Member> members;
   std::vector<std::future<Member>> answers;
@@ -157,7 +160,7 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
     waiting.endpoint = member.endpoint;
     waiting.expected_node = member.expected_node;
     answers.push_back(
-        std::async(std::launch::async, &look_at, options, std::move(member), deadline));
+        std::async(std::launch::async, &look_at, options, std::move(member), deadline, is_patient));
   };
   // A peer is asked as soon as any node has named it, so a node that hangs delays no other.
   const auto ask_peer = [&](Member peer, std::size_t source) {
@@ -194,6 +197,21 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
   drop_duplicates(members);
   drop_other_shards(members);
   return members;
+}
+
+}  // namespace
+
+std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds timeout) {
+  return look_at_all(call, Clock::now() + timeout, /*is_patient=*/true);
+}
+
+std::vector<Member> look_at_responsive(Invocation& call, std::chrono::milliseconds timeout) {
+  const Clock::time_point began = Clock::now();
+  std::vector<Member> members = look_at_all(call, began + timeout, /*is_patient=*/false);
+  const Clock::duration took = Clock::now() - began;
+  const bool was_impatient = took >= client::ClientOptions().connect_timeout && took < timeout;
+  if (!was_impatient || std::ranges::any_of(members, &Member::reached)) return members;
+  return look_at_all(call, began + timeout, /*is_patient=*/true);
 }
 
 Member* best_member(std::vector<Member>& members, const std::string& node) {

@@ -1,5 +1,6 @@
 #include "cluster/one_cluster.hpp"
 
+#include <algorithm>
 #include <string>
 
 #include "support/cluster_findings.hpp"
@@ -59,6 +60,29 @@ Status check_one_cluster(const std::vector<Member>& members) {
     }
   }
   return {};
+}
+
+Status choose_working_cluster(std::vector<Member>& members) {
+  const Status mixed = check_one_cluster(members);
+  const auto can_write = [](const Member& member) {
+    return member.role() == "leader" && !member.view().lacks_quorum;
+  };
+  if (mixed.reason() != kFormedSeparately || std::ranges::count_if(members, can_write) != 1) {
+    return mixed;
+  }
+  const Member& leader = *std::ranges::find_if(members, can_write);
+  for (Member& member : members) {
+    // A node with a leader of its own shows that the other cluster works too.
+    if (!are_in_different_clusters(leader, member) || have_different_names(leader, member) ||
+        (!member.leader().empty() && !member.view().lacks_quorum)) {
+      continue;
+    }
+    member.expected_node = member.node();
+    member.failure = {StatusCode::CONNECTION_FAILED,
+                      "a node of another cluster answers at this address"};
+    member.set_status(nullptr);
+  }
+  return check_one_cluster(members);
 }
 
 }  // namespace kvhost::kvctl

@@ -1,5 +1,6 @@
 // batch: the JSON of POST /v1/batch, carried out over TCP.
 #include <cerrno>
+#include <filesystem>
 #include <fstream>
 #include <system_error>
 
@@ -24,15 +25,17 @@ Result<std::string> read_text(Invocation& call) {
     return Status(StatusCode::IO_ERROR,
                   path + ": cannot be opened: " + std::generic_category().message(errno));
   }
-  // Errors in the text are reported even without a node. JSON may spell each byte as \u00XX, but a
-  // batch of the largest size holds base64.
-  const auto node = call.node_facts();
-  const uint64_t max_bytes =
-      node ? std::max(2 * node->max_frame_bytes, 7 * node->max_value_bytes) : uint64_t{64} << 20;
-  auto text =
-      path == "-" ? read_all(call.streams.in, "stdin", max_bytes) : read_all(file, path, max_bytes);
-  if (!node && text.status().code() == StatusCode::TOO_LARGE) return node.error();
-  return text;
+  std::error_code ignored;
+  if (path != "-" && std::filesystem::is_regular_file(path, ignored)) {
+    return read_all(file, path, UINT64_MAX);
+  }
+  // A stream may never end. JSON may spell each byte as \u00XX.
+  const auto node_limit = [&]() -> Result<uint64_t> {
+    KVHOST_TRY_ASSIGN(const client::NodeFacts node, call.node_facts());
+    return 7 * node.max_frame_bytes;
+  };
+  return path == "-" ? read_all(call.streams.in, "stdin", kUnaskedInputBytes, node_limit)
+                     : read_all(file, path, kUnaskedInputBytes, node_limit);
 }
 
 void add_condition(client::WriteBatch& batch, const kvh_condition& condition) {

@@ -76,8 +76,12 @@ Status run_put(Invocation& call) {
   const std::string& key = call.arguments[0];
   std::string value = call.arguments[1];
   if (value == "-") {
-    KVHOST_TRY_ASSIGN(const client::NodeFacts node, call.node_facts());
-    KVHOST_TRY_ASSIGN(value, read_all(call.streams.in, "the value on stdin", node.max_value_bytes));
+    const auto node_limit = [&]() -> Result<uint64_t> {
+      KVHOST_TRY_ASSIGN(const client::NodeFacts node, call.node_facts());
+      return node.max_value_bytes;
+    };
+    KVHOST_TRY_ASSIGN(
+        value, read_all(call.streams.in, "the value on stdin", kUnaskedInputBytes, node_limit));
   }
   client::WriteBatch batch;
   lease ? batch.put_leased(key, value, *lease)
