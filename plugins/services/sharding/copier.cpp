@@ -18,12 +18,15 @@ constexpr uint64_t kMostClockLeadMs = 500;
 }  // namespace
 
 Copier::Copier(const Group& group, Link& link, const Ownership& own,
-               std::vector<std::string> endpoints)
+               std::vector<std::string> endpoints, SentKeys& sent)
     : group_(group),
       link_(link),
       first_group_(own.first_group),
       move_{own.epoch, own.shard, own.peer, own.moving},
-      endpoints_(std::move(endpoints)) {}
+      endpoints_(std::move(endpoints)),
+      sent_(sent) {
+  if (sent_.epoch != own.epoch) sent_ = {own.epoch};
+}
 
 ImportStep Copier::next_step() const {
   return {first_group_, move_, state_.token,      state_.source_version, 0, 0,
@@ -41,9 +44,10 @@ Status Copier::send(std::string_view op, ImportStep& step, std::chrono::millisec
 }
 
 Status Copier::check_clock() {
-  if (!is_target_ahead_) return {};
+  if (!is_target_ahead_ || (!sent_.have_ttl && sent_.are_all)) return {};
   // Some of the copied keys may have expired there already.
   if (state_.copied_keys != 0 || !state_.pending) KVHOST_TRY(restart());
+  sent_.are_all = true;
   return {StatusCode::STALLED,
           "the move is waiting, because the clock of " + move_.to +
               " is more than 0.5 s ahead, so moved keys would expire early. `kvctl doctor` shows "
@@ -54,6 +58,9 @@ Status Copier::open() {
   ImportStep step = next_step();
   KVHOST_TRY_ASSIGN(step.source_version, group_.newest_version());
   KVHOST_TRY(send("import", step, kStepTimeout));
+  // Another leader may have copied keys since this node's last step.
+  sent_.are_all = state_.copied_keys == 0 ? state_.pending.has_value()
+                                          : sent_.are_all && state_.copied_keys == sent_.count;
   return check_clock();
 }
 
@@ -110,6 +117,8 @@ Result<uint64_t> Copier::advance(uint64_t page_bytes, std::chrono::milliseconds 
     if (!page.next) pending.range.reset();
     step.pending_ranges.push_back(std::move(pending));
   }
+  sent_.count = step.copied_keys;
+  for (const Row& row : step.rows) sent_.have_ttl |= row.expires_at_ms != 0 && !row.is_request;
   const std::chrono::milliseconds for_size((change_bytes + page.bytes) / kSlowestBytesPerMs);
   KVHOST_TRY(send("copy", step, timeout + for_size));
   KVHOST_TRY(check_clock());

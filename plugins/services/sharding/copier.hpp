@@ -23,9 +23,18 @@
 
 namespace kvhost::sharding {
 
+// What this node has sent in the move `epoch`. It outlives each Copier.
+struct SentKeys {
+  uint64_t epoch = 0;
+  uint64_t count = 0;
+  bool have_ttl = false;  // at least one of them
+  bool are_all = false;   // the target has no keys from an earlier leader
+};
+
 class Copier {
  public:
-  Copier(const Group& group, Link& link, const Ownership& own, std::vector<std::string> endpoints);
+  Copier(const Group& group, Link& link, const Ownership& own, std::vector<std::string> endpoints,
+         SentKeys& sent);
 
   // Begins the import, or learns how far it has come.
   Status open();
@@ -60,6 +69,7 @@ class Copier {
   const SlotMove move_;
   const std::vector<std::string> endpoints_;
   ImportState state_;
+  SentKeys& sent_;
   bool is_target_ahead_ = false;
   bool is_near_newest_ = false;
 };

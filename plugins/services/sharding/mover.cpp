@@ -115,7 +115,7 @@ Status Mover::begin(Stored<Ownership>& own, const SlotMove& move) {
 }
 
 Status Mover::copy(Stored<Ownership>& own, const ShardMap& map) {
-  Copier copier(group_, link_, own.record, peer_endpoints(own.record, map));
+  Copier copier(group_, link_, own.record, peer_endpoints(own.record, map), sent_);
   KVHOST_TRY(copier.open());
   KVHOST_TRY_ASSIGN(const Stored<Ownership> current, group_.ownership());
   if (current.version != own.version) return {};
@@ -205,7 +205,7 @@ Status Mover::hand_over(Stored<Ownership>& own, const ShardMap& map) {
   if (std::exchange(timed_epoch_, record.epoch) != record.epoch) {
     release_time_ms_ = group_.now_ms();
   }
-  Copier copier(group_, link_, record, peer_endpoints(record, map));
+  Copier copier(group_, link_, record, peer_endpoints(record, map), sent_);
   Status activated = copier.activate(record.frozen_version, release_time_ms_);
   for (const auto end = Clock::now() + 1s;
        activated.code() == StatusCode::STALLED && Clock::now() < end && worker_.pause(2ms);) {

@@ -53,6 +53,7 @@ class Mover {
   const Series moved_bytes_;
   const Series pauses_;
   Link link_;
+  SentKeys sent_;
   std::atomic<uint64_t> copied_keys_{0};
   std::atomic<uint64_t> total_keys_{0};
   Clock::time_point frozen_at_;
