@@ -227,7 +227,7 @@ class FolderTarget final : public Target {
       results[path] =
           fs::equivalent(previous, path, ignored)
               ? results.at(previous)
-              : check_content(path, shared.file, [this] { return link_.is_interrupted(); });
+              : check_content(path, shared.file, [this] { return link_.must_stop(); });
       previous = path;
     }
     return results;

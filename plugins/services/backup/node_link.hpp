@@ -13,6 +13,7 @@
 #include <string>
 
 #include "kvhost/store.hpp"
+#include "precedence.hpp"
 
 namespace kvhost::backup {
 
@@ -61,6 +62,9 @@ class NodeLink {
     const std::lock_guard lock(mutex_);
     return is_interrupted_;
   }
+  Precedence& precedence() { return precedence_; }
+  // Whether the calling thread must end the transfer or read that it has begun.
+  bool must_stop() const { return is_interrupted() || precedence_.must_yield(); }
   void set_on_duty(bool is_on_duty) {
     const std::lock_guard lock(mutex_);
     is_on_duty_ = is_on_duty;
@@ -95,6 +99,7 @@ class NodeLink {
 
   const Store store_;
   uint64_t session_ = 0;
+  Precedence precedence_;
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   bool is_on_duty_ = false;

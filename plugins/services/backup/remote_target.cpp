@@ -133,7 +133,7 @@ Result<std::unique_ptr<Target>> make_remote_target(const RemotePath& path, Backu
                                                    std::chrono::milliseconds timeout,
                                                    const std::string& scratch) {
   KVHOST_TRY_ASSIGN(Rclone rclone,
-                    Rclone::find(path, {timeout, [&link] { return link.is_interrupted(); }}));
+                    Rclone::find(path, {timeout, [&link] { return link.must_stop(); }}));
   return std::unique_ptr<Target>(std::make_unique<RemoteTarget>(
       Remote(path, std::move(rclone), scratch, [&link] { return link.now_ms(); }), std::move(names),
       link, log));

@@ -103,7 +103,8 @@ void Schedule::require_backup(uint64_t version) {
 
 Result<boost::json::object> Schedule::back_up_now() {
   Result<boost::json::object> made = [this]() -> Result<boost::json::object> {
-    KVHOST_TRY_ASSIGN(const ScopedFd lock, state_.lock(*link_));
+    KVHOST_TRY_ASSIGN(const ScopedFd lock,
+                      link_->precedence().claim([this] { return state_.lock(*link_); }));
     KVHOST_TRY_ASSIGN(Survey found, survey());
     return back_up(std::move(found));
   }();

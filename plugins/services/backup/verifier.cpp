@@ -203,10 +203,13 @@ Result<Verifier::Failures> Verifier::check_pending(Items& items, VerificationRec
   const auto end = steady_clock::now() + kSliceTime;
   for (uint64_t bad_bytes = 0;
        !record.pending.empty() && bad_bytes < kSliceRepairBytes && steady_clock::now() < end;) {
-    const std::string& id = checked.emplace_back(*record.pending.begin());
-    record.pending.erase(id);
-    const Status status = check(items, id);
+    const std::string id = *record.pending.begin();
+    const Status status = link_.precedence().run_yielding([&] { return check(items, id); });
     KVHOST_TRY(link_.wait({}));
+    // The file stays pending.
+    if (link_.precedence().is_claimed()) break;
+    checked.push_back(id);
+    record.pending.erase(id);
     if (status) continue;
     failures[id] = status;
     bad_bytes += items.at(id).shared.file.bytes;

@@ -2,7 +2,8 @@
 //
 // 1. A *pass* reads each stored file once, however many backups share it. It proceeds in *slices*,
 //    each of which holds the target's lock and ends by saving the record. So the service never
-//    prunes a file that is being checked, and a restart repeats at most one slice.
+//    prunes a file that is being checked, and a restart repeats at most one slice. The command
+//    `now` ends a slice early.
 // 2. Others may remove backups or unmount the target at any time. A file is therefore a finding
 //    only if it fails twice, and if after each failure the target has its marker and lists the
 //    file.

@@ -1,6 +1,7 @@
 """The service backup finds and repairs the files that its backups share."""
 import os
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 
 import live
 from backups import now, refusal, with_backups
@@ -155,6 +156,23 @@ class Encrypted(RepairFieldTest):
         intercept(self, "")
         self.restart(verify_interval="0s")
         self.assert_whole(now(self.one), old)
+
+    def test_a_slow_verification_gives_way_to_a_backup(self):
+        old = now(self.one)
+        gate, reading = self.folder / "gate", self.folder / "reading"
+        gate.touch()
+        intercept(self, f'case "$*" in cat*.sst*) touch {reading}; '
+                        f'while [ -e {gate} ]; do sleep 0.1; done; esac')
+        with ThreadPoolExecutor() as pool:
+            try:
+                verified = pool.submit(self.verify)
+                wait_until(reading.exists, "the verification reads a table")
+                now(self.one)
+            finally:
+                gate.unlink()
+        self.assertEqual(verified.result()["pending_files"], 0)
+        self.assert_metrics(0, 0, 0)
+        self.assert_whole(old)
 
     def test_kvctl_shares_no_corrupt_object(self):
         self.one.kvctl("backup", "create", self.target, "--name", "old")
