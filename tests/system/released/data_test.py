@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 
 import live
+from disk.bad_disks import read_pulse
 from fixture_nodes import (BACKUP_ROUNDS, LEASE_AGE_S, PASSWORD, SHARDED_VALUES, VERSION_FLOOR,
                            WRITTEN_AT_S, FixtureTest, lease_age_s)
 from nodes import PATIENCE_S, kvctl, wait_until
@@ -176,6 +177,26 @@ class RaftChange(FixtureTest):
 
 
 class LeaderFollowerChange(RaftChange):
+    strategy = "leader-follower"
+
+
+class RaftReplacement(FixtureTest):
+    def test_the_replacement_ends_and_no_member_is_refused(self):
+        unpack(f"{self.strategy}-rejoin", self.folder)
+        *intact, victim = nodes = self.trio(self.strategy)
+        counts = [read_pulse(node.data)[0] for node in intact]
+        self.start(nodes)
+        wait_until(lambda: not (victim.data / "REJOIN").exists(), "the replacement has ended")
+        for node in nodes:
+            self.assertEqual(node.get_all(), SHARDED_VALUES)
+            self.assertEqual(node.settle().status()["replication"]["feature_level"], 7)
+            self.assertNotIn("rolled back", node.log())
+        for node, count in zip(intact, counts):
+            self.assertGreater(read_pulse(node.data)[0], count)
+        self.check_replicas(nodes)
+
+
+class LeaderFollowerReplacement(RaftReplacement):
     strategy = "leader-follower"
 
 

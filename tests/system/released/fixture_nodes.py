@@ -59,6 +59,11 @@ class FixtureTest(ShardedFieldTest, ChangeFieldTest):
         return self.configure([self.node({"engine.wal_segment_size": "1MiB"}) for _ in range(2)],
                               strategy)
 
+    def trio(self, strategy):
+        """Three members that can replace one of them, not started yet."""
+        self.strategy = strategy
+        return self.members(3, {"engine.wal_segment_size": "1MiB"})
+
     def require_logins(self, node):
         node.config |= {"security.stored_users": True, "security.authenticator": [
             {"plugin": "static", "options.file": str(self.folder / "users.toml")}]}

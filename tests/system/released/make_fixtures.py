@@ -12,9 +12,10 @@ import unittest
 from pathlib import Path
 
 import live
+from disk.bad_disks import read_pulse
 from fixture_nodes import (BACKUP_ROUNDS, LEASE_AGE_S, LEASE_TTL_S, PASSWORD, SHARDED_VALUES,
                            TTL_S, VERSION_FLOOR, WRITTEN_AT_S, FixtureTest, lease_age_s)
-from nodes import BUILD, PATIENCE_S, kvctl, wait_until
+from nodes import BUILD, PATIENCE_S, find, flip_bytes, kvctl, wait_until
 from plugin_build import REPOSITORY, build_plugin
 from shards import MOVING
 from strategy_change.changes import OTHER, change
@@ -167,6 +168,30 @@ class Make(FixtureTest):
 
     def test_leader_follower_after_a_commit(self):
         self.write_change("leader-follower", "commit")
+
+    def write_replacement(self, strategy):
+        leader, _, victim = nodes = self.start(self.trio(strategy))
+        self.make_leader(leader, nodes)
+        leader.put_all(SHARDED_VALUES)
+        for node in nodes:
+            wait_until(lambda: len(read_pulse(node.data)[1]) == 2, "the members know each other")
+        victim.kill()
+        for path in find(victim.data, "MANIFEST-*"):
+            flip_bytes(path, 20)
+        victim.start()
+        deadline = time.monotonic() + PATIENCE_S
+        while not (victim.data / "REJOIN").exists():
+            self.assertLess(time.monotonic(), deadline)
+        for node in reversed(nodes):
+            node.kill()
+        self.assertTrue((victim.data / "REJOIN").exists())
+        self.pack(f"{strategy}-rejoin", "data1", "data2", "data3")
+
+    def test_raft_during_a_replacement(self):
+        self.write_replacement("raft")
+
+    def test_leader_follower_during_a_replacement(self):
+        self.write_replacement("leader-follower")
 
     def write_shards(self, step, stages):
         one, two = self.shards()

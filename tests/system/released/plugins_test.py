@@ -10,7 +10,7 @@ from plugin_build import REPOSITORY, build_plugin
 from secure import Redis
 
 COMMIT = {"0.2.0": "ad6d77a", "0.3.0": "d63dbb82",
-          "0.4.0": "9a2091c1"}[os.environ["KVHOST_RELEASE"]]
+          "0.4.0": "9a2091c1", "0.5.0": "3f585a02"}[os.environ["KVHOST_RELEASE"]]
 EXAMPLES = {"finger": "examples/transport-finger/finger.cpp",
             "journaled": "examples/replication-journaled/journaled.cpp",
             "statsd": "examples/exporter-statsd/statsd.cpp",
