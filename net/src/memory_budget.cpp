@@ -99,7 +99,8 @@ void MemoryBudget::track_lag(Share& share, const Stall& stall, uint64_t elapsed_
   if (stall.awaits_input) share.lag_ns_ += elapsed_ns;
   share.lag_ns_ -= std::min(share.lag_ns_, stall.received_bytes * kCreditPerByteNs);
   if (stall.awaits_input) share.shortfall_ns_ += elapsed_ns;
-  share.shortfall_ns_ -= std::min(share.shortfall_ns_, stall.received_bytes * 1'000'000'000 / min_rate_);
+  share.shortfall_ns_ -=
+      std::min(share.shortfall_ns_, stall.received_bytes * 1'000'000'000 / min_rate_);
   if (share.lag_ns_ < kTurnPatienceNs) return;
   share.has_lagged_ = true;
   // A client that has stopped sending stays first, so that it is closed and its memory is freed.

@@ -57,8 +57,8 @@ class MemoryBudget {
     uint64_t not_sending_ns_ = 0;
     uint64_t not_reading_ns_ = 0;
     uint64_t clogged_ns_ = 0;
-    uint64_t clog_ = 0;    // the number of the clog that clogged_ns_ measures
-    uint64_t lag_ns_ = 0;  // in this turn
+    uint64_t clog_ = 0;          // the number of the clog that clogged_ns_ measures
+    uint64_t lag_ns_ = 0;        // in this turn
     uint64_t shortfall_ns_ = 0;  // the same, but behind the minimum rate
     uint64_t received_ns_ = 0;
     bool has_lagged_ = false;  // since it joined the line; guarded by mutex_

@@ -4,13 +4,13 @@
 #include <array>
 #include <filesystem>
 
-#include "kvhost/memory_limit.hpp"
 #include "config/config_file.hpp"
 #include "config/did_you_mean.hpp"
 #include "config/embedded_texts.hpp"
 #include "config/member_variables.hpp"
 #include "config/node_schema.hpp"
 #include "config/option_path.hpp"
+#include "kvhost/memory_limit.hpp"
 #include "support/backup_paths.hpp"
 #include "support/released_strategies.hpp"
 

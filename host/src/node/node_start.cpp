@@ -3,17 +3,17 @@
 #include <filesystem>
 
 #include "admin/backup_sources.hpp"
-#include "kvhost/memory_limit.hpp"
 #include "kvhost/abi/compaction.h"
 #include "kvhost/abi/metrics.h"
 #include "kvhost/abi/replication.h"
 #include "kvhost/abi/service.h"
 #include "kvhost/abi/transport.h"
+#include "kvhost/memory_limit.hpp"
 #include "kvhost/size_text.hpp"
 #include "kvhost/version.h"
-#include "node/levels.hpp"
 #include "node/backup_stamp.hpp"
 #include "node/kept_history.hpp"
+#include "node/levels.hpp"
 #include "node/limited_users.hpp"
 #include "node/next_section.hpp"
 #include "node/node.hpp"
@@ -191,8 +191,8 @@ Status Node::create_parts(NodePlan plan, Diagnostics& diagnostics, bool may_be_o
   const auto create = [&](PlannedComponent& planned) {
     auto part = factory_.create(std::move(planned), plan.transports.size(), diagnostics);
     if (may_be_other_user && part.status().reason() == KVH_REASON_PERMISSION_DENIED) {
-      return diagnostics.warn({}, part.error().message() +
-                                      "; the node cannot start unless its own user has the right");
+      return diagnostics.warn(
+          {}, part.error().message() + "; the node cannot start unless its own user has the right");
     }
     if (first) first = part.status();
     if (!part) return;

@@ -57,7 +57,8 @@ const OptionValues* shard_options_in(const std::vector<PlannedComponent>& servic
     if (flaw.is_certain) usable = flaw.to_status();
   }
   if (usable) return found;
-  diagnostics.warn(found->at("tls_cert").place, "if this service connects shards: " + usable.message());
+  diagnostics.warn(found->at("tls_cert").place,
+                   "if this service connects shards: " + usable.message());
   return nullptr;
 }
 

@@ -214,7 +214,8 @@ Result<std::unique_ptr<BackupPlace>> make_remote_place(const Invocation& call,
   const std::string scratch = given.empty() ? "/var/tmp" : given;
   remove_leftovers(scratch, backup::Scratch::kPrefix, "");
   return std::unique_ptr<BackupPlace>(
-      std::make_unique<RemotePlace>(call, backup::Remote(root, std::move(rclone), scratch,
+      std::make_unique<RemotePlace>(call,
+                                    backup::Remote(root, std::move(rclone), scratch,
                                                    [] { return engine::system_clock().wall_ms(); }),
                                     scratch, active));
 }

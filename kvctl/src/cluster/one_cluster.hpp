@@ -20,7 +20,8 @@ bool are_in_different_clusters(const Member& one, const Member& other);
 // Fails with INVALID_ARGUMENT if two of the nodes are in different clusters.
 Status check_one_cluster(const std::vector<Member>& members);
 // The same for a change of the members, which is how an operator removes a stale one. If the
-// clusters have one name and only one of them can write, the nodes of the others count as unreached.
+// clusters have one name and only one of them can write, the nodes of the others count as
+// unreached.
 Status choose_working_cluster(std::vector<Member>& members);
 
 // Explains why a member that runs its saved section has no leader. Empty if there is no such

@@ -224,10 +224,9 @@ class FolderTarget final : public Target {
     for (const std::string& name : shared.paths) {
       const std::string path = directory_ + "/" + name;
       std::error_code ignored;  // the read reports it
-      results[path] =
-          fs::equivalent(previous, path, ignored)
-              ? results.at(previous)
-              : check_content(path, shared.file, [this] { return link_.must_stop(); });
+      results[path] = fs::equivalent(previous, path, ignored)
+                          ? results.at(previous)
+                          : check_content(path, shared.file, [this] { return link_.must_stop(); });
       previous = path;
     }
     return results;

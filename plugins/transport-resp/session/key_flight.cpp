@@ -312,9 +312,10 @@ Flight::Wait KeyFlight::run_script(Step& step, ScriptOutcome& outcome) {
   const auto deadline = std::chrono::steady_clock::now() + session_.server().node.request_timeout;
   const auto run = [this, &step, &outcome, deadline](Sandbox& sandbox) noexcept {
     ReplyWriter reply(reply_, protocol_);
-    outcome = run_script_step({session_, view_, listed_spaces_, sandbox, !uses_thread_, deadline,
-                               kind_ != Kind::kCommand, large_turn_.is_held(), listed_state_.snapshot()},
-                              *step.command, step.words(), reply);
+    outcome =
+        run_script_step({session_, view_, listed_spaces_, sandbox, !uses_thread_, deadline,
+                         kind_ != Kind::kCommand, large_turn_.is_held(), listed_state_.snapshot()},
+                        *step.command, step.words(), reply);
     if (outcome.kind == ScriptOutcome::Kind::kDone && !large_turn_.is_held() &&
         reply_.size() > LargeScriptTurn::kFreeBytes) {
       outcome.kind = ScriptOutcome::Kind::kNeedsMemory;

@@ -168,7 +168,9 @@ struct ScanRequest {
 class ScanListing final : public Listing {
  public:
   ScanListing(Server& server, uint32_t space, ScanRequest request)
-      : cursors_(server.cursors), space_(space), request_(std::move(request)),
+      : cursors_(server.cursors),
+        space_(space),
+        request_(std::move(request)),
         found_(server, server.settings.output_limit + server.settings.max_bulk_bytes) {}
 
   uint64_t page_rows() const override { return std::min<uint64_t>(request_.count, 10'000) + 1; }
@@ -324,7 +326,8 @@ Detached answer_listing(Session& session, const Command& command,
 }  // namespace
 
 std::unique_ptr<Listing> make_listing(Session& session, const Command& command, Arguments words,
-                                      uint32_t space, uint64_t max_reply_bytes, ReplyWriter& reply) {
+                                      uint32_t space, uint64_t max_reply_bytes,
+                                      ReplyWriter& reply) {
   if (command.name == "keys") {
     return std::make_unique<KeysListing>(session.server(), space, words[1], max_reply_bytes);
   }

@@ -37,7 +37,7 @@ struct ScriptPlace {
   bool is_on_loop = true;
   std::chrono::steady_clock::time_point deadline;
   bool is_in_transaction = false;
-  bool may_be_large = false;  // the flight has the LargeScriptTurn
+  bool may_be_large = false;     // the flight has the LargeScriptTurn
   uint64_t listed_snapshot = 0;  // the state that the listings of `listed_spaces` read
 };
 

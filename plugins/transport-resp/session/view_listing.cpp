@@ -29,8 +29,8 @@ class ViewOverlay {
 
   // Returns the rows up to the end of `page`, or the remaining ones if it is empty.
   Rows merge(Rows page) {
-    const auto end = page.empty() ? own_.end()
-                                  : std::ranges::upper_bound(own_, page.back(), precedes_);
+    const auto end =
+        page.empty() ? own_.end() : std::ranges::upper_bound(own_, page.back(), precedes_);
     std::erase_if(page, [this](const auto& row) { return view_.has(space_, row.key); });
     const auto first_own = page.insert(page.end(), std::make_move_iterator(own_.begin()),
                                        std::make_move_iterator(end));

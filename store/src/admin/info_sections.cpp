@@ -13,8 +13,8 @@
 #include "admin/readiness.hpp"
 #include "kvhost/detail/boundary.hpp"
 #include "kvhost/utf8.hpp"
-#include "shard/shard_info.hpp"
 #include "replica/feature_level.hpp"
+#include "shard/shard_info.hpp"
 #include "support/line_text.hpp"
 
 namespace kvhost::host {

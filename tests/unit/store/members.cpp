@@ -56,7 +56,9 @@ TEST_CASE("members: the level is settled once it has risen, or a member prevents
 
 TEST_CASE("members: a level above 7 needs a member that wants it, and the support of all") {
   GuardedClock clock(std::chrono::minutes(1));
-  const auto report_of = [&](NodeLevels levels) { return Members(clock, {1, 1, 1}, levels).report(); };
+  const auto report_of = [&](NodeLevels levels) {
+    return Members(clock, {1, 1, 1}, levels).report();
+  };
   const auto reachable = [&](NodeLevels own, NodeLevels first, NodeLevels second) {
     Members members(clock, {1, 1, 1}, own);
     members.set_others({"first", "second"});
