@@ -146,10 +146,8 @@ int32_t open_watch(StoreParts& core, const kvh_call* call, const kvh_range* rang
       return {StatusCode::INVALID_ARGUMENT,
               "the range of the watch is empty: its end must come after its start"};
     }
+    // A node that waits for its cluster accepts the watch, and ends it if the wait is long.
     KVHOST_TRY(core.check_not_expelled());
-    // A member that waits for its first leader will get every change. Another node may get none.
-    const Status has_data = core.check_has_joined(call->session);
-    if (!has_data && core.ordering->view().membership != "member") return has_data;
     if (is_tracked(*call) && from != KVH_WATCH_NOW) {
       KVHOST_TRY(check_not_compacted(*core.engine.load(), call->space, from + 1));
     }

@@ -7,16 +7,23 @@ from nodes import PATIENCE_S, FieldTest, wait_until
 class Raft(FieldTest):
     strategy = "raft"
 
-    def test_the_watch_gets_the_first_write(self):
-        first, *others = self.members(3)
-        wait_until(first.start().status, "the node runs")
-        connection = http.client.HTTPConnection(first.host, 18080, timeout=PATIENCE_S)
+    def watch(self, node):
+        wait_until(node.start().status, "the node runs")
+        connection = http.client.HTTPConnection(node.host, 18080, timeout=PATIENCE_S)
         self.addCleanup(connection.close)
         connection.request("GET", "/v1/watch?prefix=early")
         events = connection.getresponse()
         self.assertEqual(events.status, 200)
+        return events
+
+    def test_the_watch_gets_the_first_write(self):
+        first, *others = self.members(3)
+        events = self.watch(first)
         self.start(others)[0].put("early-key")
         self.assertTrue(any(b"early-key" in line for line in events))
+
+    def test_the_watch_ends_if_the_cluster_does_not_form(self):
+        self.assertIn(b"no-quorum", self.watch(self.members(3)[0]).read())
 
 
 class LeaderFollower(Raft):

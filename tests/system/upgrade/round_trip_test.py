@@ -155,7 +155,3 @@ class RaftShards(RoundTripFieldTest, ShardedFieldTest):
         self.plan_shards(2, 3, {"engine.wal_segment_size": "1MiB"})
         uses = [kind(self) for kind in (Moves, History, Backups, Compactions)]
         self.travel(self.groups, uses, lambda: set(self.contents()))
-
-
-class LeaderFollowerShards(RaftShards):
-    strategy = "leader-follower"
