@@ -68,5 +68,7 @@ inline constexpr const char* kErrorDetailsSection =
     "` | The call needs a tracked key space. |\n"
     "| `" KVH_REASON_FILTERED
     "` | A [filter](../operating/QUOTAS.md) has refused the write, and nothing was written. |\n"
+    "| `" KVH_REASON_PERMISSION_DENIED
+    "` | The node's user may not use a file or directory. |\n"
     "| `" KVH_REASON_OVERFLOW
     "` | The stored value is a number, but the sum does not fit into 64 bits. |\n";
