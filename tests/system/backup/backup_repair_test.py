@@ -161,7 +161,7 @@ class Encrypted(RepairFieldTest):
         old = now(self.one)
         gate, reading = self.folder / "gate", self.folder / "reading"
         gate.touch()
-        intercept(self, f'case "$*" in cat*.sst*) touch {reading}; '
+        intercept(self, f'case "$*" in cat*.files/*) touch {reading}; '
                         f'while [ -e {gate} ]; do sleep 0.1; done; esac')
         with ThreadPoolExecutor() as pool:
             try:
@@ -183,11 +183,12 @@ class Encrypted(RepairFieldTest):
     def test_an_object_that_cannot_be_read_does_not_fail_kvctl(self):
         self.one.kvctl("backup", "create", self.target, "--name", "old")
         reads = self.folder / "reads"
-        intercept(self, f'case "$*" in cat*.sst*) echo >>{reads}; echo archived >&2; exit 1; esac')
-        self.one.kvctl("backup", "create", self.target, "--name", "trusting", "--trust-remote")
-        self.assertFalse(reads.exists())
+        intercept(self, f'case "$*" in cat*.files/*) echo >>{reads}; echo archived >&2; exit 1; esac')
         done = self.one.kvctl("backup", "create", self.target, "--name", "new")
         self.assertRegex(done.stderr, "without checking.*archived")
         self.assertRegex(done.stdout, r"uploaded_bytes\W+\d{1,4}\n")
+        reads.unlink()
+        self.one.kvctl("backup", "create", self.target, "--name", "trusting", "--trust-remote")
+        self.assertFalse(reads.exists())
         intercept(self, "")
         self.assert_whole("new", "trusting")
