@@ -213,7 +213,8 @@ bool Connection::evict_if_stalled() {
       "disconnected the slow client at " + peer_ + " (buffering " +
       rounded_size_text(input_.size() + held_input_bytes_ + output_.size() + held_output_bytes_) +
       "), because all connections together exceed the buffer limit of " +
-      rounded_size_text(budget().limit()) + "; the limit grows with [engine] memory");
+      rounded_size_text(budget().limit()) + "; the limit grows with [engine] memory" +
+      (stall.awaits_input ? ", and a sender must reach [node] min_send_rate" : ""));
   return true;
 }
 

@@ -8,6 +8,7 @@
 #include <array>
 #include <atomic>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <exception>
@@ -181,7 +182,9 @@ void report_exit(int code, void* /*context*/) {
   // With the code 0, a service manager would not restart the node.
   if (code % 256 == 0) std::abort();
   if (const std::optional<StackFacts> stack = sample_stack(::gettid())) log_frames(*stack);
-  // Other threads still use the static objects that exit() would destroy.
+  // Other threads still use the static objects that exit() would destroy. Unlike fflush(), this
+  // does not wait for a stream that another thread has locked.
+  ::fcloseall();
   ::_exit(code);
 }
 

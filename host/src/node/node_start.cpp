@@ -1,4 +1,7 @@
 // The way up of node.hpp.
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 
@@ -31,6 +34,11 @@ SharedMemory make_request_memory(uint64_t engine_bytes) {
   const uint64_t limit = std::max(engine_bytes / 4, uint64_t{16} << 20);
   return std::make_shared<support::RequestMemory>(
       limit, [accounted = engine_bytes + limit] { purge_allocator_above(accounted); });
+}
+
+bool has_run_as_this_user(const std::string& data_dir) {
+  struct stat lock {};
+  return ::stat((data_dir + "/LOCK").c_str(), &lock) == 0 && lock.st_uid == ::geteuid();
 }
 
 ServiceSettings service_settings(const NodeSettings& settings, SharedMemory request_memory) {
@@ -131,7 +139,9 @@ Status Node::check(NodeParts parts, Log& log, Diagnostics& diagnostics, uint64_t
   ControlQueue control;
   Node node(std::move(parts), log, control);
   node.security_loader_.be_strict();
-  KVHOST_TRY(node.create_parts(std::move(node.plan_), diagnostics, traits == nullptr));
+  const bool may_be_other_user =
+      traits == nullptr && !has_run_as_this_user(node.settings_.data_dir);
+  KVHOST_TRY(node.create_parts(std::move(node.plan_), diagnostics, may_be_other_user));
   // The stored users are not known without the data.
   for (const auto& part : node.unstarted_) {
     if (!part->is(KVH_KIND_FILTER) || node.settings_.security.stores_users) continue;

@@ -285,6 +285,10 @@ Status run_backup_create(Invocation& call) {
   if (call.has("from") && call.has("all-shards")) {
     return call.usage("--all-shards backs up a running cluster, so it excludes --from");
   }
+  if (call.has("trust-remote")) {
+    KVHOST_TRY_ASSIGN(const auto remote, remote_of(call, call.arguments[0]));
+    if (!remote) return call.usage("--trust-remote needs a remote: s3://BUCKET/PATH, or NAME:PATH");
+  }
   KVHOST_TRY_ASSIGN(const auto place, open_place(call, call.arguments[0]));
   const std::string name = given.value_or(place->default_name(utc_text(now_ms, "%Y%m%dT%H%M%SZ")));
   KVHOST_TRY_ASSIGN(const WrittenBackup made, create(call, *place, name, now_ms));

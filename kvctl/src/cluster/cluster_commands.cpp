@@ -58,10 +58,14 @@ json::array all_as_json(const std::vector<Member>& members) {
 // Members learn a new feature level one by one, so the highest one decides.
 void show_oldest_release(Invocation& call, const std::vector<Member>& members) {
   const auto highest = std::ranges::max_element(members, {}, [](const Member& member) {
-    return std::pair(member.status.replication.feature_level, member.status.node.oldest_release);
+    return std::pair(member.status.node.oldest_release.has_value(),
+                     member.status.replication.feature_level);
   });
   if (const auto& release = highest->status.node.oldest_release) {
-    call.streams.out << "\ndowngrade: possible to " << *release << " or later\n";
+    call.streams.out << "\ndowngrade: possible to " << *release << " or later"
+                     << (std::ranges::all_of(members, &Member::reached)
+                             ? "\n"
+                             : ", according to the members that answer\n");
   }
 }
 

@@ -206,11 +206,13 @@ std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds 
 }
 
 std::vector<Member> look_at_responsive(Invocation& call, std::chrono::milliseconds timeout) {
+  if (call.endpoints.size() <= 1) return look_at_cluster(call, timeout);
   const Clock::time_point began = Clock::now();
   std::vector<Member> members = look_at_all(call, began + timeout, /*is_patient=*/false);
   const Clock::duration took = Clock::now() - began;
   const bool was_impatient = took >= client::ClientOptions().connect_timeout && took < timeout;
-  if (!was_impatient || std::ranges::any_of(members, &Member::reached)) return members;
+  const auto leads = [](const Member& one) { return one.reached() && one.role() == "leader"; };
+  if (!was_impatient || std::ranges::any_of(members, leads)) return members;
   return look_at_all(call, began + timeout, /*is_patient=*/true);
 }
 

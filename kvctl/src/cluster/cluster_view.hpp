@@ -44,8 +44,8 @@ std::chrono::milliseconds time_until(std::chrono::steady_clock::time_point deadl
 
 // Returns each node once, with the given endpoints first.
 std::vector<Member> look_at_cluster(Invocation& call, std::chrono::milliseconds timeout);
-// The same for a command that does not need every member. If any member answers, one that hangs
-// delays the command only for the time of one attempt to connect.
+// The same for a command that does not need every member. If a leader answers, a member that
+// hangs delays the command only for the time of one attempt to connect.
 std::vector<Member> look_at_responsive(Invocation& call, std::chrono::milliseconds timeout);
 // The endpoint whose node has this id, else the leader, else the first that answers; null: none
 // does.

@@ -101,7 +101,7 @@ void look_at_differences(const std::vector<Member>& group, const std::vector<Mem
   Inventory all;
   for (const Member& member : group) all.add(member, timeout);
   for (const Member& member : others) all.add(member, timeout);
-  compare_nodes("the release", all.releases, "finish the upgrade", findings);
+  compare_nodes("the release", all.releases, "finish the upgrade, or the return", findings);
   compare_nodes("the compaction policy", all.policies,
                 "run `kvctl compaction use NAME --all`, and compare [compaction] in the files",
                 findings);

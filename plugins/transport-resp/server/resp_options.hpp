@@ -40,8 +40,8 @@ inline constexpr auto kRespOptions = kvhost::options(
              "are paused; at the limit, it is disconnected if it has stopped reading")
         .reloadable(),
     kvhost::size("keys_limit", "0B")
-        .doc("the memory that the replies of all running KEYS commands may take; 0B allows a third "
-             "of the machine's or the container's memory")
+        .doc("the memory that the replies of all running KEYS commands may take; 0B allows an "
+             "eighth of the machine's or the container's memory")
         .reloadable(),
     kvhost::size("input_limit", "1GiB")
         .min("1MiB")

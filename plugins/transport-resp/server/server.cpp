@@ -82,8 +82,10 @@ void Server::look(uint64_t now_ns) {
 void Server::apply(const RespOptions& options) {
   settings.max_clients = options.max_connections;
   settings.output_limit = options.output_limit;
-  // A reply is held twice while it is passed on.
-  settings.keys_limit = options.keys_limit != 0 ? options.keys_limit : process_memory_limit() / 3;
+  // In a container, the rest of the node leaves a third of the memory, and a reply is held more
+  // than twice while it is passed on.
+  settings.keys_limit = options.keys_limit != 0 ? options.keys_limit : process_memory_limit() / 8;
+  settings.has_own_keys_limit = options.keys_limit != 0;
   settings.input_limit = options.input_limit;
   settings.idle_timeout_ns = static_cast<uint64_t>(options.idle_timeout.count());
   settings.slowlog_us =

@@ -43,6 +43,7 @@ struct LiveSettings {
   std::atomic<uint64_t> max_clients{10'000};
   std::atomic<uint64_t> output_limit{0};
   std::atomic<uint64_t> keys_limit{0};
+  std::atomic<bool> has_own_keys_limit{false};  // it is not the default
   std::atomic<uint64_t> input_limit{0};
   std::atomic<uint64_t> idle_timeout_ns{0};
   std::atomic<int64_t> slowlog_us{10'000};

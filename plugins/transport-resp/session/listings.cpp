@@ -17,6 +17,10 @@ namespace kvhost::resp {
 
 namespace {
 
+uint64_t ordinary_reply_bytes(const Server& server) {
+  return server.settings.output_limit + server.settings.max_bulk_bytes;
+}
+
 // The keys of a reply, in its encoding. They count against the transport's keys_limit.
 class ListedKeys {
  public:
@@ -30,11 +34,14 @@ class ListedKeys {
     ++count_;
   }
   bool is_full() const { return text_.size() > max_bytes_; }
-  // Counts the keys that were added since the last call, and fails if they exceed a limit.
-  Status check() {
+  // Counts the keys that were added since the last call, and fails if they exceed a limit. The
+  // earlier replies of the same transaction have `earlier_bytes`.
+  Status check(uint64_t earlier_bytes) {
     const uint64_t added = text_.size() - std::exchange(counted_bytes_, text_.size());
     const uint64_t limit = server_.settings.keys_limit;
-    if ((server_.listed_bytes += added) > limit && text_.size() > kFreeBytes) {
+    const uint64_t free_bytes =
+        server_.settings.has_own_keys_limit ? kFreeBytes : ordinary_reply_bytes(server_);
+    if ((server_.listed_bytes += added) + earlier_bytes > limit && text_.size() > free_bytes) {
       return {StatusCode::TOO_LARGE, "the running KEYS commands need more than " +
                                          rounded_size_text(limit) +
                                          "; use SCAN, or raise keys_limit"};
@@ -62,8 +69,12 @@ class ListedKeys {
 
 class KeysListing final : public Listing {
  public:
-  KeysListing(Server& server, uint32_t space, std::string_view pattern, uint64_t max_bytes)
-      : space_(space), pattern_(pattern), found_(server, max_bytes) {}
+  KeysListing(Server& server, uint32_t space, std::string_view pattern, uint64_t max_bytes,
+              uint64_t earlier_bytes)
+      : space_(space),
+        pattern_(pattern),
+        earlier_bytes_(earlier_bytes),
+        found_(server, max_bytes) {}
 
   std::optional<SpaceWalk::Range> next_range() override {
     if (std::exchange(is_begun_, true)) return std::nullopt;
@@ -75,7 +86,7 @@ class KeysListing final : public Listing {
     for (const auto& row : rows) {
       if (glob_matches(pattern_, row.key)) found_.add(row.key);
     }
-    status_ = found_.check();
+    status_ = found_.check(earlier_bytes_);
     return status_.is_ok();
   }
   void reply(ReplyWriter& reply) override {
@@ -85,6 +96,7 @@ class KeysListing final : public Listing {
  private:
   const uint32_t space_;
   const std::string pattern_;
+  const uint64_t earlier_bytes_;
   bool is_begun_ = false;
   ListedKeys found_;
   Status status_;
@@ -171,7 +183,7 @@ class ScanListing final : public Listing {
       : cursors_(server.cursors),
         space_(space),
         request_(std::move(request)),
-        found_(server, server.settings.output_limit + server.settings.max_bulk_bytes) {}
+        found_(server, ordinary_reply_bytes(server)) {}
 
   uint64_t page_rows() const override { return std::min<uint64_t>(request_.count, 10'000) + 1; }
   std::optional<SpaceWalk::Range> next_range() override {
@@ -329,7 +341,8 @@ std::unique_ptr<Listing> make_listing(Session& session, const Command& command, 
                                       uint32_t space, uint64_t max_reply_bytes,
                                       ReplyWriter& reply) {
   if (command.name == "keys") {
-    return std::make_unique<KeysListing>(session.server(), space, words[1], max_reply_bytes);
+    return std::make_unique<KeysListing>(session.server(), space, words[1], max_reply_bytes,
+                                         reply.size());
   }
   if (command.name == "dbsize") return std::make_unique<CountListing>(space);
   if (command.name == "randomkey") return std::make_unique<RandomKeyListing>(space);

@@ -20,6 +20,8 @@ class ReplyWriter {
   ReplyWriter(std::string& out, int protocol) : out_(out), protocol_(protocol) {}
 
   int protocol() const { return protocol_; }
+  // Of all that the buffer holds.
+  std::size_t size() const { return out_.size(); }
 
   void ok() { out_.append("+OK\r\n"); }
   void simple(std::string_view text) { line('+', text); }

@@ -266,7 +266,7 @@ class Examination {
              true});
       } else if (!one.hang.empty()) {
         add("hang", one.hang,
-            "see the backtrace in the node's log; correct or remove the plugin, and restart the "
+            "see the node's log; correct or remove the plugin, and restart the "
             "node");
       } else if (std::ranges::none_of(status.filters, is_reported)) {
         findings_.push_back(

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <stdexcept>
 #include <thread>
@@ -28,7 +29,10 @@ int recurse(int depth) {
   if (fault == "call") no_function();
   if (fault == "abort") std::abort();
   if (fault == "exit") std::exit(0);
-  if (fault == "exit 78") std::exit(78);
+  if (fault == "exit 78") {
+    static_cast<void>(std::fputs("a buffered reason", stdout));
+    std::exit(78);
+  }
   if (fault == "overflow") recurse(0);
   if (fault == "throw") std::thread([] { throw std::runtime_error("a \"bad\"\nday"); }).join();
   while (fault == "hang") ::pause();

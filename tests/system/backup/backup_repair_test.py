@@ -183,12 +183,16 @@ class Encrypted(RepairFieldTest):
     def test_an_object_that_cannot_be_read_does_not_fail_kvctl(self):
         self.one.kvctl("backup", "create", self.target, "--name", "old")
         reads = self.folder / "reads"
-        intercept(self, f'case "$*" in cat*.files/*) echo >>{reads}; echo archived >&2; exit 1; esac')
+        intercept(self, f'case "$*" in cat*.files/*) echo >>{reads}; '
+                        'echo archived >&2; exit 1; esac')
         done = self.one.kvctl("backup", "create", self.target, "--name", "new")
         self.assertRegex(done.stderr, "without checking.*archived")
         self.assertRegex(done.stdout, r"uploaded_bytes\W+\d{1,4}\n")
         reads.unlink()
-        self.one.kvctl("backup", "create", self.target, "--name", "trusting", "--trust-remote")
+        trusting = "--name", "trusting", "--trust-remote"
+        self.assertIn("needs a remote", self.one.kvctl("backup", "create", self.folder / "vault",
+                                                       *trusting, check=False).stderr)
+        self.one.kvctl("backup", "create", self.target, *trusting)
         self.assertFalse(reads.exists())
         intercept(self, "")
         self.assert_whole("new", "trusting")

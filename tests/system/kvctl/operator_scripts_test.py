@@ -1,5 +1,7 @@
 """Scripts list every member with --endpoint, and feed kvctl from slow producers."""
+import signal
 import subprocess
+import threading
 
 from nodes import BUILD, PATIENCE_S, FieldTest, kvctl, wait_until
 
@@ -39,6 +41,20 @@ class RaftHungMember(FieldTest):
                         ["replace", hung.id, "--with", new.id, "--address", new.peer_address]):
             kvctl(*listing(nodes), "--timeout", "20m", "cluster", *command)
         self.check_replicas([*others, new])
+
+
+class LeaderFollowerSlowLeader(FieldTest):
+    strategy = "leader-follower"
+
+    def test_the_command_waits_for_it(self):
+        leader, follower, _ = nodes = self.cluster(3)
+        leader.pause()
+        # One attempt to connect lasts for two seconds.
+        resume = threading.Timer(3, leader.process.send_signal, [signal.SIGCONT])
+        resume.start()
+        self.addCleanup(resume.join)
+        kvctl(*listing(nodes), "--timeout", "2m", "cluster", "transfer-leader", follower.id)
+        self.assertIs(self.leader(nodes), follower)
 
 
 class LeaderFollowerStaleMember(FieldTest):

@@ -24,9 +24,14 @@ class OtherUser(FieldTest):
              self.folder / "bin" / name, *arguments],
             text=True, capture_output=True, timeout=PATIENCE_S)
 
-    def checks(self, service, directory, **options):
-        file = self.node({"service": [{"plugin": service, "options": options | {
-            "directory": str(self.folder / directory)}}]}).write_config()
+    def checks(self, service, directory, owns_data=False, **options):
+        node = self.node({"service": [{"plugin": service, "options": options | {
+            "directory": str(self.folder / directory)}}]})
+        if owns_data:
+            node.data.mkdir()
+            (node.data / "LOCK").touch()
+            os.chown(node.data / "LOCK", 65534, 65534)
+        file = node.write_config()
         return [self.run_as_nobody("kvhost", "--check-config", "--config", file),
                 self.run_as_nobody("kvctl", "config", "check", file)]
 
@@ -37,6 +42,11 @@ class OtherUser(FieldTest):
                     self.assertEqual(done.returncode, 0, done.stderr)
                     self.assertRegex(done.stdout + done.stderr,
                                      "(?i)warning.*cannot write .*Permission denied")
+
+    def test_it_is_an_error_for_the_user_of_the_node(self):
+        for done in self.checks("backup", "closed", owns_data=True):
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn("Permission denied", done.stdout + done.stderr)
 
     def test_other_errors_still_fail(self):
         (self.folder / "file").touch()

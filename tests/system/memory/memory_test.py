@@ -115,7 +115,7 @@ class SlowGiant(FieldTest):
                 hurry.set()
         self.assertIsInstance(upload.exception(), ConnectionError)
         self.assertEqual(node.metric('kvhost_net_connections_evicted_total{transport="resp"}'), 1)
-        wait_until(lambda: "disconnected the slow client" in node.log(), "the log names it")
+        node.wait_for_log_match("disconnected the slow client.*min_send_rate")
 
 
 @unittest.skipIf(SANITIZED, "a sanitizer multiplies the memory")

@@ -52,6 +52,7 @@ class Crashes(FaultyFieldTest):
         node = self.let_plan(self.node_with_policy("exit 78"))
         self.assertEqual(node.exit_code(), 78)
         node.wait_for_log_match(rf"(?s)exit\(\) was called.*{FRAME}")
+        node.wait_for_log("a buffered reason")
 
     def test_the_options_of_a_service_do_not_make_it_the_sharding_service(self):
         node = self.faulty_node({"service": [{"plugin": "crashing-service", "options": {

@@ -42,6 +42,9 @@ class Listings(SecureFieldTest):
         for reply in self.replies("KEYS", "*"):
             self.assertIn("use SCAN, or raise keys_limit", str(reply)[:300])
         self.assertEqual(self.replies("KEYS", "00[0-4]*"), [self.keys[:500]] * 3)
+        first, second = self.redis.pipeline(["MULTI"], *[["KEYS", "00[0-4]*"]] * 2, ["EXEC"])[-1]
+        self.assertEqual(first, self.keys[:500])
+        self.assertIn("keys_limit", str(second)[:300])
 
     def test_a_script_cannot_list_more_than_its_memory(self):
         self.serve(script_memory_limit="1MiB")

@@ -47,7 +47,7 @@
 #define KVH_REASON_NOT_TRACKED "not-tracked"
 #define KVH_REASON_FILTERED "filtered"
 /* The process's user may not use a file. From `create`, this is only a warning of --check-config,
- * which may run as another user than the node. */
+ * unless that runs as the node's user. */
 #define KVH_REASON_PERMISSION_DENIED "permission-denied"
 
 /* Returns the complete name and value pairs of `error`, which may be null or of an older ABI. */
