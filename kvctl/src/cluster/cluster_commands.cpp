@@ -63,6 +63,7 @@ void show_oldest_release(Invocation& call, const std::vector<Member>& members) {
   });
   if (const auto& release = highest->status.node.oldest_release) {
     call.streams.out << "\ndowngrade: possible to " << *release << " or later"
+                     << (highest->status.shard ? " for this shard" : "")
                      << (std::ranges::all_of(members, &Member::reached)
                              ? "\n"
                              : ", according to the members that answer\n");
