@@ -166,7 +166,12 @@ Status EngineImpl::open_log(const ReplayedLog& replayed) {
 // never fills a memtable, would fill its disk.
 Status EngineImpl::shorten_log() {
   const bool is_needed = !memtables_->active().is_untouched();
-  if (wal_->writer().usage().segments <= (is_needed ? kMostOldSegments : 1)) return Status::ok();
+  // On a full disk, each segment comes out of the reserve, which deletes need.
+  const bool has_space =
+      files_.free_bytes(versions_->directory()).value_or(UINT64_MAX) / options_.wal_segment_size >
+      kMostOldSegments;
+  const uint64_t most_segments = is_needed && has_space ? kMostOldSegments : 1;
+  if (wal_->writer().usage().segments <= most_segments) return Status::ok();
   memtables_->switch_active(wal_->writer().end_position());
   const Status flushed = flusher_->flush_oldest();
   return is_passing(flushed) ? Status::ok() : flushed;
