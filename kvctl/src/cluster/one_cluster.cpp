@@ -63,7 +63,7 @@ Status check_one_cluster(const std::vector<Member>& members) {
 }
 
 Status choose_working_cluster(std::vector<Member>& members) {
-  const Status mixed = check_one_cluster(members);
+  Status mixed = check_one_cluster(members);
   const auto can_write = [](const Member& member) {
     return member.role() == "leader" && !member.view().lacks_quorum;
   };
