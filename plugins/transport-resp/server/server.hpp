@@ -124,7 +124,7 @@ class Server {
   MonitorHub monitors;
   KeyQueue keys;
   KeyQueue large_scripts;  // see LargeScriptTurn
-  std::atomic<uint64_t> memory_was_short_ns{0};  // when a large script last gave up waiting
+  std::atomic<uint64_t> script_memory_waits_ns{0};  // the sum over all large scripts
   KeyArrivals arrivals;
   ScanCursors cursors;
   SlowLog slow_log;

@@ -13,6 +13,7 @@
 // Errors:    DEADLINE_EXCEEDED.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <utility>
@@ -40,22 +41,25 @@ class LargeScriptTurn {
   kvhost::Task acquire(uint64_t request_bytes, uint64_t timeout_ns) {
     KVHOST_INVARIANT(!is_held_, "a large script would wait for its own turn");
     Session& session = flight_.session();
+    std::atomic<uint64_t>& all_waits_ns = session.server().script_memory_waits_ns;
+    const uint64_t earlier_waits_ns = all_waits_ns;
     const uint64_t queued_ns = steady_ns();
     const bool is_free =
         session.server().large_scripts.acquire(kQueueKey, flight_, session.loop().mailbox);
     session.set_waiting_input(request_bytes);
     co_await flight_.wait_if(!is_free);
     is_held_ = true;
-    // The time behind scripts that were only running does not count. So a script fails only if
-    // memory was short, for itself or for one ahead of it.
-    std::atomic<uint64_t>& short_at_ns = session.server().memory_was_short_ns;
-    const uint64_t deadline_ns = (short_at_ns < queued_ns ? steady_ns() : queued_ns) + timeout_ns;
-    if (steady_ns() < deadline_ns) {
+    // The time behind other scripts counts only as far as they have waited for memory.
+    const uint64_t held_ns = steady_ns();
+    const uint64_t waited_ns = std::min(all_waits_ns - earlier_waits_ns, held_ns - queued_ns);
+    const uint64_t deadline_ns = held_ns - waited_ns + timeout_ns;
+    if (held_ns < deadline_ns) {
       co_await flight_.wait_if(session.wait_for_memory(flight_, deadline_ns));
     }
     session.set_waiting_input(0);
-    if (steady_ns() < deadline_ns) co_return {};
-    short_at_ns = steady_ns();
+    const uint64_t now_ns = steady_ns();
+    all_waits_ns += now_ns - held_ns;
+    if (now_ns < deadline_ns) co_return {};
     co_return Status(StatusCode::DEADLINE_EXCEEDED,
                      "the script wrote nothing, because its deadline passed while it waited for "
                      "memory held by other large scripts or by unread replies");

@@ -27,6 +27,7 @@
 
 #include "kvhost/store.hpp"
 #include "kvhost/testing/fake_calls.hpp"
+#include "kvhost/testing/fake_cursor.hpp"
 #include "kvhost/testing/fake_group.hpp"
 #include "kvhost/testing/fake_history.hpp"
 #include "kvhost/testing/fake_logins.hpp"
@@ -179,13 +180,6 @@ class FakeStore {
     std::function<void(bool cancelled)> run;
     bool cancelled = false;
   };
-  struct Cursor {
-    uint64_t session = 0;
-    std::vector<FakeRow> rows;
-    std::size_t next = 0;
-    bool keys_only = false;
-    uint64_t version = 0;
-  };
 
   static FakeStore& of(void* self) { return *static_cast<FakeStore*>(self); }
   static std::string owned(kvh_bytes bytes) { return std::string(detail::to_view(bytes)); }
@@ -328,21 +322,22 @@ class FakeStore {
       const std::lock_guard lock(mutex_);
       const auto at = cursors_.find(id);
       if (at == cursors_.end()) return {StatusCode::INVALID_ARGUMENT, "no such cursor"};
-      Cursor& cursor = at->second;
-      uint64_t bytes = 0;
-      while (cursor.next < cursor.rows.size() && rows.size() < max_rows &&
-             (rows.empty() || bytes < max_bytes)) {
-        rows.push_back(cursor.rows[cursor.next++]);
-        bytes += rows.back().key.size() + rows.back().record.value.size();
-      }
+      rows = at->second.take_page(max_rows, max_bytes);
       for (const auto& row : rows) {
-        entries.push_back(entry_of(data_, row.key, &row.record, cursor.keys_only));
+        entries.push_back(entry_of(data_, row.key, &row.record, at->second.keys_only));
       }
     }
     if (!entries.empty()) {
       sink.fn(sink.ctx, entries.data(), entries.size(), sizeof(kvh_entry));
     }
     return {};
+  }
+
+  // Returns the new snapshot and its version.
+  std::pair<uint64_t, uint64_t> pin(uint64_t session) {
+    const std::lock_guard lock(mutex_);
+    snapshots_.emplace(next_id_, std::pair(session, data_));
+    return {next_id_++, data_.version};
   }
 
   void fill_table();
@@ -366,7 +361,7 @@ class FakeStore {
   std::size_t cancels_ = 0;
   uint64_t next_id_ = 1;
   std::set<uint64_t> sessions_;
-  std::map<uint64_t, Cursor> cursors_;
+  std::map<uint64_t, FakeCursor> cursors_;
   std::map<uint64_t, std::pair<uint64_t, FakeData>> snapshots_;
   std::map<std::string, WriteReply> applied_;
   kvh_store table_{};
@@ -506,31 +501,22 @@ inline void FakeStore::fill_table() {
   table_.group_submit = [](void* self) noexcept { of(self).group_.submit(); };
   table_.snapshot_open = [](void* self, const kvh_call* call, uint64_t* snapshot,
                             kvh_error*) noexcept -> int32_t {
-    auto& store = of(self);
-    store.group_.flush();
-    const std::lock_guard lock(store.mutex_);
-    *snapshot = store.next_id_++;
-    store.snapshots_.emplace(*snapshot, std::pair(call->session, store.data_));
+    of(self).group_.flush();
+    *snapshot = of(self).pin(call->session).first;
     return KVH_OK;
   };
   table_.snapshot_pin = [](void* self, const kvh_call* call, kvh_snapshot_sink sink, kvh_done done,
                            kvh_error* error) noexcept -> int32_t {
-    auto& store = of(self);
-    store.group_.flush();
-    return store.run(call, done, error, [&store, session = call->session, sink] {
-      std::unique_lock lock(store.mutex_);
-      const uint64_t snapshot = store.next_id_++;
-      const uint64_t version = store.data_.version;
-      store.snapshots_.emplace(snapshot, std::pair(session, store.data_));
-      lock.unlock();
+    of(self).group_.flush();
+    return of(self).run(call, done, error, [self, session = call->session, sink] {
+      const auto [snapshot, version] = of(self).pin(session);
       sink.fn(sink.ctx, snapshot, version);
       return Status();
     });
   };
   table_.snapshot_close = [](void* self, uint64_t, uint64_t snapshot) noexcept {
-    auto& store = of(self);
-    const std::lock_guard lock(store.mutex_);
-    store.snapshots_.erase(snapshot);
+    const std::lock_guard lock(of(self).mutex_);
+    of(self).snapshots_.erase(snapshot);
   };
   table_.cursor_open = [](void* self, const kvh_call* call, const kvh_range* range,
                           uint64_t* cursor, kvh_error* error) noexcept -> int32_t {
