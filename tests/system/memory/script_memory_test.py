@@ -9,7 +9,9 @@ from secure import Redis
 
 SIZE = 6 << 20
 COMPUTED = f"return string.rep(string.rep('x', 65536), {SIZE >> 16})"
-COUNTED = "redis.call('incr', KEYS[1]) " + COMPUTED
+# Doubling is fast even under a sanitizer, so these scripts outrun the evictions.
+COUNTED = (f"redis.call('incr', KEYS[1]) local s = string.rep('x', {SIZE >> 7}) "
+           "for i = 1, 7 do s = s .. s end return s")
 
 
 def send_until_closed(client, commands):

@@ -1,5 +1,6 @@
 """A Redis command holds only the keys that it returns."""
 from lua.script_test import configure_resp
+from nodes import PATIENCE_S
 from secure import Redis, SecureFieldTest
 
 CALL = "return redis.call(unpack(ARGV))"
@@ -7,8 +8,8 @@ CALL = "return redis.call(unpack(ARGV))"
 
 class Listings(SecureFieldTest):
     def serve(self, **options):
-        node = configure_resp(self.node({"engine.max_value_size": "64KiB"}), output_limit="64KiB",
-                              **options)
+        settings = {"engine.max_value_size": "64KiB", "node.request_timeout": f"{PATIENCE_S}s"}
+        node = configure_resp(self.node(settings), output_limit="64KiB", **options)
         self.keys = [f"{number:05}" + "k" * 200 for number in range(10_000)]
         node.start().wait_ready().put_all(dict.fromkeys(self.keys, "v"))
         self.redis = self.keep(Redis(node.host))
