@@ -19,9 +19,8 @@ inline constexpr auto kRespOptions = kvhost::options(
         .doc("the HOST:PORT that Sentinel clients are given for this member; by default it derives "
              "from `listen`"),
     kvhost::boolean("enable_sentinel", true)
-        .doc("whether to answer as a Redis Sentinel, and to disconnect the clients that were "
-             "refused "
-             "for lack of a leader")
+        .doc("whether to answer as a Redis Sentinel, and to disconnect the clients that "
+             "were refused for lack of a leader")
         .reloadable(),
     kvhost::string("sentinel_name")
         .doc("the master's name for Sentinel clients; by default the `cluster_id`, or \"kvhost\" "
