@@ -1,80 +1,60 @@
 #include "kvhost/health/digest_worker.hpp"
 
-#include <pthread.h>
-
-#include <algorithm>
-#include <chrono>
+#include <memory>
 #include <utility>
 
-#include "kvhost/detail/boundary.hpp"
-
 namespace kvhost::host {
-namespace {
 
-constexpr uint64_t kSliceBytes = 256 << 10;
-// The worker is busy for a twentieth of the time, and reads at most 32 MiB/s, like a scrub.
-constexpr int kPausePerWork = 19;
-constexpr std::chrono::nanoseconds kShortestPause = std::chrono::milliseconds(8);
-constexpr std::chrono::nanoseconds kLongestPause = std::chrono::seconds(1);
+DigestSlices slices_of(Result<engine::DigestScan> scan) {
+  constexpr uint64_t kSliceBytes = 256 << 10;
+  return [scan = std::make_shared<Result<engine::DigestScan>>(
+              std::move(scan))]() -> Result<std::optional<uint64_t>> {
+    if (!*scan) return scan->error();
+    KVHOST_TRY_ASSIGN(const bool is_complete, (*scan)->advance(kSliceBytes));
+    return is_complete ? std::optional((*scan)->digest().words[0]) : std::nullopt;
+  };
+}
 
-}  // namespace
-
-DigestWorker::DigestWorker(ReportBoard& board, engine::Logger& log)
-    : board_(board), log_(log), thread_([this](const std::stop_token& stop) {
-        ::pthread_setname_np(::pthread_self(), "kvhost-compare");
-        while (!stop.stop_requested()) detail::swallowed([&] { run(stop); });
-      }) {}
-
-void DigestWorker::begin(uint64_t index, uint64_t now_ms, Result<engine::DigestScan> scan) {
+void DigestWorker::begin(uint64_t index, uint64_t now_ms, DigestSlices slices) {
   const support::CheckedLock lock(mutex_);
-  next_.emplace(Job{index, std::move(scan)});
+  next_.emplace(Job{index, std::move(slices)});
   running_ = index;
   board_.update([&](HealthReport& own) {
     own.comparison_ms = now_ms;
     own.is_comparing = true;
   });
-  has_next_.notify_one();
 }
 
 void DigestWorker::abandon(const std::string& why) {
   const support::CheckedLock lock(mutex_);
   if (running_ == 0) return;
-  next_.emplace(Job{std::exchange(running_, 0), Status(StatusCode::CANCELLED, why)});
-  has_next_.notify_one();
+  next_.emplace(Job{std::exchange(running_, 0), slices_of(Status(StatusCode::CANCELLED, why))});
 }
 
-void DigestWorker::run(const std::stop_token& stop) {
+bool DigestWorker::step() {
   support::CheckedLock lock(mutex_);
-  has_next_.wait(lock, stop, [this]() KVHOST_HOLDING(mutex_) { return next_.has_value(); });
-  if (!next_ || stop.stop_requested()) return;
-  Job job = std::move(*next_);
-  next_.reset();
+  // Releasing a job may delete tables, so that happens outside the lock.
+  std::optional<Job> ended = std::exchange(next_, std::nullopt);
   lock.unlock();
-  const Status done = job.scan ? compute(*job.scan, stop) : job.scan.status();
+  if (ended) job_.swap(ended);
+  ended.reset();
+  if (!job_) return false;
+  const Result<std::optional<uint64_t>> digest = job_->slices();
+  if (digest && !*digest) return true;
+  const uint64_t index = job_->index;
+  job_.reset();
   lock.lock();
-  if (next_ || stop.stop_requested()) return;
+  if (next_) return true;
   running_ = 0;
   board_.update([&](HealthReport& own) {
     own.is_comparing = false;
-    own.has_left_out = !done;
-    if (done) own.compared = {job.index, job.scan->digest().words[0]};
+    own.has_left_out = !digest;
+    if (digest) own.compared = {index, digest->value_or(0)};
   });
-  if (done) return;
+  if (digest) return false;
   log_.log(engine::LogLevel::kWarning, "this member leaves out the comparison at index " +
-                                           std::to_string(job.index) + ": " + done.message());
-}
-
-Status DigestWorker::compute(engine::DigestScan& scan, const std::stop_token& stop) {
-  for (;;) {
-    const auto began = std::chrono::steady_clock::now();
-    KVHOST_TRY_ASSIGN(const bool is_complete, scan.advance(kSliceBytes));
-    if (is_complete) return {};
-    const std::chrono::nanoseconds work = std::chrono::steady_clock::now() - began;
-    support::CheckedLock lock(mutex_);
-    has_next_.wait_for(lock, stop, std::clamp(kPausePerWork * work, kShortestPause, kLongestPause),
-                       [this]() KVHOST_HOLDING(mutex_) { return next_.has_value(); });
-    if (next_ || stop.stop_requested()) return {StatusCode::CANCELLED, "it was interrupted"};
-  }
+                                           std::to_string(index) + ": " + digest.error().message());
+  return false;
 }
 
 }  // namespace kvhost::host

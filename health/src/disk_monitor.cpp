@@ -1,24 +1,17 @@
 #include "kvhost/health/disk_monitor.hpp"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <boost/json/value.hpp>
 #include <utility>
 
-#include "kvhost/detail/boundary.hpp"
-#include "kvhost/engine/disk_faults.hpp"
 #include "support/disk_findings.hpp"
 
 namespace kvhost::host {
 namespace {
 
-constexpr std::chrono::milliseconds kMonitorLook{500};
 constexpr std::chrono::seconds kLongestLogWait{10};
 // After a pause of the whole process, one look may come before the sync that has long finished.
 constexpr int kLooksForHang = 2;
-
-bool does_log_hang() { return engine::longest_log_wait() >= kLongestLogWait; }
 
 bool serves(const support::ClusterView& view) {
   return view.membership == "member" && view.obstacle.empty() && !view.lacks_quorum &&
@@ -31,50 +24,49 @@ bool lists(const support::ClusterView& view, const std::string& id) {
 
 }  // namespace
 
-DiskMonitor::DiskMonitor(Parts parts, RejoinStart start)
-    : with_(std::move(parts)),
-      rejoiner_({with_.files, with_.data_dir, with_.strategy ? with_.strategy->ordering.name() : "",
-                 board_, with_.log, with_.replacement_obstacle, with_.stop_node},
+DiskMonitor::DiskMonitor(Parts parts, Settings settings, RejoinStart start)
+    : with_(parts),
+      settings_(std::move(settings)),
+      rejoiner_({with_.files, settings_.data_dir, with_.strategy ? with_.strategy->name() : "",
+                 board_, with_.log, settings_.replacement_obstacle, with_.node},
                 std::move(start)),
-      schedule_(static_cast<uint64_t>(with_.check_interval.count()), with_.engine.identity().id) {}
+      schedule_(static_cast<uint64_t>(settings_.check_interval.count()), with_.node.database_id()) {}
 
-Result<std::unique_ptr<DiskMonitor>> DiskMonitor::open(Parts parts, RejoinStart start) {
-  std::unique_ptr<DiskMonitor> monitor(new DiskMonitor(std::move(parts), std::move(start)));
-  const Parts& with = monitor->with_;
-  if (!with.strategy) return monitor;
+Result<std::unique_ptr<DiskMonitor>> DiskMonitor::open(Parts parts, Settings settings,
+                                                       RejoinStart start) {
+  std::unique_ptr<DiskMonitor> monitor(
+      new DiskMonitor(parts, std::move(settings), std::move(start)));
+  if (parts.strategy == nullptr) return monitor;
+  const Settings& set = monitor->settings_;
   if (!monitor->rejoiner_.asks()) {
-    const auto applied = [&state = with.strategy->state] { return state.applied(); };
     KVHOST_TRY_ASSIGN(monitor->pulse_,
-                      Pulse::start(with.files, with.data_dir,
-                                   {monitor->board_, with.log, applied, with.is_lossy}));
+                      Pulse::start(parts.files, set.data_dir,
+                                   {monitor->board_, parts.log, parts.node, set.is_lossy}));
   }
-  monitor->digests_ = std::make_unique<DigestWorker>(monitor->board_, with.log);
-  monitor->checks_.emplace(*with.strategy, monitor->board_, with.log,
-                           static_cast<uint64_t>(with.check_interval.count()));
-  monitor->desk_.emplace(with.strategy->ordering, with.log);
+  monitor->digests_ = std::make_unique<DigestWorker>(monitor->board_, parts.log);
+  monitor->checks_.emplace(*parts.strategy, parts.node, monitor->board_, parts.log,
+                           static_cast<uint64_t>(set.check_interval.count()));
+  monitor->desk_.emplace(*parts.strategy, parts.log);
   monitor->is_withdrawn_ = monitor->rejoiner_.asks() || monitor->board_.memory().is_withdrawn;
   return monitor;
 }
 
-void DiskMonitor::start() {
-  thread_ = std::jthread([this](const std::stop_token& stop) {
-    ::pthread_setname_np(::pthread_self(), "kvhost-health");
-    while (!stop.stop_requested()) {
-      detail::swallowed([this] { look(); });
-      support::CheckedLock lock(mutex_);
-      stopping_.wait_for(lock, stop, kMonitorLook, [] { return false; });
-    }
-  });
+void DiskMonitor::close() {
+  digests_.reset();
+  if (pulse_ != nullptr) pulse_->close();
 }
 
-void DiskMonitor::release() {
-  digests_.reset();
-  pulse_.reset();
+void DiskMonitor::beat() {
+  if (pulse_ != nullptr) pulse_->step();
 }
+
+bool DiskMonitor::read_some() { return digests_ != nullptr && digests_->step(); }
 
 bool DiskMonitor::has_level() const {
-  return with_.strategy && with_.strategy->state.members()->level() >= kHealingLevel;
+  return with_.strategy != nullptr && with_.node.feature_level() >= kHealingLevel;
 }
+
+bool DiskMonitor::does_log_hang() const { return with_.node.longest_log_wait() >= kLongestLogWait; }
 
 void DiskMonitor::look() {
   const bool has_hung = hanging_looks_ >= kLooksForHang;
@@ -84,18 +76,18 @@ void DiskMonitor::look() {
     with_.log.log(hangs ? engine::LogLevel::kError : engine::LogLevel::kInfo,
                   hangs ? support::kDiskHangs : "the disk responds again");
   }
-  const bool is_due = schedule_.has_passed(with_.engine.now_ms());
-  if (with_.strategy) return look_at_cluster(*with_.strategy, is_due);
-  if (is_due) tables_.scrub();
+  const bool is_due = schedule_.has_passed(with_.node.store_ms());
+  if (with_.strategy != nullptr) return look_at_cluster(*with_.strategy, is_due);
+  if (is_due) with_.node.scrub();
 }
 
-void DiskMonitor::look_at_cluster(const RunningStrategy& strategy, bool is_due) {
-  const support::ClusterView view = strategy.ordering.view();
-  PeerReports peers = board_.peers(boot_ms());
+void DiskMonitor::look_at_cluster(Ordering& strategy, bool is_due) {
+  const support::ClusterView view = strategy.view();
+  PeerReports peers = board_.peers(with_.node.steady_ms());
   is_withdrawn_ = rejoiner_.asks() || board_.memory().is_withdrawn;
-  const bool leads = strategy.leads() && serves(view) && hanging_looks_ == 0 && !is_withdrawn_;
+  const bool leads = with_.node.role() == KVH_ROLE_LEADER && serves(view) && hanging_looks_ == 0 && !is_withdrawn_;
   std::vector<RejoinAnswer> answers;
-  if (leads && has_level() && desk_) answers = desk_->look(view, peers, boot_ms());
+  if (leads && has_level() && desk_) answers = desk_->look(view, peers, with_.node.steady_ms());
   const auto adopted = leads ? refusal_to_adopt(view, peers) : std::nullopt;
   board_.update([&](HealthReport& own) {
     own.leads = leads;
@@ -104,7 +96,7 @@ void DiskMonitor::look_at_cluster(const RunningStrategy& strategy, bool is_due) 
     if (adopted) own.refused.push_back(*adopted);
   });
   // Until it serves, a strategy may list the members of its configuration or of an old entry.
-  if (serves(view) && strategy.state.applied_index() >= view.leader_commit_index) {
+  if (serves(view) && with_.node.applied().index >= view.leader_commit_index) {
     board_.change_memory([&](PulseMemory& memory) {
       std::erase_if(memory.peers, [&](const auto& peer) { return !lists(view, peer.first); });
     });
@@ -115,12 +107,12 @@ void DiskMonitor::look_at_cluster(const RunningStrategy& strategy, bool is_due) 
   const ClusterHealth cluster{own, peers, view};
   look_at_hang(strategy, cluster);
   if (!checks_) return;
-  if (is_due && !checks_->can_compare(cluster)) tables_.scrub();
-  checks_->look(cluster, is_due, with_.engine.now_ms());
+  if (is_due && !checks_->can_compare(cluster)) with_.node.scrub();
+  checks_->look(cluster, is_due);
   if (checks_->must_withdraw() && !own.is_withdrawn && pulse_ != nullptr) pulse_->withdraw();
 }
 
-void DiskMonitor::look_at_hang(const RunningStrategy& strategy, const ClusterHealth& cluster) {
+void DiskMonitor::look_at_hang(Ordering& strategy, const ClusterHealth& cluster) {
   std::vector<std::string> working;
   bool do_others_hang = !cluster.peers.empty();
   for (const support::ViewPeer& member : cluster.view.peers) {
@@ -131,15 +123,15 @@ void DiskMonitor::look_at_hang(const RunningStrategy& strategy, const ClusterHea
   }
   do_all_hang_ = do_others_hang;
   // The same plugin may hang on every member, and the leadership must not circle then.
-  const bool plugin_hangs = with_.plugin_hangs();
-  const bool leads = strategy.leads();
+  const bool plugin_hangs = with_.node.plugin_hangs();
+  const bool leads = with_.node.role() == KVH_ROLE_LEADER;
   has_followed_during_hang_ = plugin_hangs && (has_followed_during_hang_ || !leads);
   // Without elections, only the operator chooses the leader.
-  if (!leads || (strategy.ordering.traits() & KVH_TRAIT_ELECTS) == 0) return;
+  if (!leads || (strategy.traits() & KVH_TRAIT_ELECTS) == 0) return;
   if (cluster.own.hangs) {
-    handover_.attempt(strategy.ordering, working, "the disk hangs", with_.log);
+    handover_.attempt(strategy, working, "the disk hangs", with_.node.steady_ms(), with_.log);
   } else if (plugin_hangs && !has_followed_during_hang_) {
-    handover_.attempt(strategy.ordering, working, "a plugin hangs", with_.log);
+    handover_.attempt(strategy, working, "a plugin hangs", with_.node.steady_ms(), with_.log);
   }
 }
 
@@ -172,15 +164,15 @@ void DiskMonitor::publish(const ClusterHealth& cluster) {
 
 void DiskMonitor::look_at_files(bool is_disk_low) {
   tables_.look();
-  const std::string damaged = with_.data_dir + "/" + kDamagedDirectory;
+  const std::string damaged = settings_.data_dir + "/" + kDamagedDirectory;
   const bool has_damaged = with_.files.exists(damaged).value_or(false);
   {
     const support::CheckedLock lock(mutex_);
     found_.damaged_directory = has_damaged ? damaged : "";
   }
-  if (!with_.strategy) return;
+  if (with_.strategy == nullptr) return;
   if (is_disk_low) digests_->abandon("the disk is almost full");
-  rejoiner_.look(with_.strategy->ordering, board_.peers(boot_ms()));
+  rejoiner_.look(*with_.strategy, board_.peers(with_.node.steady_ms()));
 }
 
 support::DiskHealth DiskMonitor::health() const {
@@ -208,7 +200,7 @@ boost::json::value DiskMonitor::report() const { return board_.own().to_json(); 
 
 Status DiskMonitor::take_report(std::string_view id, const boost::json::value* report,
                                 bool is_member) {
-  return board_.take({std::string(id), is_member, has_level(), boot_ms()}, report);
+  return board_.take({std::string(id), is_member, has_level(), with_.node.steady_ms()}, report);
 }
 
 uint64_t DiskMonitor::conditions() const {
@@ -224,7 +216,11 @@ bool DiskMonitor::log_lost(std::string_view cause) {
 }
 
 void DiskMonitor::compare(uint64_t index, uint64_t now_ms, Result<engine::DigestScan> scan) {
-  if (digests_ != nullptr) digests_->begin(index, now_ms, std::move(scan));
+  compare(index, now_ms, slices_of(std::move(scan)));
+}
+
+void DiskMonitor::compare(uint64_t index, uint64_t now_ms, DigestSlices slices) {
+  if (digests_ != nullptr) digests_->begin(index, now_ms, std::move(slices));
 }
 
 void DiskMonitor::installed() {

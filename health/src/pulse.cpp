@@ -1,72 +1,44 @@
 #include "kvhost/health/pulse.hpp"
 
-#include <pthread.h>
-
-#include <algorithm>
-#include <chrono>
 #include <utility>
-
-#include "kvhost/detail/boundary.hpp"
-#include "kvhost/engine/reserved_space.hpp"
 
 namespace kvhost::host {
 namespace {
 
-constexpr std::chrono::milliseconds kPulseLook{250};
-constexpr std::chrono::seconds kBusyPulse{1};
-constexpr std::chrono::seconds kIdlePulse{5};
+constexpr int64_t kBusyPulseMs = 1'000;
+constexpr int64_t kIdlePulseMs = 5'000;
 // A write counts for this long, because the peers learn of a beat only after the next one.
-constexpr std::chrono::seconds kBusyFor{3};
+constexpr int64_t kBusyForMs = 3'000;
 
 }  // namespace
 
 Result<std::unique_ptr<Pulse>> Pulse::start(engine::FileSystem& files, const std::string& data_dir,
                                             Parts parts) {
-  KVHOST_TRY_ASSIGN(PulseFile file, PulseFile::open(files, data_dir));
-  const kvh_position applied = parts.applied();
+  KVHOST_TRY_ASSIGN(PulseFile file, PulseFile::open(files, data_dir, [&parts] {
+                      return parts.node.random_id();
+                    }));
+  const kvh_position applied = parts.node.applied();
   parts.board.change_memory([&](PulseMemory& memory) {
     memory = file.found().value_or(PulseMemory{applied.incarnation, 0, false, false, {}});
   });
-  std::unique_ptr<Pulse> pulse(new Pulse(std::move(file), std::move(parts)));
+  std::unique_ptr<Pulse> pulse(new Pulse(std::move(file), parts));
   pulse->beat(applied);
-  pulse->thread_ = std::jthread([self = pulse.get()](const std::stop_token& stop) {
-    ::pthread_setname_np(::pthread_self(), "kvhost-pulse");
-    // On a full copy-on-write disk, the beats would use it up.
-    engine::deny_reserve_to_thread();
-    self->run(stop);
-  });
   return pulse;
 }
 
-Pulse::~Pulse() {
-  thread_.request_stop();
-  if (thread_.joinable()) thread_.join();
-  detail::swallowed([this] {
-    if (with_.board.memory() != stored_) static_cast<void>(file_.beat(with_.board.memory()));
-  });
+void Pulse::close() {
+  if (with_.board.memory() != stored_) static_cast<void>(file_.beat(with_.board.memory()));
 }
 
-void Pulse::run(const std::stop_token& stop) {
-  using Clock = std::chrono::steady_clock;
-  Clock::time_point beaten = Clock::now();
-  Clock::time_point written = beaten;
-  uint64_t index = 0;
-  for (;;) {
-    {
-      support::CheckedLock lock(mutex_);
-      stopping_.wait_for(lock, stop, stored_.cluster == 0 ? kPulseLook : kBusyPulse,
-                         [] { return false; });
-    }
-    if (stop.stop_requested()) return;
-    const kvh_position applied = with_.applied();
-    const Clock::time_point now = Clock::now();
-    if (std::exchange(index, applied.index) != index) written = now;
-    const bool has_moved = applied.incarnation != stored_.cluster;
-    const bool is_busy = now - written <= kBusyFor && applied.incarnation != 0;
-    if (!has_moved && !is_busy && !must_withdraw_ && now - beaten < kIdlePulse) continue;
-    beaten = now;
-    detail::swallowed([&] { beat(applied); });
-  }
+void Pulse::step() {
+  const kvh_position applied = with_.node.applied();
+  const int64_t now_ms = with_.node.steady_ms();
+  if (std::exchange(index_, applied.index) != applied.index) written_ms_ = now_ms;
+  const bool is_busy = now_ms - written_ms_ <= kBusyForMs && applied.incarnation != 0;
+  const bool is_urgent = applied.incarnation != stored_.cluster || must_withdraw_;
+  if (!is_urgent && now_ms - beaten_ms_ < (is_busy ? kBusyPulseMs : kIdlePulseMs)) return;
+  beaten_ms_ = now_ms;
+  beat(applied);
 }
 
 void Pulse::beat(const kvh_position& applied) {

@@ -113,10 +113,10 @@ Result<std::vector<Slot>> read_slots(engine::FileSystem& files, const std::strin
 
 }  // namespace
 
-Result<PulseFile> PulseFile::open(engine::FileSystem& files, std::string data_dir) {
+Result<PulseFile> PulseFile::open(engine::FileSystem& files, std::string data_dir, const std::function<uint64_t()>& random_id) {
   KVHOST_TRY_ASSIGN(const std::vector<Slot> slots, read_slots(files, data_dir + "/" + kPulseFile));
   PulseFile pulse(files, std::move(data_dir));
-  pulse.directory_ = random_health_id();
+  pulse.directory_ = random_id();
   if (!slots.empty()) {
     pulse.older_ = slots.front().mark;
     pulse.newer_ = slots.back().mark;
@@ -125,7 +125,7 @@ Result<PulseFile> PulseFile::open(engine::FileSystem& files, std::string data_di
     pulse.runs_ = slots.back().mark.runs;
   }
   if (pulse.runs_.size() == kPulseRuns) pulse.runs_.erase(pulse.runs_.begin());
-  pulse.runs_.push_back({random_health_id(), slots.empty() ? 1 : slots.back().mark.count + 1});
+  pulse.runs_.push_back({random_id(), slots.empty() ? 1 : slots.back().mark.count + 1});
   return pulse;
 }
 

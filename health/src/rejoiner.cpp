@@ -3,16 +3,38 @@
 #include <algorithm>
 #include <utility>
 
+#include "kvhost/datadir/strategy_record.hpp"
+#include "replica/replica_monitor.hpp"
+
 namespace kvhost::host {
 namespace {
 
 constexpr const char* kNoLeaderAnswers = "no leader that serves has answered";
 
-}  // namespace
-
 Status replacement_refusal(const std::string& cause, const std::string& obstacle) {
   return {StatusCode::CORRUPTION, cause + (cause.ends_with('.') ? "" : ".") +
                                       " The node does not replace itself, because " + obstacle};
+}
+
+std::string start_obstacle(engine::FileSystem& files, const CorruptStart& start) {
+  if (!start.obstacle.empty()) return start.obstacle;
+  if (read_feature_level(files, start.data_dir) < kHealingLevel) {
+    return "its cluster is not known to have feature level " + std::to_string(kHealingLevel);
+  }
+  std::string obstacle = replacement_obstacle(files, start.data_dir, start.strategy);
+  if (!obstacle.empty()) return obstacle;
+  if (!start.has_peers) return "it has no peers";
+  return start.does_a_peer_run ? "" : "none of its peers is running; start them, and then this node";
+}
+
+}  // namespace
+
+Result<RejoinStart> start_on_scratch(engine::FileSystem& files, const CorruptStart& start) {
+  const std::string obstacle = start_obstacle(files, start);
+  if (!obstacle.empty()) return replacement_refusal(start.cause, obstacle);
+  const auto pulse = PulseFile::open(files, start.data_dir);
+  if (!pulse) return replacement_refusal(start.cause, pulse.error().message());
+  return RejoinStart{start.cause, pulse->found().value_or(PulseMemory()).cluster, std::nullopt};
 }
 
 Rejoiner::Rejoiner(Parts parts, RejoinStart start)
@@ -100,7 +122,7 @@ void Rejoiner::stop(RejoinEnd end) {
   is_stopping_ = true;
   const support::CheckedLock lock(mutex_);
   // The operator's own stop prevails, and the marker then waits for the next start.
-  if (with_.stop()) end_ = std::move(end);
+  if (with_.node.stop()) end_ = std::move(end);
 }
 
 bool Rejoiner::asks() const {

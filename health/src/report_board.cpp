@@ -15,8 +15,8 @@ constexpr std::size_t kMostRefusals = 3;
 
 }  // namespace
 
-ReportBoard::ReportBoard(std::string node_id) : node_id_(std::move(node_id)) {
-  own_.process = random_health_id();
+ReportBoard::ReportBoard(std::string node_id, uint64_t process) : node_id_(std::move(node_id)) {
+  own_.process = process;
   own_.release = KVHOST_VERSION;
 }
 

@@ -1,19 +1,14 @@
 #include "kvhost/health/table_checks.hpp"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <vector>
 
-#include "kvhost/detail/boundary.hpp"
-#include "kvhost/engine/disk_faults.hpp"
 #include "kvhost/engine/state_directory.hpp"
-#include "kvhost/size_text.hpp"
 
 namespace kvhost::host {
 
 void TableChecks::look() {
-  const std::vector<std::string> paths = engine::take_corrupt_tables();
+  const std::vector<std::string> paths = node_.take_corrupt_tables();
   if (paths.empty()) return;
   support::CheckedLock lock(mutex_);
   const uint64_t installs = installs_;
@@ -27,21 +22,6 @@ void TableChecks::look() {
   if (own == paths.end() || installs != installs_ || !corrupt_table_.empty()) return;
   corrupt_table_ = *own;
   log_.log(engine::LogLevel::kError, "the table " + *own + " is corrupt; see `kvctl doctor`");
-}
-
-void TableChecks::scrub() {
-  if (is_scrubbing_.exchange(true)) return;
-  scrubber_ = std::jthread([this] {
-    ::pthread_setname_np(::pthread_self(), "kvhost-scrub");
-    detail::swallowed([this] {
-      const auto report = engine_.scrub({});
-      if (!report) return;  // An operator's scrub runs, or the node stops.
-      log_.log(report->damage.empty() ? engine::LogLevel::kInfo : engine::LogLevel::kError,
-               "the scheduled scrub has read " + count_text(report->tables, "table") +
-                   ", and found " + std::to_string(report->damage.size()) + " corrupt");
-    });
-    is_scrubbing_ = false;
-  });
 }
 
 void TableChecks::installed() {

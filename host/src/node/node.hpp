@@ -22,7 +22,7 @@
 #include "kvhost/datadir/strategy_change.hpp"
 #include "kvhost/engine/change_history.hpp"
 #include "kvhost/engine/engine.hpp"
-#include "kvhost/health/disk_monitor.hpp"
+#include "kvhost/health/live_monitor.hpp"
 #include "logging/log.hpp"
 #include "metrics/disk_metrics.hpp"
 #include "metrics/engine_metrics.hpp"
@@ -70,7 +70,7 @@ class Node final : public NodeView {
   // Whether the node stops in order to start again with another strategy.
   bool restarts() const { return change_->restarts(); }
   // Whether it stops because of its disk.
-  RejoinEnd rejoin_end() const { return monitor_->end(); }
+  RejoinEnd rejoin_end() const { return monitor_->monitor().end(); }
 
   std::string node_id() const override { return node_id_; }
   std::string host_version() const override;
@@ -97,10 +97,10 @@ class Node final : public NodeView {
   }
   Result<std::string> change_strategy(std::string_view arguments) override;
   NodeFindings findings() const override;
-  support::DiskHealth disk_health() const override { return monitor_->health(); }
-  std::optional<DiskObstacle> disk_obstacle() const override { return monitor_->obstacle(); }
+  support::DiskHealth disk_health() const override { return monitor_->monitor().health(); }
+  std::optional<DiskObstacle> disk_obstacle() const override { return monitor_->monitor().obstacle(); }
   bool is_expelled() const override {
-    return found_.is_expelled.load(std::memory_order_relaxed) || monitor_->is_withdrawn();
+    return found_.is_expelled.load(std::memory_order_relaxed) || monitor_->monitor().is_withdrawn();
   }
   Status accept_clock() override;
   Status note_backup() override;
@@ -193,7 +193,7 @@ class Node final : public NodeView {
   bool is_attached_ = false;
   std::unique_ptr<ReplicationAdapter> ordering_;
   std::unique_ptr<StrategyChange> change_;
-  std::unique_ptr<DiskMonitor> monitor_;
+  std::unique_ptr<LiveMonitor> monitor_;
   std::unique_ptr<EngineMetrics> engine_metrics_;
   std::unique_ptr<NodeMetrics> node_metrics_;
   std::unique_ptr<DiskMetrics> disk_metrics_;

@@ -177,7 +177,7 @@ Status Node::run_up() {
   };
   watch_ = std::make_unique<NodeWatch>(NodeWatch::Parts{*engine_, clock_, members_, ordering_.get(),
                                                         settings_.data_dir, node_log_, found_,
-                                                        facade_, *monitor_, post_look, reserve_bytes_});
+                                                        facade_, monitor_->monitor(), post_look, reserve_bytes_});
   if (settings_.history_bytes != 0) facade_.attach_history(history_);
   security_.follow_stored_users(*engine_, facade_);
   facade_.serve();
@@ -369,21 +369,19 @@ Status Node::open_monitor() {
   const uint64_t traits = ordering_ == nullptr ? 0 : ordering_->traits();
   const bool has_peers = (traits & KVH_TRAIT_PEERS) != 0;
   const bool is_on_scratch = !rejoin_.corruption.empty();
-  DiskMonitor::Parts parts{
-      engine::posix_file_system(),
-      is_on_scratch ? std::filesystem::path(settings_.data_dir).parent_path().string()
-                    : settings_.data_dir,
-      node_id_,
-      *engine_,
-      has_peers ? running_strategy() : std::nullopt,
-      node_log_,
-      std::chrono::ceil<std::chrono::milliseconds>(options.duration("check_interval")),
-      settings_.engine.allow_lossy_drop,
-      configured_obstacle(settings_, traits, configured_strategy_.has_value()),
+  LiveMonitor::Parts parts{
+      *engine_, has_peers ? running_strategy() : std::nullopt, node_log_,
       [this] { return request_stop(); },
       [this] { return !hangs_.not_ready_reasons().empty() && !ordering_->is_hung(); }};
-  KVHOST_TRY_ASSIGN(monitor_, DiskMonitor::open(std::move(parts), std::move(rejoin_)));
-  if (has_peers) members_.set_monitor(monitor_.get());
+  DiskMonitor::Settings settings{
+      is_on_scratch ? std::filesystem::path(settings_.data_dir).parent_path().string()
+                    : settings_.data_dir,
+      node_id_, std::chrono::ceil<std::chrono::milliseconds>(options.duration("check_interval")),
+      settings_.engine.allow_lossy_drop,
+      configured_obstacle(settings_, traits, configured_strategy_.has_value())};
+  KVHOST_TRY_ASSIGN(monitor_,
+                    LiveMonitor::open(std::move(parts), std::move(settings), std::move(rejoin_)));
+  if (has_peers) members_.set_monitor(&monitor_->monitor());
   disk_metrics_ = std::make_unique<DiskMetrics>([this] { return disk_health(); });
   services_.metrics().add_source(disk_metrics_.get());
   return {};

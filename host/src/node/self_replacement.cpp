@@ -13,16 +13,11 @@ namespace {
 
 constexpr const char* kReplicaIsCorrupt = "replica-is-corrupt";
 
-std::string peers_obstacle(const OptionValues& options) {
-  const OptionValue* const peers = options.find("peers");
-  if (peers == nullptr || peers->tables.empty()) return "it has no peers";
-  const auto has_stopped = [](const OptionValues& peer) {
+bool does_a_peer_run(const OptionValue& peers) {
+  return !std::ranges::all_of(peers.tables, [](const OptionValues& peer) {
     const OptionValue* const address = peer.find("address");
     return address != nullptr && has_peer_stopped(address->string);
-  };
-  return std::ranges::all_of(peers->tables, has_stopped)
-             ? "none of its peers is running; start them, and then this node"
-             : "";
+  });
 }
 
 }  // namespace
@@ -66,21 +61,16 @@ Result<std::unique_ptr<Node>> SelfReplacement::start(NodeParts parts, Log& log,
   const std::optional<PlannedComponent>& strategy = again->plan.replication;
   if (!strategy) return started;
   auto& files = engine::posix_file_system();
-  const std::string& cause = started.error().message();
-  std::string obstacle =
-      configured_obstacle(again->settings, KVH_TRAIT_HEALS, names_other_strategy);
-  if (obstacle.empty() && read_feature_level(files, data_dir) < kHealingLevel) {
-    obstacle = "its cluster is not known to have feature level " + std::to_string(kHealingLevel);
-  }
-  if (obstacle.empty()) obstacle = replacement_obstacle(files, data_dir, strategy->component.name);
-  if (obstacle.empty()) obstacle = peers_obstacle(strategy->values);
-  if (!obstacle.empty()) return replacement_refusal(cause, obstacle);
-
+  const OptionValue* const peers = strategy->values.find("peers");
+  const bool has_peers = peers != nullptr && !peers->tables.empty();
   KVHOST_TRY_ASSIGN(lock_, files.lock(data_dir + "/LOCK"));
-  const auto pulse = PulseFile::open(files, data_dir);
-  if (!pulse) return replacement_refusal(cause, pulse.error().message());
+  KVHOST_TRY_ASSIGN(
+      again->rejoin,
+      start_on_scratch(files,
+                       {data_dir, strategy->component.name, started.error().message(),
+                        configured_obstacle(again->settings, KVH_TRAIT_HEALS, names_other_strategy),
+                        has_peers, has_peers && does_a_peer_run(*peers)}));
   scratch_ = again->settings.data_dir = data_dir + "/" + kScratchDirectory;
-  again->rejoin = {cause, pulse->found().value_or(PulseMemory()).cluster, std::nullopt};
   return Node::start(std::move(*again), log, control);
 }
 

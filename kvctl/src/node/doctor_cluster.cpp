@@ -2,10 +2,10 @@
 #include <set>
 
 #include "cluster/one_cluster.hpp"
-#include "kvhost/shell_text.hpp"
 #include "node/doctor.hpp"
 #include "shard/shard_access.hpp"
 #include "support/cluster_findings.hpp"
+#include "support/newest_data.hpp"
 
 namespace kvhost::kvctl {
 namespace {
@@ -55,50 +55,12 @@ void look_at_size(const std::vector<Member>& members, std::vector<Finding>& find
   pair.is_warning = true;
 }
 
-// Members that were restored from snapshots of different moments refuse each other.
-void look_at_rollbacks(const std::vector<Member>& members, std::vector<Finding>& findings) {
-  std::set<std::string> refused;
-  std::vector<const Member*> candidates;
+void look_at_newest_data(const std::vector<Member>& members, std::vector<Finding>& findings) {
+  std::vector<support::NodeStatus> reached;
   for (const Member& member : members) {
-    if (!has_joined(member) || !member.status.disk) continue;
-    refused.insert(member.status.disk->refused_members.begin(),
-                   member.status.disk->refused_members.end());
-    candidates.push_back(&member);
+    if (member.reached()) reached.push_back(member.status);
   }
-  const auto lacks_leader = [](const Member* member) {
-    return support::is_leaderless(support::view_of(member->status));
-  };
-  if (refused.empty() || !std::ranges::all_of(candidates, lacks_leader)) return;
-  // The operator has chosen already. The others' data is older, but only they have a log.
-  const auto seed = std::ranges::find_if(members, [](const Member& member) {
-    return member.reached() && member.applied_index() == 0 && member.status.engine &&
-           member.status.engine->version != 0;
-  });
-  if (seed != members.end()) {
-    findings.push_back({"newest data", seed->node() + " was recovered or restored",
-                        "to form the cluster from its data, restart the other members with their "
-                        "data directories moved aside"});
-    return;
-  }
-  // A member's term also rises without writes, so it says less than being refused by nobody.
-  const Member* const newest = std::ranges::max(candidates, {}, [&](const Member* member) {
-    return std::pair(!refused.contains(member->node()),
-                     support::view_of(member->status).last_index);
-  });
-  const bool are_all = candidates.size() > support::view_of(newest->status).peers.size();
-  const auto intact = static_cast<std::size_t>(std::ranges::count_if(
-      candidates, [&](const Member* member) { return !refused.contains(member->node()); }));
-  std::string first = are_all ? "" : "first start the other members";
-  if (2 * intact > support::view_of(newest->status).peers.size() + 1) {
-    first = newest->elects() ? "wait for an election"
-                             : "run `kvctl cluster promote " + shell_word(newest->node()) + "`";
-  }
-  findings.push_back(
-      {"newest data",
-       newest->node() + " has the newest data" + (are_all ? "" : " of the members that answer"),
-       (first.empty() ? "" : first + ". If no quorum returns, ") +
-           "stop all members, run `kvctl cluster recover DATA_DIR` on " + newest->node() +
-           ", and start the others with their data directories moved aside"});
+  if (auto newest = support::newest_data(reached)) findings.push_back(std::move(*newest));
 }
 
 void look_at_endpoints(const std::vector<Member>& members, std::vector<Finding>& findings) {
@@ -114,7 +76,7 @@ void look_at_endpoints(const std::vector<Member>& members, std::vector<Finding>&
 
 void look_at_group(const std::vector<Member>& members, std::vector<Finding>& findings) {
   look_at_endpoints(members, findings);
-  look_at_rollbacks(members, findings);
+  look_at_newest_data(members, findings);
   look_at_size(members, findings);
   look_at_identities(members, findings);
   look_at_bootstrap(members, findings);

@@ -8,7 +8,7 @@ add_library(kvhost_leader_follower_protocol STATIC
   protocol/leader.cpp protocol/log_tail.cpp protocol/member_changes.cpp protocol/members.cpp
   protocol/peers.cpp protocol/read_rounds.cpp protocol/replica.cpp protocol/replica_log.cpp
   protocol/replicator.cpp protocol/requests.cpp protocol/roles.cpp protocol/storage.cpp
-  protocol/voter.cpp protocol/common_base.cpp
+  protocol/voter.cpp protocol/common_base.cpp protocol/host_contact.cpp
   wire/checksum.cpp wire/frame.cpp wire/hello.cpp wire/message_codec.cpp)
 kvhost_unity(kvhost_leader_follower_protocol)
 target_include_directories(kvhost_leader_follower_protocol PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})

@@ -130,7 +130,7 @@ TEST_CASE("another directory must have joined later") {
 }
 
 TEST_CASE("the board refuses only members of its own cluster, from the feature level on") {
-  ReportBoard board("node1");
+  ReportBoard board("node1", 1);
   board.change_memory([](PulseMemory& memory) { memory.cluster = 5; });
   HealthReport report;
   report.process = 77;

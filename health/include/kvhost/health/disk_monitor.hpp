@@ -6,23 +6,19 @@
 // - The replicas are compared: comparisons.hpp, replica_checks.hpp, digest_worker.hpp.
 // - A node whose log hangs is not ready, and gives up the leadership: this class.
 //
-// Threads:   its own, twice a second, which never waits for the disk. look_at_files() on one that
-//            may. open(), start() and stop() on the control thread, and the rest on any.
-// Lifetime:  open it before the strategy is attached, and start it afterwards. Call stop() before
-//            the strategy stops, and release() between that and closing the engine.
+// Threads:   it has none. Each of its four steps runs on one thread, and look() never waits for the
+//            disk. open() and close() run while no step does, and the rest on any thread.
+// Lifetime:  open it before the strategy is attached, and call look() only while it is attached.
+//            Call close() before the engine is closed.
 // Errors:    open() fails if the pulse cannot be read.
 #pragma once
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 
-#include "kvhost/datadir/saved_section.hpp"
 #include "kvhost/health/digest_worker.hpp"
 #include "kvhost/health/handover.hpp"
 #include "kvhost/health/pulse.hpp"
@@ -30,6 +26,7 @@
 #include "kvhost/health/rejoiner.hpp"
 #include "kvhost/health/replica_checks.hpp"
 #include "kvhost/health/table_checks.hpp"
+#include "replica/replica_monitor.hpp"
 #include "request/node_view.hpp"
 #include "support/checked_mutex.hpp"
 
@@ -39,26 +36,28 @@ class DiskMonitor final : public ReplicaMonitor {
  public:
   struct Parts {
     engine::FileSystem& files;
+    MonitoredNode& node;
+    Ordering* strategy;  // null on a standalone node, and if the strategy has no peers
+    engine::Logger& log;
+  };
+  struct Settings {
     std::string data_dir;  // never the scratch directory
     std::string node_id;
-    engine::Engine& engine;
-    // None on a standalone node, and if the strategy has no peers.
-    std::optional<RunningStrategy> strategy;
-    engine::Logger& log;
-    std::chrono::milliseconds check_interval;
+    std::chrono::milliseconds check_interval{};
     bool is_lossy = false;
-    // These two are as in Rejoiner::Parts.
-    std::string replacement_obstacle;
-    std::function<bool()> stop_node;
-    // Whether clients wait for a call into a plugin other than the strategy.
-    std::function<bool()> plugin_hangs;
+    std::string replacement_obstacle;  // as in Rejoiner::Parts
   };
-  static Result<std::unique_ptr<DiskMonitor>> open(Parts parts, RejoinStart start);
+  static Result<std::unique_ptr<DiskMonitor>> open(Parts parts, Settings settings,
+                                                   RejoinStart start);
+  void close();
 
-  void start();
+  // The steps. read_some() returns whether more remains to be read.
+  static constexpr std::chrono::milliseconds kLookInterval{500};
+  static constexpr std::chrono::milliseconds kBeatInterval{250};
+  void look();
   void look_at_files(bool is_disk_low);
-  void stop() { thread_ = {}; }
-  void release();
+  void beat();
+  bool read_some();
 
   support::DiskHealth health() const;
   std::optional<DiskObstacle> obstacle() const;
@@ -70,26 +69,28 @@ class DiskMonitor final : public ReplicaMonitor {
   uint64_t conditions() const override;
   bool log_lost(std::string_view cause) override;
   void compare(uint64_t index, uint64_t now_ms, Result<engine::DigestScan> scan) override;
+  void compare(uint64_t index, uint64_t now_ms, DigestSlices slices);
   void installed() override;
   bool is_withdrawn() const override { return is_withdrawn_.load(std::memory_order_relaxed); }
   bool may_lead() const override;
 
  private:
-  DiskMonitor(Parts parts, RejoinStart start);
+  DiskMonitor(Parts parts, Settings settings, RejoinStart start);
   bool has_level() const;
-  void look();
-  void look_at_cluster(const RunningStrategy& strategy, bool is_due);
-  void look_at_hang(const RunningStrategy& strategy, const ClusterHealth& cluster);
+  bool does_log_hang() const;
+  void look_at_cluster(Ordering& strategy, bool is_due);
+  void look_at_hang(Ordering& strategy, const ClusterHealth& cluster);
   void publish(const ClusterHealth& cluster);
 
   const Parts with_;
-  mutable ReportBoard board_{with_.node_id};
+  const Settings settings_;
+  mutable ReportBoard board_{settings_.node_id, with_.node.random_id()};
   Rejoiner rejoiner_;
-  TableChecks tables_{with_.files, with_.data_dir, with_.engine, with_.log};
+  TableChecks tables_{with_.files, settings_.data_dir, with_.node, with_.log};
   std::unique_ptr<Pulse> pulse_;
   std::unique_ptr<DigestWorker> digests_;
 
-  // Only the monitor's thread uses these.
+  // Only look() uses these.
   CheckSchedule schedule_;
   std::optional<ReplicaChecks> checks_;
   std::optional<RejoinDesk> desk_;
@@ -101,8 +102,6 @@ class DiskMonitor final : public ReplicaMonitor {
   std::atomic<bool> do_all_hang_{false};
   mutable support::CheckedMutex mutex_;
   support::DiskHealth found_ KVHOST_UNDER(mutex_);
-  std::condition_variable_any stopping_;
-  std::jthread thread_;
 };
 
 }  // namespace kvhost::host

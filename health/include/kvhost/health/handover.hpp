@@ -4,7 +4,7 @@
 // Errors:    none. A transfer that fails is tried again at a later call, with the next candidate.
 #pragma once
 
-#include <chrono>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -17,10 +17,10 @@ class Handover {
  public:
   // `why` begins the line in the log.
   void attempt(Ordering& ordering, const std::vector<std::string>& candidates,
-               const std::string& why, engine::Logger& log);
+               const std::string& why, int64_t now_ms, engine::Logger& log);
 
  private:
-  std::chrono::steady_clock::time_point next_;
+  int64_t next_ms_ = 0;
   std::size_t attempts_ = 0;
 };
 

@@ -1,19 +1,16 @@
 // Keeps DATA_DIR/PULSE beating, and its content in step with the report board.
 //
-// Threads:   its own, which may hang on the disk; the methods on any.
+// Threads:   step() on one, which may hang on the disk; the other methods on any.
 // Lifetime:  borrows its parts.
 // Errors:    start() fails if the file cannot be read. A write that fails is logged and repeated.
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
-#include <functional>
 #include <memory>
 #include <string>
-#include <thread>
 
-#include "kvhost/abi/replication.h"
 #include "kvhost/engine/logger.hpp"
+#include "kvhost/health/monitored_node.hpp"
 #include "kvhost/health/report_board.hpp"
 #include "support/checked_mutex.hpp"
 
@@ -24,16 +21,17 @@ class Pulse {
   struct Parts {
     ReportBoard& board;
     engine::Logger& log;
-    std::function<kvh_position()> applied;
+    MonitoredNode& node;
     bool is_lossy = false;
   };
   // When it returns, the board has the file's memory and, unless a write has failed, this run.
   static Result<std::unique_ptr<Pulse>> start(engine::FileSystem& files,
                                               const std::string& data_dir, Parts parts);
+
+  // Beats if that is due. Call it four times a second.
+  void step();
   // Stores the board's memory a last time.
-  ~Pulse();
-  Pulse(const Pulse&) = delete;
-  Pulse& operator=(const Pulse&) = delete;
+  void close();
 
   // The board learns of it after the next beat, so a crash cannot bring a withdrawn member back.
   void withdraw() { must_withdraw_ = true; }
@@ -41,18 +39,18 @@ class Pulse {
   std::string failure() const;
 
  private:
-  Pulse(PulseFile file, Parts parts) : with_(std::move(parts)), file_(std::move(file)) {}
-  void run(const std::stop_token& stop);
+  Pulse(PulseFile file, Parts parts) : with_(parts), file_(std::move(file)) {}
   void beat(const kvh_position& applied);
 
   const Parts with_;
   PulseFile file_;
   PulseMemory stored_;
+  int64_t beaten_ms_ = with_.node.steady_ms();
+  int64_t written_ms_ = beaten_ms_;  // when the applied index last rose
+  uint64_t index_ = 0;
   std::atomic<bool> must_withdraw_{false};
   mutable support::CheckedMutex mutex_;
-  std::condition_variable_any stopping_;
   std::string failure_ KVHOST_UNDER(mutex_);
-  std::jthread thread_;
 };
 
 }  // namespace kvhost::host

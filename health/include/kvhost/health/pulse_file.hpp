@@ -11,6 +11,7 @@
 // Format:    docs/formats/pulse.md
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -46,7 +47,8 @@ struct PulseMemory {
 class PulseFile {
  public:
   // Begins a new run, which only beat() stores.
-  static Result<PulseFile> open(engine::FileSystem& files, std::string data_dir);
+  static Result<PulseFile> open(engine::FileSystem& files, std::string data_dir,
+ const std::function<uint64_t()>& random_id = random_health_id);
 
   // As open() found it. None if the file was missing.
   const std::optional<PulseMemory>& found() const { return found_; }

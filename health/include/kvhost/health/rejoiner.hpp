@@ -5,11 +5,11 @@
 // Errors:    if the member cannot replace itself, the node is stopped with a CORRUPTION.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
 
 #include "kvhost/engine/logger.hpp"
+#include "kvhost/health/monitored_node.hpp"
 #include "kvhost/health/rejoin_files.hpp"
 #include "kvhost/health/report_board.hpp"
 #include "request/ordering.hpp"
@@ -32,8 +32,17 @@ struct RejoinEnd {
   Status failure;
 };
 
-// The error with which a node exits that cannot replace itself.
-Status replacement_refusal(const std::string& cause, const std::string& obstacle);
+// What the configuration says about a node whose start has failed with a CORRUPTION.
+struct CorruptStart {
+  std::string data_dir;
+  std::string strategy;
+  std::string cause;
+  std::string obstacle;  // as in Rejoiner::Parts
+  bool has_peers = false;
+  bool does_a_peer_run = false;
+};
+// How that node starts on its scratch directory, or the error with which it exits instead.
+Result<RejoinStart> start_on_scratch(engine::FileSystem& files, const CorruptStart& start);
 
 class Rejoiner {
  public:
@@ -45,8 +54,7 @@ class Rejoiner {
     engine::Logger& log;
     // Why the configuration or the strategy rules a replacement out, or nothing.
     std::string obstacle;
-    // Asks the node to stop. Returns false if it is stopping already.
-    std::function<bool()> stop;
+    MonitoredNode& node;
   };
   Rejoiner(Parts parts, RejoinStart start);
 

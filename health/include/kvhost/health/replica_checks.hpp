@@ -8,29 +8,32 @@
 #include <string>
 #include <vector>
 
-#include "kvhost/datadir/saved_section.hpp"
 #include "kvhost/health/comparisons.hpp"
+#include "kvhost/engine/logger.hpp"
+#include "kvhost/health/monitored_node.hpp"
 #include "kvhost/health/report_board.hpp"
+#include "request/ordering.hpp"
 
 namespace kvhost::host {
 
 class ReplicaChecks {
  public:
-  ReplicaChecks(RunningStrategy strategy, ReportBoard& board, engine::Logger& log,
+  ReplicaChecks(Ordering& ordering, MonitoredNode& node, ReportBoard& board, engine::Logger& log,
                 uint64_t interval_ms)
-      : strategy_(strategy), board_(board), log_(log), starter_(interval_ms) {}
+      : ordering_(ordering), node_(node), board_(board), log_(log), starter_(interval_ms) {}
 
   // Whether all members apply the same batches in the same way, and know the comparison entry.
   bool can_compare(const ClusterHealth& cluster) const;
-  // `is_due`: a new interval has begun. `now_ms` is the store's time.
-  void look(const ClusterHealth& cluster, bool is_due, uint64_t now_ms);
+  // `is_due`: a new interval has begun.
+  void look(const ClusterHealth& cluster, bool is_due);
   std::vector<std::string> differing_members() const { return differences_.members(); }
   bool must_withdraw() const { return differences_.must_withdraw(); }
 
  private:
   void evaluate(const ClusterHealth& cluster);
 
-  const RunningStrategy strategy_;
+  Ordering& ordering_;
+  MonitoredNode& node_;
   ReportBoard& board_;
   engine::Logger& log_;
   Differences differences_;

@@ -16,7 +16,7 @@ namespace kvhost::host {
 
 class ReportBoard {
  public:
-  explicit ReportBoard(std::string node_id);
+  ReportBoard(std::string node_id, uint64_t process);
 
   HealthReport own() const;
   // `change` runs under the lock. The fields that memory() holds are not its to change.

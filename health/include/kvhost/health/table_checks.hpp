@@ -1,32 +1,28 @@
-// Notices the corrupt tables that any read of the database has met, and scrubs the rest.
+// Notices the corrupt tables that any read of the database has met.
 //
-// Threads:   look() and scrub() each on one thread; the rest on any.
-// Lifetime:  borrows its parts. Destroy it after the engine is closed, which ends a scrub.
+// Threads:   look() on one; the rest on any.
+// Lifetime:  borrows its parts.
 // Errors:    none; findings are logged.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <string>
-#include <thread>
 
-#include "kvhost/engine/engine.hpp"
 #include "kvhost/engine/file_system.hpp"
 #include "kvhost/engine/logger.hpp"
+#include "kvhost/health/monitored_node.hpp"
 #include "support/checked_mutex.hpp"
 
 namespace kvhost::host {
 
 class TableChecks {
  public:
-  TableChecks(engine::FileSystem& files, std::string data_dir, engine::Engine& engine,
+  TableChecks(engine::FileSystem& files, std::string data_dir, MonitoredNode& node,
               engine::Logger& log)
-      : files_(files), data_dir_(std::move(data_dir)), engine_(engine), log_(log) {}
+      : files_(files), data_dir_(std::move(data_dir)), node_(node), log_(log) {}
 
   // May wait for the disk.
   void look();
-  // Starts a scrub in the background, unless the last one still runs.
-  void scrub();
   // A checkpoint has replaced the database.
   void installed();
 
@@ -37,14 +33,12 @@ class TableChecks {
  private:
   engine::FileSystem& files_;
   const std::string data_dir_;
-  engine::Engine& engine_;
+  MonitoredNode& node_;
   engine::Logger& log_;
   mutable support::CheckedMutex mutex_;
   std::string corrupt_table_ KVHOST_UNDER(mutex_);
   uint64_t installs_ KVHOST_UNDER(mutex_) = 0;
   uint64_t rebuilds_ KVHOST_UNDER(mutex_) = 0;
-  std::atomic<bool> is_scrubbing_{false};
-  std::jthread scrubber_;
 };
 
 }  // namespace kvhost::host

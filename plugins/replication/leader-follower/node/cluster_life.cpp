@@ -87,7 +87,7 @@ Status ClusterNode::start() {
   work_.emplace(loop_.get_executor());
   boost::asio::post(loop_, [this] {
     mesh_->start();
-    mesh_->set_targets(targets());
+    mesh_->set_targets(replica_->targets());
     replica_->state_durable(machine_.durable().index);
     replica_->start(now(), actions_);
     tick();

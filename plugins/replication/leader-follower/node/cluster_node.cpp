@@ -8,6 +8,7 @@
 
 #include "kvhost/replication_wire.hpp"
 #include "kvhost/size_text.hpp"
+#include "protocol/host_contact.hpp"
 
 namespace kvhost::leader_follower {
 
@@ -154,7 +155,7 @@ void ClusterNode::perform(Actions actions) {
   for (auto& answer : actions.answers) deliver(std::move(answer));
   for (const NodeKey peer : actions.checkpoints) transfers_->offer(peer);
   if (actions.members_changed) {
-    mesh_->set_targets(targets());
+    mesh_->set_targets(replica_->targets());
     drop_former_members();
   }
   if (actions.greet_anew) {
@@ -219,22 +220,8 @@ void ClusterNode::drop_former_members() {
 }
 
 Status ClusterNode::admit(const Hello& hello) {
-  if (Status refusal = replica_->admit(hello.peer); !refusal) {
-    // A member that replaces itself asks through its report, and gets the answer through ours.
-    const uint64_t own = replica_->state().incarnation;
-    const bool is_rival = own != 0 && hello.peer.incarnation != 0 && hello.peer.incarnation != own;
-    if (!is_rival && hello.peer.key() != replica_->self()) {
-      static_cast<void>(machine_.peer_report(hello.peer.id, hello.report));
-    }
-    // Waiting cannot help a node that has other data.
-    if (hello.peer.data_version != 0 && hello.peer.incarnation != replica_->state().incarnation) {
-      replica_->cancel_join(hello.peer.key(), refusal, actions_);
-    }
-    return refusal;
-  }
-  const Status reported = machine_.peer_report(hello.peer.id, hello.report);
-  if (!reported.is_ok()) replica_->cancel_join(hello.peer.key(), reported, actions_);
-  return reported;
+  const auto take_report = [&] { return machine_.peer_report(hello.peer.id, hello.report); };
+  return admit_peer(*replica_, hello.peer, take_report, actions_);
 }
 
 void ClusterNode::accept(const Accepted& accepted) {
@@ -358,16 +345,6 @@ Status ClusterNode::check_room() const {
   return {StatusCode::NO_SPACE, "the disk of the leader, " + node_.node_id + ", is full"};
 }
 
-// What the cluster agreed on, at the addresses that this node's file knows: they may be written
-// differently for each node, and a leader that listens on all interfaces tells no address.
-std::vector<Member> ClusterNode::targets() const {
-  std::vector<Member> all = replica_->others();
-  for (Member& member : all) {
-    if (const Member* const listed = options_.members.find(member.key())) member = *listed;
-  }
-  return all;
-}
-
 void ClusterNode::on_message(NodeKey from, Message message) {
   if (!failure_.is_ok()) return;
   if (auto* offer = std::get_if<CheckpointOffer>(&message)) {
@@ -414,18 +391,10 @@ void ClusterNode::tick() {
                                   "write_quorum nodes before the deadline"));
   }
   if (time - last_view_ >= kViewAge) {
-    heed_host();
+    if (failure_.is_ok()) heed_host(*replica_, machine_.facts().conditions, actions_);
     refresh_view();
   }
   touch();
-}
-
-void ClusterNode::heed_host() {
-  if ((machine_.facts().conditions & KVH_STATE_CORRUPT) == 0 || !failure_.is_ok()) return;
-  if (replica_->members().count() == 1 || replica_->state().installing) return;
-  replica_->state_corrupt(
-      {StatusCode::CORRUPTION, "a read has found a corrupt table, which the node's log names"},
-      actions_);
 }
 
 // ---- the end

@@ -92,7 +92,6 @@ class ClusterNode {
   ReplicaSettings replica_settings() const;
   void make_parts();
   void journal_reached(uint64_t sequence);
-  std::vector<Member> targets() const;
   Nanos deadline_of(const kvh_call& call) const;
   static Nanos now();
 
@@ -118,8 +117,6 @@ class ClusterNode {
   // Not OK: this node leads, and its disk is full.
   Status check_room() const;
   void tick();
-  // Starts a rebuild if the host has found a corrupt table.
-  void heed_host();
   void fail(const Status& why);
   void refuse_all(const Status& why);
 

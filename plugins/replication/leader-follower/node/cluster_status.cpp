@@ -4,23 +4,12 @@
 #include <utility>
 
 #include "node/cluster_node.hpp"
+#include "protocol/host_contact.hpp"
 
 namespace kvhost::leader_follower {
 namespace {
 
 namespace json = boost::json;
-
-uint32_t role_number(const Replica& replica) {
-  switch (replica.role()) {
-    case Role::kLeader:
-      return KVH_ROLE_LEADER;
-    case Role::kCandidate:
-      return KVH_ROLE_CANDIDATE;
-    case Role::kFollower:
-      break;
-  }
-  return replica.is_fresh() ? KVH_ROLE_LEARNER : KVH_ROLE_FOLLOWER;
-}
 
 const char* role_name(uint32_t role) {
   constexpr const char* kNames[] = {"none", "leader", "follower", "candidate", "learner"};
@@ -47,34 +36,6 @@ json::object peer_json(const Replica& replica, const Member& member, const Mesh&
   }
   if (!is_connected) one["problem"] = mesh.problem_of(member.id);
   return one;
-}
-
-// The part of the view that the protocol and the links know.
-StrategyView view_of(const Replica& replica, const Mesh& mesh, Nanos now) {
-  StrategyView view{.leader = replica.leader() != 0 ? replica.name_of(replica.leader()) : "",
-                    .address = mesh.address(),
-                    .instance = std::to_string(replica.state().incarnation),
-                    .term = replica.epoch().counter,
-                    .leader_commit_index = replica.leader_commit_index(),
-                    .write_quorum = replica.members().chosen_write_quorum,
-                    .lacks_quorum = replica.role() == Role::kLeader && replica.lacks_quorum(now),
-                    .corruption = replica.corruption().message()};
-  if (!replica.is_member()) view.membership = KVH_MEMBERSHIP_REMOVED;
-  if (replica.is_fresh()) view.membership = KVH_MEMBERSHIP_WAITING;
-  for (const Member& member : replica.others()) {
-    const auto at = replica.peers().find(member.key());
-    const bool is_known = at != replica.peers().end();
-    const bool is_connected = is_known && at->second.is_up;
-    const bool is_joining = is_known && (at->second.is_learner || at->second.is_newcomer());
-    view.peers.push_back({.id = member.id,
-                          .address = member.address,
-                          .is_connected = is_connected,
-                          .vote = is_joining ? KVH_VOTE_JOINING : KVH_VOTE_COUNTS,
-                          .match_index = replica.match_index(member.key()),
-                          .instance = view.instance,
-                          .problem = is_connected ? "" : mesh.problem_of(member.id)});
-  }
-  return view;
 }
 
 }  // namespace
@@ -113,8 +74,12 @@ void ClusterNode::refresh_view() {
   view["promotions"] = replica.counters().promotions;
   view["snapshots_sent"] = transfers_->sent();
   view["snapshots_received"] = transfers_->received();
-  std::string obstacle = failure_.is_ok() ? replica.obstacle(last_view_) : failure_.message();
-  StrategyView typed = view_of(replica, *mesh_, last_view_);
+  StrategyView typed = view_of(replica, last_view_);
+  std::string obstacle = failure_.is_ok() ? typed.obstacle : failure_.message();
+  typed.address = mesh_->address();
+  for (StrategyView::Peer& peer : typed.peers) {
+    if (!peer.is_connected) peer.problem = mesh_->problem_of(peer.id);
+  }
   typed.cluster = options_.cluster_id;
   view["serves_reads"] = typed.serves_reads = obstacle.empty();
   if (obstacle.empty()) obstacle = check_room().message();

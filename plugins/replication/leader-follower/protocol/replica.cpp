@@ -394,4 +394,12 @@ std::vector<Member> Replica::others() const {
   return list;
 }
 
+std::vector<Member> Replica::targets() const {
+  std::vector<Member> all = others();
+  for (Member& member : all) {
+    if (const Member* const listed = settings_.members.find(member.key())) member = *listed;
+  }
+  return all;
+}
+
 }  // namespace kvhost::leader_follower

@@ -133,6 +133,9 @@ class Replica {
   uint64_t last_batch_index() const { return log_.last_batch_index(); }
   // The other nodes to be linked with: members, and one that is about to become a member.
   std::vector<Member> others() const;
+  // The same, at the addresses that this node's file has for them. Each node's file may write them
+  // differently, and a leader that listens on all interfaces announces no address.
+  std::vector<Member> targets() const;
   // Why this node does not serve writes, in words; empty when it does.
   std::string obstacle(Nanos now) const { return roles_.obstacle(now); }
   uint64_t backlog_bytes() const { return log_.backlog_bytes(); }

@@ -1,0 +1,48 @@
+// What the healing code reads of its node and asks of it, apart from the files and the strategy.
+// A simulation implements it to run several nodes in one thread, with its own time and chance.
+//
+// Threads:   any. Only the methods that say so wait for the disk.
+// Lifetime:  it outlives the DiskMonitor.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "kvhost/abi/replication.h"
+
+namespace kvhost::host {
+
+class MonitoredNode {
+ public:
+  virtual ~MonitoredNode() = default;
+
+  // A monotonic time, which includes suspensions of the machine.
+  virtual int64_t steady_ms() const = 0;
+  // The time by which keys expire.
+  virtual uint64_t store_ms() const = 0;
+  // A number of 48 bits that is not 0.
+  virtual uint64_t random_id() = 0;
+  virtual uint64_t database_id() const = 0;
+
+  // These four require a strategy with peers.
+  virtual uint64_t feature_level() const = 0;
+  virtual uint32_t role() const = 0;
+  virtual kvh_position applied() const = 0;
+  // Whether a change of the strategy has stopped the writes.
+  virtual bool is_sealed() const = 0;
+
+  // As in kvhost/engine/disk_faults.hpp.
+  virtual std::chrono::nanoseconds longest_log_wait() const = 0;
+  virtual std::vector<std::string> take_corrupt_tables() = 0;
+  // Starts a scrub in the background, unless the last one still runs.
+  virtual void scrub() = 0;
+
+  // Whether clients wait for a call into a plugin other than the strategy.
+  virtual bool plugin_hangs() const = 0;
+  // Asks the node to stop. Returns false if it is stopping already.
+  virtual bool stop() = 0;
+};
+
+}  // namespace kvhost::host

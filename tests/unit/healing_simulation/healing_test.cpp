@@ -1,0 +1,43 @@
+// The rules of healing under random, overlapping faults. docs/maintaining/TESTING.md explains the
+// variables KVHOST_SIMULATION_….
+#include <catch2/catch.hpp>
+#include <chrono>
+#include <cstdlib>
+#include <iostream>
+
+#include "unit/healing_simulation/story.hpp"
+
+namespace kvhost::simulation {
+namespace {
+
+uint64_t setting(const char* name, uint64_t otherwise) {
+  const char* const text = std::getenv(name);
+  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
+}
+
+// Runs seeds until either limit is reached. A failing one does not end the run.
+Tally run_seeds(uint64_t first, uint64_t count, std::chrono::seconds limit) {
+  const uint64_t only = setting("KVHOST_SIMULATION_SEED", 0);
+  first = only != 0 ? only : setting("KVHOST_SIMULATION_FIRST", first);
+  count = only != 0 ? 1 : setting("KVHOST_SIMULATION_SEEDS", count);
+  const auto end = std::chrono::steady_clock::now() + limit;
+  Tally tally;
+  for (uint64_t seed = first; seed < first + count && std::chrono::steady_clock::now() < end;
+       ++seed) {
+    const Outcome outcome = run_story(seed, only != 0, tally);
+    ++tally["stories"];
+    if (outcome.problem.empty()) continue;
+    FAIL_CHECK("KVHOST_SIMULATION_SEED=" << seed << " " << outcome.problem << "\n" << outcome.story);
+  }
+  for (const auto& [what, times] : tally) std::cout << times << '\t' << what << '\n';
+  return tally;
+}
+
+}  // namespace
+
+TEST_CASE("healing keeps its rules in random stories") {
+  Tally tally = run_seeds(1, 400, std::chrono::hours(24));
+  CHECK(tally["stories"] != 0);
+}
+
+}  // namespace kvhost::simulation

@@ -1,0 +1,210 @@
+#include "unit/healing_simulation/record.hpp"
+
+#include <algorithm>
+
+#include "unit/healing_simulation/process.hpp"
+
+namespace kvhost::simulation {
+namespace {
+
+constexpr Nanos kStep = 500 * kMillisecond;
+// In this time a fact is stored and reported, and every peer in contact has acted on it.
+constexpr Nanos kSpreading = 3 * kSecond;
+// A handover or a new greeting interrupts the writes for less than this.
+constexpr Nanos kLongestInterruption = 4 * kSecond;
+
+// A checkpoint that the receiver's log could also have led to does not serve to catch up.
+bool is_rebuild(const Machine& receiver, const State& copy) {
+  const lf::Replica& replica = receiver.process->replica();
+  return replica.is_corrupt() && !replica.is_fresh() &&
+         copy.applied.index <= replica.log().last_index() + 2;
+}
+
+}  // namespace
+
+void Record::start() {
+  acknowledged_at_ = disturbed_at_ = world_.time.now();
+  step();
+}
+
+void Record::count(std::string_view what) {
+  const auto found = tally_.find(what);
+  ++(found == tally_.end() ? tally_[std::string(what)] : found->second);
+}
+
+void Record::broken(int rule, const std::string& what) {
+  world_.time.end("rule " + std::to_string(rule) + ": " + what);
+}
+
+void Record::lost(const std::string& what) {
+  if (!has_unwitnessed_rollback_) return broken(1, what);
+  if (!world_.time.has_ended()) count("excused: a rollback had no witness");
+  world_.time.end("");
+}
+
+Record::Notes& Record::notes_of(const Machine& machine) {
+  Notes& notes = notes_[&machine];
+  if (notes.run != machine.run) notes = {machine.run, 0, 0, 0, {}};
+  return notes;
+}
+
+// ---- the client
+
+void Record::step() {
+  world_.time.after(kStep, [this] { step(); });
+  write();
+  check_availability();
+  for (Machine& machine : world_.machines) {
+    if (machine.process != nullptr) check_member(machine);
+  }
+}
+
+void Record::write() {
+  Machine* const leader = world_.leader();
+  if (leader == nullptr || leader->is_paused) return;
+  const std::size_t number = next_write_++ % kMostWrites;
+  Strategy& strategy = leader->process->strategy();
+  strategy.write(number, [this, &strategy, number, before = acknowledged_](const Status& status) {
+    if (!status) return;
+    if ((before & ~strategy.state().writes).any()) lost("the leader lacks acknowledged writes");
+    acknowledged_.set(number);
+    acknowledged_at_ = world_.time.now();
+  });
+}
+
+bool Record::do_writes_succeed() const { return world_.time.now() - acknowledged_at_ < kSecond; }
+
+void Record::recovered(const Writes& kept) {
+  acknowledged_ &= kept;
+  disturb();
+}
+
+// ---- rule 1: no step gives up what may be the only copy
+
+bool Record::has_alarmed(const Machine& machine) const {
+  return machine.disk.alarmed_at != 0 && world_.time.now() - machine.disk.alarmed_at > kSpreading;
+}
+
+void Record::check_source(Machine& source, uint64_t flaw, const Machine& receiver) {
+  if (!has_alarmed(source) && !has_alarmed(receiver)) return;
+  for (const auto& [id, member] : members) {
+    const Disk& disk = member->disk;
+    if (disk.tables.flaw == flaw || !has_alarmed(*member) || disk.is_unopenable) continue;
+    if (member->process == nullptr || member->process->monitor().is_withdrawn()) continue;
+    broken(1, receiver.name() + " copies " + source.name() + ", which is known to differ from " + id);
+  }
+}
+
+void Record::installs(Machine& receiver, Machine& sender, const State& copy) {
+  count(is_rebuild(receiver, copy) ? "a rebuild ends" : "a member catches up by a checkpoint");
+  if (is_rebuild(receiver, copy)) check_source(sender, copy.flaw, receiver);
+  receiver.disk.alarmed_at = 0;
+  notes_of(receiver).failed_rebuilds.clear();
+}
+
+void Record::copy_began(Machine& receiver, const State& copy) {
+  if (!is_rebuild(receiver, copy)) return;
+  std::vector<Nanos>& attempts = notes_of(receiver).failed_rebuilds;
+  attempts.push_back(world_.time.now());
+  const std::size_t count = attempts.size();
+  if (receiver.lacks_space() && count > 2) {
+    broken(1, receiver.name() + " keeps copying although it lacks the space");
+  }
+  if (receiver.do_copies_fail && count > 5 && attempts.back() - attempts[count - 6] < 30 * kSecond) {
+    broken(2, receiver.name() + " repeats a failing rebuild without waiting longer");
+  }
+}
+
+// ---- rule 2: no step costs more availability than the fault did
+
+void Record::disturb() { disturbed_at_ = world_.time.now(); }
+
+void Record::check_availability() {
+  if (world_.time.now() - acknowledged_at_ < kLongestInterruption) return;
+  if (disturbed_at_ + 2 * kSpreading > acknowledged_at_) return;
+  // A rolled-back member must stop whenever it learns of that.
+  const auto is_rolled_back = [](const Machine& machine) { return machine.disk.is_rolled_back; };
+  if (std::ranges::any_of(world_.machines, is_rolled_back)) return disturb();
+  broken(2, "the writes have stopped although no fault has stopped them");
+}
+
+// ---- rule 3: no step changes the operator's membership
+
+void Record::commanded(Machine& leader, std::string_view command, std::string_view node) {
+  count("the host commands " + std::string(command));
+  const auto member = members.find(std::string(node));
+  if (command == "add" && member == members.end()) {
+    broken(3, "the leader adds " + std::string(node) + ", which the operator has removed");
+  } else if (command == "add") {
+    check_source(leader, leader.process->strategy().state().flaw, *member->second);
+  } else if (command == "remove" && member != members.end() && !member->second->has("REJOIN")) {
+    broken(3, "the leader removes " + member->second->name() + " for another machine");
+  }
+}
+
+// ---- rule 4: evidence of a rollback spreads
+
+void Record::rolled_back(Machine& machine, bool can_know) {
+  machine.disk.is_rolled_back = true;
+  machine.disk.can_know_of_rollback = can_know;
+}
+
+void Record::note_refusal(Machine& witness, Machine& suspect) {
+  const auto report = host::HealthReport::from_json(suspect.process->monitor().report());
+  const auto refused = host::HealthReport::from_json(witness.process->monitor().report())->refused;
+  if (std::ranges::count(refused, report->process) == 0 || suspect.hangs_since != 0) return;
+  Notes& notes = notes_of(suspect);
+  if (notes.refusals++ == 0) notes.refused_since = world_.time.now();
+  if (notes.refusals > 8 && world_.time.now() - notes.refused_since > kSpreading &&
+      suspect.capacity != 0) {
+    suspect.disk.can_know_of_rollback = true;
+  }
+}
+
+void Record::greeted(Machine& one, Machine& other, bool is_linked) {
+  for (auto [suspect, peer] : {std::pair(&one, &other), std::pair(&other, &one)}) {
+    if (!suspect->disk.is_rolled_back || suspect->process->replica().is_fresh()) continue;
+    if (!is_linked) {
+      note_refusal(*peer, *suspect);
+    } else if (suspect->disk.can_know_of_rollback) {
+      broken(4, suspect->name() + " links with " + peer->name() + " after its rollback was noticed");
+    } else {
+      has_unwitnessed_rollback_ = true;
+    }
+  }
+}
+
+// ---- rule 5, and false alarms
+
+void Record::check_member(Machine& machine) {
+  const support::DiskHealth health = machine.process->monitor().health();
+  Disk& disk = machine.disk;
+  if (health.differing_members.empty() && disk.alarmed_at != 0 && health.last_comparison_ms != 0) {
+    disk.alarmed_at = 0;
+  } else if (!health.differing_members.empty() && disk.alarmed_at == 0) {
+    disk.alarmed_at = world_.time.now();
+  }
+  if (machine.hangs_since != 0 && !has_alarmed(machine)) disk.alarmed_at = 0;
+  if (!health.corrupt_table.empty() && disk.block == Block::kIntact) {
+    broken(5, machine.name() + " has marked an intact table");
+  }
+  const bool heals = !health.replacement.empty() || !health.refused_members.empty() ||
+                     !health.differing_members.empty() || machine.process->replica().is_corrupt();
+  if (is_harmless_ && heals) broken(5, machine.name() + " raises an alarm without a fault");
+  if (has_unwitnessed_rollback_ || health.is_withdrawn) return;
+  if (machine.process->monitor().is_withdrawn() && !disk.is_rolled_back && !disk.is_unopenable) {
+    broken(4, machine.name() + " has stopped although its disk is intact");
+  }
+}
+
+// ---- rule 6
+
+void Record::exited(Machine& machine) {
+  world_.time.narrate(machine.name() + " exits: " + machine.exit.message());
+  count("a member exits");
+  if (!machine.has("damaged") && !machine.lacks_space() && !machine.has("SEED")) {
+    broken(6, machine.name() + " exits for a cause that would pass by itself");
+  }
+}
+
+}  // namespace kvhost::simulation
