@@ -16,12 +16,24 @@ uint64_t directory_of(const HealthReport& report) {
 
 }  // namespace
 
-void Differences::look(const ClusterHealth& cluster, bool is_voter) {
+void Differences::restore(const std::map<std::string, uint64_t>& stored) {
+  std::erase_if(differing_, [&](const auto& known) { return !stored.contains(known.first); });
+  for (const auto& [id, directory] : stored) differing_.try_emplace(id, Difference{directory, 0});
+}
+
+std::map<std::string, uint64_t> Differences::directories() const {
+  std::map<std::string, uint64_t> all;
+  for (const auto& [id, difference] : differing_) all[id] = difference.directory;
+  return all;
+}
+
+void Differences::look(const ClusterHealth& cluster, bool is_voter, bool is_view_current) {
   const Comparison& own = cluster.own.compared;
   std::map<uint64_t, uint64_t> votes{{own.digest, is_voter ? 1 : 0}};
   uint64_t voters = is_voter ? 1 : 0;
   bool has_one_release = true;
   std::map<std::string, Difference> differing;
+  if (!is_view_current) differing = differing_;
   for (const support::ViewPeer& member : cluster.view.peers) {
     voters += member.is_voter() ? 1 : 0;
     if (const auto known = differing_.find(member.id); known != differing_.end()) {
@@ -34,7 +46,7 @@ void Differences::look(const ClusterHealth& cluster, bool is_voter) {
     const HealthReport& peer = found->second;
     const bool has_same_index = own.index != 0 && peer.compared.index == own.index;
     const bool is_replaced =
-        differing.contains(member.id) && differing[member.id].directory != directory_of(peer);
+        peer.pulse && differing.contains(member.id) && differing[member.id].directory != directory_of(peer);
     if (peer.is_withdrawn || is_replaced ||
         (has_same_index && peer.compared.digest == own.digest)) {
       differing.erase(member.id);
@@ -52,6 +64,11 @@ void Differences::look(const ClusterHealth& cluster, bool is_voter) {
   must_withdraw_ = false;
   if (winner->second < majority) return;
   if (winner->first == own.digest || differing_.empty()) {
+    // A member that cannot use its data any more is outvoted for good.
+    std::erase_if(differing_, [&](const auto& known) {
+      const auto peer = cluster.peers.find(known.first);
+      return peer != cluster.peers.end() && (peer->second.rejoin || peer->second.has_stopped);
+    });
     first_outvoted_at_ = 0;
     return;
   }

@@ -19,7 +19,7 @@ bool serves(const support::ClusterView& view) {
 }
 
 bool lists(const support::ClusterView& view, const std::string& id) {
-  return std::ranges::count(view.peers, id, &support::ViewPeer::id) != 0;
+  return peer_named(view, id) != nullptr;
 }
 
 }  // namespace
@@ -46,8 +46,8 @@ Result<std::unique_ptr<DiskMonitor>> DiskMonitor::open(Parts parts, Settings set
   monitor->digests_ = std::make_unique<DigestWorker>(monitor->board_, parts.log);
   monitor->checks_.emplace(*parts.strategy, parts.node, monitor->board_, parts.log,
                            static_cast<uint64_t>(set.check_interval.count()));
-  monitor->desk_.emplace(*parts.strategy, parts.log);
-  monitor->is_withdrawn_ = monitor->rejoiner_.asks() || monitor->board_.memory().is_withdrawn;
+  monitor->desk_ = std::make_unique<RejoinDesk>(*parts.strategy, parts.node, parts.log);
+  monitor->update_withdrawn();
   return monitor;
 }
 
@@ -60,7 +60,10 @@ void DiskMonitor::beat() {
   if (pulse_ != nullptr) pulse_->step();
 }
 
-bool DiskMonitor::read_some() { return digests_ != nullptr && digests_->step(); }
+bool DiskMonitor::read_some() {
+  const bool has_read_table = tables_.step();
+  return (digests_ != nullptr && digests_->step()) || has_read_table;
+}
 
 bool DiskMonitor::has_level() const {
   return with_.strategy != nullptr && with_.node.feature_level() >= kHealingLevel;
@@ -84,42 +87,70 @@ void DiskMonitor::look() {
 void DiskMonitor::look_at_cluster(Ordering& strategy, bool is_due) {
   const support::ClusterView view = strategy.view();
   PeerReports peers = board_.peers(with_.node.steady_ms());
-  is_withdrawn_ = rejoiner_.asks() || board_.memory().is_withdrawn;
-  const bool leads = with_.node.role() == KVH_ROLE_LEADER && serves(view) && hanging_looks_ == 0 && !is_withdrawn_;
+  update_withdrawn();
+  board_.update([&, is_marked = !tables_.corrupt_table().empty()](HealthReport& own) {
+    own.is_corrupt = is_marked || !view.corruption.empty();
+    own.place = health_hash(view.address);
+  });
+  desk_->examine(view, peers, is_log_opened_);
+  look_as_leader(view, peers);
+  // Until it serves, a strategy may list the members of its configuration or of an old entry.
+  const bool is_view_current = serves(view) && view.commit_index >= view.leader_commit_index;
+  if (is_view_current && with_.node.applied().index >= view.leader_commit_index) {
+    board_.change_memory([&](PulseMemory& memory) {
+      std::erase_if(memory.peers, [&](const auto& peer) { return !lists(view, peer.first); });
+    });
+  }
+  const HealthReport own = board_.own();
+  PeerReports members = board_.members(with_.node.steady_ms());
+  std::erase_if(members, [&](const auto& peer) { return !lists(view, peer.first); });
+  const ClusterHealth cluster{own, members, view};
+  const Arbiter arbiter(cluster, settings_.node_id, with_.node);
+  look_at_hang(strategy, cluster, arbiter);
+  rebuilder_.look(arbiter, cluster, strategy.facts());
+  if (!checks_) return;
+  if (is_due && !checks_->can_compare(cluster)) with_.node.scrub();
+  checks_->look(cluster, is_due, is_view_current);
+  const bool withdraws = checks_->must_withdraw() && !is_withdrawn_ && pulse_ != nullptr;
+  publish({own, peers, view}, withdraws ? look_at_withdrawal(strategy, arbiter) : "");
+}
+
+void DiskMonitor::look_as_leader(const support::ClusterView& view, const PeerReports& peers) {
+  const bool leads =
+      with_.node.role() == KVH_ROLE_LEADER && serves(view) && hanging_looks_ == 0 && !is_withdrawn_;
   std::vector<RejoinAnswer> answers;
-  if (leads && has_level() && desk_) answers = desk_->look(view, peers, with_.node.steady_ms());
-  const auto adopted = leads ? refusal_to_adopt(view, peers) : std::nullopt;
+  std::optional<uint64_t> adopted;
+  if (leads && has_level()) {
+    const HealthReport own = board_.own();
+    const ClusterHealth cluster{own, peers, view};
+    const Arbiter arbiter(cluster, settings_.node_id, with_.node);
+    answers = desk_->answer(arbiter, cluster);
+    adopted = arbiter.refusal_to_adopt();
+  }
   board_.update([&](HealthReport& own) {
     own.leads = leads;
     own.answers = std::move(answers);
     own.refused.clear();
     if (adopted) own.refused.push_back(*adopted);
   });
-  // Until it serves, a strategy may list the members of its configuration or of an old entry.
-  if (serves(view) && with_.node.applied().index >= view.leader_commit_index) {
-    board_.change_memory([&](PulseMemory& memory) {
-      std::erase_if(memory.peers, [&](const auto& peer) { return !lists(view, peer.first); });
-    });
-  }
-  const HealthReport own = board_.own();
-  publish({own, peers, view});
-  std::erase_if(peers, [&](const auto& peer) { return !lists(view, peer.first); });
-  const ClusterHealth cluster{own, peers, view};
-  look_at_hang(strategy, cluster);
-  if (!checks_) return;
-  if (is_due && !checks_->can_compare(cluster)) with_.node.scrub();
-  checks_->look(cluster, is_due);
-  if (checks_->must_withdraw() && !own.is_withdrawn && pulse_ != nullptr) pulse_->withdraw();
 }
 
-void DiskMonitor::look_at_hang(Ordering& strategy, const ClusterHealth& cluster) {
-  std::vector<std::string> working;
+std::string DiskMonitor::look_at_withdrawal(Ordering& strategy, const Arbiter& arbiter) {
+  const Verdict verdict = arbiter.withdrawal();
+  if (verdict.decision == Decision::kWithdraw) pulse_->withdraw();
+  if (verdict.decision != Decision::kHandOver) return verdict.obstacle;
+  handover_.attempt(strategy, arbiter.successors(), "a majority has other data",
+                    with_.node.steady_ms(), with_.log);
+  return "it hands over the leadership first";
+}
+
+void DiskMonitor::look_at_hang(Ordering& strategy, const ClusterHealth& cluster,
+                               const Arbiter& arbiter) {
   bool do_others_hang = !cluster.peers.empty();
   for (const support::ViewPeer& member : cluster.view.peers) {
     const auto peer = cluster.peers.find(member.id);
     if (peer == cluster.peers.end() || peer->second.hangs || member.connected == false) continue;
     do_others_hang = false;
-    if (member.is_voter()) working.push_back(member.id);
   }
   do_all_hang_ = do_others_hang;
   // The same plugin may hang on every member, and the leadership must not circle then.
@@ -129,16 +160,21 @@ void DiskMonitor::look_at_hang(Ordering& strategy, const ClusterHealth& cluster)
   // Without elections, only the operator chooses the leader.
   if (!leads || (strategy.traits() & KVH_TRAIT_ELECTS) == 0) return;
   if (cluster.own.hangs) {
-    handover_.attempt(strategy, working, "the disk hangs", with_.node.steady_ms(), with_.log);
+    handover_.attempt(strategy, arbiter.successors(), "the disk hangs", with_.node.steady_ms(), with_.log);
   } else if (plugin_hangs && !has_followed_during_hang_) {
-    handover_.attempt(strategy, working, "a plugin hangs", with_.node.steady_ms(), with_.log);
+    handover_.attempt(strategy, arbiter.successors(), "a plugin hangs", with_.node.steady_ms(), with_.log);
   }
 }
 
-void DiskMonitor::publish(const ClusterHealth& cluster) {
+void DiskMonitor::publish(const ClusterHealth& cluster, std::string withdrawal_obstacle) {
   support::DiskHealth next;
+  next.withdrawal_obstacle = std::move(withdrawal_obstacle);
+  next.skips_comparisons = cluster.own.may_be_lossy && !settings_.is_lossy && !cluster.view.peers.empty();
+  next.is_rolled_back = cluster.own.has_stopped;
   for (const auto& [id, peer] : cluster.peers) {
-    if (peer.rejoin) next.replacing_members.push_back(id);
+    // A node that the operator has removed is no concern of the cluster's.
+    const bool returns = lists(cluster.view, id) || (peer.may_be_added && !peer.asks_to_rejoin());
+    if (peer.rejoin && returns) next.replacing_members.push_back(id);
     if (std::ranges::count(peer.refused, cluster.own.process) != 0) next.refused_by.push_back(id);
     if (!lists(cluster.view, id)) continue;
     if (peer.hangs) next.hanging_members.push_back(id);
@@ -156,14 +192,15 @@ void DiskMonitor::publish(const ClusterHealth& cluster) {
   for (const std::string& id : next.refused_members) {
     if (std::ranges::count(found_.refused_members, id) != 0) continue;
     with_.log.log(engine::LogLevel::kError, "refusing " + id +
-                                                ", because its disk was rolled back: this node has "
-                                                "seen it in a later state");
+                                                ", because its disk was rolled back");
+  }
+  if (next.is_rolled_back && !found_.is_rolled_back) {
+    with_.log.log(engine::LogLevel::kError, support::kStoppedByRollback);
   }
   found_ = std::move(next);
 }
 
 void DiskMonitor::look_at_files(bool is_disk_low) {
-  tables_.look();
   const std::string damaged = settings_.data_dir + "/" + kDamagedDirectory;
   const bool has_damaged = with_.files.exists(damaged).value_or(false);
   {
@@ -172,7 +209,17 @@ void DiskMonitor::look_at_files(bool is_disk_low) {
   }
   if (with_.strategy == nullptr) return;
   if (is_disk_low) digests_->abandon("the disk is almost full");
-  rejoiner_.look(*with_.strategy, board_.peers(with_.node.steady_ms()));
+  const PeerReports peers = board_.peers(with_.node.steady_ms());
+  const bool is_corrupt = board_.own().is_corrupt;
+  const bool may_copy = is_corrupt || std::ranges::any_of(peers, [](const auto& peer) {
+                          return peer.second.is_corrupt;
+                        });
+  const uint64_t bytes = may_copy ? with_.node.data_bytes() : 0;
+  board_.update([&](HealthReport& own) { own.bytes = bytes; });
+  std::optional<uint64_t> free;
+  if (is_corrupt || rebuilder_.is_offered_copy()) free = free_bytes_for_copy(with_.files, settings_.data_dir).value_or(UINT64_MAX);
+  rebuilder_.set_free_bytes(free);
+  rejoiner_.look(*with_.strategy, peers, pulse_ == nullptr ? 0 : pulse_->stored_ticket());
 }
 
 support::DiskHealth DiskMonitor::health() const {
@@ -182,6 +229,9 @@ support::DiskHealth DiskMonitor::health() const {
   health.hangs = does_log_hang();
   health.replacement = rejoiner_.state();
   health.corrupt_table = tables_.corrupt_table();
+  health.is_last_scrub_clean = with_.node.last_scrub().is_clean;
+  health.copy_obstacle = rebuilder_.copy_obstacle();
+  health.rebuild = rebuilder_.state();
   health.rebuilds = tables_.rebuilds();
   return health;
 }
@@ -190,7 +240,10 @@ std::optional<DiskObstacle> DiskMonitor::obstacle() const {
   if (const std::string state = rejoiner_.state(); !state.empty()) {
     return DiskObstacle{"this member replaces itself: " + state};
   }
-  if (is_withdrawn()) return DiskObstacle{support::kDataIsOutvoted};
+  if (is_withdrawn()) {
+    return DiskObstacle{board_.notes().has_stopped ? support::kStoppedByRollback
+                                                   : support::kDataIsOutvoted};
+  }
   // If no member is better off, clients may as well read here.
   if (does_log_hang()) return DiskObstacle{support::kDiskHangs, do_all_hang_};
   return std::nullopt;
@@ -199,13 +252,40 @@ std::optional<DiskObstacle> DiskMonitor::obstacle() const {
 boost::json::value DiskMonitor::report() const { return board_.own().to_json(); }
 
 Status DiskMonitor::take_report(std::string_view id, const boost::json::value* report,
-                                bool is_member) {
-  return board_.take({std::string(id), is_member, has_level(), with_.node.steady_ms()}, report);
+                                Sender sender) {
+  Status taken = board_.take(
+      {std::string(id), sender.is_member, has_level(), with_.node.steady_ms(), sender.has_answered},
+      report);
+  if (!taken) update_withdrawn();
+  return taken;
 }
 
 uint64_t DiskMonitor::conditions() const {
-  return (tables_.corrupt_table().empty() ? 0 : KVH_STATE_CORRUPT) |
-         (rejoiner_.starts_empty() ? KVH_STATE_REJOINING : 0);
+  // A strategy that does not ask for a source begins a rebuild as soon as it sees the flag.
+  const bool is_corrupt =
+      !tables_.corrupt_table().empty() && (is_log_opened_ || rebuilder_.has_turn());
+  return (is_corrupt ? KVH_STATE_CORRUPT : 0) | (rejoiner_.starts_empty() ? KVH_STATE_REJOINING : 0);
+}
+
+void DiskMonitor::log_opened(uint64_t last_index) {
+  is_log_opened_ = true;
+  const uint64_t recorded = pulse_ == nullptr ? 0 : pulse_->watch_log();
+  // After a crash during an install, the tables may be ahead of the log.
+  if (std::max(last_index, with_.node.applied().index) >= recorded) return;
+  with_.log.log(engine::LogLevel::kError,
+                "the log ends at index " + std::to_string(last_index) + ", but it has had index " +
+                    std::to_string(recorded) + ", so its disk was rolled back");
+  // A member without peers has the best copy that is left.
+  const bool stops = has_level() && !board_.memory().peers.empty();
+  board_.change_notes([&](HealingNotes& notes) {
+    notes.has_stopped = notes.has_stopped || stops;
+    notes.log_index = last_index;
+  });
+  update_withdrawn();
+}
+
+void DiskMonitor::note_removal(const std::string& id) {
+  if (desk_ != nullptr) desk_->note_removal(id);
 }
 
 bool DiskMonitor::log_lost(std::string_view cause) {

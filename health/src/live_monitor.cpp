@@ -41,6 +41,15 @@ class EngineNode final : public MonitoredNode {
   // A process has one node, so the engine's records of the process are those of this node.
   nanoseconds longest_log_wait() const override { return engine::longest_log_wait(); }
   std::vector<std::string> take_corrupt_tables() override { return engine::take_corrupt_tables(); }
+  engine::LastScrub last_scrub() const override { return engine::last_scrub(); }
+  Status check_table(const std::string& name) override {
+    return with_.engine.scrub({.bytes_per_second = 0, .only_table = name}).status();
+  }
+  uint64_t data_bytes() const override {
+    uint64_t bytes = 0;
+    for (const auto& level : with_.engine.statistics().levels) bytes += level.bytes;
+    return bytes;
+  }
   void scrub() override {
     if (is_scrubbing_.exchange(true)) return;
     scrubber_ = std::jthread([this] {

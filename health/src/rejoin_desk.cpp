@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <set>
 #include <utility>
 
 #include "kvhost/assert.hpp"
@@ -11,16 +12,13 @@ namespace kvhost::host {
 namespace {
 
 constexpr int64_t kAgreementLastsMs = 30'000;
+// A member that is listed so long after an operator's removal has stayed, or was added again.
+constexpr int64_t kRemovalTakesMs = 5'000;
 // With leader-follower, the copy that `add` starts goes on after this time.
 constexpr uint64_t kChangePatienceNs = 30'000'000'000;
 // A report has 1 KiB.
 constexpr std::size_t kMostAnswers = 2;
 constexpr std::size_t kLongestReason = 100;
-
-const support::ViewPeer* peer_named(const support::ClusterView& view, const std::string& id) {
-  const auto peer = std::ranges::find(view.peers, id, &support::ViewPeer::id);
-  return peer == view.peers.end() ? nullptr : &*peer;
-}
 
 std::string short_reason(std::string reason) {
   if (reason.size() > kLongestReason) reason.replace(kLongestReason - 3, std::string::npos, "...");
@@ -29,122 +27,131 @@ std::string short_reason(std::string reason) {
   return reason;
 }
 
+uint64_t ticket_for(const std::string& id, const support::ClusterView& view) {
+  std::set<std::string> others{view.leader.value_or("")};
+  for (const support::ViewPeer& peer : view.peers) others.insert(peer.id);
+  others.erase(id);
+  std::string ids;
+  for (const std::string& other : others) ids.append(other).push_back('\n');
+  return health_hash(ids);
+}
+
 }  // namespace
 
-std::string removal_obstacle(const support::ClusterView& view, const std::string& id) {
-  const support::ViewPeer* const member = peer_named(view, id);
-  if (member == nullptr) return "this node is not a member of the cluster";
-  if (member->connected != false) return "a member with this id is connected";
-  if (!member->is_voter()) return {};
-  uint64_t voters = 1;
-  uint64_t reachable = 1;
-  for (const support::ViewPeer& peer : view.peers) {
-    voters += peer.is_voter() ? 1 : 0;
-    reachable += peer.is_voter() && peer.connected == true ? 1 : 0;
-  }
-  const uint64_t majority = voters / 2 + 1;
-  if (view.write_quorum != 0 && view.write_quorum < majority) {
-    return "write_quorum is below a majority, so this member may hold the only copy of a write";
-  }
-  if (voters % 2 == 0) return "the number of voters is even, so a removal would lower the quorum";
-  if (reachable < std::max(majority, view.write_quorum)) {
-    return "the other voters that are reachable do not form a quorum";
-  }
-  return {};
+void RejoinDesk::note_removal(const std::string& id) {
+  const support::CheckedLock lock(shared_->mutex);
+  shared_->removals_ms[id] = node_.steady_ms();
 }
 
-std::optional<uint64_t> refusal_to_adopt(const support::ClusterView& view,
-                                         const PeerReports& peers) {
-  for (const auto& [id, suspect] : peers) {
-    const auto refuses = [&, process = suspect.process](const auto& witness) {
-      const support::ViewPeer* const member = peer_named(view, witness.first);
-      return member != nullptr && member->connected == true &&
-             std::ranges::count(witness.second.refused, process) != 0;
-    };
-    if (suspect.is_rolled_back || std::ranges::none_of(peers, refuses)) continue;
-    support::ClusterView without = view;
-    for (support::ViewPeer& peer : without.peers) {
-      if (peer.id == id) peer.connected = false;
-    }
-    if (removal_obstacle(without, id).empty()) return suspect.process;
+bool RejoinDesk::is_at_address(const support::ViewPeer& member, const PeerHealth& peer,
+                               bool is_dialing) {
+  if (member.connected == true && !peer.rejoin && !peer.is_rolled_back) {
+    sightings_[member.id] = {peer.place, member.address};
   }
-  return std::nullopt;
+  // A member that has moved may still dial its peers, whose files keep its old address.
+  const auto seen = sightings_.find(member.id);
+  if (seen != sightings_.end() && seen->second.address == member.address && peer.place != 0 &&
+      seen->second.place != 0 && seen->second.place != peer.place) {
+    return false;
+  }
+  return peer.has_answered || peer.place == health_hash(member.address) || peer.place == 0 ||
+         !is_dialing;
 }
 
-std::vector<RejoinAnswer> RejoinDesk::look(const support::ClusterView& view,
-                                           const PeerReports& peers, int64_t now_ms) {
+void RejoinDesk::examine(const support::ClusterView& view, PeerReports& peers, bool is_dialing) {
+  const int64_t now_ms = node_.steady_ms();
+  const support::CheckedLock lock(shared_->mutex);
+  std::erase_if(shared_->removals_ms, [&](const auto& removal) {
+    return now_ms - removal.second > kRemovalTakesMs && peer_named(view, removal.first) != nullptr;
+  });
+  for (auto& [id, peer] : peers) {
+    const support::ViewPeer* const member = peer_named(view, id);
+    peer.is_at_address = member != nullptr && is_at_address(*member, peer, is_dialing);
+    if (!peer.rejoin) continue;
+    const uint64_t ticket = peer.rejoin->ticket.value_or(kAnyTicket);
+    peer.may_be_added = !shared_->removals_ms.contains(id) &&
+                        (ticket == kAnyTicket || ticket == ticket_for(id, view));
+  }
+}
+
+std::vector<RejoinAnswer> RejoinDesk::answer(const Arbiter& arbiter, const ClusterHealth& cluster) {
   std::vector<RejoinAnswer> answers;
-  for (const auto& [id, peer] : peers) {
+  for (const auto& [id, peer] : cluster.peers) {
     if (!peer.rejoin || answers.size() == kMostAnswers) continue;
-    answers.push_back(peer.rejoin->has_moved_files
-                          ? RejoinAnswer{peer.process, false, false,
-                                         short_reason(advance(view, id, peer, now_ms))}
-                          : answer(view, peers, id, now_ms));
+    answers.push_back(peer.rejoin->has_moved_files ? advance(arbiter, cluster, id)
+                                                   : consent(arbiter, cluster, id));
   }
   return answers;
 }
 
-RejoinAnswer RejoinDesk::answer(const support::ClusterView& view, const PeerReports& peers,
-                                const std::string& id, int64_t now_ms) {
-  const uint64_t process = peers.at(id).process;
-  if (std::string obstacle = removal_obstacle(view, id); !obstacle.empty()) {
-    return {process, false, false, std::move(obstacle)};
-  }
-  const auto has_moved_files = [](const auto& peer) {
-    return peer.second.rejoin && peer.second.rejoin->has_moved_files;
-  };
-  const auto joins = [&id](const support::ViewPeer& peer) {
-    return peer.id != id && peer.vote == "joining";
-  };
-  const bool awaits_other =
-      !agreed_id_.empty() && agreed_id_ != id && now_ms - agreed_ms_ < kAgreementLastsMs;
-  if (awaits_other || std::ranges::any_of(peers, has_moved_files) ||
-      std::ranges::any_of(view.peers, joins)) {
-    return {process, false, false, "another member is joining or being replaced"};
-  }
+RejoinAnswer RejoinDesk::consent(const Arbiter& arbiter, const ClusterHealth& cluster,
+                                 const std::string& id) {
+  const uint64_t process = cluster.peers.at(id).process;
+  const bool awaits_other = !agreed_id_.empty() && agreed_id_ != id &&
+                            node_.steady_ms() - agreed_ms_ < kAgreementLastsMs;
+  Verdict verdict = arbiter.consent(id, awaits_other);
+  if (!verdict) return {process, false, false, std::move(verdict.obstacle), 0};
   if (std::exchange(agreed_id_, id) != id) {
     log_.log(engine::LogLevel::kWarning, id + " cannot use its data, and may replace itself");
   }
-  agreed_ms_ = now_ms;
-  const support::ViewPeer* const member = peer_named(view, id);
+  agreed_ms_ = node_.steady_ms();
+  const support::ViewPeer* const member = peer_named(cluster.view, id);
   KVHOST_ASSERT(member != nullptr, "an unknown peer may replace itself");
-  return {process, true, member->vote == "never", member->address};
+  return {process, true, member->vote == "never", member->address, 0};
 }
 
-std::string RejoinDesk::advance(const support::ClusterView& view, const std::string& id,
-                                const PeerHealth& member, int64_t now_ms) {
+RejoinAnswer RejoinDesk::advance(const Arbiter& arbiter, const ClusterHealth& cluster,
+                                 const std::string& id) {
   if (agreed_id_ == id) agreed_id_.clear();
+  const PeerHealth& member = cluster.peers.at(id);
   const RejoinRequest& request = member.rejoin.value_or(RejoinRequest());
-  const support::ViewPeer* const listed = peer_named(view, id);
-  if (listed != nullptr && (listed->connected == true || listed->instance == request.instance)) {
-    return "it is receiving the cluster's data";
+  const auto reply = [&](std::string text, uint64_t ticket) {
+    return RejoinAnswer{member.process, false, false, short_reason(std::move(text)), ticket};
+  };
+  const uint64_t held = request.ticket.value_or(0);
+  const support::ViewPeer* const listed = peer_named(cluster.view, id);
+  if (listed == nullptr) {
+    const Verdict verdict = arbiter.addition(id);
+    if (!verdict) return reply(verdict.obstacle, member.may_be_added ? held : 0);
+    return reply(change_members(id, member, /*removes=*/false), held);
   }
-  if (listed != nullptr) {
-    if (std::string obstacle = removal_obstacle(view, id); !obstacle.empty()) return obstacle;
+  if (listed->instance == request.instance || (listed->connected == true && member.is_at_address)) {
+    return reply("it is receiving the cluster's data", held);
   }
-  support::CheckedLock lock(command_->mutex);
-  if (command_->is_in_flight) busy_ms_ = now_ms;
-  const Status failure = command_->failure;
-  std::string state = failure ? "the leader is changing the members" : failure.message();
-  if (member.heard_ms <= busy_ms_) return state;
-  command_->is_in_flight = true;
+  if (const Verdict verdict = arbiter.removal(id); !verdict) return reply(verdict.obstacle, held);
+  const uint64_t ticket = ticket_for(id, cluster.view);
+  if (!member.may_be_added) return reply("the leader is about to change the members", ticket);
+  return reply(change_members(id, member, /*removes=*/true), ticket);
+}
+
+std::string RejoinDesk::change_members(const std::string& id, const PeerHealth& member,
+                                       bool removes) {
+  const int64_t now_ms = node_.steady_ms();
+  support::CheckedLock lock(shared_->mutex);
+  if (shared_->is_in_flight) busy_ms_ = now_ms;
+  if (const std::optional<Status> outcome = std::exchange(shared_->outcome, std::nullopt)) {
+    failure_ = *outcome;
+    failure_ ? backoff_.reset() : backoff_.fail(now_ms);
+  }
+  std::string state = failure_ ? "the leader is changing the members" : failure_.message();
+  if (member.heard_ms <= busy_ms_ || backoff_.waits(now_ms)) return state;
+  shared_->is_in_flight = true;
   lock.unlock();
   busy_ms_ = now_ms;
+  const RejoinRequest& request = member.rejoin.value_or(RejoinRequest());
   const boost::json::object arguments =
-      listed != nullptr
-          ? boost::json::object{{"node", id}, {"keep_quorum", true}}
-          : boost::json::object{
-                {"node", id}, {"address", request.address}, {"learner", request.is_learner}};
-  const std::string line = (listed != nullptr ? "removing " : "adding ") + id +
-                           ", which replaces itself" +
-                           (failure ? "" : "; the last attempt failed: " + failure.message());
+      removes ? boost::json::object{{"node", id}, {"keep_quorum", true}}
+              : boost::json::object{
+                    {"node", id}, {"address", request.address}, {"learner", request.is_learner}};
+  const std::string line = (removes ? "removing " : "adding ") + id + ", which replaces itself" +
+                           (failure_ ? "" : "; the last attempt failed: " + failure_.message());
   if (std::exchange(logged_, line) != line) log_.log(engine::LogLevel::kWarning, line);
-  ordering_.command(internal_call(monotonic_ns() + kChangePatienceNs),
-                    listed != nullptr ? "remove" : "add", boost::json::serialize(arguments),
-                    [command = command_](const Result<std::string>& result) {
-                      const support::CheckedLock ended(command->mutex);
-                      command->is_in_flight = false;
-                      command->failure = result.status();
+  ordering_.command(internal_call(monotonic_ns() + kChangePatienceNs), removes ? "remove" : "add",
+                    boost::json::serialize(arguments),
+                    [shared = shared_](const Result<std::string>& result) {
+                      const support::CheckedLock ended(shared->mutex);
+                      shared->is_in_flight = false;
+                      shared->outcome = result.status();
                     });
   return state;
 }

@@ -7,8 +7,9 @@
 
 #include "kvhost/datadir/strategy_record.hpp"
 #include "kvhost/engine/state_directory.hpp"
+#include "kvhost/health/arbiter.hpp"
+#include "kvhost/health/healing_file.hpp"
 #include "kvhost/health/pulse_file.hpp"
-#include "kvhost/size_text.hpp"
 #include "kvhost/utf8.hpp"
 #include "support/line_text.hpp"
 
@@ -27,7 +28,7 @@ constexpr int kDeepestFolder = 8;
 bool is_replica_file(const std::string& name, const std::string& strategy) {
   constexpr std::array kNames = {"CURRENT",    "CURRENT.tmp",  "STATE",    "tables", "wal",
                                  "history",    "journals",     "STRATEGY", "LEVEL",  kSectionFile,
-                                 kChangedFile, "strategy.old", kPulseFile};
+                                 kChangedFile, "strategy.old", kPulseFile, kHealingFile};
   return name == strategy || std::ranges::count(kNames, name) != 0 ||
          name.starts_with("MANIFEST-") || name.starts_with("state-") ||
          name.starts_with("transfer-");
@@ -237,9 +238,17 @@ std::string replacement_obstacle(engine::FileSystem& files, const std::string& d
   }
   const auto free = files.free_bytes(data_dir);
   if (!free) return free.error().message();
-  if (*free >= needed) return {};
-  return "a second copy of its data needs " + rounded_size_text(needed) + ", but only " +
-         rounded_size_text(*free) + " are free";
+  return space_obstacle(needed, *free);
+}
+
+Result<uint64_t> free_bytes_for_copy(engine::FileSystem& files, const std::string& data_dir) {
+  KVHOST_TRY_ASSIGN(const std::string next, engine::next_state_directory(files, data_dir));
+  // In this order, a file that is being written or renamed is never missed.
+  KVHOST_TRY_ASSIGN(uint64_t bytes, files.free_bytes(data_dir));
+  for (const std::string& folder : {next + ".tmp", next}) {
+    bytes += std::min(tree_bytes(files, folder, 0).value_or(0), UINT64_MAX - bytes);
+  }
+  return bytes;
 }
 
 Status begin_rejoin(engine::FileSystem& files, const std::string& data_dir,

@@ -22,9 +22,7 @@ std::string start_obstacle(engine::FileSystem& files, const CorruptStart& start)
     return "its cluster is not known to have feature level " + std::to_string(kHealingLevel);
   }
   std::string obstacle = replacement_obstacle(files, start.data_dir, start.strategy);
-  if (!obstacle.empty()) return obstacle;
-  if (!start.has_peers) return "it has no peers";
-  return start.does_a_peer_run ? "" : "none of its peers is running; start them, and then this node";
+  return obstacle.empty() && !start.has_peers ? "it has no peers" : obstacle;
 }
 
 }  // namespace
@@ -55,15 +53,16 @@ void Rejoiner::ask(const std::string& cause) {
   // An empty node has nothing that its peers could trust, and it needs their answers.
   if (!starts_empty_) with_.board.distrust_own_data();
   if (with_.obstacle.empty()) {
-    const RejoinRequest request{false, false, {}, {}, cluster()};
+    const RejoinRequest request{false, false, {}, {}, cluster(), 0};
     with_.board.update([&](HealthReport& own) { own.rejoin = request; });
   }
   with_.log.log(engine::LogLevel::kError, "this member cannot use its data: " + cause);
 }
 
-void Rejoiner::look(const Ordering& ordering, const PeerReports& peers) {
+void Rejoiner::look(const Ordering& ordering, const PeerReports& peers, uint64_t ticket) {
   if (is_stopping_) return;
-  const uint64_t process = with_.board.own().process;
+  const HealthReport own = with_.board.own();
+  const uint64_t process = own.process;
   const RejoinAnswer* answer = nullptr;
   std::string awaited = kNoLeaderAnswers;
   for (const auto& [id, peer] : peers) {
@@ -71,6 +70,8 @@ void Rejoiner::look(const Ordering& ordering, const PeerReports& peers) {
     if (std::ranges::count(peer.refused, process) != 0) {
       ask("its disk was rolled back, so the leader " + id + " refuses it");
     }
+    // Without a leader, a member that has stopped stays up, so that `doctor` can compare them all.
+    if (own.has_stopped) ask("its disk was rolled back");
     const auto found = std::ranges::find(peer.answers, process, &RejoinAnswer::process);
     if (found == peer.answers.end()) continue;
     answer = &*found;
@@ -82,7 +83,7 @@ void Rejoiner::look(const Ordering& ordering, const PeerReports& peers) {
   const bool has_changed = std::exchange(awaited_, awaited) != awaited;
   lock.unlock();
   if (has_changed) with_.log.log(engine::LogLevel::kInfo, "replacing this member: " + awaited);
-  cause.empty() ? look_while_joining(ordering) : look_while_asking(cause, answer);
+  cause.empty() ? look_while_joining(ordering, answer, ticket) : look_while_asking(cause, answer);
 }
 
 void Rejoiner::look_while_asking(const std::string& cause, const RejoinAnswer* answer) {
@@ -102,10 +103,14 @@ void Rejoiner::look_while_asking(const std::string& cause, const RejoinAnswer* a
   stop({true, {}});
 }
 
-void Rejoiner::look_while_joining(const Ordering& ordering) {
+void Rejoiner::look_while_joining(const Ordering& ordering, const RejoinAnswer* answer, uint64_t ticket) {
   const support::ClusterView view = ordering.view();
   const bool has_joined = view.membership == "member" && ordering.facts().applied_index != 0 &&
                           end_rejoin(with_.files, with_.data_dir);
+  with_.board.change_notes([&](HealingNotes& notes) {
+    if (answer != nullptr) notes.ticket = answer->ticket.value_or(kAnyTicket);
+    if (has_joined) notes.ticket = 0;
+  });
   const support::CheckedLock lock(mutex_);
   if (has_joined) {
     marker_.reset();
@@ -113,7 +118,7 @@ void Rejoiner::look_while_joining(const Ordering& ordering) {
   }
   std::optional<RejoinRequest> request;
   if (marker_) {
-    request = {true, marker_->is_learner, marker_->address, view.instance, marker_->cluster};
+    request = {true, marker_->is_learner, marker_->address, view.instance, marker_->cluster, ticket};
   }
   with_.board.update([&](HealthReport& own) { own.rejoin = request; });
 }

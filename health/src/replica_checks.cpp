@@ -11,9 +11,9 @@ bool ReplicaChecks::can_compare(const ClusterHealth& cluster) const {
          node_.feature_level() >= kHealingLevel && !cluster.own.may_be_lossy;
 }
 
-void ReplicaChecks::look(const ClusterHealth& cluster, bool is_due) {
+void ReplicaChecks::look(const ClusterHealth& cluster, bool is_due, bool is_view_current) {
   const HealthReport& own = cluster.own;
-  evaluate(cluster);
+  evaluate(cluster, is_view_current);
   const uint64_t commit = cluster.view.leader_commit_index.value_or(0);
   if (caught_up_at_ == 0 && node_.applied().index >= commit) caught_up_at_ = commit;
   const bool is_new_run = own.pulse && own.pulse->runs.size() > 1 && caught_up_at_ != 0 &&
@@ -34,11 +34,13 @@ void ReplicaChecks::look(const ClusterHealth& cluster, bool is_due) {
                              [](const WriteOutcome& /*outcome*/) {});
 }
 
-void ReplicaChecks::evaluate(const ClusterHealth& cluster) {
+void ReplicaChecks::evaluate(const ClusterHealth& cluster, bool is_view_current) {
+  differences_.restore(board_.notes().differing);
   const std::vector<std::string> before = differences_.members();
   // The strategy of a withdrawn member no longer knows who is connected or votes.
   if (cluster.own.is_withdrawn) return;
-  differences_.look(cluster, node_.role() != KVH_ROLE_LEARNER);
+  differences_.look(cluster, node_.role() != KVH_ROLE_LEARNER, is_view_current);
+  board_.change_notes([&](HealingNotes& notes) { notes.differing = differences_.directories(); });
   const std::vector<std::string> differing = differences_.members();
   const std::string index = std::to_string(cluster.own.compared.index);
   if (differing != before && !differing.empty()) {

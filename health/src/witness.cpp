@@ -21,6 +21,14 @@ bool includes(const PulseMark& mark, const PulseMark& seen) {
 
 }  // namespace
 
+bool lacks(const PulseMark& mark, const PulseMark& seen) {
+  if (mark.directory != seen.directory) return mark.joined_at <= seen.joined_at;
+  if (std::ranges::count(mark.runs, seen.runs.back()) == 0) {
+    return seen.count >= mark.runs.front().first;
+  }
+  return seen.count != kUnreachableCount && !includes(mark, seen);
+}
+
 bool Witness::has_gone_back(WitnessedPeers& peers, const std::string& id, const PulseMark& mark,
                             int64_t now_ms) {
   KVHOST_ASSERT(!mark.runs.empty(), "a pulse has no run");

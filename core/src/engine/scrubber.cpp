@@ -44,6 +44,10 @@ class ThrottledFile final : public RandomAccessFile {
 };
 
 Result<ScrubReport> Scrubber::run(const ScrubOptions& options) {
+  if (!options.only_table.empty()) {
+    KVHOST_TRY(or_out_of_memory([&] { return check_one(options.only_table); }));
+    return ScrubReport();
+  }
   if (is_running_.exchange(true)) {
     return Status(StatusCode::CONFLICT,
                   "a scrub is already running; its findings appear in the log and the metrics");
@@ -77,7 +81,25 @@ Result<ScrubReport> Scrubber::check_all(const ScrubOptions& options) {
     report.damage.push_back({path, checked.message()});
   }
   count(counters_.scrub_runs);
+  note_scrub(report.damage.empty());
   return report;
+}
+
+Status Scrubber::check_one(const std::string& name) {
+  TableFilePtr found;
+  std::string path;
+  versions_.current()->for_each_file([&](const SortedRun&, const TableFilePtr& table) {
+    std::string own = table_path(versions_.directory(), table->number());
+    if (!own.ends_with("/" + name)) return;
+    found = table;
+    path = std::move(own);
+  });
+  if (found == nullptr) return {};
+  if (!files_.exists(path).value_or(true)) return {StatusCode::CORRUPTION, path + " is missing"};
+  KVHOST_TRY_ASSIGN(auto file, files_.open_for_reading(path));
+  KVHOST_TRY_ASSIGN(const auto reader,
+                    TableReader::open(std::move(file), path, {}, found->metadata().identity));
+  return reader->verify_all();
 }
 
 Status Scrubber::check(const TableFile& table, const ScrubOptions& options) {

@@ -32,6 +32,7 @@ class Scrubber {
   friend class ThrottledFile;
 
   Result<ScrubReport> check_all(const ScrubOptions& options);
+  Status check_one(const std::string& name);
   Status check(const TableFile& table, const ScrubOptions& options);
   // Waits until the bytes read since the run began are due. CANCELLED when stopped.
   Status pace(uint64_t bytes, const ScrubOptions& options);

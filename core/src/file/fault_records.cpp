@@ -26,6 +26,7 @@ int64_t coarse_time_ns() {
 struct CorruptTables {
   Mutex mutex;
   std::vector<std::string> paths KVHOST_GUARDED_BY(mutex);
+  LastScrub scrub KVHOST_GUARDED_BY(mutex);
 };
 
 CorruptTables& corrupt_tables() {
@@ -65,6 +66,18 @@ void note_corrupt_table(const std::string& path) {
   if (tables.paths.size() < kMostCorruptTables && std::ranges::count(tables.paths, path) == 0) {
     tables.paths.push_back(path);
   }
+}
+
+void note_scrub(bool is_clean) {
+  CorruptTables& tables = corrupt_tables();
+  const MutexLock lock(tables.mutex);
+  tables.scrub = {tables.scrub.number + 1, is_clean};
+}
+
+LastScrub last_scrub() {
+  CorruptTables& tables = corrupt_tables();
+  const MutexLock lock(tables.mutex);
+  return tables.scrub;
 }
 
 std::vector<std::string> take_corrupt_tables() {

@@ -22,5 +22,6 @@ class LogWait {
 };
 
 void note_corrupt_table(const std::string& path);
+void note_scrub(bool is_clean);
 
 }  // namespace kvhost::engine

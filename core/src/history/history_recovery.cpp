@@ -40,6 +40,14 @@ Result<HistoryFile> rewrite(FileSystem& files, const std::string& directory,
   return file;
 }
 
+// The node must start on a full or failing disk, for which it accepts a gap. A newer release can
+// still read its own file.
+Status unless_newer(const Status& rewritten) {
+  if (rewritten.code() != StatusCode::FORMAT_UNSUPPORTED) return {};
+  return rewritten.with_message(rewritten.message() +
+                                "; upgrade kvhost, or move that file aside to do without its history");
+}
+
 // A crash during a rewrite can leave two files that begin at the same place.
 bool begins_like(const HistoryFile& one, const HistoryFile& other) {
   return one.after == other.after && one.start == other.start;
@@ -53,7 +61,7 @@ Result<std::vector<HistoryFile>> recover_history(FileSystem& files, const std::s
   KVHOST_TRY_ASSIGN(const bool is_there, files.exists(directory));
   if (!is_there) return found;
   const std::string open_path = directory + "/" + std::string(kOpenHistoryName);
-  static_cast<void>(rewrite(files, directory, open_path, UINT64_MAX));
+  KVHOST_TRY(unless_newer(rewrite(files, directory, open_path, UINT64_MAX).status()));
 
   KVHOST_TRY_ASSIGN(const auto names, files.list(directory));
   const std::string prefix = directory + "/";
@@ -93,7 +101,9 @@ Status cut_history(FileSystem& files, const std::string& directory,
     closed.pop_back();
     const std::string path = directory + "/" + file.name();
     if (file.after <= last_write && file.start <= version) {
-      if (const auto kept = rewrite(files, directory, path, last_write)) closed.push_back(*kept);
+      const auto kept = rewrite(files, directory, path, last_write);
+      KVHOST_TRY(unless_newer(kept.status()));
+      if (kept) closed.push_back(*kept);
     }
     KVHOST_TRY(files.remove(path));
   }

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "format/log_batch.hpp"
+#include "kvhost/engine/corruption.hpp"
 #include "log/log_format.hpp"
 #include "log/newest_segment.hpp"
 #include "log/segment_chain.hpp"
@@ -13,10 +14,6 @@
 namespace kvhost::engine {
 
 namespace {
-
-bool is_damage(const Status& status) {
-  return status.code() == StatusCode::CORRUPTION || status.code() == StatusCode::FORMAT_UNSUPPORTED;
-}
 
 Status check_batch(std::string_view payload) {
   LogBatchDecoder batch(payload);
@@ -45,7 +42,7 @@ class Salvage {
       return std::move(result_);
     }
     const Status refusal = try_recovery();
-    if (!refusal.is_ok() && !is_damage(refusal)) return refusal;
+    if (!refusal.is_ok() && !is_corruption(refusal)) return refusal;
     if (refusal.is_ok()) {
       const auto take = [this](std::string_view payload, LogPosition) {
         return this->take(payload);
@@ -85,7 +82,7 @@ class Salvage {
       if (number < start_.from.segment) continue;
       const std::string path = directory_ + "/" + segment_file_name(number);
       auto segment = SegmentReader::open(files_, path, number);
-      if (!segment && !is_damage(segment.error())) return segment.error();
+      if (!segment && !is_corruption(segment.error())) return segment.error();
       if (!segment) {
         result_.lost.push_back("all of " + path + ": " + segment.error().message());
         continue;

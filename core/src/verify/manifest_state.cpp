@@ -1,5 +1,6 @@
 #include "verify/manifest_state.hpp"
 
+#include "kvhost/engine/corruption.hpp"
 #include "version/database_directory.hpp"
 #include "version/file_names.hpp"
 #include "version/manifest_reader.hpp"
@@ -33,10 +34,6 @@ Status read_records(ManifestReader& reader, ManifestState& into) {
                                 ": the first record is missing or incomplete");
 }
 
-bool is_damage(const Status& status) {
-  return status.code() == StatusCode::CORRUPTION || status.code() == StatusCode::FORMAT_UNSUPPORTED;
-}
-
 }  // namespace
 
 Status check_is_database(FileSystem& files, const std::string& directory) {
@@ -58,7 +55,7 @@ Result<ManifestState> read_manifest_state(FileSystem& files, const std::string& 
                                           std::optional<uint64_t> chosen) {
   ManifestState result;
   const auto finish = [&](const std::string& file, const Status& failure) -> Result<ManifestState> {
-    if (!failure.is_ok() && !is_damage(failure)) return failure;
+    if (!failure.is_ok() && !is_corruption(failure)) return failure;
     if (!failure.is_ok()) result.damaged_file = file;
     result.damage = failure;
     return std::move(result);

@@ -2,6 +2,7 @@
 
 #include "format/log_batch.hpp"
 #include "kvhost/engine/verify.hpp"
+#include "kvhost/engine/corruption.hpp"
 #include "log/log_format.hpp"
 #include "log/log_recovery.hpp"
 #include "verify/listed_table.hpp"
@@ -12,10 +13,6 @@
 namespace kvhost::engine {
 
 namespace {
-
-bool is_damage(const Status& status) {
-  return status.code() == StatusCode::CORRUPTION || status.code() == StatusCode::FORMAT_UNSUPPORTED;
-}
 
 class DatabaseVerifier {
  public:
@@ -45,7 +42,7 @@ class DatabaseVerifier {
 
   // Damage becomes a finding; what else goes wrong ends the check.
   Status judge(const std::string& file, const Status& checked) {
-    if (checked.is_ok() || !is_damage(checked)) return checked;
+    if (checked.is_ok() || !is_corruption(checked)) return checked;
     note_damage(file, checked);
     return Status::ok();
   }

@@ -432,6 +432,16 @@ std::optional<std::string> ReplicationAdapter::leader_hint() const {
   return hint;
 }
 
+void ReplicationAdapter::note_removal(std::string_view arguments) {
+  boost::system::error_code ignored;  // The strategy reports invalid arguments.
+  const boost::json::value fields = boost::json::parse(arguments, ignored);
+  ReplicaMonitor* const monitor = state_machine_->monitor();
+  for (const char* const name : {"node", "id"}) {
+    const std::string id = support::text_at(fields, {name});
+    if (monitor != nullptr && !id.empty()) monitor->note_removal(id);
+  }
+}
+
 ReplicaFacts ReplicationAdapter::facts() const {
   const StateTransfer::Counts transfers = state_machine_->transfers();
   const uint32_t role = state_machine_->role();
@@ -440,7 +450,8 @@ ReplicaFacts ReplicationAdapter::facts() const {
   return {is_deposed ? KVH_ROLE_FOLLOWER : role, state_machine_->applied_index(),
           state_machine_->durable_index(), transfers.checkpoints_opened,
           transfers.checkpoint_bytes_read, transfers.installs_begun,
-          transfers.installs_committed,    transfers.install_bytes_written};
+          transfers.installs_committed,    transfers.install_bytes_written,
+          state_machine_->is_installing()};
 }
 
 std::string ReplicationAdapter::status() const {

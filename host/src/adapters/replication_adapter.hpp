@@ -64,6 +64,7 @@ class ReplicationAdapter final : public Ordering {
   void when_applied(uint64_t index, std::function<void()> then) override {
     state_machine_->when_applied(index, std::move(then));
   }
+  void note_removal(std::string_view arguments) override;
   ReplicaFacts facts() const override;
   Result<engine::StateDigest> digest(uint64_t index, uint64_t now_ms) override {
     return state_machine_->digest({}, std::nullopt, index, now_ms);

@@ -1,9 +1,7 @@
 #include "node/self_replacement.hpp"
 
-#include <algorithm>
 #include <utility>
 
-#include "kvhost/datadir/peer_probe.hpp"
 #include "kvhost/datadir/strategy_record.hpp"
 #include "node/node.hpp"
 #include "node/start_extension.hpp"
@@ -12,13 +10,6 @@ namespace kvhost::host {
 namespace {
 
 constexpr const char* kReplicaIsCorrupt = "replica-is-corrupt";
-
-bool does_a_peer_run(const OptionValue& peers) {
-  return !std::ranges::all_of(peers.tables, [](const OptionValues& peer) {
-    const OptionValue* const address = peer.find("address");
-    return address != nullptr && has_peer_stopped(address->string);
-  });
-}
 
 }  // namespace
 
@@ -69,7 +60,7 @@ Result<std::unique_ptr<Node>> SelfReplacement::start(NodeParts parts, Log& log,
       start_on_scratch(files,
                        {data_dir, strategy->component.name, started.error().message(),
                         configured_obstacle(again->settings, KVH_TRAIT_HEALS, names_other_strategy),
-                        has_peers, has_peers && does_a_peer_run(*peers)}));
+                        has_peers}));
   scratch_ = again->settings.data_dir = data_dir + "/" + kScratchDirectory;
   return Node::start(std::move(*again), log, control);
 }

@@ -2,11 +2,29 @@
 #include <filesystem>
 
 #include "cluster/commands.hpp"
+#include "kvhost/engine/verify.hpp"
 #include "kvhost/shell_text.hpp"
 #include "offline/data_owner.hpp"
 #include "offline/offline_node.hpp"
 
 namespace kvhost::kvctl {
+
+namespace {
+
+// No other member could copy a seed whose tables are corrupt.
+Status check_survivor(const OfflineNode& node) {
+  KVHOST_TRY(node.marker_failure);
+  // The tables of a running node change while they are read.
+  if (node.lock == nullptr) {
+    KVHOST_TRY(engine::posix_file_system().lock(node.database + "/LOCK").status());
+  }
+  const auto report = engine::verify_database(engine::posix_file_system(), node.database);
+  if (!report) return with_format_advice(report.error());
+  return report->damage.empty() ? Status()
+                                : Status(StatusCode::CORRUPTION, report->damage.front().message);
+}
+
+}  // namespace
 
 Status run_cluster_recover(Invocation& call) {
   const std::string& data_dir = call.arguments[0];
@@ -19,9 +37,10 @@ Status run_cluster_recover(Invocation& call) {
     return {StatusCode::INVALID_ARGUMENT,
             data_dir + " is not the data directory of a cluster member"};
   }
-  const auto replayed = node.marker_failure
+  const Status intact = check_survivor(node);
+  const auto replayed = intact
                             ? node.log->apply_to(node.database, /*must_be_whole=*/true)
-                            : Result<host::ReplicaLog::Replayed>(node.marker_failure);
+                            : Result<host::ReplicaLog::Replayed>(intact);
   Status done = replayed.status();
   if (done && replayed->last_index == 0) {
     done = {StatusCode::INVALID_ARGUMENT,

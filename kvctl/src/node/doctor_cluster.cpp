@@ -43,16 +43,22 @@ void look_at_identities(const std::vector<Member>& members, std::vector<Finding>
                       "recover` on a stopped node that you keep"});
 }
 
-// An interrupted replacement leaves a cluster of three in this state.
+// An interrupted replacement leaves a cluster with an even number of voters, and so does a restore
+// that makes a standby vote.
 void look_at_size(const std::vector<Member>& members, std::vector<Finding>& findings) {
-  const auto leads_a_pair = [](const Member& member) {
-    return member.reached() && member.elects() && member.role() == "leader" &&
-           member.peers().size() == 1 && member.peers()[0]->is_voter();
-  };
-  if (std::ranges::none_of(members, leads_a_pair)) return;
-  Finding& pair = findings.emplace_back(Finding{"members", "two voters tolerate no failure",
-                                                "add a third member with `kvctl cluster add`"});
-  pair.is_warning = true;
+  const auto leader = std::ranges::find_if(
+      members, [](const Member& member) { return member.reached() && member.role() == "leader"; });
+  if (leader == members.end() || leader->view().write_quorum != 0) return;
+  const auto voters = 1 + std::ranges::count_if(leader->peers(), &support::ViewPeer::is_voter);
+  if (voters % 2 != 0) return;
+  Finding even{"members", "two voters tolerate no failure",
+               "add a third member with `kvctl cluster add`", true, true};
+  if (voters > 2) {
+    even.found = std::to_string(voters) + " voters tolerate no more failures than " +
+                 std::to_string(voters - 1) + ", and none of them can replace itself";
+    even.remedy = "add or remove a voter. If one should be a standby, remove it and add it with --learner";
+  }
+  findings.push_back(std::move(even));
 }
 
 void look_at_newest_data(const std::vector<Member>& members, std::vector<Finding>& findings) {

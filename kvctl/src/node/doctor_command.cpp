@@ -27,7 +27,14 @@ void look_at_backups(const Member& member, Deadline deadline, std::vector<Findin
     return;
   }
   boost::system::error_code ignored;  // the member is then missing
-  const std::string problems = text_at(json::parse(*answer, ignored), {"problems"});
+  const json::value status = json::parse(*answer, ignored);
+  const std::string others = text_at(status, {"other_databases"});
+  if (!others.empty() && member.status.engine && member.status.engine->version == 0) {
+    findings.push_back({"backups",
+                        "this node is empty, but " + others + " holds backups of another database",
+                        "if the node has lost its data, stop it and restore one of them", true, true});
+  }
+  const std::string problems = text_at(status, {"problems"});
   findings.push_back(
       {"backups", problems.empty() ? "none is failing" : problems,
        problems.empty() ? "" : "fix the cause, then run `kvctl service backup now`"});

@@ -23,4 +23,12 @@ Result<OfflineNode> OfflineNode::open(const Invocation& call, const std::string&
   return node;
 }
 
+Status with_format_advice(const Status& failure) {
+  if (failure.code() != StatusCode::FORMAT_UNSUPPORTED) return failure;
+  return failure.with_message(
+      failure.message() +
+      ". Use the kvctl of the release that wrote this file. If no newer release has run here, the "
+      "file is corrupt: move it aside, and run `kvctl repair`");
+}
+
 }  // namespace kvhost::kvctl

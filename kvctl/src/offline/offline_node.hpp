@@ -28,4 +28,7 @@ struct OfflineNode {
   std::optional<host::ReplicaLog> log;
 };
 
+// Adds the ways out to the error about a file that has a newer format.
+Status with_format_advice(const Status& failure);
+
 }  // namespace kvhost::kvctl

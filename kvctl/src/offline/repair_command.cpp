@@ -224,7 +224,9 @@ Status run_repair(Invocation& call) {
   std::string note;
   KVHOST_TRY_ASSIGN(const auto options, options_for(node, note));
   const auto start = last_start(data_dir);
-  KVHOST_TRY_ASSIGN(auto report, engine::repair_database(files, node.database, target, options));
+  auto repaired = engine::repair_database(files, node.database, target, options);
+  if (!repaired) return with_format_advice(repaired.error());
+  auto& report = *repaired;
   if (!note.empty()) report.notes.push_back(note);
   const bool has_log = node.log && report.lost.empty() && !options.drops_companions;
   if (has_log && !node.log->record_failure()) KVHOST_TRY(node.log->restore_record(target));

@@ -39,7 +39,7 @@ Status run_verify(Invocation& call) {
   auto& files = engine::posix_file_system();
   KVHOST_TRY_ASSIGN(const auto node, OfflineNode::open(call, call.arguments[0]));
   auto verified = engine::verify_database(files, node.database, options);
-  if (!verified) return node.marker_failure ? verified.error() : node.marker_failure;
+  if (!verified) return node.marker_failure ? with_format_advice(verified.error()) : node.marker_failure;
   engine::VerifyReport& report = *verified;
   if (!node.marker_failure) report.damage.push_back({"STATE", node.marker_failure.message()});
   if (node.log) KVHOST_TRY(verify_replication_log(*node.log, report));

@@ -125,9 +125,15 @@ void CoreHost::fill_members(kvr_host& host) {
     grow(out, bytes(report.data(), report.size()));
   };
   host.peer_report = [](void* self, const char* id, uint64_t id_size, const char* report,
-                        uint64_t size, kvr_error* error) {
-    return write_core_error(of(self).state_->peer_report(view(id, id_size), view(report, size)),
-                            error);
+                        uint64_t size, uint32_t is_answer, kvr_error* error) {
+    const auto take = is_answer != 0 ? &StateMachine::peer_answer : &StateMachine::peer_report;
+    return write_core_error((*of(self).state_.*take)(view(id, id_size), view(report, size)), error);
+  };
+  host.log_opened = [](void* self, uint64_t last_index) {
+    of(self).state_->log_opened(last_index);
+  };
+  host.may_rebuild_from = [](void* self, const char* id, uint64_t size) -> uint32_t {
+    return of(self).state_->may_rebuild_from(view(id, size)) ? 1 : 0;
   };
   host.set_members = [](void* self, const char* ids, uint64_t size) {
     std::vector<std::string> others;

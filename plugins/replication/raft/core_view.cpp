@@ -32,7 +32,8 @@ StrategyView view_of_status(std::string_view text) {
                     .leader_commit_index = field_of<uint64_t>(status, "leader_commit_index"),
                     .lacks_quorum = field_of<bool>(status, "lacks_quorum"),
                     .obstacle = field_of<std::string>(status, "obstacle"),
-                    .corruption = field_of<std::string>(status, "corruption")};
+                    .corruption = field_of<std::string>(status, "corruption"),
+                    .last_term = field_of<uint64_t>(status, "last_term")};
   const auto role = field_of<std::string>(status, "role");
   if (role == "starting") view.membership = KVH_MEMBERSHIP_WAITING;
   if (role == "refused") view.membership = KVH_MEMBERSHIP_REFUSED;

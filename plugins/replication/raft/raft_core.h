@@ -51,9 +51,11 @@ typedef struct kvr_host {
   void (*facts)(void* self, kvr_facts* out);
   void (*report)(void* self, kvr_buffer* out);
   int32_t (*peer_report)(void* self, const char* id, uint64_t id_size, const char* report,
-                         uint64_t size, kvr_error* error);
+                         uint64_t size, uint32_t is_answer, kvr_error* error);
   void (*set_members)(void* self, const char* ids, uint64_t size);
   int32_t (*log_lost)(void* self, const char* cause, uint64_t size);
+  void (*log_opened)(void* self, uint64_t last_index);
+  uint32_t (*may_rebuild_from)(void* self, const char* id, uint64_t size);
   uint64_t (*make_room)(void* self, const char* directory, uint64_t size, uint64_t bytes);
 
   /* Bytes that take_proposals needs; 0: nothing waits. */

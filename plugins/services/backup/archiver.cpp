@@ -170,8 +170,9 @@ Status Archiver::copy_files(Round& round) {
     if (error && !fs::exists(directory / name)) continue;
     if (error) fs::copy_file(directory / name, path);
     const Status checked = link_->command("backup-history-check", {{"path", path}}).status();
-    if (checked.code() != StatusCode::CORRUPTION &&
-        checked.code() != StatusCode::FORMAT_UNSUPPORTED) {
+    // A newer release can restore from its own file.
+    if (checked.code() == StatusCode::FORMAT_UNSUPPORTED) continue;
+    if (checked.code() != StatusCode::CORRUPTION) {
       KVHOST_TRY(checked);
       continue;
     }

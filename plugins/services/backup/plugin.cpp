@@ -221,6 +221,7 @@ class BackupService final : public Service {
 
   std::string describe() const {
     boost::json::array problems;
+    boost::json::array other_databases;
     boost::json::object history;
     boost::json::object verification;
     for (const auto& [kind, schedule] : schedules_) {
@@ -228,6 +229,7 @@ class BackupService final : public Service {
       for (const std::string& problem : {schedule->problem(), archiver.problem()}) {
         if (!problem.empty()) problems.emplace_back(problem);
       }
+      if (schedule->has_other_database()) other_databases.emplace_back(schedule->place());
       if (auto progress = schedule->verifier().describe(problems); !progress.empty()) {
         verification[kind] = std::move(progress);
       }
@@ -236,6 +238,7 @@ class BackupService final : public Service {
       }
     }
     boost::json::object answer{{"problems", std::move(problems)}};
+    if (!other_databases.empty()) answer["other_databases"] = std::move(other_databases);
     if (!verification.empty()) answer["verification"] = std::move(verification);
     if (!history.empty()) answer["history"] = std::move(history);
     return boost::json::serialize(answer);

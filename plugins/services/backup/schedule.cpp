@@ -122,6 +122,9 @@ Result<Schedule::Survey> Schedule::survey() {
     return node.contains(name) ? std::string(node.at(name).as_string()) : std::string();
   };
   KVHOST_TRY_ASSIGN(TargetContents contents, target_->read());
+  has_other_database_ = std::ranges::any_of(contents.backups, [&](const auto& backup) {
+    return !backup.second.database.empty() && backup.second.database != text("database");
+  });
   if (state_.is_marked() && !contents.has_marker) return lost_marker(*target_);
   // The backup may have been another member's.
   if (!state_.is_marked() && state_.is_restored() && !contents.has_any_marker) {

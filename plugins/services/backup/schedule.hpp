@@ -57,6 +57,8 @@ class Schedule {
   Result<boost::json::object> back_up_now();
   // Makes a backup due if this node's newest one has a lower version.
   void require_backup(uint64_t version);
+  // Whether the target had backups of another database at the last attempt.
+  bool has_other_database() const { return has_other_database_; }
   Result<std::vector<std::string>> names() const { return target_->names(); }
   // Accepts the target as it is, gives it a marker, and takes over this node id's backups.
   Status accept_target();
@@ -84,6 +86,7 @@ class Schedule {
   uint64_t idle_at_ms_ = 0;
   std::atomic<uint64_t> required_version_{0};
   std::chrono::steady_clock::time_point next_extra_backup_;  // used by the thread
+  std::atomic<bool> has_other_database_{false};
   mutable std::mutex problem_mutex_;
   std::string problem_;
   std::thread thread_;

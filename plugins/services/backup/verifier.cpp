@@ -139,6 +139,10 @@ Status Verifier::run_slice(Scope scope) {
 
 Status Verifier::advance(Scope scope) {
   KVHOST_TRY_ASSIGN(Items items, list_items());
+  // Pruning always leaves a backup.
+  if (items.empty() && scope != Scope::kNothing && state_.last_success_seconds() != 0) {
+    return {StatusCode::NOT_FOUND, "all of this node's backups are gone; run `kvctl service backup now`"};
+  }
   VerificationRecord next = record();
   const bool is_in_pass =
       scope == Scope::kEverything || !next.pending.empty() || !next.unreadable.empty();

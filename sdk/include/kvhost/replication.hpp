@@ -213,6 +213,21 @@ class StateMachine {
     if (!KVH_HAS(table_, kvh_state_machine, make_room)) return 0;
     return table_->make_room(table_->self, detail::to_bytes(directory), bytes);
   }
+  // These three are since ABI 1.5. An older host checks no index or address, and allows any source.
+  void log_opened(uint64_t last_index) const {
+    if (KVH_HAS(table_, kvh_state_machine, log_opened)) table_->log_opened(table_->self, last_index);
+  }
+  Status peer_answer(std::string_view id, std::string_view report) const {
+    if (!KVH_HAS(table_, kvh_state_machine, peer_answer)) return peer_report(id, report);
+    kvh_error error = detail::make_error();
+    return detail::read_status(
+        table_->peer_answer(table_->self, detail::to_bytes(id), detail::to_bytes(report), &error),
+        &error);
+  }
+  bool may_rebuild_from(std::string_view id) const {
+    return !KVH_HAS(table_, kvh_state_machine, may_rebuild_from) ||
+           table_->may_rebuild_from(table_->self, detail::to_bytes(id)) != 0;
+  }
   const kvh_state_machine* table() const { return table_; }
 
  private:

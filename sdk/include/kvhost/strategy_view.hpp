@@ -43,6 +43,7 @@ struct StrategyView {
   bool serves_reads = false;
   std::string corruption = {};
   std::vector<Peer> peers = {};
+  uint64_t last_term = 0;
 };
 
 namespace detail {
@@ -78,7 +79,8 @@ inline void send_view(kvh_view_sink sink, const StrategyView& view) {
                      .corruption = to_bytes(view.corruption),
                      .peers = peers.data(),
                      .peer_count = peers.size(),
-                     .peer_stride = sizeof(kvh_view_peer)};
+                     .peer_stride = sizeof(kvh_view_peer),
+                     .last_term = view.last_term};
   sink.fn(sink.ctx, &raw);
 }
 
@@ -107,6 +109,7 @@ inline std::optional<StrategyView> copy_view(const kvh_view& raw) {
   if ((raw.flags & KVH_VIEW_TRACKS_LEADER_COMMIT) != 0) {
     view.leader_commit_index = raw.leader_commit_index;
   }
+  if (KVH_COVERS(&raw, kvh_view, last_term)) view.last_term = raw.last_term;
   for (uint64_t i = 0; i < raw.peer_count; ++i) {
     const kvh_view_peer peer = strided(raw.peers, raw.peer_stride, i);
     view.peers.push_back({.id = text(peer.id),

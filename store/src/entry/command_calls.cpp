@@ -86,7 +86,12 @@ class CommandCall final : public StepCall {
     kvh_call timed = call();
     if (timed.deadline_ns == UINT64_MAX)
       timed.deadline_ns = facts().started_ns + kClusterPatienceNs;
-    const auto answered = [this](const Result<std::string>& answer) { return deliver(answer); };
+    const bool removes = name == "remove";
+    if (removes) parts_.ordering->note_removal(arguments_);
+    const auto answered = [this, removes](const Result<std::string>& answer) {
+      if (removes) parts_.ordering->note_removal(arguments_);
+      return deliver(answer);
+    };
     parts_.ordering->command(timed, name, arguments_, parts_.work.counted(resume(answered)));
     return {};
   }

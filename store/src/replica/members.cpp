@@ -104,7 +104,7 @@ std::string Members::report() const {
   }
 }
 
-Status Members::take_report(std::string_view id, std::string_view report) {
+Status Members::take_report(std::string_view id, std::string_view report, bool has_answered) {
   Peer peer;
   peer.heard_ms = boot_ms();
   boost::json::value fields;
@@ -152,7 +152,7 @@ Status Members::take_report(std::string_view id, std::string_view report) {
   lock.unlock();
   ReplicaMonitor* const own = monitor();
   if (own == nullptr) return {};
-  return own->take_report(id, support::member_of(fields, {"disk"}), is_member);
+  return own->take_report(id, support::member_of(fields, {"disk"}), {is_member, has_answered});
 }
 
 void Members::set_others(std::vector<std::string> ids) {

@@ -39,7 +39,7 @@ class Members {
 
   // As the slots of kvh_state_machine.
   std::string report() const;
-  Status take_report(std::string_view id, std::string_view report);
+  Status take_report(std::string_view id, std::string_view report, bool has_answered = false);
   void set_others(std::vector<std::string> ids);
   // Call it before the strategy is attached.
   void set_monitor(ReplicaMonitor* monitor) { monitor_ = monitor; }

@@ -6,6 +6,7 @@
 
 #include <boost/json/fwd.hpp>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "kvhost/engine/digest_scan.hpp"
@@ -24,13 +25,23 @@ class ReplicaMonitor {
 
   // The field "disk" of this node's member report.
   virtual boost::json::value report() const = 0;
+  struct Sender {
+    bool is_member = false;
+    bool has_answered = false;  // as in kvh_state_machine.peer_answer
+  };
   // `report` is that field of a peer's report, or null. An error closes the link to the peer.
   virtual Status take_report(std::string_view id, const boost::json::value* report,
-                             bool is_member) = 0;
+                             Sender sender) = 0;
 
-  // As kvh_state_facts.conditions and kvh_state_machine.log_lost.
+  // As kvh_state_facts.conditions, and the slots of kvh_state_machine with these names.
   virtual uint64_t conditions() const = 0;
   virtual bool log_lost(std::string_view cause) = 0;
+  virtual void log_opened(uint64_t last_index) = 0;
+  virtual bool may_rebuild_from(std::string_view id) const = 0;
+  // Whether a checkpoint at `index` may be installed, of which `bytes` have yet to be stored.
+  virtual Status admit_install(uint64_t index, uint64_t bytes) = 0;
+  // An operator's command to remove this member begins or ends.
+  virtual void note_removal(const std::string& id) = 0;
 
   // The applying thread calls these two, after a comparison entry and after an install.
   virtual void compare(uint64_t index, uint64_t now_ms, Result<engine::DigestScan> scan) = 0;

@@ -103,6 +103,20 @@ void StateMachine::fill_member_slots() {
       return of(self).place_.members->take_report(to_view(id), to_view(report));
     });
   };
+  table_.peer_answer = [](void* self, kvh_bytes id, kvh_bytes report,
+                          kvh_error* error) noexcept -> int32_t {
+    return answered(error, "peer_answer", [&] {
+      return of(self).place_.members->take_report(to_view(id), to_view(report), true);
+    });
+  };
+  table_.log_opened = [](void* self, uint64_t last_index) noexcept {
+    ReplicaMonitor* const monitor = of(self).monitor();
+    if (monitor != nullptr) detail::swallowed([&] { monitor->log_opened(last_index); });
+  };
+  table_.may_rebuild_from = [](void* self, kvh_bytes id) noexcept -> uint32_t {
+    const ReplicaMonitor* const monitor = of(self).monitor();
+    return monitor == nullptr || monitor->may_rebuild_from(to_view(id)) ? 1 : 0;
+  };
   table_.set_members = [](void* self, const kvh_bytes* ids, uint64_t count) noexcept {
     detail::swallowed([&] {
       std::vector<std::string> others;

@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "replica/members.hpp"
 #include "replica/state_manifest_json.hpp"
 
 namespace kvhost::host {
@@ -16,6 +17,11 @@ constexpr uint64_t kMaxPieceBytes = uint64_t{1} << 20;
 Status no_handle(const char* what, uint64_t handle) {
   return {StatusCode::INVALID_ARGUMENT,
           std::to_string(handle) + " is not the handle of an open " + what};
+}
+
+Status admit_install(const StatePlace& place, uint64_t index, uint64_t bytes) {
+  ReplicaMonitor* const monitor = place.members == nullptr ? nullptr : place.members->monitor();
+  return monitor == nullptr ? Status() : monitor->admit_install(index, bytes);
 }
 
 void remove_directory(const std::string& directory) {
@@ -127,6 +133,7 @@ Result<uint64_t> StateTransfer::begin_install(std::string_view text) {
                       "\"");
   }
   KVHOST_TRY(guard_.admit_offer(manifest.position));
+  KVHOST_TRY(admit_install(place_, manifest.position.index, manifest.bytes()));
   const std::lock_guard lock(mutex_);
   if (install_ != 0) {
     return Status(StatusCode::CONFLICT, "install_begin: another install is in progress");
@@ -169,8 +176,9 @@ Result<engine::ReplicationPosition> StateTransfer::commit_install(uint64_t insta
     receiver_.reset();
   }
   const auto identity = engine::stored_identity(*place_.files, directory);
-  const Status admitted =
+  Status admitted =
       identity ? guard_.admit_state(receiver->manifest().position, *identity) : identity.error();
+  if (admitted) admitted = admit_install(place_, receiver->manifest().position.index, 0);
   if (!admitted) {
     remove_directory(directory);
     return admitted;

@@ -35,6 +35,7 @@ struct ReplicaFacts {
   uint64_t installs_begun = 0;
   uint64_t installs_committed = 0;
   uint64_t install_bytes_written = 0;
+  bool is_installing = false;
 };
 
 class Ordering {
@@ -69,6 +70,8 @@ class Ordering {
   // One JSON object, for people and metrics. Code decides by view().
   virtual std::string status() const = 0;
   virtual support::ClusterView view() const { return support::view_from_status(status(), {}); }
+  // An operator's command `remove` with these arguments begins or ends.
+  virtual void note_removal(std::string_view /*arguments*/) {}
   // May block.
   virtual void command(const kvh_call& call, std::string_view name, std::string_view arguments,
                        CommandDone done) = 0;

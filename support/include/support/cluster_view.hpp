@@ -37,6 +37,7 @@ struct ClusterView {
   std::optional<uint64_t> term;
   std::optional<std::string> term_text;  // of an older strategy whose terms are not numbers
   std::optional<uint64_t> last_index;
+  std::optional<uint64_t> last_term;  // absent before ABI 1.5
   uint64_t last_batch_index = 0;
   std::optional<uint64_t> commit_index;
   std::optional<uint64_t> leader_commit_index;

@@ -92,7 +92,7 @@ BOOST_DESCRIBE_STRUCT(ClusterView, (),
                       (membership, cluster, leader, address, instance, term, term_text, last_index,
                        last_batch_index, commit_index, leader_commit_index, write_quorum,
                        lacks_quorum, obstacle, serves_reads, corruption, has_failed, is_alone,
-                       peers))
+                       peers, last_term))
 
 struct PeerStatus {
   std::string id;
@@ -211,10 +211,11 @@ struct SecuritySummary {
 BOOST_DESCRIBE_STRUCT(SecuritySummary, (),
                       (mode, certificates, dropped_audit_events, stored_users_revision))
 
+BOOST_DESCRIBE_STRUCT(RebuildState, (), (obstacle, replicas_differ, lacks_space, lacks_source))
 BOOST_DESCRIBE_STRUCT(DiskHealth, (),
                       (hangs, hanging_members, pulse_failure, refused_members, refused_by,
                        replacement, replacing_members, damaged_directory, corrupt_table, rebuilds,
-                       last_comparison_ms, differing_members, is_withdrawn, withdrawn_members))
+                       last_comparison_ms, differing_members, is_withdrawn, withdrawn_members, is_rolled_back, rebuild, copy_obstacle, is_last_scrub_clean, withdrawal_obstacle, skips_comparisons))
 
 BOOST_DESCRIBE_STRUCT(PluginTrouble, (), (plugin, component, faults, hang, may_block))
 

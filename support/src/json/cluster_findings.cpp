@@ -36,6 +36,10 @@ Finding rival_finding(const RivalStatus& rival, bool does_cluster_work) {
 }
 
 std::string remedy_without_leader(const NodeStatus& status, const ClusterView& view) {
+  if (view.membership == "removed") {
+    return "this node is not a member of a cluster; stop it, or restart it " + std::string(kRejoin) +
+           ", and run `kvctl cluster add`";
+  }
   if (view.membership != "member") {
     return "this node is not a member of a cluster; follow the advice under \"readiness\"";
   }
@@ -44,6 +48,13 @@ std::string remedy_without_leader(const NodeStatus& status, const ClusterView& v
   }
   return "start a majority of the members; if they are lost for good, see `kvctl help cluster "
          "recover`";
+}
+
+// Whether the node's own disk keeps it from leading or following.
+bool is_out_of_service(const NodeStatus& status) {
+  const DiskHealth disk = status.disk.value_or(DiskHealth());
+  return disk.hangs || disk.is_withdrawn || disk.is_rolled_back || !disk.refused_by.empty() ||
+         !disk.replacement.empty();
 }
 
 Finding peers_finding(const ClusterView& view) {
@@ -118,9 +129,8 @@ std::vector<Finding> examine_membership(const NodeStatus& status) {
     findings.push_back({"leader", leader, {}});
   } else if (view.leader) {
     const bool has_other_cause = findings.size() > disk_findings;
-    const Finding* const cause = has_other_cause ? &findings.back()
-                                 : disk_findings != 0 && !findings.front().is_warning
-                                     ? &findings.front()
+    const Finding* const cause = has_other_cause          ? &findings.back()
+                                 : is_out_of_service(status) && disk_findings != 0 ? &findings.front()
                                      : nullptr;
     findings.push_back({"leader", "none is known",
                         cause == nullptr ? remedy_without_leader(status, view)

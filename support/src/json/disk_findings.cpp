@@ -53,7 +53,11 @@ void add_rollbacks(const NodeStatus& status, const DiskHealth& disk,
                             list_of(disk.refused_members) + ". This node may hold newer writes",
                         remedy(disk.refused_members.front())});
   }
-  if (!disk.refused_by.empty() && disk.replacement.empty()) {
+  if (!disk.replacement.empty()) return;
+  if (disk.is_rolled_back && disk.refused_by.empty()) {
+    findings.push_back({"rollback", kStoppedByRollback, remedy(status.node.id)});
+  }
+  if (!disk.refused_by.empty()) {
     findings.push_back(
         {"rollback",
          "this node's disk was rolled back, so it is refused by " + list_of(disk.refused_by),
@@ -67,7 +71,7 @@ void add_replacements(const DiskHealth& disk, std::vector<Finding>& findings) {
         {"replacement", disk.replacement,
          "wait, or remove the cause of the wait. To replace the member yourself, restart it with "
          "its data directory moved aside, and run `kvctl cluster replace` or, if it was removed, "
-         "`kvctl cluster add`. If no member has usable data, see `kvctl help repair`"});
+         "`kvctl cluster add`. If it is not to return, stop it. If no member has usable data, see `kvctl help repair`"});
   }
   if (!disk.replacing_members.empty()) {
     findings.push_back({"replacement", "replacing itself: " + list_of(disk.replacing_members),
@@ -82,6 +86,12 @@ void add_differences(const NodeStatus& status, const DiskHealth& disk,
       "some writes";
   if (disk.is_withdrawn) {
     findings.push_back({"comparison", kDataIsOutvoted, replace_advice(status.node.id) + kKeep});
+  } else if (!disk.withdrawal_obstacle.empty()) {
+    findings.push_back({"comparison",
+                        "this node's data differs from that of a majority, but it stays in "
+                        "service, because " + disk.withdrawal_obstacle,
+                        "start the members that are down; if this lasts, " +
+                            replace_advice(status.node.id) + kKeep});
   } else if (!disk.differing_members.empty()) {
     findings.push_back({"comparison",
                         "this node's data differs from that of " + list_of(disk.differing_members),
@@ -102,13 +112,23 @@ std::vector<Finding> examine_disks(const NodeStatus& status) {
   if (!status.disk) return findings;
   const DiskHealth& disk = *status.disk;
   add_hangs(status, disk, findings);
+  if (!disk.copy_obstacle.empty()) {
+    findings.push_back({"copy", "this member cannot catch up, because " + disk.copy_obstacle,
+                        "free some space on this disk"});
+  }
   add_rollbacks(status, disk, findings);
   add_replacements(disk, findings);
   add_differences(status, disk, findings);
   if (!disk.corrupt_table.empty()) {
-    findings.push_back({"corruption", disk.corrupt_table + " is corrupt",
-                        "wait while a member of a cluster copies the data of a healthy peer. "
-                        "Without one, restore a backup, or stop the node and run `kvctl repair`"});
+    findings.push_back({"corruption", disk.corrupt_table + " is corrupt", rebuild_remedy(status)});
+  }
+  if (disk.skips_comparisons) {
+    findings.push_back({"comparison",
+                        "the replicas are never compared, because a member has had [compaction] "
+                        "allow_lossy_drop",
+                        "once no member has it, restore a backup into a new cluster, or run `kvctl "
+                        "cluster check` regularly",
+                        true, true});
   }
   if (!disk.pulse_failure.empty()) {
     findings.push_back({"pulse", "cannot be written: " + disk.pulse_failure,
@@ -124,6 +144,26 @@ std::vector<Finding> examine_disks(const NodeStatus& status) {
                         true, true});
   }
   return findings;
+}
+
+std::string rebuild_remedy(const NodeStatus& status) {
+  const RebuildState rebuild = status.disk.value_or(DiskHealth()).rebuild.value_or(RebuildState());
+  if (rebuild.obstacle.empty() || view_of(status).peers.empty()) {
+    return "wait while a member of a cluster copies the data of a healthy peer. Without one, "
+           "restore a backup, or stop the node and run `kvctl repair`";
+  }
+  const std::string waits = "the rebuild waits, because " + rebuild.obstacle + "; ";
+  if (rebuild.lacks_space) return waits + "free some space on this disk";
+  if (rebuild.replicas_differ) {
+    return waits +
+           "decide whose data to keep, and replace the other members. To keep this node's, stop "
+           "all members, run `kvctl repair --in-place DATA_DIR` here, and start the others with "
+           "their data directories moved aside";
+  }
+  if (!rebuild.lacks_source) return waits + "if this lasts, see the node's log";
+  return waits +
+         "start one. If all are corrupt, restore a backup, or stop all members, run `kvctl repair "
+         "--in-place DATA_DIR` on one, and start the others with their data directories moved aside";
 }
 
 std::string list_of(const std::vector<std::string>& ids) {

@@ -5,6 +5,7 @@
 
 #include "kvhost/size_text.hpp"
 #include "support/cluster_findings.hpp"
+#include "support/disk_findings.hpp"
 #include "support/json_path.hpp"
 
 namespace kvhost::support {
@@ -128,9 +129,14 @@ class Examination {
   }
   void look_at_data(const NodeStatus& status, const NodeStats& stats) {
     const uint64_t damaged = stats.engine.scrub_damaged_tables;
+    const bool is_clean =
+        status.disk && status.disk->is_last_scrub_clean && status.disk->corrupt_table.empty();
     if (damaged == 0 && stats.engine.scrub_runs == 0) {
       findings_.push_back(
           {"damage", "not examined: `kvctl scrub` has not run since startup", {}, false});
+    } else if (damaged != 0 && is_clean) {
+      findings_.push_back({"damage", "the last scrub was clean, but an earlier one was not",
+                           "check the disk and the kernel's log", true, true});
     } else {
       add_count("damage", damaged, "corrupt table", "found by scrubbing",
                 "restore from a backup or another node, or stop the node and run `kvctl repair`");
@@ -147,8 +153,9 @@ class Examination {
         status.disk && status.disk->rebuilds != 0 && status.disk->corrupt_table.empty();
     add_count("requests", corrupt_requests, "request", "failed on corrupt data",
               is_rebuilt ? "check the disk; the node has rebuilt its data from a peer"
+              : is_clean ? "check the disk; the last scrub was clean"
                          : "run `kvctl scrub` to find the corrupt tables");
-    findings_.back().is_warning = is_rebuilt && corrupt_requests != 0;
+    findings_.back().is_warning = (is_rebuilt || is_clean) && corrupt_requests != 0;
     add_count("tables", stats.engine.compaction_excluded_tables, "table",
               "excluded from compaction", "see the node's log for what is wrong with them");
     add_count("jobs", stats.engine.compactions_failed, "compaction", "failed",
@@ -180,9 +187,7 @@ class Examination {
     const ClusterView view = view_of(status);
     const std::string& corruption = view.corruption;
     if (!corruption.empty()) {
-      add("replica", "corrupt: " + corruption,
-          "wait until it is rebuilt from a peer; if no peer is healthy, stop the node and run "
-          "`kvctl repair`");
+      add("replica", "corrupt: " + corruption, rebuild_remedy(status));
     }
     const std::string others = status.replication.members_with_other_limits.value_or("");
     if (!others.empty()) {

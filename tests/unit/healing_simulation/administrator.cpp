@@ -17,6 +17,11 @@ bool says(const std::string& text, std::string_view words) {
   return text.find(words) != std::string::npos;
 }
 
+// Otherwise the new node needs another id, and joins first.
+bool can_spare_one(const lf::Members& members) {
+  return members.count() % 2 == 1 && members.write_quorum() < members.count();
+}
+
 // What `cluster recover` keeps: the tables, and the whole log.
 Writes writes_on(const Disk& disk) {
   Writes writes = disk.tables.writes;
@@ -87,9 +92,14 @@ Status Administrator::command(const std::string& name, const std::string& id,
   Machine* const leader = world_.leader();
   if (leader == nullptr || leader->is_paused) return {StatusCode::NO_QUORUM, "no leader"};
   const auto outcome = std::make_shared<std::optional<Status>>();
+  host::DiskMonitor& monitor = leader->process->monitor();
+  if (name == "remove") monitor.note_removal(id);
   leader->process->strategy().run_command(
       name, boost::json::serialize(boost::json::object{{"node", id}, {"address", address}}),
-      [outcome](const Status& status) { *outcome = status; });
+      [outcome, &monitor, name, id](const Status& status) {
+        if (name == "remove") monitor.note_removal(id);
+        *outcome = status;
+      });
   for (int second = 0; second < 35 && !*outcome; ++second) {
     world_.record.disturb();
     world_.time.run_for(kSecond);
@@ -102,6 +112,11 @@ Status Administrator::command(const std::string& name, const std::string& id,
 bool Administrator::is_listed(const std::string& id) const {
   const Machine* const leader = world_.leader();
   return leader != nullptr && leader->process->replica().members().contains(lf::node_key(id));
+}
+
+bool Administrator::is_known(const std::string& id) const {
+  const std::vector<lf::Member> others = world_.leader()->process->replica().others();
+  return is_listed(id) || std::ranges::count(others, id, &lf::Member::id) != 0;
 }
 
 void Administrator::join(Machine& machine) {
@@ -126,10 +141,21 @@ void Administrator::remove(const std::string& id) {
 void Administrator::replace(const std::string& id) {
   Machine& machine = *world_.record.members.at(id);
   world_.time.narrate("the operator replaces " + id);
+  const Machine* const leader = world_.leader();
+  if (leader != nullptr && is_listed(id) && !can_spare_one(leader->process->replica().members())) {
+    if (!spare_.empty() && !is_listed(spare_)) replace(spare_);
+    if (spare_.empty()) add(spare_ = "n" + std::to_string(world_.machines.size()));
+    if (!is_listed(spare_)) return;
+    remove(id);
+    if (world_.record.members.contains(id)) return;
+    spare_.clear();
+    machine.is_retired = true;
+    return world_.end(machine, Ending::kStop);
+  }
   world_.end(machine, Ending::kStop);
   world_.record.disturb();
   world_.time.run_for(kSecond);
-  if (world_.leader() == nullptr || (is_listed(id) && !command("remove", id))) {
+  if (world_.leader() == nullptr || (is_known(id) && !command("remove", id))) {
     unfinished_ = id;
     return world_.start(machine);
   }
@@ -149,13 +175,14 @@ bool Administrator::repeat_change() {
   return true;
 }
 
-void Administrator::recover(Machine& survivor) {
+void Administrator::recover(Machine& survivor, bool is_advised) {
   world_.time.narrate("the operator recovers the cluster from " + survivor.id);
   for (Machine& machine : world_.machines) world_.end(machine, Ending::kStop);
   const Writes& acknowledged = world_.record.acknowledged();
   const Writes kept = writes_on(survivor.disk);
   for (const auto& [id, other] : world_.record.members) {
-    if (other->disk.is_unopenable || (acknowledged & ~writes_on(other->disk)).any()) continue;
+    if (!is_advised) break;
+    if (other->disk.is_unopenable || other->disk.is_rolled_back || (acknowledged & ~writes_on(other->disk)).any()) continue;
     if ((acknowledged & ~kept).none()) break;
     world_.record.lost("the advice has lost writes that " + id + " still had");
   }
@@ -183,6 +210,9 @@ std::vector<Administrator::Advice> Administrator::doctor() const {
     }
   }
   if (auto newest = newest_data(answers)) all.insert(all.begin(), {nullptr, std::move(*newest)});
+  // The operator begins with the advice that risks nothing.
+  std::ranges::stable_partition(
+      all, [](const Advice& one) { return says(one.finding.remedy, "free some space"); });
   return all;
 }
 
@@ -227,14 +257,19 @@ bool Administrator::restart_exited() {
 
 // The operator decides by `kvctl cluster check`, and keeps the leader's data unless it is wrong.
 bool Administrator::replace_differing() {
-  const Machine& leader = *world_.leader();
-  for (const auto& [id, machine] : world_.record.members) {
-    const bool has_withdrawn = machine->process->monitor().health().is_withdrawn;
-    if (machine->disk.tables.flaw == leader.disk.tables.flaw && !has_withdrawn) continue;
-    replace(std::string(id));
-    return true;
+  const uint64_t flaw = world_.leader()->disk.tables.flaw;
+  const auto& members = world_.record.members;
+  // The quorum may need every member that still serves.
+  auto found = std::ranges::find_if(members, [](const auto& member) {
+    return member.second->process->monitor().is_withdrawn();
+  });
+  if (found == members.end()) {
+    found = std::ranges::find_if(
+        members, [&](const auto& member) { return member.second->disk.tables.flaw != flaw; });
   }
-  return false;
+  if (found == members.end()) return false;
+  replace(std::string(found->first));
+  return true;
 }
 
 bool Administrator::follow(const Advice& advice, bool has_promoted) {
@@ -243,7 +278,7 @@ bool Administrator::follow(const Advice& advice, bool has_promoted) {
   if (says(finding.remedy, "kvctl cluster promote") && !has_leader && !has_promoted) {
     promote();
   } else if (finding.check == "newest data") {
-    recover(*world_.record.members.at(finding.found.substr(0, finding.found.find(' '))));
+    recover(*world_.record.members.at(finding.found.substr(0, finding.found.find(' '))), true);
   } else if (says(finding.remedy, "free some space")) {
     advice.machine->set_free_space(uint64_t{1} << 40);
   } else if (finding.check == "comparison" && has_leader) {
@@ -251,8 +286,8 @@ bool Administrator::follow(const Advice& advice, bool has_promoted) {
   } else if (says(finding.remedy, "kvctl cluster replace") && has_leader &&
              advice.machine->process->monitor().obstacle()) {
     replace(advice.machine->id);
-  } else if (says(finding.remedy, "kvctl repair") && advice.machine == world_.leader()) {
-    recover(*advice.machine);
+  } else if (says(finding.remedy, "run `kvctl cluster add`") && has_leader) {
+    replace(advice.machine->id);
   } else {
     return false;
   }
@@ -261,20 +296,33 @@ bool Administrator::follow(const Advice& advice, bool has_promoted) {
   return true;
 }
 
+bool Administrator::repair(const Advice& advice) {
+  const std::string& remedy = advice.finding.remedy;
+  const bool is_advised = says(remedy, "kvctl repair --in-place") || says(remedy, "kvctl help repair");
+  if (!is_advised || advice.machine == nullptr) return false;
+  world_.record.count("the operator repairs a member");
+  recover(*advice.machine, /*is_advised=*/false);
+  return true;
+}
+
 void Administrator::finish() {
-  constexpr int kMostRounds = 16;
+  constexpr int kMostRounds = 40;
   int promotions = 0;
   for (int round = 0; round < kMostRounds; ++round) {
     if (wait_until_healthy(round == 0 ? 90 * kSecond : 45 * kSecond)) {
       return world_.record.count(round == 0 ? "healed by itself" : "healed with advice");
     }
-    if (restart_exited() || repeat_change()) continue;
+    if (restart_exited() || (round % 2 == 0 && repeat_change())) continue;
     const std::vector<Advice> advice = doctor();
     promotions = world_.leader() == nullptr ? promotions + 1 : 0;
+    // A repair gives up data, so the operator tries all else first.
+    const bool is_last_resort = round % (kMostRounds / 2) >= kMostRounds / 2 - 6;
     const auto works = [&](const Advice& one) { return follow(one, promotions > 3); };
-    if (std::ranges::any_of(advice, works)) continue;
-    if (wait_until_healthy(45 * kSecond)) return;
-    break;
+    if (is_last_resort && std::ranges::any_of(advice, [&](const Advice& one) { return repair(one); })) {
+      round += kMostRounds / 2 - 1 - round % (kMostRounds / 2);
+      continue;
+    }
+    std::ranges::find_if(advice, works);
   }
   std::string findings;
   for (const Advice& one : doctor()) {

@@ -38,16 +38,21 @@ class Administrator {
   bool repeat_change();
   lf::Members addresses() const;
   bool is_listed(const std::string& id) const;
+  // Whether the leader lists the node, or is adding it. Requires a leader.
+  bool is_known(const std::string& id) const;
   bool wait_until_healthy(Nanos limit);
   bool is_healthy() const;
   std::vector<Advice> doctor() const;
   bool restart_exited();
   bool follow(const Advice& advice, bool has_promoted);
+  bool repair(const Advice& advice);
   bool replace_differing();
-  void recover(Machine& survivor);
+  // `is_advised`: doctor has named the survivor as the one with the newest data.
+  void recover(Machine& survivor, bool is_advised);
 
   World& world_;
   uint32_t write_quorum_ = 0;
+  std::string spare_;  // a node that was added to take another's place
   std::string unfinished_;  // the node of an interrupted change
 };
 

@@ -67,6 +67,10 @@ void Copies::offered(Copy copy) {
   if (!own_.replica().accepts_checkpoint(copy.offer)) {
     return answer(copy, {StatusCode::CONFLICT, "this node does not need a checkpoint"});
   }
+  if (const Status admitted = own_.monitor().admit_install(copy.state.applied.index, kDataBytes);
+      !admitted) {
+    return answer(copy, admitted);
+  }
   ++counts_.installs_begun;
   own_.world.record.copy_began(own_.machine, copy.state);
   own_.after(kPiece, [this, transfer = copy.offer.transfer] { receive_piece(transfer); });
@@ -96,6 +100,11 @@ void Copies::commit() {
   }
   own_.feed([&](lf::Replica& replica, lf::Actions& out) {
     own_.when_durable(replica.begin_install(copy.offer, out), [this, copy] {
+      if (const Status admitted = own_.monitor().admit_install(copy.state.applied.index, 0);
+          !admitted) {
+        own_.feed([](lf::Replica& same, lf::Actions& then) { same.abandon_install(then); });
+        return give_up(admitted);
+      }
       own_.world.record.installs(own_.machine, *copy.sender, copy.state);
       receiving_.reset();
       ++counts_.installs_committed;

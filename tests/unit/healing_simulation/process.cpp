@@ -1,6 +1,7 @@
 #include "unit/healing_simulation/process.hpp"
 
 #include <algorithm>
+#include <boost/describe/enum_to_string.hpp>
 #include <utility>
 
 #include "kvhost/engine/state_directory.hpp"
@@ -97,6 +98,10 @@ kvh_position Process::applied() const {
 std::chrono::nanoseconds Process::longest_log_wait() const {
   const Nanos since = machine_.hangs_since;
   return std::chrono::nanoseconds(since == 0 ? 0 : world_.time.now() - since);
+}
+
+void Process::note(host::Decision decision) {
+  world_.record.count(boost::describe::enum_to_string(decision, ""));
 }
 
 void Process::log(engine::LogLevel /*level*/, std::string_view text) {

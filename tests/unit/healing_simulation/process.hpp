@@ -43,6 +43,10 @@ class Process final : private host::MonitoredNode, private engine::Logger {
   bool is_sealed() const override { return false; }
   std::chrono::nanoseconds longest_log_wait() const override;
   std::vector<std::string> take_corrupt_tables() override { return std::exchange(noted_, {}); }
+  engine::LastScrub last_scrub() const override { return {}; }
+  Status check_table(const std::string& /*name*/) override { return table_fault(); }
+  uint64_t data_bytes() const override { return kDataBytes; }
+  void note(host::Decision decision) override;
   void scrub() override { static_cast<void>(read_table()); }
   bool plugin_hangs() const override { return false; }
   bool stop() override;

@@ -37,14 +37,20 @@ void Record::broken(int rule, const std::string& what) {
 }
 
 void Record::lost(const std::string& what) {
-  if (!has_unwitnessed_rollback_) return broken(1, what);
-  if (!world_.time.has_ended()) count("excused: a rollback had no witness");
+  has_unwitnessed_rollback_ ? excuse("a rollback had no witness") : broken(1, what);
+}
+
+void Record::excuse(const std::string& known_fault) {
+  if (!world_.time.has_ended()) count("excused: " + known_fault);
   world_.time.end("");
 }
 
 Record::Notes& Record::notes_of(const Machine& machine) {
   Notes& notes = notes_[&machine];
-  if (notes.run != machine.run) notes = {machine.run, 0, 0, 0, {}};
+  if (notes.run != machine.run) {
+    notes = {};
+    notes.run = machine.run;
+  }
   return notes;
 }
 
@@ -137,9 +143,17 @@ void Record::commanded(Machine& leader, std::string_view command, std::string_vi
     broken(3, "the leader adds " + std::string(node) + ", which the operator has removed");
   } else if (command == "add") {
     check_source(leader, leader.process->strategy().state().flaw, *member->second);
-  } else if (command == "remove" && member != members.end() && !member->second->has("REJOIN")) {
-    broken(3, "the leader removes " + member->second->name() + " for another machine");
   }
+  if (command != "remove" || member == members.end()) return;
+  Machine& machine = *member->second;
+  const Disk& disk = machine.disk;
+  if (disk.tables.applied.index == 0 || disk.is_rolled_back || machine.has("REJOIN")) return;
+  // A leader that has only the old address, and has never met the member elsewhere, cannot know.
+  const lf::Member* const listed = leader.peers.find(lf::node_key(machine.id));
+  if (listed != nullptr && listed->address != machine.address && notes_of(leader).links[&machine] < 3) {
+    return excuse("the files keep the address of a stale copy");
+  }
+  broken(3, "the leader removes " + machine.name() + " for another machine");
 }
 
 // ---- rule 4: evidence of a rollback spreads
@@ -152,7 +166,14 @@ void Record::rolled_back(Machine& machine, bool can_know) {
 void Record::note_refusal(Machine& witness, Machine& suspect) {
   const auto report = host::HealthReport::from_json(suspect.process->monitor().report());
   const auto refused = host::HealthReport::from_json(witness.process->monitor().report())->refused;
-  if (std::ranges::count(refused, report->process) == 0 || suspect.hangs_since != 0) return;
+  const bool is_refused = std::ranges::count(refused, report->process) != 0;
+  // A peer that accepts a stale copy's mark holds it against the member afterwards.
+  const auto member = members.find(suspect.id);
+  if (!is_refused && member != members.end() && member->second != &suspect &&
+      !witness.process->monitor().is_withdrawn() && !witness.process->replica().is_fresh()) {
+    has_unwitnessed_rollback_ = true;
+  }
+  if (!is_refused || suspect.hangs_since != 0) return;
   Notes& notes = notes_of(suspect);
   if (notes.refusals++ == 0) notes.refused_since = world_.time.now();
   if (notes.refusals > 8 && world_.time.now() - notes.refused_since > kSpreading &&
@@ -177,6 +198,12 @@ void Record::greeted(Machine& one, Machine& other, bool is_linked) {
 // ---- rule 5, and false alarms
 
 void Record::check_member(Machine& machine) {
+  for (const auto& [id, member] : members) {
+    const Links& links = machine.process->strategy().links;
+    if (links.machine_of(lf::node_key(id)) == member && !machine.is_paused) {
+      ++notes_of(machine).links[member];
+    }
+  }
   const support::DiskHealth health = machine.process->monitor().health();
   Disk& disk = machine.disk;
   if (health.differing_members.empty() && disk.alarmed_at != 0 && health.last_comparison_ms != 0) {
@@ -191,8 +218,9 @@ void Record::check_member(Machine& machine) {
   const bool heals = !health.replacement.empty() || !health.refused_members.empty() ||
                      !health.differing_members.empty() || machine.process->replica().is_corrupt();
   if (is_harmless_ && heals) broken(5, machine.name() + " raises an alarm without a fault");
-  if (has_unwitnessed_rollback_ || health.is_withdrawn) return;
-  if (machine.process->monitor().is_withdrawn() && !disk.is_rolled_back && !disk.is_unopenable) {
+  if (has_unwitnessed_rollback_ || disk.is_rolled_back || disk.is_unopenable) return;
+  host::DiskMonitor& monitor = machine.process->monitor();
+  if (monitor.is_withdrawn() && !host::HealthReport::from_json(monitor.report())->is_withdrawn) {
     broken(4, machine.name() + " has stopped although its disk is intact");
   }
 }

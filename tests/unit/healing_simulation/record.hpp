@@ -55,7 +55,7 @@ class Record {
     uint64_t run = 0;
     Nanos refused_since = 0;
     int refusals = 0;
-    Nanos rebuilds_since = 0;
+    std::map<const Machine*, int> links;  // for how many steps it was linked with a member
     std::vector<Nanos> failed_rebuilds;
   };
   Notes& notes_of(const Machine& machine);
@@ -66,6 +66,7 @@ class Record {
   void check_source(Machine& source, uint64_t flaw, const Machine& receiver);
   void note_refusal(Machine& witness, Machine& suspect);
   bool has_alarmed(const Machine& machine) const;
+  void excuse(const std::string& known_fault);
   void broken(int rule, const std::string& what);
 
   World& world_;

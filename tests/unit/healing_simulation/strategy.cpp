@@ -20,8 +20,8 @@ lf::ReplicaSettings Strategy::settings() const {
   lf::ReplicaSettings settings;
   settings.node_id = machine.id;
   settings.members = machine.peers;
-  settings.is_first_leader =
-      machine.may_bootstrap && (monitor_->conditions() & KVH_STATE_REJOINING) == 0;
+  settings.is_rejoining = (monitor_->conditions() & KVH_STATE_REJOINING) != 0;
+  settings.is_first_leader = machine.may_bootstrap;
   settings.is_seed = disk.is_seed && state_.applied.index == 0;
   settings.data_version = state_.writes.count();
   settings.heartbeat = 2 * kTick;
@@ -32,6 +32,7 @@ lf::ReplicaSettings Strategy::settings() const {
   settings.applied = [this] {
     return state_.incarnation == replica_->state().incarnation ? state_.applied.index : 0;
   };
+  settings.may_rebuild_from = [this](const std::string& id) { return monitor_->may_rebuild_from(id); };
   settings.seed = world.time.number() | 1;
   return settings;
 }
@@ -54,6 +55,7 @@ void Strategy::attach(host::DiskMonitor& monitor) {
   replica_ = std::make_unique<lf::Replica>(settings(), std::move(recovered));
   feed([&](lf::Replica& replica, lf::Actions& out) {
     replica.finish_install(world.time.now(), out);
+    monitor_->log_opened(replica.log().last_index());
     replica.state_durable(state_.applied.index);
     replica.start(world.time.now(), out);
   });
@@ -245,6 +247,7 @@ uint64_t Strategy::traits() const { return KVH_TRAIT_OWN_LOG | KVH_TRAIT_PEERS |
 
 host::ReplicaFacts Strategy::facts() const {
   host::ReplicaFacts facts = copies.counts();
+  facts.is_installing = copies.is_receiving();
   facts.applied_index = state_.applied.index;
   return facts;
 }

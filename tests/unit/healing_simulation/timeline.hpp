@@ -49,6 +49,7 @@ class Timeline {
   Nanos between(Nanos least, Nanos most) { return least + below(most - least + 1); }
 
   void narrate(const std::string& event) {
+    if (has_ended_) return;
     story_ += "  " + std::to_string((now_ - kStart) / kMillisecond) + " ms: " + event + "\n";
   }
   // Adds a line of a node's log to a verbose story.
@@ -59,9 +60,9 @@ class Timeline {
 
   // `problem` is empty if a known fault ends the story.
   void end(const std::string& problem) {
-    if (std::exchange(has_ended_, true)) return;
-    problem_ = problem;
-    narrate(problem);
+    if (has_ended_) return;
+    narrate(problem_ = problem);
+    has_ended_ = true;
   }
   bool has_ended() const { return has_ended_; }
   const std::string& problem() const { return problem_; }

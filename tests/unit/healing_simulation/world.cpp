@@ -51,10 +51,7 @@ Status World::run_main(Machine& machine) {
     KVHOST_TRY(host::replace_file(files, kDataDir, "CURRENT", ""));
   }
   if (const std::string cause = corruption_of(machine.disk); !cause.empty()) {
-    const bool runs = std::ranges::any_of(machine.peers.nodes, [&](const lf::Member& peer) {
-      return at(peer.address)->process != nullptr;
-    });
-    KVHOST_TRY_ASSIGN(rejoin, host::start_on_scratch(files, {kDataDir, kStrategy, cause, "", true, runs}));
+    KVHOST_TRY_ASSIGN(rejoin, host::start_on_scratch(files, {kDataDir, kStrategy, cause, "", true}));
   }
   KVHOST_TRY_ASSIGN(machine.process, Process::start(*this, machine, std::move(rejoin)));
   return {};

@@ -26,10 +26,15 @@ struct ClusterHealth {
 
 class Differences {
  public:
-  void look(const ClusterHealth& cluster, bool is_voter);
+  // `stored` is what directories() returned last, maybe in an earlier run.
+  void restore(const std::map<std::string, uint64_t>& stored);
+  // `is_view_current`: a member that the view does not list has left the cluster.
+  void look(const ClusterHealth& cluster, bool is_voter, bool is_view_current = true);
 
   // The members whose digest differed when both sides last had one.
   std::vector<std::string> members() const;
+  // The same, with the ids of their directories.
+  std::map<std::string, uint64_t> directories() const;
   bool wants_repetition() const { return wants_repetition_; }
   bool must_withdraw() const { return must_withdraw_; }
 

@@ -2,9 +2,11 @@
 //
 // - A rolled-back member is refused: pulse.hpp, witness.hpp, report_board.hpp.
 // - A member that cannot use its data replaces itself: rejoin_desk.hpp, rejoiner.hpp.
-// - A corrupt table is rebuilt by the strategy: table_checks.hpp.
+// - A corrupt table is rebuilt by the strategy: table_checks.hpp, rebuilder.hpp.
 // - The replicas are compared: comparisons.hpp, replica_checks.hpp, digest_worker.hpp.
 // - A node whose log hangs is not ready, and gives up the leadership: this class.
+//
+// arbiter.hpp decides which of these steps may be taken.
 //
 // Threads:   it has none. Each of its four steps runs on one thread, and look() never waits for the
 //            disk. open() and close() run while no step does, and the rest on any thread.
@@ -22,6 +24,7 @@
 #include "kvhost/health/digest_worker.hpp"
 #include "kvhost/health/handover.hpp"
 #include "kvhost/health/pulse.hpp"
+#include "kvhost/health/rebuilder.hpp"
 #include "kvhost/health/rejoin_desk.hpp"
 #include "kvhost/health/rejoiner.hpp"
 #include "kvhost/health/replica_checks.hpp"
@@ -65,9 +68,15 @@ class DiskMonitor final : public ReplicaMonitor {
 
   boost::json::value report() const override;
   Status take_report(std::string_view id, const boost::json::value* report,
-                     bool is_member) override;
+                     Sender sender) override;
   uint64_t conditions() const override;
   bool log_lost(std::string_view cause) override;
+  void log_opened(uint64_t last_index) override;
+  bool may_rebuild_from(std::string_view id) const override { return rebuilder_.may_copy_from(id); }
+  Status admit_install(uint64_t index, uint64_t bytes) override {
+    return rebuilder_.admit(index, bytes);
+  }
+  void note_removal(const std::string& id) override;
   void compare(uint64_t index, uint64_t now_ms, Result<engine::DigestScan> scan) override;
   void compare(uint64_t index, uint64_t now_ms, DigestSlices slices);
   void installed() override;
@@ -79,26 +88,33 @@ class DiskMonitor final : public ReplicaMonitor {
   bool has_level() const;
   bool does_log_hang() const;
   void look_at_cluster(Ordering& strategy, bool is_due);
-  void look_at_hang(Ordering& strategy, const ClusterHealth& cluster);
-  void publish(const ClusterHealth& cluster);
+  void look_as_leader(const support::ClusterView& view, const PeerReports& peers);
+  void look_at_hang(Ordering& strategy, const ClusterHealth& cluster, const Arbiter& arbiter);
+  // Returns what the withdrawal waits for.
+  std::string look_at_withdrawal(Ordering& strategy, const Arbiter& arbiter);
+  void publish(const ClusterHealth& cluster, std::string withdrawal_obstacle);
+  void update_withdrawn() { is_withdrawn_ = rejoiner_.asks() || board_.rejects_all(); }
 
   const Parts with_;
   const Settings settings_;
   mutable ReportBoard board_{settings_.node_id, with_.node.random_id()};
   Rejoiner rejoiner_;
   TableChecks tables_{with_.files, settings_.data_dir, with_.node, with_.log};
+  Rebuilder rebuilder_{board_, with_.node, with_.log};
   std::unique_ptr<Pulse> pulse_;
   std::unique_ptr<DigestWorker> digests_;
+  std::unique_ptr<RejoinDesk> desk_;
 
   // Only look() uses these.
   CheckSchedule schedule_;
   std::optional<ReplicaChecks> checks_;
-  std::optional<RejoinDesk> desk_;
   Handover handover_;
   bool has_followed_during_hang_ = false;
   int hanging_looks_ = 0;
 
   std::atomic<bool> is_withdrawn_{false};
+  // The strategy has the duties of ABI 1.5.
+  std::atomic<bool> is_log_opened_{false};
   std::atomic<bool> do_all_hang_{false};
   mutable support::CheckedMutex mutex_;
   support::DiskHealth found_ KVHOST_UNDER(mutex_);

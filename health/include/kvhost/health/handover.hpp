@@ -1,7 +1,8 @@
-// Transfers the leadership away from a node whose disk is full or hangs.
+// Transfers the leadership away from a node that should not lead.
 //
 // Threads:   one.
-// Errors:    none. A transfer that fails is tried again at a later call, with the next candidate.
+// Errors:    none. A transfer that fails is tried again after a growing pause, with the next
+//            candidate.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "kvhost/engine/logger.hpp"
+#include "kvhost/health/backoff.hpp"
 #include "request/ordering.hpp"
 
 namespace kvhost::host {
@@ -20,8 +22,8 @@ class Handover {
                const std::string& why, int64_t now_ms, engine::Logger& log);
 
  private:
-  int64_t next_ms_ = 0;
-  std::size_t attempts_ = 0;
+  Backoff backoff_{3'000, 30'000};
+  int64_t last_ms_ = 0;  // of the last call
 };
 
 }  // namespace kvhost::host

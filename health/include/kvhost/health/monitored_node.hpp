@@ -11,6 +11,9 @@
 #include <vector>
 
 #include "kvhost/abi/replication.h"
+#include "kvhost/engine/disk_faults.hpp"
+#include "kvhost/health/decision.hpp"
+#include "kvhost/status.hpp"
 
 namespace kvhost::host {
 
@@ -36,6 +39,11 @@ class MonitoredNode {
   // As in kvhost/engine/disk_faults.hpp.
   virtual std::chrono::nanoseconds longest_log_wait() const = 0;
   virtual std::vector<std::string> take_corrupt_tables() = 0;
+  virtual engine::LastScrub last_scrub() const = 0;
+  // Reads the table with this file name from the disk, unless the database has no such table.
+  virtual Status check_table(const std::string& name) = 0;
+  // About the size of a checkpoint. It may wait for the engine.
+  virtual uint64_t data_bytes() const = 0;
   // Starts a scrub in the background, unless the last one still runs.
   virtual void scrub() = 0;
 
@@ -43,6 +51,7 @@ class MonitoredNode {
   virtual bool plugin_hangs() const = 0;
   // Asks the node to stop. Returns false if it is stopping already.
   virtual bool stop() = 0;
+  virtual void note(Decision /*decision*/) {}
 };
 
 }  // namespace kvhost::host

@@ -13,12 +13,11 @@
 
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 
-#include "kvhost/engine/file_system.hpp"
 #include "kvhost/health/health_report.hpp"
+#include "kvhost/health/slot_file.hpp"
 
 namespace kvhost::host {
 
@@ -52,6 +51,9 @@ class PulseFile {
 
   // As open() found it. None if the file was missing.
   const std::optional<PulseMemory>& found() const { return found_; }
+  // The ids of the latest run that open() has found, or 0, and of this one.
+  uint64_t last_run() const { return runs_.size() < 2 ? 0 : runs_[runs_.size() - 2].id; }
+  uint64_t run() const { return runs_.back().id; }
   // Raises the count durably. After a failure, it may be called again.
   Status beat(const PulseMemory& memory);
   // None while the file does not exist.
@@ -62,13 +64,9 @@ class PulseFile {
   }
 
  private:
-  PulseFile(engine::FileSystem& files, std::string data_dir)
-      : files_(&files), data_dir_(std::move(data_dir)) {}
-  Status write(uint64_t count, const std::string& slot);
+  explicit PulseFile(SlotFile file) : file_(std::move(file)) {}
 
-  engine::FileSystem* files_;
-  std::string data_dir_;
-  std::unique_ptr<engine::PositionedFile> file_;
+  SlotFile file_;
   std::optional<PulseMemory> found_;
   uint64_t directory_ = 0;
   std::vector<PulseRun> runs_;

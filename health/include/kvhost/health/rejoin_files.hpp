@@ -33,6 +33,9 @@ struct RejoinMarker {
 std::string replacement_obstacle(engine::FileSystem& files, const std::string& data_dir,
                                  const std::string& strategy);
 
+// The free space, and what a checkpoint that is being received already occupies.
+Result<uint64_t> free_bytes_for_copy(engine::FileSystem& files, const std::string& data_dir);
+
 Status begin_rejoin(engine::FileSystem& files, const std::string& data_dir,
                     const RejoinMarker& marker);
 // Call it before the data is opened. Returns none if no replacement has begun.

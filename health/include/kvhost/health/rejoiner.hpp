@@ -39,7 +39,6 @@ struct CorruptStart {
   std::string cause;
   std::string obstacle;  // as in Rejoiner::Parts
   bool has_peers = false;
-  bool does_a_peer_run = false;
 };
 // How that node starts on its scratch directory, or the error with which it exits instead.
 Result<RejoinStart> start_on_scratch(engine::FileSystem& files, const CorruptStart& start);
@@ -60,7 +59,8 @@ class Rejoiner {
 
   // Takes the node out of its cluster, and asks the leader.
   void ask(const std::string& cause);
-  void look(const Ordering& ordering, const PeerReports& peers);
+  // `ticket` is the one that the file HEALING holds.
+  void look(const Ordering& ordering, const PeerReports& peers, uint64_t ticket);
 
   // Whether the node's data is not to be used.
   bool asks() const;
@@ -72,7 +72,7 @@ class Rejoiner {
 
  private:
   void look_while_asking(const std::string& cause, const RejoinAnswer* answer);
-  void look_while_joining(const Ordering& ordering);
+  void look_while_joining(const Ordering& ordering, const RejoinAnswer* answer, uint64_t ticket);
   void stop(RejoinEnd end);
   uint64_t cluster() const {
     return old_cluster_ != 0 ? old_cluster_ : with_.board.memory().cluster;

@@ -24,13 +24,13 @@ class ReplicaChecks {
 
   // Whether all members apply the same batches in the same way, and know the comparison entry.
   bool can_compare(const ClusterHealth& cluster) const;
-  // `is_due`: a new interval has begun.
-  void look(const ClusterHealth& cluster, bool is_due);
+  // `is_due`: a new interval has begun. `is_view_current` is as in Differences.
+  void look(const ClusterHealth& cluster, bool is_due, bool is_view_current);
   std::vector<std::string> differing_members() const { return differences_.members(); }
   bool must_withdraw() const { return differences_.must_withdraw(); }
 
  private:
-  void evaluate(const ClusterHealth& cluster);
+  void evaluate(const ClusterHealth& cluster, bool is_view_current);
 
   Ordering& ordering_;
   MonitoredNode& node_;

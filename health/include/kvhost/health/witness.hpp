@@ -17,6 +17,10 @@
 
 namespace kvhost::host {
 
+// Whether a directory at `mark` lacks a state that it has reported. This proves a rollback if `mark`
+// is the directory's latest one, which only the member itself can know.
+bool lacks(const PulseMark& mark, const PulseMark& seen);
+
 class Witness {
  public:
   // Returns whether the peer has gone back, and otherwise remembers its mark in `peers`.

@@ -55,6 +55,7 @@ Status ClusterNode::start() {
   }
   KVHOST_TRY_ASSIGN(journal_, std::move(opened));
   KVHOST_TRY(recover());
+  machine_.log_opened(replica_->log().last_index());
   announce_members();
   is_member_ = replica_->is_member();
   make_mesh(tls);
@@ -145,7 +146,8 @@ ReplicaSettings ClusterNode::replica_settings() const {
   }
   const kvh_state_facts facts = machine_.facts();
   settings.is_seed = facts.is_seed != 0;
-  if ((facts.conditions & KVH_STATE_REJOINING) != 0) settings.is_first_leader = false;
+  settings.is_rejoining = (facts.conditions & KVH_STATE_REJOINING) != 0;
+  if (settings.is_rejoining) settings.is_first_leader = false;
   const uint64_t budget = facts.memory_bytes / 4;
   settings.memory_bytes = std::min(settings.memory_bytes, budget / 4);
   settings.max_waiting_bytes = std::min(settings.max_waiting_bytes, budget - budget / 4);
@@ -156,6 +158,7 @@ ReplicaSettings ClusterNode::replica_settings() const {
     const Position applied = machine_.applied();
     return applied.incarnation == replica_->state().incarnation ? applied.index : 0;
   };
+  settings.may_rebuild_from = [this](const std::string& id) { return machine_.may_rebuild_from(id); };
   settings.seed = random_number();
   return settings;
 }
@@ -254,7 +257,7 @@ void ClusterNode::make_mesh(const std::shared_ptr<boost::asio::ssl::context>& tl
             replica_->greeted(hello.peer, now(), actions_);
             touch();
           },
-          [this](const Hello& hello) { return admit(hello); },
+          [this](const Hello& hello, bool is_dialed) { return admit(hello, is_dialed); },
           [this](const Hello& hello) { return machine_.peer_report(hello.peer.id, hello.report); },
           [this](NodeKey peer, Nanos attempted) { replica_->unreachable(peer, attempted); },
           [this](const PeerHello& hello) {

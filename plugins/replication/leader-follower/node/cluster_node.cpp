@@ -219,8 +219,11 @@ void ClusterNode::drop_former_members() {
   }
 }
 
-Status ClusterNode::admit(const Hello& hello) {
-  const auto take_report = [&] { return machine_.peer_report(hello.peer.id, hello.report); };
+Status ClusterNode::admit(const Hello& hello, bool is_dialed) {
+  const auto take_report = [&] {
+    return is_dialed ? machine_.peer_answer(hello.peer.id, hello.report)
+                     : machine_.peer_report(hello.peer.id, hello.report);
+  };
   return admit_peer(*replica_, hello.peer, take_report, actions_);
 }
 
@@ -349,7 +352,7 @@ void ClusterNode::on_message(NodeKey from, Message message) {
   if (!failure_.is_ok()) return;
   if (auto* offer = std::get_if<CheckpointOffer>(&message)) {
     transfers_->offered(from, std::move(*offer));
-  } else if (auto* ask = std::get_if<CheckpointAsk>(&message)) {
+  } else if (auto* ask = std::get_if<CheckpointAsk>(&message); ask != nullptr && ask->transfer != 0) {
     transfers_->asked(from, std::move(*ask));
   } else if (auto* chunk = std::get_if<CheckpointChunk>(&message)) {
     transfers_->chunk(from, std::move(*chunk));

@@ -106,7 +106,7 @@ class ClusterNode {
   void apply_failed(const Status& why);
   void announce_members() const;
   void drop_former_members();
-  Status admit(const Hello& hello);
+  Status admit(const Hello& hello, bool is_dialed);
   void accept(const Accepted& accepted);
   void disown(uint64_t from);
   void apply(std::vector<Entry> entries);

@@ -202,10 +202,10 @@ Status Mesh::judge(Link& link, const Hello& hello, const std::string& expected_i
                                                  expected_id + "\", found \"" + hello.peer.id +
                                                  "\"");
     callbacks_.on_wrong_node(node_key(expected_id), wrong);
-    return hello.peer.id == settings_.node_id ? callbacks_.admit(hello) : wrong;
+    return hello.peer.id == settings_.node_id ? callbacks_.admit(hello, false) : wrong;
   }
   KVHOST_TRY(identity);
-  return callbacks_.admit(hello);
+  return callbacks_.admit(hello, !expected_id.empty());
 }
 
 void Mesh::closed(Link& link, const Status& why, const std::string& expected_id) {

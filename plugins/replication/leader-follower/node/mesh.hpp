@@ -40,7 +40,8 @@ class Mesh {
     std::function<Hello()> own_hello;
     // Gets every authenticated greeting, including those that are then refused.
     std::function<void(const Hello&)> on_greeting;
-    std::function<Status(const Hello&)> admit;
+    // `is_dialed`: the peer has answered at its member's address.
+    std::function<Status(const Hello&, bool is_dialed)> admit;
     std::function<Status(const Hello&)> on_report;
     std::function<void(NodeKey, Nanos attempted)> on_unreachable;
     std::function<void(const PeerHello&)> on_up;

@@ -180,7 +180,7 @@ void Transfers::end_sending(NodeKey peer, const Status& outcome) {
 bool Transfers::is_awaited(NodeKey peer) const {
   const auto at = node_.replica.peers().find(peer);
   return node_.replica.role() == Role::kLeader && at != node_.replica.peers().end() &&
-         at->second.is_up && at->second.awaits_checkpoint;
+         at->second.is_up && (at->second.awaits_checkpoint || at->second.is_rebuilding);
 }
 
 // ---- receiving
@@ -367,7 +367,7 @@ void Transfers::tick() {
   ask_more();
   // The files of an interrupted transfer are kept for as long as the node needs a checkpoint.
   const Replica& replica = node_.replica;
-  if (is_silent() && !replica.is_fresh() && !replica.is_corrupt() &&
+  if (is_silent() && !replica.is_fresh() && !replica.is_rebuilding() &&
       replica.commit_index() >= receiving_->offer.position.index) {
     give_up(Status(StatusCode::CONFLICT, "the checkpoint is no longer needed"));
   }

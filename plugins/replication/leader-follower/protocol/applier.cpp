@@ -7,7 +7,7 @@
 namespace kvhost::leader_follower {
 
 void Applier::emit_applies(Actions& out) {
-  if (is_stalled_ || state_.installing || apply_ticket_ != 0) return;
+  if (is_stalled_ || is_rebuilding_ || state_.installing || apply_ticket_ != 0) return;
   if (handed_out_ == 0) {
     // A state must never have a position in a cluster that the journal does not know.
     if (storage_.is_fresh() || !storage_.is_promise_durable()) return;
@@ -27,7 +27,7 @@ void Applier::emit_applies(Actions& out) {
 void Applier::log_read(uint64_t ticket, std::vector<Entry>& entries, Actions& out) {
   if (apply_ticket_ != ticket) return;
   apply_ticket_ = 0;
-  if (is_stalled_ || state_.installing) return;
+  if (is_stalled_ || is_rebuilding_ || state_.installing) return;
   for (Entry& entry : entries) {
     if (entry.index == handed_out_ + 1) hand_out(std::move(entry), out);
   }
@@ -61,7 +61,7 @@ bool Applier::accepts_checkpoint(const CheckpointOffer& offer, bool is_follower)
   if (offer.incarnation == 0 || state_.installing) return false;
   if (offer.epoch < state_.promised) return false;
   if (storage_.is_fresh()) return !settings_.is_seed;
-  const uint64_t lowest = is_corrupt() ? handed_out_ : log_.commit_index() + 1;
+  const uint64_t lowest = is_rebuilding_ ? handed_out_ : log_.commit_index() + 1;
   return offer.incarnation == state_.incarnation && is_follower && offer.position.index >= lowest;
 }
 
@@ -79,7 +79,7 @@ LogPosition Applier::finish_install(Actions& out) {
   const LogPosition position = log_.finish_install(out);
   applied_ = handed_out_ = position.index;
   corruption_ = {};
-  is_stalled_ = false;
+  is_stalled_ = is_rebuilding_ = false;
   apply_ticket_ = state_durable_ = 0;
   out.greet_anew = true;
   out.role_changed = out.members_changed = true;
@@ -112,6 +112,13 @@ void Applier::set_corrupt(const Status& why, Actions& out) {
                               ? "; it will be replaced by a checkpoint from another member"
                               : "; stop the node and run `kvctl repair DATA_DIR`"));
   // The peers learn of the corruption from the next greeting.
+  peers_.reconnect(out);
+}
+
+void Applier::clear_corrupt(Actions& out) {
+  if (is_stalled_) return;
+  corruption_ = {};
+  is_rebuilding_ = false;
   peers_.reconnect(out);
 }
 

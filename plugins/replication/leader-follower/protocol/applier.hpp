@@ -55,6 +55,11 @@ class Applier {
   bool is_stalled() const { return is_stalled_; }
   std::string stall_message() const;
   void set_corrupt(const Status& why, Actions& out);
+  // The tables have turned out to be intact.
+  void clear_corrupt(Actions& out);
+  // While a checkpoint is to replace the corrupt tables, the state must not move past it.
+  bool is_rebuilding() const { return is_rebuilding_; }
+  void set_rebuilding(bool is_rebuilding) { is_rebuilding_ = is_rebuilding; }
   // Stops handing out entries.
   void stall(Actions& out);
   // Takes back the entries that were handed out but not applied.
@@ -86,6 +91,7 @@ class Applier {
   uint64_t apply_ticket_ = 0;  // entries are being read in order to be applied
   Status corruption_;          // not OK: a checkpoint has to replace the state
   bool is_stalled_ = false;    // nothing can be applied until then
+  bool is_rebuilding_ = false;
   bool is_advancing_;
   uint64_t advance_asked_ = 0;
 };

@@ -41,7 +41,7 @@ Status Follower::on_append(NodeKey from, Append& message, Nanos now, Actions& ou
   leader_commit_ = message.commit;
   // What came in now would go with the old log.
   if (state_.installing) return {};
-  if (asks_for_rebuild(from, message, out)) return {};
+  if (asks_for_rebuild(from, message, now, out)) return {};
 
   if (message.prev.index > log_.last_index()) {
     voter_.reject(from, message, log_.last_index(), out);
@@ -70,13 +70,17 @@ Status Follower::on_append(NodeKey from, Append& message, Nanos now, Actions& ou
   return {};
 }
 
-// A corrupt follower claims that its log is empty, which makes a leader of any release send a
-// checkpoint. It goes on acknowledging entries while the leader has no usable checkpoint, because
-// the leader may need its vote to get one.
-bool Follower::asks_for_rebuild(NodeKey leader, const Append& message, Actions& out) {
+// Returns whether the follower leaves the entries aside. It does so only for a leader before 0.6.0,
+// which sends a checkpoint only to a follower that claims an empty log. The follower goes on
+// acknowledging while the leader has no usable checkpoint, because the leader may need its vote to
+// get one.
+bool Follower::asks_for_rebuild(NodeKey leader, const Append& message, Nanos now, Actions& out) {
   const Peer& peer = peers_.all()[leader];
-  if (!applier_.is_corrupt() || peer.hello.is_corrupt() ||
-      message.commit < applier_.handed_out_index()) {
+  if (!applier_.is_rebuilding() || message.commit < applier_.handed_out_index()) return false;
+  if (peer.hello.details && peer.hello.details->serves_rebuilds) {
+    if (now < next_rebuild_ask_) return false;
+    next_rebuild_ask_ = now + settings_.heartbeat;
+    out.send(leader, CheckpointAsk{});
     return false;
   }
   owes_ack_ = false;

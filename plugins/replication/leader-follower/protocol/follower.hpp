@@ -43,7 +43,7 @@ class Follower {
 
  private:
   void follow(NodeKey leader, Epoch epoch, Nanos now, Actions& out);
-  bool asks_for_rebuild(NodeKey leader, const Append& message, Actions& out);
+  bool asks_for_rebuild(NodeKey leader, const Append& message, Nanos now, Actions& out);
 
   const ReplicaSettings& settings_;
   Storage& storage_;
@@ -60,6 +60,7 @@ class Follower {
   uint64_t verified_ = 0;  // as the leader of this epoch has it
   bool owes_ack_ = false;
   uint64_t ack_echo_ns_ = 0;
+  Nanos next_rebuild_ask_ = 0;
 };
 
 }  // namespace kvhost::leader_follower

@@ -52,7 +52,10 @@ void Handover::start_if_corrupt(const Leader& leader, Nanos now, Actions& out) {
     }
   }
   if (best == nullptr) return;
-  next_handover_ = now + 2 * settings_.promotion_timeout;
+  // An attempt that follows soon after the pause shows that the last one has failed.
+  const Nanos first = 2 * settings_.promotion_timeout;
+  pause_ = now < next_handover_ + first ? std::clamp(2 * pause_, first, 8 * first) : first;
+  next_handover_ = now + pause_;
   out.log.push_back("transferring leadership to " + best->hello.id +
                     ", because this node's data is corrupt");
   start(leader, Origin{}, best->hello.key(), now, out);

@@ -53,6 +53,7 @@ class Handover {
   const Applier& applier_;
   std::optional<Transfer> transfer_;
   Nanos next_handover_ = 0;
+  Nanos pause_ = 0;
 };
 
 }  // namespace kvhost::leader_follower

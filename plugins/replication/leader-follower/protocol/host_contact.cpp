@@ -22,9 +22,12 @@ StrategyView view_of(const Replica& replica, Nanos now) {
                     .lacks_quorum = replica.role() == Role::kLeader && replica.lacks_quorum(now),
                     .obstacle = replica.obstacle(now),
                     .corruption = replica.corruption().message()};
+  // Two leaders can share a counter, and the one with the higher key is then the later one.
+  const Epoch last = replica.log().last().epoch;
+  view.last_term = last.counter << 24 | last.node >> 40;
   if (!replica.is_member()) view.membership = KVH_MEMBERSHIP_REMOVED;
   if (replica.is_fresh()) view.membership = KVH_MEMBERSHIP_WAITING;
-  for (const Member& member : replica.others()) {
+  for (const Member& member : replica.targets()) {
     const auto at = replica.peers().find(member.key());
     const bool is_known = at != replica.peers().end();
     const bool is_joining = is_known && (at->second.is_learner || at->second.is_newcomer());
@@ -57,11 +60,15 @@ Status admit_peer(Replica& replica, const PeerHello& hello,
 }
 
 void heed_host(Replica& replica, uint64_t conditions, Actions& out) {
-  if ((conditions & KVH_STATE_CORRUPT) == 0) return;
-  if (replica.members().count() == 1 || replica.state().installing) return;
-  replica.state_corrupt(
-      {StatusCode::CORRUPTION, "a read has found a corrupt table, which the node's log names"},
-      out);
+  constexpr const char* kFoundByHost = "found-by-host";
+  if (replica.state().installing) return;
+  if ((conditions & KVH_STATE_CORRUPT) == 0) {
+    if (replica.corruption().reason() == kFoundByHost) replica.state_intact(out);
+  } else if (replica.members().count() > 1 && !replica.is_corrupt()) {
+    const Status found(StatusCode::CORRUPTION,
+                       "a read has found a corrupt table, which the node's log names");
+    replica.state_corrupt(found.with_reason(kFoundByHost), out);
+  }
 }
 
 }  // namespace kvhost::leader_follower

@@ -119,7 +119,8 @@ struct CheckpointOffer {
   std::string manifest;
 };
 
-// Receiver → sender: that part of a file of the manifest.
+// Receiver → sender: that part of a file of the manifest. With `transfer` 0, a corrupt follower asks
+// its leader for an offer.
 struct CheckpointAsk {
   uint64_t transfer = 0;
   std::string file;

@@ -51,12 +51,20 @@ bool Peers::is_reachable(const Members& members, Nanos now) const {
   return count >= members.write_quorum();
 }
 
+bool Peers::has_write_quorum(Nanos now) const {
+  if (!log_.is_changing()) return is_reachable(log_.members(), now);
+  return std::ranges::all_of(log_.deciding(),
+                             [&](const Members* members) { return is_reachable(*members, now); });
+}
+
 // ---- links
 
 PeerHello Peers::own_hello(const std::string& advertise, bool is_corrupt) const {
   PeerDetails details;
   details.is_seed = storage_.is_fresh() && settings_.is_seed;
   details.is_corrupt = is_corrupt;
+  details.serves_rebuilds = true;
+  details.is_rejoining = storage_.is_fresh() && settings_.is_rejoining;
   details.last = log_.last();
   if (storage_.is_fresh()) {
     details.configured_ids = settings_.members.ids();
@@ -122,7 +130,10 @@ Status Peers::admit(const PeerHello& hello, NodeKey leader) const {
   const bool has_joined = hello.incarnation != 0 && hello.incarnation == state_.incarnation;
   const bool may_differ =
       known != state_.known.end() && has_joined && (known->second == 0 || is_ahead(hello));
-  if (known != state_.known.end() && known->second != hello.identity && !may_differ) {
+  // A node that has itself just joined has no record of the old directory.
+  const bool is_emptied = hello.details && hello.details->is_rejoining && !storage_.is_fresh() &&
+                          log_.decides(key);
+  if (is_emptied || (known != state_.known.end() && known->second != hello.identity && !may_differ)) {
     return {
         StatusCode::CONFLICT,
         "\"" + hello.id +
@@ -200,8 +211,8 @@ bool Peers::counts(const Peer& peer, const Message& message) const {
 
 void Peers::checkpoint_ended(NodeKey key, const Status& outcome, Nanos now) {
   Peer* const peer = find(key);
-  if (peer == nullptr || !peer->awaits_checkpoint) return;
-  peer->awaits_checkpoint = false;
+  if (peer == nullptr || !(peer->awaits_checkpoint || peer->is_rebuilding)) return;
+  peer->awaits_checkpoint = peer->is_rebuilding = false;
   uint32_t& failures = peer->failed_checkpoints;
   peer->not_before = now + (kCheckpointPause << std::min(failures, kMostDoublings));
   failures = outcome.is_ok() ? 0 : failures + 1;

@@ -32,6 +32,7 @@ struct Peer {
 
   // The transfer of a checkpoint can outlast the leadership of its sender.
   bool awaits_checkpoint = false;
+  bool is_rebuilding = false;  // it gets a checkpoint beside the entries
   Nanos not_before = 0;  // another checkpoint
   uint32_t failed_checkpoints = 0;
 
@@ -60,7 +61,8 @@ class Peers {
   bool is_heard(NodeKey key, Nanos now) const;
   // Whether a write quorum of `members` is heard, counting this node.
   bool is_reachable(const Members& members, Nanos now) const;
-  bool has_write_quorum(Nanos now) const { return is_reachable(log_.members(), now); }
+  // During a change of the members, a write needs a quorum of the old ones too.
+  bool has_write_quorum(Nanos now) const;
   bool is_congested(NodeKey peer) const {
     return settings_.queued_bytes && settings_.queued_bytes(peer) >= settings_.window_bytes;
   }

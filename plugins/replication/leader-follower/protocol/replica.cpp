@@ -56,6 +56,7 @@ void Replica::tick(Nanos now, Actions& out) {
   requests_.expire_forwarded(now, out);
   roles_.maybe_form(now, out);
   if (Follower* const follower = roles_.as_follower()) follower->tick(now, out);
+  applier_.set_rebuilding(may_rebuild());
   if (now / kCutInterval != (now - std::min(now, settings_.heartbeat)) / kCutInterval) {
     cut_log(now, out);
   }
@@ -140,8 +141,7 @@ void Replica::receive(NodeKey from, Message message, Nanos now, Actions& out) {
   std::visit(
       [&]<typename Body>(Body& body) {
         // The node's Transfers handles the messages of a checkpoint.
-        if constexpr (!kIsOneOf<Body, CheckpointOffer, CheckpointAsk, CheckpointChunk,
-                                CheckpointEnd>) {
+        if constexpr (!kIsOneOf<Body, CheckpointOffer, CheckpointChunk, CheckpointEnd>) {
           on(from, body, now, out);
         }
       },
@@ -225,6 +225,11 @@ void Replica::on(NodeKey from, ForwardReply& message, Nanos now, Actions& out) {
 void Replica::on(NodeKey, TakeOver& message, Nanos now, Actions& out) {
   if (message.epoch != epoch() || role() != Role::kFollower || is_corrupt()) return;
   roles_.take_over(now, out);
+}
+
+void Replica::on(NodeKey from, CheckpointAsk& message, Nanos now, Actions& out) {
+  if (message.transfer != 0 || !is_serving()) return;
+  roles_.as_leader()->replicator().on_rebuild_ask(from, now, out);
 }
 
 // ---- requests
@@ -324,6 +329,13 @@ void Replica::state_corrupt(const Status& why, Actions& out) {
         joining->key(),
         why.with_context("the leader cannot send a checkpoint, because its data is corrupt"), out);
   }
+}
+
+bool Replica::may_rebuild() const {
+  if (!is_corrupt() || role() != Role::kFollower) return false;
+  const Peer* const source = peers_.find(leader());
+  return source != nullptr && !source->hello.is_corrupt() &&
+         (!settings_.may_rebuild_from || settings_.may_rebuild_from(source->hello.id));
 }
 
 void Replica::apply_failed(const Status& why, Actions& out) {

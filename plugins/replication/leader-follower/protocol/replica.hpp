@@ -61,6 +61,8 @@ class Replica {
   void log_unreadable(const LogRead& read, const Status& why, Actions& out);
   // The state's tables are corrupt, but it can still apply entries.
   void state_corrupt(const Status& why, Actions& out);
+  // The tables have turned out to be intact. A state that has failed to apply stays corrupt.
+  void state_intact(Actions& out) { applier_.clear_corrupt(out); }
   // Corruption keeps the state from applying the entry after the last one passed to applied().
   void apply_failed(const Status& why, Actions& out);
   // The state machine would hold this after a crash: the log may be cut up to here.
@@ -109,6 +111,7 @@ class Replica {
   // False for a node that was removed, or that has not finished joining.
   bool is_member() const { return log_.is_member(); }
   bool is_corrupt() const { return applier_.is_corrupt(); }
+  bool is_rebuilding() const { return applier_.is_rebuilding(); }
   const Status& corruption() const { return applier_.corruption(); }
   // Whether a link to this peer has a purpose, according to this node's membership.
   bool is_welcome(const PeerHello& hello) const { return peers_.is_welcome(hello, leader()); }
@@ -161,11 +164,13 @@ class Replica {
   void on(NodeKey from, Forward& message, Nanos now, Actions& out);
   void on(NodeKey from, ForwardReply& message, Nanos now, Actions& out);
   void on(NodeKey from, TakeOver& message, Nanos now, Actions& out);
+  void on(NodeKey from, CheckpointAsk& message, Nanos now, Actions& out);
 
   void submit(Held held, Nanos now, Actions& out);
   bool begin(Held& held, Nanos now, Actions& out);
   void expire_held(Nanos now, Actions& out);
   void stall(const Status& why, Actions& out);
+  bool may_rebuild() const;
   void cut_log(Nanos now, Actions& out);
 
   const ReplicaSettings settings_;

@@ -22,6 +22,8 @@ struct ReplicaSettings {
   bool is_first_leader = false;  // and it needs no command to form the cluster
   // The operator has chosen this node's data as the start of a new cluster.
   bool is_seed = false;
+  // This empty node takes the place of a member, which must first be removed.
+  bool is_rejoining = false;
   bool forwards = true;
   bool can_checkpoint = true;
   uint64_t data_version = 0;  // as in PeerHello
@@ -51,6 +53,8 @@ struct ReplicaSettings {
   std::function<uint64_t()> applied;
   // The bytes that are waiting to be written to the connection with a peer.
   std::function<uint64_t(NodeKey)> queued_bytes;
+  // Whether a checkpoint of this node may replace corrupt tables now. Unset, it always may.
+  std::function<bool(const std::string& id)> may_rebuild_from;
   uint64_t seed = 1;
 };
 
@@ -74,6 +78,9 @@ struct PeerDetails {
   NodeKey first_leader = 0;
   // Whether it follows a leader, or leads a quorum. Releases before 0.5.0 do not say.
   std::optional<bool> has_leader = std::nullopt;
+  // As a leader, it sends a checkpoint on request, and keeps sending entries. Since 0.6.0.
+  bool serves_rebuilds = false;
+  bool is_rejoining = false;  // as in ReplicaSettings. Since 0.6.0.
 };
 
 // What a peer says of itself when a link is made.

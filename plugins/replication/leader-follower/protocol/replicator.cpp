@@ -17,7 +17,7 @@ Replicator::Replicator(const ReplicaSettings& settings, Storage& storage, const 
       retention_(retention),
       epoch_(epoch) {
   for (auto& [key, link] : peers_.all()) {
-    link.awaits_checkpoint = false;
+    link.awaits_checkpoint = link.is_rebuilding = false;
     peer_up(key);
   }
 }
@@ -184,7 +184,7 @@ Status Replicator::on_append_reply(NodeKey from, const AppendReply& message, Nan
       peer.next = std::max(peer.match + 1, std::min(peer.next, log_.last_index() + 1));
     }
     peer.next = std::max(peer.next, peer.match + 1);
-    if (retention_.has(from) && peer.match >= log_.readable_base()) {
+    if (retention_.has(from) && !link.is_rebuilding && peer.match >= log_.readable_base()) {
       retention_.progress(from, peer.match, log_.last_index() - peer.match, now);
       const uint64_t near = log_.index_with_bytes_above(settings_.retain_max_bytes / 2);
       if (peer.match >= near) retention_.release(from);
@@ -195,6 +195,17 @@ Status Replicator::on_append_reply(NodeKey from, const AppendReply& message, Nan
   peer.reading_ticket = 0;
   peer.next = std::max(peer.match, std::min(message.match, peer.next - 1)) + 1;
   return {};
+}
+
+void Replicator::on_rebuild_ask(NodeKey from, Nanos now, Actions& out) {
+  Peer& link = peers_.all()[from];
+  if (link.is_rebuilding || link.awaits_checkpoint || now < link.not_before ||
+      !log_.members().contains(from) || applier_.is_advancing() || applier_.is_corrupt()) {
+    return;
+  }
+  link.is_rebuilding = true;
+  retention_.begin(from, applier_.applied_index());
+  out.checkpoints.push_back(from);
 }
 
 void Replicator::tick(Nanos now) {

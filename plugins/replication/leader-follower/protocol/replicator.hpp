@@ -43,6 +43,8 @@ class Replicator {
   // Takes the entries if `ticket` belongs to a read that feed_all() has started.
   void log_read(uint64_t ticket, std::vector<Entry>& entries, Nanos now, Actions& out);
   Status on_append_reply(NodeKey from, const AppendReply& message, Nanos now);
+  // A corrupt follower asks for a checkpoint, and keeps acknowledging entries during the copy.
+  void on_rebuild_ask(NodeKey from, Nanos now, Actions& out);
   // Restarts the streams that have made no progress for `resend_after`.
   void tick(Nanos now);
 

@@ -38,6 +38,7 @@ std::string Roles::obstacle(Nanos now) const {
   }
   if (const Leader* const own = as_leader()) return own->obstacle(now);
   if (applier_.is_stalled()) return applier_.stall_message();
+  if (applier_.is_rebuilding()) return "this node is replacing its corrupt tables; use another node";
   if (role() == Role::kCandidate) {
     return "this node is being promoted and is waiting for the other nodes' votes";
   }
@@ -76,9 +77,31 @@ void Roles::promote(Origin origin, bool is_forced, Nanos now, Actions& out) {
   if (const Status allowed = check_promotion(is_forced, now); !allowed) {
     return out.end_command(origin, allowed);
   }
+  if (is_forced && role() == Role::kFollower && known_leader() != 0) {
+    doubted_forces_.push_back({origin, now});
+    return;
+  }
   if (is_forced) return force_office(origin, now, out);
   end_promotion(Status(StatusCode::CONFLICT, "another promotion was requested"), out);
   seek_office({origin, {}, now + settings_.promotion_timeout}, 0, now, out);
+}
+
+// A leader that has just failed is still known for `peer_timeout`, so only its next message decides.
+void Roles::settle_forces(Nanos now, Actions& out) {
+  for (const auto& [origin, asked] : std::exchange(doubted_forces_, {})) {
+    const Peer* const leader = peers_.find(known_leader());
+    if (leader == nullptr) {
+      promote(origin, /*is_forced=*/true, now, out);
+    } else if (leader->last_heard <= asked + settings_.heartbeat) {
+      doubted_forces_.push_back({origin, asked});
+    } else {
+      out.end_command(origin,
+                      Status(StatusCode::CONFLICT,
+                             "cannot force the promotion, because " + settings_.node_id +
+                                 " hears the leader " + leader->hello.id +
+                                 ": promote without --force, or stop that leader first"));
+    }
+  }
 }
 
 Status Roles::check_promotion(bool is_forced, Nanos now) const {
@@ -169,6 +192,7 @@ void Roles::end_promotion(const Status& status, Actions& out) {
 
 // Nobody is elected by itself; the last leader alone resumes when no successor came.
 void Roles::tick(bool may_resume, Nanos now, Actions& out) {
+  settle_forces(now, out);
   Candidate* const candidate = as_candidate();
   if (promotion_ && now >= promotion_->deadline) {
     leadership_.leaderless_since = now;

@@ -12,7 +12,9 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
+#include <vector>
 
 #include "protocol/candidate.hpp"
 #include "protocol/follower.hpp"
@@ -92,6 +94,7 @@ class Roles {
   }
   void begin_cluster(Nanos now, Actions& out);
   Status check_promotion(bool is_forced, Nanos now) const;
+  void settle_forces(Nanos now, Actions& out);
   void seek_office(Promotion promotion, uint64_t above, Nanos now, Actions& out);
   // Calls `step` when the journal write `sequence` is durable, if the candidate still exists.
   void resume_candidate(uint64_t sequence, Candidate::Verdict (Candidate::*step)(Nanos, Actions&));
@@ -111,6 +114,8 @@ class Roles {
 
   std::variant<Follower, Candidate, Leader> role_{make_follower()};
   std::optional<Promotion> promotion_;
+  // Forced promotions that wait to learn whether the leader lives, and when they were requested.
+  std::vector<std::pair<Origin, Nanos>> doubted_forces_;
   Formation formation_{settings_};
   bool has_failed_ = false;
 };

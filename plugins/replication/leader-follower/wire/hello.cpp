@@ -58,7 +58,11 @@ std::string Hello::encode_ping() const {
   for (const NodeKey member : peer.details->members) out.u64(member);
   out.counted32(peer.details->configured_ids);
   out.u64(peer.details->first_leader);
-  if (const auto has_leader = peer.details->has_leader) out.u8(*has_leader ? 1 : 0);
+  if (const auto has_leader = peer.details->has_leader) {
+    out.u8(*has_leader ? 1 : 0);
+    out.u8(peer.details->serves_rebuilds ? 1 : 0);
+    out.u8(peer.details->is_rejoining ? 1 : 0);
+  }
   return bytes;
 }
 
@@ -81,6 +85,8 @@ Status Hello::decode_ping(std::string_view payload) {
     details.first_leader = in.u64("first leader");
   }
   if (in.left() != 0) details.has_leader = in.u8("has leader") == 1;
+  if (in.left() != 0) details.serves_rebuilds = in.u8("serves rebuilds") == 1;
+  if (in.left() != 0) details.is_rejoining = in.u8("is rejoining") == 1;
   in.raw("fields of later releases", in.left());
   return in.finish("ping");
 }

@@ -84,7 +84,8 @@ typedef struct kvh_state_facts {
   uint64_t conditions;
 } kvh_state_facts;
 
-/* The host has found a corrupt table. It clears this flag in install_commit. */
+/* The host has found a corrupt table. It clears this flag in install_commit, or when the table turns
+ * out to be intact. */
 #define KVH_STATE_CORRUPT 1u
 /* This empty node takes the place of a member with the same id. The flag is constant in a run. */
 #define KVH_STATE_REJOINING 2u
@@ -193,6 +194,20 @@ typedef struct kvh_state_machine {
    * small for that. Other programs can take free space, so ask just before a write, and only for what
    * it needs. Returns the free bytes plus the rest of the reserve. Journals do this by themselves. */
   uint64_t (*make_room)(void* self, kvh_bytes directory, uint64_t bytes) KVH_NOEXCEPT;
+
+  /* Since ABI 1.5, optional; any thread. A strategy with KVH_TRAIT_HEALS uses all three or none.
+   *
+   * Call this in every run when the log is open, before any vote or entry passes. It promises that
+   * only entries which are synced in this node's log are applied. The host records the applied index,
+   * and rejects all peers if the log has lost it. */
+  void (*log_opened)(void* self, uint64_t last_index) KVH_NOEXCEPT;
+  /* Like peer_report, for a node that this one has dialed at the address of the member `id`, even if
+   * either side then refuses the other. Only such a node may take that member's place. */
+  int32_t (*peer_answer)(void* self, kvh_bytes id, kvh_bytes report, kvh_error* error) KVH_NOEXCEPT;
+  /* Returns 1 if a checkpoint of the member `id` may replace this node's corrupt state now, and
+   * otherwise 0. Report the corruption in the view, keep voting and acknowledging, and ask again
+   * about once a second, also during the copy. Catching up by a checkpoint needs no permission. */
+  uint32_t (*may_rebuild_from)(void* self, kvh_bytes id) KVH_NOEXCEPT;
 } kvh_state_machine;
 
 #define KVH_TRAIT_OWN_LOG 1u        /* the strategy keeps the log: the engine's is off */
@@ -223,6 +238,7 @@ typedef struct kvh_state_machine {
  * 3. With KVH_STATE_REJOINING, attach succeeds although the cluster knows this id with other data.
  *    The node waits to be added, as with bootstrap = "existing".
  * 4. Within a few seconds of KVH_STATE_CORRUPT, the node installs a checkpoint of a healthy member.
+ *    If it has called log_opened, it waits for may_rebuild_from instead.
  * 5. attach returns KVH_CORRUPTION only for corrupt or missing files, and KVH_FORMAT_UNSUPPORTED for
  *    files that are too new.
  * 6. On a full disk, it calls make_room for the files that it writes without a journal. */
@@ -276,6 +292,10 @@ typedef struct kvh_view {
   const kvh_view_peer* peers; /* all other members, connected or not */
   uint64_t peer_count;
   uint64_t peer_stride;
+  /* Since ABI 1.5. It orders the leaders that have written the last entries of the members' logs, as
+   * that entry's term does; 0: unknown. The log with the highest one and then the highest last_index
+   * has every committed entry of the others. */
+  uint64_t last_term;
 } kvh_view;
 typedef struct kvh_view_sink {
   void (*fn)(void* ctx, const kvh_view* view) KVH_NOEXCEPT;

@@ -33,7 +33,7 @@ extern "C" {
 /* The version of the tables below. A host loads a plugin whose abi_major is its own and whose
  * abi_minor_required is not above its abi_minor. */
 #define KVH_ABI_MAJOR 1u
-#define KVH_ABI_MINOR 4u
+#define KVH_ABI_MINOR 5u
 
 /* Bytes of a struct up to the end of `member`: the size that it had while that was its last one. */
 #define KVH_SIZE_TO(type, member) (offsetof(type, member) + sizeof(((const type*)0)->member))

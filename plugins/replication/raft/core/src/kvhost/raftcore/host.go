@@ -14,9 +14,12 @@ static void host_fatal(kvr_host* h, uint32_t of_data, const char* text, uint64_t
 static void host_facts(kvr_host* h, kvr_facts* out) { h->facts(h->self, out); }
 static void host_common_base(kvr_host* h, kvr_buffer* out) { h->common_base(h->self, out); }
 static void host_report(kvr_host* h, kvr_buffer* out) { h->report(h->self, out); }
-static int32_t host_peer_report(kvr_host* h, const char* id, uint64_t id_size, const char* report, uint64_t size, kvr_error* e) {
-  return h->peer_report(h->self, id, id_size, report, size, e);
+static int32_t host_peer_report(kvr_host* h, const char* id, uint64_t id_size, const char* report, uint64_t size,
+                                uint32_t is_answer, kvr_error* e) {
+  return h->peer_report(h->self, id, id_size, report, size, is_answer, e);
 }
+static void host_log_opened(kvr_host* h, uint64_t last_index) { h->log_opened(h->self, last_index); }
+static uint32_t host_may_rebuild_from(kvr_host* h, const char* id, uint64_t size) { return h->may_rebuild_from(h->self, id, size); }
 static void host_set_members(kvr_host* h, const char* ids, uint64_t size) { h->set_members(h->self, ids, size); }
 static int32_t host_log_lost(kvr_host* h, const char* cause, uint64_t size) { return h->log_lost(h->self, cause, size); }
 static uint64_t host_make_room(kvr_host* h, const char* dir, uint64_t size, uint64_t bytes) {
@@ -146,11 +149,22 @@ func (h *cHost) Report() []byte {
 	return bytesOf(report.data, report.size)
 }
 
-func (h *cHost) PeerReport(node string, report []byte) error {
+func (h *cHost) LogOpened(lastIndex uint64) { C.host_log_opened(h.host, C.uint64_t(lastIndex)) }
+
+func (h *cHost) MayRebuildFrom(node string) bool {
+	id, size := lend([]byte(node))
+	return C.host_may_rebuild_from(h.host, id, size) != 0
+}
+
+func (h *cHost) PeerReport(node string, report []byte, isAnswer bool) error {
+	var answer C.uint32_t
+	if isAnswer {
+		answer = 1
+	}
 	id, idSize := lend([]byte(node))
 	data, size := lend(report)
 	var e C.kvr_error
-	if C.host_peer_report(h.host, id, idSize, data, size, &e) != 0 {
+	if C.host_peer_report(h.host, id, idSize, data, size, answer, &e) != 0 {
 		return told(&e)
 	}
 	return nil

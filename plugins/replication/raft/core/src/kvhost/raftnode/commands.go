@@ -174,7 +174,7 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 	if why := other.joinRefusal(); why != "" {
 		return nil, false, &Error{CodeConflict, "add: " + why}
 	}
-	if err := n.host.PeerReport(id, other.Report); err != nil {
+	if err := n.host.PeerReport(id, other.Report, false); err != nil {
 		return nil, false, &Error{codeOf(err), "add: " + err.Error()}
 	}
 	raftID, err := raftIDFromText(other.RaftID)

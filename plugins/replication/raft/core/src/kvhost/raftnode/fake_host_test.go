@@ -159,7 +159,11 @@ func (h *fakeHost) Report() (report []byte) {
 	return report
 }
 
-func (h *fakeHost) PeerReport(node string, report []byte) error {
+func (h *fakeHost) LogOpened(uint64) {}
+
+func (h *fakeHost) MayRebuildFrom(string) bool { return true }
+
+func (h *fakeHost) PeerReport(node string, report []byte, _ bool) error {
 	h.with(func() { h.reports[node] = string(report) })
 	if len(report) == 0 {
 		return &Error{CodeFormatUnsupported, node + " is too old"}

@@ -95,7 +95,12 @@ type Host interface {
 	// Report returns what the peers' hosts need to know about this one. The bytes are opaque.
 	Report() []byte
 	// PeerReport fails if the peer is too old for this cluster, or if either side's data cannot be trusted.
-	PeerReport(node string, report []byte) error
+	// isAnswer: this node has dialed the peer at the address that it has for that member.
+	PeerReport(node string, report []byte, isAnswer bool) error
+	// LogOpened lets the host check that the log has lost no applied entry.
+	LogOpened(lastIndex uint64)
+	// MayRebuildFrom is true while a checkpoint of this member may replace corrupt tables.
+	MayRebuildFrom(node string) bool
 	// LogLost reports that the log lacks acknowledged entries, and returns whether the host replaces this member.
 	LogLost(cause string) bool
 	// MakeRoom frees `bytes` in dir from the node's reserve, and returns the free bytes plus the rest of it.

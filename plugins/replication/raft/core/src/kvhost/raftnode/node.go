@@ -301,6 +301,7 @@ func (n *Node) startRaft() error {
 		log.Close()
 		return err
 	}
+	n.host.LogOpened(r.openedAt)
 	n.mu.Lock()
 	n.raft, n.formed = r, true
 	if !n.isRefusalFinal {

@@ -300,7 +300,7 @@ func (n *Node) post(node, address, path string, what, into interface{}, patience
 		return err
 	}
 	if reply.StatusCode != http.StatusOK {
-		return &refusal{strings.TrimSpace(string(words)), reply.Header.Get(rivalHeader)}
+		return &refusal{strings.TrimSpace(string(words)), reply.Header}
 	}
 	if err := json.Unmarshal(words, into); err != nil {
 		return &refusal{words: "its response does not follow the raft peer protocol"}
@@ -310,8 +310,8 @@ func (n *Node) post(node, address, path string, what, into interface{}, patience
 
 // refusal is a peer's own words.
 type refusal struct {
-	words string
-	rival string // the value of rivalHeader
+	words  string
+	header http.Header
 }
 
 func (r *refusal) Error() string { return r.words }
@@ -336,7 +336,8 @@ func (n *Node) serveHello(w http.ResponseWriter, r *http.Request) {
 		n.forgetRival(caller.NodeID)
 		n.noteCaller(&caller)
 		n.admitGuest(r.Context(), &mine, &caller)
-		if err := n.takeReport(&caller); err != nil {
+		if err := n.takeReport(&caller, false); err != nil {
+			n.attachToRefusal(w)
 			http.Error(w, err.Error(), http.StatusConflict)
 			return
 		}
@@ -449,8 +450,9 @@ func (n *Node) lookAt(address, node string) {
 	switch refused := (*refusal)(nil); {
 	case errors.As(err, &refused):
 		view.problem = fmt.Sprintf("peer %s at %s refused this node: %s", node, address, refused.words)
-		if refused.rival != "" {
-			hasLeader := refused.rival == "true"
+		n.takeFromRefusal(node, address, refused.header)
+		if rival := refused.header.Get(rivalHeader); rival != "" {
+			hasLeader := rival == "true"
 			n.noteRival(node, &hasLeader)
 		}
 	case errors.As(err, new(notHTTP)):
@@ -468,7 +470,7 @@ func (n *Node) lookAt(address, node string) {
 			view.problem = fmt.Sprintf("the node at %s has the id %q, but the peers option lists it as %q: correct the id or "+
 				"the address", address,
 				other.NodeID, node)
-		} else if err := n.takeReport(&other); err != nil {
+		} else if err := n.takeReport(&other, n.isMemberAt(node, address)); err != nil {
 			view.problem = fmt.Sprintf("not replicating to peer %s at %s: %v", node, address, err)
 		} else {
 			view.hello = &other

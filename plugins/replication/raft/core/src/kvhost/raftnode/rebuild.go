@@ -9,14 +9,14 @@ import (
 	"kvhost/etcd/raftpb"
 )
 
-// A replica with corrupt tables asks its peers in turn for a checkpoint that is at least as new as
-// its own state. The transfer is that of a snapshot, but any member may send it, and the log stays
+// A replica with corrupt tables asks the peers that its host allows for a checkpoint that is at least
+// as new as its own state. The transfer is that of a snapshot, but any member may send it, and the log stays
 // as it is. A peer of the first release answers 404.
 
 const (
 	rebuildPath     = ownPrefix + "rebuild"
 	rebuildPoll     = 250 * time.Millisecond
-	maxRebuildPause = 16 * time.Second
+	maxHandOverPause = 16 * time.Second
 )
 
 type rebuildRequest struct {
@@ -29,6 +29,7 @@ type rebuildRequest struct {
 
 // rebuild runs until the state is sound again.
 func (n *Node) rebuild(r *runningRaft) {
+	var handOverAt time.Time
 	for pause := rebuildPoll; ; {
 		n.mu.Lock()
 		n.isRebuilding = n.fault.isCorrupt()
@@ -37,19 +38,26 @@ func (n *Node) rebuild(r *runningRaft) {
 		if isDone {
 			return
 		}
-		n.giveUpLead()
+		if time.Now().After(handOverAt) {
+			n.giveUpLead()
+			if handOverAt = time.Now().Add(pause); pause < maxHandOverPause {
+				pause *= 2
+			}
+		}
 		for id, source := range members { // in random order
-			if id != n.raftID && n.isSound(id) && n.stateFault().isCorrupt() {
+			if id != n.raftID && n.isSound(id) && n.mayRebuildFrom(source) {
+				n.giveUpLead()
 				n.rebuildFrom(r, source)
 			}
 		}
-		if !n.sleep(pause) {
+		if !n.sleep(rebuildPoll) {
 			return
 		}
-		if pause < maxRebuildPause {
-			pause *= 2
-		}
 	}
+}
+
+func (n *Node) mayRebuildFrom(source Member) bool {
+	return n.stateFault().isCorrupt() && n.host.MayRebuildFrom(source.ID)
 }
 
 // sleep returns false if the node stops meanwhile.
@@ -95,7 +103,7 @@ func (n *Node) rebuildFrom(r *runningRaft, source Member) {
 	// The state must not move past the checkpoint while that is in flight.
 	n.pauseApplier(r, true)
 	defer n.pauseApplier(r, false)
-	for attempt := hash64(randomName()); n.stateFault().isCorrupt() && ask(attempt) && n.sleep(rebuildPoll); {
+	for attempt := hash64(randomName()); n.mayRebuildFrom(source) && ask(attempt) && n.sleep(rebuildPoll); {
 	}
 }
 

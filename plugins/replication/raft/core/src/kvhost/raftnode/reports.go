@@ -1,6 +1,11 @@
 package raftnode
 
-import "kvhost/etcd/raftpb"
+import (
+	"encoding/base64"
+	"net/http"
+
+	"kvhost/etcd/raftpb"
+)
 
 // The hosts of the members compare their clocks, feature levels and disks through reports. A report
 // travels with every hello, in both directions, and with every vote and every request for one. A new
@@ -29,12 +34,42 @@ func (n *Node) shareMembers() {
 }
 
 // takeReport passes on the report in a hello, and fails if the host rejects its sender.
-func (n *Node) takeReport(from *hello) error {
-	return n.takeReportOf(hash64(from.ClusterID, from.NodeID, from.Birth), from.NodeID, from.Report)
+func (n *Node) takeReport(from *hello, isAnswer bool) error {
+	return n.takeReportOf(hash64(from.ClusterID, from.NodeID, from.Birth), from.NodeID, from.Report, isAnswer)
 }
 
-func (n *Node) takeReportOf(id uint64, node string, report []byte) error {
-	err := n.host.PeerReport(node, report)
+// A node that rejects a hello still sends its id and its report, so that its leader can replace it.
+const (
+	refuserHeader = "X-Kvhost-Node"
+	reportHeader  = "X-Kvhost-Report"
+)
+
+func (n *Node) attachToRefusal(w http.ResponseWriter) {
+	w.Header().Set(refuserHeader, n.config.NodeID)
+	w.Header().Set(reportHeader, base64.StdEncoding.EncodeToString(n.host.Report()))
+}
+
+func (n *Node) takeFromRefusal(node, address string, header http.Header) {
+	report, err := base64.StdEncoding.DecodeString(header.Get(reportHeader))
+	if err == nil && len(report) != 0 && header.Get(refuserHeader) == node {
+		_ = n.host.PeerReport(node, report, n.isMemberAt(node, address)) // The link is refused already.
+	}
+}
+
+// isMemberAt is false for an address that only this node's file or a guest has.
+func (n *Node) isMemberAt(node, address string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, member := range n.conf.members.Members {
+		if member.ID == node && n.addressOf(member) == address {
+			return true
+		}
+	}
+	return false
+}
+
+func (n *Node) takeReportOf(id uint64, node string, report []byte, isAnswer bool) error {
+	err := n.host.PeerReport(node, report, isAnswer)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if _, known := n.member(id); known {
@@ -51,9 +86,9 @@ func (n *Node) admits(m *raftpb.Message) bool {
 	n.mu.Unlock()
 	switch {
 	case known && m.Type == raftpb.MsgVoteResp:
-		return n.takeReportOf(m.From, member.ID, m.Context) == nil
+		return n.takeReportOf(m.From, member.ID, m.Context, false) == nil
 	case known && m.Type == raftpb.MsgVote && len(m.Entries) == 1: // Releases before 0.5.0 send none.
-		return n.takeReportOf(m.From, member.ID, m.Entries[0].Data) == nil
+		return n.takeReportOf(m.From, member.ID, m.Entries[0].Data, false) == nil
 	}
 	return !isRejected
 }

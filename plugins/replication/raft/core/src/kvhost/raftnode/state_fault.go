@@ -107,13 +107,20 @@ func (n *Node) clearFault() {
 	}
 }
 
-// heedHost starts a rebuild if the host has found a corrupt table.
+const foundByHost = "a read has found a corrupt table, which the node's log names"
+
+// heedHost starts a rebuild if the host has found a corrupt table, and ends it if the table is intact.
 func (n *Node) heedHost() {
+	isCorrupt := n.host.Facts().IsCorrupt
 	n.mu.Lock()
 	r, isKnown := n.raft, n.fault.isCorrupt() || len(n.conf.members.Members) == 1
+	isCleared := !isCorrupt && n.fault.cause == foundByHost && !n.fault.isPaused
+	if isCleared {
+		n.fault = stateFault{}
+	}
 	n.mu.Unlock()
-	if !isKnown && n.host.Facts().IsCorrupt {
-		n.noteFault(r, stateFault{cause: "a read has found a corrupt table, which the node's log names"})
+	if !isKnown && isCorrupt {
+		n.noteFault(r, stateFault{cause: foundByHost})
 	}
 }
 

@@ -41,6 +41,7 @@ type nodeStatus struct {
 	Term              uint64       `json:"term"`
 	FirstIndex        uint64       `json:"first_index"`
 	LastIndex         uint64       `json:"last_index"`
+	LastTerm          uint64       `json:"last_term"`        // of the entry at last_index
 	LastBatchIndex    uint64       `json:"last_batch_index"` // no client's batch lies beyond it
 	CommitIndex       uint64       `json:"commit_index"`
 	LeaderCommitIndex uint64       `json:"leader_commit_index"` // 0: not known
@@ -171,6 +172,7 @@ func (n *Node) fillStatus(s *nodeStatus, patience time.Duration) {
 	}
 	s.FirstIndex, _ = r.log.FirstIndex()
 	s.LastIndex, _ = r.log.LastIndex()
+	s.LastTerm, _ = r.log.Term(s.LastIndex)
 	s.DurableIndex = durable.Index
 	s.LeaderChanges, s.SnapshotsSent, s.SnapshotsReceived = n.leaderMoves, n.sent, n.received
 	learners := map[uint64]bool{}

@@ -1,0 +1,78 @@
+// Decides every automatic step that gives up data or takes a member out of service: a rebuild, a
+// replacement and a withdrawal. The strategies and the other healing classes only execute them.
+//
+// 1. No step gives up data that may be the only copy. A copy needs free space and an intact source,
+//    and none is made while any two members are known to differ.
+// 2. No step costs more availability than the fault did. Members heal one at a time, a leader hands
+//    over first, and no member leaves a quorum that needs it.
+//
+// Threads:   one.
+// Lifetime:  that of the ClusterHealth, which is one moment. Its peers may include nodes that the
+//            view does not list.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kvhost/health/comparisons.hpp"
+#include "kvhost/health/monitored_node.hpp"
+
+namespace kvhost::host {
+
+struct Verdict {
+  Decision decision = Decision::kRebuild;
+  std::string obstacle;  // for the operator; empty if the step may be taken
+
+  explicit operator bool() const { return obstacle.empty(); }
+};
+
+class Arbiter {
+ public:
+  Arbiter(const ClusterHealth& cluster, const std::string& node_id, MonitoredNode& node)
+      : cluster_(cluster), node_id_(node_id), node_(node) {}
+
+  // ---- this member's corrupt tables
+  // The voters that can serve a copy. The learners follow if there is none, or `takes_learners`.
+  std::vector<std::string> sources(bool takes_learners) const;
+  // `free_bytes` includes what an earlier attempt has received.
+  Verdict rebuild(uint64_t free_bytes) const;
+  // Why no copy may replace corrupt tables or join the cluster now, or nothing.
+  std::string known_difference() const;
+
+  // ---- on the leader, for the member `id`, which cannot use its data
+  // `awaits_other`: a member that got the consent has not reported since.
+  Verdict consent(const std::string& id, bool awaits_other) const;
+  Verdict removal(const std::string& id) const;
+  Verdict addition(const std::string& id) const;
+  // A process that only followers have seen in a later state, if the cluster can do without it.
+  // When the leader lists it too, it replaces itself.
+  std::optional<uint64_t> refusal_to_adopt() const;
+
+  // ---- this member has been outvoted twice
+  // Decides kWithdraw or kHandOver, or names an obstacle.
+  Verdict withdrawal() const;
+  // The voters that could lead instead, the best first.
+  std::vector<std::string> successors() const;
+
+ private:
+  Verdict decide(Decision decision, std::string obstacle = {}) const;
+  const PeerHealth* report_of(const std::string& id) const;
+  bool works(const support::ViewPeer& member) const;
+  std::string member_in_turn() const;
+  Verdict quorum_without(const std::string& id) const;
+  Verdict leader_as_source() const;
+
+  const ClusterHealth cluster_;
+  const std::string& node_id_;
+  MonitoredNode& node_;
+};
+
+// Why `free_bytes` cannot hold a copy of `bytes`, or nothing.
+std::string space_obstacle(uint64_t bytes, uint64_t free_bytes);
+
+// Null unless the view lists the member.
+const support::ViewPeer* peer_named(const support::ClusterView& view, const std::string& id);
+
+}  // namespace kvhost::host
