@@ -115,7 +115,8 @@ RejoinAnswer RejoinDesk::advance(const Arbiter& arbiter, const ClusterHealth& cl
     if (!verdict) return reply(verdict.obstacle, member.may_be_added ? held : 0);
     return reply(change_members(id, member, /*removes=*/false), held);
   }
-  if (listed->instance == request.instance || (listed->connected == true && member.is_at_address)) {
+  if (listed->connected == true && member.is_at_address) joining_process_ = member.process;
+  if (listed->instance == request.instance || joining_process_ == member.process) {
     return reply("it is receiving the cluster's data", held);
   }
   if (const Verdict verdict = arbiter.removal(id); !verdict) return reply(verdict.obstacle, held);

@@ -21,7 +21,7 @@ Status check_survivor(const OfflineNode& node) {
   const auto report = engine::verify_database(engine::posix_file_system(), node.database);
   if (!report) return with_format_advice(report.error());
   return report->damage.empty() ? Status()
-                                : Status(StatusCode::CORRUPTION, report->damage.front().message);
+                                : Status(StatusCode::CORRUPTION, report->damage.front().problem);
 }
 
 }  // namespace

@@ -102,7 +102,7 @@ Status exchange(engine::RepairReport& report, const std::string& data_dir) {
 bool is_of_database(const std::string& name, const std::vector<std::string>& companions) {
   for (const char* const known :
        {"CURRENT", "LOCK", "RESERVE", "STATE", "STRATEGY", "SEED", "LEVEL", "CHANGED",
-        "PULSE", "strategy.old", "tables", "wal", "lost+found"}) {
+        "PULSE", "HEALING", "strategy.old", "tables", "wal", "lost+found"}) {
     if (name == known) return true;
   }
   for (const char* const prefix : {"MANIFEST-", "state-", "transfer-"}) {

@@ -35,8 +35,8 @@ find_program(ABIDIFF abidiff)
 if(ABIDIFF AND NOT KVHOST_SANITIZED AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
   # Never rewrite the baseline of a released ABI. Write that of the next version with
   # abidw --no-show-locs --no-comp-dir-path --no-corpus-path --short-locs --no-elf-needed probe.so
-  set(baseline ${CMAKE_CURRENT_SOURCE_DIR}/baseline-1.4.abi)
-  foreach(released 1.0 1.1 1.2 1.3)
+  set(baseline ${CMAKE_CURRENT_SOURCE_DIR}/baseline-1.5.abi)
+  foreach(released 1.0 1.1 1.2 1.3 1.4)
     add_test(NAME "abi: the tables of ${released} have only grown at their ends"
       COMMAND ${ABIDIFF} --no-show-locs --suppressions ${CMAKE_CURRENT_SOURCE_DIR}/appended.abignore
         ${CMAKE_CURRENT_SOURCE_DIR}/baseline-${released}.abi $<TARGET_FILE:kvhost_abi_probe>)

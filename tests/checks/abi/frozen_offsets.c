@@ -563,3 +563,9 @@ FROZEN(kvh_net_listen, flags, 64);
 FROZEN(kvh_session_info, forwarded_for, 56);
 FROZEN(kvh_node, is_behind_proxy, 104);
 FROZEN(kvh_store, session_failed, 312);
+
+/* ABI 1.5 */
+FROZEN(kvh_state_machine, log_opened, 216);
+FROZEN(kvh_state_machine, peer_answer, 224);
+FROZEN(kvh_state_machine, may_rebuild_from, 232);
+FROZEN(kvh_view, last_term, 184);

@@ -1,10 +1,12 @@
 // The rules of healing under random, overlapping faults. docs/maintaining/TESTING.md explains the
 // variables KVHOST_SIMULATION_….
+#include <boost/mp11/algorithm.hpp>
 #include <catch2/catch.hpp>
 #include <chrono>
 #include <cstdlib>
 #include <iostream>
 
+#include "kvhost/health/decision.hpp"
 #include "unit/healing_simulation/story.hpp"
 
 namespace kvhost::simulation {
@@ -36,9 +38,18 @@ Tally run_seeds(uint64_t first, uint64_t count, std::chrono::seconds limit) {
 
 }  // namespace
 
-TEST_CASE("healing keeps its rules in random stories") {
-  Tally tally = run_seeds(1, 400, std::chrono::hours(24));
-  CHECK(tally["stories"] != 0);
+TEST_CASE("healing keeps its rules in random stories, which reach every decision") {
+  const Tally tally = run_seeds(1, 900, std::chrono::hours(24));
+  using Decisions = boost::describe::describe_enumerators<host::Decision>;
+  boost::mp11::mp_for_each<Decisions>([&](auto decision) {
+    INFO(decision.name);
+    CHECK(tally.contains(decision.name));
+  });
+}
+
+TEST_CASE("healing keeps its rules for ten minutes of stories") {
+  const Tally tally = run_seeds(1'000, UINT32_MAX, std::chrono::minutes(10));
+  CHECK(tally.contains("healed by itself"));
 }
 
 }  // namespace kvhost::simulation

@@ -77,6 +77,7 @@ struct Machine {
   uint64_t capacity = uint64_t{1} << 40;
   Nanos hangs_since = 0;
   bool do_reads_fail = false;
+  bool have_reads_failed_long = false;  // so that a table may have been marked
   bool do_copies_fail = false;
   bool is_paused = false;
   bool is_retired = false;  // its member has moved, and nothing starts it

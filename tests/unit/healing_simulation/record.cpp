@@ -60,6 +60,7 @@ void Record::step() {
   world_.time.after(kStep, [this] { step(); });
   write();
   check_availability();
+  check_turns();
   for (Machine& machine : world_.machines) {
     if (machine.process != nullptr) check_member(machine);
   }
@@ -132,6 +133,17 @@ void Record::check_availability() {
   const auto is_rolled_back = [](const Machine& machine) { return machine.disk.is_rolled_back; };
   if (std::ranges::any_of(world_.machines, is_rolled_back)) return disturb();
   broken(2, "the writes have stopped although no fault has stopped them");
+}
+
+void Record::check_turns() {
+  const auto rebuilds = [](const Machine& machine) {
+    return machine.process != nullptr && machine.process->replica().is_rebuilding();
+  };
+  const Nanos now = world_.time.now();
+  const bool is_calm = now - disturbed_at_ > 2 * kSpreading && !world_.are_reports_late &&
+                       world_.cuts.empty() && std::ranges::none_of(world_.machines, &Machine::is_paused);
+  if (!is_calm || std::ranges::count_if(world_.machines, rebuilds) < 2) took_turns_at_ = now;
+  if (now - took_turns_at_ > kSpreading) broken(2, "two members rebuild their tables together");
 }
 
 // ---- rule 3: no step changes the operator's membership
@@ -212,7 +224,7 @@ void Record::check_member(Machine& machine) {
     disk.alarmed_at = world_.time.now();
   }
   if (machine.hangs_since != 0 && !has_alarmed(machine)) disk.alarmed_at = 0;
-  if (!health.corrupt_table.empty() && disk.block == Block::kIntact) {
+  if (!health.corrupt_table.empty() && disk.block == Block::kIntact && !machine.have_reads_failed_long) {
     broken(5, machine.name() + " has marked an intact table");
   }
   const bool heals = !health.replacement.empty() || !health.refused_members.empty() ||

@@ -62,6 +62,7 @@ class Record {
   void step();
   void write();
   void check_availability();
+  void check_turns();
   void check_member(Machine& machine);
   void check_source(Machine& source, uint64_t flaw, const Machine& receiver);
   void note_refusal(Machine& witness, Machine& suspect);
@@ -75,6 +76,7 @@ class Record {
   Writes acknowledged_;
   Nanos acknowledged_at_ = 0;
   Nanos disturbed_at_ = 0;
+  Nanos took_turns_at_ = 0;
   bool is_harmless_ = false;  // the story has no disk fault and no rollback
   bool has_unwitnessed_rollback_ = false;
   std::map<const Machine*, Notes> notes_;

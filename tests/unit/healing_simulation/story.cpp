@@ -4,6 +4,7 @@
 #include <deque>
 #include <functional>
 #include <iterator>
+#include <set>
 
 #include "unit/healing_simulation/administrator.hpp"
 #include "unit/healing_simulation/process.hpp"
@@ -28,6 +29,7 @@ class Story {
   void take_down(Machine& machine, Ending how);
   void start_later(Machine& machine, Nanos delay);
   void take_snapshots();
+  void fail_reads_for(Machine& machine, Nanos time);
 
   // Processes and links.
   void restart(Machine& machine);
@@ -37,7 +39,7 @@ class Story {
   void partition(Machine& machine);
   void delay_reports(Machine& machine);
   void hang(Machine& machine);
-  void fail_reads(Machine& machine);
+  void fail_reads(Machine& machine) { fail_reads_for(machine, time_.between(kSecond, 5 * kSecond)); }
   // The operator.
   void promote(Machine& /*machine*/) { administrator_.promote(); }
   void move(Machine& machine);
@@ -45,6 +47,7 @@ class Story {
   // Disks.
   void bad_block(Machine& machine);
   void bad_manifest(Machine& machine);
+  void fail_reads_long(Machine& machine);
   void fill_disk(Machine& machine);
   void fail_copies(Machine& machine);
   void differ(Machine& machine);
@@ -60,6 +63,7 @@ class Story {
   Administrator administrator_{world_};
   std::map<const Machine*, Snapshot> snapshots_;
   std::deque<std::function<void()>> undos_;
+  std::set<const Machine*> unreliable_;
   bool has_changed_members_ = false;
 };
 
@@ -150,12 +154,13 @@ void Story::hang(Machine& machine) {
        [&machine] { machine.hangs_since = 0; });
 }
 
-void Story::fail_reads(Machine& machine) {
-  if (machine.process == nullptr || machine.do_reads_fail) return;
+void Story::fail_reads_for(Machine& machine, Nanos time) {
+  // Two short failures in a row would be a long one.
+  if (machine.process == nullptr || !unreliable_.insert(&machine).second) return;
   note(machine, "reads fail", false);
   machine.do_reads_fail = true;
   static_cast<void>(machine.process->read_table());
-  lift(time_.between(kSecond, 5 * kSecond), machine.name() + ": reads work", false,
+  lift(time, machine.name() + ": reads work", false,
        [&machine] { machine.do_reads_fail = false; });
 }
 
@@ -202,6 +207,11 @@ void Story::bad_manifest(Machine& machine) {
   note(machine, "the MANIFEST is corrupt");
   take_down(machine, Ending::kPowerCut);
   machine.disk.is_unopenable = true;
+}
+
+void Story::fail_reads_long(Machine& machine) {
+  machine.have_reads_failed_long = true;
+  fail_reads_for(machine, time_.between(12 * kSecond, 30 * kSecond));
 }
 
 void Story::fill_disk(Machine& machine) {
@@ -285,7 +295,7 @@ Outcome Story::run() {
       &Story::bad_block,     &Story::bad_block,         &Story::bad_manifest,
       &Story::fill_disk,     &Story::fail_copies,       &Story::differ,
       &Story::differ,        &Story::roll_back,         &Story::roll_back_log,
-      &Story::roll_back_several, &Story::boot_stale_copy};
+      &Story::roll_back_several, &Story::boot_stale_copy, &Story::fail_reads_long};
   const std::size_t size = time_.one_in(2) ? 3 : time_.between(2, 5);
   const auto quorum = static_cast<uint32_t>(time_.one_in(12) ? time_.between(1, size) : 0);
   time_.narrate(std::to_string(size) + " members, write_quorum " + std::to_string(quorum));

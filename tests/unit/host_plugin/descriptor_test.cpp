@@ -82,12 +82,12 @@ TEST_CASE("a table in order is read, and so is a longer one of a newer SDK") {
 TEST_CASE("the table's own ABI counts, whatever its manifest says") {
   Policy policy;
   policy.table.plugin.abi_major = 2;
-  CHECK(says(policy.table.refusal(), "needs plugin ABI 2.0, but this host has 1.4"));
+  CHECK(says(policy.table.refusal(), "needs plugin ABI 2.0, but this host has 1.5"));
   policy.table.plugin.abi_major = 0;
-  CHECK(says(policy.table.refusal(), "needs plugin ABI 0.0, but this host has 1.4"));
+  CHECK(says(policy.table.refusal(), "needs plugin ABI 0.0, but this host has 1.5"));
   policy.table.plugin.abi_major = KVH_ABI_MAJOR;
   policy.table.plugin.abi_minor_required = KVH_ABI_MINOR + 1;
-  CHECK(says(policy.table.refusal(), "needs plugin ABI 1.5, but this host has 1.4"));
+  CHECK(says(policy.table.refusal(), "needs plugin ABI 1.6, but this host has 1.5"));
 }
 
 TEST_CASE("structs that are too short for their first version are refused") {

@@ -68,6 +68,8 @@ class RejoinDesk {
   // The member that may be restarting, and so sends no reports.
   std::string agreed_id_;
   int64_t agreed_ms_ = 0;
+  // It is the new member, also if its link breaks before its report says that it has joined.
+  uint64_t joining_process_ = 0;
   // A report from before a command has ended may describe a member that no longer exists.
   int64_t busy_ms_ = 0;
   Status failure_;
