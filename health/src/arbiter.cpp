@@ -56,7 +56,8 @@ std::string Arbiter::known_difference() const {
     const PeerHealth* const peer = report_of(member.id);
     if (peer == nullptr || !is_replica(*peer)) continue;
     const auto [index, digest] = peer->compared;
-    differs = differs || peer->differs || digests.try_emplace(index, digest).first->second != digest;
+    differs =
+        differs || peer->differs || digests.try_emplace(index, digest).first->second != digest;
   }
   return differs ? "the replicas differ, so a copy could take the place of the correct data" : "";
 }
@@ -71,7 +72,8 @@ std::vector<std::string> Arbiter::sources(bool takes_learners) const {
     if (!works(member) || (peer != nullptr && peer->is_corrupt)) continue;
     (member.is_voter() ? voters : learners).push_back(member.id);
   }
-  if (voters.empty() || takes_learners) voters.insert(voters.end(), learners.begin(), learners.end());
+  if (voters.empty() || takes_learners)
+    voters.insert(voters.end(), learners.begin(), learners.end());
   return voters;
 }
 
@@ -121,8 +123,9 @@ Verdict Arbiter::quorum_without(const std::string& id) const {
   const auto reachable = 1 + static_cast<uint64_t>(std::ranges::count_if(view.peers, is_reachable));
   const uint64_t majority = voters / 2 + 1;
   if (view.write_quorum != 0 && view.write_quorum < majority) {
-    return decide(Decision::kQuorumBelowMajority,
-                  "write_quorum is below a majority, so this member may hold the only copy of a write");
+    return decide(
+        Decision::kQuorumBelowMajority,
+        "write_quorum is below a majority, so this member may hold the only copy of a write");
   }
   if (voters % 2 == 0) {
     return decide(Decision::kEvenVoters,

@@ -45,8 +45,8 @@ void Differences::look(const ClusterHealth& cluster, bool is_voter, bool is_view
     if (found == cluster.peers.end()) continue;
     const HealthReport& peer = found->second;
     const bool has_same_index = own.index != 0 && peer.compared.index == own.index;
-    const bool is_replaced =
-        peer.pulse && differing.contains(member.id) && differing[member.id].directory != directory_of(peer);
+    const bool is_replaced = peer.pulse && differing.contains(member.id) &&
+                             differing[member.id].directory != directory_of(peer);
     if (peer.is_withdrawn || is_replaced ||
         (has_same_index && peer.compared.digest == own.digest)) {
       differing.erase(member.id);

@@ -30,7 +30,8 @@ DiskMonitor::DiskMonitor(Parts parts, Settings settings, RejoinStart start)
       rejoiner_({with_.files, settings_.data_dir, with_.strategy ? with_.strategy->name() : "",
                  board_, with_.log, settings_.replacement_obstacle, with_.node},
                 std::move(start)),
-      schedule_(static_cast<uint64_t>(settings_.check_interval.count()), with_.node.database_id()) {}
+      schedule_(static_cast<uint64_t>(settings_.check_interval.count()), with_.node.database_id()) {
+}
 
 Result<std::unique_ptr<DiskMonitor>> DiskMonitor::open(Parts parts, Settings settings,
                                                        RejoinStart start) {
@@ -160,16 +161,19 @@ void DiskMonitor::look_at_hang(Ordering& strategy, const ClusterHealth& cluster,
   // Without elections, only the operator chooses the leader.
   if (!leads || (strategy.traits() & KVH_TRAIT_ELECTS) == 0) return;
   if (cluster.own.hangs) {
-    handover_.attempt(strategy, arbiter.successors(), "the disk hangs", with_.node.steady_ms(), with_.log);
+    handover_.attempt(strategy, arbiter.successors(), "the disk hangs", with_.node.steady_ms(),
+                      with_.log);
   } else if (plugin_hangs && !has_followed_during_hang_) {
-    handover_.attempt(strategy, arbiter.successors(), "a plugin hangs", with_.node.steady_ms(), with_.log);
+    handover_.attempt(strategy, arbiter.successors(), "a plugin hangs", with_.node.steady_ms(),
+                      with_.log);
   }
 }
 
 void DiskMonitor::publish(const ClusterHealth& cluster, std::string withdrawal_obstacle) {
   support::DiskHealth next;
   next.withdrawal_obstacle = std::move(withdrawal_obstacle);
-  next.skips_comparisons = cluster.own.may_be_lossy && !settings_.is_lossy && !cluster.view.peers.empty();
+  next.skips_comparisons =
+      cluster.own.may_be_lossy && !settings_.is_lossy && !cluster.view.peers.empty();
   next.is_rolled_back = cluster.own.has_stopped;
   for (const auto& [id, peer] : cluster.peers) {
     // A node that the operator has removed is no concern of the cluster's.
@@ -191,8 +195,8 @@ void DiskMonitor::publish(const ClusterHealth& cluster, std::string withdrawal_o
   next.damaged_directory = found_.damaged_directory;
   for (const std::string& id : next.refused_members) {
     if (std::ranges::count(found_.refused_members, id) != 0) continue;
-    with_.log.log(engine::LogLevel::kError, "refusing " + id +
-                                                ", because its disk was rolled back");
+    with_.log.log(engine::LogLevel::kError,
+                  "refusing " + id + ", because its disk was rolled back");
   }
   if (next.is_rolled_back && !found_.is_rolled_back) {
     with_.log.log(engine::LogLevel::kError, support::kStoppedByRollback);
@@ -217,7 +221,8 @@ void DiskMonitor::look_at_files(bool is_disk_low) {
   const uint64_t bytes = may_copy ? with_.node.data_bytes() : 0;
   board_.update([&](HealthReport& own) { own.bytes = bytes; });
   std::optional<uint64_t> free;
-  if (is_corrupt || rebuilder_.is_offered_copy()) free = free_bytes_for_copy(with_.files, settings_.data_dir).value_or(UINT64_MAX);
+  if (is_corrupt || rebuilder_.is_offered_copy())
+    free = free_bytes_for_copy(with_.files, settings_.data_dir).value_or(UINT64_MAX);
   rebuilder_.set_free_bytes(free);
   rejoiner_.look(*with_.strategy, peers, pulse_ == nullptr ? 0 : pulse_->stored_ticket());
 }
@@ -264,7 +269,8 @@ uint64_t DiskMonitor::conditions() const {
   // A strategy that does not ask for a source begins a rebuild as soon as it sees the flag.
   const bool is_corrupt =
       !tables_.corrupt_table().empty() && (is_log_opened_ || rebuilder_.has_turn());
-  return (is_corrupt ? KVH_STATE_CORRUPT : 0) | (rejoiner_.starts_empty() ? KVH_STATE_REJOINING : 0);
+  return (is_corrupt ? KVH_STATE_CORRUPT : 0) |
+         (rejoiner_.starts_empty() ? KVH_STATE_REJOINING : 0);
 }
 
 void DiskMonitor::log_opened(uint64_t last_index) {
@@ -272,9 +278,9 @@ void DiskMonitor::log_opened(uint64_t last_index) {
   const uint64_t recorded = pulse_ == nullptr ? 0 : pulse_->watch_log();
   // After a crash during an install, the tables may be ahead of the log.
   if (std::max(last_index, with_.node.applied().index) >= recorded) return;
-  with_.log.log(engine::LogLevel::kError,
-                "the log ends at index " + std::to_string(last_index) + ", but it has had index " +
-                    std::to_string(recorded) + ", so its disk was rolled back");
+  with_.log.log(engine::LogLevel::kError, "the log ends at index " + std::to_string(last_index) +
+                                              ", but it has had index " + std::to_string(recorded) +
+                                              ", so its disk was rolled back");
   // A member without peers has the best copy that is left.
   const bool stops = has_level() && !board_.memory().peers.empty();
   board_.change_notes([&](HealingNotes& notes) {

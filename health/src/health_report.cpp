@@ -12,11 +12,18 @@ namespace {
 namespace json = boost::json;
 
 // In the order of their bits in "flags".
-constexpr std::array kReportFlags = {
-    &HealthReport::hangs,           &HealthReport::leads,        &HealthReport::is_withdrawn,
-    &HealthReport::may_be_lossy,    &HealthReport::is_comparing, &HealthReport::wants_comparison,
-    &HealthReport::wants_repetition, &HealthReport::has_stopped, &HealthReport::is_corrupt,
-    &HealthReport::claims_turn, &HealthReport::is_copying, &HealthReport::differs};
+constexpr std::array kReportFlags = {&HealthReport::hangs,
+                                     &HealthReport::leads,
+                                     &HealthReport::is_withdrawn,
+                                     &HealthReport::may_be_lossy,
+                                     &HealthReport::is_comparing,
+                                     &HealthReport::wants_comparison,
+                                     &HealthReport::wants_repetition,
+                                     &HealthReport::has_stopped,
+                                     &HealthReport::is_corrupt,
+                                     &HealthReport::claims_turn,
+                                     &HealthReport::is_copying,
+                                     &HealthReport::differs};
 // The other fields of a member report take the rest of 1 KiB.
 constexpr std::size_t kMostDiskBytes = 800;
 
@@ -58,15 +65,18 @@ HealthReport report_in(const json::object& fields) {
     report.refused.push_back(number_in(process));
   }
   if (const json::value* const rejoin = fields.if_contains("rejoin")) {
-    report.rejoin = {rejoin->at(0).as_bool(), rejoin->at(1).as_bool(), string_in(rejoin->at(2)),
+    report.rejoin = {rejoin->at(0).as_bool(),  rejoin->at(1).as_bool(),  string_in(rejoin->at(2)),
                      string_in(rejoin->at(3)), number_in(rejoin->at(4)), number_at(*rejoin, 5)};
   }
   for (const json::value& answer : fields.at("answers").as_array()) {
     report.answers.push_back({number_in(answer.at(0)), answer.at(1).as_bool(),
-                              answer.at(2).as_bool(), string_in(answer.at(3)), number_at(answer, 4)});
+                              answer.at(2).as_bool(), string_in(answer.at(3)),
+                              number_at(answer, 4)});
   }
-  if (const json::value* const place = fields.if_contains("place")) report.place = number_in(*place);
-  if (const json::value* const bytes = fields.if_contains("bytes")) report.bytes = number_in(*bytes);
+  if (const json::value* const place = fields.if_contains("place"))
+    report.place = number_in(*place);
+  if (const json::value* const bytes = fields.if_contains("bytes"))
+    report.bytes = number_in(*bytes);
   if (const json::value* const seen = fields.if_contains("seen")) {
     for (const json::value& one : seen->as_array()) {
       report.evidence.push_back({number_in(one.at(0)), mark_in(one.at(1))});
@@ -112,13 +122,14 @@ json::value HealthReport::to_json() const {
     }
   }
   if (rejoin) {
-    fields["rejoin"] = json::array{rejoin->has_moved_files, rejoin->is_learner, rejoin->address,
-                                   rejoin->instance, rejoin->cluster, rejoin->ticket.value_or(0)};
+    fields["rejoin"] =
+        json::array{rejoin->has_moved_files, rejoin->is_learner, rejoin->address,
+                    rejoin->instance,        rejoin->cluster,    rejoin->ticket.value_or(0)};
   }
   json::array& list = fields["answers"].emplace_array();
   for (const RejoinAnswer& answer : answers) {
-    list.emplace_back(
-        json::array{answer.process, answer.is_agreed, answer.is_learner, answer.text, answer.ticket.value_or(0)});
+    list.emplace_back(json::array{answer.process, answer.is_agreed, answer.is_learner, answer.text,
+                                  answer.ticket.value_or(0)});
   }
   if (rejoin || !answers.empty() || !evidence.empty()) shorten(fields);
   return fields;

@@ -15,9 +15,8 @@ constexpr int64_t kBusyForMs = 3'000;
 
 Result<std::unique_ptr<Pulse>> Pulse::start(engine::FileSystem& files, const std::string& data_dir,
                                             Parts parts) {
-  KVHOST_TRY_ASSIGN(PulseFile file, PulseFile::open(files, data_dir, [&parts] {
-                      return parts.node.random_id();
-                    }));
+  KVHOST_TRY_ASSIGN(PulseFile file,
+                    PulseFile::open(files, data_dir, [&parts] { return parts.node.random_id(); }));
   KVHOST_TRY_ASSIGN(HealingFile notes,
                     HealingFile::open(files, data_dir, file.last_run(), file.run()));
   // Release 0.5.0 may have begun a replacement, which then goes on without a ticket.
@@ -50,7 +49,8 @@ void Pulse::step() {
   const int64_t now_ms = with_.node.steady_ms();
   if (std::exchange(index_, applied.index) != applied.index) written_ms_ = now_ms;
   const bool is_busy = now_ms - written_ms_ <= kBusyForMs && applied.incarnation != 0;
-  const bool is_urgent = applied.incarnation != stored_.cluster || must_withdraw_ || with_.board.notes() != noted_;
+  const bool is_urgent =
+      applied.incarnation != stored_.cluster || must_withdraw_ || with_.board.notes() != noted_;
   if (!is_urgent && now_ms - beaten_ms_ < (is_busy ? kBusyPulseMs : kIdlePulseMs)) return;
   beaten_ms_ = now_ms;
   beat(applied);

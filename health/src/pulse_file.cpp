@@ -76,7 +76,8 @@ Result<std::vector<Slot>> read_slots(const SlotFile& file) {
 
 }  // namespace
 
-Result<PulseFile> PulseFile::open(engine::FileSystem& files, std::string data_dir, const std::function<uint64_t()>& random_id) {
+Result<PulseFile> PulseFile::open(engine::FileSystem& files, std::string data_dir,
+                                  const std::function<uint64_t()>& random_id) {
   PulseFile pulse({files, std::move(data_dir), kPulseFile, "KVHPULSE"});
   KVHOST_TRY_ASSIGN(const std::vector<Slot> slots, read_slots(pulse.file_));
   pulse.directory_ = random_id();
@@ -94,8 +95,7 @@ Result<PulseFile> PulseFile::open(engine::FileSystem& files, std::string data_di
 
 Status PulseFile::beat(const PulseMemory& memory) {
   if (newer_ && newer_->count == UINT64_MAX) {
-    return {StatusCode::CORRUPTION,
-            file_.path() + " has a count that cannot rise any further"};
+    return {StatusCode::CORRUPTION, file_.path() + " has a count that cannot rise any further"};
   }
   PulseMark mark{directory_, memory.joined_at, newer_ ? newer_->count + 1 : 1, runs_};
   const std::string payload = encode_slot(mark, memory);

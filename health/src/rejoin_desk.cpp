@@ -87,8 +87,8 @@ std::vector<RejoinAnswer> RejoinDesk::answer(const Arbiter& arbiter, const Clust
 RejoinAnswer RejoinDesk::consent(const Arbiter& arbiter, const ClusterHealth& cluster,
                                  const std::string& id) {
   const uint64_t process = cluster.peers.at(id).process;
-  const bool awaits_other = !agreed_id_.empty() && agreed_id_ != id &&
-                            node_.steady_ms() - agreed_ms_ < kAgreementLastsMs;
+  const bool awaits_other =
+      !agreed_id_.empty() && agreed_id_ != id && node_.steady_ms() - agreed_ms_ < kAgreementLastsMs;
   Verdict verdict = arbiter.consent(id, awaits_other);
   if (!verdict) return {process, false, false, std::move(verdict.obstacle), 0};
   if (std::exchange(agreed_id_, id) != id) {

@@ -26,9 +26,10 @@ constexpr uint64_t kSpareBytes = uint64_t{64} << 20;
 constexpr int kDeepestFolder = 8;
 
 bool is_replica_file(const std::string& name, const std::string& strategy) {
-  constexpr std::array kNames = {"CURRENT",    "CURRENT.tmp",  "STATE",    "tables", "wal",
-                                 "history",    "journals",     "STRATEGY", "LEVEL",  kSectionFile,
-                                 kChangedFile, "strategy.old", kPulseFile, kHealingFile};
+  constexpr std::array kNames = {"CURRENT",  "CURRENT.tmp", "STATE",      "tables",
+                                 "wal",      "history",     "journals",   "STRATEGY",
+                                 "LEVEL",    kSectionFile,  kChangedFile, "strategy.old",
+                                 kPulseFile, kHealingFile};
   return name == strategy || std::ranges::count(kNames, name) != 0 ||
          name.starts_with("MANIFEST-") || name.starts_with("state-") ||
          name.starts_with("transfer-");

@@ -103,7 +103,8 @@ void Rejoiner::look_while_asking(const std::string& cause, const RejoinAnswer* a
   stop({true, {}});
 }
 
-void Rejoiner::look_while_joining(const Ordering& ordering, const RejoinAnswer* answer, uint64_t ticket) {
+void Rejoiner::look_while_joining(const Ordering& ordering, const RejoinAnswer* answer,
+                                  uint64_t ticket) {
   const support::ClusterView view = ordering.view();
   const bool has_joined = view.membership == "member" && ordering.facts().applied_index != 0 &&
                           end_rejoin(with_.files, with_.data_dir);
@@ -118,7 +119,8 @@ void Rejoiner::look_while_joining(const Ordering& ordering, const RejoinAnswer* 
   }
   std::optional<RejoinRequest> request;
   if (marker_) {
-    request = {true, marker_->is_learner, marker_->address, view.instance, marker_->cluster, ticket};
+    request = {true,          marker_->is_learner, marker_->address,
+               view.instance, marker_->cluster,    ticket};
   }
   with_.board.update([&](HealthReport& own) { own.rejoin = request; });
 }

@@ -26,12 +26,13 @@ void ReplicaChecks::look(const ClusterHealth& cluster, bool is_due, bool is_view
   if (is_due) due_after_ms_ = own.comparison_ms;
   if (due_after_ms_ != own.comparison_ms || !can_compare(cluster)) due_after_ms_.reset();
   const bool may_propose = own.leads && can_compare(cluster) && !node_.is_sealed();
-  if (!may_propose || !starter_.may_begin(cluster, due_after_ms_.has_value(), node_.store_ms(), node_.steady_ms())) {
+  if (!may_propose || !starter_.may_begin(cluster, due_after_ms_.has_value(), node_.store_ms(),
+                                          node_.steady_ms())) {
     return;
   }
   constexpr uint64_t kPatienceNs = 3'000'000'000;
   ordering_.propose(internal_call(monotonic_ns() + kPatienceNs), comparison_entry(),
-                             [](const WriteOutcome& /*outcome*/) {});
+                    [](const WriteOutcome& /*outcome*/) {});
 }
 
 void ReplicaChecks::evaluate(const ClusterHealth& cluster, bool is_view_current) {

@@ -134,7 +134,9 @@ bool ReportBoard::is_rolled_back(const Sender& sender, const HealthReport& repor
   if (report.has_stopped) return true;
   WitnessedPeers unrecorded;
   if (is_out()) unrecorded = memory_.peers;
-  if (!witness_.has_gone_back(is_out() ? unrecorded : memory_.peers, sender.id, *report.pulse, sender.now_ms)) return false;
+  if (!witness_.has_gone_back(is_out() ? unrecorded : memory_.peers, sender.id, *report.pulse,
+                              sender.now_ms))
+    return false;
   if (!sender.may_be_refused) memory_.peers[sender.id] = {*report.pulse};
   return sender.may_be_refused;
 }
@@ -174,8 +176,10 @@ Status ReportBoard::rejection(const std::string& id, const PeerHealth& peer) con
                                       shell_word(id) + " --address HOST:PORT`"};
   }
   if (!peer.is_rolled_back) return {};
-  return {StatusCode::CONFLICT, "the disk of " + id + " was rolled back" +
-      (peer.has_stopped ? "" : ": " + node_id_ + " has seen it in a later state") + "; run `kvctl doctor`"};
+  return {StatusCode::CONFLICT,
+          "the disk of " + id + " was rolled back" +
+              (peer.has_stopped ? "" : ": " + node_id_ + " has seen it in a later state") +
+              "; run `kvctl doctor`"};
 }
 
 PeerReports ReportBoard::peers(int64_t now_ms) {

@@ -52,6 +52,8 @@ kvhost_fuzz_target(forwarded_address TARGET transport_http LIBRARIES kvhost_net
   CORPUS ${replayed}/fuzz/forwarded_address)
 kvhost_fuzz_target(member_report TARGET kvhost_health LIBRARIES kvhost_test_support
   CORPUS ${replayed}/fuzz/member_report)
+kvhost_fuzz_target(healing TARGET kvhost_health LIBRARIES kvhost_test_support
+  CORPUS ${replayed}/pulse/HEALING)
 kvhost_fuzz_target(pulse TARGET kvhost_health LIBRARIES kvhost_test_support
   CORPUS ${replayed}/pulse/PULSE ${replayed}/fuzz/pulse)
 kvhost_fuzz_target(rejoin TARGET kvhost_health LIBRARIES kvhost_test_support

@@ -15,6 +15,7 @@
 #include "kvhost/health/rejoiner.hpp"
 #include "replica/members.hpp"
 #include "support/crash_file_system.hpp"
+#include "support/still_node.hpp"
 
 namespace kvhost::host {
 namespace {
@@ -25,19 +26,23 @@ namespace json = boost::json;
 // Passes reports to a board as DiskMonitor does, but with a clock that the input drives.
 struct BoardMonitor final : ReplicaMonitor {
   json::value report() const override { return board.own().to_json(); }
-  Status take_report(std::string_view id, const json::value* disk, bool is_member) override {
-    return board.take({std::string(id), is_member, true, now_ms}, disk);
+  Status take_report(std::string_view id, const json::value* disk, Sender sender) override {
+    return board.take({std::string(id), sender.is_member, true, node.now_ms}, disk);
   }
   uint64_t conditions() const override { return 0; }
   bool log_lost(std::string_view /*cause*/) override { return false; }
+  void log_opened(uint64_t /*last_index*/) override {}
+  bool may_rebuild_from(std::string_view /*id*/) const override { return false; }
+  Status admit_install(uint64_t /*index*/, uint64_t /*bytes*/) override { return {}; }
+  void note_removal(const std::string& /*id*/) override {}
   void compare(uint64_t /*index*/, uint64_t /*now_ms*/,
                Result<engine::DigestScan> /*scan*/) override {}
   void installed() override {}
   bool is_withdrawn() const override { return false; }
   bool may_lead() const override { return true; }
 
-  ReportBoard board{"self"};
-  int64_t now_ms = 0;
+  ReportBoard board{"self", 1};
+  StillNode node;
 };
 
 // The strategy of a leader that has lost its connection to "a".
@@ -81,7 +86,6 @@ class Receiver {
     members_.set_others({"a", "b"});
     monitor_.board.change_memory([](PulseMemory& memory) { memory.cluster = 7; });
     monitor_.board.update([](HealthReport& own) {
-      own.process = 1;
       own.release = "1.0";
       own.compared = {10, 20};
     });
@@ -89,7 +93,7 @@ class Receiver {
   }
 
   void take(const std::string& id, std::string_view report) {
-    monitor_.now_ms += 1000;
+    monitor_.node.now_ms += 1000;
     const StatusCode code = members_.take_report(id, report).code();
     require(code == StatusCode::OK || code == StatusCode::PROTOCOL_ERROR ||
                 code == StatusCode::FORMAT_UNSUPPORTED || code == StatusCode::CONFLICT,
@@ -123,7 +127,7 @@ class Receiver {
   }
 
   void evaluate_disks() {
-    PeerReports peers = monitor_.board.peers(monitor_.now_ms);
+    PeerReports peers = monitor_.board.peers(monitor_.node.now_ms);
     for (const auto& [id, peer] : peers) {
       const auto again = HealthReport::from_json(json::parse(json::serialize(peer.to_json())));
       require(again && again->to_json() == peer.to_json() && again->pulse == peer.pulse,
@@ -131,24 +135,26 @@ class Receiver {
     }
     require(!monitor_.board.memory().peers.contains("c"), "only members are remembered");
     const support::ClusterView view = ordering_.view();
-    const std::vector<RejoinAnswer> answers = desk_.look(view, peers, monitor_.now_ms);
+    desk_.examine(view, peers, /*is_dialing=*/false);
+    const HealthReport own = monitor_.board.own();
+    const Arbiter arbiter({own, peers, view}, node_id_, monitor_.node);
+    const std::vector<RejoinAnswer> answers = desk_.answer(arbiter, {own, peers, view});
     for (const RejoinAnswer& answer : answers) {
       require(!answer.is_agreed || answer.text == "a:1", "only a lost member may replace itself");
     }
-    monitor_.board.update([&](HealthReport& own) { own.answers = answers; });
-    if (const auto refused = refusal_to_adopt(view, peers)) {
+    monitor_.board.update([&](HealthReport& report) { report.answers = answers; });
+    if (const auto refused = arbiter.refusal_to_adopt()) {
       require(*refused == peers.at("a").process, "no refusal costs the quorum");
     }
-    const bool had_stopped = has_stopped_;
-    rejoiner_.look(ordering_, peers);
+    const bool had_stopped = monitor_.node.has_stopped;
+    rejoiner_.look(ordering_, peers, 0);
     if (!had_stopped && rejoiner_.end().restarts) {
       require(resume_rejoin(files_, "/d").has_value(), "the restart accepts the marker");
     }
     peers.erase("c");
-    const HealthReport own = monitor_.board.own();
     differences_.look({own, peers, view}, /*is_voter=*/true);
     require(!differences_.must_withdraw(), "one comparison does not withdraw a member");
-    static_cast<void>(starter_.may_begin({own, peers, view}, false, 1, monitor_.now_ms));
+    static_cast<void>(starter_.may_begin({own, peers, view}, false, 1, monitor_.node.now_ms));
   }
 
   GuardedClock clock_{std::chrono::minutes(1)};
@@ -156,11 +162,10 @@ class Receiver {
   Members members_{clock_, {1 << 10, 1 << 20, 1 << 24}};
   LeaderOrdering ordering_;
   engine::testing::CrashFileSystem files_;
-  RejoinDesk desk_{ordering_, engine::null_logger()};
-  bool has_stopped_ = false;
-  Rejoiner rejoiner_{{files_, "/d", "raft", monitor_.board, engine::null_logger(), "",
-                      [this] { return has_stopped_ = true; }},
-                     {}};
+  RejoinDesk desk_{ordering_, monitor_.node, engine::null_logger()};
+  const std::string node_id_ = "self";
+  Rejoiner rejoiner_{
+      {files_, "/d", "raft", monitor_.board, engine::null_logger(), "", monitor_.node}, {}};
   Differences differences_;
   ComparisonStarter starter_{1000};
 };

@@ -44,8 +44,8 @@ Result<HistoryFile> rewrite(FileSystem& files, const std::string& directory,
 // still read its own file.
 Status unless_newer(const Status& rewritten) {
   if (rewritten.code() != StatusCode::FORMAT_UNSUPPORTED) return {};
-  return rewritten.with_message(rewritten.message() +
-                                "; upgrade kvhost, or move that file aside to do without its history");
+  return rewritten.with_message(
+      rewritten.message() + "; upgrade kvhost, or move that file aside to do without its history");
 }
 
 // A crash during a rewrite can leave two files that begin at the same place.

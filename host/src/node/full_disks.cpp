@@ -81,7 +81,7 @@ void FullDisks::look(Ordering& ordering, bool is_full) {
   const bool was_elected =
       (ordering.traits() & KVH_TRAIT_ELECTS) != 0 && ordering.facts().role == KVH_ROLE_LEADER;
   if (is_full && has_quorum && was_elected)
-    handover_.attempt(ordering, roomy, "the disk is full", log_);
+    handover_.attempt(ordering, roomy, "the disk is full", boot_ms(), log_);
 }
 
 void FullDisks::advance_expiry(Ordering& ordering, engine::Engine& engine, bool is_full) {

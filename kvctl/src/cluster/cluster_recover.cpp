@@ -38,9 +38,8 @@ Status run_cluster_recover(Invocation& call) {
             data_dir + " is not the data directory of a cluster member"};
   }
   const Status intact = check_survivor(node);
-  const auto replayed = intact
-                            ? node.log->apply_to(node.database, /*must_be_whole=*/true)
-                            : Result<host::ReplicaLog::Replayed>(intact);
+  const auto replayed = intact ? node.log->apply_to(node.database, /*must_be_whole=*/true)
+                               : Result<host::ReplicaLog::Replayed>(intact);
   Status done = replayed.status();
   if (done && replayed->last_index == 0) {
     done = {StatusCode::INVALID_ARGUMENT,

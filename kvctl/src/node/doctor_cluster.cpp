@@ -56,7 +56,8 @@ void look_at_size(const std::vector<Member>& members, std::vector<Finding>& find
   if (voters > 2) {
     even.found = std::to_string(voters) + " voters tolerate no more failures than " +
                  std::to_string(voters - 1) + ", and none of them can replace itself";
-    even.remedy = "add or remove a voter. If one should be a standby, remove it and add it with --learner";
+    even.remedy =
+        "add or remove a voter. If one should be a standby, remove it and add it with --learner";
   }
   findings.push_back(std::move(even));
 }

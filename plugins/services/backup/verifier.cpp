@@ -141,7 +141,8 @@ Status Verifier::advance(Scope scope) {
   KVHOST_TRY_ASSIGN(Items items, list_items());
   // Pruning always leaves a backup.
   if (items.empty() && scope != Scope::kNothing && state_.last_success_seconds() != 0) {
-    return {StatusCode::NOT_FOUND, "all of this node's backups are gone; run `kvctl service backup now`"};
+    return {StatusCode::CORRUPTION,
+            "all of this node's backups are gone; run `kvctl service backup now`"};
   }
   VerificationRecord next = record();
   const bool is_in_pass =

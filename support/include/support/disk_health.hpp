@@ -35,11 +35,11 @@ struct DiskHealth {
   std::string corrupt_table;  // in the database that the node serves from
   uint64_t rebuilds = 0;      // how often a checkpoint has replaced a corrupt table in this run
   std::optional<RebuildState> rebuild;  // of a member with corrupt tables
-  std::string copy_obstacle;  // why the disk cannot hold the checkpoint that it needs
+  std::string copy_obstacle;            // why the disk cannot hold the checkpoint that it needs
   bool is_last_scrub_clean = false;
 
   uint64_t last_comparison_ms = 0;  // Unix time; 0: none in this run
-  bool skips_comparisons = false;  // because a member once allowed a lossy drop, but not this one
+  bool skips_comparisons = false;   // because a member once allowed a lossy drop, but not this one
   std::vector<std::string> differing_members;
   bool is_withdrawn = false;  // because its data differs from that of a majority
   std::vector<std::string> withdrawn_members;

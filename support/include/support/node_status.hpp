@@ -215,7 +215,9 @@ BOOST_DESCRIBE_STRUCT(RebuildState, (), (obstacle, replicas_differ, lacks_space,
 BOOST_DESCRIBE_STRUCT(DiskHealth, (),
                       (hangs, hanging_members, pulse_failure, refused_members, refused_by,
                        replacement, replacing_members, damaged_directory, corrupt_table, rebuilds,
-                       last_comparison_ms, differing_members, is_withdrawn, withdrawn_members, is_rolled_back, rebuild, copy_obstacle, is_last_scrub_clean, withdrawal_obstacle, skips_comparisons))
+                       last_comparison_ms, differing_members, is_withdrawn, withdrawn_members,
+                       is_rolled_back, rebuild, copy_obstacle, is_last_scrub_clean,
+                       withdrawal_obstacle, skips_comparisons))
 
 BOOST_DESCRIBE_STRUCT(PluginTrouble, (), (plugin, component, faults, hang, may_block))
 

@@ -37,8 +37,8 @@ Finding rival_finding(const RivalStatus& rival, bool does_cluster_work) {
 
 std::string remedy_without_leader(const NodeStatus& status, const ClusterView& view) {
   if (view.membership == "removed") {
-    return "this node is not a member of a cluster; stop it, or restart it " + std::string(kRejoin) +
-           ", and run `kvctl cluster add`";
+    return "this node is not a member of a cluster; stop it, or restart it " +
+           std::string(kRejoin) + ", and run `kvctl cluster add`";
   }
   if (view.membership != "member") {
     return "this node is not a member of a cluster; follow the advice under \"readiness\"";
@@ -129,8 +129,9 @@ std::vector<Finding> examine_membership(const NodeStatus& status) {
     findings.push_back({"leader", leader, {}});
   } else if (view.leader) {
     const bool has_other_cause = findings.size() > disk_findings;
-    const Finding* const cause = has_other_cause          ? &findings.back()
-                                 : is_out_of_service(status) && disk_findings != 0 ? &findings.front()
+    const Finding* const cause = has_other_cause ? &findings.back()
+                                 : is_out_of_service(status) && disk_findings != 0
+                                     ? &findings.front()
                                      : nullptr;
     findings.push_back({"leader", "none is known",
                         cause == nullptr ? remedy_without_leader(status, view)

@@ -71,7 +71,8 @@ void add_replacements(const DiskHealth& disk, std::vector<Finding>& findings) {
         {"replacement", disk.replacement,
          "wait, or remove the cause of the wait. To replace the member yourself, restart it with "
          "its data directory moved aside, and run `kvctl cluster replace` or, if it was removed, "
-         "`kvctl cluster add`. If it is not to return, stop it. If no member has usable data, see `kvctl help repair`"});
+         "`kvctl cluster add`. If it is not to return, stop it. If no member has usable data, see "
+         "`kvctl help repair`"});
   }
   if (!disk.replacing_members.empty()) {
     findings.push_back({"replacement", "replacing itself: " + list_of(disk.replacing_members),
@@ -89,7 +90,8 @@ void add_differences(const NodeStatus& status, const DiskHealth& disk,
   } else if (!disk.withdrawal_obstacle.empty()) {
     findings.push_back({"comparison",
                         "this node's data differs from that of a majority, but it stays in "
-                        "service, because " + disk.withdrawal_obstacle,
+                        "service, because " +
+                            disk.withdrawal_obstacle,
                         "start the members that are down; if this lasts, " +
                             replace_advice(status.node.id) + kKeep});
   } else if (!disk.differing_members.empty()) {
@@ -163,7 +165,8 @@ std::string rebuild_remedy(const NodeStatus& status) {
   if (!rebuild.lacks_source) return waits + "if this lasts, see the node's log";
   return waits +
          "start one. If all are corrupt, restore a backup, or stop all members, run `kvctl repair "
-         "--in-place DATA_DIR` on one, and start the others with their data directories moved aside";
+         "--in-place DATA_DIR` on one, and start the others with their data directories moved "
+         "aside";
 }
 
 std::string list_of(const std::vector<std::string>& ids) {

@@ -67,7 +67,8 @@ std::string remedy_with(const Survivor& newest, const std::vector<Survivor>& sur
                 ? "wait for an election"
                 : "run `kvctl cluster promote " + shell_word(newest.id()) + "`";
   }
-  return (first.empty() ? "" : first + ". If no quorum returns, ") + "stop all members, run `kvctl " +
+  return (first.empty() ? "" : first + ". If no quorum returns, ") +
+         "stop all members, run `kvctl " +
          (newest.is_corrupt ? "repair --in-place" : "cluster recover") + " DATA_DIR` on " +
          newest.id() + ", and start the others with their data directories moved aside";
 }

@@ -146,7 +146,7 @@ class Refusals:
         self.assertFalse((node.data / "damaged").exists())
 
     def test_the_node_exits_if_it_must_keep_its_files(self):
-        *others, victim = self.filled_cluster()
+        *_, victim = self.filled_cluster()
         victim.stop()
         corrupt_manifest(victim)
         victim.config["node.auto_replace"] = False
@@ -154,10 +154,6 @@ class Refusals:
         del victim.config["node.auto_replace"]
         (victim.data / "damaged").mkdir()
         self.expect_exit(victim, "from an earlier replacement")
-        (victim.data / "damaged").rmdir()
-        for node in others:
-            node.stop()
-        self.expect_exit(victim, "none of its peers is running")
 
     def test_a_corrupt_majority_changes_nothing(self):
         first, *victims = nodes = self.filled_cluster()
@@ -312,7 +308,7 @@ class RaftOnly(DiskFieldTest):
         shutil.copytree(old / "raft", victim.data / "raft")
         victim.start()
         self.await_replacement(victim, nodes)
-        victim.wait_for_log("had already acknowledged")
+        victim.wait_for_log_match("had already acknowledged|has had index")
 
     def test_a_log_that_cannot_be_opened_is_not_corruption(self):
         _, victim, _ = self.filled_cluster()

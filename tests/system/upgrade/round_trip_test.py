@@ -76,6 +76,7 @@ class RoundTripFieldTest(DiskFieldTest):
         for path in find(victim.data, "MANIFEST-*"):
             flip_bytes(path, 20)
         self.await_replacement(victim.start(), group)
+        self.assertTrue(all((node.data / "HEALING").exists() for node in group))
 
     def travel(self, groups, uses, all_keys):
         old = release(PREVIOUS)

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "engine_story.hpp"
+#include "history/history_head.hpp"
+#include "log/log_format.hpp"
 
 namespace kvhost::engine::testing {
 namespace {
@@ -316,6 +318,22 @@ TEST_CASE("history: a corrupt, truncated or missing file raises the floor and lo
   CHECK(changes_after(story, 1) == "compacted");
   CHECK(state_at(story, 5) == "a=3 b=2");
   CHECK(story.scan() == "a=3 b=3");
+}
+
+TEST_CASE("history: an open file of a newer format stops the start, and stays") {
+  Story story(with_history());
+  story.put("a", "1");
+  REQUIRE(story.engine().close().is_ok());
+  const std::string path = "db/history/open.log";
+  std::string head = HistoryHead().encode();
+  head[8] = 2;
+  std::string bytes;
+  append_record(bytes, RecordKind::kPayload, head, {}, 0, {});
+  REQUIRE(story.disk.create_directories("db/history").is_ok());
+  static_cast<void>(story.disk.remove(path));
+  REQUIRE((*story.disk.create(path))->append(bytes).is_ok());
+  CHECK(story.try_open().status().code() == StatusCode::FORMAT_UNSUPPORTED);
+  CHECK(story.disk.file_size(path).value_or(0) == bytes.size());
 }
 
 TEST_CASE("history: writes and flushes go on while its files cannot be written") {

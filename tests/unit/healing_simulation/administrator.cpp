@@ -182,7 +182,9 @@ void Administrator::recover(Machine& survivor, bool is_advised) {
   const Writes kept = writes_on(survivor.disk);
   for (const auto& [id, other] : world_.record.members) {
     if (!is_advised) break;
-    if (other->disk.is_unopenable || other->disk.is_rolled_back || (acknowledged & ~writes_on(other->disk)).any()) continue;
+    if (other->disk.is_unopenable || other->disk.is_rolled_back ||
+        (acknowledged & ~writes_on(other->disk)).any())
+      continue;
     if ((acknowledged & ~kept).none()) break;
     world_.record.lost("the advice has lost writes that " + id + " still had");
   }
@@ -260,9 +262,8 @@ bool Administrator::replace_differing() {
   const uint64_t flaw = world_.leader()->disk.tables.flaw;
   const auto& members = world_.record.members;
   // The quorum may need every member that still serves.
-  auto found = std::ranges::find_if(members, [](const auto& member) {
-    return member.second->process->monitor().is_withdrawn();
-  });
+  auto found = std::ranges::find_if(
+      members, [](const auto& member) { return member.second->process->monitor().is_withdrawn(); });
   if (found == members.end()) {
     found = std::ranges::find_if(
         members, [&](const auto& member) { return member.second->disk.tables.flaw != flaw; });
@@ -298,7 +299,8 @@ bool Administrator::follow(const Advice& advice, bool has_promoted) {
 
 bool Administrator::repair(const Advice& advice) {
   const std::string& remedy = advice.finding.remedy;
-  const bool is_advised = says(remedy, "kvctl repair --in-place") || says(remedy, "kvctl help repair");
+  const bool is_advised =
+      says(remedy, "kvctl repair --in-place") || says(remedy, "kvctl help repair");
   if (!is_advised || advice.machine == nullptr) return false;
   world_.record.count("the operator repairs a member");
   recover(*advice.machine, /*is_advised=*/false);
@@ -318,7 +320,8 @@ void Administrator::finish() {
     // A repair gives up data, so the operator tries all else first.
     const bool is_last_resort = round % (kMostRounds / 2) >= kMostRounds / 2 - 6;
     const auto works = [&](const Advice& one) { return follow(one, promotions > 3); };
-    if (is_last_resort && std::ranges::any_of(advice, [&](const Advice& one) { return repair(one); })) {
+    if (is_last_resort &&
+        std::ranges::any_of(advice, [&](const Advice& one) { return repair(one); })) {
       round += kMostRounds / 2 - 1 - round % (kMostRounds / 2);
       continue;
     }

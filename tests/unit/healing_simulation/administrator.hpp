@@ -52,7 +52,7 @@ class Administrator {
 
   World& world_;
   uint32_t write_quorum_ = 0;
-  std::string spare_;  // a node that was added to take another's place
+  std::string spare_;       // a node that was added to take another's place
   std::string unfinished_;  // the node of an interrupted change
 };
 

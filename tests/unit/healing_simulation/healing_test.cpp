@@ -29,7 +29,9 @@ Tally run_seeds(uint64_t first, uint64_t count, std::chrono::seconds limit) {
     const Outcome outcome = run_story(seed, only != 0, tally);
     ++tally["stories"];
     if (outcome.problem.empty()) continue;
-    std::cout << "KVHOST_SIMULATION_SEED=" << seed << " " << outcome.problem.substr(0, outcome.problem.find('\n')) << '\n' << outcome.story;
+    std::cout << "KVHOST_SIMULATION_SEED=" << seed << " "
+              << outcome.problem.substr(0, outcome.problem.find('\n')) << '\n'
+              << outcome.story;
     FAIL_CHECK("the story above breaks a rule");
   }
   for (const auto& [what, times] : tally) std::cout << times << '\t' << what << '\n';

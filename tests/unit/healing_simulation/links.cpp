@@ -72,11 +72,10 @@ void Links::add(Machine& peer, uint64_t session, const lf::PeerHello& hello) {
   own_.feed([&](lf::Replica& replica, lf::Actions& out) { replica.peer_up(hello, now, out); });
 }
 
-Status Links::take_report(const std::string& id, const boost::json::value& report,
-                          bool is_dialed) {
+Status Links::take_report(const std::string& id, const boost::json::value& report, bool is_dialed) {
   const std::vector<lf::Member> others = own_.replica().others();
-  return own_.monitor().take_report(id, &report,
-                                    {std::ranges::count(others, id, &lf::Member::id) != 0, is_dialed});
+  return own_.monitor().take_report(
+      id, &report, {std::ranges::count(others, id, &lf::Member::id) != 0, is_dialed});
 }
 
 void Links::ping(lf::NodeKey to) {

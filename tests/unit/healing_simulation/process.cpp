@@ -19,11 +19,10 @@ Result<std::unique_ptr<Process>> Process::start(World& world, Machine& machine,
                                                 host::RejoinStart rejoin) {
   constexpr std::chrono::seconds kCheckInterval{20};
   std::unique_ptr<Process> process(new Process(world, machine, !rejoin.corruption.empty()));
-  KVHOST_TRY_ASSIGN(
-      process->monitor_,
-      host::DiskMonitor::open({*machine.files, *process, &process->strategy_, *process},
-                              {kDataDir, machine.id, kCheckInterval, false, ""},
-                              std::move(rejoin)));
+  KVHOST_TRY_ASSIGN(process->monitor_,
+                    host::DiskMonitor::open(
+                        {*machine.files, *process, &process->strategy_, *process},
+                        {kDataDir, machine.id, kCheckInterval, false, ""}, std::move(rejoin)));
   process->strategy_.attach(*process->monitor_);
   process->strategy_.after(world.time.below(250 * kMillisecond),
                            [self = process.get()] { self->run_steps(0); });

@@ -98,7 +98,8 @@ void Record::check_source(Machine& source, uint64_t flaw, const Machine& receive
     const Disk& disk = member->disk;
     if (disk.tables.flaw == flaw || !has_alarmed(*member) || disk.is_unopenable) continue;
     if (member->process == nullptr || member->process->monitor().is_withdrawn()) continue;
-    broken(1, receiver.name() + " copies " + source.name() + ", which is known to differ from " + id);
+    broken(1,
+           receiver.name() + " copies " + source.name() + ", which is known to differ from " + id);
   }
 }
 
@@ -117,7 +118,8 @@ void Record::copy_began(Machine& receiver, const State& copy) {
   if (receiver.lacks_space() && count > 2) {
     broken(1, receiver.name() + " keeps copying although it lacks the space");
   }
-  if (receiver.do_copies_fail && count > 5 && attempts.back() - attempts[count - 6] < 30 * kSecond) {
+  if (receiver.do_copies_fail && count > 5 &&
+      attempts.back() - attempts[count - 6] < 30 * kSecond) {
     broken(2, receiver.name() + " repeats a failing rebuild without waiting longer");
   }
 }
@@ -141,7 +143,8 @@ void Record::check_turns() {
   };
   const Nanos now = world_.time.now();
   const bool is_calm = now - disturbed_at_ > 2 * kSpreading && !world_.are_reports_late &&
-                       world_.cuts.empty() && std::ranges::none_of(world_.machines, &Machine::is_paused);
+                       world_.cuts.empty() &&
+                       std::ranges::none_of(world_.machines, &Machine::is_paused);
   if (!is_calm || std::ranges::count_if(world_.machines, rebuilds) < 2) took_turns_at_ = now;
   if (now - took_turns_at_ > kSpreading) broken(2, "two members rebuild their tables together");
 }
@@ -162,7 +165,8 @@ void Record::commanded(Machine& leader, std::string_view command, std::string_vi
   if (disk.tables.applied.index == 0 || disk.is_rolled_back || machine.has("REJOIN")) return;
   // A leader that has only the old address, and has never met the member elsewhere, cannot know.
   const lf::Member* const listed = leader.peers.find(lf::node_key(machine.id));
-  if (listed != nullptr && listed->address != machine.address && notes_of(leader).links[&machine] < 3) {
+  if (listed != nullptr && listed->address != machine.address &&
+      notes_of(leader).links[&machine] < 3) {
     return excuse("the files keep the address of a stale copy");
   }
   broken(3, "the leader removes " + machine.name() + " for another machine");
@@ -200,7 +204,8 @@ void Record::greeted(Machine& one, Machine& other, bool is_linked) {
     if (!is_linked) {
       note_refusal(*peer, *suspect);
     } else if (suspect->disk.can_know_of_rollback) {
-      broken(4, suspect->name() + " links with " + peer->name() + " after its rollback was noticed");
+      broken(4,
+             suspect->name() + " links with " + peer->name() + " after its rollback was noticed");
     } else {
       has_unwitnessed_rollback_ = true;
     }
@@ -224,7 +229,8 @@ void Record::check_member(Machine& machine) {
     disk.alarmed_at = world_.time.now();
   }
   if (machine.hangs_since != 0 && !has_alarmed(machine)) disk.alarmed_at = 0;
-  if (!health.corrupt_table.empty() && disk.block == Block::kIntact && !machine.have_reads_failed_long) {
+  if (!health.corrupt_table.empty() && disk.block == Block::kIntact &&
+      !machine.have_reads_failed_long) {
     broken(5, machine.name() + " has marked an intact table");
   }
   const bool heals = !health.replacement.empty() || !health.refused_members.empty() ||

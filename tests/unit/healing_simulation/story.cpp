@@ -39,7 +39,9 @@ class Story {
   void partition(Machine& machine);
   void delay_reports(Machine& machine);
   void hang(Machine& machine);
-  void fail_reads(Machine& machine) { fail_reads_for(machine, time_.between(kSecond, 5 * kSecond)); }
+  void fail_reads(Machine& machine) {
+    fail_reads_for(machine, time_.between(kSecond, 5 * kSecond));
+  }
   // The operator.
   void promote(Machine& /*machine*/) { administrator_.promote(); }
   void move(Machine& machine);
@@ -160,8 +162,7 @@ void Story::fail_reads_for(Machine& machine, Nanos time) {
   note(machine, "reads fail", false);
   machine.do_reads_fail = true;
   static_cast<void>(machine.process->read_table());
-  lift(time, machine.name() + ": reads work", false,
-       [&machine] { machine.do_reads_fail = false; });
+  lift(time, machine.name() + ": reads work", false, [&machine] { machine.do_reads_fail = false; });
 }
 
 // ---- the operator
@@ -291,11 +292,12 @@ Outcome Story::run() {
       &Story::restart,   &Story::crash,         &Story::cut_all_power, &Story::pause,
       &Story::partition, &Story::delay_reports, &Story::hang,          &Story::fail_reads,
       &Story::promote,   &Story::move,          &Story::change_members};
-  static constexpr std::array kHarmful = {
-      &Story::bad_block,     &Story::bad_block,         &Story::bad_manifest,
-      &Story::fill_disk,     &Story::fail_copies,       &Story::differ,
-      &Story::differ,        &Story::roll_back,         &Story::roll_back_log,
-      &Story::roll_back_several, &Story::boot_stale_copy, &Story::fail_reads_long};
+  static constexpr std::array kHarmful = {&Story::bad_block,       &Story::bad_block,
+                                          &Story::bad_manifest,    &Story::fill_disk,
+                                          &Story::fail_copies,     &Story::differ,
+                                          &Story::differ,          &Story::roll_back,
+                                          &Story::roll_back_log,   &Story::roll_back_several,
+                                          &Story::boot_stale_copy, &Story::fail_reads_long};
   const std::size_t size = time_.one_in(2) ? 3 : time_.between(2, 5);
   const auto quorum = static_cast<uint32_t>(time_.one_in(12) ? time_.between(1, size) : 0);
   time_.narrate(std::to_string(size) + " members, write_quorum " + std::to_string(quorum));
@@ -306,7 +308,8 @@ Outcome Story::run() {
   time_.run_for(time_.between(kSecond, 8 * kSecond));
   // A few kinds of events make up a story, so that they meet each other and themselves.
   std::vector<Event> kinds;
-  for (uint64_t i = time_.below(4); i > 0; --i) kinds.push_back(kHarmful[time_.below(kHarmful.size())]);
+  for (uint64_t i = time_.below(4); i > 0; --i)
+    kinds.push_back(kHarmful[time_.below(kHarmful.size())]);
   const bool is_harmless = kinds.empty();
   for (uint64_t i = time_.below(3) + (is_harmless ? 2 : 0); i > 0; --i) {
     kinds.push_back(kHarmless[time_.below(kHarmless.size())]);

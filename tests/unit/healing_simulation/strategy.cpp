@@ -32,7 +32,9 @@ lf::ReplicaSettings Strategy::settings() const {
   settings.applied = [this] {
     return state_.incarnation == replica_->state().incarnation ? state_.applied.index : 0;
   };
-  settings.may_rebuild_from = [this](const std::string& id) { return monitor_->may_rebuild_from(id); };
+  settings.may_rebuild_from = [this](const std::string& id) {
+    return monitor_->may_rebuild_from(id);
+  };
   settings.seed = world.time.number() | 1;
   return settings;
 }
@@ -72,10 +74,11 @@ void Strategy::end(Ending how) {
 }
 
 void Strategy::after(Nanos delay, std::function<void()> then) const {
-  world.time.after(delay, [this, &on = machine, run = machine.run, then = std::move(then)]() mutable {
-    if (on.run != run) return;
-    on.is_paused ? after(100 * kMillisecond, std::move(then)) : then();
-  });
+  world.time.after(delay,
+                   [this, &on = machine, run = machine.run, then = std::move(then)]() mutable {
+                     if (on.run != run) return;
+                     on.is_paused ? after(100 * kMillisecond, std::move(then)) : then();
+                   });
 }
 
 void Strategy::tick() {
@@ -108,7 +111,8 @@ void Strategy::perform(lf::Actions actions) {
     if (unapplied_.empty()) after(kMillisecond, [this] { apply(); });
     unapplied_.push_back(std::move(entry));
   }
-  for (const lf::LogRead& read : actions.reads) after(kMillisecond, [this, read] { read_log(read); });
+  for (const lf::LogRead& read : actions.reads)
+    after(kMillisecond, [this, read] { read_log(read); });
   for (const lf::Answer& answer : actions.answers) finish(answer.origin.request, answer.status);
   for (const lf::NodeKey peer : actions.checkpoints) copies.offer(peer);
   if (actions.members_changed) links.drop_former_members();
@@ -211,9 +215,8 @@ void Strategy::write(std::size_t number, Done done) {
 }
 
 void Strategy::propose(const kvh_call& /*call*/, std::string_view batch, ProposalDone done) {
-  submit(batch, [done = std::move(done)](const Status& status) {
-    done(host::WriteOutcome::of(status));
-  });
+  submit(batch,
+         [done = std::move(done)](const Status& status) { done(host::WriteOutcome::of(status)); });
 }
 
 void Strategy::command(const kvh_call& /*call*/, std::string_view name, std::string_view arguments,

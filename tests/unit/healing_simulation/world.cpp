@@ -51,7 +51,8 @@ Status World::run_main(Machine& machine) {
     KVHOST_TRY(host::replace_file(files, kDataDir, "CURRENT", ""));
   }
   if (const std::string cause = corruption_of(machine.disk); !cause.empty()) {
-    KVHOST_TRY_ASSIGN(rejoin, host::start_on_scratch(files, {kDataDir, kStrategy, cause, "", true}));
+    KVHOST_TRY_ASSIGN(rejoin,
+                      host::start_on_scratch(files, {kDataDir, kStrategy, cause, "", true}));
   }
   KVHOST_TRY_ASSIGN(machine.process, Process::start(*this, machine, std::move(rejoin)));
   return {};

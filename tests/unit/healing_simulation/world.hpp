@@ -26,7 +26,9 @@ class World {
   void end(Machine& machine, Ending how);
   // The member that serves in the latest epoch, or null.
   Machine* leader();
-  bool reaches(const Machine& from, const Machine& to) const { return !cuts.contains({&from, &to}); }
+  bool reaches(const Machine& from, const Machine& to) const {
+    return !cuts.contains({&from, &to});
+  }
 
   Timeline time;
   Record record;

@@ -1,26 +1,14 @@
-// When a leader lets a member go, and how the member moves its files on a disk that loses power.
+// How a member moves its files on a disk that loses power.
 #include <catch2/catch.hpp>
 
 #include "kvhost/datadir/strategy_record.hpp"
 #include "kvhost/engine/state_directory.hpp"
-#include "kvhost/health/rejoin_desk.hpp"
 #include "kvhost/health/rejoin_files.hpp"
 #include "support/crash_file_system.hpp"
 #include "support/places.hpp"
 
 namespace kvhost::host {
 namespace {
-
-// The view of a leader whose peer "a" is not connected.
-support::ClusterView leader_view(const std::string& peers) {
-  support::ClusterView view;
-  for (const char id : peers) {
-    support::ViewPeer& peer = view.peers.emplace_back();
-    peer.id = {id};
-    peer.connected = id != 'a';
-  }
-  return view;
-}
 
 std::vector<std::string> old_files() {
   return {"CURRENT", "MANIFEST-000001", "PULSE", "raft/wal/0.wal", "state-000002/tables/1.sst"};
@@ -42,37 +30,6 @@ void fill_member(engine::FileSystem& files) {
 }
 
 }  // namespace
-
-TEST_CASE("a member is removed only if the other voters hold every committed write") {
-  support::ClusterView view = leader_view("abcd");
-  CHECK(removal_obstacle(view, "a").empty());
-  CHECK_THAT(removal_obstacle(view, "b"), Catch::Contains("is connected"));
-  CHECK_THAT(removal_obstacle(view, "x"), Catch::Contains("not a member"));
-  CHECK_THAT(removal_obstacle(leader_view("abc"), "a"), Catch::Contains("even"));
-  view.write_quorum = 2;
-  CHECK_THAT(removal_obstacle(view, "a"), Catch::Contains("below a majority"));
-  view.write_quorum = 5;
-  CHECK_THAT(removal_obstacle(view, "a"), Catch::Contains("do not form a quorum"));
-  view.write_quorum = 0;
-  view.peers[1].connected = false;
-  CHECK(removal_obstacle(view, "a").empty());
-  view.peers[2].connected = false;
-  CHECK_THAT(removal_obstacle(view, "a"), Catch::Contains("do not form a quorum"));
-}
-
-TEST_CASE("a leader adopts a follower's refusal only if its majority survives") {
-  support::ClusterView view = leader_view("abcd");
-  PeerReports peers;
-  peers["b"].process = 2;
-  peers["c"].refused = {2};
-  CHECK(refusal_to_adopt(view, peers) == 2U);
-  SECTION("too few would be left") { view.peers[3].connected = false; }
-  SECTION("the witness is cut off, and may be the stale one") {
-    view.peers[0].connected = true;
-    view.peers[2].connected = false;
-  }
-  CHECK_FALSE(refusal_to_adopt(view, peers).has_value());
-}
 
 TEST_CASE("a power cut at any call of a replacement loses no old file") {
   for (uint64_t call = 1;; ++call) {

@@ -67,8 +67,7 @@ class DiskMonitor final : public ReplicaMonitor {
   RejoinEnd end() const { return rejoiner_.end(); }
 
   boost::json::value report() const override;
-  Status take_report(std::string_view id, const boost::json::value* report,
-                     Sender sender) override;
+  Status take_report(std::string_view id, const boost::json::value* report, Sender sender) override;
   uint64_t conditions() const override;
   bool log_lost(std::string_view cause) override;
   void log_opened(uint64_t last_index) override;

@@ -1,7 +1,7 @@
 // DATA_DIR/HEALING: what a member must remember beyond its pulse.
 //
-// Release 0.5.0 ignores the file, and may meanwhile outdate it. The file therefore names the runs of
-// the pulse that it belongs to, and is void after any other run.
+// Release 0.5.0 ignores the file, and may meanwhile outdate it. The file therefore names the runs
+// of the pulse that it belongs to, and is void after any other run.
 //
 // Threads:   one.
 // Lifetime:  borrows the file system.

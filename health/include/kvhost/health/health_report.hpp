@@ -63,7 +63,7 @@ struct RejoinAnswer {
   uint64_t process = 0;  // that asks
   bool is_agreed = false;
   bool is_learner = false;
-  std::string text;  // the member's address if agreed, and otherwise the reason
+  std::string text;                // the member's address if agreed, and otherwise the reason
   std::optional<uint64_t> ticket;  // as in the request
 };
 
@@ -101,7 +101,7 @@ struct HealthReport {
   bool is_comparing = false;
   bool wants_comparison = false;  // when the last one is an hour old
   bool wants_repetition = false;  // immediately
-  bool differs = false;  // from a member that has not withdrawn
+  bool differs = false;           // from a member that has not withdrawn
 
   bool asks_to_rejoin() const { return rejoin && !rejoin->has_moved_files; }
   // Leaves out what can wait for a later report, if the report would exceed 1 KiB otherwise.
@@ -111,7 +111,7 @@ struct HealthReport {
 
 struct PeerHealth : HealthReport {
   bool is_rolled_back = false;  // by this node's records, or by its own
-  bool has_answered = false;  // this process was reached at the member's address
+  bool has_answered = false;    // this process was reached at the member's address
   // The RejoinDesk sets these two.
   bool is_at_address = false;
   bool may_be_added = false;

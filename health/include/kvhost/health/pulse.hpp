@@ -43,7 +43,8 @@ class Pulse {
   std::string failure() const;
 
  private:
-  Pulse(PulseFile file, HealingFile notes, Parts parts) : with_(parts), file_(std::move(file)), notes_file_(std::move(notes)) {}
+  Pulse(PulseFile file, HealingFile notes, Parts parts)
+      : with_(parts), file_(std::move(file)), notes_file_(std::move(notes)) {}
   void beat(const kvh_position& applied);
   Status store_notes(const kvh_position& applied, bool has_moved);
 

@@ -47,7 +47,7 @@ class PulseFile {
  public:
   // Begins a new run, which only beat() stores.
   static Result<PulseFile> open(engine::FileSystem& files, std::string data_dir,
- const std::function<uint64_t()>& random_id = random_health_id);
+                                const std::function<uint64_t()>& random_id = random_health_id);
 
   // As open() found it. None if the file was missing.
   const std::optional<PulseMemory>& found() const { return found_; }

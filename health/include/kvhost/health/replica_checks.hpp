@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "kvhost/health/comparisons.hpp"
 #include "kvhost/engine/logger.hpp"
+#include "kvhost/health/comparisons.hpp"
 #include "kvhost/health/monitored_node.hpp"
 #include "kvhost/health/report_board.hpp"
 #include "request/ordering.hpp"

@@ -1,5 +1,5 @@
-// A small file with two slots that are overwritten in turn, so that a crash tears at most one, and a
-// full disk prevents no write.
+// A small file with two slots that are overwritten in turn, so that a crash tears at most one, and
+// a full disk prevents no write.
 //
 // Threads:   one.
 // Lifetime:  borrows the file system.

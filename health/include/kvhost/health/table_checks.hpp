@@ -1,8 +1,8 @@
 // Reads a table again after any read of it has failed, and marks it if it is corrupt.
 //
 // Wrong bytes prove corruption. A read error does so only when it has lasted for 10 s, as it does
-// for a bad sector, or for a wrong checksum on btrfs and ZFS. A marked table is read again from time
-// to time, and it loses the mark when that or a scrub succeeds.
+// for a bad sector, or for a wrong checksum on btrfs and ZFS. A marked table is read again from
+// time to time, and it loses the mark when that or a scrub succeeds.
 //
 // Threads:   step() on one, which may wait for the disk; the rest on any.
 // Lifetime:  borrows its parts.

@@ -17,8 +17,8 @@
 
 namespace kvhost::host {
 
-// Whether a directory at `mark` lacks a state that it has reported. This proves a rollback if `mark`
-// is the directory's latest one, which only the member itself can know.
+// Whether a directory at `mark` lacks a state that it has reported. This proves a rollback if
+// `mark` is the directory's latest one, which only the member itself can know.
 bool lacks(const PulseMark& mark, const PulseMark& seen);
 
 class Witness {

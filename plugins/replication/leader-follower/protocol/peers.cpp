@@ -131,9 +131,10 @@ Status Peers::admit(const PeerHello& hello, NodeKey leader) const {
   const bool may_differ =
       known != state_.known.end() && has_joined && (known->second == 0 || is_ahead(hello));
   // A node that has itself just joined has no record of the old directory.
-  const bool is_emptied = hello.details && hello.details->is_rejoining && !storage_.is_fresh() &&
-                          log_.decides(key);
-  if (is_emptied || (known != state_.known.end() && known->second != hello.identity && !may_differ)) {
+  const bool is_emptied =
+      hello.details && hello.details->is_rejoining && !storage_.is_fresh() && log_.decides(key);
+  if (is_emptied ||
+      (known != state_.known.end() && known->second != hello.identity && !may_differ)) {
     return {
         StatusCode::CONFLICT,
         "\"" + hello.id +

@@ -33,7 +33,7 @@ struct Peer {
   // The transfer of a checkpoint can outlast the leadership of its sender.
   bool awaits_checkpoint = false;
   bool is_rebuilding = false;  // it gets a checkpoint beside the entries
-  Nanos not_before = 0;  // another checkpoint
+  Nanos not_before = 0;        // another checkpoint
   uint32_t failed_checkpoints = 0;
 
   // It belongs to no cluster yet.

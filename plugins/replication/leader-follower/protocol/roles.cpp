@@ -38,7 +38,8 @@ std::string Roles::obstacle(Nanos now) const {
   }
   if (const Leader* const own = as_leader()) return own->obstacle(now);
   if (applier_.is_stalled()) return applier_.stall_message();
-  if (applier_.is_rebuilding()) return "this node is replacing its corrupt tables; use another node";
+  if (applier_.is_rebuilding())
+    return "this node is replacing its corrupt tables; use another node";
   if (role() == Role::kCandidate) {
     return "this node is being promoted and is waiting for the other nodes' votes";
   }
@@ -86,7 +87,8 @@ void Roles::promote(Origin origin, bool is_forced, Nanos now, Actions& out) {
   seek_office({origin, {}, now + settings_.promotion_timeout}, 0, now, out);
 }
 
-// A leader that has just failed is still known for `peer_timeout`, so only its next message decides.
+// A leader that has just failed is still known for `peer_timeout`, so only its next message
+// decides.
 void Roles::settle_forces(Nanos now, Actions& out) {
   for (const auto& [origin, asked] : std::exchange(doubted_forces_, {})) {
     const Peer* const leader = peers_.find(known_leader());
@@ -95,11 +97,10 @@ void Roles::settle_forces(Nanos now, Actions& out) {
     } else if (leader->last_heard <= asked + settings_.heartbeat) {
       doubted_forces_.push_back({origin, asked});
     } else {
-      out.end_command(origin,
-                      Status(StatusCode::CONFLICT,
-                             "cannot force the promotion, because " + settings_.node_id +
-                                 " hears the leader " + leader->hello.id +
-                                 ": promote without --force, or stop that leader first"));
+      out.end_command(origin, Status(StatusCode::CONFLICT,
+                                     "cannot force the promotion, because " + settings_.node_id +
+                                         " hears the leader " + leader->hello.id +
+                                         ": promote without --force, or stop that leader first"));
     }
   }
 }

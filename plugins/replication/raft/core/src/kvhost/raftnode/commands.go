@@ -159,7 +159,7 @@ func (n *Node) add(ctx context.Context, id, address string, learner bool) ([]byt
 	var other hello
 	mine := n.introduce()
 	if err := n.post(id, address, helloPath, mine, &other, helloPatience); err != nil {
-		if refused := (*refusal)(nil); errors.As(err, &refused) && refused.rival != "" {
+		if refused := (*refusal)(nil); errors.As(err, &refused) && refused.header.Get(rivalHeader) != "" {
 			return nil, false, &Error{CodeConflict, fmt.Sprintf("add: cannot add the node at %s: %v", address, err)}
 		}
 		return nil, false, &Error{CodeConnectionFailed, fmt.Sprintf("add: the node at %s does not answer: %v. It must be running, with the same "+

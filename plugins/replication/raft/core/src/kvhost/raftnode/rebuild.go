@@ -14,8 +14,8 @@ import (
 // as it is. A peer of the first release answers 404.
 
 const (
-	rebuildPath     = ownPrefix + "rebuild"
-	rebuildPoll     = 250 * time.Millisecond
+	rebuildPath      = ownPrefix + "rebuild"
+	rebuildPoll      = 250 * time.Millisecond
 	maxHandOverPause = 16 * time.Second
 )
 
