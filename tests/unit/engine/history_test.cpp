@@ -327,8 +327,10 @@ TEST_CASE("history: an open file of a newer format stops the start, and stays") 
   const std::string path = "db/history/open.log";
   std::string head = HistoryHead().encode();
   head[8] = 2;
-  std::string bytes;
-  append_record(bytes, RecordKind::kPayload, head, {}, 0, {});
+  SegmentHeader header;
+  header.number = kHistorySegment;
+  std::string bytes = encode_segment_header(header);
+  append_record(bytes, RecordKind::kPayload, head, {kHistorySegment, bytes.size()}, 0, {});
   REQUIRE(story.disk.create_directories("db/history").is_ok());
   static_cast<void>(story.disk.remove(path));
   REQUIRE((*story.disk.create(path))->append(bytes).is_ok());
