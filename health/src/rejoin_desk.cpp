@@ -45,17 +45,17 @@ void RejoinDesk::note_removal(const std::string& id) {
 
 bool RejoinDesk::is_at_address(const support::ViewPeer& member, const PeerHealth& peer,
                                bool is_dialing) {
-  if (member.connected == true && !peer.rejoin && !peer.is_rolled_back) {
+  if (member.connected == true && !peer.rejoin && !peer.is_rolled_back &&
+      peer.place != health_hash("")) {
     sightings_[member.id] = {peer.place, member.address};
   }
   // A member that has moved may still dial its peers, whose files keep its old address.
   const auto seen = sightings_.find(member.id);
-  if (seen != sightings_.end() && seen->second.address == member.address && peer.place != 0 &&
-      seen->second.place != 0 && seen->second.place != peer.place) {
-    return false;
-  }
-  return peer.has_answered || peer.place == health_hash(member.address) || peer.place == 0 ||
-         !is_dialing;
+  const uint64_t listed = health_hash(member.address);
+  const bool was_elsewhere = seen != sightings_.end() && seen->second.address == member.address &&
+                             seen->second.place != 0 && seen->second.place != listed;
+  if (peer.place == listed) return !was_elsewhere;
+  return peer.has_answered || peer.place == 0 || !is_dialing;
 }
 
 void RejoinDesk::examine(const support::ClusterView& view, PeerReports& peers, bool is_dialing) {

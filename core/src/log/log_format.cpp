@@ -5,6 +5,7 @@
 #include "base/assert.hpp"
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "format/format_version.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -84,7 +85,7 @@ Result<SegmentHeader> decode_segment_header(std::string_view block) {
   const uint64_t expected = load_fixed64(block.data() + kHeaderChecksumOffset);
   // A later version may keep its checksum elsewhere, so the version is judged first.
   if (version != kSegmentVersion) {
-    return Status(StatusCode::FORMAT_UNSUPPORTED,
+    return Status(code_of_unknown_version(version),
                   "segment header at offset 8: expected format version " +
                       std::to_string(kSegmentVersion) + ", found " + std::to_string(version));
   }

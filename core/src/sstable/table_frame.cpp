@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "format/format_version.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -11,7 +12,7 @@ constexpr std::string_view kFooterMagic("ELBATHVK", 8);
 
 Status check_version(uint32_t version, const std::string& path) {
   if (version >= 1 && version <= kTableFormatVersion) return Status::ok();
-  return {StatusCode::FORMAT_UNSUPPORTED,
+  return {code_of_unknown_version(version),
           path + ": table format version: " + expected_found(kTableFormatVersion, version)};
 }
 

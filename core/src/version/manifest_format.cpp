@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "format/format_version.hpp"
 
 namespace kvhost::engine {
 namespace {
@@ -47,7 +48,7 @@ Result<ManifestHeader> decode_manifest_header(std::string_view bytes, const std:
     return damaged(path, 0, "\"kvhmanif\"", '"' + shown_bytes(magic) + '"');
   }
   if (header.format != kManifestFormat) {
-    return Status(StatusCode::FORMAT_UNSUPPORTED,
+    return Status(code_of_unknown_version(header.format),
                   path + " at offset 8: expected format version 1, found " +
                       std::to_string(header.format) +
                       "; open it with the version of kvhost that wrote it");

@@ -5,7 +5,7 @@ import struct
 from concurrent.futures import ThreadPoolExecutor
 
 from backups import now, with_backups
-from bad_disks import KEYS, DiskFieldTest, doctor
+from bad_disks import KEYS, DiskFieldTest, disk, doctor
 from nodes import find, flip_bytes, kvctl, overwrite, wait_until
 
 
@@ -71,7 +71,9 @@ class LostQuorum:
     def test_doctor_warns_that_a_former_size_cap_has_ended_the_comparisons(self):
         nodes = self.members(3)
         nodes[2].config["compaction.allow_lossy_drop"] = True
-        self.start(nodes)[2].stop()
+        self.start(nodes)
+        wait_until(lambda: disk(nodes[0])["skips_comparisons"], "the others have learned of it")
+        nodes[2].stop()
         del nodes[2].config["compaction.allow_lossy_drop"]
         nodes[2].start().wait_ready()
         wait_until(lambda: "never compared" in doctor(*nodes)[1].get("comparison", ""), "it warns")
@@ -112,7 +114,7 @@ class NewerFormats(DiskFieldTest):
             for command in ["verify"], ["repair", "--in-place"]:
                 failed = kvctl(*command, node.data, check=False)
                 self.assertNotEqual(failed.returncode, 0)
-                self.assertIn("Use the kvctl of the release that wrote", failed.stderr)
+                self.assertIn("format-unsupported", failed.stderr)
             self.assertFalse(node.data.with_suffix(".damaged").exists())
             overwrite(path, 8, struct.pack("<I", 1))
             self.assertEqual(node.start().wait_ready().get_all(), KEYS)
@@ -122,10 +124,7 @@ class Backups(DiskFieldTest):
     def test_verify_fails_when_all_backups_are_gone(self):
         node = with_backups(self.node(), directory=str(self.folder / "b")).start().wait_ready()
         node.put("key")
-        now(node)
-        for backup in (self.folder / "b").glob("node1-*"):
-            if backup.is_dir():
-                shutil.rmtree(backup)
+        shutil.rmtree(self.folder / "b" / now(node))
         self.assertIn("are gone", node.kvctl("service", "backup", "verify", check=False).stderr)
         now(node)
         node.kvctl("service", "backup", "verify")

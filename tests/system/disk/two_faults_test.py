@@ -9,7 +9,7 @@ import struct
 import time
 import zlib
 
-from bad_disks import KEYS, DiskFieldTest, disk, doctor, failing_reads
+from bad_disks import KEYS, DiskFieldTest, disk, doctor, failing_reads, file_contents
 from comparison_test import OFTEN, Comparisons
 from full_disk_test import MIB, SmallDisks, free_bytes, grow, noise
 from nodes import flip_bytes, kvctl, wait_until
@@ -41,7 +41,7 @@ def try_write(node, key="probe"):
     return node.request("PUT", f"/v1/kv/{key}", json.dumps({"value": "v"})).status
 
 
-class Stories(DiskFieldTest):
+class Stories:
     def log_folder(self, data):
         return data / ("raft" if self.strategy == "raft" else "journals")
 
@@ -59,7 +59,7 @@ class Stories(DiskFieldTest):
             self.assertLessEqual(keys.items(), node.get_all().items())
 
 
-class RaftRollbacks(Stories):
+class RaftRollbacks(Stories, DiskFieldTest):
     strategy = "raft"
 
     def test_a_refused_member_forms_no_quorum_with_a_third(self):
@@ -117,15 +117,15 @@ class LogAlone:
         self.assert_all_have(nodes, LATE)
 
 
-class RaftLogAlone(LogAlone, Stories):
+class RaftLogAlone(LogAlone, Stories, DiskFieldTest):
     strategy = "raft"
 
 
-class LeaderFollowerLogAlone(LogAlone, Stories):
+class LeaderFollowerLogAlone(LogAlone, Stories, DiskFieldTest):
     strategy = "leader-follower"
 
 
-class RaftDifferences(Stories):
+class RaftDifferences(Stories, DiskFieldTest):
     strategy = "raft"
     diverge = Comparisons.diverge
 
@@ -136,6 +136,7 @@ class RaftDifferences(Stories):
         self.start(nodes)
         wait_until(lambda: disk(correct)["differing_members"], "the alarm is raised")
         break_cold_block(correct)
+        tables = file_contents(correct.data)
         for _ in "before", "after a restart of both":
             wait_until(lambda: "the replicas differ" in doctor(correct)[1].get("corruption", ""),
                        "doctor says why the rebuild waits")
@@ -145,7 +146,7 @@ class RaftDifferences(Stories):
                 node.stop()
             for node in nodes:
                 wait_until(node.start().status, f"{node.id} runs")
-        self.assertEqual(correct.get("disputed", "local"), "majority")
+        self.assertLessEqual(tables.items(), file_contents(correct.data).items())
         self.assertEqual(odd.get("disputed", "local"), "minority")
 
     def test_no_replacement_copies_a_leader_that_is_known_to_differ(self):
@@ -164,9 +165,10 @@ class RaftDifferences(Stories):
 class Rebuilds:
     def test_a_member_without_space_waits_and_keeps_its_vote(self):
         leader, victim, other = nodes = self.members(3)
-        self.mount([victim], 400)
+        self.mount([victim], 600)
         self.make_leader(leader, self.start(nodes))
-        for number in range(80):
+        # It is more than the node's reserve.
+        for number in range(320):
             leader.put(f"noise{number}", noise(number))
         for node in nodes:
             node.kvctl("flush")
@@ -214,11 +216,11 @@ class Rebuilds:
         self.assertNotIn("is corrupt; see", victim.log())
 
 
-class RaftRebuilds(Rebuilds, SmallDisks, Stories):
+class RaftRebuilds(Rebuilds, SmallDisks, Stories, DiskFieldTest):
     strategy = "raft"
 
 
-class LeaderFollowerRebuilds(Rebuilds, SmallDisks, Stories):
+class LeaderFollowerRebuilds(Rebuilds, SmallDisks, Stories, DiskFieldTest):
     strategy = "leader-follower"
 
 
@@ -272,9 +274,9 @@ class Membership:
         self.await_replacement(victim, nodes)
 
 
-class RaftMembership(Membership, Stories):
+class RaftMembership(Membership, Stories, DiskFieldTest):
     strategy = "raft"
 
 
-class LeaderFollowerMembership(Membership, Stories):
+class LeaderFollowerMembership(Membership, Stories, DiskFieldTest):
     strategy = "leader-follower"

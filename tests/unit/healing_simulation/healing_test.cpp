@@ -41,7 +41,7 @@ Tally run_seeds(uint64_t first, uint64_t count, std::chrono::seconds limit) {
 }  // namespace
 
 TEST_CASE("healing keeps its rules in random stories, which reach every decision") {
-  const Tally tally = run_seeds(1, 900, std::chrono::hours(24));
+  const Tally tally = run_seeds(1, 2000, std::chrono::hours(24));
   using Decisions = boost::describe::describe_enumerators<host::Decision>;
   boost::mp11::mp_for_each<Decisions>([&](auto decision) {
     INFO(decision.name);
