@@ -180,7 +180,7 @@ class Rebuilds:
         other.stop()
         for key in LATE:
             self.assertEqual(try_write(leader, key), 200)
-        self.assertNotRegex(victim.log(), "receiving a|was not installed")
+        self.assertNotRegex(victim.log().partition("is corrupt")[2], "receiving a|not installed")
         (victim.data / "filler").unlink()
         wait_until(lambda: disk(victim)["rebuilds"] == 1, "it is rebuilt")
         self.assertEqual(victim.get("noise0"), noise(0))

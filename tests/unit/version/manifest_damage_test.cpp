@@ -122,7 +122,8 @@ TEST_CASE("manifest: a flipped bit anywhere is reported with its place, never sk
     INFO("byte " << at);
     const auto set = open_set(files);
     REQUIRE_FALSE(set);
-    const bool is_version = at >= 8 && at < 12;
+    // A version above 255 is corruption.
+    const bool is_version = at == 8;
     CHECK(set.error().code() ==
           (is_version ? StatusCode::FORMAT_UNSUPPORTED : StatusCode::CORRUPTION));
     CHECK_THAT(set.error().message(), Contains(kManifest + " at offset "));
