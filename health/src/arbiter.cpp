@@ -215,21 +215,33 @@ std::vector<std::string> Arbiter::successors() const {
   return intact.empty() ? corrupt : intact;
 }
 
-Verdict Arbiter::withdrawal() const {
+bool Arbiter::has_equal_quorum() const {
   const support::ClusterView& view = cluster_.view;
   const Comparison& own = cluster_.own.compared;
-  // Only those count that have outvoted this member, because the others may withdraw too.
-  const auto remains = [&](const support::ViewPeer& member) {
+  const auto is_equal = [&](const support::ViewPeer& member) {
     const PeerHealth* const peer = report_of(member.id);
-    return peer != nullptr && member.is_voter() && works(member) &&
-           peer->compared.index == own.index && peer->compared.digest != own.digest;
+    return peer != nullptr && member.is_voter() && works(member) && peer->compared == own;
   };
-  const uint64_t voters = voters_beside(view) + (node_.role() == KVH_ROLE_LEARNER ? 0 : 1);
-  const auto remaining = static_cast<uint64_t>(std::ranges::count_if(view.peers, remains));
-  if (remaining < std::max(voters / 2 + 1, view.write_quorum) || view.leader.value_or("").empty()) {
-    return decide(Decision::kQuorumNeedsIt, "the others could not serve without it");
-  }
-  return decide(node_.role() == KVH_ROLE_LEADER ? Decision::kHandOver : Decision::kWithdraw);
+  const auto equal = 1 + static_cast<uint64_t>(std::ranges::count_if(view.peers, is_equal));
+  return own.index != 0 && equal >= std::max((voters_beside(view) + 1) / 2 + 1, view.write_quorum);
+}
+
+// Other outvoted members may withdraw too, so a leader must not depend on any of them.
+std::vector<std::string> Arbiter::independent_successors() const {
+  const Comparison& own = cluster_.own.compared;
+  std::vector<std::string> ids = successors();
+  std::erase_if(ids, [&](const std::string& id) {
+    const PeerHealth& peer = *report_of(id);
+    return !peer.has_equal_quorum || peer.compared.index != own.index || peer.compared == own;
+  });
+  return ids;
+}
+
+Verdict Arbiter::withdrawal() const {
+  const std::vector<std::string> able = independent_successors();
+  if (node_.role() == KVH_ROLE_LEADER && !able.empty()) return decide(Decision::kHandOver);
+  if (std::ranges::count(able, cluster_.view.leader) != 0) return decide(Decision::kWithdraw);
+  return decide(Decision::kQuorumNeedsIt, "the others could not serve without it");
 }
 
 }  // namespace kvhost::host

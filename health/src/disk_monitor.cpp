@@ -107,6 +107,7 @@ void DiskMonitor::look_at_cluster(Ordering& strategy, bool is_due) {
   std::erase_if(members, [&](const auto& peer) { return !lists(view, peer.first); });
   const ClusterHealth cluster{own, members, view};
   const Arbiter arbiter(cluster, settings_.node_id, with_.node);
+  board_.update([&](HealthReport& next) { next.has_equal_quorum = arbiter.has_equal_quorum(); });
   look_at_hang(strategy, cluster, arbiter);
   rebuilder_.look(arbiter, cluster, strategy.facts());
   if (!checks_) return;
@@ -140,7 +141,7 @@ std::string DiskMonitor::look_at_withdrawal(Ordering& strategy, const Arbiter& a
   const Verdict verdict = arbiter.withdrawal();
   if (verdict.decision == Decision::kWithdraw) pulse_->withdraw();
   if (verdict.decision != Decision::kHandOver) return verdict.obstacle;
-  handover_.attempt(strategy, arbiter.successors(), "a majority has other data",
+  handover_.attempt(strategy, arbiter.independent_successors(), "a majority has other data",
                     with_.node.steady_ms(), with_.log);
   return "it hands over the leadership first";
 }

@@ -23,7 +23,8 @@ constexpr std::array kReportFlags = {&HealthReport::hangs,
                                      &HealthReport::is_corrupt,
                                      &HealthReport::claims_turn,
                                      &HealthReport::is_copying,
-                                     &HealthReport::differs};
+                                     &HealthReport::differs,
+                                     &HealthReport::has_equal_quorum};
 // The other fields of a member report take the rest of 1 KiB.
 constexpr std::size_t kMostDiskBytes = 800;
 

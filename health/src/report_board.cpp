@@ -38,8 +38,12 @@ HealthReport ReportBoard::own() const {
       report.refused.push_back(peer.process);
     }
   }
-  for (const auto& [process, seen] : evidence_) {
-    if (report.evidence.size() < kMostEvidence) report.evidence.push_back({process, seen.first});
+  // A late report also lacks what this node has seen, and must not displace a refused process.
+  for (const bool is_refused : {true, false}) {
+    for (const auto& [process, lack] : evidence_) {
+      if (lack.is_refused != is_refused || report.evidence.size() == kMostEvidence) continue;
+      report.evidence.push_back({process, lack.seen});
+    }
   }
   return report;
 }
@@ -149,7 +153,7 @@ void ReportBoard::note_evidence(const std::string& id, const PeerHealth& peer) {
   if (seen == memory_.peers.end() || !lacks(*peer.pulse, seen->second.mark)) return;
   PulseMark mark = seen->second.mark;
   mark.runs = {mark.runs.back()};
-  evidence_[peer.process] = {std::move(mark), peer.heard_ms};
+  evidence_[peer.process] = {std::move(mark), peer.heard_ms, peer.is_rolled_back};
 }
 
 bool ReportBoard::proves_own_rollback(const HealthReport& report) const {
@@ -187,7 +191,7 @@ PeerReports ReportBoard::peers(int64_t now_ms) {
   std::erase_if(
       peers_, [&](const auto& peer) { return now_ms - peer.second.heard_ms > kHealthLifetimeMs; });
   std::erase_if(evidence_,
-                [&](const auto& one) { return now_ms - one.second.second > kHealthLifetimeMs; });
+                [&](const auto& one) { return now_ms - one.second.heard_ms > kHealthLifetimeMs; });
   return peers_;
 }
 

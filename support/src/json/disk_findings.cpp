@@ -162,11 +162,10 @@ std::string rebuild_remedy(const NodeStatus& status) {
            "all members, run `kvctl repair --in-place DATA_DIR` here, and start the others with "
            "their data directories moved aside";
   }
-  if (!rebuild.lacks_source) return waits + "if this lasts, see the node's log";
-  return waits +
-         "start one. If all are corrupt, restore a backup, or stop all members, run `kvctl repair "
-         "--in-place DATA_DIR` on one, and start the others with their data directories moved "
-         "aside";
+  return waits + (rebuild.lacks_source ? "start one" : "if this lasts, see the node's log") +
+         ". If all members with current data are corrupt, restore a backup, or stop all members, "
+         "run `kvctl repair --in-place DATA_DIR` on one, and start the others with their data "
+         "directories moved aside";
 }
 
 std::string list_of(const std::vector<std::string>& ids) {

@@ -50,11 +50,16 @@ class Arbiter {
   // When the leader lists it too, it replaces itself.
   std::optional<uint64_t> refusal_to_adopt() const;
 
+  // The voters that could lead instead of this member, the intact ones if there are any.
+  std::vector<std::string> successors() const;
+  // Whether this member reaches a write quorum of voters that have its digest.
+  bool has_equal_quorum() const;
+
   // ---- this member has been outvoted twice
   // Decides kWithdraw or kHandOver, or names an obstacle.
   Verdict withdrawal() const;
-  // The voters that could lead instead, the best first.
-  std::vector<std::string> successors() const;
+  // The successors that could serve without the outvoted members.
+  std::vector<std::string> independent_successors() const;
 
  private:
   Verdict decide(Decision decision, std::string obstacle = {}) const;

@@ -70,6 +70,8 @@ struct RejoinAnswer {
 struct Comparison {
   uint64_t index = 0;  // 0: none has finished
   uint64_t digest = 0;
+
+  friend bool operator==(const Comparison&, const Comparison&) = default;
 };
 
 struct HealthReport {
@@ -102,6 +104,7 @@ struct HealthReport {
   bool wants_comparison = false;  // when the last one is an hour old
   bool wants_repetition = false;  // immediately
   bool differs = false;           // from a member that has not withdrawn
+  bool has_equal_quorum = false;  // it reaches a write quorum of voters that have its digest
 
   bool asks_to_rejoin() const { return rejoin && !rejoin->has_moved_files; }
   // Leaves out what can wait for a later report, if the report would exceed 1 KiB otherwise.

@@ -48,6 +48,13 @@ class ReportBoard {
   PeerReports members(int64_t now_ms);
 
  private:
+  // What this node has seen, and the last report of a process lacks.
+  struct Lack {
+    PulseMark seen;
+    int64_t heard_ms = 0;
+    bool is_refused = false;
+  };
+
   bool is_late(const Sender& sender, const HealthReport& report) KVHOST_HOLDING(mutex_);
   bool is_rolled_back(const Sender& sender, const HealthReport& report) KVHOST_HOLDING(mutex_);
   void note_evidence(const std::string& id, const PeerHealth& peer) KVHOST_HOLDING(mutex_);
@@ -65,8 +72,7 @@ class ReportBoard {
   Witness witness_ KVHOST_UNDER(mutex_);
   PeerReports peers_ KVHOST_UNDER(mutex_);
   PeerReports accepted_ KVHOST_UNDER(mutex_);
-  // What this node has seen and a process lacks, with the time of that process's report.
-  std::map<uint64_t, std::pair<PulseMark, int64_t>> evidence_ KVHOST_UNDER(mutex_);
+  std::map<uint64_t, Lack> evidence_ KVHOST_UNDER(mutex_);  // by process
   // By directory: the process and the time of its last report as a member's current one.
   std::map<uint64_t, std::pair<uint64_t, int64_t>> last_heard_ KVHOST_UNDER(mutex_);
   // The last process of each member that has answered at its address.

@@ -40,7 +40,9 @@ void Handover::start_if_corrupt(const Leader& leader, Nanos now, Actions& out) {
     return;
   }
   // Each attempt interrupts the clients of a leader that can still serve them.
-  if (!applier_.is_stalled() && now < next_handover_) return;
+  const bool can_promote =
+      peers_.count_heard(log_.members(), now) >= log_.members().promotion_quorum();
+  if (!applier_.is_stalled() && (now < next_handover_ || !can_promote)) return;
   const Replicator& replicator = leader.replicator();
   const Peer* best = nullptr;
   for (const auto& [key, peer] : peers_.all()) {

@@ -43,12 +43,16 @@ bool Peers::is_heard(NodeKey key, Nanos now) const {
   return peer != nullptr && peer->is_usable && now - peer->last_heard <= settings_.peer_timeout;
 }
 
-bool Peers::is_reachable(const Members& members, Nanos now) const {
+uint32_t Peers::count_heard(const Members& members, Nanos now) const {
   uint32_t count = 0;
   for (const auto& member : members.nodes) {
     if (member.key() == self_ || is_heard(member.key(), now)) ++count;
   }
-  return count >= members.write_quorum();
+  return count;
+}
+
+bool Peers::is_reachable(const Members& members, Nanos now) const {
+  return count_heard(members, now) >= members.write_quorum();
 }
 
 bool Peers::has_write_quorum(Nanos now) const {
@@ -239,7 +243,9 @@ void Peers::settle_known(const Entry& change, Actions& out) {
   for (auto& [key, identity] : state_.known) {
     // Added again since, as the rest of the log tells. It may have been replaced in between, or
     // this entry is applied anew after a start: whoever has joined is taken, an emptied one is not.
-    if (!members->contains(key)) identity = 0;
+    // A record from before its addition can stem from an earlier attempt that was never committed.
+    const bool is_added = change.index > 1 && !log_.members_at(change.index - 1).contains(key);
+    if (!members->contains(key) || is_added) identity = 0;
   }
   for (const auto& [key, peer] : peers_) {
     if (peer.is_usable && log_.decides(key)) remember(peer);

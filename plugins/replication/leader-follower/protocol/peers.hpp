@@ -59,7 +59,8 @@ class Peers {
   bool is_usable(NodeKey key) const;
   // Whether the peer is usable and has sent a message within `peer_timeout`.
   bool is_heard(NodeKey key, Nanos now) const;
-  // Whether a write quorum of `members` is heard, counting this node.
+  // Both count this node. `members` are reachable if a write quorum of them is heard.
+  uint32_t count_heard(const Members& members, Nanos now) const;
   bool is_reachable(const Members& members, Nanos now) const;
   // During a change of the members, a write needs a quorum of the old ones too.
   bool has_write_quorum(Nanos now) const;
