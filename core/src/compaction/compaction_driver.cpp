@@ -94,6 +94,13 @@ void CompactionDriver::Impl::notify(TreeEventType type, uint64_t file_id) {
   changed_.notify_all();
 }
 
+void CompactionDriver::Impl::readmit_tables() {
+  const MutexLock lock(mutex_);
+  if (std::exchange(excluded_, {}).empty()) return;
+  is_asked_ = true;
+  changed_.notify_all();
+}
+
 Status CompactionDriver::Impl::compact_range(std::string_view start, std::string_view end) {
   const auto request =
       std::make_shared<ManualRequest>(start, end, *dependencies_.versions.current());
@@ -206,6 +213,7 @@ void CompactionDriver::notify(TreeEventType type, uint64_t file_id) {
 Status CompactionDriver::compact_range(std::string_view start, std::string_view end) {
   return impl_->compact_range(start, end);
 }
+void CompactionDriver::readmit_tables() { impl_->readmit_tables(); }
 Status CompactionDriver::wait_until_idle(const std::function<bool()>& is_cancelled) {
   return impl_->wait_until_idle(is_cancelled);
 }

@@ -118,6 +118,8 @@ class CompactionDriver {
   // Merges the engine keys of [start, end) down; an empty `end` stands for no end. Returns when
   // that has finished or failed; see ManualCompaction.
   Status compact_range(std::string_view start, std::string_view end);
+  // Ends the exclusion of the tables that a job could not read.
+  void readmit_tables();
   // Returns when no job is running and the policy, asked anew, has none. Also when paused or
   // closed. See IdleWaiter for `is_cancelled`, which may be empty.
   Status wait_until_idle(const std::function<bool()>& is_cancelled = {});

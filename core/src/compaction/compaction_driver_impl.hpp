@@ -43,6 +43,7 @@ class CompactionDriver::Impl {
   void close();
   void notify(TreeEventType type, uint64_t file_id);
   Status compact_range(std::string_view start, std::string_view end);
+  void readmit_tables();
   Status wait_until_idle(const std::function<bool()>& is_cancelled);
   void pause();
   void resume();

@@ -156,7 +156,7 @@ bool CompactionDriver::Impl::exclude_unreadable(const Job& job, const Status& fa
       excluded_[table] = until;
     }
     log(LogLevel::kWarning,
-        path + (is_damaged ? " is corrupt and is excluded from compaction until the node restarts"
+        path + (is_damaged ? " is corrupt and is excluded from compaction until a scrub is clean"
                            : " cannot be read and is temporarily excluded from compaction"));
   }
   return is_any;

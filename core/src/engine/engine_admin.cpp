@@ -127,7 +127,9 @@ Status EngineImpl::checkpoint(const std::string& directory) {
 Result<ScrubReport> EngineImpl::scrub(const ScrubOptions& options) {
   const EngineUse in_use = use();
   if (!in_use) return refuse_closed();
-  return scrubber_->run(options);
+  Result<ScrubReport> report = scrubber_->run(options);
+  if (report && report->damage.empty() && options.only_table.empty()) compaction_->readmit_tables();
+  return report;
 }
 
 Status EngineImpl::resume() {

@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "format/format_version.hpp"
 #include "kvhost/size_text.hpp"
 
 namespace kvhost::engine {
@@ -73,9 +74,9 @@ Result<JournalMeta> decode_journal_meta(std::string_view bytes) {
   }
   const uint32_t version = head.fixed32();
   if (head.ok() && version != kJournalMetaVersion) {
-    return Status(StatusCode::FORMAT_UNSUPPORTED, "offset 8: expected format version " +
-                                                      std::to_string(kJournalMetaVersion) +
-                                                      ", found " + std::to_string(version));
+    return Status(code_of_unknown_version(version),
+                  "offset 8: expected format version " + std::to_string(kJournalMetaVersion) +
+                      ", found " + std::to_string(version));
   }
   if (!head.ok() || head.remaining() < kChecksumBytes) {
     return damaged("expected a header and a checksum, found " + std::to_string(bytes.size()) +

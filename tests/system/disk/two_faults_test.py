@@ -164,11 +164,11 @@ class RaftDifferences(Stories, DiskFieldTest):
 
 class Rebuilds:
     def test_a_member_without_space_waits_and_keeps_its_vote(self):
-        leader, victim, other = nodes = self.members(3)
-        self.mount([victim], 600)
+        leader, victim, other = nodes = self.members(3, {"engine.memtable_size": "8MiB"})
+        self.mount([victim], 700)
         self.make_leader(leader, self.start(nodes))
         # It is more than the node's reserve.
-        for number in range(320):
+        for number in range(200):
             leader.put(f"noise{number}", noise(number))
         for node in nodes:
             node.kvctl("flush")

@@ -47,6 +47,11 @@ TEST_CASE("driver: a damaged table is worked around, and level 0 stays short") {
   CHECK(story.level0_runs() <= 10);
   CHECK(story.driver.statistics().jobs_failed == 1);
   CHECK_THAT(story.logger.text(), Contains("is corrupt and is excluded from compaction"));
+  CHECK(story.driver.statistics().excluded_tables == 1);
+  story.database.memory.flip_bits(table_path(story.database.versions->directory(), damaged), 80, 8);
+  story.driver.readmit_tables();
+  CHECK(story.driver.statistics().excluded_tables == 0);
+  CHECK(story.driver.compact_range("", "").is_ok());
 }
 
 TEST_CASE("driver: a policy that waits for the end of a burst of writes is asked when it comes") {
