@@ -158,7 +158,8 @@ void ReportBoard::note_evidence(const std::string& id, const PeerHealth& peer) {
 
 bool ReportBoard::proves_own_rollback(const HealthReport& report) const {
   if (!own_.pulse || memory_.cluster == 0 || report.cluster != memory_.cluster) return false;
-  return std::ranges::any_of(report.evidence, [&own = own_](const Evidence& evidence) {
+  const HealthReport& own = own_;
+  return std::ranges::any_of(report.evidence, [&own](const Evidence& evidence) {
     return evidence.process == own.process && lacks(*own.pulse, evidence.seen);
   });
 }

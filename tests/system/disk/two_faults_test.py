@@ -12,7 +12,7 @@ import zlib
 from bad_disks import KEYS, DiskFieldTest, disk, doctor, failing_reads, file_contents
 from comparison_test import OFTEN, Comparisons
 from full_disk_test import MIB, SmallDisks, free_bytes, grow, noise
-from nodes import flip_bytes, kvctl, wait_until
+from nodes import BUILD, flip_bytes, kvctl, wait_until
 from self_replacement_test import corrupt_manifest
 
 LATE = {f"late{i}": "v" for i in range(20)}
@@ -32,7 +32,9 @@ def recorded_index(node):
 def break_cold_block(node):
     """Corrupts a block that no write needs, and lets the node find it."""
     node.kvctl("flush")
-    flip_bytes(max(node.settle().tables(), key=lambda table: table.stat().st_size), 100)
+    if node.build == BUILD:  # An earlier release has no command to settle it.
+        node.settle()
+    flip_bytes(max(node.tables(), key=lambda table: table.stat().st_size), 100)
     node.kvctl("scrub", check=False)
     wait_until(lambda: disk(node)["corrupt_table"] or disk(node)["rebuilds"], "it is found")
 

@@ -213,8 +213,9 @@ std::vector<Administrator::Advice> Administrator::doctor() const {
   }
   if (auto newest = newest_data(answers)) all.insert(all.begin(), {nullptr, std::move(*newest)});
   // The operator begins with the advice that risks nothing.
-  std::ranges::stable_partition(
-      all, [](const Advice& one) { return says(one.finding.remedy, "free some space"); });
+  std::stable_partition(all.begin(), all.end(), [](const Advice& one) {
+    return says(one.finding.remedy, "free some space");
+  });
   return all;
 }
 
@@ -284,10 +285,9 @@ bool Administrator::follow(const Advice& advice, bool has_promoted) {
     advice.machine->set_free_space(uint64_t{1} << 40);
   } else if (finding.check == "comparison" && has_leader) {
     return replace_differing();
-  } else if (says(finding.remedy, "kvctl cluster replace") && has_leader &&
-             advice.machine->process->monitor().obstacle()) {
-    replace(advice.machine->id);
-  } else if (says(finding.remedy, "run `kvctl cluster add`") && has_leader) {
+  } else if (has_leader && (says(finding.remedy, "run `kvctl cluster add`") ||
+                            (says(finding.remedy, "kvctl cluster replace") &&
+                             advice.machine->process->monitor().obstacle()))) {
     replace(advice.machine->id);
   } else {
     return false;

@@ -1,5 +1,6 @@
 // The rules of healing under random, overlapping faults. docs/maintaining/TESTING.md explains the
 // variables KVHOST_SIMULATION_….
+#include <boost/describe/enumerators.hpp>
 #include <boost/mp11/algorithm.hpp>
 #include <catch2/catch.hpp>
 #include <chrono>

@@ -56,7 +56,7 @@ void Replica::tick(Nanos now, Actions& out) {
   requests_.expire_forwarded(now, out);
   roles_.maybe_form(now, out);
   if (Follower* const follower = roles_.as_follower()) follower->tick(now, out);
-  applier_.set_rebuilding(may_rebuild());
+  applier_.set_rebuilding(may_rebuild(leader()));
   if (now / kCutInterval != (now - std::min(now, settings_.heartbeat)) / kCutInterval) {
     cut_log(now, out);
   }
@@ -158,6 +158,8 @@ void Replica::on(NodeKey from, Append& message, Nanos now, Actions& out) {
     roles_.end_promotion(Status(StatusCode::CONFLICT, "another leader is active"), out);
   }
   if (role() != Role::kFollower) roles_.become_follower(out);
+  // The first answer on a new link must already show the rebuild to a leader before 0.6.0.
+  applier_.set_rebuilding(may_rebuild(from));
   if (const Status merged = roles_.as_follower()->on_append(from, message, now, out); !merged) {
     roles_.fail(merged, out);
   }
@@ -331,9 +333,9 @@ void Replica::state_corrupt(const Status& why, Actions& out) {
   }
 }
 
-bool Replica::may_rebuild() const {
+bool Replica::may_rebuild(NodeKey from) const {
   if (!is_corrupt() || role() != Role::kFollower) return false;
-  const Peer* const source = peers_.find(leader());
+  const Peer* const source = peers_.find(from);
   return source != nullptr && !source->hello.is_corrupt() &&
          (!settings_.may_rebuild_from || settings_.may_rebuild_from(source->hello.id));
 }

@@ -170,7 +170,7 @@ class Replica {
   bool begin(Held& held, Nanos now, Actions& out);
   void expire_held(Nanos now, Actions& out);
   void stall(const Status& why, Actions& out);
-  bool may_rebuild() const;
+  bool may_rebuild(NodeKey from) const;
   void cut_log(Nanos now, Actions& out);
 
   const ReplicaSettings settings_;
