@@ -15,7 +15,7 @@
 #include "kvhost/health/rejoiner.hpp"
 #include "replica/members.hpp"
 #include "support/crash_file_system.hpp"
-#include "support/still_node.hpp"
+#include "unit/health/still_node.hpp"
 
 namespace kvhost::host {
 namespace {

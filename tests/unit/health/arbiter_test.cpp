@@ -8,7 +8,7 @@
 #include "kvhost/health/healing_file.hpp"
 #include "support/crash_file_system.hpp"
 #include "support/places.hpp"
-#include "support/still_node.hpp"
+#include "unit/health/still_node.hpp"
 
 namespace kvhost::host {
 namespace {
